@@ -23,7 +23,9 @@ export const executedTwice: readonly Patch[] = [
 ];
 
 /** A rejected transaction keeps the changes of its earlier commands (pitfall 69). */
-export const halfTransactions: readonly Patch[] = [kernel('? draft : draft.fork()', '? draft : draft')];
+export const halfTransactions: readonly Patch[] = [
+  kernel(': draft.atomically(applyParts, command)', ': applyParts(draft, command)'),
+];
 
 /** An insert overwrites an existing row instead of being rejected (pitfall 38). */
 export const insertsOverRows: readonly Patch[] = [kernel('if (!isUpsert && old !== null)', 'if (false)')];

@@ -2,7 +2,7 @@
 import type { Duplex } from 'node:stream';
 import { assert, err, ok, type Result } from '@kimberlite/base';
 import type { CommandInput, Outcome } from '@kimberlite/kernel';
-import { encodeCommand, encodeCompactCommand, validate } from '@kimberlite/wire/client';
+import { encodeCommand, validate } from '@kimberlite/wire/client';
 import { TokenSource } from './access/token-source.ts';
 import { retryableWithKey, Database } from './api/database.ts';
 import { checkCommand } from './calls/command-guards.ts';
@@ -63,7 +63,7 @@ export function commandSender(client: Database): CommandSender {
     encode: (command, mayBeCompact) => {
       const mistake = checkCommand(command);
       if (mistake !== null) return err(mistake);
-      const compact = mayBeCompact && driver.acceptsCompact ? encodeCompactCommand(command as CommandInput) : null;
+      const compact = mayBeCompact ? driver.encodeShort(command as CommandInput) : null;
       if (compact !== null) return encoded(compact, command as CommandInput);
       const valid = validate(command);
       return valid.ok ? encoded(encodeCommand(valid.value), command as CommandInput) : err(rejection(valid.error));

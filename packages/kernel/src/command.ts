@@ -1,5 +1,7 @@
 import type { Aggregates, JsonValue, Nulls, OrderBy, Query, Where } from './query/query-types.ts';
 import type { Fields } from './values/packed-fields.ts';
+import type { PackedJson } from './values/packed-json.ts';
+import type { PackedWhere } from './values/packed-where.ts';
 import type { Column, ColumnInput, Row } from './values/value.ts';
 
 // Commands in the form that `validate` returns: normalised, so that each meaning has one form. They are plain data that
@@ -184,37 +186,41 @@ export interface Delete<F = Row> extends Idempotent, Returning {
 /** The commands that write or delete one row as given. */
 export type RowCommand<F = Row> = Insert<F> | Update<F> | Upsert<F> | Delete<F>;
 
+/** Conditions on one row. They can be packed where fields can. */
+type Guard<F> = [F] extends [Row] ? Where : Where | PackedWhere;
+type Message<F> = [F] extends [Row] ? JsonValue : JsonValue | PackedJson;
+
 /** New values for columns outside the primary key. Give at least one field, and each column in only one of them. */
-export interface Assignments {
+export interface Assignments<F = Row> {
   /** Stores the given values. */
-  readonly set?: Row;
+  readonly set?: F;
   /** Adds to int, float or timestamp (microseconds) columns. A stored null counts as 0. Overflow is rejected. */
-  readonly add?: Row;
+  readonly add?: F;
   /** Stores the lesser of the current and the given value. The given value replaces a stored null. */
-  readonly min?: Row;
+  readonly min?: F;
   /** Stores the greater of the current and the given value. The given value replaces a stored null. */
-  readonly max?: Row;
+  readonly max?: F;
 }
 
 /** Updates one row from its current values. Needs protocol version 2. */
-export interface Increment extends Idempotent, Expiring, Returning, Assignments {
+export interface Increment<F = Row> extends Idempotent, Expiring, Returning, Assignments<F> {
   readonly type: 'Increment';
   readonly tenantId: number;
   readonly table: string;
   /** Every primary key column, and nothing else. */
-  readonly key: Row;
+  readonly key: F;
   /** Requires the row to match before the change. Otherwise the command is rejected with PreconditionFailed. */
-  readonly where?: Where;
+  readonly where?: Guard<F>;
   readonly ifVersion?: number;
 }
 
 /** Inserts all of the rows or none. Needs protocol version 2. */
-export interface InsertMany extends Idempotent, Expiring, Returning {
+export interface InsertMany<F = Row> extends Idempotent, Expiring, Returning {
   readonly type: 'InsertMany';
   readonly tenantId: number;
   readonly table: string;
   /** Up to 10,000 rows. */
-  readonly rows: readonly Row[];
+  readonly rows: readonly F[];
 }
 
 /** Selects rows as a query does. */
@@ -230,7 +236,7 @@ interface Matching extends Idempotent, Returning {
 }
 
 /** Atomically updates the first rows that match. Needs protocol version 2. */
-export interface UpdateWhere extends Matching, Expiring, Assignments {
+export interface UpdateWhere<F = Row> extends Matching, Expiring, Assignments<F> {
   readonly type: 'UpdateWhere';
 }
 
@@ -240,32 +246,32 @@ export interface DeleteWhere extends Matching {
 }
 
 /** The commands that can change several rows. */
-export type BulkCommand = InsertMany | UpdateWhere | DeleteWhere;
+export type BulkCommand<F = Row> = InsertMany<F> | UpdateWhere<F> | DeleteWhere;
 
 /** The commands that change rows. */
-export type WriteCommand<F = Row> = RowCommand<F> | Increment | BulkCommand;
+export type WriteCommand<F = Row> = RowCommand<F> | Increment<F> | BulkCommand<F>;
 
 /** Appends a message to a topic. It is kept as long as the tenant's history. Needs protocol version 2. */
-export interface Publish extends Idempotent {
+export interface Publish<F = Row> extends Idempotent {
   readonly type: 'Publish';
   readonly tenantId: number;
   /** 1 to 256 UTF-8 bytes. A topic needs no creation. */
   readonly topic: string;
   /** At most 256 KiB as JSON. */
-  readonly message: JsonValue;
+  readonly message: Message<F>;
 }
 
 /** Like Publish, for the client that reads this inbox. Needs protocol version 2. */
-export interface Send extends Idempotent {
+export interface Send<F = Row> extends Idempotent {
   readonly type: 'Send';
   readonly tenantId: number;
   /** 1 to 256 UTF-8 bytes. A token that is limited to tables can read only the inbox that is named after its subject. */
   readonly inbox: string;
-  readonly message: JsonValue;
+  readonly message: Message<F>;
 }
 
 /** Stores a transaction to run later, in place of any timer of that name. Needs protocol version 2. */
-export interface Schedule extends Creating {
+export interface Schedule<F = Row> extends Creating {
   readonly type: 'Schedule';
   readonly tenantId: number;
   /** 1 to 256 UTF-8 bytes, unique within the tenant. */
@@ -277,9 +283,9 @@ export interface Schedule extends Creating {
   /** Repeats the timer at this interval until it is cancelled. */
   readonly everyMs?: number;
   /** Checked when the timer fires. */
-  readonly if: readonly Precondition[];
+  readonly if: readonly Precondition<F>[];
   /** As in a Transaction, but without Schedule and `returning`. */
-  readonly commands: readonly TransactionPart[];
+  readonly commands: readonly TransactionPart<F>[];
 }
 
 /** Removes a timer and its last outcome, if there is one. Needs protocol version 2. */
@@ -290,19 +296,19 @@ export interface Cancel extends Idempotent {
 }
 
 /** The commands that a transaction may hold. */
-export type TransactionPart<F = Row> = WriteCommand<F> | Publish | Send | Schedule | Cancel;
+export type TransactionPart<F = Row> = WriteCommand<F> | Publish<F> | Send<F> | Schedule<F> | Cancel;
 
 /** Conditions on one row. All must hold before the transaction runs. */
-export interface Precondition {
+export interface Precondition<F = Row> {
   readonly table: string;
   /** Every primary key column, and nothing else. */
-  readonly key: Row;
+  readonly key: F;
   /** Whether the row must exist. @default true */
   readonly exists?: boolean;
   /** The row's `$version`. */
   readonly version?: number;
   /** Conditions on the row's columns, as in a query. */
-  readonly where?: Where;
+  readonly where?: Guard<F>;
 }
 
 /**
@@ -313,7 +319,7 @@ export interface Precondition {
 export interface Transaction<F = Row> extends Idempotent {
   readonly type: 'Transaction';
   readonly tenantId: number;
-  readonly if: readonly Precondition[];
+  readonly if: readonly Precondition<F>[];
   /** At least one command, all for this tenant and without their own idempotency keys. */
   readonly commands: readonly TransactionPart<F>[];
 }

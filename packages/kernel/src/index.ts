@@ -3,6 +3,7 @@ export {
   type AppliedBatch,
   applyBatch,
   applyCommitted,
+  Batch,
   type CommittedCommand,
 } from './commands/apply.ts';
 export { beforeRequest } from './commands/write-limits.ts';
@@ -49,6 +50,10 @@ export {
 } from './changes/read-changes.ts';
 export { ChangeRouter, type Working } from './changes/change-router.ts';
 export { type Fields, PackedFields, rowOfFields } from './values/packed-fields.ts';
+export { shapesVersion } from './shapes/members.ts';
+export { type PreparedShape, prepareShape } from './shapes/prepare-shape.ts';
+export { CallReader, plainCommand } from './shapes/read-call.ts';
+export { CallWriter } from './shapes/write-call.ts';
 export { namedKey } from './values/key.ts';
 export * from './limits.ts';
 export * from './outcome.ts';

@@ -76,7 +76,7 @@ const noRows: readonly Row[] = [];
 /** The rows in the result of a write or a transaction. */
 export function returnedBy(result: CommandResult | null): readonly Row[] {
   if (result === null) return noRows;
-  if ('results' in result) return result.results.flatMap(returnedBy);
+  if ('results' in result) return result.results.some(Boolean) ? result.results.flatMap(returnedBy) : noRows;
   if ('row' in result) return [result.row];
   return 'rows' in result && 'count' in result ? result.rows : noRows;
 }

@@ -17,7 +17,7 @@ export function applyBody(state: KernelState, body: Uint8Array, version = 2) {
 
 const columns = { n: 'int?', f: 'float?', s: 'text?', b: 'bytes?', on: 'bool?', at: 'timestamp?', j: 'json?' } as const;
 
-const setUp: readonly CommandInput[] = [
+export const setUp: readonly CommandInput[] = [
   { type: 'CreateTenant', tenantId: 1, name: 'clinic' },
   { type: 'CreateTable', tenantId: 1, table: 't', columns: { id: 'int', ...columns }, primaryKey: ['id'] },
   {
@@ -36,13 +36,13 @@ export const withTables = (): KernelState => applyBody(machine.initial(), encode
 export const mostly = <A, B>(usual: fc.Arbitrary<A>, rare: fc.Arbitrary<B>): fc.Arbitrary<A | B> =>
   fc.oneof({ arbitrary: usual, weight: 15 }, { arbitrary: rare, weight: 1 });
 
-const strange: fc.Arbitrary<unknown> = fc.constantFrom(
+export const strange: fc.Arbitrary<unknown> = fc.constantFrom(
   ...[null, undefined, true, 0, -0, -1, 0.5, 2 ** 53, Number.NaN, 1n, 2n ** 53n, 2n ** 63n, -(2n ** 63n)],
   ...['', '1', 'AQID', '\ud800', '\ufeffa', 'é'.repeat(65), '2026-11-23T07:05:09Z', [1], { b: 1, a: 2 }],
 );
 const id = mostly(fc.integer({ min: 0, max: 2 }), strange);
 const text = mostly(fc.constantFrom('a', 'é😀', 'x'.repeat(300)), strange);
-const values = {
+export const values = {
   n: mostly(fc.oneof(fc.maxSafeInteger(), fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n })), strange),
   f: mostly(fc.double({ noNaN: true, noDefaultInfinity: true }), strange),
   b: mostly(fc.uint8Array({ maxLength: 100, size: 'max' }), strange),

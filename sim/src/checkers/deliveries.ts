@@ -1,4 +1,4 @@
-import type { Effect, LoggedCommand, Schedule } from '@kimberlite/kernel';
+import type { Effect, Fields, JsonValue, LoggedCommand, Schedule } from '@kimberlite/kernel';
 import { firstVersion } from '@kimberlite/vsr';
 import { followedTopic } from '../workloads/deliveries.ts';
 import type { Checker, Fail } from './checker.ts';
@@ -28,7 +28,7 @@ export function topics(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
       if (entry.request.version === firstVersion)
         fail('topics', `protocol version 1 accepts a message at position ${position}`);
       if (part.topic !== followedTopic) continue;
-      const after = { topic: part.topic, inbox: null, message: part.message };
+      const after = { topic: part.topic, inbox: null, message: part.message as JsonValue };
       due.push({ position, text: describe({ position, change: 'insert', after }) });
     }
   });
@@ -36,7 +36,7 @@ export function topics(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
 }
 
 interface Pending {
-  readonly command: Schedule;
+  readonly command: Schedule<Fields>;
   readonly dueAt: number;
 }
 

@@ -1,7 +1,7 @@
 import { assert, type ClientId, type Hasher, randomU32 } from '@kimberlite/base';
 import { type CallResult, type ClientSession, createClientSession, type SessionInput } from '@kimberlite/client';
 import type { CommandInput, KernelError, Query } from '@kimberlite/kernel';
-import { type Codec, encodeCommand, encodeCompactCommand, encodeQuery } from '@kimberlite/wire';
+import { type Codec, encodeCommand, encodeCompactCommand, encodeShapedCommand, encodeQuery } from '@kimberlite/wire';
 import type { ClientLinks } from './client-links.ts';
 import type { ClusterClient, CommandEnd, QueryEnd } from './cluster-client.ts';
 import { shuffled } from '../random.ts';
@@ -65,7 +65,12 @@ export class SdkClient implements ClusterClient {
 
   submit(command: CommandInput, done: (end: CommandEnd) => void): void {
     const timeoutMs = this.options.giveUpUs / 1000;
-    const compact = this.session?.acceptsCompact() === true ? encodeCompactCommand(command) : null;
+    const compact =
+      this.session?.acceptsShapes() === true
+        ? encodeShapedCommand(command)
+        : this.session?.acceptsCompact() === true
+          ? encodeCompactCommand(command)
+          : null;
     this.call(
       (call) => ({ type: 'command', call, packed: compact ?? encodeCommand(command), timeoutMs }),
       (result) => done(result === null ? { type: 'unknown' } : endOfCommand(result)),

@@ -1,13 +1,6 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import type { ChangeFilter, CommandInput, Nulls, Query, QueryInput, Quotas, Row } from '@kimberlite/kernel';
-import {
-  encodeCommand,
-  encodeCompactCommand,
-  encodeQuery,
-  validate,
-  validateQuery,
-  type WatchedChange,
-} from '@kimberlite/wire/client';
+import { encodeCommand, encodeQuery, validate, validateQuery, type WatchedChange } from '@kimberlite/wire/client';
 import { awaitTimestamp } from '../calls/await-timestamp.ts';
 import type { ExecResult, QueryResult, ReadOptions, WriteOptions, WriteResult } from '../calls/call-types.ts';
 import { checkCommand, checkWriteOptions } from '../calls/command-guards.ts';
@@ -20,7 +13,7 @@ import type { RowMapping } from '../calls/row-mapping.ts';
 import { execSchemaCommand } from '../calls/schema-commands.ts';
 import type { CreateOptions, DropOptions, SchemaResult } from '../calls/write-types.ts';
 import { type CallOptions, invalidOption, isSignal } from '../driver/call-options.ts';
-import { type Driver, orThrow } from '../driver/driver.ts';
+import { type Driver, orThrow, withId } from '../driver/driver.ts';
 import { type CallFailure, KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';
 import type { CallResult } from '../session/session-types.ts';
@@ -216,24 +209,25 @@ export class Database implements Executor {
     const mistake = checkWriteOptions(options, input) ?? checkCommand(options) ?? checkCommand(input);
     if (mistake !== null) return Promise.resolve({ type: 'failure', failure: mistake });
     const { idempotencyKey } = options;
-    const command = idempotencyKey === undefined ? input : withId(input, idempotencyKey);
-    let packed = this.driver.acceptsCompact ? encodeCompactCommand(command) : null;
-    let share = 0;
+    // Under SQL's null rules, conditions must be rewritten first.
+    let packed = this.driver.encodeShort(input, idempotencyKey, !this.conversion.isSql);
     if (packed === null) {
-      const encoded = this.encode(command);
+      const encoded = this.encode(idempotencyKey === undefined ? input : withId(input, idempotencyKey));
       if (!encoded.ok) return Promise.resolve({ type: 'failure', failure: encoded.error });
       packed = encoded.value;
-      share = replyShare(input);
     }
+    const share = replyShare(input);
     const sent = this.driver.command(packed, options, share, share > 0 ? returnsFrom(input) : undefined);
-    return 'idempotencyId' in command && command.idempotencyId !== undefined ? sent.then(retryableWithKey) : sent;
+    const hasId = idempotencyKey !== undefined || ('idempotencyId' in input && input.idempotencyId !== undefined);
+    return hasId ? sent.then(retryableWithKey) : sent;
   }
 
-  /** The general encoding. A command with a Date or a condition has no compact form, so only this path converts. */
+  /** Encodes a command that must be converted first, such as one with a Date, or words its error. */
   private encode(command: object): Result<Uint8Array, CallFailure> {
     try {
       const valid = validate(convertInput(command, this.conversion));
-      return valid.ok ? ok(encodeCommand(valid.value)) : err(rejection(valid.error));
+      if (!valid.ok) return err(rejection(valid.error));
+      return ok(this.driver.encodeShort(valid.value) ?? encodeCommand(valid.value));
     } catch (error) {
       if (!(error instanceof KimberliteError)) throw error;
       return err({ ...invalidOption(error.message), code: error.code, details: error.details });
@@ -254,10 +248,6 @@ export function retryableWithKey(result: CallResult): CallResult {
   if (code === 'Unauthenticated' || code === 'PermissionDenied') return result;
   return { type: 'failure', failure: { ...result.failure, retryable: true } };
 }
-
-/** The id comes first in the literal, because adding a member after a spread is slow on Node 20. */
-const withId = (command: CommandInput, idempotencyId: string): object =>
-  Object.assign({ idempotencyId, ...command }, { idempotencyId });
 
 const isList = (value: CommandInput | readonly CommandInput[]): value is readonly CommandInput[] =>
   Array.isArray(value);

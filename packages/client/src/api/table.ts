@@ -307,8 +307,10 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
 
   private async write<Result>(draft: Draft, options: WriteOptions | undefined): Promise<Result> {
     const { database, tenantId, name, mapping } = this;
-    const [command, others] = moveOptions(Object.assign(draft, this.names()), options, commandOptions);
-    const done = await database.exec(finishCommand(command, mapping) as unknown as CommandInput, others);
+    draft['tenantId'] = tenantId;
+    draft['table'] = name;
+    const others = moveOptions(draft, options, commandOptions);
+    const done = await database.exec(finishCommand(draft, mapping) as unknown as CommandInput, others);
     if (done.result === undefined) return done as Result;
     const result = await convertResult({ database, tenantId, name, mapping }, done.result, options);
     return Object.assign({}, result, done, { result }) as Result;

@@ -15,5 +15,16 @@ export interface Target {
 export function targetOf(database: Executor, tenantId: number, table: string | TableDefinition): Target {
   // At the first call, validation reports a name that is not a string.
   if (typeof table !== 'object' || table === null) return { database, tenantId, name: table, mapping: undefined };
-  return { database, tenantId, name: table.name, mapping: schemaMapping(table, internals.get(database)) };
+  return { database, tenantId, name: table.name, mapping: mappingOf(database, table) };
+}
+
+/** A transaction asks for its tables' mappings on every call. */
+const mappings = new WeakMap<Executor, WeakMap<TableDefinition, RowMapping>>();
+
+function mappingOf(database: Executor, table: TableDefinition): RowMapping {
+  let known = mappings.get(database);
+  if (known === undefined) mappings.set(database, (known = new WeakMap()));
+  let mapping = known.get(table);
+  if (mapping === undefined) known.set(table, (mapping = schemaMapping(table, internals.get(database))));
+  return mapping;
 }

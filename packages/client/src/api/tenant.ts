@@ -271,8 +271,8 @@ export class Tenant {
 
   /** Executes a command for this tenant, and adds the members of its result to the reply. */
   private async run<Done extends WriteResult>(command: object, options?: WriteOptions): Promise<Done> {
-    const done = await this.database.exec({ ...command, tenantId: this.tenantId } as CommandInput, options);
-    return { ...done, ...(done.result as object | undefined) } as WriteResult as Done;
+    const done = await this.database.exec(Object.assign(command, { tenantId: this.tenantId }) as CommandInput, options);
+    return Object.assign(done, done.result) as WriteResult as Done;
   }
 
   /** Callers replace a missing name with an empty one, which is rejected. Without a name, this would watch all tables. */

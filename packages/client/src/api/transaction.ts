@@ -6,7 +6,7 @@ import {
   type Precondition,
   type Row,
 } from '@kimberlite/kernel';
-import type { TransactionResult, WriteOptions } from '../calls/call-types.ts';
+import type { TransactionResult, WriteOptions, WriteResult } from '../calls/call-types.ts';
 import { checkCommand } from '../calls/command-guards.ts';
 import { mapRecord } from '../calls/convert-input.ts';
 import type { Executor } from '../calls/executor.ts';
@@ -32,7 +32,7 @@ import type { TableDefinition } from '../schema/define-table.ts';
 import type { TypedTransactionTable } from '../schema/typed-table.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { type Target, targetOf } from './target.ts';
-import { type Convert, convertResult } from './write-results.ts';
+import { type Convert, convertResult, hasRows } from './write-results.ts';
 
 /** A precondition that may hold Dates. */
 export interface PreconditionInput extends Omit<Precondition, 'key' | 'where'> {
@@ -47,9 +47,9 @@ interface Recording {
   readonly conditions: object[];
   readonly commands: object[];
   /** The table of each write, by the index of its command. */
-  readonly targets: Map<number, Target>;
+  readonly targets: (Target | undefined)[];
   /** For each handle that stands for a result, the index of its command. */
-  readonly pending: Map<unknown, number>;
+  pending: Map<unknown, number> | null;
   isClosed: boolean;
 }
 
@@ -175,20 +175,19 @@ export class TransactionTable<R extends object = Row> {
   private note<Handle>(draft: Draft, options: object | undefined): Handle {
     const { target, recording } = this;
     assertOpen(recording);
-    const [whole, others] = moveOptions(Object.assign(draft, { table: target.name }), options, commandOptions);
-    const [unknown] = Object.keys(others).filter((name) => others[name] !== undefined);
-    if (unknown !== undefined) {
-      throw new KimberliteError(
-        invalidOption(`${unknown}: is not an option of this write in a transaction; remove it`),
-      );
+    draft['table'] = target.name;
+    const others = moveOptions(draft, options, commandOptions);
+    for (const name in others) {
+      if (others[name] === undefined) continue;
+      throw new KimberliteError(invalidOption(`${name}: is not an option of this write in a transaction; remove it`));
     }
-    const command = finishCommand(whole, target.mapping);
+    const command = finishCommand(draft, target.mapping);
     const index = recording.commands.push(command) - 1;
-    recording.targets.set(index, target);
+    recording.targets[index] = target;
     if (command['returning'] === undefined && commandDefinitions[draft.type].rows !== 'many')
       return this as unknown as Handle;
     const handle = new TransactionTable(target, recording);
-    recording.pending.set(handle, index);
+    (recording.pending ??= new Map()).set(handle, index);
     return handle as Handle;
   }
 }
@@ -262,9 +261,9 @@ export class TransactionBuilder {
 
 /** Replaces the handles that a callback returned with their results. Undefined if it returned anything else. */
 function resolvePending(built: unknown, { pending }: Recording, results: readonly unknown[]): unknown {
-  const resultOf = (handle: unknown): unknown => results[pending.get(handle) ?? -1];
-  if (!Array.isArray(built) && !isRecord(built)) return resultOf(built);
-  if (!Object.values(built).every((handle) => pending.has(handle))) return undefined;
+  const resultOf = (handle: unknown): unknown => results[pending?.get(handle) ?? -1];
+  if (!Array.isArray(built) && !isRecord(built)) return pending === null ? undefined : resultOf(built);
+  if (!Object.values(built).every((handle) => pending?.has(handle))) return undefined;
   return Array.isArray(built) ? built.map(resultOf) : mapRecord(built, resultOf);
 }
 
@@ -278,8 +277,8 @@ function record(
   const recording: Recording = {
     conditions: [],
     commands: [],
-    targets: new Map(),
-    pending: new Map(),
+    targets: [],
+    pending: null,
     isClosed: false,
   };
   const tx = new TransactionBuilder(recording, targets);
@@ -307,23 +306,46 @@ export function scheduleCommand(
   return command;
 }
 
-/** Sends what `build` records. */
-export async function runTransaction(
+type Done = TransactionResult & { readonly returned?: unknown };
+
+/** Sends what `build` records. It is not an async function, which would add a suspended frame to every pending transaction. */
+export function runTransaction(
   database: Executor,
   tenantId: number,
   build: (tx: TransactionBuilder) => unknown,
   options: WriteOptions | undefined,
-): Promise<TransactionResult & { readonly returned?: unknown }> {
-  const [recording, built, tx] = record((table) => targetOf(database, tenantId, table), build);
-  const done = await database.exec(tx.close(tenantId), options);
-  const results = [...resultsOf(done.result)];
-  const known = new Map<unknown, Convert>();
-  for (const [i, target] of recording.targets) {
-    const result = results[i];
-    if (result != null) results[i] = await convertResult(target, result, options, known);
+): Promise<Done> {
+  try {
+    const [recording, built, tx] = record((table) => targetOf(database, tenantId, table), build);
+    return database.exec(tx.close(tenantId), options).then((done) => {
+      const results = resultsOf(done.result);
+      if (!results.some(hasRows)) return doneOf(done, results.slice(), built, recording);
+      return convertResults(results, recording, options).then((converted) => doneOf(done, converted, built, recording));
+    });
+  } catch (error) {
+    return Promise.reject(error);
   }
+}
+
+async function convertResults(
+  given: Done['results'],
+  { targets }: Recording,
+  options: WriteOptions | undefined,
+): Promise<Done['results']> {
+  const results = [...given];
+  const known = new Map<unknown, Convert>();
+  for (const [i, target] of targets.entries()) {
+    const result = results[i];
+    if (target !== undefined && result != null) results[i] = await convertResult(target, result, options, known);
+  }
+  return results;
+}
+
+function doneOf(done: WriteResult, results: Done['results'], built: unknown, recording: Recording): Done {
+  const { position, timestamp, op, isReplay, result } = done;
   const returned = resolvePending(built, recording, results);
-  return returned === undefined ? { ...done, results } : { ...done, results, returned };
+  const whole = { position, timestamp, op, isReplay, result, results } as Done;
+  return returned === undefined ? whole : Object.assign(whole, { returned });
 }
 
 /** The results of a transaction's commands, in their order; null where one gives none. */

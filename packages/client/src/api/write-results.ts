@@ -15,6 +15,13 @@ interface Returned {
   readonly erased?: true;
 }
 
+/** Whether {@link convertResult} has work to do. */
+export function hasRows(result: object | null): boolean {
+  if (result === null) return false;
+  const { row, rows, erased } = result as Returned;
+  return row !== undefined || rows !== undefined || erased !== undefined;
+}
+
 const committed = (error: Pick<KimberliteError, 'code' | 'message'>, result: unknown): KimberliteError =>
   new KimberliteError({
     code: error.code,

@@ -6,7 +6,6 @@ import type { CallFailure } from '../session/failure.ts';
 type Members = Readonly<Record<string, unknown>>;
 
 const isMembers = (value: unknown): value is Members => typeof value === 'object' && value !== null;
-const membersOf = (list: unknown): readonly Members[] => (Array.isArray(list) ? list.filter(isMembers) : []);
 
 /** An undefined guard, as from a `$version` that was not selected, would let the write overwrite any version. */
 const isUndefined = (given: Members, guard: 'ifVersion' | 'version'): boolean =>
@@ -28,17 +27,17 @@ function mistakeIn(given: Members, guard: 'ifVersion' | 'version'): string | nul
   return `expiresAt: must be in microseconds since 1970, and ${expiresAt} is too small; use date.getTime() * 1000, or ttlMs for a duration`;
 }
 
-function mistakeInParts({ if: conditions, commands }: Members): string | null {
-  for (const each of membersOf(conditions)) {
-    const mistake = mistakeIn(each, 'version');
-    if (mistake !== null) return mistake;
-  }
-  for (const each of membersOf(commands)) {
-    const mistake = mistakeIn(each, 'ifVersion');
+function mistakeInList(parts: unknown, guard: 'ifVersion' | 'version'): string | null {
+  if (!Array.isArray(parts)) return null;
+  for (let i = 0; i < parts.length; i++) {
+    const mistake = isMembers(parts[i]) ? mistakeIn(parts[i], guard) : null;
     if (mistake !== null) return mistake;
   }
   return null;
 }
+
+const mistakeInParts = ({ if: conditions, commands }: Members): string | null =>
+  mistakeInList(conditions, 'version') ?? mistakeInList(commands, 'ifVersion');
 
 /**
  * The options of all writes. Any other is rejected: silently ignoring `idempotencyId` or `version` would let a retry

@@ -95,6 +95,21 @@ function applyNulls(where: unknown, nulls: unknown): Where | undefined {
   return valid.value.where;
 }
 
+/** Whether both null rules match the same rows because every condition is an equality or a lower bound that null fails. */
+function ignoresNullRule(where: unknown): boolean {
+  if (!isRecord(where)) return false;
+  for (const name in where) {
+    const condition = where[name];
+    if (name === 'and' || name === 'or' || name === 'not') return false;
+    if (!isRecord(condition)) continue;
+    for (const operator in condition) {
+      if (operator !== 'eq' && ((operator !== 'gt' && operator !== 'gte') || condition[operator] === null))
+        return false;
+    }
+  }
+  return true;
+}
+
 function convertMembers<T>(input: T, conversion: Conversion, depth: number): T {
   if (!isRecord(input)) return input;
   const { value, isSql, omitsUndefined } = conversion;
@@ -118,7 +133,7 @@ function convertMembers<T>(input: T, conversion: Conversion, depth: number): T {
         return mapRecord(member, value);
       case 'where': {
         const where = conversion.where(member);
-        return isSql && input['nulls'] === undefined ? applyNulls(where, 'sql') : where;
+        return isSql && input['nulls'] === undefined && !ignoresNullRule(where) ? applyNulls(where, 'sql') : where;
       }
       case 'columns':
         return convertColumns(member);

@@ -9,7 +9,8 @@ export async function execSchemaCommand(
   command: CommandInput,
   options: CreateOptions | DropOptions | undefined,
 ): Promise<SchemaResult> {
-  const done = await database.exec(...moveOptions(command, options, ['ifNotExists', 'ifExists']));
+  const whole = { ...command };
+  const done = await database.exec(whole, moveOptions(whole, options, ['ifNotExists', 'ifExists']));
   const { skipped } = (done.result ?? {}) as { readonly skipped?: boolean };
   return skipped === undefined ? done : { ...done, skipped };
 }

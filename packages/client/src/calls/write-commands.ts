@@ -1,7 +1,6 @@
 import { isRecord, type WriteCommand } from '@kimberlite/kernel';
 import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
-import { mapRecord, omitted } from './convert-input.ts';
 import type { RowMapping } from './row-mapping.ts';
 
 // Builds commands from a method's arguments and options, for tables and transactions alike.
@@ -18,18 +17,17 @@ export interface Draft {
 export const commandOptions: readonly string[] =
   'returning ifVersion ttlMs expiresAt where orderBy limit set add min max'.split(' ');
 
-/** Returns the command with the named options added, and the other options. An option never replaces an argument. */
-export function moveOptions<C extends object>(
-  command: C,
-  options: object | undefined,
-  names: readonly string[],
-): readonly [command: C, others: Members] {
-  const moved: Record<string, unknown> = {};
-  const others: Record<string, unknown> = {};
-  for (const [name, value] of Object.entries(options ?? {})) {
-    (names.includes(name) && !(name in command) ? moved : others)[name] = value;
+const noOptions: Members = {};
+
+/** Adds the named options to a command of the SDK's own, and returns the other options. An option never replaces an argument. */
+export function moveOptions(command: object, options: object | undefined, names: readonly string[]): Members {
+  if (options === undefined || options === null) return noOptions;
+  let others: Record<string, unknown> | undefined;
+  for (const name of Object.keys(options)) {
+    const target = names.includes(name) && !(name in command) ? command : (others ??= {});
+    (target as Record<string, unknown>)[name] = (options as Members)[name];
   }
-  return [Object.assign(moved, command), others];
+  return others ?? noOptions;
 }
 
 /** Validation treats an undefined member as absent, which would turn a guarded write into an unguarded one. */
@@ -40,18 +38,25 @@ export function checkGuard(guarded: object): void {
   );
 }
 
-const assignments: readonly string[] = ['set', 'add', 'min', 'max'];
+function unlessEmpty(fields: unknown): unknown {
+  if (!isRecord(fields)) return fields;
+  for (const name in fields) if (Object.hasOwn(fields, name)) return fields;
+  return undefined;
+}
 
 /** Converts a typed table's values, and drops empty assignments, as in `updateWhere(where, {}, { add })`. */
-export function finishCommand(command: Draft, mapping: RowMapping | undefined): Draft {
-  const { type, returning = mapping?.generatedKey } = command;
-  const converted = mapping?.input(command) ?? command;
+export function finishCommand(draft: Draft, mapping: RowMapping | undefined): Draft {
+  const { type, returning = mapping?.generatedKey } = draft;
+  const command = mapping?.input(draft) ?? draft;
   if (type === 'Insert' || type === 'InsertMany' || type === 'Upsert') {
-    return returning === undefined ? converted : { ...converted, returning };
+    if (returning !== undefined) command['returning'] = returning;
+  } else if (type === 'Increment' || type === 'UpdateWhere') {
+    checkGuard(draft);
+    const { set, add, min, max } = command;
+    if (set !== undefined) command['set'] = unlessEmpty(set);
+    if (add !== undefined) command['add'] = unlessEmpty(add);
+    if (min !== undefined) command['min'] = unlessEmpty(min);
+    if (max !== undefined) command['max'] = unlessEmpty(max);
   }
-  if (type !== 'Increment' && type !== 'UpdateWhere') return converted;
-  checkGuard(command);
-  return mapRecord(converted, (member, name) =>
-    assignments.includes(name) && isRecord(member) && Object.keys(member).length === 0 ? omitted : member,
-  ) as Draft;
+  return command;
 }

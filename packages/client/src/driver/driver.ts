@@ -1,5 +1,5 @@
 import { assert, seedRandom } from '@kimberlite/base';
-import { createClientCodec } from '@kimberlite/wire/client';
+import { createClientCodec, encodeCompactCommand, encodeShapedCommand } from '@kimberlite/wire/client';
 import type { Access } from '../access/access.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
 import type { ClientTiming } from '../session/limits.ts';
@@ -146,6 +146,13 @@ export class Driver {
     return this.session.acceptsCompact();
   }
 
+  /** Encodes an unvalidated command in the fastest form that the cluster reads. Null if it needs `validate` and MessagePack. */
+  encodeShort(command: object, idempotencyId?: string, takesWhere = true): Uint8Array | null {
+    if (this.session.acceptsShapes()) return encodeShapedCommand(command, idempotencyId, takesWhere);
+    if (!this.acceptsCompact) return null;
+    return encodeCompactCommand(idempotencyId === undefined ? command : withId(command, idempotencyId));
+  }
+
   command(
     packed: Uint8Array,
     { signal, timeoutMs }: CallOptions,
@@ -232,3 +239,7 @@ export function orThrow(result: CallResult): Settled {
   if (result.type === 'failure') throw new KimberliteError(result.failure);
   return result;
 }
+
+/** The id comes first in the literal, because adding a member after a spread is slow on Node 20. */
+export const withId = (command: object, idempotencyId: string): object =>
+  Object.assign({ idempotencyId, ...command }, { idempotencyId });

@@ -43,7 +43,7 @@ export interface SessionOptions {
 
 /** An event for {@link ClientSession.step}. */
 export type SessionInput =
-  /** One command, packed by `encodeCommand`, or by `encodeCompactCommand` if the session accepts that. */
+  /** One command, packed by `encodeCommand`, or in a compact or shaped form that the session accepts. */
   | {
       readonly type: 'command';
       readonly call: CallId;
@@ -129,6 +129,8 @@ export interface ClientSession {
   readonly tickInMs: () => number | null;
   /** Returns whether the cluster is known to accept calls in compact form. Once true, it stays true. */
   readonly acceptsCompact: () => boolean;
+  /** Whether commands from `encodeShapedCommand` may be sent. Once true, it stays true. */
+  readonly acceptsShapes: () => boolean;
   /** Returns a snapshot of the session. */
   readonly look: () => SessionView;
 }

@@ -48,6 +48,10 @@ class Session implements ClientSession {
     return this.state.version.acceptsCompact;
   }
 
+  acceptsShapes(): boolean {
+    return this.state.version.acceptsShapes;
+  }
+
   look(): SessionView {
     const { policy, links, sender, calls } = this.state;
     const { known, active } = links;

@@ -1,5 +1,5 @@
 import { backoffMs, protocolVersionOldest } from '@kimberlite/base';
-import { compactCallsVersion } from '@kimberlite/wire/client';
+import { compactCallsVersion, shapesVersion } from '@kimberlite/wire/client';
 
 /** Calls after which a status request is worth its cost. A client that makes fewer never asks. */
 const callsBeforeAsking = 8;
@@ -22,18 +22,22 @@ export class VersionInForce {
     return this.known >= compactCallsVersion;
   }
 
+  get acceptsShapes(): boolean {
+    return this.known >= shapesVersion;
+  }
+
   noteCall(): void {
     this.calls++;
   }
 
   learn(version: number): void {
     // Later versions change nothing that this client sends.
-    this.known = Math.max(this.known, Math.min(version, compactCallsVersion));
+    this.known = Math.max(this.known, Math.min(version, shapesVersion));
   }
 
   /** Whether to request the status now, on a connection of this version. True counts as a request. */
   shouldAsk(negotiated: number, nowMs: number): boolean {
-    if (this.acceptsCompact || negotiated < compactCallsVersion) return false;
+    if (this.known >= Math.min(negotiated, shapesVersion)) return false;
     if (this.calls - this.callsWhenAsked < callsBeforeAsking || nowMs < this.nextAskMs) return false;
     this.callsWhenAsked = this.calls;
     this.nextAskMs = nowMs + backoffMs(askAgainMs, this.asked++, { doublingsMax: askDoublingsMax });

@@ -22,6 +22,8 @@ export const tags = {
   bytes: 7,
   list: 8,
   record: 9,
+  /** Only among the values of a call: a bigint in the safe range, as i64. Float and json columns refuse it. */
+  smallBigint: 10,
 } as const;
 
 /** The safe integer stored as i64 at `at`. */
@@ -262,21 +264,19 @@ export class PackedWriter {
 
 /** The most keys that are sorted by hand, which for a few is several times faster than `sort`. */
 const fewKeysMax = 16;
+const { hasOwnProperty } = Object.prototype;
 
 /** The keys of the members that are not undefined, ascending by UTF-16 unit. */
 function sortedKeys(value: PlainRecord, without: string | undefined): readonly string[] {
-  const keys = Object.keys(value);
-  const isFew = keys.length <= fewKeysMax;
-  let count = 0;
-  for (let i = 0; i < keys.length; i++) {
-    const key = keys[i] as string;
-    if (key === without || value[key] === undefined) continue;
-    let at = count++;
-    for (; isFew && at > 0 && (keys[at - 1] as string) > key; at--) keys[at] = keys[at - 1] as string;
+  const keys: string[] = [];
+  for (const key in value) {
+    if (value[key] === undefined || key === without || !hasOwnProperty.call(value, key)) continue;
+    let at = keys.length;
+    for (; at > 0 && keys.length < fewKeysMax && (keys[at - 1] as string) > key; at--)
+      keys[at] = keys[at - 1] as string;
     keys[at] = key;
   }
-  if (count < keys.length) keys.length = count;
-  return isFew ? keys : keys.sort();
+  return keys.length < fewKeysMax ? keys : keys.sort();
 }
 
 const isList = (value: Plain): value is readonly Plain[] => Array.isArray(value);

@@ -9,14 +9,14 @@ import { within } from '../rejections/stored-rejection.ts';
 import type { Draft } from '../state/draft.ts';
 import type { TableState } from '../state/state.ts';
 import { keyNames } from '../values/columns.ts';
+import type { Fields } from '../values/packed-fields.ts';
 import type { Row } from '../values/value.ts';
-import { checkedKey, deleteRow, insertRow, isError, updateRow } from './apply-row.ts';
-import { assign, checkAssignments } from './assignments.ts';
+import { assignments, checkedKey, deleteRow, insertRow, isError, updateRow } from './apply-row.ts';
 import { lacksId } from './generated-columns.ts';
 import { type ReturnedRows, returnedRows } from './returning.ts';
 import { rowsWork, spend, surcharge, workProblem } from './write-limits.ts';
 
-// InsertMany, UpdateWhere and DeleteWhere. They can be rejected after they have written rows, so they run on a fork of the draft.
+// InsertMany, UpdateWhere and DeleteWhere. They can be rejected after they have written rows, so they run under a savepoint.
 
 type Failure = KernelError | undefined;
 
@@ -29,7 +29,7 @@ function spendOnSearch(draft: Draft, examined: number, work: number): void {
   if (draft.version >= fairSharesVersion && work > examined) surcharge(draft, work - examined);
 }
 
-function insertMany(draft: Draft, table: TableState, command: InsertMany): Failure {
+function insertMany(draft: Draft, table: TableState, command: InsertMany<Fields>): Failure {
   const { rows } = command;
   const generatesIds = rows.some((row) => lacksId(table, row));
   const returned = returnedRows(table, command.returning ?? (generatesIds ? keyNames(table) : undefined));
@@ -38,7 +38,7 @@ function insertMany(draft: Draft, table: TableState, command: InsertMany): Failu
   let failure: Failure;
   let count = 0;
   for (; count < rows.length && failure === undefined; count++) {
-    failure = insertRow(draft, table, rows[count] as Row, command, returned);
+    failure = insertRow(draft, table, rows[count] as Fields, command, returned);
     if (failure !== undefined) failure = within(`rows[${count}]`, failure);
     else if (table.rowBytes - bytesBefore > bulkBytesMax) failure = insertTooLarge(bulkBytesMax);
   }
@@ -57,7 +57,7 @@ interface Matches {
 function findMatches(
   draft: Draft,
   table: TableState,
-  command: UpdateWhere | DeleteWhere,
+  command: UpdateWhere<Fields> | DeleteWhere,
   extraRows: 0 | 1 = 1,
 ): Result<Matches, KernelError> {
   const { tenantId, where, orderBy, limit = bulkRowsMax } = command;
@@ -85,9 +85,9 @@ function findMatches(
 }
 
 /** All rows are found before the first is changed, so a change cannot make a row match twice. */
-function changeMatches(draft: Draft, table: TableState, command: UpdateWhere | DeleteWhere): Failure {
-  const assignments = command.type === 'UpdateWhere' ? checkAssignments(table, command) : null;
-  if (assignments?.ok === false) return assignments.error;
+function changeMatches(draft: Draft, table: TableState, command: UpdateWhere<Fields> | DeleteWhere): Failure {
+  const invalid = command.type === 'UpdateWhere' ? assignments.check(table, command) : undefined;
+  if (invalid !== undefined) return invalid;
   const returned = returnedRows(table, command.returning);
   if (returned !== null && isError(returned)) return returned;
   const matches = findMatches(draft, table, command);
@@ -103,10 +103,8 @@ function changeMatches(draft: Draft, table: TableState, command: UpdateWhere | D
     assert(typeof key === 'string' && old !== undefined, 'a row that the query found exists');
     const oldBytes = old.countedBytes(draft.accounting);
     const otherBytes = table.rowBytes - oldBytes;
-    if (command.type === 'UpdateWhere' && assignments !== null) {
-      const set = assign(table, assignments.value, old);
-      failure = set.ok ? updateRow(draft, table, { key, old }, set.value, command, returned) : set.error;
-    } else failure = deleteRow(draft, table, { key, old }, returned);
+    if (command.type === 'UpdateWhere') failure = updateRow(draft, table, { key, old }, command, returned);
+    else failure = deleteRow(draft, table, { key, old }, returned);
     if (failure !== undefined) break;
     bytes += oldBytes + table.rowBytes - otherBytes;
   }
@@ -121,7 +119,7 @@ function changeMatches(draft: Draft, table: TableState, command: UpdateWhere | D
 const endsEarly = (returned: ReturnedRows | null, count: number): boolean => returned?.isFull === true && count > 0;
 
 /** After a rejection, the caller must drop the draft. */
-export function applyBulkCommand(draft: Draft, command: BulkCommand): Failure {
+export function applyBulkCommand(draft: Draft, command: BulkCommand<Fields>): Failure {
   const found = draft.table(command.tenantId, command.table);
   if (found === undefined) return draft.missingTable(command.tenantId, command.table);
   const rows = command.type === 'InsertMany' ? command.rows.length : (command.limit ?? bulkRowsMax);

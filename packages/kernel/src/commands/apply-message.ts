@@ -1,39 +1,54 @@
-import { utf8Length } from '@kimberlite/base';
 import { storeChange } from '../changes/record-change.ts';
 import type { Publish, Send } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { messageBytesMax } from '../limits.ts';
 import { messageTooLarge } from '../rejections/reject-delivery.ts';
 import { tenantNotFound } from '../rejections/reject-schema.ts';
-import { zeroDigest } from '../state/digest.ts';
+import { Digest, zeroDigest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { rowSeed } from '../state/entry-digest.ts';
 import { messageColumns, messagesTable } from '../state/internal-tables.ts';
 import { RowRecord } from '../state/row-record.ts';
 import { canonicalJson } from '../values/canonical-json.ts';
+import type { Fields } from '../values/packed-fields.ts';
+import { PackedJson, writeJsonCell } from '../values/packed-json.ts';
+import { readCell } from '../values/row-view.ts';
 
 const record = new RowRecord();
+/** The seed of the hashes of the latest tenant's messages. */
+let seeded = { tenantId: 0, seed: new Digest() };
 
 /** Appends a message to the tenant's change log. The effect wakes its readers, which read it from there. */
-export function applyMessage(draft: Draft, command: Publish | Send): KernelError | undefined {
+export function applyMessage(draft: Draft, command: Publish<Fields> | Send<Fields>): KernelError | undefined {
   const { tenantId } = command;
   const { position } = draft;
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
-  const message = canonicalJson(command.message);
-  const bytes = utf8Length(message);
-  if (bytes > messageBytesMax) return messageTooLarge(bytes, messageBytesMax);
   const writer = record.begin(position, undefined);
   writer.cell(command.type === 'Publish' ? command.topic : null);
   writer.cell(command.type === 'Send' ? command.inbox : null);
-  writer.cell(message);
-  const after = record.seal(rowSeed(tenantId, messagesTable), '');
+  const { message: given } = command;
+  const at = writer.length;
+  if (given instanceof PackedJson) writeJsonCell(writer, given, given.from);
+  else writer.cell(canonicalJson(given));
+  const bytes = writer.data.getInt32(at + 1);
+  if (bytes > messageBytesMax) return messageTooLarge(bytes, messageBytesMax);
+  if (seeded.tenantId !== tenantId) seeded = { tenantId, seed: rowSeed(tenantId, messagesTable) };
+  const after = record.seal(seeded.seed, '');
   storeChange(
     draft,
     { tenantId, name: messagesTable, columns: messageColumns },
     { key: '', before: null, after, beforeHash: zeroDigest, afterHash: record.hash },
     command.type === 'Publish'
       ? { type: 'BroadcastMessage', topic: `changes/${tenantId}`, position }
-      : { type: 'SendMessage', tenantId, session: 0, inbox: command.inbox, position, notice: 'DirectMessage', message },
+      : {
+          type: 'SendMessage',
+          tenantId,
+          session: 0,
+          inbox: command.inbox,
+          position,
+          notice: 'DirectMessage',
+          message: readCell(writer, at) as string,
+        },
   );
   return undefined;
 }

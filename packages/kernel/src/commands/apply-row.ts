@@ -1,30 +1,28 @@
-import { assert, unreachable } from '@kimberlite/base';
+import { assert } from '@kimberlite/base';
 import { recordChange } from '../changes/record-change.ts';
 import type { Delete, Expiring, Increment, Insert, InsertMany, RowCommand, Update, Upsert } from '../command.ts';
 import { includes } from '../derived/background-build.ts';
 import { entryProblem, indexEntryKey, indexPartsKey, rowKey } from '../derived/index-entry.ts';
 import { moveInProjections, projectionsGrowth } from '../derived/projection.ts';
 import type { KernelError } from '../error.ts';
-import { bulkWork, keyBytesMax, overheads, rowBytesMax } from '../limits.ts';
+import { keyBytesMax, overheads, rowBytesMax } from '../limits.ts';
 import { addEntry } from '../pages/entry-map.ts';
-import type { Where } from '../query/query-types.ts';
-import { Matcher } from '../query/matcher.ts';
-import { compileWhere, decodesCells } from '../query/where-operators.ts';
-import { columnsDiffer, duplicateKey, preconditionFailed, rowNotFound, rowTooLarge } from '../rejections/reject-row.ts';
+import { duplicateKey, preconditionFailed, rowNotFound, rowTooLarge } from '../rejections/reject-row.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { expiryOf, moveExpiry } from '../state/expiry.ts';
 import { RowRecord } from '../state/row-record.ts';
 import type { TableState } from '../state/state.ts';
 import { keyNames } from '../values/columns.ts';
-import { type Fields, rowOfFields } from '../values/packed-fields.ts';
+import type { Fields } from '../values/packed-fields.ts';
 import type { RowView } from '../values/row-view.ts';
+import { shownKey, shownKeyOf } from '../values/shown-key.ts';
 import type { Row } from '../values/value.ts';
-import { assign, checkAssignments } from './assignments.ts';
-import { buildKey, buildRow, shownKey } from './build-row.ts';
-import { lacksId, noteId, withGenerated } from './generated-columns.ts';
+import { CheckedAssignments } from './assignments.ts';
+import { idOf, idProblem, lacksId, noteId } from './generated-columns.ts';
+import { guardFailure } from './guard.ts';
 import { type ReturnedRows, returnedRows } from './returning.ts';
-import { spend, workProblem } from './write-limits.ts';
+import { RowCells } from './row-cells.ts';
 
 // The commands for one row. Each finds its table and builds the new row. `writeRow` and `removeRow` then check
 // everything else before they change anything. They change the table's rows last, because that invalidates the old row's view.
@@ -36,6 +34,10 @@ type Returned = ReturnedRows | null;
 /** The new row, and the hash of the old one. */
 const record = new RowRecord();
 const oldHash = new Digest();
+/** The checked fields of the current command. */
+const keyCells = new RowCells();
+const newCells = new RowCells();
+export const assignments = new CheckedAssignments();
 
 /** Checked before any other rejection names the key, because rejections may be remembered. */
 function keyProblem(table: TableState, key: string): Failure {
@@ -163,31 +165,30 @@ function writeAndReturn(
 export function insertRow(
   draft: Draft,
   table: TableState,
-  given: Fields,
-  command: Insert<Fields> | Upsert<Fields> | InsertMany,
+  fields: Fields,
+  command: Insert<Fields> | Upsert<Fields> | InsertMany<Fields>,
   returned: Returned,
 ): Failure {
-  const complete = table.generated.length === 0 ? null : withGenerated(draft, table, rowOfFields(given));
-  if (complete?.ok === false) return complete.error;
-  const fields = complete === null ? given : complete.value;
-  record.begin(draft.position, expiryOf(draft, command));
-  const invalid = buildRow(record, table, fields, null);
+  const invalid = idProblem(table, fields) ?? newCells.fillRow(table, fields, draft.timestamp);
   if (invalid !== undefined) return invalid;
-  const key = rowKey(table, record.view());
+  newCells.write(record.begin(draft.position, expiryOf(draft, command)), table, null);
+  const row = record.view();
+  const key = rowKey(table, row);
   const tooLong = keyProblem(table, key);
   if (tooLong !== undefined) return tooLong;
   const old = table.rows.get(key) ?? null;
   const version = old?.version ?? 0;
   const isUpsert = command.type === 'Upsert';
-  if (!isUpsert && old !== null) return duplicateKey(table, shownKey(table, fields), version);
+  if (!isUpsert && old !== null) return duplicateKey(table, shownKeyOf(table, row), version);
   if (isUpsert && command.ifVersion !== undefined && command.ifVersion !== version) {
-    return preconditionFailed(table, shownKey(table, fields), command.ifVersion, version);
+    return preconditionFailed(table, shownKeyOf(table, row), command.ifVersion, version);
   }
   // `writeRow` would copy the table, and the id must be noted in that same copy.
-  const own = complete === null ? table : draft.ownTable(table);
+  const id = table.lastId === null ? undefined : idOf(table, row);
+  const own = id === undefined ? table : draft.ownTable(table);
   const failure = writeAndReturn(draft, own, key, old, returned);
   if (failure !== undefined) return failure;
-  if (complete !== null) noteId(draft, own, complete.value);
+  noteId(draft, own, id);
   if (isUpsert) draft.result = old === null ? inserted : replaced;
   return undefined;
 }
@@ -201,23 +202,25 @@ interface Existing {
   readonly old: RowView;
 }
 
+/** Updates a row by the command that `assignments` has checked. */
 export function updateRow(
   draft: Draft,
   table: TableState,
   { key, old }: Existing,
-  set: Fields,
   expiring: Expiring,
   returned: Returned,
 ): Failure {
-  record.begin(draft.position, expiryOf(draft, expiring, old.expiresAt));
-  return buildRow(record, table, set, old) ?? writeAndReturn(draft, table, key, old, returned);
+  const overflow = assignments.applyTo(table, old);
+  if (overflow !== undefined) return overflow;
+  assignments.cells.write(record.begin(draft.position, expiryOf(draft, expiring, old.expiresAt)), table, old);
+  return writeAndReturn(draft, table, key, old, returned);
 }
 
 /** Updates a row of the kernel's own, which must succeed even if the tenant or the cluster is full. */
 export function rewriteRow(draft: Draft, table: TableState, { key, old }: Existing, set: Row, expiresAt: number): void {
-  record.begin(draft.position, expiresAt);
-  const failure = buildRow(record, table, set, old) ?? writeRow(draft, table, key, old, true);
-  assert(failure === undefined, 'an internal row fits its table');
+  const invalid = newCells.fillSet(table, set);
+  newCells.write(record.begin(draft.position, expiresAt), table, old);
+  assert((invalid ?? writeRow(draft, table, key, old, true)) === undefined, 'an internal row fits its table');
 }
 
 export function deleteRow(draft: Draft, table: TableState, { key, old }: Existing, returned: Returned): Failure {
@@ -230,38 +233,14 @@ export const isError = (found: object): found is KernelError => 'code' in found;
 
 /** The key that the fields name, or why no row can have it. */
 export function checkedKey(table: TableState, fields: Fields): string | KernelError {
-  const key = buildKey(table, fields);
+  const key = keyCells.keyOf(table, fields);
   return typeof key === 'string' ? (keyProblem(table, key) ?? key) : key;
-}
-
-/** Why the row with this key does not satisfy `where`. */
-export function whereFailure(draft: Draft, table: TableState, key: Fields, row: RowView, where: Where): Failure {
-  const predicate = compileWhere(table, where, draft.version);
-  if (!predicate.ok) return predicate.error;
-  // Only protocol version 2 has conditions that read a whole value.
-  const isCostly = decodesCells(predicate.value);
-  const problem = isCostly ? workProblem(draft, 'small') : undefined;
-  if (problem !== undefined) return problem;
-  const matcher = new Matcher(predicate.value, table);
-  const isMet = matcher.matches(row);
-  if (isCostly) spend(draft, Math.ceil(matcher.cells.bytesRead * bulkWork.decodedByte));
-  if (isMet) return undefined;
-  return columnsDiffer(table, shownKey(table, key), Object.keys(where), row.version);
-}
-
-function incrementRow(draft: Draft, table: TableState, row: Existing, command: Increment, returned: Returned): Failure {
-  const assignments = checkAssignments(table, command);
-  if (!assignments.ok) return assignments.error;
-  const unmet = command.where && whereFailure(draft, table, command.key, row.old, command.where);
-  if (unmet !== undefined) return unmet;
-  const set = assign(table, assignments.value, row.old);
-  return set.ok ? updateRow(draft, table, row, set.value, command, returned) : set.error;
 }
 
 function applyToExisting(
   draft: Draft,
   table: TableState,
-  command: Update<Fields> | Delete<Fields> | Increment,
+  command: Update<Fields> | Delete<Fields> | Increment<Fields>,
   returned: Returned,
 ): Failure {
   const key = checkedKey(table, command.key);
@@ -270,22 +249,19 @@ function applyToExisting(
   if (old === undefined) return rowNotFound(table, shownKey(table, command.key));
   const { ifVersion } = command;
   if (ifVersion !== undefined && ifVersion !== old.version) {
-    return preconditionFailed(table, shownKey(table, command.key), ifVersion, old.version);
+    return preconditionFailed(table, shownKeyOf(table, old), ifVersion, old.version);
   }
-  switch (command.type) {
-    case 'Update':
-      return updateRow(draft, table, { key, old }, command.set, command, returned);
-    case 'Delete':
-      return deleteRow(draft, table, { key, old }, returned);
-    case 'Increment':
-      return incrementRow(draft, table, { key, old }, command, returned);
-    default:
-      return unreachable(command);
-  }
+  if (command.type === 'Delete') return deleteRow(draft, table, { key, old }, returned);
+  const where = command.type === 'Increment' ? command.where : undefined;
+  return (
+    assignments.check(table, command) ??
+    (where && guardFailure(draft, table, old, where)) ??
+    updateRow(draft, table, { key, old }, command, returned)
+  );
 }
 
 /** Applies one command, or returns its rejection and changes nothing. */
-export function applyRowCommand(draft: Draft, command: RowCommand<Fields> | Increment): Failure {
+export function applyRowCommand(draft: Draft, command: RowCommand<Fields> | Increment<Fields>): Failure {
   const { tenantId, table: name } = command;
   assert(tenantId !== 0, 'tenant ids start at 1');
   const table = draft.table(tenantId, name);

@@ -10,6 +10,7 @@ import { timerColumns, timersTable } from '../state/internal-tables.ts';
 import type { TableState } from '../state/state.ts';
 import { showRow } from '../values/cell.ts';
 import { keyPart } from '../values/key.ts';
+import type { Fields } from '../values/packed-fields.ts';
 import { insertRow, removeRow } from './apply-row.ts';
 import { addTable } from './apply-schema.ts';
 
@@ -37,7 +38,7 @@ export function readTimer(table: TableState | undefined, key: string): TimerRow 
 }
 
 /** Reports a misspelt table to the caller, who would not see it when the timer fires. */
-function tableProblem(draft: Draft, { tenantId, if: conditions, commands }: Schedule): Failure {
+function tableProblem(draft: Draft, { tenantId, if: conditions, commands }: Schedule<Fields>): Failure {
   for (const [list, parts] of [
     ['if', conditions],
     ['commands', commands],
@@ -51,7 +52,7 @@ function tableProblem(draft: Draft, { tenantId, if: conditions, commands }: Sche
 }
 
 /** After a rejection, the caller must drop the draft, which may have gained the table. */
-export function applySchedule(draft: Draft, command: Schedule): Failure {
+export function applySchedule(draft: Draft, command: Schedule<Fields>): Failure {
   const { tenantId, timer, at, afterMs, everyMs = null } = command;
   const { timestamp, session } = draft;
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);

@@ -63,22 +63,26 @@ export interface AppliedBatch {
 /** Runs a command that was not seen before. */
 function runFirst(draft: Draft, command: LoggedCommand): Outcome {
   draft.result = undefined;
-  const tooFast = rateProblem(draft, command);
+  const tenantId = windowTenant(command);
+  const tenant = draft.tenant(tenantId);
+  const hasRate = tenant !== undefined && tenant.rate !== null;
+  const tooFast = hasRate ? rateProblem(draft, command) : undefined;
   if (tooFast !== undefined) {
     draft.rejected++;
     return { ok: false, error: tooFast, position: draft.position };
   }
-  noteUse(draft, command);
+  noteUse(tenant);
+  const effectCount = draft.effects.length;
   const error = execute(draft, command);
   const { position, op, timestamp, result } = draft;
   if (error !== undefined) {
-    assert(!draft.emitted, 'a rejected command has no effects but its notification');
+    assert(draft.effects.length === effectCount, 'a rejected command has no effects but its notification');
     draft.rejected++;
     return { ok: false, error, position };
   }
   if (draft.timerMoved) emitTimer(draft);
-  countCommand(draft, command);
-  alertOfUse(draft, command);
+  if (hasRate) countCommand(draft, command);
+  alertOfUse(draft, command.type === 'SetQuota' ? command.tenantId : tenantId);
   draft.applied++;
   return result === undefined
     ? { ok: true, position, op, timestamp, isReplay: false }
@@ -171,45 +175,62 @@ function continueWork(draft: Draft, rowsMax: number): void {
   });
 }
 
-const notification = (entry: CommittedCommand, outcome: Outcome): Effect => ({
-  type: 'NotifyClient',
-  session: entry.session,
-  outcome,
-});
+/** Applies commands in order without modifying `state`. The result equals applying them one by one, but records are copied less often. */
+export class Batch {
+  private readonly draft: Draft;
+  private previous: Outcome | undefined;
+
+  /** `previous` is the outcome of the command before the first. */
+  constructor(state: KernelState, previous?: Outcome) {
+    this.draft = new Draft(state);
+    this.previous = previous;
+  }
+
+  /** The effects of the commands so far, without their NotifyClient. */
+  get effects(): Effect[] {
+    return this.draft.effects;
+  }
+
+  /** Never throws for a validated command: a rejection is an outcome and also consumes a position. */
+  apply(entry: CommittedCommand): Outcome {
+    const before = entry.isChained === true ? this.previous : undefined;
+    const refusal = before?.ok === false && isCrowdedOut(before.error) ? before.error : undefined;
+    this.previous = applyOne(this.draft, entry, refusal);
+    return this.previous;
+  }
+
+  /** The batch must not be used afterwards. */
+  finish(): KernelState {
+    return this.draft.finish();
+  }
+}
 
 /**
  * Applies one committed command without modifying `state`. Never throws for a validated command: a rejection is an
  * outcome and also consumes a position.
  */
 export function applyCommitted(state: KernelState, entry: CommittedCommand): Applied {
-  const draft = new Draft(state);
-  const outcome = applyOne(draft, entry);
-  const effects = draft.takeEffects(notification(entry, outcome));
-  const next = draft.finish();
+  const batch = new Batch(state);
+  const outcome = batch.apply(entry);
+  const { effects } = batch;
+  effects.push({ type: 'NotifyClient', session: entry.session, outcome });
+  const next = batch.finish();
   assert(next.position === state.position + 1, 'the position advances by one');
   return outcome.ok ? { ok: true, state: next, effects } : { ok: false, error: outcome.error, state: next, effects };
 }
 
-/**
- * Applies commands in order. The result equals applying them one by one, but each tree node is copied only once.
- * `previous` is the outcome of the command before the first.
- */
+/** Applies commands as a `Batch`, and lists the outcome and the effects of each. */
 export function applyBatch(state: KernelState, entries: readonly CommittedCommand[], previous?: Outcome): AppliedBatch {
-  const draft = new Draft(state);
-  const outcomes = new Array<Outcome>(entries.length);
-  const effects = new Array<readonly Effect[]>(entries.length);
-  for (let i = 0; i < entries.length; i++) {
-    const entry = entries[i] as CommittedCommand;
-    const before = entry.isChained === true ? (outcomes[i - 1] ?? previous) : undefined;
-    const outcome = applyOne(
-      draft,
-      entry,
-      before?.ok === false && isCrowdedOut(before.error) ? before.error : undefined,
-    );
-    outcomes[i] = outcome;
-    effects[i] = draft.takeEffects(notification(entry, outcome));
+  const batch = new Batch(state, previous);
+  const outcomes: Outcome[] = [];
+  const effects: Effect[][] = [];
+  for (const entry of entries) {
+    const outcome = batch.apply(entry);
+    outcomes.push(outcome);
+    batch.effects.push({ type: 'NotifyClient', session: entry.session, outcome });
+    effects.push(batch.effects.splice(0));
   }
-  const next = draft.finish();
+  const next = batch.finish();
   assert(next.position === state.position + entries.length, 'the position advances by one per command');
   return { state: next, outcomes, effects };
 }

@@ -1,68 +1,83 @@
-import { err, ok, type Result } from '@kimberlite/base';
 import type { Assignments } from '../command.ts';
 import type { KernelError } from '../error.ts';
-import { keyColumnAssigned, notAddable, sumOverflows, wrongDuration } from '../rejections/reject-write.ts';
 import { wrongValueType } from '../rejections/reject-row.ts';
-import { columnNotFound, jsonHasNoOrder } from '../rejections/reject-schema.ts';
+import { jsonHasNoOrder } from '../rejections/reject-schema.ts';
+import { keyColumnAssigned, notAddable, sumOverflows, wrongDuration } from '../rejections/reject-write.ts';
 import type { TableState } from '../state/state.ts';
 import { kindOf, toCell } from '../values/cell.ts';
-import { cellAt, columnNames } from '../values/columns.ts';
-import { keyPart } from '../values/key.ts';
-import { isInt64, normalInt } from '../values/text-forms.ts';
-import type { Cell, Column, ColumnType, Row, StoredRow, Value } from '../values/value.ts';
-import { fillSet } from './build-row.ts';
 import { columnRules } from '../values/column-rules.ts';
+import { cellAt } from '../values/columns.ts';
+import { keyPart } from '../values/key.ts';
+import type { Fields } from '../values/packed-fields.ts';
+import { isInt64, normalInt } from '../values/text-forms.ts';
+import type { Cell, Column, ColumnType, StoredRow } from '../values/value.ts';
+import { FieldReader, RowCells } from './row-cells.ts';
 
-// Turns the `set`, `add`, `min` and `max` of a command into the `set` of an update to one row.
-
-const operators = ['add', 'min', 'max'] as const;
-type Operator = (typeof operators)[number];
+type Failure = KernelError | undefined;
+type Operator = 'add' | 'min' | 'max';
 
 interface Operation {
-  readonly operator: Operator;
-  readonly place: number;
-  readonly operand: Cell;
+  operator: Operator;
+  place: number;
+  operand: Cell;
 }
 
-/** Assignments that were checked against a table. */
-export interface CheckedAssignments {
-  readonly set: Row;
-  readonly operations: readonly Operation[];
-}
+const operands = new FieldReader();
 
-function checkOperation(
-  table: TableState,
-  operator: Operator,
-  name: string,
-  value: Value,
-): Result<Operation, KernelError> {
-  const place = table.places.get(name);
-  if (place === undefined) return err(columnNotFound(table, name, columnNames(table)));
-  if (table.inKey[place]) return err(keyColumnAssigned(operator, name));
-  const column = table.columns[place] as Column;
-  const { addend } = columnRules[column.type];
-  if (operator === 'add' && addend === null) return err(notAddable(table, name, column.type));
-  if (column.type === 'json') return err(jsonHasNoOrder(table, name, operator));
-  const isDuration = operator === 'add' && addend === 'duration';
-  const operand = toCell(isDuration ? 'int' : column.type, value);
-  if (operand !== undefined) return ok({ operator, place, operand });
-  return err(isDuration ? wrongDuration(table, name, kindOf(value)) : wrongValueType(table, column, value));
-}
+/** The `set`, `add`, `min` and `max` of one command at a time, which give the cells of each row that it updates. */
+export class CheckedAssignments {
+  readonly cells = new RowCells();
+  /** Reused, so only the first `count` are the command's. */
+  private readonly operations: Operation[] = [];
+  private count = 0;
 
-/** Finds every mistake that does not depend on a row, so that a command is rejected even if no row matches. */
-export function checkAssignments(table: TableState, command: Assignments): Result<CheckedAssignments, KernelError> {
-  const { set = {} } = command;
-  const problem = fillSet(table, set);
-  if (problem !== undefined) return err(problem);
-  const operations: Operation[] = [];
-  for (const operator of operators) {
-    for (const [name, value] of Object.entries(command[operator] ?? {})) {
-      const operation = checkOperation(table, operator, name, value);
-      if (!operation.ok) return operation;
-      operations.push(operation.value);
-    }
+  /** Finds every mistake that does not depend on a row, so that a command is rejected even if no row matches. */
+  check(table: TableState, { set, add, min, max }: Assignments<Fields>): Failure {
+    this.count = 0;
+    return (
+      this.cells.fillSet(table, set) ??
+      (add && this.checkOperations(table, 'add', add)) ??
+      (min && this.checkOperations(table, 'min', min)) ??
+      (max && this.checkOperations(table, 'max', max))
+    );
   }
-  return ok({ set, operations });
+
+  private checkOperations(table: TableState, operator: Operator, fields: Fields): Failure {
+    const { names, places } = operands.open(table, fields);
+    for (let i = 0; i < names.length; i++) {
+      const place = places[i] as number;
+      if (place < 0) return operands.unknownColumn(table, i);
+      const column = table.columns[place] as Column;
+      const { name, type } = column;
+      if (table.inKey[place]) return keyColumnAssigned(operator, name);
+      const { addend } = columnRules[type];
+      if (operator === 'add' && addend === null) return notAddable(table, name, type);
+      if (type === 'json') return jsonHasNoOrder(table, name, operator);
+      const isDuration = operator === 'add' && addend === 'duration';
+      const value = operands.value(i);
+      const operand = toCell(isDuration ? 'int' : type, value);
+      if (operand === undefined) {
+        return isDuration ? wrongDuration(table, name, kindOf(value)) : wrongValueType(table, column, value);
+      }
+      const operation = (this.operations[this.count++] ??= { operator, place, operand });
+      operation.operator = operator;
+      operation.place = place;
+      operation.operand = operand;
+    }
+    return undefined;
+  }
+
+  /** Completes `cells` for this row. */
+  applyTo(table: TableState, row: StoredRow): Failure {
+    for (let i = 0; i < this.count; i++) {
+      const operation = this.operations[i] as Operation;
+      const { name, type } = table.columns[operation.place] as Column;
+      const cell = operate(operation, type, cellAt(table, row, operation.place));
+      if (cell === undefined) return sumOverflows(table, name, type);
+      this.cells.set(operation.place, cell);
+    }
+    return undefined;
+  }
 }
 
 /** Undefined on overflow. */
@@ -80,21 +95,4 @@ function operate({ operator, operand }: Operation, type: ColumnType, current: Ce
   if (operator === 'add') return sum(type, current as number | bigint, operand as number | bigint);
   const isLess = keyPart(type, false, operand) < keyPart(type, false, current);
   return isLess === (operator === 'min') ? operand : current;
-}
-
-/** The new values of the assigned columns of this row. */
-export function assign(
-  table: TableState,
-  { set, operations }: CheckedAssignments,
-  row: StoredRow,
-): Result<Row, KernelError> {
-  if (operations.length === 0) return ok(set);
-  const values: Record<string, Value> = Object.assign({}, set);
-  for (const operation of operations) {
-    const { name, type } = table.columns[operation.place] as Column;
-    const cell = operate(operation, type, cellAt(table, row, operation.place));
-    if (cell === undefined) return err(sumOverflows(table, name, type));
-    values[name] = cell;
-  }
-  return ok(values);
 }

@@ -1,4 +1,3 @@
-import { err, ok, type Result } from '@kimberlite/base';
 import { Prepacked } from '../codec/packed.ts';
 import type { KernelError } from '../error.ts';
 import { idsExhausted } from '../rejections/reject-write.ts';
@@ -6,9 +5,9 @@ import { Digest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { columnsPlain, digestEntity, part, tablePlain } from '../state/entry-digest.ts';
 import type { TableState } from '../state/state.ts';
-import { toCell } from '../values/cell.ts';
 import { type Fields, PackedFields } from '../values/packed-fields.ts';
-import type { Column, Row, Value } from '../values/value.ts';
+import type { RowView } from '../values/row-view.ts';
+import type { Cell, Column } from '../values/value.ts';
 
 // A table with a generated id keeps the highest id that it has ever held, given or generated, and generates the next one.
 // Generated ids stay below 2^53, so that they are always numbers. Larger ids that a client gives cannot collide with them.
@@ -22,32 +21,57 @@ export function lacksId(table: TableState, row: Fields): boolean {
   return !(row instanceof PackedFields ? row.names.includes(column.name) : Object.hasOwn(row, column.name));
 }
 
-/** The new row with the generated values of the columns that it omits. */
-export function withGenerated(draft: Draft, table: TableState, row: Row): Result<Row, KernelError> {
-  const complete: Record<string, Value> = Object.assign({}, row);
-  for (const { name, generated } of table.generated) {
-    if (Object.hasOwn(row, name)) continue;
-    const value = generated === 'now' ? draft.timestamp : (table.lastId ?? 0) + 1;
-    if (value > Number.MAX_SAFE_INTEGER) return err(idsExhausted(table, name));
-    complete[name] = value;
-  }
-  return ok(complete);
+/** Why no id can be generated for this new row. */
+export function idProblem(table: TableState, row: Fields): KernelError | undefined {
+  if ((table.lastId ?? 0) < Number.MAX_SAFE_INTEGER || !lacksId(table, row)) return undefined;
+  return idsExhausted(table, (idColumn(table) as Column).name);
 }
 
-const entity = new Digest();
-/** The counter is hashed with the table's schema, so the columns are packed only once. */
-const packedColumns = new WeakMap<readonly Column[], Prepacked>();
+/** The id of a row, if its table generates ids. */
+export function idOf(table: TableState, row: RowView): Cell | undefined {
+  const place = table.places.get(idColumn(table)?.name ?? '');
+  return place === undefined ? undefined : row.cell(place);
+}
+
+/** The hash of a table's entry in the state, which includes its counter. */
+interface Entity {
+  readonly columns: Prepacked;
+  readonly hash: Digest;
+  /** The table and counter that `hash` is of. */
+  key: string;
+  created: number;
+  lastId: number;
+}
+
+/** By a table's columns. They are packed once, and each insert starts from the hash that the one before it left. */
+const entities = new WeakMap<readonly Column[], Entity>();
+
+function entityOf(table: TableState): Entity {
+  let entity = entities.get(table.columns);
+  if (entity === undefined) {
+    entity = {
+      columns: new Prepacked(columnsPlain(table.columns)),
+      hash: new Digest(),
+      key: '',
+      created: 0,
+      lastId: 0,
+    };
+    entities.set(table.columns, entity);
+  }
+  const { key, created, lastId } = table;
+  if (entity.key !== key || entity.created !== created || entity.lastId !== lastId) {
+    digestEntity(entity.hash, part.table, key, tablePlain(table, entity.columns));
+    entity.key = key;
+    entity.created = created;
+    entity.lastId = lastId ?? 0;
+  }
+  return entity;
+}
 
 /** Raises the counter of a draft's own table to the id of a row that was just written. */
-export function noteId(draft: Draft, table: TableState, row: Row): void {
-  const column = idColumn(table);
-  const id = column && toCell('int', row[column.name] as Value);
+export function noteId(draft: Draft, table: TableState, id: Cell | undefined): void {
   if (typeof id !== 'number' || table.lastId === null || id <= table.lastId) return;
-  const columns = packedColumns.get(table.columns) ?? new Prepacked(columnsPlain(table.columns));
-  packedColumns.set(table.columns, columns);
-  digestEntity(entity, part.table, table.key, tablePlain(table, columns));
-  draft.digest.subtract(entity);
+  draft.digest.subtract(entityOf(table).hash);
   table.lastId = id;
-  digestEntity(entity, part.table, table.key, tablePlain(table, columns));
-  draft.digest.add(entity);
+  draft.digest.add(entityOf(table).hash);
 }

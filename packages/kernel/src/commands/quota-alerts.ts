@@ -1,6 +1,4 @@
-import type { LoggedCommand } from '../command.ts';
 import type { Draft } from '../state/draft.ts';
-import { windowTenant } from '../state/idempotency.ts';
 import { quotaMarkShare } from '../limits.ts';
 import { effectiveBudgetBytes, type TenantState } from '../state/state.ts';
 
@@ -31,26 +29,22 @@ interface Use {
 /** Reused by every command. */
 const before: Use = { usedBytes: 0, rows: 0, tables: 0 };
 
-const tenantOf = (draft: Draft, command: LoggedCommand) => draft.tenant(windowTenant(command));
-
 /** Call it before a command is applied. */
-export const noteUse = (draft: Draft, command: LoggedCommand): void => note(tenantOf(draft, command));
-
-function note(tenant: TenantState | undefined): void {
+export function noteUse(tenant: TenantState | undefined): void {
   before.usedBytes = tenant?.usedBytes ?? 0;
   before.rows = tenant?.rows ?? 0;
   before.tables = tenant?.tables ?? 0;
 }
 
 /** Call it after the command has been applied. */
-export function alertOfUse(draft: Draft, command: LoggedCommand): void {
-  const tenant = command.type === 'SetQuota' ? draft.tenant(command.tenantId) : tenantOf(draft, command);
+export function alertOfUse(draft: Draft, tenantId: number): void {
+  const tenant = draft.tenant(tenantId);
   if (tenant !== undefined) compare(draft, tenant, draft.session);
 }
 
 /** Runs a tenant's background work. No client is notified, because the current command may belong to another tenant. */
 export function alertOfWork(draft: Draft, tenantId: number, work: () => void): void {
-  note(draft.tenant(tenantId));
+  noteUse(draft.tenant(tenantId));
   work();
   compare(draft, draft.ownTenant(tenantId), 0);
 }

@@ -72,10 +72,14 @@ export class ReturnedRows {
 /** Null if the command returns no rows. */
 export function returnedRows(table: TableState, returning: Returning['returning']): ReturnedRows | KernelError | null {
   if (returning === undefined) return null;
-  const columns = columnNames(table);
-  const names = returning === true ? columns : returning.flatMap((name) => (name === '*' ? columns : name));
+  if (returning === true) return new ReturnedRows(columnNames(table));
+  const names = returning.includes('*')
+    ? returning.flatMap((name) => (name === '*' ? columnNames(table) : name))
+    : returning;
   const unknown = names.find((name) => !table.places.has(name) && !rowFields.includes(name));
-  return unknown === undefined ? new ReturnedRows(names) : columnNotFound(table, unknown, [...columns, ...rowFields]);
+  return unknown === undefined
+    ? new ReturnedRows(names)
+    : columnNotFound(table, unknown, [...columnNames(table), ...rowFields]);
 }
 
 /** Counts the rows of a remembered outcome, or returns why they do not fit this time. Alone, they always fit. */

@@ -1,5 +1,4 @@
 import { assert } from '@kimberlite/base';
-import type { Effect } from '../effect.ts';
 import {
   bulkWork,
   dueWork,
@@ -40,8 +39,8 @@ function nextTable(draft: Draft, tenantId: number): TableState | undefined {
   return first === undefined || first.dueAt > draft.timestamp ? undefined : draft.tables.get(first.key);
 }
 
-/** Expires the table's first row or runs its first timer. The effects move to `effects`, so that the draft can be forked again. */
-function fireFirst(draft: Draft, table: TableState, effects: Effect[]): void {
+/** Expires the table's first row or runs its first timer. */
+function fireFirst(draft: Draft, table: TableState): void {
   const key = table.expiries.ascend().value;
   const row = table.rows.get(key);
   assert(row !== undefined, 'an expiring row exists');
@@ -49,11 +48,10 @@ function fireFirst(draft: Draft, table: TableState, effects: Effect[]): void {
     if (draft.version >= fairSharesVersion) spend(draft, dueWork.expiry + rowsWork(table, 1, 0));
     removeRow(draft, table, key, row);
   }
-  for (const effect of draft.holdEffects()) effects.push(effect);
 }
 
 /** Before protocol version 3, the rows of all tenants are handled earliest first. */
-function fireInOrder(draft: Draft, effects: Effect[]): void {
+function fireInOrder(draft: Draft): void {
   for (let fired = 0; fired < expiredRowsMax; fired++) {
     const [tenantId] = dueTenants(draft, draft.timestamp, 1);
     const table = tenantId === undefined ? undefined : nextTable(draft, tenantId);
@@ -61,7 +59,7 @@ function fireInOrder(draft: Draft, effects: Effect[]): void {
     const { opWork } = spentIn(draft, draft.op).writes;
     const isFull = opWork > timersWorkMax || draft.storedChangeBytes > timersChangeBytesMax;
     if (table.name === timersTable && isFull) return;
-    fireFirst(draft, table, effects);
+    fireFirst(draft, table);
   }
 }
 
@@ -75,12 +73,12 @@ function workDone(draft: Draft): number {
  * Gives a little work to the tables that wait behind their tenant's backlog, such as its locks. Timers come last, because one
  * can cost any amount, and only if the turn has not run any.
  */
-function overtake(draft: Draft, tenantId: number, served: ReadonlySet<string>, effects: Effect[]): void {
+function overtake(draft: Draft, tenantId: number, served: ReadonlySet<string>): void {
   const serve = (key: string, workMax: number): void => {
     if (served.has(key)) return;
     const end = Math.min(workMax, workDone(draft) + overtakingWork.table);
     for (let table = dueTable(draft, key); table !== undefined && workDone(draft) < end; table = dueTable(draft, key)) {
-      fireFirst(draft, table, effects);
+      fireFirst(draft, table);
     }
   };
   const timers = namedKey(tenantId, timersTable);
@@ -92,35 +90,33 @@ function overtake(draft: Draft, tenantId: number, served: ReadonlySet<string>, e
 }
 
 /** Handles a tenant's due rows in order until it has used its share of work. The last one may go beyond it. */
-function takeTurn(draft: Draft, tenantId: number, share: number, effects: Effect[]): void {
+function takeTurn(draft: Draft, tenantId: number, share: number): void {
   const before = workDone(draft);
   const served = new Set<string>();
   let table = nextTable(draft, tenantId);
   for (; table !== undefined && workDone(draft) - before < share; table = nextTable(draft, tenantId)) {
     served.add(table.key);
-    fireFirst(draft, table, effects);
+    fireFirst(draft, table);
   }
-  if (table !== undefined) overtake(draft, tenantId, served, effects);
+  if (table !== undefined) overtake(draft, tenantId, served);
   endTurn(draft, tenantId, workDone(draft) - before, table !== undefined);
   spend(draft, dueWork.turn);
 }
 
 /** The tenants with due rows take turns, the longest waiting first. Each gets an equal share of what the op has left. */
-function fireInTurns(draft: Draft, effects: Effect[]): void {
+function fireInTurns(draft: Draft): void {
   const tenantIds = dueTenants(draft, draft.timestamp, turnsPerOpMax);
   for (const [i, tenantId] of tenantIds.entries()) {
     const left = timersWorkMax - workDone(draft);
     if (left <= 0) return;
-    takeTurn(draft, tenantId, Math.ceil(left / (tenantIds.length - i)), effects);
+    takeTurn(draft, tenantId, Math.ceil(left / (tenantIds.length - i)));
   }
 }
 
 /** Removes expired rows and runs due timers. The primary proposes the command again while any remain due. */
 export function fireTimers(draft: Draft): undefined {
-  const effects: Effect[] = [];
-  if (draft.version >= fairSharesVersion) fireInTurns(draft, effects);
-  else fireInOrder(draft, effects);
-  for (const effect of effects) draft.emit(effect);
+  if (draft.version >= fairSharesVersion) fireInTurns(draft);
+  else fireInOrder(draft);
   return undefined;
 }
 

@@ -2,8 +2,9 @@ import { assert } from '@kimberlite/base';
 import { applyBulkCommand } from './apply-bulk.ts';
 import { applyMessage } from './apply-message.ts';
 import { applyCancel, applySchedule } from './apply-schedule.ts';
-import { applyRowCommand, checkedKey, whereFailure } from './apply-row.ts';
-import { shownKey } from './build-row.ts';
+import { applyRowCommand, checkedKey } from './apply-row.ts';
+import { guardFailure } from './guard.ts';
+import { shownKey } from '../values/shown-key.ts';
 import type { CommandOf, Precondition, Transaction, TransactionPart } from '../command.ts';
 import type { Draft } from '../state/draft.ts';
 import type { KernelError } from '../error.ts';
@@ -13,11 +14,10 @@ import type { Fields } from '../values/packed-fields.ts';
 import { preconditionFailed } from '../rejections/reject-row.ts';
 import { within } from '../rejections/stored-rejection.ts';
 
-// A transaction runs on a fork of the draft, which is adopted if all commands succeed and dropped at the first
-// rejection. Commands therefore need no undo code.
+// A transaction runs under a savepoint, which its first rejection rolls back.
 
 /** Why a precondition does not hold. */
-function objection(draft: Draft, tenantId: number, condition: Precondition): KernelError | undefined {
+function objection(draft: Draft, tenantId: number, condition: Precondition<Fields>): KernelError | undefined {
   const table = draft.table(tenantId, condition.table);
   if (table === undefined) return draft.missingTable(tenantId, condition.table);
   const key = checkedKey(table, condition.key);
@@ -31,7 +31,7 @@ function objection(draft: Draft, tenantId: number, condition: Precondition): Ker
   }
   if (where === undefined) return undefined;
   assert(row !== undefined, 'validation rejects where combined with exists: false');
-  return whereFailure(draft, table, condition.key, row, where);
+  return guardFailure(draft, table, row, where);
 }
 
 /** Applies a command, or returns its rejection. */
@@ -40,11 +40,11 @@ export type Handler<C> = (draft: Draft, command: C) => KernelError | undefined;
 interface PartHandler<C> {
   readonly apply: Handler<C>;
   /** Whether it can reject the command after it has changed the draft. */
-  readonly needsFork: boolean;
+  readonly needsSavepoint: boolean;
 }
 
-const rowHandler = { apply: applyRowCommand, needsFork: false };
-const bulkHandler = { apply: applyBulkCommand, needsFork: true };
+const rowHandler = { apply: applyRowCommand, needsSavepoint: false };
+const bulkHandler = { apply: applyBulkCommand, needsSavepoint: true };
 
 const partHandlers: { readonly [Type in TransactionPart['type']]: PartHandler<CommandOf<Type>> } = {
   Insert: rowHandler,
@@ -55,23 +55,18 @@ const partHandlers: { readonly [Type in TransactionPart['type']]: PartHandler<Co
   InsertMany: bulkHandler,
   UpdateWhere: bulkHandler,
   DeleteWhere: bulkHandler,
-  Publish: { apply: applyMessage, needsFork: false },
-  Send: { apply: applyMessage, needsFork: false },
-  Schedule: { apply: applySchedule, needsFork: true },
-  Cancel: { apply: applyCancel, needsFork: false },
+  Publish: { apply: applyMessage, needsSavepoint: false },
+  Send: { apply: applyMessage, needsSavepoint: false },
+  Schedule: { apply: applySchedule, needsSavepoint: true },
+  Cancel: { apply: applyCancel, needsSavepoint: false },
 };
 
 const handlerOf = (command: TransactionPart<Fields>) => partHandlers[command.type] as PartHandler<typeof command>;
 
 /** Applies a command that a transaction could hold, outside a transaction. */
 export function applyAlone(draft: Draft, command: TransactionPart<Fields>): KernelError | undefined {
-  const { apply, needsFork } = handlerOf(command);
-  if (!needsFork) return apply(draft, command);
-  const fork = draft.fork();
-  const problem = apply(fork, command);
-  if (problem === undefined) draft.become(fork);
-  else draft.drop(fork);
-  return problem;
+  const { apply, needsSavepoint } = handlerOf(command);
+  return needsSavepoint ? draft.atomically(apply, command) : apply(draft, command);
 }
 
 export function applyTransaction(draft: Draft, command: Transaction<Fields>): KernelError | undefined {
@@ -82,24 +77,23 @@ export function applyTransaction(draft: Draft, command: Transaction<Fields>): Ke
     'a transaction has a bounded number of commands',
   );
   for (let i = 0; i < conditions.length; i++) {
-    const problem = objection(draft, tenantId, conditions[i] as Precondition);
+    const problem = objection(draft, tenantId, conditions[i] as Precondition<Fields>);
     if (problem !== undefined) return within(`if[${i}]`, problem);
   }
-  // A rejected write to one row has changed nothing, so it needs no fork if it is alone.
-  const fork = commands.length === 1 && !commands.some((part) => handlerOf(part).needsFork) ? draft : draft.fork();
-  const results: (CommandResult | null)[] = [];
+  const isSimple = commands.length === 1 && !handlerOf(commands[0] as TransactionPart<Fields>).needsSavepoint;
+  return isSimple ? applyParts(draft, command) : draft.atomically(applyParts, command);
+}
+
+function applyParts(draft: Draft, { tenantId, commands }: Transaction<Fields>): KernelError | undefined {
+  const results = new Array<CommandResult | null>(commands.length);
   for (let i = 0; i < commands.length; i++) {
     const each = commands[i] as TransactionPart<Fields>;
     assert(each.tenantId === tenantId, 'a transaction is about one tenant');
-    const problem = handlerOf(each).apply(fork, each);
-    if (problem !== undefined) {
-      if (fork !== draft) draft.drop(fork);
-      return within(`commands[${i}]`, problem);
-    }
-    results.push(fork.result ?? null);
-    fork.result = undefined;
+    const problem = handlerOf(each).apply(draft, each);
+    if (problem !== undefined) return within(`commands[${i}]`, problem);
+    results[i] = draft.result ?? null;
+    draft.result = undefined;
   }
-  fork.result = { results };
-  if (fork !== draft) draft.become(fork);
+  draft.result = { results };
   return undefined;
 }

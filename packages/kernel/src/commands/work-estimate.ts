@@ -93,7 +93,7 @@ export class WorkEstimate {
     this.work += table === undefined ? rows * bulkWork.row : writeWork(table, rows);
   }
 
-  private addMatches(command: UpdateWhere | DeleteWhere): void {
+  private addMatches(command: UpdateWhere<Fields> | DeleteWhere): void {
     const table = this.table(command);
     this.addRows(table, Math.min(this.addSearch(table, command), command.limit ?? bulkRowsMax));
   }

@@ -28,6 +28,11 @@ function spentNow(draft: Draft): WritesSpent {
   };
 }
 
+function setWrites(draft: Draft, writes: WritesSpent): void {
+  const { op, examined, answerBytes, filled, reclaimed, changeBytes, tenantId, isRenewed } = spentIn(draft, draft.op);
+  draft.spent = { op, examined, answerBytes, filled, reclaimed, changeBytes, writes, tenantId, isRenewed };
+}
+
 /** The state in which a request starts. Each has a reply of its own, even if its session has several requests in one op. */
 export function beforeRequest(state: KernelState): KernelState {
   const { spent } = state;
@@ -38,7 +43,7 @@ export function beforeRequest(state: KernelState): KernelState {
 /** Resets the counts of a command and its reply. Timers that fire together share a position, but each has its own limits. */
 export function beginCommand(draft: Draft): void {
   const writes = { ...spentNow(draft), sessionBytes: 0, commandWork: 0, commandBytes: 0, commandSurcharge: 0 };
-  draft.spent = { ...spentIn(draft, draft.op), writes };
+  setWrites(draft, writes);
 }
 
 /**
@@ -69,7 +74,7 @@ export function surcharge(draft: Draft, work: number): void {
     opSurcharge: before.opSurcharge + work,
     commandSurcharge: before.commandSurcharge + work,
   };
-  draft.spent = { ...spentIn(draft, draft.op), writes };
+  setWrites(draft, writes);
 }
 
 export function spend(draft: Draft, work: number, returnedBytes = 0): void {
@@ -85,7 +90,7 @@ export function spend(draft: Draft, work: number, returnedBytes = 0): void {
     opSurcharge: before.opSurcharge,
     commandSurcharge: before.commandSurcharge,
   };
-  draft.spent = { ...spentIn(draft, draft.op), writes };
+  setWrites(draft, writes);
 }
 
 /** Why a command for several rows, or a costly guard, cannot start. Small ones have a reserve that large ones cannot use. */

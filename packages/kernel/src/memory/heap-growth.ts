@@ -2,7 +2,7 @@ import { compileGrouping } from '../derived/aggregate.ts';
 import { toCell } from '../values/cell.ts';
 import { cellAt } from '../values/columns.ts';
 import { addsData, type CommandWith } from '../command-definitions.ts';
-import type { ClientCommand, Increment, Update, UpdateWhere, WriteCommand } from '../command.ts';
+import type { Assignments, ClientCommand, Increment, Update, UpdateWhere, WriteCommand } from '../command.ts';
 import { groupHeapBytes, projectionHeapBytes } from './heap-estimate.ts';
 import { windowTenant } from '../state/idempotency.ts';
 import { findOutcome } from '../state/idempotency-window.ts';
@@ -59,7 +59,7 @@ export function heapGrowthBytes(state: KernelState, command: ClientCommand): num
 }
 
 /** The most rows that the command can update. At least one, since earlier commands may be about to insert some. */
-export const matchesMax = (state: KernelState, command: UpdateWhere): number =>
+export const matchesMax = (state: KernelState, command: UpdateWhere<Fields>): number =>
   Math.min(command.limit ?? bulkRowsMax, Math.max(1, tableOf(state, command)?.rows.size ?? 0));
 
 function rowGrowthBytes(state: KernelState, command: WriteCommand<Fields>): number {
@@ -86,15 +86,15 @@ export function keepsSize(state: KernelState, command: ClientCommand): boolean {
   return (command.type === 'Update' || command.type === 'Increment') && updateKeepsSize(state, command);
 }
 
-function updateKeepsSize(state: KernelState, update: Update<Fields> | Increment): boolean {
+function updateKeepsSize(state: KernelState, update: Update<Fields> | Increment<Fields>): boolean {
   const found = findPackedRow(state, update.tenantId, update.table, update.key);
   if (found === undefined) return false;
   const { table, row } = found;
   // The kernel answers RowNotFound, by which a client learns that it has lost its lock.
   if (row === null) return true;
   let growth = 0;
-  const values = update.type === 'Update' ? rowOfFields(update.set) : { ...update.set, ...update.min, ...update.max };
-  for (const [name, value] of Object.entries(values)) {
+  const { set, min, max }: Assignments<Fields> = update;
+  for (const [name, value] of [set, min, max].flatMap((fields) => Object.entries(rowOfFields(fields ?? {})))) {
     const place = table.places.get(name);
     if (place === undefined) continue;
     const cell = value === null ? null : toCell((table.columns[place] as Column).type, value);

@@ -49,6 +49,12 @@ export class Cells {
     }
   }
 
+  /** Releases the memory of the loaded row. */
+  unload(): void {
+    this.memory = repacked;
+    this.data = repacked.data;
+  }
+
   load(row: StoredRow): void {
     if (row instanceof RowView) this.loadValue(row.memory, row.from);
     else this.repack(row);

@@ -62,7 +62,10 @@ function* answerRows(state: QueryState, source: Source, asked: Query): Steps<Ans
     effort.work += lookupWork;
     return row;
   };
-  const plan = { ...describeRoute(route), sorted: route.orderedColumns < order.length, examined: effort.examined };
+  const plan = Object.assign(describeRoute(route), {
+    sorted: route.orderedColumns < order.length,
+    examined: effort.examined,
+  });
   return yield* answerFrom(state, prepared.value, sink, fetch, plan);
 }
 
@@ -111,7 +114,10 @@ function* answerGroups(state: QueryState, source: Source, asked: Query): Steps<A
     if (effort.isOverMemory) return err(queryTooLarge(table, queryMemoryBytesMax));
     if (effort.isDue) yield;
   }
-  const plan = { ...describeRoute(route), sorted: asked.orderBy !== undefined, examined: effort.examined + size };
+  const plan = Object.assign(describeRoute(route), {
+    sorted: asked.orderBy !== undefined,
+    examined: effort.examined + size,
+  });
   return yield* answerFrom(state, prepared.value, selection, (key) => row(Number(key)), plan);
 }
 

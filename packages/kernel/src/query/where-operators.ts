@@ -167,16 +167,18 @@ function compileOperator(target: Target, operator: Operator, value: unknown): Co
   return compileComparison(target, operator, value as Value);
 }
 
-function compileColumn(table: Readable, name: string, given: unknown, version: number): readonly Compiled[] {
+function compileColumn(table: Readable, name: string, given: unknown, version: number, parts: Compiled[]): void {
   const own = table.places.get(name);
   const path = own !== undefined ? { place: own, steps: [] } : version > 1 ? parsePath(table, name) : undefined;
-  if (path === undefined) return [err(columnNotFound(table, name, columnNames(table)))];
+  if (path === undefined) return void parts.push(err(columnNotFound(table, name, columnNames(table))));
   const { place, steps } = path;
   // Validation accepts an object here only if it consists of operators.
-  const { ignoreCase, ...operators } = isRecord(given) ? given : { eq: given, ignoreCase: false };
+  const operators = isRecord(given) ? given : { eq: given };
   const column = table.columns[place] as Column;
-  const target: Target = { table, place, column, steps, ignoreCase: ignoreCase === true, version };
-  return Object.entries(operators).map(([operator, value]) => compileOperator(target, operator as Operator, value));
+  const target: Target = { table, place, column, steps, ignoreCase: operators['ignoreCase'] === true, version };
+  for (const operator of Object.keys(operators)) {
+    if (operator !== 'ignoreCase') parts.push(compileOperator(target, operator as Operator, operators[operator]));
+  }
 }
 
 const isEmpty = (where: Where): boolean => Object.keys(where).length === 0;
@@ -200,9 +202,12 @@ function groupOf(kind: Group['kind'], compiled: readonly Compiled[]): Compiled {
 /** Compiles a validated `where` by the rules of a protocol version. Validation has bounded its depth and size. */
 export function compileWhere(table: Readable, where: Where, version: number = protocolVersion): Compiled {
   const nested = (item: Where): Compiled => compileWhere(table, item, version);
-  const parts = Object.entries(where).flatMap(([name, member]) => {
-    if (name === 'and' || name === 'or') return groupOf(name, withoutRepeatedEmpty(member as Where[]).map(nested));
-    return name === 'not' ? groupOf(name, [nested(member as Where)]) : compileColumn(table, name, member, version);
-  });
+  const parts: Compiled[] = [];
+  for (const name of Object.keys(where)) {
+    const member = where[name];
+    if (name === 'and' || name === 'or') parts.push(groupOf(name, withoutRepeatedEmpty(member as Where[]).map(nested)));
+    else if (name === 'not') parts.push(groupOf(name, [nested(member as Where)]));
+    else compileColumn(table, name, member, version, parts);
+  }
   return groupOf('and', parts);
 }

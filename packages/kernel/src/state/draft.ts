@@ -31,7 +31,7 @@ import {
  * private to the draft, so later changes are made in place.
  */
 export class Draft {
-  readonly edit: Edit;
+  edit: Edit;
   position: number;
   op: number;
   timestamp: number;
@@ -55,7 +55,7 @@ export class Draft {
   changes: OrderedMap<ChangeLog>;
   changeBytes: number;
   work: OrderedMap<Unfinished>;
-  readonly digest: Digest;
+  digest: Digest;
   applied: number;
   rejected: number;
   replayed: number;
@@ -71,9 +71,8 @@ export class Draft {
   private lastTenant: TenantState | undefined;
   /** The change log that was written last. */
   lastLog: ChangeLog | undefined;
-  /** Effects of the command being applied. Nearly all have at most one, which needs no list of its own. */
-  private firstEffect: Effect | undefined;
-  private moreEffects: Effect[] | undefined;
+  /** The effects of all commands so far, in order. */
+  readonly effects: Effect[] = [];
 
   constructor(state: KernelState) {
     this.edit = newEdit(state.branch);
@@ -108,8 +107,6 @@ export class Draft {
     this.lastTable = undefined;
     this.lastTenant = undefined;
     this.lastLog = undefined;
-    this.firstEffect = undefined;
-    this.moreEffects = undefined;
     this.setOpChangeBytes(state.spent.op === state.op ? state.spent.changeBytes : 0);
   }
 
@@ -140,32 +137,7 @@ export class Draft {
 
   /** Adds an effect of the command being applied. */
   emit(effect: Effect): void {
-    if (this.firstEffect === undefined) this.firstEffect = effect;
-    else if (this.moreEffects === undefined) this.moreEffects = [effect];
-    else this.moreEffects.push(effect);
-  }
-
-  /** Whether the command being applied has had effects. */
-  get emitted(): boolean {
-    return this.firstEffect !== undefined;
-  }
-
-  /** Removes and returns the effects so far, so that the draft can be forked. The caller emits them again. */
-  holdEffects(): readonly Effect[] {
-    const { firstEffect: first, moreEffects: more = [] } = this;
-    this.firstEffect = undefined;
-    this.moreEffects = undefined;
-    return first === undefined ? more : [first, ...more];
-  }
-
-  /** Removes and returns the effects of the command just applied, with the notification of its client last. */
-  takeEffects(notification: Effect): readonly Effect[] {
-    const { firstEffect: first, moreEffects: more } = this;
-    if (first === undefined) return [notification];
-    this.firstEffect = undefined;
-    if (more === undefined) return [first, notification];
-    this.moreEffects = undefined;
-    return [first, ...more, notification];
+    this.effects.push(effect);
   }
 
   /** The finished state. The draft, and with it the edit token, must not be used afterwards. */
@@ -232,29 +204,29 @@ export class Draft {
   }
 
   /**
-   * Starts a tentative draft from this one. It has its own edit token, so it does not change this draft's records. Keep
-   * it with `become`, or discard it with `drop`.
+   * Runs `apply`, and undoes all that it changed if it returns a rejection. The work that it did still counts. The savepoint
+   * is a new edit token, so that records and maps keep their earlier versions, and no command needs code to undo itself.
    */
-  fork(): Draft {
-    assert(!this.emitted, 'a draft is forked before it emits effects');
-    const fork = new Draft(this.soFar());
-    fork.version = this.version;
-    fork.session = this.session;
-    return fork;
-  }
-
-  /** Adopts a fork's state, effects and result. The fork must not be used afterwards. */
-  become(fork: Draft): void {
-    assert(fork.position === this.position, 'a fork is of the same command');
-    endEdit(this.edit);
-    Object.assign(this, fork);
-  }
-
-  /** Discards a fork. The work that it did still counts. */
-  drop(fork: Draft): void {
-    dropEdit(fork.edit);
-    this.spent = fork.spent;
-    this.setOpChangeBytes(fork.opChangeBytes);
+  atomically<C>(apply: (draft: Draft, command: C) => KernelError | undefined, command: C): KernelError | undefined {
+    const { edit, timerMoved, result } = this;
+    const effectCount = this.effects.length;
+    const saved = this.soFar();
+    this.edit = newEdit(edit.branch);
+    this.edit.copiesPages = edit.copiesPages;
+    this.digest = saved.digest.copy();
+    this.timerMoved = false;
+    this.result = undefined;
+    const problem = apply(this, command);
+    if (problem === undefined) {
+      endEdit(edit);
+      return undefined;
+    }
+    dropEdit(this.edit);
+    const { spent, opChangeBytes, version, session, effects } = this;
+    Object.assign(this, new Draft(saved), { edit, timerMoved, result, spent, version, session, effects });
+    this.setOpChangeBytes(opChangeBytes);
+    effects.length = effectCount;
+    return problem;
   }
 
   /** The table, copied first unless this draft owns it. */

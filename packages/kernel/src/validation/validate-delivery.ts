@@ -40,7 +40,7 @@ type Timing = { -readonly [K in 'timer' | 'at' | 'afterMs' | 'everyMs' | 'ifNotE
 };
 
 /** Microseconds: 1973. A time in milliseconds or seconds is far below it, and would fire at once. */
-const atMin = 100_000_000_000_000;
+export const atMin = 100_000_000_000_000;
 
 /** Checks the members of a Schedule other than its transaction. */
 export function checkTiming(value: Unknowns): Result<Timing, KernelError> {

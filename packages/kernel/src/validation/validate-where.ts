@@ -23,7 +23,7 @@ export interface Allowance {
 const pathLengthMax = 1_024;
 
 /** Characters that `contains` searches for. A search for a longer text can take quadratic time. */
-const containsLengthMax = 256;
+export const containsLengthMax = 256;
 /** The number of conditions that a `contains` counts as, because it reads the whole value. */
 const containsWeight = 4;
 

@@ -1,9 +1,33 @@
-import { assert } from '@kimberlite/base';
-import { cellEnd, PackedReader, type PackedWriter, SelfPacking, tags } from '../codec/packed.ts';
-import type { Row, Value } from './value.ts';
+import { decodeUtf8 } from '@kimberlite/base';
+import { cellEnd, int64At, type PackedWriter, SelfPacking, tags } from '../codec/packed.ts';
+import { type Packed, readCell } from './row-view.ts';
+import type { Column, Row, Value } from './value.ts';
+
+/** The column names that the calls of one shape share, and their places in the table that such a call last wrote to. */
+export class ColumnList {
+  readonly names: readonly string[];
+  private columns: readonly Column[] | null = null;
+  private places: readonly number[] = [];
+
+  constructor(names: readonly string[]) {
+    this.names = names;
+  }
+
+  /** The place of each name, or -1. A table gets a new list of columns whenever it is altered. */
+  placesIn(table: {
+    readonly columns: readonly Column[];
+    readonly places: ReadonlyMap<string, number>;
+  }): readonly number[] {
+    if (this.columns !== table.columns) {
+      this.columns = table.columns;
+      this.places = this.names.map((name) => table.places.get(name) ?? -1);
+    }
+    return this.places;
+  }
+}
 
 /**
- * The `row`, `key` or `set` of a command, left in the request that carried it: one packed value per name, in the order of
+ * A row, key or assignment of a command, left in the request that carried it: one packed value per name, in the order of
  * the names. The decoder must have validated the names and values as `checkRow` does.
  */
 export class PackedFields extends SelfPacking {
@@ -13,29 +37,36 @@ export class PackedFields extends SelfPacking {
   /** A view with the same offsets as `bytes`. */
   readonly data: DataView;
   readonly from: number;
+  readonly list: ColumnList | null;
 
-  constructor(names: readonly string[], bytes: Uint8Array, data: DataView, from: number) {
+  constructor(
+    names: readonly string[],
+    bytes: Uint8Array,
+    data: DataView,
+    from: number,
+    list: ColumnList | null = null,
+  ) {
     super();
     this.names = names;
     this.bytes = bytes;
     this.data = data;
     this.from = from;
+    this.list = list;
   }
 
   /** Writes what packing the decoded row would, so that a command's hash does not depend on how it was sent. */
   packInto(writer: PackedWriter): void {
     const { names, data } = this;
     const offsets = [this.from];
-    for (let i = 0; i < names.length; i++) {
-      const at = offsets[i] as number;
-      if (data.getUint8(at) >= tags.list) return writer.plain(rowOfFields(this));
-      offsets.push(cellEnd(data, at));
-    }
+    for (let i = 0; i < names.length; i++) offsets.push(packedEnd(data, offsets[i] as number));
     writer.u8(tags.record);
     writer.u32(names.length);
     for (const i of sortedOrder(names)) {
+      const at = offsets[i] as number;
+      const isSmallBigint = data.getUint8(at) === tags.smallBigint;
       writer.text(names[i] as string);
-      writer.range(data, offsets[i] as number, offsets[i + 1] as number);
+      if (isSmallBigint) writer.u8(tags.safeInt);
+      writer.range(data, isSmallBigint ? at + 1 : at, offsets[i + 1] as number);
     }
   }
 }
@@ -52,15 +83,58 @@ function sortedOrder(names: readonly string[]): readonly number[] {
   return order;
 }
 
+/** The offset after the valid value of a call at `at`. */
+export function packedEnd(data: DataView, at: number): number {
+  const tag = data.getUint8(at);
+  if (tag < tags.list) return cellEnd(data, at);
+  if (tag === tags.smallBigint) return at + 9;
+  let end = at + 5;
+  for (let left = data.getInt32(at + 1); left > 0; left--) {
+    end = packedEnd(data, tag === tags.record ? end + 4 + data.getInt32(end) : end);
+  }
+  return end;
+}
+
+/** Where `readNext` continues. */
+let nextAt = 0;
+
+function readNext(packed: Packed): Value {
+  const { data } = packed;
+  const at = nextAt;
+  const tag = data.getUint8(at);
+  if (tag < tags.list || tag === tags.smallBigint) {
+    nextAt = packedEnd(data, at);
+    return tag === tags.smallBigint ? BigInt(int64At(data, at + 1)) : readCell(packed, at);
+  }
+  nextAt += 5;
+  const count = data.getInt32(at + 1);
+  if (tag === tags.list) {
+    const list: Value[] = [];
+    for (let i = 0; i < count; i++) list.push(readNext(packed));
+    return list as Value;
+  }
+  const record: Record<string, Value> = {};
+  for (let i = 0; i < count; i++) {
+    const from = nextAt + 4;
+    nextAt = from + data.getInt32(nextAt);
+    record[decodeUtf8(packed.bytes, from, nextAt) as string] = readNext(packed);
+  }
+  return record as Value;
+}
+
+/** Decodes the valid value of a call at `at`. Bytes are copied. */
+export function packedValue(packed: Packed, at: number): Value {
+  nextAt = at;
+  return readNext(packed);
+}
+
 export type Fields = Row | PackedFields;
 
 /** The fields as an object. */
 export function rowOfFields(fields: Fields): Row {
   if (!(fields instanceof PackedFields)) return fields;
-  const reader = new PackedReader(fields.bytes);
-  reader.at = fields.from;
   const row: Record<string, Value> = {};
-  for (const name of fields.names) row[name] = reader.plain() as Value;
-  assert(!reader.failed, 'packed fields were validated');
+  nextAt = fields.from;
+  for (const name of fields.names) row[name] = readNext(fields);
   return row;
 }

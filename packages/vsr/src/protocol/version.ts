@@ -38,6 +38,8 @@ export const features = {
   'chained-commands': 3,
   /** The default retention grows with the load and the data, and the primary reclaims history when memory is short. */
   'elastic-history': 3,
+  /** Any data command may be sent as a shape and packed values, and a run of outcomes may then hold transactions. */
+  'shaped-calls': 3,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

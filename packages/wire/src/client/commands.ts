@@ -14,13 +14,12 @@ import {
   type KernelError,
   type LoggedCommand,
   type Query,
-  type RowCommand,
-  rowOfFields,
-  type Fields,
+  plainCommand,
   validate,
 } from '@kimberlite/kernel';
 import { queryOfGet, readCompactGet } from '../compact/key-query.ts';
 import { joinCompactBody, msgpackItemBytes, readCompactBody, Unvalidated } from '../compact/request-body.ts';
+import { expandedBytes, isShaped } from '../compact/shaped-calls.ts';
 import { isCompact } from '../compact/shapes.ts';
 import { pack, unpack, unpackViews } from '../encoding/msgpack.ts';
 import { type WireError, wireError } from '../wire-error.ts';
@@ -32,7 +31,8 @@ import { type WireError, wireError } from '../wire-error.ts';
 export const batchOverheadBytes = 3;
 
 /** An upper bound on what a command adds to a body in which any command is compact. */
-export const compactItemBytesMax = (packed: Uint8Array): number => packed.length + msgpackItemBytes;
+export const compactItemBytesMax = (packed: Uint8Array): number =>
+  (isShaped(packed) ? expandedBytes(packed) : packed.length) + msgpackItemBytes;
 
 /** The first protocol version under which a cluster accepts compact calls. */
 export const compactCallsVersion = 2;
@@ -82,15 +82,11 @@ export interface Body<C> {
 }
 
 /** A command in a request. A compact one is already validated. */
-export type BodyCommand = RowCommand<Fields> | Unvalidated;
+export type BodyCommand = ClientCommand | Unvalidated;
 
 /** The command as MessagePack would have delivered it. */
-function asPlain(command: BodyCommand): unknown {
-  if (command instanceof Unvalidated) return unchained(command);
-  if (command.type === 'Update') return { ...command, key: rowOfFields(command.key), set: rowOfFields(command.set) };
-  if (command.type === 'Delete') return { ...command, key: rowOfFields(command.key) };
-  return { ...command, row: rowOfFields(command.row) };
-}
+const asPlain = (command: BodyCommand): unknown =>
+  command instanceof Unvalidated ? unchained(command) : plainCommand(command);
 
 /**
  * Decodes a request body of either form into unvalidated plain commands. Byte strings may be views of the body.
@@ -105,11 +101,15 @@ export function decodeCommands(body: Uint8Array): Result<readonly unknown[], Wir
  * Without `allowsCompact`, a compact body is malformed MessagePack, as it is to a release of protocol version 1. That version
  * hashes these messages, and those of `unpackViews`, if such a body reaches the log.
  */
-export function decodeBody(body: Uint8Array, allowsCompact: boolean): Result<Body<BodyCommand>, WireError> {
+export function decodeBody(
+  body: Uint8Array,
+  allowsCompact: boolean,
+  allowsShapes = allowsCompact,
+): Result<Body<BodyCommand>, WireError> {
   if (body.length > requestBodyBytesMax) {
     return wireError('too-large', `a request body of ${body.length} bytes; at most ${requestBodyBytesMax} are allowed`);
   }
-  if (allowsCompact && isCompact(body)) return readCompactBody(body);
+  if (allowsCompact && isCompact(body)) return readCompactBody(body, allowsShapes);
   const unpacked = unpackViews(body);
   if (!unpacked.ok) return unpacked;
   const { value, heapBytes } = unpacked.value;

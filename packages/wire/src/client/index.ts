@@ -1,5 +1,5 @@
 // `@kimberlite/wire/client`: what the SDK needs. Nothing reachable from here may load vsr.
-export { validate, validateChangeFilter, validateQuery, withSqlNulls } from '@kimberlite/kernel';
+export { shapesVersion, validate, validateChangeFilter, validateQuery, withSqlNulls } from '@kimberlite/kernel';
 export { decodeQueryAnswer, type TypedAnswer } from './answers.ts';
 export { decodeChanges, encodeChangeFilter, type WatchedChange } from './changes.ts';
 export { type ClientCodec, createClientCodec } from './client-codec.ts';
@@ -9,6 +9,7 @@ export { clusterHealth } from './cluster-health.ts';
 export { encodeCompactCommand, encodeCompactGet } from '../compact/encode-calls.ts';
 export { keyQuery } from '../compact/key-query.ts';
 export { machineCallEncoder } from '../compact/machine-calls.ts';
+export { encodeShapedCommand } from '../compact/shaped-calls.ts';
 export { isCompact } from '../compact/shapes.ts';
 export {
   batchOverheadBytes,

@@ -1,31 +1,44 @@
 import { commandsPerRequestMax, isNatural } from '@kimberlite/base';
-import type { Outcome } from '@kimberlite/kernel';
+import type { CommandResult, Outcome } from '@kimberlite/kernel';
 import { packStable } from '../encoding/stable-msgpack.ts';
 
 // The reply to a compact request whose commands all succeeded for the first time, with no result but an Upsert's. It is the
-// MessagePack list [first position, op, timestamp, a result byte per command]. A machine's reply without rejections has one
+// MessagePack list [first position, op, timestamp, a result byte per command]. In reply to shaped calls, a transaction has
+// the byte `transaction`, the number of its commands less one, and a byte for each of them. A machine's reply without rejections has one
 // text in place of the bytes, with a line for each call: the result's JSON, or `!` and the error's. Any other reply is a list of lists.
 
 const noResult = 0;
 const replaced = 1;
 const inserted = 2;
+const transaction = 3;
+
+/** Undefined if a run cannot hold the result. */
+function codeOf(result: CommandResult | null | undefined): number | undefined {
+  if (result === undefined || result === null) return noResult;
+  if (!('inserted' in result) || 'row' in result) return undefined;
+  return result.inserted ? inserted : replaced;
+}
 
 /** Null if the outcomes are not such a run. */
-export function encodeOutcomeRun(outcomes: readonly Outcome[]): Uint8Array | null {
+export function encodeOutcomeRun(outcomes: readonly Outcome[], takesTransactions = false): Uint8Array | null {
   const [first] = outcomes;
   if (first?.ok !== true) return null;
   const { position, op, timestamp } = first;
-  const results = new Uint8Array(outcomes.length);
+  const codes: (number | undefined)[] = [];
   for (let i = 0; i < outcomes.length; i++) {
     const outcome = outcomes[i] as Outcome;
     if (!outcome.ok || outcome.isReplay || outcome.position !== position + i) return null;
     const { result } = outcome;
-    if (result === undefined) continue;
-    if (!('inserted' in result) || 'row' in result) return null;
-    results[i] = result.inserted ? inserted : replaced;
+    if (takesTransactions && result !== undefined && 'results' in result) {
+      codes.push(transaction, result.results.length - 1);
+      for (const part of result.results) codes.push(codeOf(part));
+    } else codes.push(codeOf(result));
   }
-  return packStable([position, op, timestamp, results]);
+  return codes.includes(undefined) ? null : packStable([position, op, timestamp, new Uint8Array(codes as number[])]);
 }
+
+const resultOfCode = (code: number): CommandResult | null =>
+  code === noResult ? null : { inserted: code === inserted };
 
 const resultOfLine = (line: string): object =>
   line[0] === '!' ? { error: line.slice(1) || null } : { json: line || null };
@@ -44,16 +57,26 @@ export function outcomesOfRun(fields: readonly unknown[]): readonly Outcome[] | 
       result: resultOfLine(line) as never,
     }));
   }
-  if (!(results instanceof Uint8Array) || results.length > commandsPerRequestMax) return null;
+  if (!(results instanceof Uint8Array)) return null;
   const outcomes: Outcome[] = [];
-  for (let i = 0; i < results.length; i++) {
-    const code = results[i] as number;
-    const position = first + i;
-    if (code > inserted) return null;
+  for (let at = 0; at < results.length; ) {
+    const position = first + outcomes.length;
+    const code = results[at++] as number;
+    if (code > transaction || outcomes.length === commandsPerRequestMax) return null;
+    let result = resultOfCode(code);
+    if (code === transaction) {
+      const parts: (CommandResult | null)[] = [];
+      for (let left = results[at++] ?? 0; left >= 0; left--) {
+        const part = results[at++] ?? transaction;
+        if (part >= transaction) return null;
+        parts.push(resultOfCode(part));
+      }
+      result = { results: parts };
+    }
     outcomes.push(
-      code === noResult
+      result === null
         ? { ok: true, position, op, timestamp, isReplay: false }
-        : { ok: true, position, op, timestamp, isReplay: false, result: { inserted: code === inserted } },
+        : { ok: true, position, op, timestamp, isReplay: false, result },
     );
   }
   return outcomes;

@@ -1,21 +1,33 @@
 import { commandsPerRequestMax, ok, type Result } from '@kimberlite/base';
-import { type Fields, PackedFields, type RowCommand } from '@kimberlite/kernel';
+import {
+  CallReader,
+  type ClientCommand,
+  type Fields,
+  PackedFields,
+  type PreparedShape,
+  type RowCommand,
+} from '@kimberlite/kernel';
 import { unpackViews } from '../encoding/msgpack.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 import { ByteReader } from './byte-reader.ts';
 import { checkCells } from './cells.ts';
 import { readRowOptions } from './row-options.ts';
+import { headingId, isShaped, readShapes, shapedHeadingAt, shapedTag, shapedValuesAt } from './shaped-calls.ts';
 import { compactMarker, type Heading, headingBytes, isCompact, readHeading } from './shapes.ts';
 import { SlabWriter } from './slab-writer.ts';
 
-// A compact request body is `compactMarker` and 1 to `commandsPerRequestMax` commands, each in one of three forms:
-//   a heading · options · cells
-//   `repeatTag` · index of an earlier heading u16 · options · cells
+// A compact request body is `compactMarker` and 1 to `commandsPerRequestMax` commands, each in one of these forms:
 //   `msgpackTag` · length u32 · any command in MessagePack
+//   a heading of version 2 · options · cells
+//   `repeatTag` · index of an earlier such heading u16 · options · cells
+// From protocol version 3, `shapedTag` may follow the marker. The body may then also hold:
+//   `shapesTag` · a heading of shapes · values
+//   `repeatShapesTag` · index of an earlier such heading u16 · values
 
 const msgpackTag = 0;
 const repeatTag = 1;
-const repeatBytes = 3;
+const shapesTag = 2;
+const repeatShapesTag = 3;
 
 /** Bytes that a compact body adds to a MessagePack command. */
 export const msgpackItemBytes = 5;
@@ -38,39 +50,53 @@ function findOrAddHeading(headings: Uint8Array[], command: Uint8Array): number {
   return -1;
 }
 
-/** Joins commands from `encodeCompactCommand` and `encodeCommand`. */
+/** The index of a shaped call's heading, or -1 after adding it. */
+function findOrAddShapes(ids: number[], call: Uint8Array): number {
+  const id = headingId(call);
+  const index = ids.indexOf(id);
+  if (index < 0) ids.push(id);
+  return index;
+}
+
+/** Joins commands from `encodeShapedCommand`, `encodeCompactCommand` and `encodeCommand`. */
 export function joinCompactBody(commands: readonly Uint8Array[]): Uint8Array {
   const headings: Uint8Array[] = [];
+  const shapeIds: number[] = [];
   const repeats: number[] = [];
-  let end = 1;
+  let bytesMax = 2;
   for (const command of commands) {
-    const repeat = isCompact(command) ? findOrAddHeading(headings, command) : -1;
+    const hasShapes = isShaped(command);
+    const repeat = hasShapes
+      ? findOrAddShapes(shapeIds, command)
+      : isCompact(command)
+        ? findOrAddHeading(headings, command)
+        : -1;
     repeats.push(repeat);
-    end += command.length;
-    if (repeat >= 0) end += repeatBytes - headingBytes(command);
-    else if (!isCompact(command)) end += msgpackItemBytes;
+    bytesMax += msgpackItemBytes + command.length;
+    if (repeat >= 0) bytesMax -= hasShapes ? shapedValuesAt(command) : headingBytes(command);
   }
-  const body = bodies.allocate(end);
-  // Last command first: each is copied with its heading, and earlier commands overwrite a heading that is not needed.
-  // Copying only the rest would take a view per command.
-  for (let i = commands.length - 1; i >= 0; i--) {
-    const command = commands[i] as Uint8Array;
-    const repeat = repeats[i] as number;
-    const { length } = command;
-    end -= length;
-    body.set(command, end);
-    if (repeat >= 0) {
-      end += headingBytes(command) - repeatBytes;
-      body[end] = repeatTag;
-      body[end + 1] = repeat >> 8;
-      body[end + 2] = repeat;
-    } else if (!isCompact(command)) {
-      end -= msgpackItemBytes;
-      body.set([msgpackTag, length >> 24, length >> 16, length >> 8, length], end);
-    }
+  bodies.begin(bytesMax);
+  bodies.u8(compactMarker);
+  if (shapeIds.length > 0) bodies.u8(shapedTag);
+  for (let i = 0; i < commands.length; i++) writeItem(commands[i] as Uint8Array, repeats[i] as number);
+  return bodies.finish();
+}
+
+function writeItem(command: Uint8Array, repeat: number): void {
+  const hasShapes = isShaped(command);
+  let from = 0;
+  if (repeat >= 0) {
+    bodies.u8(hasShapes ? repeatShapesTag : repeatTag);
+    bodies.u16(repeat);
+    from = hasShapes ? shapedValuesAt(command) : headingBytes(command);
+  } else if (hasShapes) {
+    bodies.u8(shapesTag);
+    from = shapedHeadingAt;
+  } else if (!isCompact(command)) {
+    bodies.u8(msgpackTag);
+    bodies.u32(command.length);
   }
-  body[0] = compactMarker;
-  return body;
+  bodies.range(command, from, command.length);
 }
 
 /** A command that arrived as MessagePack and is not validated yet. */
@@ -83,8 +109,8 @@ export class Unvalidated {
 }
 
 export interface CompactBody {
-  /** Row commands are valid. Their fields, and all byte strings, are views of the body. */
-  readonly commands: readonly (RowCommand<Fields> | Unvalidated)[];
+  /** All but those in MessagePack are valid. Their fields, and all byte strings, are views of the body. */
+  readonly commands: readonly (ClientCommand | Unvalidated)[];
   /** An estimate of the memory that the commands keep alive. */
   readonly heapBytes: number;
 }
@@ -92,6 +118,8 @@ export interface CompactBody {
 /** Heap bytes of a command with its fields, and of the names in each byte of a shape. */
 const commandHeapBytes = 256;
 const shapeHeapBytesPerByte = 16;
+/** Heap bytes of decoded options and operands for each packed byte. */
+const decodedHeapBytesPerByte = 16;
 
 function readFields(reader: ByteReader, data: DataView, names: readonly string[]): PackedFields {
   const fields = new PackedFields(names, reader.bytes, data, reader.at);
@@ -113,11 +141,13 @@ function readRowCommand(reader: ByteReader, data: DataView, { tenantId, shape }:
 }
 
 /** Deterministic, and never throws. */
-export function readCompactBody(body: Uint8Array): Result<CompactBody, WireError> {
+export function readCompactBody(body: Uint8Array, allowsShapes = true): Result<CompactBody, WireError> {
   const data = new DataView(body.buffer, body.byteOffset, body.length);
-  const reader = new ByteReader(body, 1);
+  const calls = allowsShapes && isShaped(body) ? new CallReader(body, data) : null;
+  const reader = new ByteReader(body, calls === null ? 1 : 2);
+  const shapeLists: (readonly PreparedShape[])[] = [];
   const headings: Heading[] = [];
-  const commands: (RowCommand<Fields> | Unvalidated)[] = [];
+  const commands: (ClientCommand | Unvalidated)[] = [];
   let heapBytes = body.length;
   const malformed = () => wireError('shape', `command ${commands.length + 1} of a compact request is malformed`);
   while (commands.length === 0 || !reader.isComplete) {
@@ -125,6 +155,19 @@ export function readCompactBody(body: Uint8Array): Result<CompactBody, WireError
       return wireError('shape', `a compact request has more than ${commandsPerRequestMax} commands`);
     }
     const tag = reader.u8();
+    if (calls !== null && (tag === shapesTag || tag === repeatShapesTag)) {
+      const from = reader.at;
+      const shapes = tag === shapesTag ? readShapes(reader) : shapeLists[reader.u16()];
+      const command = shapes && !reader.failed ? calls.read(shapes, reader.at) : null;
+      if (!shapes || command === null) return malformed();
+      if (tag === shapesTag) {
+        shapeLists.push(shapes);
+        heapBytes += shapeHeapBytesPerByte * (reader.at - from);
+      }
+      reader.at = calls.at;
+      commands.push(command);
+      continue;
+    }
     if (tag === msgpackTag) {
       const from = reader.take(reader.u32());
       if (reader.failed) return malformed();
@@ -144,5 +187,6 @@ export function readCompactBody(body: Uint8Array): Result<CompactBody, WireError
     heapBytes += commandHeapBytes;
     commands.push(command);
   }
+  if (calls !== null) heapBytes += commandHeapBytes * calls.items + decodedHeapBytesPerByte * calls.decodedBytes;
   return ok({ commands, heapBytes });
 }

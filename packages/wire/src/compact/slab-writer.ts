@@ -30,13 +30,6 @@ export class SlabWriter {
     return result;
   }
 
-  /** A result for the caller to fill. */
-  allocate(length: number): Uint8Array {
-    this.begin(length);
-    this.skip(length);
-    return this.finish();
-  }
-
   private replaceSlab(sizeBytes: number): void {
     this.buffer = new ArrayBuffer(sizeBytes);
     this.bytes = new Uint8Array(this.buffer);

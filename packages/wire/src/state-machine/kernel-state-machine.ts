@@ -8,7 +8,7 @@ import {
   type SessionNumber,
 } from '@kimberlite/base';
 import {
-  applyBatch,
+  Batch,
   beforeRequest,
   Auditor,
   beginRestore,
@@ -64,6 +64,7 @@ import type { ChangeFeed } from '../client/change-feed.ts';
 import { changeFeed } from './kernel-change-feed.ts';
 import { encodeOutcomeRun } from '../compact/outcome-run.ts';
 import { Unvalidated } from '../compact/request-body.ts';
+import { isShaped } from '../compact/shaped-calls.ts';
 import { isCompact } from '../compact/shapes.ts';
 import { type HeapModel, kernelHeapModel } from './heap-model.ts';
 import { applyFirstCommand, firstCommand } from './finish-restore.ts';
@@ -71,7 +72,7 @@ import { pack } from '../encoding/msgpack.ts';
 import { cutOutcome } from '../client/outcomes.ts';
 import { encodeVersion1Outcomes } from '../version-1/outcomes.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
-import { explainedReply, isAllInForce, needsUpgrade } from './premature-commands.ts';
+import { explainedReply, isAllInForce, isPremature, needsUpgrade } from './premature-commands.ts';
 import { requestLoad } from './request-load.ts';
 import type { WireError } from '../wire-error.ts';
 import { encodeReply, eraseReply, restoreReply } from './stored-reply.ts';
@@ -97,7 +98,7 @@ interface Run {
   readonly chained: readonly boolean[] | undefined;
   readonly outcomes: Outcome[];
   /** The tenant of each outcome with returned rows, by its index. */
-  readonly owners: Map<number, number>;
+  owners: Map<number, number> | undefined;
   readonly effects: Effect[];
   /** The total length of the cursors in the outcomes. Each may be as long as its row. */
   cursorBytes: number;
@@ -120,7 +121,7 @@ function noteOutcome(run: Run, command: LoggedCommand, outcome: Outcome): void {
   if (command.type === 'DeleteTenant') {
     run.deleted ||= !outcome.isReplay && !(result !== undefined && 'skipped' in result && result.skipped);
   } else if (result !== undefined && returnedBy(result).length > 0 && 'tenantId' in command) {
-    run.owners.set(index, command.tenantId);
+    (run.owners ??= new Map()).set(index, command.tenantId);
   }
 }
 
@@ -129,22 +130,23 @@ function applyValid(run: Run, commands: readonly LoggedCommand[], when: When, se
   const first = run.state.position + 1;
   const { op, timestamp } = when;
   const { version, chained } = run;
-  const entries = commands.map((command, i) => {
-    const isChained = chained?.[run.outcomes.length + i] === true;
-    return { position: first + i, op, timestamp, session, command, version, isChained };
-  });
-  const { state, outcomes, effects } = applyBatch(run.state, entries, run.outcomes.at(-1));
-  run.state = state;
-  for (let i = 0; i < outcomes.length; i++) noteOutcome(run, commands[i] as LoggedCommand, outcomes[i] as Outcome);
-  // The notification becomes the reply. All other effects are passed on.
-  for (const own of effects) {
-    for (const effect of own) {
-      if (effect.type === 'NotifyClient') continue;
-      if (effect.type === 'SetTimer' || effect.type === 'CancelTimer') run.dueChanged = true;
-      if (effect.type === 'FlushToDisk') run.checkpoint = true;
-      if (effect.type === 'DeleteFile') run.compact = true;
-      run.effects.push(effect);
-    }
+  const batch = new Batch(run.state, run.outcomes.at(-1));
+  for (let i = 0; i < commands.length; i++) {
+    const command = commands[i] as LoggedCommand;
+    const isChained = chained?.[run.outcomes.length] === true;
+    noteOutcome(
+      run,
+      command,
+      batch.apply({ position: first + i, op, timestamp, session, command, version, isChained }),
+    );
+  }
+  run.state = batch.finish();
+  for (const effect of batch.effects) {
+    const { type } = effect;
+    if (type === 'SetTimer' || type === 'CancelTimer') run.dueChanged = true;
+    else if (type === 'FlushToDisk') run.checkpoint = true;
+    else if (type === 'DeleteFile') run.compact = true;
+    run.effects.push(effect);
   }
 }
 
@@ -213,7 +215,7 @@ function readLogged(
   version: number,
   allowsCompact: boolean,
 ): Result<Logged, WireError> {
-  const decoded = decodeBody(body, allowsCompact);
+  const decoded = decodeBody(body, allowsCompact, isInForce('shaped-calls', version));
   if (!decoded.ok) return decoded;
   const items = decoded.value.commands;
   const hasChains = isInForce('chained-commands', version) && items.some(isChained);
@@ -231,8 +233,7 @@ function apply(
 ): Applied<KernelState> {
   const version = request.version ?? firstVersion;
   const isCompactRequest = isCompact(request.body) && isInForce('compact-requests', version);
-  const isUsable =
-    admitted !== undefined && isAllInForce(admitted, version) && isCompactRequest === isCompact(request.body);
+  const isUsable = admitted !== undefined && isAllInForce(admitted, version) && !isPremature(request.body, version);
   const logged: Result<Logged, WireError> = isUsable
     ? ok({ commands: admitted.commands.map(ok), chained: admitted.chained })
     : readLogged(request, version, isCompactRequest);
@@ -241,7 +242,7 @@ function apply(
     version,
     chained: logged.ok ? logged.value.chained : undefined,
     outcomes: [],
-    owners: new Map(),
+    owners: undefined,
     effects: [],
     cursorBytes: 0,
     checkpoint: false,
@@ -251,27 +252,28 @@ function apply(
   };
   if (logged.ok) applyAll(run, logged.value.commands, request);
   else rejectInvalid(run, invalid(`The request cannot be read: ${logged.error.message}.`), request);
-  const isPremature =
+  const hasNewerCommand =
     admitted !== undefined && !isUsable && logged.ok && logged.value.commands.some((each) => !each.ok);
   const { checkpoint, compact, deleted, dueChanged } = run;
-  const short = isCompactRequest ? encodeOutcomeRun(run.outcomes) : null;
+  const short = isCompactRequest ? encodeOutcomeRun(run.outcomes, isShaped(request.body)) : null;
   const stable =
     short === null && hasStableReplies(run) ? encodeReply(run.outcomes, isTooMuch(run), run.owners) : undefined;
   const reply = short ?? stable?.reply ?? encodeVersion1Outcomes(run.outcomes, isTooMuch(run));
-  return {
+  const applied: { -readonly [K in keyof Applied<KernelState>]: Applied<KernelState>[K] } = {
     state: run.state,
     reply,
-    ...(stable && stable.storedReply !== reply && { storedReply: stable.storedReply }),
-    ...(isPremature && {
-      storedReply: stable?.storedReply ?? reply,
-      reply: explainedReply(admitted.commands, logged.value.commands, run.outcomes, isTooMuch(run), version),
-    }),
     effects: run.effects,
-    ...(checkpoint && { checkpoint }),
-    ...(compact && { compact }),
-    ...(deleted && { deleted }),
-    ...(dueChanged && { dueChanged }),
   };
+  if (stable !== undefined && stable.storedReply !== reply) applied.storedReply = stable.storedReply;
+  if (hasNewerCommand) {
+    applied.storedReply ??= reply;
+    applied.reply = explainedReply(admitted.commands, logged.value.commands, run.outcomes, isTooMuch(run), version);
+  }
+  if (checkpoint) applied.checkpoint = true;
+  if (compact) applied.compact = true;
+  if (deleted) applied.deleted = true;
+  if (dueChanged) applied.dueChanged = true;
+  return applied;
 }
 
 const timerFired = encodeCommands([{ type: 'TimerFired' }]);
@@ -325,7 +327,7 @@ export function createKernelStateMachine({
       admitted.keep(checksum, read.value);
       return ok(undefined);
     },
-    isPremature: (body, versionInForce) => isCompact(body) && !isInForce('compact-requests', versionInForce),
+    isPremature,
     needsUpgrade,
     apply: (state, request) =>
       applyFirstCommand(state, request) ?? apply(state, request, admitted.take(request.checksum)),

@@ -13,6 +13,8 @@ import { firstVersion, isInForce } from '@kimberlite/vsr';
 import { type Body, decodeCommands } from '../client/commands.ts';
 import { explainRejection, newestFeature } from '../client/missing-feature.ts';
 import { encodeOutcomes } from '../client/outcomes.ts';
+import { isShaped } from '../compact/shaped-calls.ts';
+import { isCompact } from '../compact/shapes.ts';
 
 // Every replica rejects a command of a protocol version that is not in force, and stores the error of a release that does
 // not know it. Only the reply that the primary sends gives the real reason.
@@ -27,6 +29,10 @@ export function isAllInForce({ commands, chained }: Body<ClientCommand>, version
   const hasAllColumnTypes = Object.values(columnRules).every(({ since }) => since <= version);
   return hasAllColumnTypes && commands.every((command) => isUnchangedSince(version, command));
 }
+
+/** Whether the version in force cannot read the form of this body. */
+export const isPremature = (body: Uint8Array, version: number): boolean =>
+  isCompact(body) && !isInForce(isShaped(body) ? 'shaped-calls' : 'compact-requests', version);
 
 export function needsUpgrade(body: Uint8Array, versionInForce: number): boolean {
   const commands = decodeCommands(body);

@@ -1,0 +1,108 @@
+import type { KernelError } from '../error.ts';
+import { bulkWork } from '../limits.ts';
+import { type Comparable, comparableAt } from '../query/comparable.ts';
+import { Matcher } from '../query/matcher.ts';
+import type { Where } from '../query/query-types.ts';
+import { compileWhere, decodesCells, type OneOf, type Predicate, type Test } from '../query/where-operators.ts';
+import { columnsDiffer } from '../rejections/reject-row.ts';
+import type { Draft } from '../state/draft.ts';
+import type { TableState } from '../state/state.ts';
+import { shownKeyOf } from '../values/shown-key.ts';
+import { packedEnd } from '../values/packed-fields.ts';
+import { PackedWhere, plainWhere, type WhereShape } from '../values/packed-where.ts';
+import type { RowView } from '../values/row-view.ts';
+import type { Column } from '../values/value.ts';
+import { isStoredForm } from './row-cells.ts';
+import { spend, workProblem } from './write-limits.ts';
+
+// The `where` of an Increment or a precondition, which tests one row.
+
+type Leaf = (Omit<Test, 'value'> & { value: Comparable }) | (Omit<OneOf, 'values'> & { values: Comparable[] });
+
+/** A prepared guard keeps its latest operands, so it takes only short ones. */
+const operandBytesMax = 4_096;
+
+/** A guard that is compiled for one shape and one version of a table's schema. Each call supplies the operands. */
+class PreparedGuard {
+  readonly columns: readonly Column[];
+  private readonly matcher: Matcher;
+  private readonly leaves: readonly Leaf[];
+
+  constructor({ columns, defaults }: TableState, predicate: Predicate) {
+    this.columns = columns;
+    // Not the table itself, which would keep its rows alive.
+    this.matcher = new Matcher(predicate, { columns, defaults });
+    this.leaves = leavesOf(predicate) as Leaf[];
+  }
+
+  /** Undefined unless every operand is in its column's stored form. Others are converted or rejected by `compileWhere`. */
+  matches({ shape, data, from }: PackedWhere, row: RowView): boolean | undefined {
+    const { leaves, columns, matcher } = this;
+    let at = from;
+    for (let i = 0; i < leaves.length; i++) {
+      const leaf = leaves[i] as Leaf;
+      for (let k = 0; k < (shape.runs[i] as number); k++) {
+        const end = packedEnd(data, at);
+        if (end - from > operandBytesMax || !isStoredForm(columns[leaf.place] as Column, data.getUint8(at)))
+          return undefined;
+        const operand = comparableAt(data, at);
+        at = end;
+        if (leaf.kind === 'in') leaf.values[k] = operand;
+        else if (operand === null && leaf.operator === 'prefix') return undefined;
+        else leaf.value = operand;
+      }
+    }
+    const isMet = matcher.matches(row);
+    matcher.cells.unload();
+    return isMet;
+  }
+}
+
+const leavesOf = (predicate: Predicate): readonly Predicate[] =>
+  'place' in predicate ? [predicate] : predicate.parts.flatMap(leavesOf);
+
+/** For each shape, the guard for the table that it last met. */
+const prepared = new WeakMap<WhereShape, PreparedGuard>();
+
+function preparedFor(table: TableState, where: Where | PackedWhere): PreparedGuard | undefined {
+  const guard = where instanceof PackedWhere ? prepared.get(where.shape) : undefined;
+  return guard?.columns === table.columns ? guard : undefined;
+}
+
+/** Whether the row matches, or why the conditions cannot be tested. */
+function compileAndMatch(
+  draft: Draft,
+  table: TableState,
+  row: RowView,
+  where: Where | PackedWhere,
+): boolean | KernelError {
+  const predicate = compileWhere(table, plainWhere(where), draft.version);
+  if (!predicate.ok) return predicate.error;
+  // Only protocol version 2 has conditions that read a whole value.
+  const isCostly = decodesCells(predicate.value);
+  const problem = isCostly ? workProblem(draft, 'small') : undefined;
+  if (problem !== undefined) return problem;
+  const matcher = new Matcher(predicate.value, table);
+  const isMet = matcher.matches(row);
+  if (isCostly) spend(draft, Math.ceil(matcher.cells.bytesRead * bulkWork.decodedByte));
+  else if (where instanceof PackedWhere) {
+    // An operand that was converted may have changed its operator, so only a guard that takes this call's operands is kept.
+    const guard = new PreparedGuard(table, predicate.value);
+    if (guard.matches(where, row) !== undefined) prepared.set(where.shape, guard);
+  }
+  return isMet;
+}
+
+/** Why the row does not satisfy `where`. */
+export function guardFailure(
+  draft: Draft,
+  table: TableState,
+  row: RowView,
+  where: Where | PackedWhere,
+): KernelError | undefined {
+  const isMet =
+    preparedFor(table, where)?.matches(where as PackedWhere, row) ?? compileAndMatch(draft, table, row, where);
+  if (isMet !== false) return isMet === true ? undefined : isMet;
+  const names = Object.keys(where instanceof PackedWhere ? where.shape.template : where);
+  return columnsDiffer(table, shownKeyOf(table, row), names, row.version);
+}

@@ -1,0 +1,217 @@
+import { cellEnd, type PackedWriter, tags } from '../codec/packed.ts';
+import type { KernelError } from '../error.ts';
+import { columnPlacesMax } from '../limits.ts';
+import {
+  keyColumnMissing,
+  keyColumnSet,
+  notKeyColumn,
+  notNullViolation,
+  wrongValueType,
+} from '../rejections/reject-row.ts';
+import { columnNotFound } from '../rejections/reject-schema.ts';
+import type { TableState } from '../state/state.ts';
+import { toCell } from '../values/cell.ts';
+import { columnRules } from '../values/column-rules.ts';
+import { columnNames, isDropped } from '../values/columns.ts';
+import { keyPart } from '../values/key.ts';
+import { type Fields, PackedFields, packedEnd, packedValue } from '../values/packed-fields.ts';
+import { isJsonTag, writeJsonCell } from '../values/packed-json.ts';
+import { packedKeyPart, type RowView } from '../values/row-view.ts';
+import type { Cell, Column, Row, Value } from '../values/value.ts';
+
+// Checks a command's fields against a table, and turns them into a key or a row's value. A packed value that is already in
+// its column's stored form is copied as bytes, and any other is converted. The order of the checks decides which of several
+// mistakes is reported, so it is replicated behaviour.
+
+type Failure = KernelError | undefined;
+
+/** Whether a packed value with this tag is a cell of the column as it stands. */
+export function isStoredForm({ type, nullable }: Column, tag: number): boolean {
+  if (tag === tags.null) return nullable;
+  const { cell, isVerbatim } = columnRules[type];
+  if (!isVerbatim) return false;
+  switch (cell) {
+    case 'text':
+      return tag === tags.text;
+    case 'integer':
+      return tag === tags.safeInt || tag === tags.largeInt;
+    case 'float':
+      return tag === tags.safeInt || tag === tags.float;
+    case 'bool':
+      return tag === tags.false || tag === tags.true;
+    case 'bytes':
+      return tag === tags.bytes;
+  }
+}
+
+/** Whether a packed value can be written to the column without being decoded. */
+const staysPacked = (column: Column, tag: number): boolean =>
+  isStoredForm(column, tag) || (column.type === 'json' && tag !== tags.null && isJsonTag(tag));
+
+const noRow: Row = {};
+
+/** Reads fields of either form by their index. */
+export class FieldReader {
+  names: readonly string[] = [];
+  /** The place of each field's column, or -1. */
+  places: readonly number[] = [];
+  packed: PackedFields | null = null;
+  /** The offset of each packed value. */
+  readonly starts = new Int32Array(columnPlacesMax);
+  private row = noRow;
+  private readonly ownPlaces: number[] = [];
+
+  open(table: TableState, fields: Fields): this {
+    const packed = fields instanceof PackedFields ? fields : null;
+    const names = packed?.names ?? Object.keys(fields);
+    this.names = names;
+    this.packed = packed;
+    this.row = packed === null ? (fields as Row) : noRow;
+    this.places = packed?.list?.placesIn(table) ?? this.lookUp(table);
+    if (packed === null) return this;
+    this.starts[0] = packed.from;
+    for (let i = 1; i < names.length; i++) this.starts[i] = packedEnd(packed.data, this.starts[i - 1] as number);
+    return this;
+  }
+
+  private lookUp({ places }: TableState): readonly number[] {
+    const { names, ownPlaces } = this;
+    for (let i = 0; i < names.length; i++) ownPlaces[i] = places.get(names[i] as string) ?? -1;
+    return ownPlaces;
+  }
+
+  value(index: number): Value {
+    if (this.packed !== null) return packedValue(this.packed, this.starts[index] as number);
+    return this.row[this.names[index] as string] as Value;
+  }
+
+  unknownColumn(table: TableState, index: number): KernelError {
+    return columnNotFound(table, this.names[index] as string, columnNames(table));
+  }
+}
+
+const given = new FieldReader();
+/** The index of the field for each place, or -1. */
+const indexes = new Int32Array(columnPlacesMax);
+
+/** The checked cells of a row, a key or an update, by place. They are valid until this object is filled again. */
+export class RowCells {
+  /** Of each cell that is still packed; otherwise -1. */
+  private readonly offsets = new Int32Array(columnPlacesMax);
+  /** Undefined where there is no cell, or it is still packed. */
+  private readonly cells = new Array<Cell | undefined>(columnPlacesMax).fill(undefined);
+  private packed: PackedFields | null = null;
+
+  /** Returns the index of the first unknown field, or -1. */
+  private open(table: TableState, fields: Fields): number {
+    for (let place = 0; place < table.columns.length; place++) {
+      indexes[place] = -1;
+      this.offsets[place] = -1;
+      this.cells[place] = undefined;
+    }
+    const { names, places, packed } = given.open(table, fields);
+    this.packed = packed;
+    let unknown = -1;
+    for (let i = names.length - 1; i >= 0; i--) {
+      const place = places[i] as number;
+      if (place < 0) unknown = i;
+      else indexes[place] = i;
+    }
+    return unknown;
+  }
+
+  private take(table: TableState, place: number, index: number): Failure {
+    const column = table.columns[place] as Column;
+    const at = given.starts[index] as number;
+    if (this.packed !== null && staysPacked(column, this.packed.data.getUint8(at))) {
+      this.offsets[place] = at;
+      return undefined;
+    }
+    const value = given.value(index);
+    if (value === null && !column.nullable) return notNullViolation(table, column.name);
+    const cell = value === null ? null : toCell(column.type, value);
+    if (cell === undefined) return wrongValueType(table, column, value);
+    this.cells[place] = cell;
+    return undefined;
+  }
+
+  /** Checks a whole row. Generated columns that it omits get the table's next id or `timestamp`. */
+  fillRow(table: TableState, row: Fields, timestamp: number): Failure {
+    const unknown = this.open(table, row);
+    const { columns, defaults } = table;
+    for (let place = 0; place < columns.length; place++) {
+      const index = indexes[place] as number;
+      if (index >= 0) {
+        const failure = this.take(table, place, index);
+        if (failure !== undefined) return failure;
+        continue;
+      }
+      const { name, generated } = columns[place] as Column;
+      if (generated !== undefined) this.cells[place] = generated === 'now' ? timestamp : (table.lastId ?? 0) + 1;
+      else if (defaults[place] === undefined) return notNullViolation(table, name);
+    }
+    return unknown < 0 ? undefined : given.unknownColumn(table, unknown);
+  }
+
+  /** Checks an update's `set`. */
+  fillSet(table: TableState, set: Fields = noRow): Failure {
+    this.open(table, set);
+    const { names, places } = given;
+    for (let i = 0; i < names.length; i++) {
+      const place = places[i] as number;
+      if (place < 0) return given.unknownColumn(table, i);
+      const failure = table.inKey[place] ? keyColumnSet(names[i] as string) : this.take(table, place, i);
+      if (failure !== undefined) return failure;
+    }
+    return undefined;
+  }
+
+  /** The key that the fields name, which must be exactly the primary key's columns. */
+  keyOf(table: TableState, fields: Fields): string | KernelError {
+    this.open(table, fields);
+    const { keyPlaces, columns } = table;
+    let key = '';
+    for (let i = 0; i < keyPlaces.length; i++) {
+      const place = keyPlaces[i] as number;
+      const column = columns[place] as Column;
+      const index = indexes[place] as number;
+      const failure = index < 0 ? keyColumnMissing(column.name) : this.take(table, place, index);
+      if (failure !== undefined) return failure;
+      const at = this.offsets[place] as number;
+      key +=
+        at < 0
+          ? keyPart(column.type, false, this.cells[place] as Cell)
+          : packedKeyPart(column, this.packed as PackedFields, at);
+    }
+    return given.names.length === keyPlaces.length ? key : surplusInKey(table);
+  }
+
+  set(place: number, cell: Cell): void {
+    this.cells[place] = cell;
+  }
+
+  /** Writes the cells of a row. With `old`, the other columns keep their values, and dropped columns lose theirs. */
+  write(writer: PackedWriter, { columns, defaults }: TableState, old: RowView | null): void {
+    const { packed, offsets, cells } = this;
+    for (let place = 0; place < columns.length; place++) {
+      const at = offsets[place] as number;
+      const cell = cells[place];
+      if (packed !== null && at >= 0) {
+        const isJson = (columns[place] as Column).type === 'json' && packed.bytes[at] !== tags.null;
+        if (isJson) writeJsonCell(writer, packed, at);
+        else writer.range(packed.data, at, cellEnd(packed.data, at));
+      } else if (cell !== undefined) writer.cell(cell);
+      else {
+        const oldAt = old === null || isDropped(columns[place] as Column) ? -1 : old.locate(place);
+        if (old !== null && oldAt >= 0) writer.range(old.memory.data, oldAt, cellEnd(old.memory.data, oldAt));
+        else writer.cell(defaults[place] as Cell);
+      }
+    }
+  }
+}
+
+function surplusInKey(table: TableState): KernelError {
+  const { names, places } = given;
+  const index = names.findIndex((_, i) => !table.inKey[places[i] as number]);
+  return places[index] === -1 ? given.unknownColumn(table, index) : notKeyColumn(names[index] as string);
+}

@@ -1,0 +1,74 @@
+import type { Where } from '../query/query-types.ts';
+import type { Unknowns } from '../validation/validate-value.ts';
+import { isRecord } from '../values/canonical-json.ts';
+import { ColumnList } from '../values/packed-fields.ts';
+import type { WhereShape } from '../values/packed-where.ts';
+import { itemPosition, type Member, members } from './members.ts';
+import { checkShape } from './shape.ts';
+
+/** A member whose values follow in each call. */
+export interface Slot {
+  readonly name: string;
+  readonly member: Member;
+  readonly columns: ColumnList | null;
+  readonly where: WhereShape | null;
+  /** The operator of each operand of a `where`. */
+  readonly operators: readonly string[];
+  /** The position of a list's items. */
+  readonly position: number;
+}
+
+/** What a reader needs of a shape. */
+export interface PreparedShape {
+  readonly positions: number;
+  readonly conditions: number;
+  readonly useBytes: number;
+  readonly type: unknown;
+  readonly table: unknown;
+  readonly returning: unknown;
+  readonly orderBy: unknown;
+  readonly exists: unknown;
+  readonly ifNotExists: unknown;
+  readonly slots: readonly Slot[];
+}
+
+/** Each operator of a valid `where` with its operands, in order. */
+function operatorsIn(where: Unknowns): (readonly [operator: string, operands: readonly unknown[]])[] {
+  return Object.entries(where).flatMap(([name, value]) => {
+    if (name === 'not' || name === 'and' || name === 'or') return ([value].flat() as Unknowns[]).flatMap(operatorsIn);
+    return Object.entries(isRecord(value) ? value : { eq: value })
+      .filter(([operator]) => operator !== 'ignoreCase')
+      .map(([operator, operand]) => [operator, operator === 'in' ? (operand as unknown[]) : [operand]] as const);
+  });
+}
+
+function slotOf(name: string, member: Member, value: unknown, type: unknown): Slot | null {
+  const found = member.kind === 'where' ? operatorsIn(value as Unknowns) : [];
+  if (!found.every(([, operands]) => operands.every((operand) => typeof operand === 'number'))) return null;
+  return {
+    name,
+    member,
+    columns: member.kind === 'fields' ? new ColumnList(Object.keys(value as Unknowns)) : null,
+    where: member.kind === 'where' ? { template: value as Where, runs: found.map(([, { length }]) => length) } : null,
+    operators: found.flatMap(([operator, operands]) => operands.map(() => operator)),
+    position: itemPosition(name, type),
+  };
+}
+
+/** Validates the text of a shape and prepares the reading of its calls. Null if it is malformed. Never throws. */
+export function prepareShape(text: Uint8Array): PreparedShape | null {
+  const shape = checkShape(text);
+  if (shape === null) return null;
+  const { template, normal, positions, conditions, useBytes } = shape;
+  const { type, table, returning, orderBy, exists, ifNotExists } = normal;
+  if (positions === 0) return null;
+  const slots: Slot[] = [];
+  for (const [name, value] of Object.entries(template)) {
+    const member = members.get(name);
+    if (member?.kind === 'constant') continue;
+    const slot = member && slotOf(name, member, value, type);
+    if (!slot) return null;
+    slots.push(slot);
+  }
+  return { positions, conditions, useBytes, type, table, returning, orderBy, exists, ifNotExists, slots };
+}

@@ -1,0 +1,191 @@
+import { isNatural, requestBodyBytesMax } from '@kimberlite/base';
+import { int64At, tags } from '../codec/packed.ts';
+import type { ClientCommand } from '../command.ts';
+import { conditionsMax } from '../limits.ts';
+import { containsLengthMax } from '../validation/validate-where.ts';
+import { type ColumnList, PackedFields, packedValue, rowOfFields } from '../values/packed-fields.ts';
+import { isJsonTag, PackedJson } from '../values/packed-json.ts';
+import { PackedWhere, plainWhere, type WhereShape } from '../values/packed-where.ts';
+import { checkedEnd, malformed } from './check-values.ts';
+import { type Member, positions } from './members.ts';
+import type { PreparedShape, Slot } from './prepare-shape.ts';
+
+type Item = Record<string, unknown>;
+
+const none: readonly never[] = [];
+
+/**
+ * An item with its constants. All writes to tables have the same members in the same order, absent ones as undefined, so that
+ * the engine sees one class of object wherever the kernel reads them.
+ */
+function blank(shape: PreparedShape, tenantId: number): Item {
+  const { type, table } = shape;
+  if (type === undefined) return { table, key: undefined, exists: shape.exists, version: undefined, where: undefined };
+  if (type === 'Transaction') return { type, tenantId, if: none, commands: none, idempotencyId: undefined };
+  if (type === 'Schedule') return { type, tenantId, if: none, commands: none, ifNotExists: shape.ifNotExists };
+  if (table === undefined) return { type, tenantId };
+  return {
+    type,
+    tenantId,
+    table,
+    returning: shape.returning,
+    orderBy: shape.orderBy,
+    key: undefined,
+    row: undefined,
+    rows: undefined,
+    set: undefined,
+    add: undefined,
+    min: undefined,
+    max: undefined,
+    where: undefined,
+    limit: undefined,
+    ifVersion: undefined,
+    ttlMs: undefined,
+    expiresAt: undefined,
+    idempotencyId: undefined,
+  };
+}
+
+/** Reads and validates the calls that `CallWriter` wrote into one request. Deterministic, and never throws. */
+export class CallReader {
+  readonly bytes: Uint8Array;
+  readonly data: DataView;
+  /** The offset after the latest call. */
+  at = 0;
+  /** The commands, preconditions and rows so far. */
+  items = 0;
+  /** The bytes of values that were decoded into objects. */
+  decodedBytes = 0;
+  /** A request may not expand to more than its limit, or a few bytes could stand for any amount of work. */
+  private expandedBytes = 0;
+  private shapes: readonly PreparedShape[] = none;
+  private tenantId = 0;
+  /** Those of the preconditions in the current list. */
+  private conditions = 0;
+
+  constructor(bytes: Uint8Array, data: DataView) {
+    this.bytes = bytes;
+    this.data = data;
+  }
+
+  /** The call at `at`, whose fields are views of the request. Null if it is malformed. */
+  read(shapes: readonly PreparedShape[], at: number): ClientCommand | null {
+    if (at + 8 > this.bytes.length) return null;
+    const tenantId = int64At(this.data, at);
+    if (!isNatural(tenantId) || tenantId === 0) return null;
+    this.shapes = shapes;
+    // Keeps a small id a small integer for the engine, like the ids in the state.
+    this.tenantId = tenantId === (tenantId | 0) ? tenantId | 0 : tenantId;
+    this.at = at + 8;
+    const command = this.item(positions.alone);
+    this.expandedBytes += this.at - at;
+    return this.expandedBytes > requestBodyBytesMax ? null : (command as ClientCommand | null);
+  }
+
+  private item(position: number): object | null {
+    const shape = this.at < this.bytes.length ? this.shapes[this.bytes[this.at++] as number] : undefined;
+    if (shape === undefined || (shape.positions & position) === 0) return null;
+    this.items++;
+    this.conditions += shape.conditions;
+    this.expandedBytes += shape.useBytes;
+    if (this.expandedBytes > requestBodyBytesMax) return null;
+    const { slots } = shape;
+    if (position === positions.row) return this.fields((slots[0] as Slot).columns as ColumnList, true) ?? null;
+    const item = blank(shape, this.tenantId);
+    for (let i = 0; i < slots.length; i++) {
+      const slot = slots[i] as Slot;
+      const value = this.member(slot, shape.type);
+      if (value === undefined) return null;
+      item[slot.name] = value;
+    }
+    return item;
+  }
+
+  /** Undefined if it is malformed. */
+  private member(slot: Slot, type: unknown): unknown {
+    const { member } = slot;
+    switch (member.kind) {
+      case 'fields':
+        return this.fields(slot.columns as ColumnList, member.takesNull);
+      case 'where':
+        return this.where(slot, type);
+      case 'json': {
+        const { bytes, at } = this;
+        return this.pass() && isJsonTag(bytes[at] as number) ? new PackedJson(bytes, this.data, at) : undefined;
+      }
+      case 'list':
+        return this.list(member, slot.position);
+      case 'value': {
+        const { at } = this;
+        if (!this.passScalar()) return undefined;
+        this.decodedBytes += this.at - at;
+        const value = packedValue(this, at);
+        return member.accepts(value, type) ? value : undefined;
+      }
+      case 'constant':
+        return undefined;
+    }
+  }
+
+  private pass(): boolean {
+    this.at = checkedEnd(this, this.at);
+    return this.at !== malformed;
+  }
+
+  private passScalar(): boolean {
+    const tag = this.bytes[this.at];
+    return tag !== tags.list && tag !== tags.record && this.pass();
+  }
+
+  private fields(columns: ColumnList, takesNull: boolean): PackedFields | undefined {
+    const { names } = columns;
+    const { bytes, at } = this;
+    for (let i = 0; i < names.length; i++) {
+      if ((!takesNull && bytes[this.at] === tags.null) || !this.pass()) return undefined;
+    }
+    return new PackedFields(names, bytes, this.data, at, columns);
+  }
+
+  private where({ where, operators }: Slot, type: unknown): object | undefined {
+    const { bytes, at: from } = this;
+    for (let i = 0; i < operators.length; i++) {
+      const { at } = this;
+      if (!this.passScalar()) return undefined;
+      if (operators[i] === 'contains' && this.at - at > containsLengthMax) return undefined;
+    }
+    const packed = new PackedWhere(where as WhereShape, bytes, this.data, from);
+    if (type !== 'UpdateWhere' && type !== 'DeleteWhere') return packed;
+    // A search is planned for its operands, which the planner takes as values.
+    this.decodedBytes += this.at - from;
+    return plainWhere(packed);
+  }
+
+  private list({ countMin, countMax }: Member & { kind: 'list' }, position: number): readonly object[] | undefined {
+    if (this.at + 2 > this.bytes.length) return undefined;
+    const count = this.data.getUint16(this.at);
+    this.at += 2;
+    if (count < countMin || count > countMax) return undefined;
+    if (count === 0) return none;
+    const items = new Array<object>(count);
+    this.conditions = 0;
+    for (let i = 0; i < count; i++) {
+      const item = this.item(position);
+      if (item === null) return undefined;
+      items[i] = item;
+    }
+    return this.conditions > conditionsMax ? undefined : items;
+  }
+}
+
+/** A command of any form as plain data, as MessagePack would have delivered it. */
+export function plainCommand(command: object): object {
+  const plain: Item = {};
+  for (const [name, value] of Object.entries(command)) {
+    if (value instanceof PackedWhere) plain[name] = plainWhere(value);
+    else if (value instanceof PackedJson) plain[name] = packedValue(value, value.from);
+    else if (name === 'if' || name === 'commands') plain[name] = value.map(plainCommand);
+    else if (name === 'rows' && value !== undefined) plain[name] = value.map(rowOfFields);
+    else if (value !== undefined) plain[name] = rowOfFields(value);
+  }
+  return plain;
+}

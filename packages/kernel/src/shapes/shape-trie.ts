@@ -1,0 +1,124 @@
+import { encodeUtf8 } from '@kimberlite/base';
+import { type CallShape, checkShape } from './shape.ts';
+
+// Finds the shape of a call while its values are written, without building anything. Each name or constant of the call is a
+// step in a trie, so calls of one shape end at the same node.
+
+export const openRecord = Symbol('{');
+export const openList = Symbol('[');
+export const close = Symbol('}');
+
+/** A valid shape, with the text that is sent. */
+export interface KnownShape extends CallShape {
+  readonly text: Uint8Array;
+}
+
+/** The shapes of one call. */
+export interface Heading {
+  /** Different for each heading that this process makes. */
+  readonly id: number;
+  /** The number of shapes u8, then each as its length u16 and its text. */
+  readonly bytes: Uint8Array;
+}
+
+/** The trie is discarded when it weighs this much: a unit per node, and one per 64 bytes of text. That is about 8 MiB. */
+const weightMax = 32_768;
+const bytesPerUnit = 64;
+const shapeBytesMax = 0xffff;
+
+let weight = 0;
+let headings = 0;
+
+export class Step {
+  private readonly parent: Step | null;
+  private readonly token: unknown;
+  /** The child that was taken last. Most nodes have only one, and then need no map. */
+  private last: Step | null = null;
+  private children: Map<unknown, Step> | null = null;
+  private knownShape: KnownShape | null | undefined;
+  private knownHeading: Heading | undefined;
+
+  constructor(parent: Step | null, token: unknown) {
+    this.parent = parent;
+    this.token = token;
+    weight += 1 + (typeof token === 'string' ? token.length / bytesPerUnit : 0);
+  }
+
+  to(token: unknown): Step {
+    const { last } = this;
+    return last !== null && last.token === token ? last : this.branch(token);
+  }
+
+  private branch(token: unknown): Step {
+    if (this.last !== null) this.children ??= new Map([[this.last.token, this.last]]);
+    let child = this.children?.get(token);
+    if (child === undefined) {
+      child = new Step(this, token);
+      this.children?.set(token, child);
+    }
+    this.last = child;
+    return child;
+  }
+
+  private tokens(): unknown[] {
+    const tokens = [this.token];
+    for (let step = this.parent; step?.parent; step = step.parent) tokens.push(step.token);
+    return tokens.reverse();
+  }
+
+  /** The shape whose members are the steps up to here. Null if it is invalid. */
+  shape(): KnownShape | null {
+    if (this.knownShape !== undefined) return this.knownShape;
+    const text = encodeUtf8(jsonOf([openRecord, ...this.tokens(), close].values()));
+    const shape = text.length > shapeBytesMax ? null : checkShape(text);
+    weight += text.length / 4;
+    this.knownShape = shape && { text, ...shape };
+    return this.knownShape;
+  }
+
+  /** The heading whose shapes are the steps up to here. */
+  heading(): Heading {
+    if (this.knownHeading !== undefined) return this.knownHeading;
+    const texts = (this.tokens() as KnownShape[]).map(({ text }) => text);
+    const bytes = new Uint8Array(texts.reduce((sum, { length }) => sum + 2 + length, 1));
+    bytes[0] = texts.length;
+    let at = 1;
+    for (const text of texts) {
+      bytes.set([text.length >> 8, text.length], at);
+      bytes.set(text, at + 2);
+      at += 2 + text.length;
+    }
+    weight += bytes.length / bytesPerUnit;
+    this.knownHeading = { id: ++headings, bytes };
+    return this.knownHeading;
+  }
+}
+
+/** The JSON text of the next value among the tokens, or '' at the end of a list or record. */
+function jsonOf(tokens: Iterator<unknown>): string {
+  const token = tokens.next().value ?? null;
+  if (token === close) return '';
+  if (token !== openRecord && token !== openList) return JSON.stringify(token);
+  const items: string[] = [];
+  for (let item = jsonOf(tokens); item !== ''; item = jsonOf(tokens)) {
+    items.push(token === openRecord ? `${item}:${jsonOf(tokens)}` : item);
+  }
+  return token === openRecord ? `{${items.join()}}` : `[${items.join()}]`;
+}
+
+/** The first steps of shapes and of headings. */
+export interface Roots {
+  readonly shapes: Step;
+  readonly headings: Step;
+}
+
+const newRoots = (): Roots => ({ shapes: new Step(null, null), headings: new Step(null, null) });
+let roots = newRoots();
+
+export function currentRoots(): Roots {
+  if (weight > weightMax) {
+    weight = 0;
+    roots = newRoots();
+  }
+  return roots;
+}

@@ -1,0 +1,71 @@
+import { decodeUtf8 } from '@kimberlite/base';
+import { commandDefinitions } from '../command-definitions.ts';
+import type { Command } from '../command.ts';
+import { conditionsMax } from '../limits.ts';
+import type { Where } from '../query/query-types.ts';
+import { validateInVersion } from '../validation/validate.ts';
+import type { Unknowns } from '../validation/validate-value.ts';
+import { whereProblem } from '../validation/validate-where.ts';
+import { isRecord } from '../values/canonical-json.ts';
+import { positions, shapesVersion, shapeUseBytes } from './members.ts';
+
+/** The shape of a command, of a precondition, or of one row of an InsertMany as `{ row }`. */
+export interface CallShape {
+  /** Its members are in the order of their values. */
+  readonly template: Unknowns;
+  /** The template as `validate` returns it. */
+  readonly normal: Unknowns;
+  /** The bits of `positions` at which it may stand. */
+  readonly positions: number;
+  /** Its share of the `conditionsMax` of a transaction's preconditions. */
+  readonly conditions: number;
+  /** What each use adds to the expanded size of a call. */
+  readonly useBytes: number;
+}
+
+const anyPart = { type: 'Cancel', timer: 'x' };
+
+function positionsOf(command: Command): number {
+  if (command.type === 'Transaction') return positions.alone;
+  if (command.type === 'Query' || !commandDefinitions[command.type].inTransaction) return 0;
+  if (command.idempotencyId !== undefined) return positions.alone;
+  const canBeScheduled = command.type !== 'Schedule' && !('returning' in command);
+  return positions.alone | positions.part | (canBeScheduled ? positions.scheduledPart : 0);
+}
+
+function commandAround(template: Unknowns): Unknowns {
+  if ('type' in template) return 'commands' in template ? { ...template, commands: [anyPart] } : template;
+  if ('table' in template) return { type: 'Transaction', if: [template], commands: [anyPart] };
+  return { type: 'Insert', table: 'x', ...template };
+}
+
+/** Validates the JSON text of a shape. Null if it is not that of a valid data command. Never throws. */
+export function checkShape(text: Uint8Array): CallShape | null {
+  let template: unknown;
+  try {
+    template = JSON.parse(decodeUtf8(text) ?? '');
+  } catch {
+    return null;
+  }
+  if (!isRecord(template)) return null;
+  const valid = validateInVersion({ ...commandAround(template), tenantId: 1 }, shapesVersion);
+  if (!valid.ok) return null;
+  const command = valid.value;
+  const shape = {
+    template,
+    normal: template,
+    positions: positions.row,
+    conditions: 0,
+    useBytes: text.length + shapeUseBytes,
+  };
+  if ('type' in template) return { ...shape, normal: { ...command }, positions: positionsOf(command) };
+  if (command.type !== 'Transaction') return Object.keys(template).length === 1 ? shape : null;
+  const allowance = { left: conditionsMax, version: shapesVersion };
+  whereProblem((template['where'] ?? {}) as Where, 'where', allowance);
+  return {
+    ...shape,
+    normal: { ...command.if[0] },
+    positions: positions.precondition,
+    conditions: conditionsMax - allowance.left,
+  };
+}

@@ -1,0 +1,242 @@
+import { isNatural, isWellFormed, nestingMax, requestBodyBytesMax } from '@kimberlite/base';
+import { PackedWriter, tags } from '../codec/packed.ts';
+import { columnsMax, conditionsMax } from '../limits.ts';
+import type { Unknowns } from '../validation/validate-value.ts';
+import { containsLengthMax } from '../validation/validate-where.ts';
+import { isRecord } from '../values/canonical-json.ts';
+import { itemPosition, type Member, members, positions, shapesPerCallMax } from './members.ts';
+import { close, currentRoots, type Heading, type KnownShape, openList, openRecord, type Step } from './shape-trie.ts';
+
+// Checks a data command and packs its values in one pass:
+//   call: tenant id i64 · item
+//   item: index of its shape in the heading u8 · the values of its members
+//   list: count u16 · items
+// It accepts only what `validate` accepts. For anything else the caller uses `validate`, which words the error.
+
+/** Leaves space in a request for the tags around the call. */
+const expandedBytesMax = requestBodyBytesMax - 64;
+/** Steps of one constant or `where`. It ends the walk of an object that contains itself. */
+const stepsMax = 16 * conditionsMax;
+const placeholder = 1;
+
+const { hasOwnProperty } = Object.prototype;
+
+/** Writes one call at a time. Its fields describe the latest. */
+export class CallWriter {
+  readonly values = new PackedWriter();
+  /** The size of the call with each shape written out at each use, which is what bounds a request. */
+  expandedBytes = 0;
+  private readonly shapes: KnownShape[] = [];
+  private shapeCount = 0;
+  private roots = currentRoots();
+  private tenantId = 0;
+  private takesWhere = true;
+  private stepsLeft = 0;
+
+  /**
+   * Returns the heading of an unvalidated command, or null if it is invalid or has no shape. `idempotencyId` replaces the
+   * command's own. Without `takesWhere`, a command with conditions has no shape. A getter may throw.
+   */
+  write(command: unknown, idempotencyId: unknown, takesWhere: boolean): Heading | null {
+    if (!isRecord(command)) return null;
+    const { tenantId } = command;
+    if (!isNatural(tenantId) || tenantId === 0) return null;
+    this.tenantId = tenantId;
+    this.takesWhere = takesWhere;
+    this.roots = currentRoots();
+    this.shapeCount = 0;
+    this.expandedBytes = 0;
+    this.values.reset().i64(tenantId);
+    if (this.item(command, positions.alone, idempotencyId) === null) return null;
+    this.expandedBytes += this.values.length;
+    let step = this.roots.headings;
+    for (let i = 0; i < this.shapeCount; i++) step = step.to(this.shapes[i]);
+    return step.heading();
+  }
+
+  private item(item: unknown, position: number, idempotencyId?: unknown): KnownShape | null {
+    if (!isRecord(item)) return null;
+    const indexAt = this.values.length;
+    this.values.u8(0);
+    const { shapes } = this.roots;
+    const end =
+      position === positions.row
+        ? this.fields(shapes.to('row'), item, true)
+        : this.members(shapes, item, position, idempotencyId);
+    const shape = end === null || end === shapes ? null : end.shape();
+    if (shape === null || (shape.positions & position) === 0) return null;
+    let index = 0;
+    while (index < this.shapeCount && this.shapes[index] !== shape) index++;
+    if (index === shapesPerCallMax) return null;
+    if (index === this.shapeCount) this.shapes[this.shapeCount++] = shape;
+    this.values.bytes[indexAt] = index;
+    this.expandedBytes += shape.useBytes;
+    return this.expandedBytes + this.values.length > expandedBytesMax ? null : shape;
+  }
+
+  private members(from: Step, item: Unknowns, position: number, idempotencyId: unknown): Step | null {
+    const { type } = item;
+    let step: Step | null = from;
+    if (idempotencyId !== undefined) step = this.member(step, 'idempotencyId', idempotencyId, type);
+    for (const name in item) {
+      if (step === null) return null;
+      if (!hasOwnProperty.call(item, name)) continue;
+      const value = name === 'type' ? type : item[name];
+      if (value === undefined || (idempotencyId !== undefined && name === 'idempotencyId')) continue;
+      if (name !== 'tenantId') step = this.member(step, name, value, type);
+      else if (value !== this.tenantId || position === positions.precondition) return null;
+    }
+    return step;
+  }
+
+  private member(before: Step, name: string, value: unknown, type: unknown): Step | null {
+    const member = members.get(name);
+    if (member === undefined) return null;
+    const step = before.to(name);
+    this.stepsLeft = stepsMax;
+    switch (member.kind) {
+      case 'constant':
+        return this.constant(step, value, 0);
+      case 'fields':
+        return isRecord(value) ? this.fields(step, value, member.takesNull) : null;
+      case 'where':
+        return this.takesWhere ? this.where(step, value, 0) : null;
+      case 'json':
+        return typeof value !== 'bigint' && !(value instanceof Uint8Array) && this.value(value, 0)
+          ? step.to(placeholder)
+          : null;
+      case 'list':
+        return this.list(value, member, itemPosition(name, type)) ? step.to(openList).to(close) : null;
+      case 'value':
+        return member.accepts(value, type) && this.value(value, 0) ? step.to(member.placeholder) : null;
+    }
+  }
+
+  private constant(from: Step, value: unknown, depth: number): Step | null {
+    if (typeof value === 'string' || typeof value === 'boolean') return from.to(value);
+    const isList = Array.isArray(value);
+    if (depth > 1 || !(isList || isRecord(value))) return null;
+    let step: Step | null = from.to(isList ? openList : openRecord);
+    for (const [name, item] of isList ? value.entries() : Object.entries(value)) {
+      if (step === null || --this.stepsLeft < 0) return null;
+      step = this.constant(isList ? step : step.to(name), item, depth + 1);
+    }
+    return step?.to(close) ?? null;
+  }
+
+  private fields(from: Step, fields: Unknowns, takesNull: boolean): Step | null {
+    let step = from.to(openRecord);
+    let count = 0;
+    for (const name in fields) {
+      if (!hasOwnProperty.call(fields, name)) continue;
+      const value = fields[name];
+      if (++count > columnsMax || (value === null && !takesNull) || !this.value(value, 0)) return null;
+      step = step.to(name).to(placeholder);
+    }
+    return step.to(close);
+  }
+
+  private list(items: unknown, { countMin, countMax }: Member & { kind: 'list' }, position: number): boolean {
+    const count = Array.isArray(items) ? items.length : -1;
+    if (count < countMin || count > countMax) return false;
+    this.values.u16(count);
+    let conditions = 0;
+    for (let i = 0; i < count; i++) {
+      const shape = this.item((items as readonly unknown[])[i], position);
+      if (shape === null) return false;
+      conditions += shape.conditions;
+    }
+    return conditions <= conditionsMax;
+  }
+
+  /** Walks a `where` or any part of it. The shape's validation checks the structure. */
+  private where(from: Step, where: unknown, depth: number): Step | null {
+    if (!isRecord(where) || depth > nestingMax) return null;
+    let step: Step | null = from.to(openRecord);
+    for (const name in where) {
+      if (step === null || --this.stepsLeft < 0) return null;
+      if (!hasOwnProperty.call(where, name)) continue;
+      const value = where[name];
+      step = step.to(name);
+      if (name === 'not') step = this.where(step, value, depth + 1);
+      else if (name === 'and' || name === 'or')
+        step = this.each(step, value, (at, item) => this.where(at, item, depth + 1));
+      else step = isRecord(value) ? this.operators(step, value) : this.operand(step, value);
+    }
+    return step?.to(close) ?? null;
+  }
+
+  private operators(from: Step, operators: Unknowns): Step | null {
+    let step: Step | null = from.to(openRecord);
+    for (const name in operators) {
+      if (step === null || --this.stepsLeft < 0) return null;
+      if (!hasOwnProperty.call(operators, name)) continue;
+      const value = operators[name];
+      const { length } = this.values;
+      step = step.to(name);
+      if (name === 'ignoreCase') step = typeof value === 'boolean' ? step.to(value) : null;
+      else if (name === 'in') step = this.each(step, value, (at, item) => this.operand(at, item));
+      else step = this.operand(step, value);
+      if (name === 'contains' && this.values.length - length > containsLengthMax) return null;
+    }
+    return step?.to(close) ?? null;
+  }
+
+  private each(from: Step, items: unknown, write: (step: Step, item: unknown) => Step | null): Step | null {
+    if (!Array.isArray(items)) return null;
+    let step: Step | null = from.to(openList);
+    for (let i = 0; i < items.length && step !== null; i++) step = --this.stepsLeft < 0 ? null : write(step, items[i]);
+    return step?.to(close) ?? null;
+  }
+
+  private operand(step: Step, value: unknown): Step | null {
+    const isScalar = typeof value !== 'object' || value === null || value instanceof Uint8Array;
+    return isScalar && this.value(value, 0) ? step.to(placeholder) : null;
+  }
+
+  /** Writes a value, unless it is invalid or too large. Within a list or record, only JSON is valid. */
+  private value(value: unknown, depth: number): boolean {
+    const { values } = this;
+    if (typeof value === 'number') {
+      if (!Number.isFinite(value)) return false;
+    } else if (typeof value === 'string') {
+      if (!this.fits(value.length) || !isWellFormed(value)) return false;
+    } else if (typeof value === 'bigint') return depth === 0 && this.bigint(value);
+    else if (value instanceof Uint8Array) {
+      if (depth > 0 || !this.fits(value.length)) return false;
+    } else if (value !== null && typeof value !== 'boolean') return depth < nestingMax && this.json(value, depth + 1);
+    values.cell(value);
+    return true;
+  }
+
+  private fits(bytes: number): boolean {
+    return this.values.length + bytes <= expandedBytesMax;
+  }
+
+  private bigint(value: bigint): boolean {
+    if (BigInt.asIntN(64, value) !== value) return false;
+    const { values } = this;
+    const at = values.length;
+    values.cell(value);
+    if (values.bytes[at] === tags.safeInt) values.bytes[at] = tags.smallBigint;
+    return true;
+  }
+
+  private json(value: unknown, depth: number): boolean {
+    const { values } = this;
+    const names = isRecord(value) ? Object.keys(value).sort() : null;
+    const count = names?.length ?? (Array.isArray(value) ? value.length : -1);
+    if (count < 0 || !this.fits(count)) return false;
+    values.u8(names === null ? tags.list : tags.record);
+    values.u32(count);
+    for (let i = 0; i < count; i++) {
+      const name = names === null ? i : (names[i] as string);
+      if (typeof name === 'string') {
+        if (name === '__proto__' || !this.fits(name.length) || !isWellFormed(name)) return false;
+        values.text(name);
+      }
+      if (!this.value((value as Unknowns)[name], depth)) return false;
+    }
+    return true;
+  }
+}

@@ -1,0 +1,26 @@
+import type { TableState } from '../state/state.ts';
+import { showCell, toCell } from './cell.ts';
+import { type Fields, rowOfFields } from './packed-fields.ts';
+import type { RowView } from './row-view.ts';
+import type { Cell, Column, Row, Value } from './value.ts';
+
+function keyRow({ keyPlaces, columns }: TableState, cellOf: (column: Column, place: number) => Cell): Row {
+  const shown: Record<string, Value> = {};
+  for (const place of keyPlaces) {
+    const column = columns[place] as Column;
+    const cell = cellOf(column, place);
+    // The rejection outlives the request, whose memory a bytes value may share.
+    shown[column.name] = cell instanceof Uint8Array ? new Uint8Array(cell) : showCell(column.type, cell);
+  }
+  return shown;
+}
+
+/** A valid primary key, as rejections show it. */
+export function shownKey(table: TableState, key: Fields): Row {
+  const row = rowOfFields(key);
+  return keyRow(table, ({ name, type }) => toCell(type, row[name] as Value) as Cell);
+}
+
+/** The primary key of a stored row, as rejections show it. */
+export const shownKeyOf = (table: TableState, row: RowView): Row =>
+  keyRow(table, (_, place) => row.cell(place) as Cell);

@@ -1,0 +1,81 @@
+import { CallWriter, type PreparedShape, prepareShape } from '@kimberlite/kernel';
+import type { ByteReader } from './byte-reader.ts';
+import { ParseCache } from './parse-cache.ts';
+import { compactMarker } from './shapes.ts';
+import { SlabWriter } from './slab-writer.ts';
+
+// From protocol version 3, every data command can be sent as a shape and packed values (see kernel/src/shapes). Until it joins
+// a request, a shaped call is:
+//   `compactMarker` · `shapedTag` · expanded bytes u32 · heading id i64 · heading length u32 · heading · values
+
+/** The second byte of a shaped call or body. No call of version 2 has it, because its shape would be too long. */
+export const shapedTag = 0xff;
+
+const expandedAt = 2;
+const headingIdAt = 6;
+const headingLengthAt = 14;
+export const shapedHeadingAt = 18;
+
+export const isShaped = (bytes: Uint8Array): boolean => bytes[0] === compactMarker && bytes[1] === shapedTag;
+
+const u32At = (call: Uint8Array, at: number): number =>
+  (((call[at] as number) << 24) |
+    ((call[at + 1] as number) << 16) |
+    ((call[at + 2] as number) << 8) |
+    (call[at + 3] as number)) >>>
+  0;
+
+/** What the call counts for towards the limit of a request. */
+export const expandedBytes = (call: Uint8Array): number => u32At(call, expandedAt);
+export const headingId = (call: Uint8Array): number =>
+  u32At(call, headingIdAt) * 0x1_0000_0000 + u32At(call, headingIdAt + 4);
+export const shapedValuesAt = (call: Uint8Array): number => shapedHeadingAt + u32At(call, headingLengthAt);
+
+const callWriter = /* @__PURE__ */ new CallWriter();
+const calls = new SlabWriter();
+/** A getter in a command can issue another call. */
+let isWriting = false;
+
+/**
+ * Encodes an unvalidated data command for `joinCommands`, or returns null if it is invalid or has no shape. The result may
+ * be sent only while protocol version 3 or later is in force. Never throws.
+ * @param idempotencyId Replaces the command's own.
+ * @param takesWhere If false, a command with conditions yields null.
+ */
+export function encodeShapedCommand(command: unknown, idempotencyId?: string, takesWhere = true): Uint8Array | null {
+  if (isWriting) return null;
+  isWriting = true;
+  try {
+    const heading = callWriter.write(command, idempotencyId, takesWhere);
+    if (heading === null) return null;
+    const { values } = callWriter;
+    calls.begin(shapedHeadingAt + heading.bytes.length + values.length);
+    calls.u8(compactMarker);
+    calls.u8(shapedTag);
+    calls.u32(callWriter.expandedBytes);
+    calls.i64(heading.id);
+    calls.u32(heading.bytes.length);
+    calls.raw(heading.bytes);
+    calls.range(values.bytes, 0, values.length);
+    return calls.finish();
+  } catch {
+    // Only a getter or a proxy throws here, and `validate` reports it.
+    return null;
+  } finally {
+    isWriting = false;
+  }
+}
+
+const preparedShapes = /* @__PURE__ */ new ParseCache(prepareShape);
+
+/** Reads and validates the shapes of a heading. Null if it is malformed. */
+export function readShapes(reader: ByteReader): readonly PreparedShape[] | null {
+  const shapes: PreparedShape[] = [];
+  for (let left = reader.u8(); left > 0; left--) {
+    const from = reader.take(reader.u16());
+    const shape = reader.failed ? null : preparedShapes.get(reader.bytes, from, reader.at);
+    if (shape === null) return null;
+    shapes.push(shape);
+  }
+  return shapes;
+}
