@@ -57,6 +57,10 @@ const silencesMax = 5;
 /** How often the pause between a forwarded client's direct dials doubles: from a second to about a minute. */
 const shortcutDoublingsMax = 6;
 
+function excuseStall(link: Link | null, lostMs: number, nowMs: number): void {
+  if (link !== null) link.receivedMs = Math.min(nowMs, link.receivedMs + lostMs);
+}
+
 /**
  * The connections of a session. Calls go to the active one. A scout looks for the primary while the active one is
  * missing, silent or not the primary.
@@ -111,8 +115,9 @@ export class Connections {
   }
 
   find(number: ConnectionNumber): Link | null {
+    if (this.active?.number === number) return this.active;
     return (
-      [this.active, this.scout, this.quiet, this.late, this.shortcut].find((link) => link?.number === number) ?? null
+      [ this.scout, this.quiet, this.late, this.shortcut].find((link) => link?.number === number) ?? null
     );
   }
 
@@ -222,8 +227,8 @@ export class Connections {
   maintain(nowMs: number, isFailing: boolean, anyNodeServes: boolean): boolean {
     const lostMs = this.stalls.lostMs(nowMs);
     if (this.quiet !== null && nowMs - this.quiet.receivedMs > this.timing.callTimeoutMs) this.releaseQuiet();
-    for (const link of [this.scout, this.late])
-      if (link !== null) link.receivedMs = Math.min(nowMs, link.receivedMs + lostMs);
+    excuseStall(this.scout, lostMs, nowMs);
+    excuseStall(this.late, lostMs, nowMs);
     this.checkScout(nowMs);
     this.checkLate(nowMs);
     const promoted = this.promote(nowMs, isFailing, anyNodeServes) || this.takeShortcut(nowMs);

@@ -57,7 +57,8 @@ export interface ClientTiming {
    */
   readonly greetingTimeoutMs: number;
   /**
-   * Time without a reply to a pending call before the client also tries another endpoint.
+   * Time without a reply to a pending call before the client also tries another endpoint. This and `resendMs` grow
+   * while replies are slow, up to half of `deadLinkMs`.
    * @default 300
    */
   readonly silenceMs: number;
@@ -126,8 +127,10 @@ export const defaultTiming: ClientTiming = {
   diskFullMs: 3_000,
 };
 
-/** The tick interval while a call or a dial is pending. */
+/** The tick interval while a dial, a retry or a call's deadline is near. */
 export const tickMs = 10;
+/** The tick interval while calls wait only for the primary's reply. A process may have thousands of such sessions. */
+export const waitTickMs = 4 * tickMs;
 /** The tick interval of an idle session without a connection to the primary. */
 export const idleTickMs = 100;
 /** The tick interval of an idle session that lacks a member's endpoint or a direct connection. */

@@ -21,7 +21,7 @@ export function onReply(state: SessionState, link: Link, reply: Reply, nowMs: nu
     case 'outcome':
       return onOutcome(state, link, reply, nowMs);
     case 'answer':
-      return onAnswer(state, link, reply);
+      return onAnswer(state, link, reply, nowMs);
     case 'refused':
       if (reply.refusal.reason === 'denied') return onDenied(state, link, reply, nowMs);
       return onRefused(state, link, reply, nowMs);
@@ -40,6 +40,7 @@ function onOutcome(state: SessionState, link: Link, reply: Extract<Reply, { type
   const request = reply.session === state.sender.session ? state.flight.requests.get(reply.number) : undefined;
   if (request === undefined) return;
   state.flight.forget(request);
+  state.flight.noteReply(request, nowMs);
   state.links.answered(nowMs - request.sentMs);
   state.refusals.wrote();
   const outcomes = decodeOutcomes(reply.body);
@@ -59,9 +60,10 @@ function onOutcome(state: SessionState, link: Link, reply: Extract<Reply, { type
   });
 }
 
-function onAnswer(state: SessionState, link: Link, reply: Extract<Reply, { type: 'answer' }>): void {
+function onAnswer(state: SessionState, link: Link, reply: Extract<Reply, { type: 'answer' }>, nowMs: number): void {
   const query = state.flight.queries.take(reply.query);
   if (query === undefined) return;
+  state.flight.noteReply(query, nowMs);
   state.refusals.succeeded();
   const answer = decodeQueryAnswer(reply.body);
   if (!answer.ok) {

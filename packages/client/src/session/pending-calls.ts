@@ -16,9 +16,10 @@ export class PendingCalls {
   queuedQueries = 0;
   /** The queued queries that any replica may answer. */
   queuedWeak = 0;
+  /** No call's deadline is earlier. */
+  nextDeadlineMs = Number.POSITIVE_INFINITY;
   private readonly live = new NumberMap<Call>();
   private bytes = 0;
-  private nextDeadlineMs = Number.POSITIVE_INFINITY;
   private readonly emit: (output: SessionOutput) => void;
 
   constructor(emit: (output: SessionOutput) => void) {

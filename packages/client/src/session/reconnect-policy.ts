@@ -56,6 +56,7 @@ export class ReconnectPolicy {
   private readonly timing: ClientTiming;
   private readonly random: RandomState;
   private members: readonly MemberAddress[] = [];
+  private lacksEndpoint = false;
   /** The epoch of the member list. */
   private epoch = 0;
   /** Positions in the rotations over all routes, and over those that have worked before. */
@@ -146,7 +147,7 @@ export class ReconnectPolicy {
 
   /** Whether a member's endpoint is missing. The reporting node may have learned it since. */
   isIncomplete(): boolean {
-    return this.members.some(({ endpoint }) => endpoint === null);
+    return this.lacksEndpoint;
   }
 
   learn(epoch: number, advertised: readonly MemberAddress[]): void {
@@ -156,6 +157,7 @@ export class ReconnectPolicy {
     this.epoch = Math.max(this.epoch, epoch);
     const before = this.members;
     if (members.length > 0) this.members = members;
+    this.lacksEndpoint = this.members.some(({ endpoint }) => endpoint === null);
     for (const member of members) {
       // Take an advertised address if no known one works, because the host may have been replaced, or if it has
       // changed.

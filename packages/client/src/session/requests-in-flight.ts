@@ -29,6 +29,8 @@ export class RequestsInFlight {
   private unansweredFrom = 0;
   /** When to check for overdue requests next. There may be thousands, so not every step does. */
   private nextCheckMs = 0;
+  /** A moving average of the time until a reply. */
+  private usualMs = 0;
 
   constructor(timing: ClientTiming, hasher: Hasher) {
     this.timing = timing;
@@ -149,9 +151,22 @@ export class RequestsInFlight {
     this.startOver(this.nextNumber);
   }
 
+  /** Records how long a reply took. After a resend it is unknown which transmission was answered. */
+  noteReply({ attempts, sentMs }: Request | QueryInFlight, nowMs: number): void {
+    if (attempts === 1) this.usualMs += (Math.min(nowMs - sentMs, this.timing.deadLinkMs) - this.usualMs) / 4;
+  }
+
+  /**
+   * Extends a timeout while replies are slow. Otherwise the clients of a busy cluster would add to its load with status
+   * requests, copies and new connections.
+   */
+  patienceMs(timeoutMs: number): number {
+    return Math.max(timeoutMs, Math.min(4 * this.usualMs, this.timing.deadLinkMs / 2));
+  }
+
   private startOver(unansweredFrom: number): void {
     this.unansweredFrom = unansweredFrom;
-    this.givenUp = { requests: 0, bytes: 0, largest: 0 };
+    if (this.givenUp.requests > 0) this.givenUp = { requests: 0, bytes: 0, largest: 0 };
   }
 
   /** Whatever was sent on the active connection will not be answered there. */
@@ -176,7 +191,8 @@ export class RequestsInFlight {
   loseLate(nowMs: number): boolean {
     if (nowMs < this.nextCheckMs) return false;
     this.nextCheckMs = nowMs + this.timing.resendMs / 8;
-    const { resendMs, resendMaxMs } = this.timing;
+    const { resendMaxMs } = this.timing;
+    const resendMs = this.patienceMs(this.timing.resendMs);
     let isUnderWay = false;
     const due = ({ sentMs, arrivedMs, attempts }: Request | QueryInFlight): boolean => {
       const waitedMs = nowMs - sentMs;

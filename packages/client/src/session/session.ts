@@ -1,7 +1,7 @@
 import { unreachable } from '@kimberlite/base';
 import { failure } from './failure.ts';
 import { expire, giveUp, requireToken } from './give-up.ts';
-import { idleTickMs, restTickMs, stallMs, tickMs } from './limits.ts';
+import { idleTickMs, restTickMs, stallMs, tickMs, waitTickMs } from './limits.ts';
 import { onFrame } from './on-frame.ts';
 import { noSession } from './sender.ts';
 import { createSessionState, restartSending, type SessionState } from './session-state.ts';
@@ -39,7 +39,8 @@ class Session implements ClientSession {
   tickInMs(): number | null {
     const { calls, links, welcomed } = this.state;
     if (this.closed) return null;
-    if (calls.size > 0 || links.scout !== null || !welcomed) return tickMs;
+    if (links.scout !== null || !welcomed) return tickMs;
+    if (calls.size > 0) return onlyAwaitsReplies(this.state, this.advancedMs) ? waitTickMs : tickMs;
     if (links.toPrimary() === null) return idleTickMs;
     return links.lacksMembers() || links.seeksShortcut() ? restTickMs : null;
   }
@@ -130,6 +131,11 @@ class Session implements ClientSession {
   }
 }
 
+function onlyAwaitsReplies({ calls, links, refusals }: SessionState, nowMs: number): boolean {
+  if (links.toPrimary() === null || refusals.last !== null || refusals.isPaused(nowMs)) return false;
+  return calls.nextDeadlineMs > nowMs + 2 * waitTickMs;
+}
+
 /** Whether the active connection is missing, refuses calls, or is silent with calls in flight. */
 function isActiveFailing(
   { links, refusals, timing, sender, flight, listenedMs }: SessionState,
@@ -138,7 +144,7 @@ function isActiveFailing(
   const { active } = links;
   if (active === null) return true;
   if (refusals.isNodeSpecific) return true;
-  const before = nowMs - timing.silenceMs;
+  const before = nowMs - flight.patienceMs(timing.silenceMs);
   if (active.repliedMs >= before) return false;
   // A saturated process must not blame the node: the extra connections would only slow both down further.
   if (listenedMs < timing.silenceMs) return false;

@@ -102,6 +102,8 @@ export class ClientLink {
 
   /** Call it periodically. Returns false after too many ticks without a sign of life. */
   tick(): boolean {
+    // A connection with traffic in both directions needs no ping.
+    const isBusy = this.silentTicks === 0 && this.sentBytes > this.drainedBytes && this.waitingBytes === 0;
     const drained = this.sentBytes - this.socket.bufferedAmount;
     if (drained > this.drainedBytes) {
       this.drainedBytes = drained;
@@ -110,7 +112,7 @@ export class ClientLink {
     this.readAgain();
     this.silentTicks += 1;
     if (this.silentTicks > clientSilentTicksMax) return false;
-    this.socket.ping();
+    if (!isBusy) this.socket.ping();
     return true;
   }
 
