@@ -1,5 +1,7 @@
+import { availability } from './availability.ts';
 import type { Canary } from './canary.ts';
 import { checkers } from './checkers.ts';
+import { data } from './data.ts';
 import { divergence } from './divergence.ts';
 import { execution } from './execution.ts';
 import { liveness } from './liveness.ts';
@@ -18,6 +20,8 @@ export const canaries: readonly Canary[] = [
   ...liveness,
   ...execution,
   ...checkers,
+  ...data,
+  ...availability,
   ...model,
   ...membership,
   ...divergence,

@@ -79,6 +79,8 @@ const leasesRate = 0.4;
 const jobsRate = 0.25;
 /** The share of runs in which clients also publish messages and set timers. */
 const deliveriesRate = 0.25;
+/** The share of runs in which clients also write and query the stock table. */
+const stockRunsRate = 0.35;
 /** The share of runs with clients that watch all changes. */
 const watchersRate = 0.3;
 /** The share of runs with projections. */
@@ -126,7 +128,9 @@ export function planRun(random: RandomState, options: RunOptions): RunPlan {
   const scrubs = isFree && randomChance(random, seldomScrubbedRate) ? { scrubSeconds: seldomScrubSeconds } : {};
   const jobs = isFree && randomChance(random, jobsRate) ? { jobRate: 0.25 } : {};
   const deliveries = isFree && randomChance(random, deliveriesRate) ? { deliveryRate: 0.25 } : {};
-  const workload = { ...drawn.workload, ...transfers, ...leases, ...projections, ...chores, ...jobs, ...deliveries };
+  const stock = isFree && randomChance(random, stockRunsRate) ? { stockRate: 0.4 } : {};
+  const extras = { ...transfers, ...leases, ...projections, ...chores, ...jobs, ...deliveries, ...stock };
+  const workload = { ...drawn.workload, ...extras };
   // If the plan was shrunk to fewer nodes, the weak replicas must still be a minority.
   const inside = drawn.weak.filter((replica) => replica < nodes).slice(0, weak.length);
   return {

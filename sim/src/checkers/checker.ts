@@ -12,6 +12,7 @@ import type { ClientMessage, ServerMessage } from '@kimberlite/wire';
 import type { Flips } from '../nemesis/memory-flips.ts';
 import type { Call, History } from '../clients/history.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
+import type { StockCall } from '../workloads/stock.ts';
 import type { HeaderClaim, DurableStorage, SegmentRecord } from './durable-bytes.ts';
 
 /** A failure's `kind` is a checker's name, or one of the further kinds in `failureKinds`. */
@@ -53,6 +54,9 @@ const checkerNames = [
   'jobs',
   'topics',
   'timers',
+  'writes',
+  'queries',
+  'at-least',
 ] as const;
 export type CheckerName = (typeof checkerNames)[number];
 
@@ -181,6 +185,8 @@ export interface Checker {
   readonly muted?: (replica: number, messages: readonly ServerMessage[]) => void;
   readonly journaled?: (replica: number, line: LogLine) => void;
   readonly returned?: (call: Call) => void;
+  /** A client has received the answer to a call about the stock table. */
+  readonly stockAnswered?: (call: StockCall) => void;
   /** A watcher has received a batch of changes, which may be empty. */
   readonly watched?: (batch: ReceivedBatch) => void;
   readonly ended?: (ending: Ending) => void;

@@ -14,7 +14,8 @@ function* appliedParts({
   position,
 }: LedgerEntry): Generator<readonly [LoggedCommand, position: number]> {
   for (const [index, command] of (commands as readonly LoggedCommand[]).entries()) {
-    if (outcomes[index]?.ok !== true) continue;
+    const outcome = outcomes[index];
+    if (outcome?.ok !== true || outcome.isReplay) continue;
     for (const part of command.type === 'Transaction' ? command.commands : [command]) yield [part, position + index];
   }
 }

@@ -28,6 +28,7 @@ import { replay } from './replay.ts';
 import { replies } from './replies.ts';
 import { Requests } from './requests.ts';
 import { onDisks, sessionTables, stateReports } from './state-checkers.ts';
+import { stock } from './stock.ts';
 import { timestamps } from './timestamps.ts';
 import { orderlyViews, pipelineBound } from './views.ts';
 import { watches } from './watches.ts';
@@ -86,6 +87,7 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
     watches(ledger, simTenant, fail),
     projections(world, simTenant, fail),
     jobs(ledger, fail),
+    stock(ledger, fail),
     topics(ledger, fail),
     timers(ledger, fail),
   ];

@@ -3,6 +3,7 @@ import type { StateMachine } from '@kimberlite/vsr';
 import type { Codec, ServerMessage } from '@kimberlite/wire';
 import type { Call } from '../clients/history.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
+import type { StockCall } from '../workloads/stock.ts';
 import type { CrashableDisk } from '../environment/machine.ts';
 import type { ApplyEffects, Checker, Ending, LogLine, MessageType, SuperblockView, World } from './checker.ts';
 import { eachHeaderRecord, eachRecord } from './durable-bytes.ts';
@@ -40,6 +41,7 @@ function listenersOf(checkers: readonly Checker[]): Listeners {
     muted: of('muted'),
     journaled: of('journaled'),
     returned: of('returned'),
+    stockAnswered: of('stockAnswered'),
     watched: of('watched'),
     ended: of('ended'),
   };
@@ -243,6 +245,10 @@ export class Observer {
 
   returned(call: Call): void {
     for (const listener of this.listeners.returned) listener(call);
+  }
+
+  stockAnswered(call: StockCall): void {
+    for (const listener of this.listeners.stockAnswered) listener(call);
   }
 
   watched(batch: ReceivedBatch): void {

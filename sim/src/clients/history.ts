@@ -67,8 +67,12 @@ export class History {
 
   finish(call: Call, end: CallEnd): void {
     call.end = end;
-    if (!isAnswer(end)) return;
-    if (call.type === 'get') this.queries += 1;
+    if (isAnswer(end)) this.countAnswer(call.type === 'get' ? 'query' : 'command');
+  }
+
+  /** Calls about the stock table are counted too, although they are not in `calls`. */
+  countAnswer(type: 'command' | 'query'): void {
+    if (type === 'query') this.queries += 1;
     else this.commands += 1;
   }
 

@@ -46,6 +46,7 @@ import { drawUpgradePath, Releases } from './releases.ts';
 import type { RunObserver } from '../report/observer.ts';
 import { Scheduler } from './scheduler.ts';
 import { endpointOf } from '../clients/session-links.ts';
+import type { StockCall } from '../workloads/stock.ts';
 import { Supervisor } from './supervisor.ts';
 import { createTrace, digestText, type Trace } from '../trace.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
@@ -305,6 +306,10 @@ export class Cluster {
   notifyReturned(call: Call): void {
     this.runObserver?.returned(call);
     this.observer.returned(call);
+  }
+
+  notifyStockAnswered(call: StockCall): void {
+    this.observer.stockAnswered(call);
   }
 
   notifyWatched(batch: ReceivedBatch): void {

@@ -2,6 +2,7 @@ import type { Hasher } from '@kimberlite/base';
 import { createCheckers } from '../checkers/index.ts';
 import type { ClusterClient } from '../clients/cluster-client.ts';
 import { PlainClient } from '../clients/plain-client.ts';
+import { readAnywhere } from '../clients/read-anywhere.ts';
 import { SdkClient } from '../clients/sdk-client.ts';
 import { Watcher } from '../clients/watcher.ts';
 import { Cluster } from '../environment/cluster.ts';
@@ -52,22 +53,26 @@ export class Harness {
       const shared = { scheduler, links, codec, hasher: clusterHasher, nodes, index, giveUpUs };
       return kind === 'sdk' ? new SdkClient(shared) : new PlainClient({ ...shared, machines, cluster: simCluster });
     });
-    const topics = [
-      ...Array<undefined>(plan.watchers ?? 0),
-      ...(plan.workload.deliveryRate === undefined ? [] : [followedTopic, followedTopic]),
-    ];
+    const { deliveryRate, stockRate } = plan.workload;
+    const subscribers = deliveryRate !== undefined ? 2 : stockRate !== undefined ? 1 : 0;
+    const topics = [...Array<undefined>(plan.watchers ?? 0), ...Array<string>(subscribers).fill(followedTopic)];
     this.watchers = topics.map((topic, i) => {
       const shared = { scheduler, links, codec, hasher: clusterHasher, nodes, index: plan.clients.length + i };
       const failed = (why: string): void =>
         cluster.fail('watch', `the watch of watcher ${shared.index} failed: ${why}`);
       return new Watcher({ ...shared, topic, onBatch: (batch) => cluster.notifyWatched(batch), failed });
     });
+    const index = plan.clients.length + topics.length;
     this.workload = new Workload({
       scheduler,
       clients: this.clients,
       options: plan.workload,
       called: (call) => options.observer?.called(call),
       returned: (call) => this.cluster.notifyReturned(call),
+      stock: {
+        readAnywhere: readAnywhere({ scheduler, links, codec, nodes, machines, index, cluster: simCluster }),
+        answered: (call) => cluster.notifyStockAnswered(call),
+      },
       fail: (kind, message) => this.cluster.fail(kind, message),
     });
     this.nemesis = new Nemesis({

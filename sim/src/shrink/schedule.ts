@@ -57,6 +57,7 @@ const workloadShape: Shape<WorkloadOptions> = objectOf<WorkloadOptions>({
   readerPauses: optional(number),
   jobRate: optional(number),
   deliveryRate: optional(number),
+  stockRate: optional(number),
   transferRate: optional(number),
   choresRate: optional(number),
   erasures: optional(flag),

@@ -9,6 +9,7 @@ import { Leases, leaseTable } from './leases.ts';
 import { createProjections } from './projections.ts';
 import type { Scheduler } from '../environment/scheduler.ts';
 import type { Fail } from '../checkers/checker.ts';
+import { Stock, type StockOptions } from './stock.ts';
 import { openAccounts, Transfers } from './transfers.ts';
 
 export interface WorkloadOptions {
@@ -33,6 +34,8 @@ export interface WorkloadOptions {
   readonly jobRate?: number;
   /** The share of a writing client's steps that publish messages or set timers. If set, the run also has subscribers. */
   readonly deliveryRate?: number;
+  /** The share of steps that write or query the indexed stock table. If set, the run also has a subscriber. */
+  readonly stockRate?: number;
   /** The number of leases that the clients also compete for. @default 0 */
   readonly leases?: number;
   /** Whether one of the tables has projections. @default false */
@@ -80,6 +83,8 @@ const slowdown = 4;
 /** Every third client only reads, so that no stuck write keeps it from querying an isolated primary. */
 const onlyReads = (index: number): boolean => index % 3 === 2;
 
+type StockPorts = Pick<StockOptions, 'readAnywhere' | 'answered'>;
+
 interface Shared {
   readonly table: string;
   readonly key: number;
@@ -105,6 +110,7 @@ export class Workload {
   private readonly transfers: Transfers;
   private readonly jobs: Jobs;
   private readonly deliveries: Deliveries;
+  private readonly stock: Stock | null;
   private readonly setup: readonly CommandInput[];
   private readonly leases: Leases | null;
   private shared: Shared[] = [];
@@ -117,6 +123,8 @@ export class Workload {
     readonly options: WorkloadOptions;
     readonly called?: (call: Call) => void;
     readonly returned: (call: Call) => void;
+    /** Required for `stockRate`. */
+    readonly stock?: StockPorts;
     readonly fail: Fail;
   }) {
     this.scheduler = options.scheduler;
@@ -130,6 +138,7 @@ export class Workload {
     this.transfers = new Transfers({ tenantId: simTenant, random: scheduler.random('transfers'), fail });
     this.jobs = new Jobs({ tenantId: simTenant, random: scheduler.random('jobs') });
     this.deliveries = new Deliveries({ tenantId: simTenant, random: scheduler.random('deliveries') });
+    this.stock = options.stock === undefined ? null : this.createStock(options.stock);
     const { leases: count = 0, transferRate, projections = false } = this.options;
     this.leases = count === 0 ? null : new Leases({ scheduler, tenantId: simTenant, count });
     this.setup = [
@@ -138,6 +147,19 @@ export class Workload {
       ...(projections ? createProjections(simTenant) : []),
       ...(count === 0 ? [] : [tableOf(leaseTable, 'holder')]),
     ];
+  }
+
+  private createStock({ readAnywhere, answered }: StockPorts): Stock {
+    return new Stock({
+      tenantId: simTenant,
+      random: this.scheduler.random('stock'),
+      readAnywhere,
+      answered: (call) => {
+        // A read at any replica does not show that the cluster serves.
+        if (call.type === 'command' || call.level.type === 'linearizable') this.history.countAnswer(call.type);
+        answered(call);
+      },
+    });
   }
 
   start(): void {
@@ -219,12 +241,15 @@ export class Workload {
     const client = this.clients[index];
     if (client === undefined) return;
     const { random } = this;
-    const { transferRate, jobRate, deliveryRate, choresRate = 0 } = this.options;
+    const { transferRate, jobRate, deliveryRate, stockRate, choresRate = 0 } = this.options;
     if (choresRate > 0 && randomChance(random, choresRate)) {
       if (this.options.erasures === true && randomChance(random, erasureRate)) {
         return createAndErase(client, ++this.lastTenant, () => this.continueLane(index, epoch));
       }
       return client.submit(randomPick(random, chores), () => this.continueLane(index, epoch));
+    }
+    if (stockRate !== undefined && randomChance(random, stockRate) && this.stock?.takesStep() === true) {
+      return this.stock.step(client, onlyReads(index), () => this.continueLane(index, epoch));
     }
     if (transferRate !== undefined && randomChance(random, transferRate)) {
       return this.transfers.step(client, onlyReads(index), () => this.continueLane(index, epoch));
