@@ -67,15 +67,7 @@ export const data: readonly Canary[] = [
     ...inStock,
     id: '74.2',
     name: 'the guard of an increment keeps the operands of the first call with its shape',
-    patches: [
-      kernel(
-        'export function applyRowCommand(draft, command) {',
-        `const guards = {};
-        export function applyRowCommand(draft, command) {
-          const shape = JSON.stringify(command.where, (_, value) => (typeof value === 'object' ? (value ?? 0) : 0));
-          if (shape !== undefined) command = { ...command, where: (guards[shape] ??= command.where) };`,
-      ),
-    ],
+    patches: [kernel('leaf.value = operand;', ';')],
     caughtBy: { kind: 'writes', message: 'Increment' },
   },
   {
