@@ -44,7 +44,7 @@ export type CommandResult = Result<Extract<Outcome, { readonly ok: true }>, Call
 
 /** `Database.exec` in two steps, for a caller that forms the batches itself. */
 export interface CommandSender {
-  /** Validates a command that was parsed from JSON. */
+  /** Validates a command that was parsed from JSON. Without `mayBeCompact`, the result can be chained. */
   readonly encode: (command: unknown, mayBeCompact: boolean) => Result<EncodedCommand, CallFailure>;
   /** The commands of one event-loop iteration form one request, if they fit and the client has no other calls. */
   readonly send: (command: EncodedCommand, timeoutMs: number) => Promise<CommandResult>;
@@ -63,7 +63,7 @@ export function commandSender(client: Database): CommandSender {
     encode: (command, mayBeCompact) => {
       const mistake = checkCommand(command);
       if (mistake !== null) return err(mistake);
-      const compact = mayBeCompact ? driver.encodeShort(command as CommandInput) : null;
+      const compact = mayBeCompact || driver.acceptsShapes ? driver.encodeShort(command as CommandInput) : null;
       if (compact !== null) return encoded(compact, command as CommandInput);
       const valid = validate(command);
       return valid.ok ? encoded(encodeCommand(valid.value), command as CommandInput) : err(rejection(valid.error));

@@ -55,7 +55,7 @@ it.each([
   ['Closed', false],
 ] as const)('with an idempotency key, an unknown outcome after %s has retryable: %s', async (code, retryable) => {
   const command = async () => ({ type: 'failure', failure: failure(code, 'unknown', '') });
-  const scripted = new Database({ command } as never, 'auto');
+  const scripted = new Database({ command, encodeShort: () => null } as never, 'auto');
   const insert = scripted.tenant(1).table('t').insert({ id: 1 }, { idempotencyKey: 'k' });
   await expect(insert).rejects.toMatchObject({ code, outcome: 'unknown', retryable });
 });

@@ -311,6 +311,24 @@ describe('a connection', () => {
     expect(received).toEqual([]);
   });
 
+  it('is pinged while idle, but not while it exchanges frames', async () => {
+    const { port, network, opened } = await server();
+    const [busy, idle] = [client(port), client(port)];
+    const pings = { busy: 0, idle: 0 };
+    busy.socket.on('ping', () => pings.busy++);
+    idle.socket.on('ping', () => pings.idle++);
+    await Promise.all([busy.isOpen, idle.isOpen]);
+    for (const { socket } of [busy, idle]) socket.send(Uint8Array.of(0));
+    const traffic = setInterval(() => {
+      busy.socket.send(Uint8Array.of(0));
+      for (const id of opened) network.send(id, Uint8Array.of(0));
+    }, 20);
+    closing.push(() => clearInterval(traffic));
+    await eventually('the idle client is pinged', () => pings.idle >= 3);
+    // The first check may come before any traffic.
+    expect(pings.busy).toBeLessThan(2);
+  });
+
   it('gets a "stopping" error when the node stops', async () => {
     const { port, network } = await server();
     const { ended, isOpen, frames } = client(port);

@@ -30,7 +30,7 @@ export {
   readCommands,
 } from './client/commands.ts';
 export { ByteReader } from './compact/byte-reader.ts';
-export { encodeShapedCommand } from './compact/shaped-calls.ts';
+export { encodeShapedCommand, encodeShapedQuery } from './compact/shaped-calls.ts';
 export { encodeCompactCommand, encodeCompactGet } from './compact/encode-calls.ts';
 export { unpack } from './encoding/msgpack.ts';
 export { packStable } from './encoding/stable-msgpack.ts';

@@ -23,7 +23,7 @@ const simple = fc.oneof(
   fc.record({ 'j.a': small }),
   some({ j: json, at: values.at, b: values.b, other: small }),
 );
-const where = mostly(
+export const where = mostly(
   fc.oneof(simple, simple, fc.record({ or: fc.tuple(simple, fc.record({ not: simple })) })),
   fc.oneof(strange, fc.constantFrom({ and: [] }, { n: {} }, { n: { like: 1 } }, { not: 1 }, { n: { in: 1 } })),
 );

@@ -171,6 +171,46 @@ describe('shaped calls', () => {
     expect([[call], [call, call]].map((calls) => readCommands(joinCommands(calls)).ok)).toEqual([true, false]);
   });
 
+  it('count each definition of a shape, used or not', () => {
+    const call = bodyOf([cancel, ...Array(254).fill({ row: {} })], [0, ...timer]).slice(2);
+    const read = (count) =>
+      readCommands(
+        Uint8Array.from([
+          0xc1,
+          0xff,
+          ...Array(count)
+            .fill([...call])
+            .flat(),
+        ]),
+      );
+    expect([read(30).ok, read(40).ok]).toEqual([true, false]);
+  });
+
+  it('are estimated to cost no less than their MessagePack form, however short their body', () => {
+    const wide = { or: Array(1300).fill({}), id: 1 };
+    const search = { type: 'DeleteWhere', table: 't', where: wide };
+    const schedule = {
+      type: 'Schedule',
+      timer: 'a',
+      afterMs: 1,
+      if: [{ table: 't', key: { id: 1 }, where: wide }],
+      commands: [cancel],
+    };
+    const commands = [transaction(...Array(60).fill(search)), ...Array(60).fill({ ...schedule, tenantId: 1 })];
+    const costs = (body) => {
+      const request = { body, checksum: sha256Hasher(body) };
+      const { bytes } = machine.heapModel.budgetGrowth(withTables(), request);
+      return { work: machine.weigh(withTables(), request).work, budget: bytes.at(-1) };
+    };
+    const body = joinCommands(commands.map(shaped));
+    const [short, long] = [body, msgpackBody(commands)].map(costs);
+    expect(body.length).toBeLessThan(20_000);
+    expect(short.work).toBeGreaterThanOrEqual(long.work);
+    expect(short.budget).toBeGreaterThanOrEqual(long.budget);
+    // Each empty object takes 56 bytes, and 8 more in its list.
+    expect(readCommands(body).value.heapBytes).toBeGreaterThan(60 * 1300 * 64);
+  });
+
   it('name their shapes once, and are answered with a few bytes per transaction', () => {
     const commands = Array.from({ length: 100 }, (_, i) => transaction(add(0, { n: { gte: -i } }), add(1, undefined)));
     const body = shapedBody([...rows, ...commands]);

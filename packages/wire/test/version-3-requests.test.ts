@@ -1,7 +1,7 @@
 import { clientId, op, sessionNumber, sha256Hasher, timestamp } from '@kimberlite/base';
 import { type CommandInput, stateHash } from '@kimberlite/kernel';
 import { expect, test } from 'vitest';
-import { chainCommand } from '../src/client/index.ts';
+import { chainCommand, encodeShapedCommand } from '../src/client/index.ts';
 import { createKernelStateMachine, decodeCommands, decodeOutcomes, encodeCommand, joinCommands } from '../src/index.ts';
 
 /** Applies a body as a primary, which has admitted it, or as a backup. */
@@ -28,12 +28,18 @@ test.each([1, 2, 3])('a primary and a backup agree on claims and chains under pr
   }
 });
 
-test.each([true, false])(
-  'only chained commands are rejected along with one that reached a shared limit (primary: %s)',
-  (isPrimary) => {
+test.each([
+  [true, false],
+  [false, false],
+  [true, true],
+  [false, true],
+])(
+  'only chained commands are rejected along with one that reached a shared limit (primary: %s, shaped: %s)',
+  (isPrimary, isShaped) => {
+    const encode = isShaped ? encodeShapedCommand : encodeCommand;
     const at = { tenantId: 1, table: 't' };
-    const upsert = (text: string) => encodeCommand({ type: 'Upsert', ...at, row: { id: 1, text }, returning: true });
-    const large = encodeCommand({ type: 'Update', ...at, key: { id: 1 }, set: { n: 1 }, returning: true });
+    const upsert = (text: string) => encode({ type: 'Upsert', ...at, row: { id: 1, text }, returning: true });
+    const large = encode({ type: 'Update', ...at, key: { id: 1 }, set: { n: 1 }, returning: true });
     const packed = [
       encodeCommand(create),
       encodeCommand({

@@ -1,7 +1,14 @@
 import { assert, type ClientId, type Hasher, randomU32 } from '@kimberlite/base';
 import { type CallResult, type ClientSession, createClientSession, type SessionInput } from '@kimberlite/client';
 import type { CommandInput, KernelError, Query } from '@kimberlite/kernel';
-import { type Codec, encodeCommand, encodeCompactCommand, encodeShapedCommand, encodeQuery } from '@kimberlite/wire';
+import {
+  type Codec,
+  encodeCommand,
+  encodeCompactCommand,
+  encodeShapedCommand,
+  encodeShapedQuery,
+  encodeQuery,
+} from '@kimberlite/wire';
 import type { ClientLinks } from './client-links.ts';
 import type { ClusterClient, CommandEnd, QueryEnd } from './cluster-client.ts';
 import { shuffled } from '../random.ts';
@@ -80,8 +87,9 @@ export class SdkClient implements ClusterClient {
   ask(query: Query, done: (end: QueryEnd) => void): void {
     const timeoutMs = this.options.giveUpUs / 1000;
     const level = { type: 'linearizable' } as const;
+    const shaped = this.session?.acceptsShapes() === true ? encodeShapedQuery(query) : null;
     this.call(
-      (call) => ({ type: 'query', call, packed: encodeQuery(query), level, timeoutMs }),
+      (call) => ({ type: 'query', call, packed: shaped ?? encodeQuery(query), level, timeoutMs }),
       (result) => {
         if (result?.type === 'answer') done({ type: 'answer', op: result.op, answer: result.answer });
         else done({ type: 'failed' });

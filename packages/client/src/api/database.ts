@@ -106,11 +106,16 @@ export class Database implements Executor {
     isBarrier: boolean,
     conversion: Conversion,
   ): Promise<QueryResult> {
-    const valid = validateQuery(convertInput(query, conversion));
-    if (!valid.ok) throw new KimberliteError(rejection(valid.error));
+    const converted = convertInput(query, conversion);
+    let packed = this.driver.encodeShortQuery(converted);
+    let isOfTime = false;
+    if (packed === null) {
+      const valid = validateQuery(converted);
+      if (!valid.ok) throw new KimberliteError(rejection(valid.error));
+      packed = encodeQuery(valid.value);
+      isOfTime = valid.value.at !== undefined && 'timestamp' in valid.value.at;
+    }
     const level = levelOf(options.consistency);
-    const packed = encodeQuery(valid.value);
-    const isOfTime = valid.value.at !== undefined && 'timestamp' in valid.value.at;
     const askOnce = (): Promise<CallResult> => this.driver.query(packed, level, options, isBarrier);
     const { answer, staleForUs } = answerOf(await (isOfTime ? awaitTimestamp(askOnce) : askOnce()));
     const { cursor, position, timestamp, plan } = answer;

@@ -1,5 +1,10 @@
 import { assert, seedRandom } from '@kimberlite/base';
-import { createClientCodec, encodeCompactCommand, encodeShapedCommand } from '@kimberlite/wire/client';
+import {
+  createClientCodec,
+  encodeCompactCommand,
+  encodeShapedCommand,
+  encodeShapedQuery,
+} from '@kimberlite/wire/client';
 import type { Access } from '../access/access.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
 import type { ClientTiming } from '../session/limits.ts';
@@ -146,9 +151,19 @@ export class Driver {
     return this.session.acceptsCompact();
   }
 
+  /** Whether calls may be encoded as shapes and values. */
+  get acceptsShapes(): boolean {
+    return this.session.acceptsShapes();
+  }
+
+  /** Null if the query needs `validateQuery` and MessagePack. */
+  encodeShortQuery(query: unknown): Uint8Array | null {
+    return this.acceptsShapes ? encodeShapedQuery(query) : null;
+  }
+
   /** Encodes an unvalidated command in the fastest form that the cluster reads. Null if it needs `validate` and MessagePack. */
   encodeShort(command: object, idempotencyId?: string, takesWhere = true): Uint8Array | null {
-    if (this.session.acceptsShapes()) return encodeShapedCommand(command, idempotencyId, takesWhere);
+    if (this.acceptsShapes) return encodeShapedCommand(command, idempotencyId, takesWhere);
     if (!this.acceptsCompact) return null;
     return encodeCompactCommand(idempotencyId === undefined ? command : withId(command, idempotencyId));
   }

@@ -116,9 +116,7 @@ export class Connections {
 
   find(number: ConnectionNumber): Link | null {
     if (this.active?.number === number) return this.active;
-    return (
-      [ this.scout, this.quiet, this.late, this.shortcut].find((link) => link?.number === number) ?? null
-    );
+    return [this.scout, this.quiet, this.late, this.shortcut].find((link) => link?.number === number) ?? null;
   }
 
   isPrimary(link: Link | null): boolean {

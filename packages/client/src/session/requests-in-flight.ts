@@ -29,8 +29,9 @@ export class RequestsInFlight {
   private unansweredFrom = 0;
   /** When to check for overdue requests next. There may be thousands, so not every step does. */
   private nextCheckMs = 0;
-  /** A moving average of the time until a reply. */
+  /** A moving average of the time until a reply, and when the latest one arrived. */
   private usualMs = 0;
+  private repliedMs = 0;
 
   constructor(timing: ClientTiming, hasher: Hasher) {
     this.timing = timing;
@@ -153,15 +154,24 @@ export class RequestsInFlight {
 
   /** Records how long a reply took. After a resend it is unknown which transmission was answered. */
   noteReply({ attempts, sentMs }: Request | QueryInFlight, nowMs: number): void {
-    if (attempts === 1) this.usualMs += (Math.min(nowMs - sentMs, this.timing.deadLinkMs) - this.usualMs) / 4;
+    if (attempts > 1) return;
+    const usualMs = this.recentUsualMs(nowMs);
+    // The cap keeps one slow query or stall from extending any timeout.
+    const tookMs = Math.min(nowMs - sentMs, 2 * usualMs + this.timing.silenceMs / 2);
+    this.usualMs = usualMs + (tookMs - usualMs) / 4;
+    this.repliedMs = nowMs;
+  }
+
+  private recentUsualMs(nowMs: number): number {
+    return nowMs - this.repliedMs > this.timing.deadLinkMs ? 0 : this.usualMs;
   }
 
   /**
    * Extends a timeout while replies are slow. Otherwise the clients of a busy cluster would add to its load with status
    * requests, copies and new connections.
    */
-  patienceMs(timeoutMs: number): number {
-    return Math.max(timeoutMs, Math.min(4 * this.usualMs, this.timing.deadLinkMs / 2));
+  adaptedMs(timeoutMs: number, nowMs: number): number {
+    return Math.max(timeoutMs, Math.min(4 * this.recentUsualMs(nowMs), this.timing.deadLinkMs / 2));
   }
 
   private startOver(unansweredFrom: number): void {
@@ -192,7 +202,7 @@ export class RequestsInFlight {
     if (nowMs < this.nextCheckMs) return false;
     this.nextCheckMs = nowMs + this.timing.resendMs / 8;
     const { resendMaxMs } = this.timing;
-    const resendMs = this.patienceMs(this.timing.resendMs);
+    const resendMs = this.adaptedMs(this.timing.resendMs, nowMs);
     let isUnderWay = false;
     const due = ({ sentMs, arrivedMs, attempts }: Request | QueryInFlight): boolean => {
       const waitedMs = nowMs - sentMs;

@@ -54,7 +54,7 @@ export type SessionInput =
       readonly returnsFrom?: string | undefined;
       readonly timeoutMs?: number | undefined;
     }
-  /** A query, packed by `encodeQuery`, or by `encodeCompactGet` if the session accepts that. */
+  /** A query, packed by `encodeQuery`, or by `encodeShapedQuery` or `encodeCompactGet` if the session accepts that. */
   | {
       readonly type: 'query';
       readonly call: CallId;

@@ -144,7 +144,7 @@ function isActiveFailing(
   const { active } = links;
   if (active === null) return true;
   if (refusals.isNodeSpecific) return true;
-  const before = nowMs - flight.patienceMs(timing.silenceMs);
+  const before = nowMs - flight.adaptedMs(timing.silenceMs, nowMs);
   if (active.repliedMs >= before) return false;
   // A saturated process must not blame the node: the extra connections would only slow both down further.
   if (listenedMs < timing.silenceMs) return false;

@@ -118,7 +118,7 @@ function changeMatches(draft: Draft, table: TableState, command: UpdateWhere<Fie
 /** A row that does not fit into the reply is left for the next command, provided that this one made progress. */
 const endsEarly = (returned: ReturnedRows | null, count: number): boolean => returned?.isFull === true && count > 0;
 
-/** After a rejection, the caller must drop the draft. */
+/** After a rejection, the caller must roll back the draft. */
 export function applyBulkCommand(draft: Draft, command: BulkCommand<Fields>): Failure {
   const found = draft.table(command.tenantId, command.table);
   if (found === undefined) return draft.missingTable(command.tenantId, command.table);

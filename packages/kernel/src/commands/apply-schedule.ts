@@ -51,7 +51,7 @@ function tableProblem(draft: Draft, { tenantId, if: conditions, commands }: Sche
   return undefined;
 }
 
-/** After a rejection, the caller must drop the draft, which may have gained the table. */
+/** After a rejection, the caller must roll back the draft, which may have gained the table. */
 export function applySchedule(draft: Draft, command: Schedule<Fields>): Failure {
   const { tenantId, timer, at, afterMs, everyMs = null } = command;
   const { timestamp, session } = draft;

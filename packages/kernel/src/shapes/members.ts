@@ -1,17 +1,18 @@
 import { isNatural } from '@kimberlite/base';
-import { bulkRowsMax, everyMsMin, transactionPartsMax, ttlMsMax } from '../limits.ts';
+import { bulkRowsMax, everyMsMin, queryLimitMax, transactionPartsMax, ttlMsMax } from '../limits.ts';
 import { atMin, checkLabel } from '../validation/validate-delivery.ts';
+import { cursorLengthMax } from '../validation/validate-query.ts';
 import { checkIdempotencyId } from '../validation/validate-value.ts';
 import type { JsonValue } from '../values/value.ts';
 
-// A data command is sent as its shape and its packed values. The shape is the command as JSON, with a placeholder for each
+// A data command or query is sent as its shape and its packed values. The shape is the command as JSON, with a placeholder for each
 // value, so `validate` checks it once for all calls. This table says what belongs to the shape, and checks the values.
 
 /** The first protocol version under which a cluster accepts shaped calls. */
 export const shapesVersion = 3;
 
 /** Where in a call a shape may stand, as bits. */
-export const positions = { alone: 1, part: 2, scheduledPart: 4, precondition: 8, row: 16 } as const;
+export const positions = { alone: 1, part: 2, scheduledPart: 4, precondition: 8, row: 16, query: 32 } as const;
 
 export type Member =
   /** Part of the shape. */
@@ -30,6 +31,8 @@ export type Member =
       readonly accepts: (value: unknown, type: unknown) => boolean;
     };
 
+export type Members = ReadonlyMap<string, Member>;
+
 const constant: Member = { kind: 'constant' };
 const fields: Member = { kind: 'fields', takesNull: true };
 const operands: Member = { kind: 'fields', takesNull: false };
@@ -44,7 +47,7 @@ const whole = (low: number, high = Number.MAX_SAFE_INTEGER): Member =>
 const label = value('x', (given) => checkLabel(given, '').ok);
 
 /** A command with any other member has no shape, and is sent as MessagePack. */
-export const members: ReadonlyMap<string, Member> = new Map(
+export const commandMembers: Members = new Map(
   Object.entries<Member>({
     type: constant,
     table: constant,
@@ -78,6 +81,21 @@ export const members: ReadonlyMap<string, Member> = new Map(
   }),
 );
 
+/** The same for a query. Its shape also has the type `Query`. */
+export const queryMembers: Members = new Map(
+  Object.entries<Member>({
+    table: constant,
+    select: constant,
+    orderBy: constant,
+    groupBy: constant,
+    aggregates: constant,
+    explain: constant,
+    where: { kind: 'where' },
+    limit: whole(1, queryLimitMax),
+    cursor: value('x', (given) => typeof given === 'string' && given.length <= cursorLengthMax),
+  }),
+);
+
 /** The position of the items of a list in a command of this type. */
 export function itemPosition(name: string, type: unknown): number {
   if (name === 'commands') return type === 'Schedule' ? positions.scheduledPart : positions.part;
@@ -89,3 +107,6 @@ export const shapesPerCallMax = 255;
 
 /** What a use of a shape counts for beyond the shape's text. It covers the shape's length in a heading. */
 export const shapeUseBytes = 4;
+
+/** What a shape in a heading counts for, used or not. Validating one takes as long as decoding this many bytes. */
+export const shapeDefinitionBytes = 128;

@@ -3,7 +3,7 @@ import type { Unknowns } from '../validation/validate-value.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import { ColumnList } from '../values/packed-fields.ts';
 import type { WhereShape } from '../values/packed-where.ts';
-import { itemPosition, type Member, members } from './members.ts';
+import { commandMembers, itemPosition, type Member, queryMembers } from './members.ts';
 import { checkShape } from './shape.ts';
 
 /** A member whose values follow in each call. */
@@ -29,6 +29,8 @@ export interface PreparedShape {
   readonly orderBy: unknown;
   readonly exists: unknown;
   readonly ifNotExists: unknown;
+  /** A query's members, with placeholders for its values. */
+  readonly query: Unknowns | undefined;
   readonly slots: readonly Slot[];
 }
 
@@ -60,15 +62,17 @@ export function prepareShape(text: Uint8Array): PreparedShape | null {
   const shape = checkShape(text);
   if (shape === null) return null;
   const { template, normal, positions, conditions, useBytes } = shape;
-  const { type, table, returning, orderBy, exists, ifNotExists } = normal;
+  const { type } = template;
+  const query = type === 'Query' ? normal : undefined;
+  const { table, returning, orderBy, exists, ifNotExists } = normal;
   if (positions === 0) return null;
   const slots: Slot[] = [];
   for (const [name, value] of Object.entries(template)) {
-    const member = members.get(name);
-    if (member?.kind === 'constant') continue;
+    const member = (query === undefined ? commandMembers : queryMembers).get(name);
+    if (name === 'type' || member?.kind === 'constant') continue;
     const slot = member && slotOf(name, member, value, type);
     if (!slot) return null;
     slots.push(slot);
   }
-  return { positions, conditions, useBytes, type, table, returning, orderBy, exists, ifNotExists, slots };
+  return { positions, conditions, useBytes, type, table, returning, orderBy, exists, ifNotExists, query, slots };
 }

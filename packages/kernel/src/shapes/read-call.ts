@@ -2,12 +2,13 @@ import { isNatural, requestBodyBytesMax } from '@kimberlite/base';
 import { int64At, tags } from '../codec/packed.ts';
 import type { ClientCommand } from '../command.ts';
 import { conditionsMax } from '../limits.ts';
+import type { Query } from '../query/query-types.ts';
 import { containsLengthMax } from '../validation/validate-where.ts';
 import { type ColumnList, PackedFields, packedValue, rowOfFields } from '../values/packed-fields.ts';
 import { isJsonTag, PackedJson } from '../values/packed-json.ts';
 import { PackedWhere, plainWhere, type WhereShape } from '../values/packed-where.ts';
 import { checkedEnd, malformed } from './check-values.ts';
-import { type Member, positions } from './members.ts';
+import { type Member, positions, shapeDefinitionBytes } from './members.ts';
 import type { PreparedShape, Slot } from './prepare-shape.ts';
 
 type Item = Record<string, unknown>;
@@ -19,7 +20,8 @@ const none: readonly never[] = [];
  * the engine sees one class of object wherever the kernel reads them.
  */
 function blank(shape: PreparedShape, tenantId: number): Item {
-  const { type, table } = shape;
+  const { type, table, query } = shape;
+  if (query !== undefined) return { ...query, tenantId };
   if (type === undefined) return { table, key: undefined, exists: shape.exists, version: undefined, where: undefined };
   if (type === 'Transaction') return { type, tenantId, if: none, commands: none, idempotencyId: undefined };
   if (type === 'Schedule') return { type, tenantId, if: none, commands: none, ifNotExists: shape.ifNotExists };
@@ -54,10 +56,11 @@ export class CallReader {
   at = 0;
   /** The commands, preconditions and rows so far. */
   items = 0;
-  /** The bytes of values that were decoded into objects. */
+  /** The bytes of values and shapes that were expanded into objects. */
   decodedBytes = 0;
-  /** A request may not expand to more than its limit, or a few bytes could stand for any amount of work. */
-  private expandedBytes = 0;
+  /** The size of the calls so far, with each shape written out at each use. */
+  expandedBytes = 0;
+  private definitionBytes = 0;
   private shapes: readonly PreparedShape[] = none;
   private tenantId = 0;
   /** Those of the preconditions in the current list. */
@@ -68,8 +71,27 @@ export class CallReader {
     this.data = data;
   }
 
+  /** Counts the shapes of a heading towards the request's limit. */
+  countDefinitions(shapes: number): void {
+    this.definitionBytes += shapes * shapeDefinitionBytes;
+  }
+
+  /** A request may not expand to more than its limit, or a few bytes could stand for any amount of work. */
+  private get isTooLarge(): boolean {
+    return this.expandedBytes + this.definitionBytes > requestBodyBytesMax;
+  }
+
   /** The call at `at`, whose fields are views of the request. Null if it is malformed. */
-  read(shapes: readonly PreparedShape[], at: number): ClientCommand | null {
+  readCommand(shapes: readonly PreparedShape[], at: number): ClientCommand | null {
+    return this.read(shapes, at, positions.alone) as ClientCommand | null;
+  }
+
+  /** The same for a query, which is plain data. */
+  readQuery(shapes: readonly PreparedShape[], at: number): Query | null {
+    return this.read(shapes, at, positions.query) as Query | null;
+  }
+
+  private read(shapes: readonly PreparedShape[], at: number, position: number): object | null {
     if (at + 8 > this.bytes.length) return null;
     const tenantId = int64At(this.data, at);
     if (!isNatural(tenantId) || tenantId === 0) return null;
@@ -77,9 +99,9 @@ export class CallReader {
     // Keeps a small id a small integer for the engine, like the ids in the state.
     this.tenantId = tenantId === (tenantId | 0) ? tenantId | 0 : tenantId;
     this.at = at + 8;
-    const command = this.item(positions.alone);
+    const call = this.item(position);
     this.expandedBytes += this.at - at;
-    return this.expandedBytes > requestBodyBytesMax ? null : (command as ClientCommand | null);
+    return this.isTooLarge ? null : call;
   }
 
   private item(position: number): object | null {
@@ -88,13 +110,13 @@ export class CallReader {
     this.items++;
     this.conditions += shape.conditions;
     this.expandedBytes += shape.useBytes;
-    if (this.expandedBytes > requestBodyBytesMax) return null;
+    if (this.isTooLarge) return null;
     const { slots } = shape;
     if (position === positions.row) return this.fields((slots[0] as Slot).columns as ColumnList, true) ?? null;
     const item = blank(shape, this.tenantId);
     for (let i = 0; i < slots.length; i++) {
       const slot = slots[i] as Slot;
-      const value = this.member(slot, shape.type);
+      const value = this.member(slot, shape);
       if (value === undefined) return null;
       item[slot.name] = value;
     }
@@ -102,13 +124,13 @@ export class CallReader {
   }
 
   /** Undefined if it is malformed. */
-  private member(slot: Slot, type: unknown): unknown {
+  private member(slot: Slot, shape: PreparedShape): unknown {
     const { member } = slot;
     switch (member.kind) {
       case 'fields':
         return this.fields(slot.columns as ColumnList, member.takesNull);
       case 'where':
-        return this.where(slot, type);
+        return this.where(slot, shape);
       case 'json': {
         const { bytes, at } = this;
         return this.pass() && isJsonTag(bytes[at] as number) ? new PackedJson(bytes, this.data, at) : undefined;
@@ -120,7 +142,7 @@ export class CallReader {
         if (!this.passScalar()) return undefined;
         this.decodedBytes += this.at - at;
         const value = packedValue(this, at);
-        return member.accepts(value, type) ? value : undefined;
+        return member.accepts(value, shape.type) ? value : undefined;
       }
       case 'constant':
         return undefined;
@@ -146,7 +168,7 @@ export class CallReader {
     return new PackedFields(names, bytes, this.data, at, columns);
   }
 
-  private where({ where, operators }: Slot, type: unknown): object | undefined {
+  private where({ where, operators }: Slot, { type, useBytes }: PreparedShape): object | undefined {
     const { bytes, at: from } = this;
     for (let i = 0; i < operators.length; i++) {
       const { at } = this;
@@ -154,9 +176,9 @@ export class CallReader {
       if (operators[i] === 'contains' && this.at - at > containsLengthMax) return undefined;
     }
     const packed = new PackedWhere(where as WhereShape, bytes, this.data, from);
-    if (type !== 'UpdateWhere' && type !== 'DeleteWhere') return packed;
+    if (type !== 'UpdateWhere' && type !== 'DeleteWhere' && type !== 'Query') return packed;
     // A search is planned for its operands, which the planner takes as values.
-    this.decodedBytes += this.at - from;
+    this.decodedBytes += useBytes + this.at - from;
     return plainWhere(packed);
   }
 

@@ -4,12 +4,13 @@ import type { Command } from '../command.ts';
 import { conditionsMax } from '../limits.ts';
 import type { Where } from '../query/query-types.ts';
 import { validateInVersion } from '../validation/validate.ts';
+import { checkQuery } from '../validation/validate-query.ts';
 import type { Unknowns } from '../validation/validate-value.ts';
 import { whereProblem } from '../validation/validate-where.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import { positions, shapesVersion, shapeUseBytes } from './members.ts';
 
-/** The shape of a command, of a precondition, or of one row of an InsertMany as `{ row }`. */
+/** The shape of a command, a query, a precondition, or one row of an InsertMany as `{ row }`. */
 export interface CallShape {
   /** Its members are in the order of their values. */
   readonly template: Unknowns;
@@ -39,7 +40,7 @@ function commandAround(template: Unknowns): Unknowns {
   return { type: 'Insert', table: 'x', ...template };
 }
 
-/** Validates the JSON text of a shape. Null if it is not that of a valid data command. Never throws. */
+/** Validates the JSON text of a shape. Null if it is not that of a valid data command or query. Never throws. */
 export function checkShape(text: Uint8Array): CallShape | null {
   let template: unknown;
   try {
@@ -48,9 +49,6 @@ export function checkShape(text: Uint8Array): CallShape | null {
     return null;
   }
   if (!isRecord(template)) return null;
-  const valid = validateInVersion({ ...commandAround(template), tenantId: 1 }, shapesVersion);
-  if (!valid.ok) return null;
-  const command = valid.value;
   const shape = {
     template,
     normal: template,
@@ -58,6 +56,14 @@ export function checkShape(text: Uint8Array): CallShape | null {
     conditions: 0,
     useBytes: text.length + shapeUseBytes,
   };
+  const { type, ...members } = template;
+  if (type === 'Query') {
+    const query = checkQuery({ ...members, tenantId: 1 }, shapesVersion);
+    return query.ok ? { ...shape, normal: { ...query.value }, positions: positions.query } : null;
+  }
+  const valid = validateInVersion({ ...commandAround(template), tenantId: 1 }, shapesVersion);
+  if (!valid.ok) return null;
+  const command = valid.value;
   if ('type' in template) return { ...shape, normal: { ...command }, positions: positionsOf(command) };
   if (command.type !== 'Transaction') return Object.keys(template).length === 1 ? shape : null;
   const allowance = { left: conditionsMax, version: shapesVersion };

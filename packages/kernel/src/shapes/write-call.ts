@@ -4,10 +4,19 @@ import { columnsMax, conditionsMax } from '../limits.ts';
 import type { Unknowns } from '../validation/validate-value.ts';
 import { containsLengthMax } from '../validation/validate-where.ts';
 import { isRecord } from '../values/canonical-json.ts';
-import { itemPosition, type Member, members, positions, shapesPerCallMax } from './members.ts';
+import {
+  commandMembers,
+  itemPosition,
+  type Member,
+  type Members,
+  positions,
+  queryMembers,
+  shapeDefinitionBytes,
+  shapesPerCallMax,
+} from './members.ts';
 import { close, currentRoots, type Heading, type KnownShape, openList, openRecord, type Step } from './shape-trie.ts';
 
-// Checks a data command and packs its values in one pass:
+// Checks a data command or query and packs its values in one pass:
 //   call: tenant id i64 · item
 //   item: index of its shape in the heading u8 · the values of its members
 //   list: count u16 · items
@@ -37,9 +46,18 @@ export class CallWriter {
    * Returns the heading of an unvalidated command, or null if it is invalid or has no shape. `idempotencyId` replaces the
    * command's own. Without `takesWhere`, a command with conditions has no shape. A getter may throw.
    */
-  write(command: unknown, idempotencyId: unknown, takesWhere: boolean): Heading | null {
-    if (!isRecord(command)) return null;
-    const { tenantId } = command;
+  writeCommand(command: unknown, idempotencyId: unknown, takesWhere: boolean): Heading | null {
+    return this.write(command, positions.alone, idempotencyId, takesWhere);
+  }
+
+  /** The same for a query. */
+  writeQuery(query: unknown): Heading | null {
+    return this.write(query, positions.query, undefined, true);
+  }
+
+  private write(call: unknown, position: number, idempotencyId: unknown, takesWhere: boolean): Heading | null {
+    if (!isRecord(call)) return null;
+    const { tenantId } = call;
     if (!isNatural(tenantId) || tenantId === 0) return null;
     this.tenantId = tenantId;
     this.takesWhere = takesWhere;
@@ -47,7 +65,7 @@ export class CallWriter {
     this.shapeCount = 0;
     this.expandedBytes = 0;
     this.values.reset().i64(tenantId);
-    if (this.item(command, positions.alone, idempotencyId) === null) return null;
+    if (this.item(call, position, idempotencyId) === null) return null;
     this.expandedBytes += this.values.length;
     let step = this.roots.headings;
     for (let i = 0; i < this.shapeCount; i++) step = step.to(this.shapes[i]);
@@ -68,7 +86,10 @@ export class CallWriter {
     let index = 0;
     while (index < this.shapeCount && this.shapes[index] !== shape) index++;
     if (index === shapesPerCallMax) return null;
-    if (index === this.shapeCount) this.shapes[this.shapeCount++] = shape;
+    if (index === this.shapeCount) {
+      this.shapes[this.shapeCount++] = shape;
+      this.expandedBytes += shapeDefinitionBytes;
+    }
     this.values.bytes[indexAt] = index;
     this.expandedBytes += shape.useBytes;
     return this.expandedBytes + this.values.length > expandedBytesMax ? null : shape;
@@ -76,21 +97,23 @@ export class CallWriter {
 
   private members(from: Step, item: Unknowns, position: number, idempotencyId: unknown): Step | null {
     const { type } = item;
-    let step: Step | null = from;
-    if (idempotencyId !== undefined) step = this.member(step, 'idempotencyId', idempotencyId, type);
+    const isQuery = position === positions.query;
+    const known = isQuery ? queryMembers : commandMembers;
+    let step: Step | null = isQuery ? from.to('type').to('Query') : from;
+    if (idempotencyId !== undefined) step = this.member(step, known, 'idempotencyId', idempotencyId, type);
     for (const name in item) {
       if (step === null) return null;
       if (!hasOwnProperty.call(item, name)) continue;
       const value = name === 'type' ? type : item[name];
       if (value === undefined || (idempotencyId !== undefined && name === 'idempotencyId')) continue;
-      if (name !== 'tenantId') step = this.member(step, name, value, type);
+      if (name !== 'tenantId') step = this.member(step, known, name, value, type);
       else if (value !== this.tenantId || position === positions.precondition) return null;
     }
     return step;
   }
 
-  private member(before: Step, name: string, value: unknown, type: unknown): Step | null {
-    const member = members.get(name);
+  private member(before: Step, known: Members, name: string, value: unknown, type: unknown): Step | null {
+    const member = known.get(name);
     if (member === undefined) return null;
     const step = before.to(name);
     this.stepsLeft = stepsMax;

@@ -65,7 +65,7 @@ export function checkOrderBy(value: unknown): Result<readonly OrderBy[], KernelE
 }
 
 /** Characters of a cursor: it carries the `orderBy` values of a row, which may be as large as the row. */
-const cursorLengthMax = 786_432;
+export const cursorLengthMax = 786_432;
 
 function checkMoment(value: unknown): Result<Moment, KernelError> {
   if (isNatural(value)) return ok({ position: value });

@@ -8,7 +8,7 @@ import type { Slots } from './slots.ts';
 
 /** The commands of one HTTP request. */
 export interface Job {
-  /** None of them is compact if there are several, because a compact command cannot be chained. */
+  /** If there are several, each has a form that can be chained. */
   readonly commands: readonly EncodedCommand[];
   /** As a `performance.now()` value. */
   readonly deadlineMs: number;

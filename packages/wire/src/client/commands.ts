@@ -19,7 +19,7 @@ import {
 } from '@kimberlite/kernel';
 import { queryOfGet, readCompactGet } from '../compact/key-query.ts';
 import { joinCompactBody, msgpackItemBytes, readCompactBody, Unvalidated } from '../compact/request-body.ts';
-import { expandedBytes, isShaped } from '../compact/shaped-calls.ts';
+import { chainedCall, expandedBytes, isShaped, readShapedQuery } from '../compact/shaped-calls.ts';
 import { isCompact } from '../compact/shapes.ts';
 import { pack, unpack, unpackViews } from '../encoding/msgpack.ts';
 import { type WireError, wireError } from '../wire-error.ts';
@@ -46,13 +46,20 @@ export function encodeCommand(command: Command | CommandInput): Uint8Array {
 const chainHeader = Uint8Array.of(0x91);
 
 /**
- * Chains a command from `encodeCommand` to the one before it in its request: if that one meets a shared limit, this one
- * is rejected too. A chained command is a list of one command. It needs protocol version 3.
+ * Chains a command from `encodeShapedCommand` or `encodeCommand` to the one before it in its request: if that one meets a
+ * shared limit, this one is rejected too. In MessagePack it is a list of one command. It needs protocol version 3.
  */
-export const chainCommand = (packed: Uint8Array): Uint8Array => concatBytes([chainHeader, packed]);
+export const chainCommand = (packed: Uint8Array): Uint8Array =>
+  isShaped(packed) ? chainedCall(packed) : concatBytes([chainHeader, packed]);
 
-export const isChained = (command: BodyCommand): boolean =>
+const isChained = (command: BodyCommand): boolean =>
   command instanceof Unvalidated && Array.isArray(command.value) && command.value.length === 1;
+
+/** Whether each command of a decoded body is chained, or undefined if none is. */
+export const chainsOf = ({ commands, chained }: Body<BodyCommand>): readonly boolean[] | undefined =>
+  chained !== undefined || commands.some(isChained)
+    ? commands.map((command, i) => chained?.[i] === true || isChained(command))
+    : undefined;
 
 /** The command of a body's item, without its chain. */
 export const unchained = (command: Unvalidated): unknown =>
@@ -77,7 +84,9 @@ export interface Body<C> {
   readonly commands: readonly C[];
   /** An estimate of the heap that the commands use. */
   readonly heapBytes: number;
-  /** Whether each command is chained. Only a validated body with a chained command has it. */
+  /** The bytes that its shaped calls stand for, which may far exceed its length. */
+  readonly expandedBytes?: number | undefined;
+  /** Whether each command is chained. It is complete only in a validated body; see `chainsOf`. */
   readonly chained?: readonly boolean[] | undefined;
 }
 
@@ -124,11 +133,12 @@ export function decodeBody(
 /** Encodes a query body. */
 export const encodeQuery = (query: Query): Uint8Array => pack(query);
 
-/** Decodes a query body of either form without validating it. Never throws. */
+/** Decodes a query body of any form without validating it. Never throws. */
 export function decodeQuery(body: Uint8Array): Result<unknown, WireError> {
   if (!isCompact(body)) return unpack(body);
-  const get = readCompactGet(body);
-  return get === null ? wireError('shape', 'a compact query is malformed') : ok(queryOfGet(get));
+  const get = isShaped(body) ? null : readCompactGet(body);
+  const query = isShaped(body) ? readShapedQuery(body) : get && queryOfGet(get);
+  return query === null ? wireError('shape', 'a compact query is malformed') : ok(query);
 }
 
 /** Why a request was not admitted: a malformed body, or its first invalid command. */
@@ -144,7 +154,7 @@ export interface AdmissionError {
 export function readCommands(body: Uint8Array): Result<Body<ClientCommand>, AdmissionError> {
   const decoded = decodeBody(body, true);
   if (!decoded.ok) return decoded;
-  const { commands, heapBytes } = decoded.value;
+  const { commands, heapBytes, expandedBytes: expanded } = decoded.value;
   const valid: ClientCommand[] = [];
   for (const command of commands) {
     const checked = command instanceof Unvalidated ? validate(unchained(command)) : ok(command);
@@ -154,5 +164,5 @@ export function readCommands(body: Uint8Array): Result<Body<ClientCommand>, Admi
       return err({ code, message: commands.length === 1 ? message : `command ${valid.length + 1}: ${message}` });
     }
   }
-  return ok({ commands: valid, heapBytes, ...(commands.some(isChained) && { chained: commands.map(isChained) }) });
+  return ok({ commands: valid, heapBytes, expandedBytes: expanded, chained: chainsOf(decoded.value) });
 }

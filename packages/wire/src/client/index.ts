@@ -9,7 +9,7 @@ export { clusterHealth } from './cluster-health.ts';
 export { encodeCompactCommand, encodeCompactGet } from '../compact/encode-calls.ts';
 export { keyQuery } from '../compact/key-query.ts';
 export { machineCallEncoder } from '../compact/machine-calls.ts';
-export { encodeShapedCommand } from '../compact/shaped-calls.ts';
+export { encodeShapedCommand, encodeShapedQuery } from '../compact/shaped-calls.ts';
 export { isCompact } from '../compact/shapes.ts';
 export {
   batchOverheadBytes,

@@ -12,7 +12,15 @@ import { type WireError, wireError } from '../wire-error.ts';
 import { ByteReader } from './byte-reader.ts';
 import { checkCells } from './cells.ts';
 import { readRowOptions } from './row-options.ts';
-import { headingId, isShaped, readShapes, shapedHeadingAt, shapedTag, shapedValuesAt } from './shaped-calls.ts';
+import {
+  headingId,
+  isChainedCall,
+  isShaped,
+  readShapes,
+  shapedHeadingAt,
+  shapedTag,
+  shapedValuesAt,
+} from './shaped-calls.ts';
 import { compactMarker, type Heading, headingBytes, isCompact, readHeading } from './shapes.ts';
 import { SlabWriter } from './slab-writer.ts';
 
@@ -23,11 +31,13 @@ import { SlabWriter } from './slab-writer.ts';
 // From protocol version 3, `shapedTag` may follow the marker. The body may then also hold:
 //   `shapesTag` · a heading of shapes · values
 //   `repeatShapesTag` · index of an earlier such heading u16 · values
+// `chainTag` before either of these chains the command to the previous one.
 
 const msgpackTag = 0;
 const repeatTag = 1;
 const shapesTag = 2;
 const repeatShapesTag = 3;
+const chainTag = 4;
 
 /** Bytes that a compact body adds to a MessagePack command. */
 export const msgpackItemBytes = 5;
@@ -85,6 +95,7 @@ export function joinCompactBody(commands: readonly Uint8Array[]): Uint8Array {
 function writeItem(command: Uint8Array, repeat: number): void {
   const hasShapes = isShaped(command);
   let from = 0;
+  if (hasShapes && isChainedCall(command)) bodies.u8(chainTag);
   if (repeat >= 0) {
     bodies.u8(hasShapes ? repeatShapesTag : repeatTag);
     bodies.u16(repeat);
@@ -113,13 +124,18 @@ export interface CompactBody {
   readonly commands: readonly (ClientCommand | Unvalidated)[];
   /** An estimate of the memory that the commands keep alive. */
   readonly heapBytes: number;
+  /** The bytes that the shaped calls stand for. */
+  readonly expandedBytes: number;
+  /** True at the index of each shaped command that is chained. */
+  readonly chained: readonly boolean[] | undefined;
 }
 
 /** Heap bytes of a command with its fields, and of the names in each byte of a shape. */
 const commandHeapBytes = 256;
 const shapeHeapBytesPerByte = 16;
-/** Heap bytes of decoded options and operands for each packed byte. */
-const decodedHeapBytesPerByte = 16;
+/** Heap bytes of a shaped command, precondition or row, and of expanded options and conditions for each byte. */
+const itemHeapBytes = 400;
+const decodedHeapBytesPerByte = 32;
 
 function readFields(reader: ByteReader, data: DataView, names: readonly string[]): PackedFields {
   const fields = new PackedFields(names, reader.bytes, data, reader.at);
@@ -149,16 +165,23 @@ export function readCompactBody(body: Uint8Array, allowsShapes = true): Result<C
   const headings: Heading[] = [];
   const commands: (ClientCommand | Unvalidated)[] = [];
   let heapBytes = body.length;
+  let chained: boolean[] | undefined;
   const malformed = () => wireError('shape', `command ${commands.length + 1} of a compact request is malformed`);
   while (commands.length === 0 || !reader.isComplete) {
     if (commands.length === commandsPerRequestMax) {
       return wireError('shape', `a compact request has more than ${commandsPerRequestMax} commands`);
     }
-    const tag = reader.u8();
+    let tag = reader.u8();
+    if (calls !== null && tag === chainTag) {
+      tag = reader.u8();
+      if (tag !== shapesTag && tag !== repeatShapesTag) return malformed();
+      (chained ??= [])[commands.length] = true;
+    }
     if (calls !== null && (tag === shapesTag || tag === repeatShapesTag)) {
       const from = reader.at;
       const shapes = tag === shapesTag ? readShapes(reader) : shapeLists[reader.u16()];
-      const command = shapes && !reader.failed ? calls.read(shapes, reader.at) : null;
+      if (shapes && tag === shapesTag) calls.countDefinitions(shapes.length);
+      const command = shapes && !reader.failed ? calls.readCommand(shapes, reader.at) : null;
       if (!shapes || command === null) return malformed();
       if (tag === shapesTag) {
         shapeLists.push(shapes);
@@ -187,6 +210,6 @@ export function readCompactBody(body: Uint8Array, allowsShapes = true): Result<C
     heapBytes += commandHeapBytes;
     commands.push(command);
   }
-  if (calls !== null) heapBytes += commandHeapBytes * calls.items + decodedHeapBytesPerByte * calls.decodedBytes;
-  return ok({ commands, heapBytes });
+  if (calls !== null) heapBytes += itemHeapBytes * calls.items + decodedHeapBytesPerByte * calls.decodedBytes;
+  return ok({ commands, heapBytes, expandedBytes: calls?.expandedBytes ?? 0, chained });
 }

@@ -1,12 +1,14 @@
-import { CallWriter, type PreparedShape, prepareShape } from '@kimberlite/kernel';
-import type { ByteReader } from './byte-reader.ts';
+import { CallReader, CallWriter, type PreparedShape, prepareShape, type Query } from '@kimberlite/kernel';
+import { ByteReader } from './byte-reader.ts';
 import { ParseCache } from './parse-cache.ts';
 import { compactMarker } from './shapes.ts';
 import { SlabWriter } from './slab-writer.ts';
 
 // From protocol version 3, every data command can be sent as a shape and packed values (see kernel/src/shapes). Until it joins
 // a request, a shaped call is:
-//   `compactMarker` · `shapedTag` · expanded bytes u32 · heading id i64 · heading length u32 · heading · values
+//   `compactMarker` · `shapedTag` · expanded bytes u32 · heading id i64 · heading length u32 · chained u8 · heading · values
+// The body of a shaped query is:
+//   `compactMarker` · `shapedTag` · heading · values
 
 /** The second byte of a shaped call or body. No call of version 2 has it, because its shape would be too long. */
 export const shapedTag = 0xff;
@@ -14,7 +16,8 @@ export const shapedTag = 0xff;
 const expandedAt = 2;
 const headingIdAt = 6;
 const headingLengthAt = 14;
-export const shapedHeadingAt = 18;
+const chainedAt = 18;
+export const shapedHeadingAt = 19;
 
 export const isShaped = (bytes: Uint8Array): boolean => bytes[0] === compactMarker && bytes[1] === shapedTag;
 
@@ -31,6 +34,9 @@ export const headingId = (call: Uint8Array): number =>
   u32At(call, headingIdAt) * 0x1_0000_0000 + u32At(call, headingIdAt + 4);
 export const shapedValuesAt = (call: Uint8Array): number => shapedHeadingAt + u32At(call, headingLengthAt);
 
+export const isChainedCall = (call: Uint8Array): boolean => call[chainedAt] === 1;
+export const chainedCall = (call: Uint8Array): Uint8Array => call.slice().fill(1, chainedAt, chainedAt + 1);
+
 const callWriter = /* @__PURE__ */ new CallWriter();
 const calls = new SlabWriter();
 /** A getter in a command can issue another call. */
@@ -43,23 +49,35 @@ let isWriting = false;
  * @param takesWhere If false, a command with conditions yields null.
  */
 export function encodeShapedCommand(command: unknown, idempotencyId?: string, takesWhere = true): Uint8Array | null {
+  return encodeShaped(command, false, idempotencyId, takesWhere);
+}
+
+/** The same for the body of a query. */
+export function encodeShapedQuery(query: unknown): Uint8Array | null {
+  return encodeShaped(query, true, undefined, true);
+}
+
+function encodeShaped(call: unknown, isQuery: boolean, id: string | undefined, takesWhere: boolean): Uint8Array | null {
   if (isWriting) return null;
   isWriting = true;
   try {
-    const heading = callWriter.write(command, idempotencyId, takesWhere);
+    const heading = isQuery ? callWriter.writeQuery(call) : callWriter.writeCommand(call, id, takesWhere);
     if (heading === null) return null;
     const { values } = callWriter;
     calls.begin(shapedHeadingAt + heading.bytes.length + values.length);
     calls.u8(compactMarker);
     calls.u8(shapedTag);
-    calls.u32(callWriter.expandedBytes);
-    calls.i64(heading.id);
-    calls.u32(heading.bytes.length);
+    if (!isQuery) {
+      calls.u32(callWriter.expandedBytes);
+      calls.i64(heading.id);
+      calls.u32(heading.bytes.length);
+      calls.u8(0);
+    }
     calls.raw(heading.bytes);
     calls.range(values.bytes, 0, values.length);
     return calls.finish();
   } catch {
-    // Only a getter or a proxy throws here, and `validate` reports it.
+    // Only a getter or a proxy throws here, and validation reports it.
     return null;
   } finally {
     isWriting = false;
@@ -78,4 +96,14 @@ export function readShapes(reader: ByteReader): readonly PreparedShape[] | null 
     shapes.push(shape);
   }
   return shapes;
+}
+
+/** Reads and validates the body of a shaped query. Null if it is malformed. Never throws. */
+export function readShapedQuery(body: Uint8Array): Query | null {
+  const reader = new ByteReader(body, 2);
+  const shapes = readShapes(reader);
+  if (shapes === null || reader.failed) return null;
+  const values = new CallReader(body, new DataView(body.buffer, body.byteOffset, body.length));
+  const query = values.readQuery(shapes, reader.at);
+  return values.at === body.length ? query : null;
 }

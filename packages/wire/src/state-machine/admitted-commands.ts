@@ -12,6 +12,17 @@ interface Entry {
   readonly heapBytes: number;
 }
 
+export interface RequestContent {
+  readonly commands: readonly ClientCommand[];
+  /** The size to estimate costs by: that of the body, or what its shaped calls stand for. */
+  readonly bytes: number;
+}
+
+function readOrNothing(body: Uint8Array): Body<ClientCommand> {
+  const read = readCommands(body);
+  return read.ok ? read.value : { commands: [], heapBytes: 0 };
+}
+
 /**
  * Caches the commands of admitted requests, so that the primary need not decode and validate them again at commit. The
  * key is the body's checksum, which admission has verified, so a hit equals what decoding would give. The oldest
@@ -41,11 +52,9 @@ export class AdmittedCommands {
   }
 
   /** The commands of a request, decoded again if they have left the cache. None if the body is invalid. */
-  commandsOf({ body, checksum }: { readonly body: Uint8Array; readonly checksum: Checksum }): readonly ClientCommand[] {
-    const cached = this.peek(checksum);
-    if (cached !== undefined) return cached;
-    const read = readCommands(body);
-    return read.ok ? read.value.commands : [];
+  contentOf({ body, checksum }: { readonly body: Uint8Array; readonly checksum: Checksum }): RequestContent {
+    const known = this.byChecksum.get(checksum)?.body ?? readOrNothing(body);
+    return { commands: known.commands, bytes: Math.max(body.length, known.expandedBytes ?? 0) };
   }
 
   clear(): void {

@@ -15,6 +15,7 @@ import type { Present, RunningQuery } from '@kimberlite/vsr';
 import { encodeQueryAnswer, packAnswer } from '../client/answers.ts';
 import { decodeQuery } from '../client/commands.ts';
 import { readCompactGet } from '../compact/key-query.ts';
+import { isShaped } from '../compact/shaped-calls.ts';
 import { isCompact } from '../compact/shapes.ts';
 import { answerGet } from './answer-get.ts';
 
@@ -93,7 +94,7 @@ export function startQuery(
 ): Uint8Array | RunningQuery {
   const laterCommands = present === undefined ? 0 : Math.min(present.state.position - state.position, laterCommandsMax);
   present?.examined(Math.floor(body.length / bytesPerEntry + laterCommands / laterCommandsPerEntry));
-  const get = isCompact(body) ? readCompactGet(body) : null;
+  const get = isCompact(body) && !isShaped(body) ? readCompactGet(body) : null;
   const direct = get === null ? null : answerGet(state, get);
   if (direct !== null) {
     present?.examined(getEntries);
@@ -104,6 +105,7 @@ export function startQuery(
     const message = `The query cannot be read: ${decoded.error.message}.`;
     return encodeQueryAnswer(err<KernelError>({ code: 'InvalidCommand', message, retryable: false, path: '' }));
   }
+  if (isShaped(body)) return new TableQuery(state, decoded.value as Query, present);
   const valid = validateQuery(decoded.value);
   return valid.ok ? new TableQuery(state, valid.value, present) : encodeQueryAnswer(valid);
 }

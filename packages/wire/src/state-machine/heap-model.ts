@@ -54,8 +54,8 @@ export function kernelHeapModel(admitted: AdmittedCommands): HeapModel<KernelSta
   const growthBy =
     (estimate: (state: KernelState, command: ClientCommand, sentBytes: number) => number): Growth<KernelState> =>
     (state, request) => {
-      const commands = admitted.commandsOf(request);
-      const sentBytes = request.body.length / commands.length;
+      const { commands, bytes } = admitted.contentOf(request);
+      const sentBytes = bytes / commands.length;
       return {
         bytes: commands.map((command) => estimate(state, command, sentBytes)),
         keepsSize: (index) => commands[index] !== undefined && keepsSize(state, commands[index]),

@@ -56,7 +56,7 @@ import {
   type Body,
   decodeBody,
   encodeCommands,
-  isChained,
+  chainsOf,
   readCommands,
   unchained,
 } from '../client/commands.ts';
@@ -218,12 +218,12 @@ function readLogged(
   const decoded = decodeBody(body, allowsCompact, isInForce('shaped-calls', version));
   if (!decoded.ok) return decoded;
   const items = decoded.value.commands;
-  const hasChains = isInForce('chained-commands', version) && items.some(isChained);
+  const chained = isInForce('chained-commands', version) ? chainsOf(decoded.value) : undefined;
   const read = client === systemClient ? readInternal : (value: unknown) => validateInVersion(value, version);
   const commands = items.map((item) =>
-    item instanceof Unvalidated ? read(hasChains ? unchained(item) : item.value) : ok(item),
+    item instanceof Unvalidated ? read(chained === undefined ? item.value : unchained(item)) : ok(item),
   );
-  return ok(hasChains ? { commands, chained: items.map(isChained) } : { commands });
+  return ok({ commands, chained });
 }
 
 function apply(
@@ -331,7 +331,7 @@ export function createKernelStateMachine({
     needsUpgrade,
     apply: (state, request) =>
       applyFirstCommand(state, request) ?? apply(state, request, admitted.take(request.checksum)),
-    weigh: (state, request) => requestLoad(state, admitted.commandsOf(request), request.body.length),
+    weigh: (state, request) => requestLoad(state, admitted.contentOf(request)),
     restoreReply,
     eraseReply,
     query: answerQuery,

@@ -1,5 +1,6 @@
 import { bulkWorkMax, type ClientCommand, type KernelState, WorkEstimate } from '@kimberlite/kernel';
 import type { RequestLoad } from '@kimberlite/vsr';
+import type { RequestContent } from './admitted-commands.ts';
 
 /** The work that one op should carry. It is well below the kernel's limit, so that a low estimate seldom causes a rejection. */
 const opWork = bulkWorkMax / 4;
@@ -12,9 +13,9 @@ const tenantOf = (command: ClientCommand | undefined): number => {
 };
 
 /** A request counts for the tenant of its first command. */
-export function requestLoad(state: KernelState, commands: readonly ClientCommand[], bodyBytes: number): RequestLoad {
+export function requestLoad(state: KernelState, { commands, bytes }: RequestContent): RequestLoad {
   const estimate = new WorkEstimate(state);
   for (const command of commands) estimate.add(command);
-  const work = (estimate.work + bodyBytes * byteWork) / opWork;
+  const work = (estimate.work + bytes * byteWork) / opWork;
   return { group: tenantOf(commands[0]), work, isBulk: estimate.isBulk || work >= 1 };
 }
