@@ -1,4 +1,5 @@
-// Commands per CPU second on a backup: it decodes, validates and applies each request, and encodes the reply.
+// Commands per CPU second on a backup: it decodes, validates and applies each request, and encodes the reply. The mix
+// `range` answers queries for ten rows instead.
 //
 //   node test/bench/apply-rate.mjs [--against BUILT_CHECKOUT] [--mixes transfer,upsert] [--per-request 100] [--rounds 5]
 //
@@ -47,6 +48,7 @@ const mixes = {
           returning: true,
         },
   publish: () => ({ type: 'Publish', topic: `room-${pick() % 100}`, message: { from: pick(), text: 'hello, world' } }),
+  range: () => ({ table: 'accounts', where: { id: { gte: pick() } }, orderBy: ['id'], limit: 10 }),
 };
 
 const orders = { id: { type: 'int', generated: 'id' }, customer: 'int', note: 'text', items: 'json' };
@@ -85,10 +87,14 @@ async function measure(root, mix, perRequest) {
   };
   for (const command of setUp) apply(client.joinCommands([encode(command)]));
   const request = () => client.joinCommands(Array.from({ length: perRequest }, () => encode(mixes[mix]())));
+  const query = () => (client.encodeShapedQuery ?? client.encodeQuery)({ tenantId, ...mixes[mix]() });
+  const answer = (body) => machine.query(state, body);
+  const [make, handle, each] = mix === 'range' ? [query, answer, 1] : [request, apply, perRequest];
+  if (mix === 'range' && !client.decodeQueryAnswer(answer(query())).value.ok) throw new Error('the query was rejected');
   const run = (commands) => {
-    const bodies = Array.from({ length: commands / perRequest }, request);
+    const bodies = Array.from({ length: commands / each }, make);
     const before = process.cpuUsage();
-    for (const body of bodies) apply(body);
+    for (const body of bodies) handle(body);
     const { user, system } = process.cpuUsage(before);
     return (commands * 1e6) / (user + system);
   };

@@ -334,7 +334,7 @@ export class Draft {
   count(tenantId: number, bytes: number, rows = 0): void {
     assert(Number.isSafeInteger(bytes), 'bytes are counted exactly');
     this.usedBytes += bytes;
-    if (tenantId === 0) return;
+    if (tenantId === 0 || (bytes === 0 && rows === 0)) return;
     const tenant = this.ownTenant(tenantId);
     tenant.usedBytes += bytes;
     tenant.rows += rows;
