@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Result } from '@kimberlite/base';
 import type { DiskError } from '@kimberlite/log';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, expect, it, vi } from 'vitest';
 import { createFileDisk } from '../src/storage/file-disk.ts';
 
 const openNow = fs.open;
@@ -14,18 +14,22 @@ afterEach(() => {
   syncBuiltinESMExports();
 });
 
-/** Delays the callbacks of `fs.open` until the returned function is called. */
-function holdOpened(): () => void {
+/** Delays the callbacks of `fs.open` until `release` is called. */
+function holdOpened() {
   const held: (() => void)[] = [];
-  const open = (path: string, flags: number, opened: (cause: Error | null, fd: number) => void): void =>
+  let started = 0;
+  const open = (path: string, flags: number, opened: (cause: Error | null, fd: number) => void): void => {
+    started++;
     openNow(path, flags, (cause, fd) => void held.push(() => opened(cause, fd)));
+  };
   fs.open = open as typeof fs.open;
   syncBuiltinESMExports();
-  return () => {
+  const release = (): void => {
     fs.open = openNow;
     syncBuiltinESMExports();
     for (const callback of held) callback();
   };
+  return { release, areAllHeld: () => started > 0 && held.length === started };
 }
 
 const call = <T>(start: (done: (result: Result<T, DiskError>) => void) => void): Promise<Result<T, DiskError>> =>
@@ -39,12 +43,12 @@ it('a file that is replaced or removed while it is being opened is not cached un
     const read = await call<Uint8Array>((done) => disk.read(file, 0, 3, done));
     return read.ok ? new TextDecoder().decode(read.value) : read.error.code;
   };
-  const releaseOpens = holdOpened();
+  const opens = holdOpened();
   const before = [textOf('old'), textOf('old'), textOf('gone')];
-  await new Promise((resolve) => setTimeout(resolve, 20));
+  await vi.waitUntil(opens.areAllHeld, { timeout: 10_000 });
   expect((await call<void>((done) => disk.rename('new', 'old', done))).ok).toBe(true);
   expect((await call<void>((done) => disk.remove('gone', done))).ok).toBe(true);
-  releaseOpens();
+  opens.release();
   expect(await Promise.all(before)).toEqual(['old', 'old', 'gon']);
   expect([await textOf('old'), await textOf('gone')]).toEqual(['new', 'missing']);
   await new Promise<void>((resolve) => disk.close(resolve));

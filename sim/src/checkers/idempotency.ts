@@ -1,4 +1,4 @@
-import { idempotencyAgeMaxUs, idempotencyWindowMin, type Outcome } from '@kimberlite/kernel';
+import { idempotencyAgeMaxUs, idempotencyWindowMin, type Outcome, validate } from '@kimberlite/kernel';
 import type { Checker, Fail } from './checker.ts';
 import type { Ledger, LedgerEntry } from './ledger.ts';
 
@@ -83,7 +83,9 @@ export function idempotency(ledger: Ledger, fail: Fail): Checker {
     }
     const what = (): string => `idempotency key ${id} at position ${position}, op ${op},`;
     const window = windowOf(command);
-    const text = textOf(command, 'idempotencyId');
+    // Encodings differ in what they leave out, such as an empty list of preconditions.
+    const valid = validate(command);
+    const text = textOf(valid.ok ? valid.value : command, 'idempotencyId');
     const first = windows.get(window)?.get(id);
     if (first !== undefined && timestamp - first.timestamp <= idempotencyAgeMaxUs) {
       return onSecond(what, first, text, outcome);
