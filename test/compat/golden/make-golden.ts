@@ -216,6 +216,11 @@ async function directory(): Promise<{ readonly files: string; readonly says: str
         .table('t')
         .insert({ id, text: `row ${id}` });
     await db.exec({ type: 'RevokeTokens', subject: 'ada' });
+    // By now the SDK sends shaped calls, so the log pins their format.
+    await db.tenant(1).transaction((tx) => {
+      tx.table('t').increment({ id: 0 }, {}, { max: { text: 'a' }, where: { text: { prefix: 'row' } } });
+      tx.publish('news', { ids: [0, 0.5], by: null });
+    });
     await db.close();
     await cluster.signal(0, 'SIGTERM');
     const data = join(temporary.path, 'node-0');

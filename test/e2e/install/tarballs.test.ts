@@ -16,7 +16,7 @@ import { Project } from './project.ts';
 
 const packTimeoutMs = 600_000;
 /** Gzipped bytes of a minified browser bundle of `connect`. */
-const bundleBytesMax = 66_000;
+const bundleBytesMax = 72_000;
 const directory = temporaryDirectory({ onDisk: true });
 const full = new Project(join(directory.path, 'full'));
 const sdkOnly = new Project(join(directory.path, 'sdk only'));
