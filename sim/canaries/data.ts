@@ -66,9 +66,11 @@ export const data: readonly Canary[] = [
   {
     ...inStock,
     id: '74.2',
-    name: 'the guard of an increment keeps the operands of the first call with its shape',
+    name: 'a prepared guard keeps the operands of the first call with its shape',
     patches: [kernel('leaf.value = operand;', ';')],
-    caughtBy: { kind: 'writes', message: 'Increment' },
+    caughtBy: { kind: 'writes' },
+    // Only the SDK clients send shapes, and one must recur with other operands.
+    seedsMax: 30,
   },
   {
     ...inStock,

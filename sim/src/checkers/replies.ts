@@ -1,5 +1,5 @@
 import { bytesEqual } from '@kimberlite/base';
-import type { Outcome } from '@kimberlite/kernel';
+import type { Command, Outcome } from '@kimberlite/kernel';
 import { type ClientReply, firstVersion } from '@kimberlite/vsr';
 import { decodeOutcomes } from '@kimberlite/wire';
 import type { ReceivedRequests } from './received-requests.ts';
@@ -25,6 +25,14 @@ function isReworded({ request, outcomes }: LedgerEntry, body: Uint8Array): boole
   return sent.ok && withoutMessages(sent.value) === withoutMessages(outcomes);
 }
 
+/** Whether the reply differs only in the details of rejections that name no tenant, which any tenant's deletion erases. */
+export function isErased({ outcomes }: Pick<LedgerEntry, 'outcomes'>, body: Uint8Array): boolean {
+  const sent = decodeOutcomes(body);
+  const lasting = (each: Outcome): unknown =>
+    each.ok || 'tenantId' in each.error ? each : [each.position, each.error.code];
+  return sent.ok && textOf(sent.value.map(lasting)) === textOf(outcomes.map(lasting));
+}
+
 /**
  * Replies match the log. An outcome is that of the client's own request as executed, and comes from a replica that has
  * executed it and has been primary in this boot (pitfalls 6, 7, 40, 58). Evictions and checksum mismatches are reported
@@ -41,6 +49,18 @@ export function replies(
 ): Checker {
   const hasBeenPrimary = new Set<number>();
 
+  let lastDeletionOp = 0;
+  ledger.onEntry(({ commands, request }) => {
+    if (commands.some((command) => (command as Command | null)?.type === 'DeleteTenant')) lastDeletionOp = request.op;
+  });
+
+  const isSameReply = (entry: LedgerEntry, body: Uint8Array): boolean => {
+    if (bytesEqual(entry.reply, body) || isReworded(entry, body)) return true;
+    // Version 1 records no deletions, so the upgrade assumes one.
+    const mayBeErased = lastDeletionOp >= entry.request.op || entry.request.version === firstVersion;
+    return mayBeErased && isErased(entry, body);
+  };
+
   const notePrimary = (replica: number): void => {
     const { view, logView } = world.superblock(replica);
     if (view === logView && groups.primaryOf(view) === replica) hasBeenPrimary.add(replica);
@@ -54,8 +74,7 @@ export function replies(
     if (entry === undefined)
       return fail('replies', `${what()}, to client ${client}, but no replica executed it for that client`);
     const same = entry.request.op === op && entry.request.timestamp === reply.timestamp;
-    if (!same || !(bytesEqual(entry.reply, reply.body) || isReworded(entry, reply.body)))
-      fail('replies', `${what()}; it differs from the executed outcome`);
+    if (!same || !isSameReply(entry, reply.body)) fail('replies', `${what()}; it differs from the executed outcome`);
     if (!ledger.reached(replica, entry.index)) fail('replies', `${what()}, and has not executed it`);
     if (!hasBeenPrimary.has(replica)) fail('effects', `${what()}, and has not been primary since it booted`);
   };

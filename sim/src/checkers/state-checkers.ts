@@ -6,6 +6,7 @@ import type { Checker, Fail, World } from './checker.ts';
 import { coveredBy } from './checkpoints.ts';
 import { type Commits, replicationQuorumOf } from './commits.ts';
 import type { Groups } from './groups.ts';
+import { isErased } from './replies.ts';
 import type { Ledger } from './ledger.ts';
 import type { Disks } from './durable-bytes.ts';
 import type { Prepares } from './prepares.ts';
@@ -57,13 +58,21 @@ export function sessionTables(requests: Requests, fail: Fail): Checker {
     const kept = requests.kept(session);
     if (kept.size !== entry.outcomes.size)
       fail('sessions', `${what} and ${entry.outcomes.size} outcomes, not ${kept.size}`);
-    for (const [number, { request, reply }] of kept) {
+    for (const [number, executed] of kept) {
+      const { request, reply } = executed;
       const outcome = entry.outcomes.get(number);
       const same = outcome?.op === request.op && outcome.timestamp === request.timestamp;
       const restore = (stored: Uint8Array): Uint8Array => replica.machine.restoreReply?.(stored) ?? stored;
       // The upgrade from version 1 erases the details of rejections that name no tenant.
       const erased = (): Uint8Array => restore(replica.machine.eraseReply?.(replica.state, reply) ?? reply);
-      if (!same || !(bytesEqual(restore(outcome.body), reply) || bytesEqual(restore(outcome.body), erased())))
+      if (
+        !same ||
+        !(
+          bytesEqual(restore(outcome.body), reply) ||
+          bytesEqual(restore(outcome.body), erased()) ||
+          isErased(executed, restore(outcome.body))
+        )
+      )
         fail('sessions', `${what} and a different outcome for request ${number}`);
     }
   };
