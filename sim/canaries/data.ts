@@ -66,11 +66,15 @@ export const data: readonly Canary[] = [
   {
     ...inStock,
     id: '74.2',
-    name: 'a prepared guard keeps the operands of the first call with its shape',
-    patches: [kernel('leaf.value = operand;', ';')],
+    name: 'a guard keeps the operands of the first call with its shape',
+    patches: [
+      kernel(
+        'export function guardFailure(draft, table, row, where) {',
+        `export function guardFailure(draft, table, row, where) {
+          if (where instanceof PackedWhere) where = where.shape.first ??= where;`,
+      ),
+    ],
     caughtBy: { kind: 'writes' },
-    // Only the SDK clients send shapes, and one must recur with other operands.
-    seedsMax: 30,
   },
   {
     ...inStock,
