@@ -72,8 +72,6 @@ export default defineConfig({
       project('unit', {
         include: ['packages/*/test/**/*.test.ts'],
         exclude: [named('slow'), named('long'), named('mock'), named('alone')],
-        // Most of these files take less time to run than to load the packages again.
-        isolate: false,
       }),
       // Replacing a module works only on source that Vitest loads itself.
       project('mocking', { include: [named('mock')] }, true),
