@@ -96,7 +96,11 @@ describe.each(packages)('$specifier', ({ project, file, specifier }) => {
     const stdin = { contents: `export { connect } from '${specifier}';`, resolveDir: project.path };
     const options = { bundle: true, minify: true, format: 'esm', platform: 'browser', metafile: true } as const;
     const { outputFiles, metafile } = await build({ stdin, write: false, ...options });
-    const inputs = Object.values(metafile.outputs).flatMap((output) => Object.keys(output.inputs));
+    // The writer of packed values, which shaped calls use, needs these two.
+    const forWriter = /\/kernel\/dist\/(pages\/record|state\/digest)\.js$/;
+    const inputs = Object.values(metafile.outputs)
+      .flatMap((output) => Object.keys(output.inputs))
+      .filter((path) => !forWriter.test(path));
     expect(
       inputs.filter((path) => /\/(zod|msgpackr|kernel\/dist\/(pages|state|commands|rejections\/reject))\b/.test(path)),
     ).toEqual([]);
