@@ -1,5 +1,5 @@
 import type { WriteToLog } from '../effect.ts';
-import { Block } from '../pages/block.ts';
+import { Block, blockBytes, logBlockBytes } from '../pages/block.ts';
 import { byteStringAt, copyRange, valueLengthBytes, writeByteString } from '../pages/record.ts';
 import type { ColumnsHash } from '../state/entry-digest.ts';
 import { RowView } from '../values/row-view.ts';
@@ -12,9 +12,6 @@ import type { Column, Lanes } from '../values/value.ts';
 const shapeOffset = 32;
 const keyLengthOffset = 34;
 const keyOffset = 36;
-
-/** A block grows up to this size, or to that of its only change. Bounds what a rejected transaction copies. */
-const blockBytesMax = 131_072;
 
 /** A block that a chunk has outgrown, linked to the one before it. */
 interface EarlierBlock {
@@ -103,16 +100,19 @@ export function fitChunk(chunk: ChangeChunk): void {
   if (chunk.block.bytes.length > length + (length >> 3)) resizeChunk(chunk, length);
 }
 
+/** A block grows up to `logBlockBytes`, or to the size of its only change. That bounds what a rejected transaction copies. */
 function reserve(chunk: ChangeChunk, bytes: number): void {
   const { length } = chunk;
   const sizeBytes = chunk.block.bytes.length;
-  if (length > 0 && length + bytes > blockBytesMax) {
+  if (length > 0 && length + bytes > logBlockBytes) {
     fitChunk(chunk);
     chunk.earlier = { block: chunk.block, length, earlier: chunk.earlier };
     chunk.length = 0;
-    resizeChunk(chunk, bytes);
-  } else if (length + bytes > sizeBytes) resizeChunk(chunk, Math.max(length + bytes, length + (length >> 1)));
-  else if (chunk.written.length !== length) resizeChunk(chunk, sizeBytes);
+    // The next changes will probably be as large.
+    resizeChunk(chunk, bytes > logBlockBytes ? bytes : blockBytes(logBlockBytes - (logBlockBytes % bytes)));
+  } else if (length + bytes > sizeBytes) {
+    resizeChunk(chunk, Math.max(length + bytes, Math.min(logBlockBytes, length + (length >> 1))));
+  } else if (chunk.written.length !== length) resizeChunk(chunk, sizeBytes);
 }
 
 const valueBytes = (row: RowView | null): number => (row === null ? 0 : row.to - row.from);

@@ -2,6 +2,7 @@ import { assert } from '@kimberlite/base';
 import { scratch } from '../codec/packed.ts';
 import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
 import { type Accounting, changeChunkBytes, changeOverheadBytes, chunkOverheadBytes } from '../limits.ts';
+import { logBlockBytes } from '../pages/block.ts';
 import { Digest, isSameHash, zeroDigest } from '../state/digest.ts';
 import { columnsHash, rowSeed } from '../state/entry-digest.ts';
 import { RowRecord } from '../state/row-record.ts';
@@ -127,7 +128,8 @@ export function closeChunk(log: ChangeLog): void {
   fitChunk(chunk);
   log.full = log.full.set(intKey(chunk.lastPosition), { chunk, link: log.link.copy() }, log.edit);
   // The next chunk will probably be as large. Its unused part is not counted, so a short log starts smaller.
-  log.open = emptyChunk(Math.min(length + (length >> 5), changeChunkBytes, Math.floor(log.version2Bytes / 8)));
+  const expectedBytes = chunk.earlier === null ? length + (length >> 5) : logBlockBytes;
+  log.open = emptyChunk(Math.min(expectedBytes, logBlockBytes, Math.floor(log.version2Bytes / 8)));
 }
 
 /** Appends a change to a draft's own log, and returns its offset in the open chunk. */

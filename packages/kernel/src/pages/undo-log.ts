@@ -1,3 +1,4 @@
+import { logBlockBytes } from './block.ts';
 import type { PageTree } from './page-tree.ts';
 import { copyRange, keyOffset, recordBytes, valueLengthBytes, writeAbsent } from './record.ts';
 
@@ -5,7 +6,6 @@ import { copyRange, keyOffset, recordBytes, valueLengthBytes, writeAbsent } from
 // segment is freed once no old version needs it.
 
 const segmentBytesMin = 1_024;
-const segmentBytesMax = 65_536;
 
 interface Segment {
   readonly data: DataView;
@@ -72,7 +72,7 @@ export class UndoLog {
     const sizeBytes =
       found === null ? keyOffset + key.length + valueLengthBytes : recordBytes(found.data, tree.foundAt);
     // The newest segment is not counted against the budget, so it stays small beside the tree.
-    const usualBytes = Math.min(segmentBytesMax, Math.max(segmentBytesMin, Math.floor(tree.liveBytes / 32)));
+    const usualBytes = Math.min(logBlockBytes, Math.max(segmentBytesMin, Math.floor(tree.liveBytes / 32)));
     if (this.tail.length + sizeBytes > this.tail.sizeBytes) this.extend(Math.max(sizeBytes, usualBytes));
     const { data, length } = this.tail;
     if (found === null) writeAbsent(data, length, key);
