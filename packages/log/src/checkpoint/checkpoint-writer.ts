@@ -40,14 +40,15 @@ export interface CheckpointWriterOptions extends MarkPort {
 class PartCutter {
   private readonly content: Iterator<Uint8Array>;
   /** Grows on demand, because the checkpoint of a small state is far shorter than a part. */
-  private part: Uint8Array = new Uint8Array(0);
+  part: Uint8Array;
   private rest: Uint8Array = new Uint8Array(0);
   private ended = false;
   /** Bytes in `part` that were drawn before a pause. */
   private length = 0;
 
-  constructor(content: Iterator<Uint8Array>) {
+  constructor(content: Iterator<Uint8Array>, part: Uint8Array) {
     this.content = content;
+    this.part = part;
   }
 
   /**
@@ -104,6 +105,11 @@ export class CheckpointWriter {
   private busy = false;
   /** Bytes appended to the log since parts were last encoded. */
   private loggedBytes = 0;
+  /**
+   * The last checkpoint's buffer, for the next. Small allocations would split its space if it were freed, so every checkpoint
+   * would enlarge the process by a new one.
+   */
+  private buffer: Uint8Array = new Uint8Array(0);
   private stopped = false;
   private closing: (() => void) | null = null;
 
@@ -120,7 +126,7 @@ export class CheckpointWriter {
     const writing: Writing = {
       header,
       file,
-      cutter: new PartCutter(content),
+      cutter: new PartCutter(content, this.buffer),
       parts: [],
       contentBytes: 0,
       unsyncedParts: 0,
@@ -142,6 +148,7 @@ export class CheckpointWriter {
         (next) => files.rename(file, checkpointFile(header.op), this.step(next)),
       ],
       (result) => {
+        this.buffer = writing.cutter.part;
         if (result.ok) this.publish(ref, done);
         else if (result.error.code === 'no-space') this.discard(file, done);
         else this.options.onFailure(result.error);
