@@ -96,6 +96,10 @@ export interface Heap {
   readonly memoryLimitBytes?: number;
   /** Includes garbage. */
   readonly usedBytes: () => number;
+  /**
+   * Bytes of array buffers, which are outside the heap. Includes garbage. Without it, bulk writes never wait for memory.
+   */
+  readonly bufferBytes?: () => number;
   /** Collects garbage and later reports what survived. The host asks for one collection at a time. */
   readonly collect: (done: (liveBytes: number) => void) => void;
 }

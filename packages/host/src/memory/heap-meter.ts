@@ -43,10 +43,10 @@ export interface HeapMeterOptions<State> {
  */
 export class HeapMeter<State> implements Meter<State> {
   isFull = false;
+  isCollecting = false;
   /** The smallest limit in the group, as of the last `read`. */
   private smallest: MemberLimit;
   private readonly options: HeapMeterOptions<State>;
-  private isCollecting = false;
   private last = { liveBytes: 0, stateBytes: 0, applied: -1, expiresUs: Number.NEGATIVE_INFINITY };
   private readonly pending: PendingEstimate<State>;
 

@@ -1,6 +1,7 @@
 import type { ClientRequest, Refusal, Replica } from '@kimberlite/vsr';
 import type { HeapModel, StatusWarning } from '@kimberlite/wire';
 import type { Clock, Heap } from '../ports.ts';
+import { BulkPacer } from './bulk-pacer.ts';
 import { GrowthGuard } from './growth-guard.ts';
 import { HeapMeter } from './heap-meter.ts';
 import type { Meter } from './meter.ts';
@@ -22,11 +23,17 @@ export interface MemoryGuardsOptions<State> {
 export class MemoryGuards<State> {
   private readonly model: HeapModel<State>;
   private readonly meters: readonly Meter<State>[];
-  private readonly guards: readonly GrowthGuard<State>[];
+  private readonly guards: readonly (BulkPacer<State> | GrowthGuard<State>)[];
 
   constructor({ heap, model, clock, peerLimits, propose }: MemoryGuardsOptions<State>) {
     const limitBytes = heap.memoryLimitBytes ?? Number.POSITIVE_INFINITY;
     this.model = model;
+    const heapMeter = new HeapMeter({
+      heap,
+      model,
+      clock,
+      peerLimits: (replica) => peerLimits(replica, 'heapLimitBytes'),
+    });
     this.meters = [
       new ResidentMeter({
         limitBytes,
@@ -34,9 +41,11 @@ export class MemoryGuards<State> {
         propose,
         peerLimits: (replica) => peerLimits(replica, 'memoryLimitBytes'),
       }),
-      new HeapMeter({ heap, model, clock, peerLimits: (replica) => peerLimits(replica, 'heapLimitBytes') }),
+      heapMeter,
     ];
-    this.guards = this.meters.map((meter) => new GrowthGuard(meter));
+    const allocatedBytes = (): number => (heap.bufferBytes === undefined ? 0 : heap.bufferBytes() + heap.usedBytes());
+    const pacer = new BulkPacer({ model, allocatedBytes, collector: heapMeter });
+    this.guards = [pacer, ...this.meters.map((meter) => new GrowthGuard(meter))];
   }
 
   get isFull(): boolean {

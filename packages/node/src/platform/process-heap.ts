@@ -1,3 +1,4 @@
+/// <reference lib="es2024.arraybuffer" />
 import { constants, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -33,7 +34,7 @@ export class ProcessHeap implements Heap {
     readonly done: (liveBytes: number) => void;
     readonly timer: NodeJS.Timeout;
     /** Held until the collection ends. It is never written, so it takes no physical memory. */
-    readonly trigger: Buffer;
+    readonly trigger: ArrayBuffer;
   } | null = null;
 
   start(): void {
@@ -50,11 +51,17 @@ export class ProcessHeap implements Heap {
     return getHeapStatistics().used_heap_size;
   }
 
+  bufferBytes(): number {
+    return process.memoryUsage().arrayBuffers;
+  }
+
   /** Prefers an incremental collection: `gc()` blocks for seconds on a large heap, and backups would replace the primary. */
   collect(done: (liveBytes: number) => void): void {
     const timeoutMs = incrementalBaseMs + (incrementalMsPerMiB * this.usedBytes()) / 1_048_576;
     const timer = setTimeout(() => this.collectBlocking(), timeoutMs).unref();
-    this.waiting = { sinceMs: performance.now(), done, timer, trigger: Buffer.allocUnsafeSlow(triggerBytes) };
+    // V8 maps a resizable buffer itself. It is then missing from `bufferBytes`, and takes no free space from the allocator.
+    const trigger = new ArrayBuffer(triggerBytes, { maxByteLength: triggerBytes });
+    this.waiting = { sinceMs: performance.now(), done, timer, trigger };
   }
 
   private collectBlocking(): void {

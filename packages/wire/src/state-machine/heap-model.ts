@@ -9,6 +9,7 @@ import {
   type KernelState,
   pendingBudgetBytes,
   pendingHeapBytes,
+  type TransactionPart,
 } from '@kimberlite/kernel';
 import type { AdmittedCommands } from './admitted-commands.ts';
 import { encodeCommands } from '../client/commands.ts';
@@ -42,12 +43,19 @@ export interface HeapModel<State> {
   readonly growth: Growth<State>;
   /** What a request may add to the budget in use. */
   readonly budgetGrowth: Growth<State>;
+  /** Whether a request has a command that can write many rows. */
+  readonly hasBulkWrite?: (request: Parameters<Growth<State>>[1]) => boolean;
   /** A system command that lowers the budget in use to `limitBytes` without losing rows. Null if nothing can be freed. */
   readonly reclaim?: (state: State, limitBytes: number) => Uint8Array | null;
   /** Frees caches, so that a measurement of the heap does not count them. */
   readonly dropCaches: () => void;
   /** Advice for the operator on making the state smaller. @default advice for tables */
   readonly shrinkAdvice?: string;
+}
+
+function isBulkWrite(command: ClientCommand | TransactionPart): boolean {
+  if (command.type === 'Transaction') return command.commands.some(isBulkWrite);
+  return command.type === 'InsertMany' || command.type === 'UpdateWhere' || command.type === 'DeleteWhere';
 }
 
 export function kernelHeapModel(admitted: AdmittedCommands): HeapModel<KernelState> {
@@ -68,6 +76,7 @@ export function kernelHeapModel(admitted: AdmittedCommands): HeapModel<KernelSta
     newestBuild: ({ work }) => (work.size === 0 ? undefined : work.descend().key),
     growth: growthBy(heapGrowthBytes),
     budgetGrowth: growthBy(budgetGrowthBytes),
+    hasBulkWrite: (request) => admitted.commandsOf(request).some(isBulkWrite),
     reclaim: ({ changeBytes }, limitBytes) =>
       changeBytes > changeBytesMax ? encodeCommands([{ type: 'ReclaimHistory', limitBytes }]) : null,
     dropCaches: () => admitted.clear(),

@@ -1,0 +1,92 @@
+import { requestQueueMax } from '@kimberlite/base';
+import { type ClientRequest, isNewRequest, type Refusal, type Replica, settledView } from '@kimberlite/vsr';
+import type { HeapModel } from '@kimberlite/wire';
+import { mebibyte } from './meter.ts';
+
+/**
+ * The part of the sizing rule that buffers and heap objects may take: memory per byte of the budget, and a fixed amount. The
+ * rest is for the runtime, gaps between allocations, and the last bulk write that was admitted.
+ */
+const allocatedPerBudgetByte = 1.25;
+const allocatedBaseBytes = 96 * mebibyte;
+/** The use grows by this much between two collections, so that live data above the limit does not cause one per write. */
+const collectAfterBytes = 32 * mebibyte;
+/** A request with less than this share of an op's work, such as 250 KiB of new rows, never waits. */
+const pacedWorkMin = 0.25;
+/** A request waits at most this long, which is well within a call's default timeout. */
+const waitUsMax = 3_000_000;
+const retryAfterMs = 5;
+
+export interface BulkPacerOptions<State> {
+  readonly model: HeapModel<State>;
+  /** Bytes of buffers and heap objects, including garbage. */
+  readonly allocatedBytes: () => number;
+  readonly collector: { readonly isCollecting: boolean; readonly collect: (replica: Replica<State>) => void };
+}
+
+/**
+ * Makes bulk writes wait at the primary while allocations exceed their share of the memory and waiting frees some. What a write
+ * replaces stays allocated until the checkpoint in progress ends, and then until a full collection. A few short bulk commands
+ * can replace the whole state in that time, which the checkpoint's own pacing by logged bytes does not prevent.
+ */
+export class BulkPacer<State> {
+  private readonly options: BulkPacerOptions<State>;
+  /** The lowest reading since the last collection, which is close to the live data. */
+  private lowestBytes = 0;
+  private wasWriting = false;
+  /** When each waiting request was first refused. */
+  private readonly waitingSinceUs = new Map<string, number>();
+
+  constructor(options: BulkPacerOptions<State>) {
+    this.options = options;
+  }
+
+  /** Returns the requests that may go on to the replica, and calls `refuse` for the rest. */
+  filter(
+    replica: Replica<State>,
+    requests: readonly ClientRequest[],
+    refuse: (request: ClientRequest, refusal: Refusal) => void,
+  ): readonly ClientRequest[] {
+    return requests.filter((request) => {
+      if (!this.isPaced(replica, request)) return true;
+      if (!this.needsPause(replica)) this.waitingSinceUs.clear();
+      else if (this.mayWait(replica, request)) {
+        refuse(request, { reason: 'overloaded', retryAfterMs, ...settledView(replica) });
+        return false;
+      }
+      return true;
+    });
+  }
+
+  private isPaced(replica: Replica<State>, request: ClientRequest): boolean {
+    // A request that the replica already has is left to it: a refusal would hide the outcome.
+    if (request.number === 0 || !isNewRequest(replica, request)) return false;
+    if (this.options.model.hasBulkWrite?.(request) !== true) return false;
+    return (replica.machine.weigh?.(replica.state, request).work ?? 0) >= pacedWorkMin;
+  }
+
+  /** Starts a collection if garbage may be the reason. */
+  private needsPause(replica: Replica<State>): boolean {
+    const { model, allocatedBytes, collector } = this.options;
+    const usedBytes = allocatedBytes();
+    const isWriting = replica.checkpointing.writing !== null;
+    // What a finished checkpoint held has become garbage.
+    this.lowestBytes = this.wasWriting && !isWriting ? 0 : Math.min(this.lowestBytes, usedBytes);
+    this.wasWriting = isWriting;
+    if (usedBytes <= allocatedPerBudgetByte * model.budget(replica.state).budgetBytes + allocatedBaseBytes)
+      return false;
+    if (!collector.isCollecting && usedBytes >= this.lowestBytes + collectAfterBytes) {
+      this.lowestBytes = Number.POSITIVE_INFINITY;
+      collector.collect(replica);
+    }
+    return isWriting || collector.isCollecting;
+  }
+
+  private mayWait({ now }: Replica<State>, { client, session, number }: ClientRequest): boolean {
+    const { waitingSinceUs } = this;
+    const key = `${client} ${session} ${number}`;
+    const sinceUs = waitingSinceUs.get(key) ?? now;
+    if (waitingSinceUs.size < requestQueueMax) waitingSinceUs.set(key, sinceUs);
+    return waitingSinceUs.has(key) && now - sinceUs < waitUsMax;
+  }
+}
