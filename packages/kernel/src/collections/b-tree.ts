@@ -16,25 +16,44 @@ export const nodeMin = 12;
 /** Maximum levels of a tree: far more than 2^53 entries need, even at minimum fill. */
 export const depthMax = 32;
 
-export interface Leaf<V> {
+// Nodes are instances of classes, not literals. V8 allocates all objects of a literal in the old generation once most of
+// them have survived. Short-lived copies would then keep their values alive until a full collection.
+
+export class Leaf<V> {
   owner: Owner;
   /** The owner of `keys` and `heads`. Copies of a node share both arrays until an entry is added or removed. */
   keysOwner: Owner;
-  readonly leaf: true;
+  readonly leaf = true;
   keys: string[];
   /** `headOf` each key. */
   heads: number[];
   values: V[];
+
+  constructor(owner: Owner, keysOwner: Owner, keys: string[], heads: number[], values: V[]) {
+    this.owner = owner;
+    this.keysOwner = keysOwner;
+    this.keys = keys;
+    this.heads = heads;
+    this.values = values;
+  }
 }
 
-export interface Branch<V> {
+export class Branch<V> {
   owner: Owner;
   keysOwner: Owner;
-  readonly leaf: false;
+  readonly leaf = false;
   /** keys[i] is at most every key under children[i] and above every key under children[i - 1]; keys[0] is unused. */
   keys: string[];
   heads: number[];
   children: Node<V>[];
+
+  constructor(owner: Owner, keysOwner: Owner, keys: string[], heads: number[], children: Node<V>[]) {
+    this.owner = owner;
+    this.keysOwner = keysOwner;
+    this.keys = keys;
+    this.heads = heads;
+    this.children = children;
+  }
 }
 
 export type Node<V> = Leaf<V> | Branch<V>;
@@ -100,8 +119,8 @@ export function editable<V>(node: Node<V>, owner: Owner): Node<V> {
   if (node.owner === owner) return node;
   const { keysOwner, keys, heads } = node;
   return node.leaf
-    ? { owner, keysOwner, leaf: true, keys, heads, values: node.values.slice() }
-    : { owner, keysOwner, leaf: false, keys, heads, children: node.children.slice() };
+    ? new Leaf(owner, keysOwner, keys, heads, node.values.slice())
+    : new Branch(owner, keysOwner, keys, heads, node.children.slice());
 }
 
 /** Copies an editable node's keys if they are shared. Call it before adding or removing entries. */
@@ -127,9 +146,9 @@ function splitAt<V>(node: Node<V>, at: number, owner: Owner): Node<V> {
   node.keys = node.keys.slice(0, at);
   node.heads = node.heads.slice(0, at);
   node.keysOwner = owner;
-  if (node.leaf) return { owner, keysOwner: owner, leaf: true, keys, heads, values: node.values.splice(at) };
+  if (node.leaf) return new Leaf(owner, owner, keys, heads, node.values.splice(at));
   assert(at > 0 && keys.length > 0, 'a branch splits into two non-empty halves');
-  return { owner, keysOwner: owner, leaf: false, keys, heads, children: node.children.splice(at) };
+  return new Branch(owner, owner, keys, heads, node.children.splice(at));
 }
 
 /** Splits the full, editable child `i` of an editable branch. An append at the right edge keeps the left leaf full. */
@@ -191,14 +210,8 @@ export function withEntry<V>(leaf: Leaf<V>, at: number, key: string, value: V, o
     insertEntry(leaf, at, key, head, value);
     return leaf;
   }
-  return {
-    owner,
-    keysOwner: owner,
-    leaf: true,
-    keys: leaf.keys.toSpliced(at, 0, key),
-    heads: leaf.heads.toSpliced(at, 0, head),
-    values: leaf.values.toSpliced(at, 0, value),
-  };
+  const { keys, heads, values } = leaf;
+  return new Leaf(owner, owner, keys.toSpliced(at, 0, key), heads.toSpliced(at, 0, head), values.toSpliced(at, 0, value));
 }
 
 /** A loop is several times faster than `splice`, which also allocates an array of the removed items. */

@@ -1,12 +1,13 @@
 import { assert } from '@kimberlite/base';
 import {
-  type Branch,
+  Branch,
   childIndex,
   depthMax,
   editable,
   rebalanceChild,
   headOf,
   isAt,
+  Leaf,
   lowerBound,
   newOwner,
   type Node,
@@ -96,7 +97,7 @@ export class OrderedMap<V> {
 
   static empty<V>(): OrderedMap<V> {
     const owner = newOwner();
-    return new OrderedMap<V>({ owner, keysOwner: owner, leaf: true, keys: [], heads: [], values: [] }, 0, null);
+    return new OrderedMap<V>(new Leaf(owner, owner, [], [], []), 0, null);
   }
 
   get size(): number {
@@ -294,7 +295,7 @@ export class OrderedMap<V> {
     const own = editable(root, owner);
     this.root = own;
     if (own.keys.length < nodeMax) return own;
-    const grown: Branch<V> = { owner, keysOwner: owner, leaf: false, keys: [''], heads: [headOf('')], children: [own] };
+    const grown = new Branch(owner, owner, [''], [headOf('')], [own]);
     splitChild(grown, 0, key, owner);
     this.root = grown;
     return grown;

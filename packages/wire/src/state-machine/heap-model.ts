@@ -76,7 +76,7 @@ export function kernelHeapModel(admitted: AdmittedCommands): HeapModel<KernelSta
     newestBuild: ({ work }) => (work.size === 0 ? undefined : work.descend().key),
     growth: growthBy(heapGrowthBytes),
     budgetGrowth: growthBy(budgetGrowthBytes),
-    hasBulkWrite: (request) => admitted.commandsOf(request).some(isBulkWrite),
+    hasBulkWrite: (request) => admitted.contentOf(request).commands.some(isBulkWrite),
     reclaim: ({ changeBytes }, limitBytes) =>
       changeBytes > changeBytesMax ? encodeCommands([{ type: 'ReclaimHistory', limitBytes }]) : null,
     dropCaches: () => admitted.clear(),
