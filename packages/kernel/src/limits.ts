@@ -209,6 +209,12 @@ export const elasticHistory = {
   recentUs: 10_000_000,
   rewriteUs: 3_600_000_000,
   bytesPerDataByte: 4,
+  /**
+   * Such a log has at most `fullBudgetBytes` plus this share of the budget that rows and keys leave free. Its blocks lie between
+   * pages, so the memory that it gives back is in pieces, of which new pages can use only a part.
+   */
+  freeBudgetShare: 0.5,
+  fullBudgetBytes: 25_165_824,
 } as const;
 /** Bytes of changes across all tenants, that do not count against the budget. */
 export const changeBytesMax = 67_108_864;

@@ -63,8 +63,16 @@ describe('the default retention', () => {
     expect(logOf(kernel).version2Bytes).toBeLessThan(changeBytesPerTenantDefault + 500_000);
   });
 
-  test('yields to the budget, and to ReclaimHistory', () => {
+  test('takes at most 24 MiB and half of the free budget', () => {
+    const kernel = kernelWith(3, 50, 200_000);
+    kernel.run({ type: 'SetBudget', budgetBytes: 30_000_000 });
+    update(kernel, 0, 120, 0, 1);
+    expect(Math.round((kernel.state.changeBytes - 24 * 1_048_576) / 1_000_000)).toBe(10);
+  });
+
+  test('a long retention yields to the budget, and to ReclaimHistory', () => {
     const kernel = kernelWith(3, 1, 200_000);
+    kernel.run({ type: 'SetRetention', tenantId: 1, retainSeconds: 60 });
     kernel.run({ type: 'SetBudget', budgetBytes: 20_000_000 });
     update(kernel, 0, 250, 0, 1);
     expect(kernel.state.changeBytes).toBeLessThan(changeBytesMax + 20_000_000);

@@ -6,7 +6,7 @@ import type { Draft } from '../state/draft.ts';
 import { changeLogPlain, digestEntity, part } from '../state/entry-digest.ts';
 import { timersTable } from '../state/internal-tables.ts';
 import { copyChangeLog } from '../state/mutable-copies.ts';
-import type { TableState } from '../state/state.ts';
+import { effectiveBudgetBytes, type TableState } from '../state/state.ts';
 import { tenantKey } from '../values/key.ts';
 import { type ChangeChunk, ChangeView, type RowChange } from './change-chunk.ts';
 import { appendChange, type ChangeLog, closeChunk, emptyChangeLog, historyBytes, startsChunk } from './change-log.ts';
@@ -107,7 +107,9 @@ function trim(draft: Draft, log: ChangeLog, isExcess: (chunk: ChangeChunk) => bo
 
 /** Whether the default retention keeps a chunk of this age beyond its minimum. The budget can still reclaim it. */
 function mayStillBeRead(draft: Draft, log: ChangeLog, ageUs: number): boolean {
-  const { recentUs, rewriteUs, bytesPerDataByte } = elasticHistory;
+  const { recentUs, rewriteUs, bytesPerDataByte, freeBudgetShare, fullBudgetBytes } = elasticHistory;
+  const freeBytes = effectiveBudgetBytes(draft) - draft.usedBytes - draft.spareOutcomeBytes;
+  if (log.version2Bytes > fullBudgetBytes + freeBudgetShare * freeBytes) return false;
   const rewriteBytes = bytesPerDataByte * (draft.tenant(log.tenantId)?.usedBytes ?? 0);
   return ageUs < recentUs || (ageUs < rewriteUs && log.version2Bytes <= changeBytesPerTenantDefault + rewriteBytes);
 }

@@ -211,7 +211,13 @@ export function withEntry<V>(leaf: Leaf<V>, at: number, key: string, value: V, o
     return leaf;
   }
   const { keys, heads, values } = leaf;
-  return new Leaf(owner, owner, keys.toSpliced(at, 0, key), heads.toSpliced(at, 0, head), values.toSpliced(at, 0, value));
+  return new Leaf(
+    owner,
+    owner,
+    keys.toSpliced(at, 0, key),
+    heads.toSpliced(at, 0, head),
+    values.toSpliced(at, 0, value),
+  );
 }
 
 /** A loop is several times faster than `splice`, which also allocates an array of the removed items. */
