@@ -8,9 +8,9 @@ const insertMany = (from: number, length = 2_000) =>
   ({ type: 'InsertMany', ...table, rows: rows(from, length) }) as const;
 const deleteAll = { type: 'DeleteWhere', ...table, where: { id: { gte: 0 } } } as const;
 
-/** Hosts with a budget of 100 MiB, which allows 200 MiB of buffers beside their 21 MiB of heap. The test sets the buffers in MiB. */
+/** Hosts with a budget of 100 MiB, which allows 160 MiB of buffers beside their 21 MiB of heap. The test sets the buffers in MiB. */
 function start() {
-  const buffers = { live: 150, garbage: 0, collections: 0, isCollectorStuck: false };
+  const buffers = { live: 110, garbage: 0, collections: 0, isCollectorStuck: false };
   const hosts = new Hosts({
     heap: (_, later) => ({
       limitBytes: 1024 * mebibyte,
@@ -57,10 +57,13 @@ test.each([
   expect([first, repeat(), buffers.collections]).toEqual(['overloaded', 'outcome', 1]);
 });
 
-test('a bulk write within the limit starts no collection', () => {
+test.each([
+  [15, 0],
+  [50, 1],
+])('a bulk write within the limit never waits; %i MiB of garbage start %i collections', (garbage, collections) => {
   const { buffers, request } = start();
-  buffers.garbage = 50;
-  expect([request([deleteAll]).first, buffers.collections]).toEqual(['outcome', 0]);
+  buffers.garbage = garbage;
+  expect([request([deleteAll]).first, buffers.collections]).toEqual(['outcome', collections]);
 });
 
 test('single-row writes and small bulk writes never wait', () => {
@@ -78,9 +81,9 @@ test('live buffers above the limit cause another collection only after they have
   const { buffers, request } = start();
   buffers.live = 300;
   expect(request([insertMany(2_000)]).repeat()).toBe('outcome');
-  buffers.garbage = 31;
+  buffers.garbage = 15;
   expect([request([insertMany(4_000)]).first, buffers.collections]).toEqual(['outcome', 1]);
-  buffers.garbage = 32;
+  buffers.garbage = 16;
   expect([request([insertMany(6_000)]).first, buffers.collections]).toEqual(['overloaded', 2]);
 });
 
@@ -93,7 +96,7 @@ test('a bulk write waits until the checkpoint that holds the buffers has ended a
   expect([first, repeat(), repeat(), buffers.collections]).toEqual(['overloaded', 'overloaded', 'overloaded', 1]);
   hosts.hungDisk = undefined;
   hosts.run(200);
-  Object.assign(buffers, { live: 150, garbage: 100 });
+  Object.assign(buffers, { live: 110, garbage: 100 });
   expect([repeat(), repeat(), buffers.collections]).toEqual(['overloaded', 'outcome', 2]);
 });
 

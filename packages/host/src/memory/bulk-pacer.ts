@@ -8,9 +8,13 @@ import { mebibyte } from './meter.ts';
  * rest is for the runtime, gaps between allocations, and the last bulk write that was admitted.
  */
 const allocatedPerBudgetByte = 1.25;
-const allocatedBaseBytes = 96 * mebibyte;
-/** The use grows by this much between two collections, so that live data above the limit does not cause one per write. */
-const collectAfterBytes = 32 * mebibyte;
+const allocatedBaseBytes = 56 * mebibyte;
+/**
+ * The use grows by this much between two collections. That also holds below the limit, because large buffers do not fit the
+ * gaps between pages: as garbage they enlarge the process.
+ */
+const collectAfterShare = 1 / 16;
+const collectAfterBytesMin = 16 * mebibyte;
 /** A request with less than this share of an op's work, such as 250 KiB of new rows, never waits. */
 const pacedWorkMin = 0.25;
 /** A request waits at most this long, which is well within a call's default timeout. */
@@ -32,7 +36,7 @@ export interface BulkPacerOptions<State> {
 export class BulkPacer<State> {
   private readonly options: BulkPacerOptions<State>;
   /** The lowest reading since the last collection, which is close to the live data. */
-  private lowestBytes = 0;
+  private lowestBytes = Number.POSITIVE_INFINITY;
   private wasWriting = false;
   /** When each waiting request was first refused. */
   private readonly waitingSinceUs = new Map<string, number>();
@@ -73,13 +77,14 @@ export class BulkPacer<State> {
     // What a finished checkpoint held has become garbage.
     this.lowestBytes = this.wasWriting && !isWriting ? 0 : Math.min(this.lowestBytes, usedBytes);
     this.wasWriting = isWriting;
-    if (usedBytes <= allocatedPerBudgetByte * model.budget(replica.state).budgetBytes + allocatedBaseBytes)
-      return false;
-    if (!collector.isCollecting && usedBytes >= this.lowestBytes + collectAfterBytes) {
+    const { budgetBytes } = model.budget(replica.state);
+    const garbageBytesMax = Math.max(collectAfterBytesMin, collectAfterShare * budgetBytes);
+    if (!collector.isCollecting && usedBytes >= this.lowestBytes + garbageBytesMax) {
       this.lowestBytes = Number.POSITIVE_INFINITY;
       collector.collect(replica);
     }
-    return isWriting || collector.isCollecting;
+    const isOver = usedBytes > allocatedPerBudgetByte * budgetBytes + allocatedBaseBytes;
+    return isOver && (isWriting || collector.isCollecting);
   }
 
   private mayWait({ now }: Replica<State>, { client, session, number }: ClientRequest): boolean {
