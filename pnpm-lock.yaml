@@ -229,6 +229,30 @@ importers:
         specifier: ^8.23.0
         version: 8.23.0
 
+  packages/functions:
+    dependencies:
+      '@kimberlite/base':
+        specifier: workspace:*
+        version: link:../base
+      '@kimberlite/client':
+        specifier: workspace:*
+        version: link:../client
+      '@kimberlite/kernel':
+        specifier: workspace:*
+        version: link:../kernel
+      '@kimberlite/vsr':
+        specifier: workspace:*
+        version: link:../vsr
+      '@kimberlite/wire':
+        specifier: workspace:*
+        version: link:../wire
+      croner:
+        specifier: ^11.2.0
+        version: 11.2.0
+      zod:
+        specifier: ^4.6.7
+        version: 4.6.7
+
   packages/host:
     dependencies:
       '@kimberlite/base':
@@ -312,6 +336,9 @@ importers:
       '@kimberlite/client':
         specifier: workspace:*
         version: link:../client
+      '@kimberlite/functions':
+        specifier: workspace:*
+        version: link:../functions
       '@kimberlite/host':
         specifier: workspace:*
         version: link:../host
@@ -438,6 +465,9 @@ importers:
       '@kimberlite/client':
         specifier: workspace:*
         version: link:../packages/client
+      '@kimberlite/functions':
+        specifier: workspace:*
+        version: link:../packages/functions
       '@kimberlite/host':
         specifier: workspace:*
         version: link:../packages/host
@@ -490,6 +520,9 @@ importers:
       '@kimberlite/drill':
         specifier: workspace:*
         version: link:../packages/drill
+      '@kimberlite/functions':
+        specifier: workspace:*
+        version: link:../packages/functions
       '@kimberlite/host':
         specifier: workspace:*
         version: link:../packages/host
@@ -1356,6 +1389,10 @@ packages:
 
   convert-source-map@2.0.0:
     resolution: {integrity: sha512-Kvp459HrV2FEJ1CAsi1Ku+MY3kasH19TFykTz2xWmMeq6bk2NU3XXvfJ+Q61m0xktWwt+1HSYf3JZsTms3aRJg==}
+
+  croner@11.2.0:
+    resolution: {integrity: sha512-+Aq6/3KuXdJLKVS7sjykUMyqgfIOogCJwcaqhB/6QU/toTrOnEWNhr5EPblhms5Wx+rlOr63N9m7al6lQR0NrQ==}
+    engines: {node: '>=18.0'}
 
   csstype@3.2.4:
     resolution: {integrity: sha512-PoKaoPzQapnEoqUSnHx1u6W6ku8CVEgKsnpmmzU3m1nwkidpPBQ8V/Zq2+bWNrsOKoKLwTGdbx6xF7BXP1zLVQ==}
@@ -2419,6 +2456,8 @@ snapshots:
   commander@14.0.3: {}
 
   convert-source-map@2.0.0: {}
+
+  croner@11.2.0: {}
 
   csstype@3.2.4: {}
 

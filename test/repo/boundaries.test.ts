@@ -19,15 +19,16 @@ const packages: Record<string, { path: string; may: readonly string[]; pure: boo
   replay: { path: 'packages/replay', may: ['base', 'kernel', 'vsr', 'log', 'wire'], pure: true },
   auth: { path: 'packages/auth', may: ['base'], pure: false },
   client: { path: 'packages/client', may: ['base', 'kernel', 'wire', 'machine'], pure: false },
+  functions: { path: 'packages/functions', may: ['base', 'kernel', 'vsr', 'wire', 'client'], pure: false },
   tooling: { path: 'packages/tooling', may: ['base', 'kernel', 'wire', 'auth', 'client'], pure: false },
   sim: {
     path: 'sim',
-    may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'machine', 'client', 'tooling'],
+    may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'machine', 'client', 'functions', 'tooling'],
     pure: false,
   },
   node: {
     path: 'packages/node',
-    may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'machine', 'replay', 'auth', 'client'],
+    may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'machine', 'replay', 'auth', 'client', 'functions'],
     pure: false,
   },
   testing: { path: 'packages/testing', may: ['base', 'client', 'node'], pure: false },

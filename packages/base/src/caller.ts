@@ -1,5 +1,5 @@
-/** In ascending order: each role may do everything that the earlier ones may. */
-export const roles = ['read', 'write', 'admin'] as const;
+/** In ascending order. Each role may do everything that the earlier ones may, except that `read` cannot call mutations. */
+export const roles = ['call', 'read', 'write', 'admin'] as const;
 export type Role = (typeof roles)[number];
 
 /** What a token allows. */

@@ -117,7 +117,7 @@ export const commandDefinitions = {
   Transaction: {
     ...alone,
     ...inTenant,
-    members: { 1: [...ofTenant, 'if', 'commands'] },
+    members: { 1: [...ofTenant, 'if', 'commands'], 3: ['reads', 'result', 'failure', 'fingerprint'] },
     access: 'custom',
     addsData: true,
   },
@@ -158,7 +158,7 @@ export const commandDefinitions = {
   Send: { ...delivery, members: { 2: [...ofTenant, 'inbox', 'message'] }, addsData: true },
   Schedule: {
     ...delivery,
-    members: { 2: [...ofTenant, 'timer', 'at', 'afterMs', 'everyMs', 'if', 'commands', 'ifNotExists'] },
+    members: { 2: [...ofTenant, 'timer', 'at', 'afterMs', 'everyMs', 'if', 'commands', 'ifNotExists'], 3: ['call'] },
     access: 'custom',
     addsData: true,
   },
@@ -174,6 +174,7 @@ export const commandDefinitions = {
     addsData: false,
     isRateLimited: false,
   },
+  Invoke: { ...alone, ...inTenant, members: { 3: [...ofTenant, 'name', 'input'] }, access: 'custom', addsData: true },
   TimerFired: internal,
   ContinueWork: internal,
   ReclaimHistory: internal,

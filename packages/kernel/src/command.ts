@@ -286,6 +286,18 @@ export interface Schedule<F = Row> extends Creating {
   readonly if: readonly Precondition<F>[];
   /** As in a Transaction, but without Schedule and `returning`. */
   readonly commands: readonly TransactionPart<F>[];
+  /** Calls a mutation, in place of `if` and `commands`. Needs protocol version 3. */
+  readonly call?: TimerCall;
+}
+
+/** The mutation that a timer calls. */
+export interface TimerCall {
+  readonly name: string;
+  /** The input as JSON text. */
+  readonly input: string;
+  /** Repeats the timer on this schedule. The primary interprets it, so the Schedule's `at` must be its first due time. */
+  readonly cron?: string;
+  readonly timeZone?: string;
 }
 
 /** Removes a timer and its last outcome, if there is one. Needs protocol version 2. */
@@ -312,6 +324,35 @@ export interface Precondition<F = Row> {
 }
 
 /**
+ * Something that a transaction's author has read. It is a row (`table` and `key`), a query's result (`query`), or with neither the
+ * result of the write before it.
+ */
+export interface Read<F = Row> {
+  /** The number of the transaction's commands that came before it. @default 0 */
+  readonly after?: number;
+  readonly table?: string;
+  readonly key?: F;
+  /** It is repeated on the present state. Its `at` only identifies its cursor. */
+  readonly query?: Query;
+  /** The row's `$version`, or 0 if it was absent. */
+  readonly version?: number;
+  /** In place of `version`: a hash of the row's values, or the `digestOf` a result. */
+  readonly digest?: number;
+}
+
+/** How a function's run can end without a result. */
+export type CallFailureKind =
+  | 'FunctionRejected'
+  | 'FunctionFailed'
+  | 'FunctionNotFound'
+  | 'InvalidCommand'
+  | 'PermissionDenied'
+  /** Its last write was rejected. If that write succeeds, the run saw another state. */
+  | 'Conflict'
+  /** The primary has left the call for a later op, or its idempotency key has an outcome already. */
+  | 'NotRun';
+
+/**
  * Changes rows of one tenant atomically. If all preconditions hold, the commands run in order and each sees the earlier
  * ones' writes. They share one position, which becomes the `$version` of every row written. Schema commands are not
  * allowed, because their work can span many positions.
@@ -320,8 +361,25 @@ export interface Transaction<F = Row> extends Idempotent {
   readonly type: 'Transaction';
   readonly tenantId: number;
   readonly if: readonly Precondition<F>[];
-  /** At least one command, all for this tenant and without their own idempotency keys. */
+  /** All for this tenant and without their own idempotency keys. At least one, unless there is a `result`. */
   readonly commands: readonly TransactionPart<F>[];
+  /** In order. If one has changed, the transaction is rejected with Conflict. This and the next members need protocol version 3. */
+  readonly reads?: readonly Read<F>[];
+  /** Text that the outcome carries as `row.json` in place of the commands' results. Empty for an outcome without a result. */
+  readonly result?: string;
+  /** Rejects the transaction once its reads and commands have passed. `result` then has the details. */
+  readonly failure?: CallFailureKind;
+  /** Stands for the whole command when its idempotency key is used again, because a second run may write something else. */
+  readonly fingerprint?: string;
+}
+
+/** Calls a mutation. The primary runs it, and logs a Transaction in its place. Needs protocol version 3. */
+export interface Invoke extends Idempotent {
+  readonly type: 'Invoke';
+  readonly tenantId: number;
+  readonly name: string;
+  /** The input as JSON text. */
+  readonly input: string;
 }
 
 /** A read that goes through the log. Takes no idempotency key: it changes nothing. */
@@ -411,13 +469,27 @@ export type Command<F = Row> =
   | SetQuota
   | SetRetention
   | RevokeTokens
-  | ClaimKey;
+  | ClaimKey
+  | Invoke;
 
 export type CommandType = Command['type'];
 
 /** Expires rows and runs timers that are due at the op's timestamp, up to a bound. A late or repeated one is harmless. */
 export interface TimerFired {
   readonly type: 'TimerFired';
+  /** The mutations that the primary has run for due timers. A timer that calls one and has no run here stays due. */
+  readonly runs?: readonly TimerRun[];
+}
+
+/** One run of a timer's mutation. */
+export interface TimerRun {
+  readonly timer: string;
+  /** With `timer` and the transaction's tenant, they identify one due time. */
+  readonly scheduledAt: number;
+  readonly dueAt: number;
+  readonly transaction: Transaction;
+  /** The next due time of a cron schedule, if it has one. */
+  readonly nextAt: number | null;
 }
 
 /** Advances background builds by a larger step than other commands do, while clients are idle. */

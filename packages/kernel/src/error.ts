@@ -76,6 +76,13 @@ export type KernelError =
       readonly oldest: number | null;
       readonly newest: number;
     })
+  | (Rejection<'Conflict'> & { readonly tenantId: number; readonly table: string | null })
+  | (Rejection<'FunctionRejected'> & {
+      readonly tenantId: number;
+      /** The code and the details that the function passed to `reject`, as JSON text. */
+      readonly json: string;
+    })
+  | (Rejection<'FunctionFailed' | 'FunctionNotFound' | 'PermissionDenied'> & { readonly tenantId: number })
   | (Rejection<'DuplicateIdempotencyId'> & { readonly idempotencyId: string; readonly firstPosition: number })
   | (Rejection<'InvalidCommand'> & {
       /** The invalid field, such as `row.name` or `columns[2].type`. */

@@ -41,6 +41,8 @@ export const rowBytesMax = 262_144;
 export const conditionsMax = 256;
 /** Maximum preconditions, and maximum commands, in a transaction. Its results are stored as one outcome. */
 export const transactionPartsMax = 256;
+/** Maximum reads that one transaction carries. As many reads by key fill about a quarter of a request. */
+export const transactionReadsMax = 4_096;
 /** Rows in an answer when the query names no limit. */
 export const queryLimitDefault = 1_000;
 /** Maximum rows in one page. */
@@ -89,6 +91,8 @@ export const timersChangeBytesMax = 2_097_152;
  * another.
  */
 export const fairSharesVersion = 3;
+/** The first protocol version with transactions that read, and with functions. */
+export const functionsVersion = 3;
 /**
  * From that version, the work of searches beyond the rows that they examine, after which an op starts no further such command.
  * `foundRow` is left out for each match, which is counted when it is written.

@@ -1,3 +1,4 @@
+import type { Functions } from '@kimberlite/functions/runtime';
 import type { Logger } from '@kimberlite/host';
 import type { Pages } from './admin/admin-http.ts';
 import type { NodeConfig } from './config/config.ts';
@@ -8,6 +9,8 @@ import type { Address } from './network/address.ts';
 /** Options for `startNode`. */
 export interface StartOptions {
   readonly config: NodeConfig;
+  /** The application's functions, from `defineFunctions`. */
+  readonly functions?: Functions | undefined;
   /**
    * HTML pages that the admin port serves, by path. The dashboard is at `/`.
    * @default a placeholder page

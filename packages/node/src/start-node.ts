@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { type RandomState, seedRandom } from '@kimberlite/base';
+import { FunctionRunner, vmSandbox } from '@kimberlite/functions/runtime';
 import { Host, type HostOptions, type Logger } from '@kimberlite/host';
 import type { Program } from '@kimberlite/machine/runtime';
 import { membersOf } from '@kimberlite/vsr';
@@ -86,6 +87,7 @@ class Node {
   private readonly closing = new AbortController();
   private readonly heap = new ProcessHeap();
   private readonly codec = createCodec({ crc32: nodeCrc32, hasher: nodeHasher });
+  private readonly functions = new FunctionRunner({ sandbox: vmSandbox(), hasher: nodeHasher });
   private readonly wipedPeerCheck: WipedPeerCheck;
   private readonly timers: NodeTimers;
   private readonly descriptors: DescriptorPlan;
@@ -115,6 +117,7 @@ class Node {
     const { config, pages, journal: logger, inMemory = false, processMetrics = true } = options;
     this.metrics = new NodeMetrics({ defaults: processMetrics });
     this.config = config;
+    if (options.functions !== undefined) this.functions.load(options.functions);
     this.directory = directory;
     this.bound = { client: config.client, peer: config.peer, admin: config.admin };
     this.logger =
@@ -384,7 +387,7 @@ class Node {
       hasher: nodeHasher,
       crc32: nodeCrc32,
       codec: this.codec,
-      stateMachine: chooseStateMachine(program, {
+      stateMachine: chooseStateMachine(program, this.functions, {
         heapLimitBytes: this.heap.limitBytes,
         peerVersions: () =>
           [...this.connections()].map(([peer, isUp]) => (isUp && this.peers.hellos()[peer]?.machine?.version) || null),

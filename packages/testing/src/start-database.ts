@@ -1,7 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { protocolVersion } from '@kimberlite/base';
 import { type BigintDatabase, connect, type ConnectOptions, type Database } from '@kimberlite/client';
-import { checkConfig, explainProblems, formatNode, type RunningNode, StartError, startNode } from '@kimberlite/node';
+import {
+  checkConfig,
+  explainProblems,
+  formatNode,
+  type RunningNode,
+  StartError,
+  startNode,
+  type StartOptions,
+} from '@kimberlite/node';
 import { newClusterId, openTestDirectory } from './test-directory.ts';
 
 /** Options for {@link startDatabase}. `ints`, `nulls`, `timeoutMs` and `onNotice` are those of `connect`. */
@@ -11,6 +19,8 @@ export interface TestDatabaseOptions extends Pick<ConnectOptions, 'ints' | 'null
    * @default the data stays in memory
    */
   readonly directory?: string | undefined;
+  /** The application's functions, from `defineFunctions`. */
+  readonly functions?: StartOptions['functions'];
   /** Origins of the web pages that may connect, such as `http://localhost:5173`. */
   readonly allowedOrigins?: readonly string[] | undefined;
   /**
@@ -26,7 +36,7 @@ export interface TestDatabase extends Database {
   readonly endpoint: string;
 }
 
-const optionNames = ['directory', 'allowedOrigins', 'onLog', 'ints', 'nulls', 'timeoutMs', 'onNotice'];
+const optionNames = ['directory', 'functions', 'allowedOrigins', 'onLog', 'ints', 'nulls', 'timeoutMs', 'onNotice'];
 
 /** Time allowed for the newest protocol version to take effect once the log is open. */
 const readyTimeoutMs = 30_000;
@@ -44,7 +54,12 @@ function checkOptions(options: TestDatabaseOptions): void {
   }
 }
 
-async function startSingleNode({ directory, allowedOrigins, onLog }: TestDatabaseOptions): Promise<RunningNode> {
+async function startSingleNode({
+  directory,
+  functions,
+  allowedOrigins,
+  onLog,
+}: TestDatabaseOptions): Promise<RunningNode> {
   const stored = directory === undefined ? null : await openTestDirectory(directory);
   const anyPort = '127.0.0.1:0';
   const checked = checkConfig({
@@ -64,7 +79,7 @@ async function startSingleNode({ directory, allowedOrigins, onLog }: TestDatabas
   const config = { ...checked.value.config, peer: { host: '127.0.0.1', port: 0 } };
   if (stored?.isFormatted === false) await formatNode(config);
   const logger = { write: onLog ?? (() => {}) };
-  return startNode({ config, journal: logger, inMemory: stored === null, processMetrics: false });
+  return startNode({ config, functions, journal: logger, inMemory: stored === null, processMetrics: false });
 }
 
 /** A cluster is founded in the oldest protocol version, which lacks newer commands, and then upgrades itself. */
@@ -92,7 +107,13 @@ export function startDatabase(
 export function startDatabase(options?: TestDatabaseOptions): Promise<TestDatabase>;
 export async function startDatabase(options: TestDatabaseOptions = {}): Promise<Pick<TestDatabase, 'endpoint'>> {
   checkOptions(options);
-  const { directory: _directory, allowedOrigins: _allowedOrigins, onLog: _onLog, ...clientOptions } = options;
+  const {
+    directory: _directory,
+    functions: _functions,
+    allowedOrigins: _allowedOrigins,
+    onLog: _onLog,
+    ...clientOptions
+  } = options;
   const node = await startSingleNode(options);
   const { endpoint } = node;
   const stopped = new AbortController();

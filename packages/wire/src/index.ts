@@ -21,6 +21,9 @@ export { decodeChanges, encodeChangeFilter, type WatchedChange } from './client/
 export {
   type AdmissionError,
   batchOverheadBytes,
+  type Body,
+  chainCommand,
+  compactItemBytesMax,
   decodeCommands,
   decodeQuery,
   encodeCommand,
@@ -41,3 +44,5 @@ export { validate, validateChangeFilter, validateQuery } from '@kimberlite/kerne
 export { createKernelStateMachine, type KernelStateMachine } from './state-machine/kernel-state-machine.ts';
 export type { AccessPolicy, Denial } from './access/access-policy.ts';
 export { clusterDenial, mayReceiveNotice } from './access/rules.ts';
+export { encodeQueryCall, type QueryCall, readQueryCall } from './client/query-call.ts';
+export { keyQuery } from './compact/key-query.ts';

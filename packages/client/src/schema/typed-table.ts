@@ -34,35 +34,36 @@ import type { AmountsOf, BoundsOf, InsertOf, KeyOf, Picked, RowOf, Selectable, U
 // The handles of defined tables. At run time they are a `Table` and a `TransactionTable` with a schema mapping. Each
 // method has one signature, because the compiler's errors for overloads are hard to read.
 
-type Returnable<D extends TableDefinition> = ReturningInput<Selectable<D> | '*'>;
+export type Returnable<D extends TableDefinition> = ReturningInput<Selectable<D> | '*'>;
 
 /** The row that `returning` asks for; `never` without it. */
-type Returned<D extends TableDefinition, Columns, Int> = Columns extends readonly (infer Name)[]
+export type Returned<D extends TableDefinition, Columns, Int> = Columns extends readonly (infer Name)[]
   ? Picked<RowOf<D, Int>, Name>
   : RowOf<D, Int>;
 
 /** Without `returning`, an insert returns the primary key if the cluster can generate it. */
-type Inserted<D extends TableDefinition, Columns, Int> = [Columns] extends [never]
+export type Inserted<D extends TableDefinition, Columns, Int> = [Columns] extends [never]
   ? [Extract<D['columns'][keyof D['columns']], { readonly generated: 'id' }>] extends [never]
     ? never
     : Picked<RowOf<D, Int>, D['primaryKey'][number]>
   : Returned<D, Columns, Int>;
 
-type InsertSettings<Columns> = Expiry<Date> & Returning<Columns>;
-type RowSettings<Columns> = InsertSettings<Columns> & IfVersion;
+export type InsertSettings<Columns> = Expiry<Date> & Returning<Columns>;
+export type RowSettings<Columns> = InsertSettings<Columns> & IfVersion;
 type Changes<D extends TableDefinition> = Assignments<UpdateOf<D>, AmountsOf<D>, BoundsOf<D>>;
 
-type GuardedSettings<D extends TableDefinition, Columns, Own extends string> = RowSettings<Columns> &
+export type GuardedSettings<D extends TableDefinition, Columns, Own extends string> = RowSettings<Columns> &
   Guard<WhereOf<D>> &
   Omit<Changes<D>, Own>;
 
-type DeleteWhereSettings<D extends TableDefinition, Columns> = FirstRows<Ordering<Sortable<D>>> & Returning<Columns>;
+export type DeleteWhereSettings<D extends TableDefinition, Columns> = FirstRows<Ordering<Sortable<D>>> &
+  Returning<Columns>;
 
-type UpdateWhereSettings<D extends TableDefinition, Columns> = DeleteWhereSettings<D, Columns> &
+export type UpdateWhereSettings<D extends TableDefinition, Columns> = DeleteWhereSettings<D, Columns> &
   Expiry<Date> &
   Omit<Changes<D>, 'set'>;
 
-type NoAggregates = Record<never, never>;
+export type NoAggregates = Record<never, never>;
 
 /** The member that `query` and `scan` add to a {@link TypedQuery}. */
 interface Past {

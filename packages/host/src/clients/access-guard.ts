@@ -41,6 +41,7 @@ export class AccessGuard<State> {
   private readonly options: HostOptions<State>;
   private readonly replica: () => Replica<State> | undefined;
   private readonly callers = new Map<ConnectionId, Caller>();
+  private readonly unverified = new Map<ConnectionId, Caller>();
   private readonly identities = new Map<ConnectionId, string>();
   private readonly audit: AuditLog;
   /** The version of the revocations that all connections were checked against; null if some were not. */
@@ -62,17 +63,24 @@ export class AccessGuard<State> {
   authenticated(connection: ConnectionId, credentials: Credentials): void {
     this.identities.set(connection, identityOf(credentials));
     if (credentials.isVerified) this.callers.set(connection, credentials.caller);
+    else this.unverified.set(connection, { ...credentials.caller, role: 'admin', tenantId: 'all', tables: null });
     if (this.version() !== this.checkedVersion) this.checkedVersion = null;
   }
 
   close(connection: ConnectionId): void {
     this.identities.delete(connection);
     this.callers.delete(connection);
+    this.unverified.delete(connection);
   }
 
   /** Undefined for an unrestricted connection. */
   callerOf(connection: ConnectionId): Caller | undefined {
     return this.callers.get(connection);
+  }
+
+  /** The holder of the connection's token, as functions see it. A node without authentication believes the token's subject. */
+  holderOf(connection: ConnectionId): Caller | undefined {
+    return this.callers.get(connection) ?? this.unverified.get(connection);
   }
 
   /**

@@ -37,14 +37,18 @@ import { LongQueries } from './long-queries.ts';
 import { PrematureRequests } from './premature-requests.ts';
 import { Watches } from '../watches/watches.ts';
 
-const requestOf = (client: ClientId, request: Omit<ClientRequest, 'client'>): ClientRequest => {
+const requestOf = (
+  client: ClientId,
+  request: Omit<ClientRequest, 'client'>,
+  caller: Caller | undefined,
+): ClientRequest => {
   const { session, number, floor, checksum, body } = request;
-  return { client, session, number, floor, checksum, body };
+  return { client, session, number, floor, checksum, body, caller };
 };
 
-const queryOf = (client: ClientId, message: Omit<ClientQuery, 'client'>): ClientQuery => {
+const queryOf = (client: ClientId, message: Omit<ClientQuery, 'client'>, caller: Caller | undefined): ClientQuery => {
   const { session, query, after, level, body } = message;
-  return { client, session, query, after, level, body };
+  return { client, session, query, after, level, body, caller };
 };
 
 /** The error code for a frame that cannot be decoded. */
@@ -192,13 +196,13 @@ export class ClientIntake<State> {
         this.requestTimer?.arrived(connection, 'write', message.request.number);
         this.arrived.push({
           connection,
-          request: requestOf(client, message.request),
+          request: requestOf(client, message.request, this.access.holderOf(connection)),
           caller: this.access.callerOf(connection),
         });
         return this.scheduleFlush();
       case 'query':
         this.requestTimer?.arrived(connection, 'read', message.query.query);
-        this.queries.push(queryOf(client, message.query));
+        this.queries.push(queryOf(client, message.query, this.access.holderOf(connection)));
         return this.scheduleFlush();
       case 'cancel-query':
         this.requestTimer?.forget(connection, 'read', message.query);

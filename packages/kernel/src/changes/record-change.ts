@@ -1,4 +1,5 @@
 import { assert } from '@kimberlite/base';
+import { forkBranch } from '../collections/ordered-map.ts';
 import type { Effect } from '../effect.ts';
 import { changeBytesMax, changeBytesPerTenantDefault, elasticHistory, trimmedChunksMax } from '../limits.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
@@ -65,6 +66,9 @@ export function storeChange(
   change: RowChange,
   effect: Effect | null,
 ): void {
+  // Nothing reads the history of a fork.
+  if (draft.edit.branch === forkBranch)
+    return void draft.countChange(change.after?.countedBytes(draft.accounting) ?? 0);
   const log = ownLog(draft, tenantId);
   const bytesBefore = historyBytes(log, draft.accounting);
   const isNewChunk = startsChunk(log, draft.position);

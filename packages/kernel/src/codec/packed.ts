@@ -90,8 +90,8 @@ export class PackedWriter {
     if (this.length + bytes + hashSlackBytes <= this.bytes.length) return;
     const grown = new Uint8Array(Math.max(this.bytes.length * 2, this.length + bytes + 64));
     grown.set(this.bytes.subarray(0, this.length));
-    this.bytes = grown;
     this.data = new DataView(grown.buffer);
+    this.bytes = grown;
   }
 
   /** A copy of what was written. */

@@ -44,6 +44,9 @@ interface Version {
   reinstate(): void;
 }
 
+/** The branch of a fork. Its edits change nothing that the forked state shares, so they can be abandoned at any point. */
+export const forkBranch = -1;
+
 export const newEdit = (branch = 0): Edit => ({ branch, before: [], copiesPages: false });
 
 /**

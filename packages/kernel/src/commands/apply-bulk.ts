@@ -24,7 +24,7 @@ type Failure = KernelError | undefined;
 const smallRowsMax = 100;
 
 /** Counts the rows that a search examined. From protocol version 3, costly conditions and abandoned routes count as well. */
-function spendOnSearch(draft: Draft, examined: number, work: number): void {
+export function spendOnSearch(draft: Draft, examined: number, work: number): void {
   spend(draft, examined);
   if (draft.version >= fairSharesVersion && work > examined) surcharge(draft, work - examined);
 }

@@ -37,6 +37,9 @@ export function readTimer(table: TableState | undefined, key: string): TimerRow 
   return row && (showRow(timerColumns, row) as TimerRow);
 }
 
+/** Whether a timer's packed `transaction` is a call. That record has one member, and a transaction has two. */
+export const isCall = (transaction: Uint8Array): boolean => transaction[4] === 1;
+
 /** Reports a misspelt table to the caller, who would not see it when the timer fires. */
 function tableProblem(draft: Draft, { tenantId, if: conditions, commands }: Schedule<Fields>): Failure {
   for (const [list, parts] of [
@@ -65,7 +68,10 @@ export function applySchedule(draft: Draft, command: Schedule<Fields>): Failure 
   const missing = tableProblem(draft, command);
   if (missing !== undefined) return missing;
   // Commands are plain data by definition, although their interfaces do not say so.
-  const transaction = pack({ if: command.if, commands: command.commands } as unknown as Plain);
+  const { call } = command;
+  const transaction = pack(
+    (call === undefined ? { if: command.if, commands: command.commands } : { call }) as unknown as Plain,
+  );
   if (transaction.length > scheduledBytesMax) return scheduledTooLarge(transaction.length, scheduledBytesMax);
   const table = found ?? addTable(draft, { tenantId, name: timersTable, columns: timerColumns, keyPlaces: [0] });
   if ('code' in table) return table;

@@ -135,7 +135,7 @@ function run(draft: Draft, { command, idempotencyId, version }: CommittedCommand
 }
 
 /** Applies one command to the draft, which keeps its effects. With `refusal`, the command only takes its position. */
-function applyOne(draft: Draft, entry: CommittedCommand, refusal?: KernelError): Outcome {
+export function applyOne(draft: Draft, entry: CommittedCommand, refusal?: KernelError): Outcome {
   assert(entry.position === draft.position + 1, 'positions count every command');
   assert(entry.op >= draft.op && entry.timestamp >= draft.timestamp, 'ops and timestamps never go back');
   draft.position = entry.position;

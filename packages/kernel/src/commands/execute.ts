@@ -3,6 +3,7 @@ import { isTransactionPart } from '../command-definitions.ts';
 import type { ClaimKey, CommandOf, LoggedCommand, QueryCommand, TransactionPart } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { query } from '../query/query.ts';
+import { callNotRun } from '../rejections/reject-call.ts';
 import { tenantNotFound } from '../rejections/reject-schema.ts';
 import type { Draft } from '../state/draft.ts';
 import { eraseTenantNames } from '../state/erase-outcomes.ts';
@@ -74,6 +75,8 @@ const handlers: { readonly [Type in StandaloneType]: Handler<CommandOf<Type>> } 
   SetRetention: applySetRetention,
   RevokeTokens: applyRevokeTokens,
   ClaimKey: applyClaimKey,
+  // The primary replaces the calls that it runs, so this one was left out.
+  Invoke: () => callNotRun(),
   TimerFired: fireTimers,
   // The background work runs after every command, in apply.ts.
   ContinueWork: () => undefined,

@@ -60,6 +60,8 @@ function entityOf(table: TableState): Entity {
   }
   const { key, created, lastId } = table;
   if (entity.key !== key || entity.created !== created || entity.lastId !== lastId) {
+    // A function's run can be terminated while the hash is half written.
+    entity.key = '';
     digestEntity(entity.hash, part.table, key, tablePlain(table, entity.columns));
     entity.key = key;
     entity.created = created;

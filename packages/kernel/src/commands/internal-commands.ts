@@ -1,15 +1,32 @@
 import { isNatural, ok, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
-import type { CommandOf, InternalCommand } from '../command.ts';
+import type { CommandOf, InternalCommand, TimerFired, TimerRun } from '../command.ts';
 import type { KernelError } from '../error.ts';
+import { functionsVersion } from '../limits.ts';
+import { validateInVersion } from '../validation/validate.ts';
 import { invalid, type Unknowns } from '../validation/validate-value.ts';
 
 // The commands that the primary issues. `validate` is for clients and rejects them.
 
 type InternalType = InternalCommand['type'];
 
+function readTimerRun(value: unknown): TimerRun | null {
+  if (!isRecord(value)) return null;
+  const { timer, scheduledAt, dueAt, nextAt } = value;
+  const transaction = validateInVersion(value['transaction'], functionsVersion);
+  if (!transaction.ok || transaction.value.type !== 'Transaction' || typeof timer !== 'string') return null;
+  if (!isNatural(scheduledAt) || !isNatural(dueAt) || !(nextAt === null || isNatural(nextAt))) return null;
+  return { timer, scheduledAt, dueAt, transaction: transaction.value, nextAt };
+}
+
+function readTimerFired({ runs }: Unknowns): TimerFired | null {
+  if (!Array.isArray(runs)) return { type: 'TimerFired' };
+  const read = runs.map(readTimerRun);
+  return read.every((run) => run !== null) ? { type: 'TimerFired', runs: read } : null;
+}
+
 const readers: { readonly [Type in InternalType]: (value: Unknowns) => CommandOf<Type> | null } = {
-  TimerFired: () => ({ type: 'TimerFired' }),
+  TimerFired: readTimerFired,
   ContinueWork: () => ({ type: 'ContinueWork' }),
   ReclaimHistory: ({ limitBytes }) => (isNatural(limitBytes) ? { type: 'ReclaimHistory', limitBytes } : null),
 };

@@ -1,8 +1,9 @@
 import { assert } from '@kimberlite/base';
 import { unpack } from '../codec/packed.ts';
-import type { Transaction } from '../command.ts';
+import type { TimerCall, TimerRun, Transaction } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { doneTimerKeptMs, failedTimerKeptMs, fairSharesVersion, timerBackoffUsMax, timerWork } from '../limits.ts';
+import { isCrowdedOut } from '../outcome.ts';
 import { invalidInLog } from '../rejections/reject-request.ts';
 import type { Draft } from '../state/draft.ts';
 import { timersTable } from '../state/internal-tables.ts';
@@ -10,7 +11,7 @@ import { checkTransaction } from '../validation/validate-transaction.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import type { Row } from '../values/value.ts';
 import { rewriteRow } from './apply-row.ts';
-import { readTimer, type TimerRow } from './apply-schedule.ts';
+import { isCall, readTimer, type TimerRow } from './apply-schedule.ts';
 import { pauseTimers } from './pause.ts';
 import { alertOfWork } from './quota-alerts.ts';
 import { countCommand, rateWaitUs, timerWaitUs } from './rate-quota.ts';
@@ -25,8 +26,25 @@ function transactionOf(draft: Draft, tenantId: number, packed: Uint8Array): Tran
   return checked.ok ? checked.value : undefined;
 }
 
-function run(draft: Draft, tenantId: number, packed: Uint8Array): KernelError | undefined {
-  const transaction = transactionOf(draft, tenantId, packed);
+/** A timer that calls a mutation, at one due time. */
+export interface DueCall {
+  readonly tenantId: number;
+  readonly timer: string;
+  readonly scheduledAt: number;
+  readonly dueAt: number;
+  readonly call: TimerCall;
+}
+
+/** Gives the run of a due call. Without one, the timer stays due. */
+export type RunOf = (due: DueCall) => TimerRun | undefined;
+
+/** Undefined only if memory is damaged. */
+function callOf(packed: Uint8Array): TimerCall | undefined {
+  const stored = unpack(packed);
+  return stored.ok && isRecord(stored.value) ? (stored.value['call'] as TimerCall | undefined) : undefined;
+}
+
+function run(draft: Draft, transaction: Transaction | undefined): KernelError | undefined {
   if (transaction === undefined) return invalidInLog('commands');
   beginCommand(draft);
   const error = applyTransaction(draft, transaction);
@@ -38,7 +56,13 @@ function run(draft: Draft, tenantId: number, packed: Uint8Array): KernelError | 
 }
 
 /** The timer's new columns after a run, and its row's next expiry. */
-function afterRun(draft: Draft, timer: TimerRow, dueAt: number, error: KernelError | undefined): [Row, number] {
+function afterRun(
+  draft: Draft,
+  timer: TimerRow,
+  dueAt: number,
+  error: KernelError | undefined,
+  nextAt: number | null,
+): [Row, number] {
   const { timestamp, position } = draft;
   const outcome = {
     runs: timer.runs + 1,
@@ -49,6 +73,7 @@ function afterRun(draft: Draft, timer: TimerRow, dueAt: number, error: KernelErr
     lastError: error?.code ?? null,
     lastErrorPart: error?.at ?? null,
   };
+  if (nextAt !== null) return [{ dueAt: nextAt, ...outcome }, nextAt];
   if (timer.everyMs === null) {
     const [state, keptMs] = error === undefined ? ['done', doneTimerKeptMs] : ['failed', failedTimerKeptMs];
     return [{ state, dueAt: null, transaction: null, ...outcome }, timestamp + keptMs * 1000];
@@ -81,19 +106,29 @@ function waitsForQuota(draft: Draft, tenantId: number, key: string, dueAt: numbe
 }
 
 /**
- * Runs the transaction of a timer whose row has reached its expiry, and records the outcome in the same command. Returns
- * false if the timer has finished, so that its row is to be removed.
+ * Runs the transaction of a timer whose row has reached its expiry, and records the outcome in the same command. A `finished`
+ * timer's row is to be removed. A `blocked` one calls a mutation that the primary has yet to run on this state.
  */
-export function runScheduled(draft: Draft, tenantId: number, key: string): boolean {
+export function runScheduled(
+  draft: Draft,
+  tenantId: number,
+  key: string,
+  runOf: RunOf,
+): 'handled' | 'finished' | 'blocked' {
   const timer = readTimer(draft.table(tenantId, timersTable), key);
   assert(timer !== undefined, 'a due timer exists');
-  const { dueAt, transaction } = timer;
-  if (dueAt === null || transaction === null) return false;
-  spend(draft, timerWork.timer + Math.ceil(transaction.length * timerWork.byte));
-  if (waitsForQuota(draft, tenantId, key, Math.max(dueAt, timer.scheduledAt))) return true;
+  const { dueAt, scheduledAt, transaction: packed } = timer;
+  if (dueAt === null || packed === null) return 'finished';
+  spend(draft, timerWork.timer + Math.ceil(packed.length * timerWork.byte));
+  if (waitsForQuota(draft, tenantId, key, Math.max(dueAt, scheduledAt))) return 'handled';
+  const call = isCall(packed) ? callOf(packed) : undefined;
+  const called = call && runOf({ tenantId, timer: timer.timer, scheduledAt, dueAt, call });
+  let isBlocked = call !== undefined && called === undefined;
+  if (isBlocked) return 'blocked';
   alertOfWork(draft, tenantId, () => {
-    const error = run(draft, tenantId, transaction);
-    update(draft, tenantId, key, ...afterRun(draft, timer, dueAt, error));
+    const error = run(draft, called?.transaction ?? transactionOf(draft, tenantId, packed));
+    isBlocked = called !== undefined && error !== undefined && (error.code === 'Conflict' || isCrowdedOut(error));
+    if (!isBlocked) update(draft, tenantId, key, ...afterRun(draft, timer, dueAt, error, called?.nextAt ?? null));
   });
-  return true;
+  return isBlocked ? 'blocked' : 'handled';
 }

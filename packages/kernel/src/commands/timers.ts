@@ -1,4 +1,5 @@
 import { assert } from '@kimberlite/base';
+import type { TimerFired, TimerRun } from '../command.ts';
 import {
   bulkWork,
   dueWork,
@@ -12,11 +13,12 @@ import {
 import type { Draft } from '../state/draft.ts';
 import { dueTenants, firstTable, nextExpiry, overdueTables } from '../state/expiry.ts';
 import { timersTable } from '../state/internal-tables.ts';
-import { spentIn, type TableState } from '../state/state.ts';
+import { type KernelState, spentIn, type TableState } from '../state/state.ts';
 import { intOfKey, namedKey } from '../values/key.ts';
 import { removeRow } from './apply-row.ts';
 import { areTimersPaused, endTurn } from './pause.ts';
-import { runScheduled } from './run-scheduled.ts';
+import { isCall, readTimer } from './apply-schedule.ts';
+import { type RunOf, runScheduled } from './run-scheduled.ts';
 import { rowsWork, spend } from './write-limits.ts';
 
 // Time passes only in the log: a row expires when the TimerFired that removes it is applied. The state determines what
@@ -39,15 +41,17 @@ function nextTable(draft: Draft, tenantId: number): TableState | undefined {
   return first === undefined || first.dueAt > draft.timestamp ? undefined : draft.tables.get(first.key);
 }
 
-/** Expires the table's first row or runs its first timer. */
-function fireFirst(draft: Draft, table: TableState): void {
+/** Expires the table's first row or runs its first timer. Returns false if that timer is blocked. */
+function fireFirst(draft: Draft, table: TableState, runOf: RunOf): boolean {
   const key = table.expiries.ascend().value;
   const row = table.rows.get(key);
   assert(row !== undefined, 'an expiring row exists');
-  if (table.name !== timersTable || !runScheduled(draft, table.tenantId, key)) {
+  const timer = table.name === timersTable ? runScheduled(draft, table.tenantId, key, runOf) : 'finished';
+  if (timer === 'finished') {
     if (draft.version >= fairSharesVersion) spend(draft, dueWork.expiry + rowsWork(table, 1, 0));
     removeRow(draft, table, key, row);
   }
+  return timer !== 'blocked';
 }
 
 /** Before protocol version 3, the rows of all tenants are handled earliest first. */
@@ -59,7 +63,7 @@ function fireInOrder(draft: Draft): void {
     const { opWork } = spentIn(draft, draft.op).writes;
     const isFull = opWork > timersWorkMax || draft.storedChangeBytes > timersChangeBytesMax;
     if (table.name === timersTable && isFull) return;
-    fireFirst(draft, table);
+    fireFirst(draft, table, () => undefined);
   }
 }
 
@@ -73,12 +77,12 @@ function workDone(draft: Draft): number {
  * Gives a little work to the tables that wait behind their tenant's backlog, such as its locks. Timers come last, because one
  * can cost any amount, and only if the turn has not run any.
  */
-function overtake(draft: Draft, tenantId: number, served: ReadonlySet<string>): void {
+function overtake(draft: Draft, tenantId: number, served: ReadonlySet<string>, runOf: RunOf): void {
   const serve = (key: string, workMax: number): void => {
     if (served.has(key)) return;
     const end = Math.min(workMax, workDone(draft) + overtakingWork.table);
     for (let table = dueTable(draft, key); table !== undefined && workDone(draft) < end; table = dueTable(draft, key)) {
-      fireFirst(draft, table);
+      if (!fireFirst(draft, table, runOf)) return;
     }
   };
   const timers = namedKey(tenantId, timersTable);
@@ -90,34 +94,55 @@ function overtake(draft: Draft, tenantId: number, served: ReadonlySet<string>): 
 }
 
 /** Handles a tenant's due rows in order until it has used its share of work. The last one may go beyond it. */
-function takeTurn(draft: Draft, tenantId: number, share: number): void {
+function takeTurn(draft: Draft, tenantId: number, share: number, runOf: RunOf): void {
   const before = workDone(draft);
   const served = new Set<string>();
   let table = nextTable(draft, tenantId);
   for (; table !== undefined && workDone(draft) - before < share; table = nextTable(draft, tenantId)) {
     served.add(table.key);
-    fireFirst(draft, table);
+    if (!fireFirst(draft, table, runOf)) break;
   }
-  if (table !== undefined) overtake(draft, tenantId, served);
+  if (table !== undefined) overtake(draft, tenantId, served, runOf);
   endTurn(draft, tenantId, workDone(draft) - before, table !== undefined);
   spend(draft, dueWork.turn);
 }
 
 /** The tenants with due rows take turns, the longest waiting first. Each gets an equal share of what the op has left. */
-function fireInTurns(draft: Draft): void {
+export function fireInTurns(draft: Draft, runOf: RunOf): void {
   const tenantIds = dueTenants(draft, draft.timestamp, turnsPerOpMax);
   for (const [i, tenantId] of tenantIds.entries()) {
     const left = timersWorkMax - workDone(draft);
     if (left <= 0) return;
-    takeTurn(draft, tenantId, Math.ceil(left / (tenantIds.length - i)));
+    takeTurn(draft, tenantId, Math.ceil(left / (tenantIds.length - i)), runOf);
   }
 }
 
 /** Removes expired rows and runs due timers. The primary proposes the command again while any remain due. */
-export function fireTimers(draft: Draft): undefined {
-  if (draft.version >= fairSharesVersion) fireInTurns(draft);
+export function fireTimers(draft: Draft, { runs = [] }: TimerFired): undefined {
+  if (draft.version >= fairSharesVersion) fireInTurns(draft, loggedRuns(runs));
   else fireInOrder(draft);
   return undefined;
+}
+
+/** Gives each run at most once, and only for the due time that it was made for. */
+function loggedRuns(runs: readonly TimerRun[]): RunOf {
+  const left = new Map(runs.map((run) => [`${run.transaction.tenantId} ${run.timer}`, run]));
+  return ({ tenantId, timer, scheduledAt, dueAt }) => {
+    const run = left.get(`${tenantId} ${timer}`);
+    left.delete(`${tenantId} ${timer}`);
+    return run?.scheduledAt === scheduledAt && run.dueAt === dueAt ? run : undefined;
+  };
+}
+
+/** Whether a TimerFired at this time would soon meet a timer that calls a mutation. */
+export function hasDueCall(state: KernelState, timestamp: number): boolean {
+  return dueTenants(state, timestamp, turnsPerOpMax).some((tenantId) => {
+    const table = state.tables.get(namedKey(tenantId, timersTable));
+    const first = table?.expiries.ascend();
+    if (first?.key === undefined || intOfKey(first.key) > timestamp) return false;
+    const packed = readTimer(table, first.value)?.transaction;
+    return packed != null && isCall(packed);
+  });
 }
 
 /** Reports the earliest expiry, after a command that changed it. */

@@ -1,16 +1,20 @@
-import { assert } from '@kimberlite/base';
+import { assert, utf8Length } from '@kimberlite/base';
 import { applyBulkCommand } from './apply-bulk.ts';
 import { applyMessage } from './apply-message.ts';
 import { applyCancel, applySchedule } from './apply-schedule.ts';
 import { applyRowCommand, checkedKey } from './apply-row.ts';
+import { readProblem } from './check-read.ts';
 import { guardFailure } from './guard.ts';
 import { shownKey } from '../values/shown-key.ts';
-import type { CommandOf, Precondition, Transaction, TransactionPart } from '../command.ts';
+import type { CommandOf, Precondition, Read, Transaction, TransactionPart } from '../command.ts';
 import type { Draft } from '../state/draft.ts';
 import type { KernelError } from '../error.ts';
-import { transactionPartsMax } from '../limits.ts';
+import { returnedBytesMax, transactionPartsMax } from '../limits.ts';
 import type { CommandResult } from '../outcome.ts';
 import type { Fields } from '../values/packed-fields.ts';
+import { callFailure } from '../rejections/reject-call.ts';
+import { tenantNotFound } from '../rejections/reject-schema.ts';
+import { reserveReturned } from './write-limits.ts';
 import { preconditionFailed } from '../rejections/reject-row.ts';
 import { within } from '../rejections/stored-rejection.ts';
 
@@ -61,7 +65,8 @@ const partHandlers: { readonly [Type in TransactionPart['type']]: PartHandler<Co
   Cancel: { apply: applyCancel, needsSavepoint: false },
 };
 
-const handlerOf = (command: TransactionPart<Fields>) => partHandlers[command.type] as PartHandler<typeof command>;
+export const handlerOf = (command: TransactionPart<Fields>) =>
+  partHandlers[command.type] as PartHandler<typeof command>;
 
 /** Applies a command that a transaction could hold, outside a transaction. */
 export function applyAlone(draft: Draft, command: TransactionPart<Fields>): KernelError | undefined {
@@ -72,21 +77,31 @@ export function applyAlone(draft: Draft, command: TransactionPart<Fields>): Kern
 export function applyTransaction(draft: Draft, command: Transaction<Fields>): KernelError | undefined {
   const { tenantId, if: conditions, commands } = command;
   assert(conditions.length <= transactionPartsMax, 'a transaction has a bounded number of preconditions');
-  assert(
-    commands.length > 0 && commands.length <= transactionPartsMax,
-    'a transaction has a bounded number of commands',
-  );
+  assert(commands.length <= transactionPartsMax, 'a transaction has a bounded number of commands');
   for (let i = 0; i < conditions.length; i++) {
     const problem = objection(draft, tenantId, conditions[i] as Precondition<Fields>);
     if (problem !== undefined) return within(`if[${i}]`, problem);
   }
-  const isSimple = commands.length === 1 && !handlerOf(commands[0] as TransactionPart<Fields>).needsSavepoint;
+  const isPlain = command.reads === undefined && command.result === undefined;
+  const isSimple =
+    commands.length === 0 ||
+    (isPlain && commands.length === 1 && !handlerOf(commands[0] as TransactionPart<Fields>).needsSavepoint);
   return isSimple ? applyParts(draft, command) : draft.atomically(applyParts, command);
 }
 
-function applyParts(draft: Draft, { tenantId, commands }: Transaction<Fields>): KernelError | undefined {
+const noReads: readonly Read[] = [];
+
+function applyParts(draft: Draft, transaction: Transaction<Fields>): KernelError | undefined {
+  const { tenantId, commands, reads = noReads } = transaction;
   const results = new Array<CommandResult | null>(commands.length);
-  for (let i = 0; i < commands.length; i++) {
+  let next = 0;
+  for (let i = 0; ; i++) {
+    // No read is skipped, even if it claims to follow more commands than there are.
+    for (; next < reads.length && (i === commands.length || ((reads[next] as Read<Fields>).after ?? 0) <= i); next++) {
+      const problem = readProblem(draft, tenantId, reads[next] as Read<Fields>, i === 0 ? null : results[i - 1]);
+      if (problem !== undefined) return within(`reads[${next}]`, problem);
+    }
+    if (i === commands.length) break;
     const each = commands[i] as TransactionPart<Fields>;
     assert(each.tenantId === tenantId, 'a transaction is about one tenant');
     const problem = handlerOf(each).apply(draft, each);
@@ -94,6 +109,20 @@ function applyParts(draft: Draft, { tenantId, commands }: Transaction<Fields>): 
     results[i] = draft.result ?? null;
     draft.result = undefined;
   }
+  if (transaction.result !== undefined) return endRun(draft, transaction, transaction.result);
   draft.result = { results };
   return undefined;
+}
+
+/** What a result takes in a reply beyond its text. */
+const resultOverheadBytes = 32;
+
+/** The result has the form of a returned row, so the limits of replies and the erasure of deleted tenants cover it. */
+function endRun(draft: Draft, { tenantId, failure }: Transaction<Fields>, json: string): KernelError | undefined {
+  if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
+  if (failure !== undefined) return callFailure(tenantId, failure, json);
+  if (json === '') return undefined;
+  const problem = reserveReturned(draft, Math.min(returnedBytesMax, utf8Length(json) + resultOverheadBytes));
+  if (problem === undefined) draft.result = { row: { json } };
+  return problem;
 }

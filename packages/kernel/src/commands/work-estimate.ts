@@ -74,6 +74,10 @@ export class WorkEstimate {
         return;
       case 'Transaction':
         this.work += bulkWork.row * command.if.length;
+        for (const { query } of command.reads ?? []) {
+          if (query === undefined) this.work += bulkWork.row;
+          else this.addSearch(this.table(query), query);
+        }
         for (const part of command.commands) this.add(part);
         return;
       default:

@@ -19,6 +19,8 @@ import type { Cell, Column } from '../values/value.ts';
 const writeBytes = 64;
 /** An index entry's share of the objects that manage its page, for keys of up to about 100 bytes. */
 const indexEntryBytes = 8;
+/** The rows that a mutation is assumed to write. They are known only once it has run. */
+const callWrites = 16;
 /** A tenant, or the schema of a table, index or projection. */
 const schemaBytes = 16_384;
 
@@ -41,6 +43,8 @@ export function heapGrowthBytes(state: KernelState, command: ClientCommand): num
     case 'Send':
     case 'Schedule':
       return writeBytes;
+    case 'Invoke':
+      return callWrites * writeBytes;
     case 'Transaction':
       return command.commands.reduce((bytes, part) => bytes + heapGrowthBytes(state, part), 0);
     case 'CreateProjection': {

@@ -1,5 +1,6 @@
 import { assert } from '@kimberlite/base';
-import type { Edit } from '../collections/ordered-map.ts';
+import { type Edit, forkBranch } from '../collections/ordered-map.ts';
+import { ForkedRecords } from './forked-records.ts';
 import { Overlay } from './overlay.ts';
 import { PageTree } from './page-tree.ts';
 import { compareKey, isAbsentAt, keyAt, type RecordSource } from './record.ts';
@@ -47,6 +48,8 @@ export class ByteMap<V> extends RecordMap<V> {
   /** The later writes that the overlay lacks. Null in the newest version. */
   private later: UndoReader | null = null;
   private overlay: Overlay | null = null;
+  /** Set in the versions that a fork has written. */
+  private forked: ForkedRecords | null = null;
   private scans = 0;
   /** The value of `loggedWrites` up to which the overlay is current. */
   private undoneUntil = 0;
@@ -77,7 +80,7 @@ export class ByteMap<V> extends RecordMap<V> {
   }
 
   records(low?: string, high?: string): RecordSource {
-    if (this.later === null) return this.newestTree;
+    if (this.later === null) return this.forked?.overlay ?? this.newestTree;
     if (low !== undefined && high !== undefined && this.overlay === null && this.scans < scansMax) {
       return this.recordsBetween(this.later.copy(), low, high);
     }
@@ -113,6 +116,10 @@ export class ByteMap<V> extends RecordMap<V> {
   /** The map with a copy of the record at `from`, whose key is `key`. A map that `edit` made is changed in place. */
   put(key: string, source: DataView, from: number, edit: Edit): ByteMap<V> {
     const map = this.writable(edit);
+    if (map.forked !== null) {
+      if (map.forked.put(key, source, from)) map.size += 1;
+      return map;
+    }
     const { tree, undo } = map.lineage as Lineage;
     undo?.save(tree, key);
     tree.put(key, source, from);
@@ -123,6 +130,11 @@ export class ByteMap<V> extends RecordMap<V> {
   /** The map without the key, which it must have. */
   delete(key: string, edit: Edit): ByteMap<V> {
     const map = this.writable(edit);
+    if (map.forked !== null) {
+      map.forked.delete(key);
+      map.size -= 1;
+      return map;
+    }
     const { tree, undo } = map.lineage as Lineage;
     undo?.save(tree, key);
     tree.remove(key);
@@ -144,6 +156,7 @@ export class ByteMap<V> extends RecordMap<V> {
   }
 
   private writable(edit: Edit): ByteMap<V> {
+    if (edit.branch === forkBranch) return this.edit === edit ? this : this.fork(edit);
     if (this.later !== null) this.detach();
     const { lineage } = this;
     if (this.edit === edit) {
@@ -159,6 +172,14 @@ export class ByteMap<V> extends RecordMap<V> {
     this.undoneUntil = lineage.undo.records;
     edit.before.push(this);
     return new ByteMap(this.read, lineage, edit);
+  }
+
+  private fork(edit: Edit): ByteMap<V> {
+    const map = new ByteMap(this.read, this.lineage, edit);
+    map.size = this.size;
+    map.forked = new ForkedRecords(this.forked ?? this.records());
+    edit.before.push(map.forked);
+    return map;
   }
 
   /** Starts a lineage in which this old version is the newest. */

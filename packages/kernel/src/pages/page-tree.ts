@@ -86,9 +86,11 @@ export class PageTree implements RecordSource {
 
   private search(key: string): number {
     if (key !== this.lastKey) {
+      // A function's run can be terminated in any call, so the cache is assigned after the last one.
+      const page = this.directory.floor(key);
+      this.lastIndex = page.search(key);
+      this.lastPage = page;
       this.lastKey = key;
-      this.lastPage = this.directory.floor(key);
-      this.lastIndex = this.lastPage.search(key);
     }
     return this.lastIndex;
   }

@@ -121,8 +121,10 @@ function* answerGroups(state: QueryState, source: Source, asked: Query): Steps<A
   return yield* answerFrom(state, prepared.value, selection, (key) => row(Number(key)), plan);
 }
 
-function* steps(state: QueryState, asked: Query, latestUs: number, effort: Effort): Steps<Answered> {
-  const past = asked.at && (yield* historicalTable(state, asked, asked.at, latestUs, effort));
+/** With `latestUs` null, the query's `at` is ignored. */
+function* steps(state: QueryState, asked: Query, latestUs: number | null, effort: Effort): Steps<Answered> {
+  const past =
+    latestUs === null ? undefined : asked.at && (yield* historicalTable(state, asked, asked.at, latestUs, effort));
   if (past?.ok === false) return past;
   const found = past === undefined ? findTable(state, asked) : ok(past.value.table);
   if (!found.ok) return found;
@@ -179,6 +181,10 @@ export function queryWith(effort: Effort, state: QueryState, asked: Query, lates
   state.compared?.(effort.bytesRead);
   return answered;
 }
+
+/** Runs a query on the present state, whatever its `at`. Its cursor may come from a page that was read with that `at`. */
+export const queryPresent = (effort: Effort, state: QueryState, asked: Query): Answered =>
+  finish(steps(state, asked, null, effort), effort);
 
 /** The columns of a query's result, before `select` is applied. */
 export function answerColumns(table: QueryTable, asked: Query): readonly Column[] {

@@ -1,5 +1,13 @@
 import { isNatural } from '@kimberlite/base';
-import { bulkRowsMax, everyMsMin, queryLimitMax, transactionPartsMax, ttlMsMax } from '../limits.ts';
+import {
+  bulkRowsMax,
+  everyMsMin,
+  queryLimitMax,
+  transactionPartsMax,
+  transactionReadsMax,
+  ttlMsMax,
+} from '../limits.ts';
+import { isText } from '../validation/validate-call.ts';
 import { atMin, checkLabel } from '../validation/validate-delivery.ts';
 import { cursorLengthMax } from '../validation/validate-query.ts';
 import { checkIdempotencyId } from '../validation/validate-value.ts';
@@ -12,7 +20,15 @@ import type { JsonValue } from '../values/value.ts';
 export const shapesVersion = 3;
 
 /** Where in a call a shape may stand, as bits. */
-export const positions = { alone: 1, part: 2, scheduledPart: 4, precondition: 8, row: 16, query: 32 } as const;
+export const positions = {
+  alone: 1,
+  part: 2,
+  scheduledPart: 4,
+  precondition: 8,
+  row: 16,
+  query: 32,
+  read: 64,
+} as const;
 
 export type Member =
   /** Part of the shape. */
@@ -78,6 +94,12 @@ export const commandMembers: Members = new Map(
     at: whole(atMin),
     afterMs: whole(0, ttlMsMax),
     everyMs: whole(everyMsMin, ttlMsMax),
+    reads: list(0, transactionReadsMax),
+    after: whole(0),
+    digest: whole(0),
+    result: value('x', isText),
+    failure: constant,
+    fingerprint: label,
   }),
 );
 
@@ -99,6 +121,7 @@ export const queryMembers: Members = new Map(
 /** The position of the items of a list in a command of this type. */
 export function itemPosition(name: string, type: unknown): number {
   if (name === 'commands') return type === 'Schedule' ? positions.scheduledPart : positions.part;
+  if (name === 'reads') return positions.read;
   return name === 'if' ? positions.precondition : positions.row;
 }
 

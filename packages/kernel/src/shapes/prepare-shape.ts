@@ -29,6 +29,7 @@ export interface PreparedShape {
   readonly orderBy: unknown;
   readonly exists: unknown;
   readonly ifNotExists: unknown;
+  readonly failure: unknown;
   /** A query's members, with placeholders for its values. */
   readonly query: Unknowns | undefined;
   readonly slots: readonly Slot[];
@@ -64,7 +65,7 @@ export function prepareShape(text: Uint8Array): PreparedShape | null {
   const { template, normal, positions, conditions, useBytes } = shape;
   const { type } = template;
   const query = type === 'Query' ? normal : undefined;
-  const { table, returning, orderBy, exists, ifNotExists } = normal;
+  const { table, returning, orderBy, exists, ifNotExists, failure } = normal;
   if (positions === 0) return null;
   const slots: Slot[] = [];
   for (const [name, value] of Object.entries(template)) {
@@ -74,5 +75,18 @@ export function prepareShape(text: Uint8Array): PreparedShape | null {
     if (!slot) return null;
     slots.push(slot);
   }
-  return { positions, conditions, useBytes, type, table, returning, orderBy, exists, ifNotExists, query, slots };
+  return {
+    positions,
+    conditions,
+    useBytes,
+    type,
+    table,
+    returning,
+    orderBy,
+    exists,
+    ifNotExists,
+    failure,
+    query,
+    slots,
+  };
 }

@@ -22,8 +22,21 @@ const none: readonly never[] = [];
 function blank(shape: PreparedShape, tenantId: number): Item {
   const { type, table, query } = shape;
   if (query !== undefined) return { ...query, tenantId };
+  if (shape.positions === positions.read) return { after: undefined, table, key: undefined, digest: undefined };
   if (type === undefined) return { table, key: undefined, exists: shape.exists, version: undefined, where: undefined };
-  if (type === 'Transaction') return { type, tenantId, if: none, commands: none, idempotencyId: undefined };
+  if (type === 'Transaction') {
+    return {
+      type,
+      tenantId,
+      if: none,
+      commands: none,
+      idempotencyId: undefined,
+      reads: undefined,
+      result: undefined,
+      failure: shape.failure,
+      fingerprint: undefined,
+    };
+  }
   if (type === 'Schedule') return { type, tenantId, if: none, commands: none, ifNotExists: shape.ifNotExists };
   if (table === undefined) return { type, tenantId };
   return {
@@ -205,7 +218,8 @@ export function plainCommand(command: object): object {
   for (const [name, value] of Object.entries(command)) {
     if (value instanceof PackedWhere) plain[name] = plainWhere(value);
     else if (value instanceof PackedJson) plain[name] = packedValue(value, value.from);
-    else if (name === 'if' || name === 'commands') plain[name] = value.map(plainCommand);
+    else if (name === 'if' || name === 'commands' || (name === 'reads' && value !== undefined))
+      plain[name] = value.map(plainCommand);
     else if (name === 'rows' && value !== undefined) plain[name] = value.map(rowOfFields);
     else if (value !== undefined) plain[name] = rowOfFields(value);
   }

@@ -10,7 +10,7 @@ import { whereProblem } from '../validation/validate-where.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import { positions, shapesVersion, shapeUseBytes } from './members.ts';
 
-/** The shape of a command, a query, a precondition, or one row of an InsertMany as `{ row }`. */
+/** The shape of a command, a query, a precondition, a read, or one row of an InsertMany as `{ row }`. */
 export interface CallShape {
   /** Its members are in the order of their values. */
   readonly template: Unknowns;
@@ -36,6 +36,7 @@ function positionsOf(command: Command): number {
 
 function commandAround(template: Unknowns): Unknowns {
   if ('type' in template) return 'commands' in template ? { ...template, commands: [anyPart] } : template;
+  if ('digest' in template) return { type: 'Transaction', reads: [template], commands: [anyPart] };
   if ('table' in template) return { type: 'Transaction', if: [template], commands: [anyPart] };
   return { type: 'Insert', table: 'x', ...template };
 }
@@ -66,6 +67,7 @@ export function checkShape(text: Uint8Array): CallShape | null {
   const command = valid.value;
   if ('type' in template) return { ...shape, normal: { ...command }, positions: positionsOf(command) };
   if (command.type !== 'Transaction') return Object.keys(template).length === 1 ? shape : null;
+  if ('digest' in template) return { ...shape, positions: positions.read };
   const allowance = { left: conditionsMax, version: shapesVersion };
   whereProblem((template['where'] ?? {}) as Where, 'where', allowance);
   return {

@@ -107,7 +107,8 @@ export class CallWriter {
       const value = name === 'type' ? type : item[name];
       if (value === undefined || (idempotencyId !== undefined && name === 'idempotencyId')) continue;
       if (name !== 'tenantId') step = this.member(step, known, name, value, type);
-      else if (value !== this.tenantId || position === positions.precondition) return null;
+      else if (value !== this.tenantId || position === positions.precondition || position === positions.read)
+        return null;
     }
     return step;
   }

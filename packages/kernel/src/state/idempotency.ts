@@ -34,7 +34,9 @@ export function commandHash(command: ClientCommand): Digest {
   assert(command.type !== 'Query', 'a query takes no idempotency id');
   const hash = new Digest();
   // A command is plain data, although its interfaces do not declare it.
-  scratch.reset().record(command as unknown as PlainRecord, 0, 'idempotencyId');
+  const fingerprint = command.type === 'Transaction' ? command.fingerprint : undefined;
+  const identity = fingerprint === undefined ? command : { fingerprint };
+  scratch.reset().record(identity as unknown as PlainRecord, 0, 'idempotencyId');
   scratch.hash(hash, zeroDigest);
   return hash;
 }

@@ -8,6 +8,7 @@ import type { Where } from '../query/query-types.ts';
 import { within } from '../rejections/stored-rejection.ts';
 import { type Allowance, checkWhere, whereProblem } from './validate-where.ts';
 import { withReturning, writeCheck } from './validate-write.ts';
+import { checkRun, checkTimerCall } from './validate-call.ts';
 import { checkDelivery, checkTiming } from './validate-delivery.ts';
 import {
   addGiven,
@@ -44,7 +45,8 @@ export const partChecks: Readonly<Record<TransactionPart['type'], Check<Transact
   Cancel: (value, given) => checkDelivery('Cancel', value, given),
 };
 
-function checkCommand(
+/** Checks one command of a transaction. */
+export function checkPart(
   value: unknown,
   tenantId: number,
   version: number,
@@ -133,8 +135,12 @@ export function checkTransaction(
   const allowance = { left: conditionsMax, version };
   const conditions = checkParts(value['if'] ?? [], 'if', 0, (part) => checkPrecondition(part, allowance));
   if (!conditions.ok) return conditions;
-  const commands = checkParts(value['commands'], 'commands', 1, (part) =>
-    checkCommand(part, tenantId.value, version, isScheduled),
+  const mayBeEmpty = value['result'] !== undefined || value['call'] !== undefined;
+  const commands = checkParts(
+    mayBeEmpty ? (value['commands'] ?? []) : value['commands'],
+    'commands',
+    mayBeEmpty ? 0 : 1,
+    (part) => checkPart(part, tenantId.value, version, isScheduled),
   );
   if (!commands.ok) return commands;
   const transaction: Transaction = {
@@ -144,12 +150,17 @@ export function checkTransaction(
     commands: commands.value,
   };
   addGiven(transaction, undefined, given);
-  return ok(transaction);
+  return checkRun(transaction, value, version);
 }
 
 function checkSchedule(value: Unknowns, given: Given, version: number): Result<Schedule, KernelError> {
   const timing = checkTiming(value);
   if (!timing.ok) return timing;
   const transaction = checkTransaction(value, given, version, true);
-  return transaction.ok ? ok({ ...transaction.value, type: 'Schedule', ...timing.value }) : transaction;
+  if (!transaction.ok) return transaction;
+  const schedule: Schedule = { ...transaction.value, type: 'Schedule', ...timing.value };
+  if (value['call'] === undefined) return ok(schedule);
+  if (schedule.if.length + schedule.commands.length > 0) return invalid('call', ['rule', 'excludes if and commands']);
+  const call = checkTimerCall(value);
+  return call.ok ? ok({ call: call.value, ...schedule }) : call;
 }

@@ -5,6 +5,7 @@ import { commandsIn, version1Quotas } from '../command-definitions.ts';
 import type { KernelError } from '../error.ts';
 import { changeBytesMax, keyColumnsMax, retainSecondsMax } from '../limits.ts';
 import { checkAlterations } from './validate-alter.ts';
+import { checkInvoke } from './validate-call.ts';
 import { checkClaimKey } from './validate-claim.ts';
 import { checkColumns, checkPrimaryKey } from './validate-schema.ts';
 import { checkDefinition } from './validate-projection.ts';
@@ -180,6 +181,7 @@ const checks: Readonly<Record<CommandType, (value: Unknowns, base: Base, version
   SetRetention: checkSetRetention,
   RevokeTokens: checkRevokeTokens,
   ClaimKey: checkClaimKey,
+  Invoke: checkInvoke,
 };
 
 function checkBase({ idempotencyId, ifNotExists, ifExists }: Unknowns): Result<Base, KernelError> {

@@ -19,8 +19,8 @@ export class ColumnList {
     readonly places: ReadonlyMap<string, number>;
   }): readonly number[] {
     if (this.columns !== table.columns) {
-      this.columns = table.columns;
       this.places = this.names.map((name) => table.places.get(name) ?? -1);
+      this.columns = table.columns;
     }
     return this.places;
   }

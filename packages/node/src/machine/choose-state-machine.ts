@@ -1,3 +1,4 @@
+import { type FunctionRunner, withFunctions } from '@kimberlite/functions/runtime';
 import type { HostOptions } from '@kimberlite/host';
 import { type CustomOptions, createCustomStateMachine, type Program } from '@kimberlite/machine/runtime';
 import { createKernelStateMachine } from '@kimberlite/wire';
@@ -9,11 +10,12 @@ type OpaqueStateMachine = HostOptions<unknown>['stateMachine'];
 const opaque = <State>(machine: HostOptions<State>['stateMachine']): OpaqueStateMachine =>
   machine as OpaqueStateMachine;
 
-/** The application's machine if there is one, and otherwise the table kernel. */
+/** The application's machine if there is one, and otherwise the table kernel with the runner's functions. */
 export function chooseStateMachine(
   program: Program | null,
+  runner: FunctionRunner,
   { heapLimitBytes, ...custom }: CustomOptions & { readonly heapLimitBytes: number },
 ): OpaqueStateMachine {
   if (program !== null) return opaque(createCustomStateMachine(program, custom));
-  return opaque(createKernelStateMachine({ decodeText: nodeDecodeText, heapLimitBytes }));
+  return opaque(withFunctions(createKernelStateMachine({ decodeText: nodeDecodeText, heapLimitBytes }), runner));
 }

@@ -1,4 +1,5 @@
 import type {
+  Caller,
   Checksum,
   ClientId,
   Op,
@@ -20,7 +21,10 @@ export interface ClientRequest {
   readonly floor: RequestNumber;
   /** The body's checksum. It distinguishes a retry from a different request with the same number. */
   readonly checksum: Checksum;
+  /** In the log, the result of `StateMachine.expand` may stand here. `checksum` is still that of the client's body. */
   readonly body: Uint8Array;
+  /** The holder of the connection's token, for `StateMachine.expand`. It is neither sent nor logged. */
+  readonly caller?: Caller | undefined;
 }
 
 /**
@@ -41,6 +45,8 @@ export interface ClientQuery {
   readonly after: RequestNumber;
   readonly level: ReadLevel;
   readonly body: Uint8Array;
+  /** The holder of the connection's token. It is not sent. */
+  readonly caller?: Caller | undefined;
 }
 
 /**

@@ -1,4 +1,4 @@
-import type { Checksum, ClientId, ClusterId, Op, Result, SessionNumber, Timestamp } from '@kimberlite/base';
+import type { Caller, Checksum, ClientId, ClusterId, Op, Result, SessionNumber, Timestamp } from '@kimberlite/base';
 
 /** One request of a committed op, as the state machine sees it. */
 export interface AppliedRequest {
@@ -6,7 +6,7 @@ export interface AppliedRequest {
   readonly timestamp: Timestamp;
   readonly client: ClientId;
   readonly session: SessionNumber;
-  /** The checksum of `body`. */
+  /** The checksum of `body` as the client sent it, before any `expand`. */
   readonly checksum: Checksum;
   readonly body: Uint8Array;
   /**
@@ -39,6 +39,22 @@ export interface DueCommand {
   /** The earliest timestamp of the op that carries it, in microseconds since 1970. */
   readonly atUs: number;
   readonly body: Uint8Array;
+  /** Whether the command must be expanded if it is proposed at this time. It then waits for an empty pipeline. */
+  readonly needsExpansion?: (timestampUs: number) => boolean;
+}
+
+/** A request of the op that the primary is about to prepare. A scheduled command comes from `systemClient`. */
+export interface ProposedRequest extends Pick<AppliedRequest, 'client' | 'checksum' | 'body'> {
+  readonly caller?: Caller | undefined;
+  readonly load?: RequestLoad;
+}
+
+/** The op that the primary is about to prepare. */
+export interface ProposedOp {
+  readonly op: number;
+  readonly timestamp: number;
+  readonly version: number;
+  readonly requests: readonly ProposedRequest[];
 }
 
 /** An estimate of what a request costs to apply. It only guides the primary's batching, so it need not be exact. */
@@ -49,6 +65,8 @@ export interface RequestLoad {
   readonly work: number;
   /** Whether it is large, or may turn out to be. Only one op with such requests is in the pipeline at a time. */
   readonly isBulk: boolean;
+  /** Whether it must be expanded. Its group then waits until the applied state has all of that group's earlier ops. */
+  readonly needsExpansion?: boolean;
 }
 
 /** Decodes a state incrementally. Damaged input returns an error and never throws. */
@@ -96,6 +114,8 @@ export interface SessionInfo {
  */
 export interface Present<State> {
   readonly state: State;
+  /** The holder of the token that the query came with. */
+  readonly caller?: Caller | undefined;
   readonly sessions: () => Iterable<SessionInfo>;
   /** An upper bound on the cluster's time, in microseconds since 1970. */
   readonly latestUs: () => number;
@@ -131,6 +151,12 @@ export interface StateMachine<State> {
   readonly apply: (state: State, request: AppliedRequest) => Applied<State>;
   /** Estimates a valid request that the primary admits. Without it, requests are batched by their size alone. */
   readonly weigh?: (state: State, request: Pick<AppliedRequest, 'checksum' | 'body'>) => RequestLoad;
+  /**
+   * Runs on the primary alone, before it prepares an op with a request that needs it. Returns the bodies to log for the first
+   * requests, at least one and each within the limit of a request. The others stay queued. It need not be deterministic, and its
+   * result may be discarded. `state` may lack ops that are in flight, so `apply` must check whatever a body relies on.
+   */
+  readonly expand?: (state: State, op: ProposedOp) => readonly Uint8Array[];
   /**
    * Turns a `storedReply` back into a reply for a repeated request. Must not throw.
    * @default the identity function

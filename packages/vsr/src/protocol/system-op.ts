@@ -18,7 +18,7 @@ import { encodeGroup, type Group, readGroup } from './group.ts';
 export type SystemOp =
   | ProtocolOp
   /** A command scheduled by the state machine; see requests/due-commands.ts. */
-  | { readonly type: 'command'; readonly body: Uint8Array };
+  | { readonly type: 'command'; readonly body: Uint8Array; readonly needsExpansion?: true };
 
 /** A system op that the protocol itself executes. */
 export type ProtocolOp =

@@ -40,6 +40,8 @@ export const features = {
   'elastic-history': 3,
   /** Any data command may be sent as a shape and packed values, and a run of outcomes may then hold transactions. */
   'shaped-calls': 3,
+  /** The primary may log other bodies than it was sent, and a scheduled command may share its op with requests. */
+  'expanded-requests': 3,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

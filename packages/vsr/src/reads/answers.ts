@@ -43,6 +43,7 @@ export function startAnswer<S>(r: Replica<S>, due: DueAnswer<S>): void {
   let boundUs: number | undefined;
   const present: Present<S> = {
     state: r.state,
+    caller: query.caller,
     sessions: () => describeSessions(r.clientTable.sessions),
     // Use the time of the capture, because the captured state lacks anything that happened since.
     latestUs: () => (boundUs ??= Math.min(latestUs(r) - (r.now - takenUs), beforeNextUs(r, at))),

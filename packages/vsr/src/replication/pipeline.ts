@@ -10,6 +10,7 @@ import { takeBody } from '../log/writes.ts';
 import { epochEnds } from '../membership/state.ts';
 import { takeSystemOp } from '../membership/system-ops.ts';
 import { encodeBatch } from '../protocol/batch.ts';
+import type { ClientRequest } from '../protocol/client-messages.ts';
 import { wantRound } from '../reads/state.ts';
 import type { Replica } from '../replica.ts';
 import { refuseQueued, takeBatch } from '../requests/admission.ts';
@@ -29,15 +30,25 @@ export function startPrepares<S>(r: Replica<S>): void {
       wantRound(r);
       return refuseQueued(r, 'clock-unsynchronized');
     }
-    const system = takeSystemOp(r, r.head + 1);
-    if (system !== null) r.intake.prepared = withSystemOp(r.intake.prepared, r.applied, r.head + 1);
-    const batch = system === null ? takeBatch(r) : [system];
+    const batch = takeOp(r, timestamp);
     if (batch.length === 0) break;
     const body = encodeBatch(batch);
     const fields = { cluster: r.cluster, op: r.head + 1, view: r.view, parent: headId(r), timestamp, body };
     sendPrepare(r, makePrepare(fields, r.hasher));
   }
   if (checkpointsLag(r) && hasWork(r) && isNormalPrimary(r)) wantRound(r);
+}
+
+/** The requests of the next op; none if they must wait. System ops go first. */
+function takeOp<S>(r: Replica<S>, timestamp: number): readonly ClientRequest[] {
+  const [next] = r.members.queue;
+  const command = next?.type === 'command' && next.needsExpansion === true ? next.body : null;
+  // It can involve any group, so it waits for every op.
+  if (command !== null && r.head > r.applied) return [];
+  const system = takeSystemOp(r, r.head + 1);
+  if (system === null || command !== null) return takeBatch(r, timestamp, command);
+  r.intake.prepared = withSystemOp(r.intake.prepared, r.applied, r.head + 1);
+  return [system];
 }
 
 const mayPrepare = <S>(r: Replica<S>): boolean =>

@@ -6,6 +6,7 @@ import { decodeBatch, requestBytes } from '../protocol/batch.ts';
 import type { ClientRequest, RefusalReason } from '../protocol/client-messages.ts';
 import { systemClient, systemRequest } from '../protocol/system-op.ts';
 import type { Replica } from '../replica.ts';
+import { canExpand, expandBatch } from './expansion.ts';
 import { takeFairBatch } from './fair-queue.ts';
 import { OpLoad } from './op-load.ts';
 import {
@@ -37,8 +38,8 @@ const groupMultiple = 7;
 export function weighed<S>(r: Replica<S>, request: ClientRequest): WeighedRequest {
   const load = request.number === 0 ? undefined : r.machine.weigh?.(r.state, request);
   if (load === undefined) return request;
-  const { client, session, number, floor, checksum, body } = request;
-  return { client, session, number, floor, checksum, body, load };
+  const { client, session, number, floor, checksum, body, caller } = request;
+  return { client, session, number, floor, checksum, body, caller, load };
 }
 
 const nothingQueued: Readonly<Queued> = { queuedCount: 0, queuedBytes: 0 };
@@ -126,14 +127,25 @@ function raiseNext<S>(r: Replica<S>, admission: Admission, floor: number): void 
   }
 }
 
-/** Takes the requests of the next op. There are none if all must wait for an op in the pipeline. */
-export function takeBatch<S>(r: Replica<S>): readonly ClientRequest[] {
+/**
+ * Takes the requests of the next op. There are none if all must wait for an op in the pipeline. A scheduled `command` that needs
+ * expansion comes first, so that neither it nor the requests can keep the other waiting.
+ */
+export function takeBatch<S>(
+  r: Replica<S>,
+  timestamp: number,
+  command: Uint8Array | null = null,
+): readonly ClientRequest[] {
   const load = new OpLoad(r.intake.prepared, r.applied);
+  load.holdFor(r.intake.queue);
   const { batch, rest } = takeFairBatch(r.intake.queue, load);
-  r.intake.prepared = load.preparedAs(r.head + 1);
-  r.intake.queue = rest;
-  for (const request of batch) countQueued(r, admissionOfQueued(r, request), request, -1);
-  return load.isGap && batch.length === 0 ? [systemRequest(r.hasher, { type: 'nothing' })] : batch;
+  const isExpanded = command !== null || (batch.some((request) => request.load?.needsExpansion) && canExpand(r));
+  const logged = isExpanded ? expandBatch(r, timestamp, command, batch) : batch;
+  const taken = logged.length - (command === null ? 0 : 1);
+  r.intake.prepared = load.preparedAs(r.head + 1, isExpanded);
+  r.intake.queue = taken === batch.length ? rest : [...batch.slice(taken), ...rest];
+  for (const request of batch.slice(0, taken)) countQueued(r, admissionOfQueued(r, request), request, -1);
+  return load.isGap && logged.length === 0 ? [systemRequest(r.hasher, { type: 'nothing' })] : logged;
 }
 
 /**

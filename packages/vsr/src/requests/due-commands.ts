@@ -1,8 +1,10 @@
 import { agreedClockUs, nextTimestamp } from '../clock/agreement.ts';
 import { shouldRecordTime } from '../clock/log-time.ts';
 import { cancelTimer, setTimer } from '../core/timers.ts';
+import type { SystemOp } from '../protocol/system-op.ts';
 import { wantRound } from '../reads/state.ts';
 import type { Replica } from '../replica.ts';
+import { canExpand } from './expansion.ts';
 import { whyNotServing } from './serving.ts';
 
 // The primary proposes commands that the state machine has scheduled. The replicated state decides what is due, not a
@@ -15,11 +17,13 @@ const stepMs = 1000;
 export function considerDue<S>(r: Replica<S>): void {
   if (r.intake.due.proposed || r.wal.diskFull || whyNotServing(r) !== null) return;
   const first = r.machine.firstCommand?.(r.state) ?? null;
-  const body = first === null ? (dueNow(r) ?? backgroundCommand(r)) : withClock(r, first);
-  if (body === null) return recordTime(r);
+  const command = first === null ? (dueNow(r) ?? commandOf(backgroundCommand(r))) : commandOf(withClock(r, first));
+  if (command === null) return recordTime(r);
   r.intake.due.proposed = true;
-  r.members.queue = [...r.members.queue, { type: 'command', body }];
+  r.members.queue = [...r.members.queue, command];
 }
+
+const commandOf = (body: Uint8Array | null): SystemOp | null => body && { type: 'command', body };
 
 export function proposeSystemCommand<S>(r: Replica<S>, body: Uint8Array): void {
   if (r.wal.diskFull || whyNotServing(r) !== null || r.members.queue.length > 1) return;
@@ -39,7 +43,7 @@ function recordTime<S>(r: Replica<S>): void {
 const isIdle = <S>(r: Replica<S>): boolean =>
   r.intake.queue.length === 0 && r.members.queue.length === 0 && r.head === r.applied;
 
-function dueNow<S>(r: Replica<S>): Uint8Array | null {
+function dueNow<S>(r: Replica<S>): SystemOp | null {
   if (!r.intake.due.changed) return null;
   r.intake.due.changed = false;
   const next = r.machine.due?.(r.state) ?? null;
@@ -51,7 +55,8 @@ function dueNow<S>(r: Replica<S>): Uint8Array | null {
   if (timestamp === null) wantRound(r);
   if (timestamp !== null && timestamp >= next.atUs) {
     r.mark('timer-due');
-    return next.body;
+    const needsExpansion = canExpand(r) && next.needsExpansion?.(timestamp) === true;
+    return needsExpansion ? { type: 'command', body: next.body, needsExpansion } : commandOf(next.body);
   }
   const awayMs = timestamp === null ? stepMs : Math.ceil((next.atUs - timestamp) / 1000);
   setTimer(r, 'due', Math.min(awayMs, stepMs));

@@ -7,6 +7,10 @@ import type { PreparedLoad } from './state.ts';
 // Applying a full op of bulk requests blocks the primary, and then the backups. The next op is a gap without such requests. It
 // commits once the backups have caught up, and what has arrived meanwhile gets ahead of the next bulk op.
 
+// A request that needs expansion should see every earlier write of its group, or it will probably be rejected. Its whole group
+// therefore waits until the pipeline has none of that group's ops. It also waits for any other expanded op, so that the primary
+// handles messages between two expansions.
+
 /** The work of a group's ordinary requests in the pipeline, from which its further ones wait. */
 const groupWorkMax = 2;
 /** The bulk work that a group may add to a full op, so that it does not wait behind another group's large requests. */
@@ -36,6 +40,8 @@ export class OpLoad {
   private bulkWork = 0;
   /** The bulk work that was added after the op was full. */
   private smallWork = 0;
+  /** The groups that wait for the pipeline. */
+  private readonly held = new Set<number>();
 
   /** `prepared` is the result of `preparedAs` for the previous batch, and `applied` the last op that is applied. */
   constructor(prepared: readonly PreparedLoad[] = [], applied = 0) {
@@ -43,10 +49,22 @@ export class OpLoad {
     this.isGap = prepared.some(({ op, bulk }) => op <= applied && bulk === 'full');
   }
 
+  /** Holds back the groups whose requests cannot be expanded yet. Call it before `admits`. */
+  holdFor(queue: readonly { readonly load?: RequestLoad }[]): void {
+    for (const { load } of queue) {
+      if (load?.needsExpansion !== true) continue;
+      const { group } = load;
+      const blocks = ({ isExpanded, ordinary, bulkGroups }: PreparedLoad): boolean =>
+        isExpanded === true || ordinary.has(group) || bulkGroups?.includes(group) === true;
+      if (this.pipeline.some(blocks)) this.held.add(group);
+    }
+  }
+
   /** Whether the op may take a request. With an empty pipeline and no gap, it takes any as its first. */
   admits(load: RequestLoad | undefined): boolean {
     if (load === undefined) return true;
     const { group, work, isBulk } = load;
+    if (this.held.has(group)) return false;
     if (!isBulk) return this.ordinaryWork(group) < groupWorkMax;
     if (this.isGap || this.pipeline.some(({ bulk }) => bulk !== 'none')) return false;
     return this.hasRoomFor(work) || (this.smallWork < 1 && (this.bulk.get(group) ?? 0) + work <= smallWorkMax);
@@ -54,6 +72,7 @@ export class OpLoad {
 
   /** Whether `admits` would accept all of these in turn. It may say no although it would. */
   admitsAll(requests: readonly { readonly load?: RequestLoad }[]): boolean {
+    if (this.held.size > 0) return false;
     let work = 0;
     for (const { load } of requests) if (load !== undefined) work += load.isBulk ? groupWorkMax : load.work;
     for (const { ordinary } of this.pipeline) for (const each of ordinary.values()) work += each;
@@ -79,10 +98,12 @@ export class OpLoad {
   }
 
   /** The pipeline with this op. */
-  preparedAs(op: number): readonly PreparedLoad[] {
+  preparedAs(op: number, isExpanded = false): readonly PreparedLoad[] {
     const { pipeline, ordinary, bulkWork } = this;
     const bulk = this.isGap ? 'gap' : bulkWork >= fullWorkMin ? 'full' : this.bulk.size > 0 ? 'some' : 'none';
-    return bulk === 'none' && ordinary.size === 0 ? pipeline : [...pipeline, { op, bulk, ordinary }];
+    if (bulk === 'none' && ordinary.size === 0 && !isExpanded) return pipeline;
+    const bulkGroups = this.bulk.size > 0 && { bulkGroups: [...this.bulk.keys()] };
+    return [...pipeline, { op, bulk, ordinary, ...bulkGroups, ...(isExpanded && { isExpanded }) }];
   }
 
   private hasRoomFor(bulkWork: number): boolean {

@@ -13,6 +13,10 @@ export interface PreparedLoad {
   readonly bulk: 'none' | 'some' | 'full' | 'gap';
   /** The work of the other requests, by group. */
   readonly ordinary: ReadonlyMap<number, number>;
+  /** The groups of its bulk requests. */
+  readonly bulkGroups?: readonly number[];
+  /** Whether it has expanded requests. */
+  readonly isExpanded?: true;
 }
 
 export interface Due {

@@ -2,8 +2,9 @@ import { type Caller, type Grant, unreachable } from '@kimberlite/base';
 import { type ClientCommand, isRevoked, type KernelState } from '@kimberlite/kernel';
 import type { ClientMessage } from '../client/client-message.ts';
 import { decodeQuery, readCommands } from '../client/commands.ts';
+import { readQueryCall } from '../client/query-call.ts';
 import type { AdmittedCommands } from '../state-machine/admitted-commands.ts';
-import { commandDenial, needsAdmin, queryDenial, watchDenial } from './rules.ts';
+import { callDenial, commandDenial, needsAdmin, queryDenial, watchDenial } from './rules.ts';
 
 export interface Denial {
   readonly allowed: false;
@@ -50,6 +51,11 @@ function decoded(body: Uint8Array): unknown {
   return value.ok ? value.value : null;
 }
 
+function readDenial(grant: Grant, body: Uint8Array, otherwise: typeof queryDenial): string | null {
+  const call = readQueryCall(body);
+  return call === null ? otherwise(grant, decoded(body)) : callDenial(grant, call.tenantId, call.name);
+}
+
 export function kernelAccessPolicy(admitted: AdmittedCommands): AccessPolicy<KernelState> {
   const authorize = (grant: Grant, message: ClientMessage): Verdict => {
     switch (message.type) {
@@ -62,9 +68,9 @@ export function kernelAccessPolicy(admitted: AdmittedCommands): AccessPolicy<Ker
         return read.ok ? authorizeCommands(grant, read.value.commands) : verdictOf(read.error.message);
       }
       case 'query':
-        return verdictOf(queryDenial(grant, decoded(message.query.body)));
+        return verdictOf(readDenial(grant, message.query.body, queryDenial));
       case 'watch':
-        return verdictOf(watchDenial(grant, decoded(message.body)));
+        return verdictOf(readDenial(grant, message.body, watchDenial));
       // These concern only the caller's own connection. Every client needs the member list that `status` carries.
       case 'hello':
       case 'watch-more':

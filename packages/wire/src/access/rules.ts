@@ -35,6 +35,10 @@ function need(grant: Grant, what: string, role: Role, tenantId: unknown, table: 
 export const clusterDenial = (grant: Grant, what: string, role: Role): string | null =>
   need(grant, what, role, all, all);
 
+/** A token's list of tables also names its functions. Any token of the tenant may ask for their names, with a null `name`. */
+export const callDenial = (grant: Grant, tenantId: unknown, name: unknown): string | null =>
+  need(name === null ? { ...grant, tables: null } : grant, 'the function', 'call', tenantId, name);
+
 type Rule<C> = (grant: Grant, command: C) => string | null;
 
 function accessDenial(grant: Grant, command: ClientCommand, { role, on }: Access): string | null {
@@ -54,16 +58,37 @@ type CustomType = CommandWith<{ access: 'custom' }>['type'];
 /** The rules that depend on a command's content. The other commands' definitions state theirs. */
 const customRules: { readonly [Type in CustomType]: Rule<CommandOf<Type>> } = {
   Query: (grant, { query }) => queryDenial(grant, query),
-  Transaction: (grant, { tenantId, if: preconditions, commands }) =>
+  Transaction: (grant, { type, tenantId, if: preconditions, commands, reads = [] }) =>
     firstDenial([...preconditions, ...commands], (part) =>
-      'table' in part ? need(grant, 'Transaction', 'write', tenantId, part.table) : null,
-    ) ?? firstDenial(commands, (command) => commandDenial(grant, command)),
+      'table' in part ? need(grant, type, 'write', tenantId, part.table) : null,
+    ) ??
+    firstDenial(commands, (command) => commandDenial(grant, command)) ??
+    firstDenial(reads, ({ table, query }) =>
+      query !== undefined
+        ? queryDenial(grant, query)
+        : table === undefined
+          ? null
+          : need(grant, type, 'read', tenantId, table),
+    ) ??
+    // It may have no parts at all.
+    (commands.length > 0 ? null : need({ ...grant, tables: null }, type, 'write', tenantId, all)),
+  // A reader must not write through a mutation.
+  Invoke: (grant, { tenantId, name }) =>
+    grant.role === 'read'
+      ? 'a mutation needs a token with the call or write role, but this one has the read role'
+      : callDenial(grant, tenantId, name),
   // Timer names belong to the tenant. A repeating timer outlives every token, so it needs the role whose commands are audited.
-  Schedule: (grant, { type, tenantId, everyMs, commands }) =>
-    (everyMs === undefined
+  // So does one that calls a mutation, because a timer may call any.
+  Schedule: (grant, { type, tenantId, everyMs, call, commands }) =>
+    (everyMs === undefined && call === undefined
       ? need(grant, type, 'write', tenantId, all)
-      : need(grant, 'a repeating timer', 'admin', tenantId, all)) ??
-    firstDenial(commands, (part) => commandDenial(grant, part)),
+      : need(
+          grant,
+          call === undefined ? 'a repeating timer' : 'a timer that calls a mutation',
+          'admin',
+          tenantId,
+          all,
+        )) ?? firstDenial(commands, (part) => commandDenial(grant, part)),
   CreateTable: (grant, command) =>
     need(grant, command.type, isLockTable(command) ? 'write' : 'admin', command.tenantId, command.table),
   CreateProjection: (grant, { type, tenantId, table, projection }) =>

@@ -1,5 +1,12 @@
 // `@kimberlite/wire/client`: what the SDK needs. Nothing reachable from here may load vsr.
-export { shapesVersion, validate, validateChangeFilter, validateQuery, withSqlNulls } from '@kimberlite/kernel';
+export {
+  answerDigest,
+  shapesVersion,
+  validate,
+  validateChangeFilter,
+  validateQuery,
+  withSqlNulls,
+} from '@kimberlite/kernel';
 export { decodeQueryAnswer, type TypedAnswer } from './answers.ts';
 export { decodeChanges, encodeChangeFilter, type WatchedChange } from './changes.ts';
 export { type ClientCodec, createClientCodec } from './client-codec.ts';
@@ -23,3 +30,4 @@ export {
 export { type MissingFeature, needsVersion, newestFeature } from './missing-feature.ts';
 export { decodeOutcomes } from './outcomes.ts';
 export { pack, unpack } from '../encoding/msgpack.ts';
+export { encodeQueryCall, type QueryCall } from './query-call.ts';

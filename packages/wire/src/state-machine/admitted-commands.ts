@@ -18,6 +18,12 @@ export interface RequestContent {
   readonly bytes: number;
 }
 
+/** A request as its client sent it. */
+export interface Sent {
+  readonly body: Uint8Array;
+  readonly checksum: Checksum;
+}
+
 function readOrNothing(body: Uint8Array): Body<ClientCommand> {
   const read = readCommands(body);
   return read.ok ? read.value : { commands: [], heapBytes: 0 };
@@ -52,8 +58,13 @@ export class AdmittedCommands {
   }
 
   /** The commands of a request, decoded again if they have left the cache. None if the body is invalid. */
-  contentOf({ body, checksum }: { readonly body: Uint8Array; readonly checksum: Checksum }): RequestContent {
-    const known = this.byChecksum.get(checksum)?.body ?? readOrNothing(body);
+  bodyOf({ body, checksum }: Sent): Body<ClientCommand> {
+    return this.byChecksum.get(checksum)?.body ?? readOrNothing(body);
+  }
+
+  contentOf(request: Sent): RequestContent {
+    const known = this.bodyOf(request);
+    const { body } = request;
     return { commands: known.commands, bytes: Math.max(body.length, known.expandedBytes ?? 0) };
   }
 

@@ -18,6 +18,7 @@ import {
   decoder,
   type Effect,
   encodeChunks,
+  hasDueCall,
   initialState,
   invalidInLog,
   isCrowdedOut,
@@ -49,7 +50,7 @@ import {
   systemClient,
 } from '@kimberlite/vsr';
 import { type AccessPolicy, kernelAccessPolicy } from '../access/access-policy.ts';
-import { AdmittedCommands } from './admitted-commands.ts';
+import { AdmittedCommands, type Sent } from './admitted-commands.ts';
 import { answerQuery, startQuery } from './answer-query.ts';
 import {
   type AdmissionError,
@@ -73,7 +74,7 @@ import { cutOutcome } from '../client/outcomes.ts';
 import { encodeVersion1Outcomes } from '../version-1/outcomes.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
 import { explainedReply, isAllInForce, isPremature, needsUpgrade } from './premature-commands.ts';
-import { requestLoad } from './request-load.ts';
+import { isInvoke, requestLoad } from './request-load.ts';
 import type { WireError } from '../wire-error.ts';
 import { encodeReply, eraseReply, restoreReply } from './stored-reply.ts';
 
@@ -233,7 +234,10 @@ function apply(
 ): Applied<KernelState> {
   const version = request.version ?? firstVersion;
   const isCompactRequest = isCompact(request.body) && isInForce('compact-requests', version);
-  const isUsable = admitted !== undefined && isAllInForce(admitted, version) && !isPremature(request.body, version);
+  // A request with calls keeps its checksum, but the log has their transactions.
+  const isExpanded = isInForce('expanded-requests', version) && admitted?.commands.some(isInvoke) === true;
+  const isUsable =
+    admitted !== undefined && !isExpanded && isAllInForce(admitted, version) && !isPremature(request.body, version);
   const logged: Result<Logged, WireError> = isUsable
     ? ok({ commands: admitted.commands.map(ok), chained: admitted.chained })
     : readLogged(request, version, isCompactRequest);
@@ -253,7 +257,7 @@ function apply(
   if (logged.ok) applyAll(run, logged.value.commands, request);
   else rejectInvalid(run, invalid(`The request cannot be read: ${logged.error.message}.`), request);
   const hasNewerCommand =
-    admitted !== undefined && !isUsable && logged.ok && logged.value.commands.some((each) => !each.ok);
+    admitted !== undefined && !isUsable && !isExpanded && logged.ok && logged.value.commands.some((each) => !each.ok);
   const { checkpoint, compact, deleted, dueChanged } = run;
   const short = isCompactRequest ? encodeOutcomeRun(run.outcomes, isShaped(request.body)) : null;
   const stable =
@@ -280,7 +284,9 @@ const timerFired = encodeCommands([{ type: 'TimerFired' }]);
 
 function due(state: KernelState): DueCommand | null {
   const atUs = nextExpiry(state);
-  return atUs === null ? null : { atUs, body: timerFired };
+  return atUs === null
+    ? null
+    : { atUs, body: timerFired, needsExpansion: (timestampUs) => hasDueCall(state, timestampUs) };
 }
 
 /** Whether a rejected query may have examined the maximum number of rows. */
@@ -299,6 +305,8 @@ export interface KernelStateMachine extends StateMachine<KernelState>, ChangeFee
   readonly isPremature: (body: Uint8Array, versionInForce: number) => boolean;
   /** Whether the body has a command that is valid only under a later protocol version. */
   readonly needsUpgrade?: (body: Uint8Array, versionInForce: number) => boolean;
+  /** The commands of an admitted request. */
+  readonly bodyOf: (request: Sent) => Body<ClientCommand>;
   readonly heapModel: HeapModel<KernelState>;
   readonly access: AccessPolicy<KernelState>;
 }
@@ -327,6 +335,7 @@ export function createKernelStateMachine({
       admitted.keep(checksum, read.value);
       return ok(undefined);
     },
+    bodyOf: (request) => admitted.bodyOf(request),
     isPremature,
     needsUpgrade,
     apply: (state, request) =>

@@ -1,4 +1,4 @@
-import { bulkWorkMax, type ClientCommand, type KernelState, WorkEstimate } from '@kimberlite/kernel';
+import { bulkWorkMax, type ClientCommand, type Invoke, type KernelState, WorkEstimate } from '@kimberlite/kernel';
 import type { RequestLoad } from '@kimberlite/vsr';
 import type { RequestContent } from './admitted-commands.ts';
 
@@ -12,10 +12,16 @@ const tenantOf = (command: ClientCommand | undefined): number => {
   return command !== undefined && 'tenantId' in command ? command.tenantId : 0;
 };
 
-/** A request counts for the tenant of its first command. */
+export const isInvoke = (command: ClientCommand): command is Invoke => command.type === 'Invoke';
+
+/** A request counts for the tenant of its first call to a function, or else of its first command. */
 export function requestLoad(state: KernelState, { commands, bytes }: RequestContent): RequestLoad {
   const estimate = new WorkEstimate(state);
   for (const command of commands) estimate.add(command);
   const work = (estimate.work + bytes * byteWork) / opWork;
-  return { group: tenantOf(commands[0]), work, isBulk: estimate.isBulk || work >= 1 };
+  const isBulk = estimate.isBulk || work >= 1;
+  const call = commands.find(isInvoke);
+  return call === undefined
+    ? { group: tenantOf(commands[0]), work, isBulk }
+    : { group: call.tenantId, work, isBulk, needsExpansion: true };
 }

@@ -1,0 +1,87 @@
+import { isRecord } from '@kimberlite/kernel';
+
+// The inputs and results of functions travel as JSON text. A value that JSON lacks is written as `{ "$": kind, "v": content }`, and
+// so is an object that has a member named `$`. The empty text stands for `undefined`. Timers store this text, so it is a format.
+
+/** Ends the walk of a value that contains itself. */
+const depthMax = 64;
+/** Bytes that become text in one call: its arguments are on the stack. */
+const chunkBytes = 4_096;
+
+const tagged = (kind: string, content: unknown): object => ({ $: kind, v: content });
+
+function base64Of(bytes: Uint8Array): string {
+  let text = '';
+  for (let at = 0; at < bytes.length; at += chunkBytes)
+    text += String.fromCharCode(...bytes.subarray(at, at + chunkBytes));
+  return btoa(text);
+}
+
+export const bytesOfBase64 = (text: string): Uint8Array => Uint8Array.from(atob(text), (byte) => byte.charCodeAt(0));
+
+function tagObject(value: object, depth: number): unknown {
+  if (depth > depthMax) throw new TypeError(`it is nested more than ${depthMax} levels deep, or contains itself`);
+  if (Array.isArray(value)) return Array.from(value, (item) => tag(item, depth));
+  if (isRecord(value)) {
+    if (Object.hasOwn(value, '$')) return tagged('object', tagObject(Object.entries(value), depth));
+    let copy: Record<string, unknown> | undefined;
+    for (const name in value) {
+      const member = value[name];
+      const written = member === undefined ? member : tag(member, depth);
+      if (written !== member) (copy ??= { ...value })[name] = written;
+    }
+    return copy ?? value;
+  }
+  if (value instanceof Date) return tagged('date', value.getTime());
+  if (value instanceof Uint8Array) return tagged('bytes', base64Of(value));
+  if (value instanceof Map || value instanceof Set)
+    return tagged(value instanceof Map ? 'map' : 'set', tagObject([...value], depth));
+  throw new TypeError(`it contains an instance of ${value.constructor?.name}; use plain objects`);
+}
+
+function tag(value: unknown, depth: number): unknown {
+  switch (typeof value) {
+    case 'string':
+    case 'boolean':
+      return value;
+    case 'number':
+      return Number.isFinite(value) ? value : tagged('number', String(value));
+    case 'bigint':
+      return tagged('bigint', String(value));
+    case 'undefined':
+      return tagged('undefined', null);
+    case 'object':
+      return value === null ? null : tagObject(value, depth + 1);
+    default:
+      throw new TypeError(`it contains a ${typeof value}`);
+  }
+}
+
+/** Throws a `TypeError` for a function, a symbol, an instance of another class, or a value that contains itself. */
+export const encodeValue = (value: unknown): string => (value === undefined ? '' : JSON.stringify(tag(value, 0)));
+
+/** A bigint takes quadratic time to parse. This many digits take well under a millisecond. */
+const bigintDigitsMax = 4_096;
+
+function revive(_name: string, value: unknown): unknown {
+  if (!isRecord(value) || !Object.hasOwn(value, '$')) return value;
+  const { $: kind, v: content } = value;
+  if (kind === 'undefined') return undefined;
+  if (kind === 'date') return new Date(typeof content === 'number' ? content : Number.NaN);
+  if (typeof content === 'string') {
+    if (kind === 'number') return Number(content);
+    if (kind === 'bytes') return bytesOfBase64(content);
+    if (kind === 'bigint' && content.length <= bigintDigitsMax) return BigInt(content);
+  } else if (Array.isArray(content)) {
+    if (kind === 'set') return new Set(content);
+    if (kind === 'map') return new Map(content);
+    if (kind === 'object') return Object.fromEntries(content);
+  }
+  throw new SyntaxError('a tagged value is malformed');
+}
+
+/** The inverse of `encodeValue`. Throws if the text is malformed. */
+export function decodeValue(text: string): unknown {
+  if (text === '') return undefined;
+  return text.includes('"$":') ? JSON.parse(text, revive) : JSON.parse(text);
+}

@@ -1,0 +1,74 @@
+import type { Known, TableDefinition, Timing } from '@kimberlite/client/internal';
+import type { Row } from '@kimberlite/kernel';
+import type { MutationTable, QueryTable, UntypedMutationTable, UntypedQueryTable } from './table-types.ts';
+
+/** Who called a function. */
+export interface FunctionCaller {
+  /** The subject of the token. It is `'anonymous'` if there is no subject, and `'timer'` for a timer. */
+  readonly id: string;
+  /** The role of the token. A node without authentication reports `'admin'`. */
+  readonly role: 'call' | 'read' | 'write' | 'admin' | 'timer';
+  /** The issuer of the token, if it names one. */
+  readonly issuer: string | null;
+}
+
+/** The first argument of a query's handler. */
+export interface QueryContext {
+  /** Reads the tenant's tables. It is valid until the handler returns. */
+  readonly tx: QueryTransaction;
+  /** Who called. */
+  readonly caller: FunctionCaller;
+  /** The tenant that the call is for. */
+  readonly tenantId: number;
+}
+
+/** The first argument of a mutation's handler. */
+export interface MutationContext extends QueryContext {
+  /** Reads and writes the tenant's tables, topics and timers. It is valid until the handler returns. */
+  readonly tx: MutationTransaction;
+  /** The commit's timestamp, by the cluster's clock. */
+  readonly now: Date;
+}
+
+/** Reads one snapshot of a tenant. An error of any method fails the call, even if the handler catches it. */
+export interface QueryTransaction {
+  /** Returns a handle whose types follow from the definition. */
+  table<D extends TableDefinition>(definition: Known<D>): QueryTable<D>;
+  /** Returns an untyped handle for a table or projection. */
+  table<R extends object = Row>(table: string): UntypedQueryTable<R>;
+}
+
+/** When a timer calls its mutation: as for any timer, or on a cron schedule. */
+export interface CallTiming extends Timing {
+  /** A schedule such as `'0 3 * * MON'`, in place of `at`, `afterMs` and `everyMs`. A sixth field in front gives seconds. */
+  readonly cron?: string;
+  /**
+   * The IANA time zone of `cron`, such as `'Europe/Berlin'`.
+   * @default 'UTC'
+   */
+  readonly timeZone?: string;
+}
+
+/** Reads and writes a tenant, and sees its own writes. An error of any method fails the call, even if the handler catches it. */
+export interface MutationTransaction {
+  /** Returns a handle whose types follow from the definition. */
+  table<D extends TableDefinition>(definition: Known<D>): MutationTable<D>;
+  /** Returns an untyped handle for a table or projection. */
+  table<R extends object = Row>(table: string): UntypedMutationTable<R>;
+  /** Publishes a JSON value to a topic if the call commits. */
+  publish(topic: string, message: unknown): void;
+  /** Sends a JSON value to an inbox if the call commits. */
+  send(inbox: string, message: unknown): void;
+  /**
+   * Sets a timer that calls a mutation, in place of any timer of that name. The mutation commits once per due time.
+   * @returns When the timer is next due, in microseconds since 1970, and whether `ifNotExists` kept a pending one.
+   */
+  schedule(
+    timer: string,
+    timing: CallTiming,
+    mutation: string,
+    input?: unknown,
+  ): { readonly dueAt: number; readonly skipped: boolean };
+  /** Removes a timer, and returns whether it was pending. */
+  cancel(timer: string): { readonly cancelled: boolean };
+}

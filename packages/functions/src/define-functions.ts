@@ -1,0 +1,116 @@
+import { isName } from '@kimberlite/kernel';
+import type { z } from 'zod';
+import type { MutationContext, QueryContext } from './context.ts';
+import {
+  type FunctionOptions,
+  type Functions,
+  type Mutation,
+  type MutationRole,
+  type Query,
+  type QueryRole,
+  type Rejection,
+  rejectionMark,
+} from './definition.ts';
+
+/** Makes the compiler refuse an async handler. */
+type Synchronous<Returned> = 0 extends 1 & Returned
+  ? unknown
+  : [Extract<Returned, PromiseLike<unknown>>] extends [never]
+    ? unknown
+    : 'a handler must be synchronous';
+
+/** The stack frame that called `mutation` or `query`. */
+const callSite = (): string => new Error().stack?.split('\n')[3]?.trim() ?? '';
+
+/**
+ * Defines a function that reads and writes as one serializable transaction. It commits once, but may run more than once, so it
+ * should change nothing outside `tx`.
+ * @example
+ * const rename = mutation(z.object({ name: z.string() }), ({ tx, caller }, { name }) => {
+ *   tx.table(users).update({ id: caller.id }, { name });
+ * });
+ */
+export function mutation<Schema extends z.ZodType, Returned, Role extends MutationRole = 'call'>(
+  input: Schema,
+  handler: ((context: MutationContext, input: z.output<Schema>) => Returned) & Synchronous<Returned>,
+  options: FunctionOptions<Role> = {},
+): Mutation<z.input<Schema>, Returned, NoInfer<Role>> {
+  checkOptions('mutation', options);
+  const role = options.role ?? ('call' as Role);
+  return { kind: 'mutation', input: input as z.ZodType<unknown, z.input<Schema>>, handler, role, site: callSite() };
+}
+
+/**
+ * Defines a function that reads from one snapshot. Clients can follow its result with `live`.
+ * @example
+ * const me = query(z.object({}), ({ tx, caller }) => tx.table(users).get({ id: caller.id }));
+ */
+export function query<Schema extends z.ZodType, Returned>(
+  input: Schema,
+  handler: ((context: QueryContext, input: z.output<Schema>) => Returned) & Synchronous<Returned>,
+  options: FunctionOptions<QueryRole> = {},
+): Query<z.input<Schema>, Returned> {
+  checkOptions('query', options);
+  const { role = 'call' } = options;
+  return { kind: 'query', input: input as z.ZodType<unknown, z.input<Schema>>, handler, role, site: callSite() };
+}
+
+/** A misspelt option would leave the function open to every token. */
+function checkOptions(caller: string, options: object): void {
+  const unknown = Object.keys(options).find((name) => name !== 'role');
+  if (unknown !== undefined) throw new TypeError(`${caller}: ${unknown} is not an option; the only option is role.`);
+}
+
+/**
+ * Return it from a handler to refuse the call. Nothing is written, and the caller receives the code and the details.
+ * @example
+ * if (item.count === 0) return reject('SoldOut', { sku });
+ */
+export function reject<const Code extends string, Details = undefined>(
+  code: Code,
+  details?: Details,
+): Rejection<Code, NoInfer<Details>> {
+  return { [rejectionMark]: true, code, details: details as Details };
+}
+
+const rolesByKind: Readonly<Record<string, readonly unknown[]>> = {
+  mutation: ['call', 'write', 'admin', 'timer'],
+  query: ['call', 'read', 'write', 'admin'],
+};
+
+function problemOfFunction(name: string, definition: Partial<Mutation | Query> | null | undefined): string | null {
+  // A client with a member named `then` would be taken for a promise.
+  if (!isName(name) || name.startsWith('_') || name === 'then') {
+    return 'its name must start with a letter, have at most 64 letters, digits and underscores, and not be "then"';
+  }
+  const roles = Object.hasOwn(rolesByKind, String(definition?.kind))
+    ? rolesByKind[String(definition?.kind)]
+    : undefined;
+  if (definition == null || roles === undefined) return 'it must be the result of mutation(…) or query(…)';
+  if (typeof definition.input?.safeParse !== 'function') return 'its first argument must be a zod schema';
+  if (typeof definition.handler !== 'function') return 'its second argument must be a function';
+  return roles.includes(definition.role) ? null : `its role must be one of ${roles.join(', ')}`;
+}
+
+/** Why the value is not the result of `defineFunctions`, or null. @internal */
+export function problemOfFunctions(functions: unknown): string | null {
+  if (typeof functions !== 'object' || functions === null || Array.isArray(functions))
+    return 'expected an object of functions';
+  for (const [name, definition] of Object.entries(functions)) {
+    const problem = problemOfFunction(name, definition);
+    if (problem !== null) return `function ${JSON.stringify(name)} is invalid: ${problem}`;
+  }
+  return null;
+}
+
+/**
+ * Names an application's functions. Export the result as the module's default, and start the nodes with `--functions`.
+ * @throws `TypeError` for an invalid name or definition.
+ * @example
+ * export default defineFunctions({ rename, me });
+ */
+export function defineFunctions<const F extends Functions>(functions: F): F {
+  const problem = problemOfFunctions(functions);
+  if (problem !== null) throw new TypeError(`defineFunctions: ${problem}.`);
+  return functions;
+}

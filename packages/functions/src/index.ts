@@ -1,0 +1,8 @@
+// `kimberlite/functions`: what a module of functions imports.
+export { defineTable } from '@kimberlite/client/internal';
+/** [zod](https://zod.dev), for the schemas of inputs. */
+export { z } from 'zod';
+export type * from './context.ts';
+export { defineFunctions, mutation, query, reject } from './define-functions.ts';
+export type * from './definition.ts';
+export type * from './table-types.ts';

@@ -1,0 +1,141 @@
+import { type Caller, encodeUtf8 } from '@kimberlite/base';
+import {
+  type ClientCommand,
+  type DueCall,
+  Fork,
+  type Invoke,
+  type KernelState,
+  type Recording,
+  type TimerRun,
+} from '@kimberlite/kernel';
+import { type ProposedOp, systemClient } from '@kimberlite/vsr';
+import type { Body, KernelStateMachine } from '@kimberlite/wire';
+import { nextCronTime } from './cron.ts';
+import { startBytesMax, startMsMax } from './limits.ts';
+import { encodeRequest, encodeTimerRuns, type Ran, RanTimer } from './logged-bodies.ts';
+import { type Call, callerOf, type Ending, type FunctionRunner, notRun, timerCaller } from './runner.ts';
+
+/** A client's request, and the run of each call in it by the command's index. */
+interface Request {
+  readonly body: Body<ClientCommand>;
+  readonly runs: readonly (Ran | undefined)[];
+  readonly hasCalls: boolean;
+}
+
+/** The endings that rest on what the run has read and written. The others are logged without that. */
+const isRecorded = ({ failure }: Ending): boolean =>
+  failure === undefined || failure === 'FunctionRejected' || failure === 'FunctionFailed' || failure === 'Conflict';
+
+/**
+ * Runs the mutations of one op in order on a fork, and gives the bodies to log in their place. Nothing is encoded until the
+ * sandbox has ended, because encoders keep state that a termination could leave half written.
+ */
+export class Expansion {
+  /** The requests that have been started. They are logged, with any calls that did not run marked as such. */
+  private started = 1;
+  private readonly runner: FunctionRunner;
+  private readonly op: ProposedOp;
+  /** Null stands for the scheduled command. */
+  private readonly requests: readonly (Request | null)[];
+  private readonly timerRuns: RanTimer[] = [];
+  /** The run that a termination belongs to. */
+  private current: Ran | null = null;
+  private beganMs = 0;
+  private resultBytes = 0;
+
+  constructor(runner: FunctionRunner, machine: Pick<KernelStateMachine, 'bodyOf'>, op: ProposedOp) {
+    this.runner = runner;
+    this.op = op;
+    this.requests = op.requests.map((request) => {
+      if (request.client === systemClient) return null;
+      const body = machine.bodyOf(request);
+      const runs = body.commands.map((command) =>
+        command.type === 'Invoke' ? this.plan(command, request.caller) : undefined,
+      );
+      return { body, runs, hasCalls: runs.some(Boolean) };
+    });
+  }
+
+  private plan({ tenantId, name, input, idempotencyId: key }: Invoke, holder: Caller | undefined): Ran {
+    const call: Call = { kind: 'mutation', tenantId, name, input, caller: callerOf(holder) };
+    if (key === undefined) return { call, ending: notRun, recording: null };
+    const hash = (...parts: unknown[]): string => this.runner.hasher(encodeUtf8(JSON.stringify(parts)));
+    // Users have keys of their own, so that one can neither read nor block another's outcome.
+    const id = holder?.subject == null ? key : hash(holder.issuer, holder.subject, key);
+    return { call, ending: notRun, recording: null, key: { id, fingerprint: hash(name, input) } };
+  }
+
+  /** Without `mayRunTimers`, due mutations stay due. */
+  run(state: KernelState, mayRunTimers: boolean): Uint8Array[] {
+    const { runner, op, requests } = this;
+    const terminated = runner.guard(() => this.runAll(new Fork(state, op), mayRunTimers), startMsMax.call);
+    if (terminated !== null && this.current !== null)
+      Object.assign(this.current, { ending: terminated, recording: null });
+    while (requests[this.started]?.hasCalls === false) this.started += 1;
+    return op.requests.slice(0, this.started).map(({ body }, i) => {
+      const request = requests[i] as Request | null;
+      if (request === null) return encodeTimerRuns(this.timerRuns, runner);
+      return (request.hasCalls ? encodeRequest(request.body, request.runs, runner) : null) ?? body;
+    });
+  }
+
+  private hasTime(fork: Fork, msMax: number): boolean {
+    return this.runner.sandbox.nowMs() - this.beganMs < msMax && fork.writtenBytes + this.resultBytes < startBytesMax;
+  }
+
+  private runAll(fork: Fork, mayRunTimers: boolean): void {
+    this.beganMs = this.runner.sandbox.nowMs();
+    const tenants = new Set(this.requests.flatMap((request) => request?.runs.map((ran) => ran?.call.tenantId) ?? []));
+    const last = this.requests.findLastIndex((request) => request?.hasCalls !== false);
+    for (let i = 0; i <= last; i++) {
+      const request = this.requests[i] as Request | null;
+      if (i > 0 && !this.hasTime(fork, startMsMax.request)) return;
+      this.started = i + 1;
+      if (request !== null) this.runRequest(fork, request, tenants);
+      else
+        fork.fireTimers((due, recording) =>
+          mayRunTimers && this.hasTime(fork, startMsMax.timer) ? this.runTimer(due, recording) : undefined,
+        );
+    }
+  }
+
+  private runRequest(fork: Fork, { body, runs }: Request, tenants: ReadonlySet<number | undefined>): void {
+    for (const [i, command] of body.commands.entries()) {
+      const ran = runs[i];
+      if (ran === undefined && 'tenantId' in command && tenants.has(command.tenantId)) fork.apply(command);
+      else if (ran === undefined || fork.needsNoRun(ran.call.tenantId, ran.key?.id)) fork.skip(1);
+      else if (!this.hasTime(fork, startMsMax.call)) return;
+      else fork.record(ran.call.tenantId, (recording) => this.runCall(ran, recording).failure === undefined);
+    }
+  }
+
+  private runCall(ran: Ran, recording: Recording): Ending {
+    this.current = ran;
+    const ending = this.runner.run(ran.call, recording, recording, this.op.timestamp);
+    ran.recording = isRecorded(ending) ? recording : null;
+    ran.ending = ending;
+    this.resultBytes += ending.result.length;
+    return ending;
+  }
+
+  private runTimer(due: DueCall, recording: Recording): TimerRun {
+    const {
+      tenantId,
+      call: { name, input },
+    } = due;
+    const call: Call = { kind: 'mutation', tenantId, name, input, caller: timerCaller };
+    const ran = new RanTimer(call, due, this.nextTime(due));
+    this.timerRuns.push(ran);
+    this.runCall(ran, recording);
+    return ran.logged();
+  }
+
+  /** One run stands for all due times that have passed. A schedule that this node cannot interpret ends with this run. */
+  private nextTime({ call: { cron, timeZone } }: DueCall): number | null {
+    try {
+      return cron === undefined ? null : nextCronTime(cron, this.op.timestamp, timeZone);
+    } catch {
+      return null;
+    }
+  }
+}

@@ -1,0 +1,8 @@
+// `@kimberlite/functions/runtime`: what a node and the simulator need to run functions.
+export { problemOfFunctions } from '../define-functions.ts';
+export type { Functions } from '../definition.ts';
+export * from './limits.ts';
+export type * from './ports.ts';
+export { FunctionRunner, type FunctionRunnerOptions } from './runner.ts';
+export { vmSandbox } from './vm-sandbox.ts';
+export { withFunctions } from './with-functions.ts';

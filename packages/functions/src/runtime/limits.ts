@@ -1,0 +1,13 @@
+// Handlers block the replica's event loop. A primary that is silent for 200 ms is replaced, and its last heartbeat may be 40 ms old,
+// so all handlers of an op together must end well within the rest.
+
+/** How long one handler may run. */
+export const handlerMsMax = 100;
+/** An op starts no further timer's mutation, request or call after these times. The rest wait for a later op. */
+export const startMsMax = { timer: 7, request: 15, call: 30 } as const;
+/** The same for the bytes that its mutations have written and returned, which the op must carry. */
+export const startBytesMax = 1_048_576;
+/** UTF-16 units of a result or of a rejection's details, as JSON. As UTF-8 they fit a reply. */
+export const resultLengthMax = 524_288;
+/** UTF-16 units of an error's message that are logged and returned. */
+export const messageLengthMax = 1_000;

@@ -1,0 +1,146 @@
+import { requestBodyBytesMax } from '@kimberlite/base';
+import {
+  type ClientCommand,
+  type CommandInput,
+  type DueCall,
+  plainCommand,
+  type Recording,
+  type TimerRun,
+  type Transaction,
+  validate,
+} from '@kimberlite/kernel';
+import {
+  type Body,
+  chainCommand,
+  compactItemBytesMax,
+  encodeCommand,
+  encodeCommands,
+  encodeShapedCommand,
+  joinCommands,
+} from '@kimberlite/wire';
+import { type Call, type Ending, type FunctionRunner, notRun } from './runner.ts';
+
+// Encodes the runs of mutations as the bodies that the primary logs.
+
+/** A call to a mutation, and what is known of its run. */
+export interface Ran {
+  readonly call: Call;
+  readonly key?: { readonly id: string; readonly fingerprint: string };
+  ending: Ending;
+  /** Null if the ending does not depend on any rows. */
+  recording: Recording | null;
+}
+
+/** Leaves space for the header of a body or a system op. */
+const bodyBytesMax = requestBodyBytesMax - 64;
+/** What a call that is logged without its run counts for, at most. */
+const emptyCallBytes = 768;
+/** The most that one call may take. It leaves that space for every other call of a full request. */
+const callBytesMax = 640_000;
+
+/** A failure of the module is not remembered, so that the key can be used again once the module is fixed. */
+const isRemembered = ({ failure }: Ending): boolean =>
+  failure === undefined || failure === 'FunctionRejected' || failure === 'Conflict' || failure === 'NotRun';
+
+/** Empty lists are left out, which gives the transaction a shape. */
+function transactionOf({ call, key, ending, recording }: Ran): CommandInput {
+  const id = isRemembered(ending) ? key : undefined;
+  return {
+    type: 'Transaction',
+    tenantId: call.tenantId,
+    reads: recording?.reads.length ? recording.reads : undefined,
+    commands: recording?.commands.length ? recording.commands : undefined,
+    result: ending.result,
+    failure: ending.failure,
+    idempotencyId: id?.id,
+    fingerprint: id?.fingerprint,
+  } as CommandInput;
+}
+
+/** MessagePack would write an undefined member as null, and validation removes it. */
+function encode(command: CommandInput): Uint8Array {
+  const shaped = encodeShapedCommand(command);
+  if (shaped !== null) return shaped;
+  const valid = validate(command);
+  return encodeCommand(valid.ok ? valid.value : command);
+}
+
+const withoutRun = (ran: Ran, ending: Ending): CommandInput => transactionOf({ ...ran, ending, recording: null });
+
+/** The request with a transaction for each call. Null if its other commands leave no space for that. */
+export function encodeRequest(
+  { commands, chained }: Body<ClientCommand>,
+  runs: readonly (Ran | undefined)[],
+  runner: FunctionRunner,
+): Uint8Array | null {
+  const others = commands.map((command, i) =>
+    runs[i] === undefined ? encode(plainCommand(command) as CommandInput) : null,
+  );
+  let freeBytes = others.reduce(
+    (free, item) => free - (item === null ? emptyCallBytes : compactItemBytesMax(item) + 1),
+    bodyBytesMax,
+  );
+  if (freeBytes < 0) return null;
+  const items = others.map((other, i) => {
+    const ran = runs[i] as Ran;
+    let item = other ?? encode(transactionOf(ran));
+    if (other === null) {
+      if (compactItemBytesMax(item) > callBytesMax)
+        item = encode(withoutRun(ran, runner.tooLarge(ran.call, callBytesMax)));
+      if (compactItemBytesMax(item) + 1 > freeBytes + emptyCallBytes) item = encode(withoutRun(ran, notRun));
+      freeBytes += emptyCallBytes - compactItemBytesMax(item) - 1;
+    }
+    return chained?.[i] === true ? chainCommand(item) : item;
+  });
+  return joinCommands(items);
+}
+
+/** The run of a timer's mutation. */
+export class RanTimer implements Ran {
+  readonly call: Call;
+  ending = notRun;
+  recording: Recording | null = null;
+  private readonly due: DueCall;
+  private readonly nextAt: number | null;
+
+  constructor(call: Call, due: DueCall, nextAt: number | null) {
+    this.call = call;
+    this.due = due;
+    this.nextAt = nextAt;
+  }
+
+  /** A timer keeps only the code of a failure, so it needs no text. */
+  logged(): TimerRun {
+    const { tenantId, timer, scheduledAt, dueAt } = this.due;
+    const { reads = [], commands = [] } = this.recording ?? {};
+    const { failure } = this.ending;
+    const transaction: Transaction = {
+      type: 'Transaction',
+      tenantId,
+      if: [],
+      reads,
+      commands,
+      result: '',
+      ...(failure && { failure }),
+    };
+    return { timer, scheduledAt, dueAt, transaction, nextAt: this.nextAt };
+  }
+}
+
+/** A TimerFired with as many of the runs as fit. The other timers stay due. */
+export function encodeTimerRuns(timers: readonly RanTimer[], runner: FunctionRunner): Uint8Array {
+  const bytesOf = (ran: RanTimer): number => encodeCommands([{ type: 'TimerFired', runs: [ran.logged()] }]).length;
+  const runs: TimerRun[] = [];
+  let freeBytes = bodyBytesMax;
+  for (const ran of timers) {
+    let bytes = bytesOf(ran);
+    if (bytes > callBytesMax) {
+      Object.assign(ran, { ending: runner.tooLarge(ran.call, callBytesMax), recording: null });
+      bytes = bytesOf(ran);
+    }
+    freeBytes -= bytes;
+    if (freeBytes < 0) break;
+    runs.push(ran.logged());
+  }
+  return encodeCommands([{ type: 'TimerFired', runs }]);
+}

@@ -1,0 +1,60 @@
+import { err, ok, type Result } from '@kimberlite/base';
+import { bytesOfBase64, decodeValue } from '@kimberlite/client/internal';
+import type { z } from 'zod';
+
+// Callers outside the SDK send plain JSON, in which a Date is ISO 8601 text, a bigint is text or a number, and bytes are base64. Such
+// a value is converted only where the schema has refused it.
+
+type Issue = z.core.$ZodIssue;
+
+/** Issues that an error message lists. */
+const shownIssuesMax = 3;
+const isoTime = /^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d))?$/;
+const base64 = /^[A-Za-z0-9+/]*={0,2}$/;
+
+/** Undefined if the value is not the JSON form of what the issue asks for. */
+function converted(issue: Issue, value: unknown): unknown {
+  const expected: unknown = issue.code === 'invalid_type' ? issue.expected : undefined;
+  const text = typeof value === 'string' ? value : Number.isSafeInteger(value) ? String(value) : null;
+  if (text === null) return undefined;
+  if (expected === 'bigint') return /^-?\d{1,400}$/.test(text) ? BigInt(text) : undefined;
+  if (text !== value) return undefined;
+  if (expected === 'date') return isoTime.test(text) ? new Date(text) : undefined;
+  return expected === 'Uint8Array' && text.length % 4 === 0 && base64.test(text) ? bytesOfBase64(text) : undefined;
+}
+
+/** Converts the values that the issues name in place, and returns whether there were any. */
+function convert(holder: object, issues: readonly Issue[], prefix: readonly PropertyKey[]): boolean {
+  let isChanged = false;
+  for (const issue of issues) {
+    const path = [...prefix, ...issue.path];
+    if (issue.code === 'invalid_union') {
+      if (issue.errors.some((branch) => convert(holder, branch, path))) isChanged = true;
+      continue;
+    }
+    const name = path.pop() as PropertyKey;
+    const parent = path.reduce<unknown>((found, step) => ownMember(found, step), holder);
+    const value = converted(issue, ownMember(parent, name));
+    if (value !== undefined && Reflect.set(parent as object, name, value)) isChanged = true;
+  }
+  return isChanged;
+}
+
+const ownMember = (value: unknown, name: PropertyKey): unknown =>
+  typeof value === 'object' && value !== null && Object.hasOwn(value, name) ? Reflect.get(value, name) : undefined;
+
+const describe = ({ path, message }: Issue): string => `${['input', ...path.map(String)].join('.')}: ${message}`;
+
+/** Decodes and checks a call's input. An omitted input counts as `{}` unless the schema accepts `undefined`. */
+export function parseInput(schema: z.ZodType, text: string): Result<unknown, string> {
+  const holder: { input?: unknown } = {};
+  try {
+    holder.input = decodeValue(text);
+  } catch {
+    return err('input: must be JSON text');
+  }
+  let parsed = schema.safeParse(holder.input);
+  if (!parsed.success && text === '') parsed = schema.safeParse({});
+  else if (!parsed.success && convert(holder, parsed.error.issues, ['input'])) parsed = schema.safeParse(holder.input);
+  return parsed.success ? ok(parsed.data) : err(parsed.error.issues.slice(0, shownIssuesMax).map(describe).join('; '));
+}

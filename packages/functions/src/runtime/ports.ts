@@ -1,0 +1,22 @@
+/** Gives handlers a clock and a time limit. The simulator has its own, which needs neither. */
+export interface Sandbox {
+  /** A monotonic clock. */
+  readonly nowMs: () => number;
+  /**
+   * Runs `work`, and terminates it after `timeoutMs` without running its `catch` and `finally` blocks. `stalled` means that it was
+   * terminated although the process was not computing for most of that time.
+   */
+  readonly run: (work: () => void, timeoutMs: number) => 'done' | 'timed-out' | 'stalled';
+}
+
+/** One run of a handler. A call that meets a conflict or a failover has several. */
+export interface FunctionRun {
+  readonly name: string;
+  readonly kind: 'mutation' | 'query';
+  readonly tenantId: number;
+  /** `refused` means that the input or the caller's role kept the handler from running. */
+  readonly outcome: 'ok' | 'rejected' | 'refused' | 'failed';
+  readonly tookMs: number;
+  /** Set if it failed. `site` is the frame of the application's code that threw, or else the function's definition. */
+  readonly error?: { readonly message: string; readonly site: string; readonly stack?: string | undefined };
+}

@@ -1,0 +1,240 @@
+import { type Caller, type Hasher, roles } from '@kimberlite/base';
+import { encodeValue, toDate } from '@kimberlite/client/internal';
+import { type CallFailureKind, isCrowdedOut, type Reader, type Recording } from '@kimberlite/kernel';
+import { z } from 'zod';
+import type { CallTiming, FunctionCaller, MutationContext } from '../context.ts';
+import { mutation } from '../define-functions.ts';
+import { type Functions, type Mutation, type Query, type Rejection, rejectionMark } from '../definition.ts';
+import { handlerMsMax, messageLengthMax, resultLengthMax } from './limits.ts';
+import { parseInput } from './parse-input.ts';
+import type { FunctionRun, Sandbox } from './ports.ts';
+import { type Problem, Session } from './session.ts';
+import { Transaction } from './transaction.ts';
+
+export interface FunctionRunnerOptions {
+  readonly sandbox: Sandbox;
+  readonly hasher: Hasher;
+  /** Receives each run of a known function, outside the sandbox. */
+  readonly observe?: (run: FunctionRun) => void;
+}
+
+export interface Call {
+  readonly kind: 'mutation' | 'query';
+  readonly tenantId: number;
+  readonly name: string;
+  readonly input: string;
+  readonly caller: FunctionCaller;
+}
+
+/** How a call ended, as a Transaction's `result` and `failure`. */
+export interface Ending {
+  readonly result: string;
+  readonly failure?: CallFailureKind;
+}
+
+export const notRun: Ending = { result: '', failure: 'NotRun' };
+export const timerCaller: FunctionCaller = Object.freeze({ id: 'timer', role: 'timer', issuer: null });
+
+export const callerOf = (holder: Caller | undefined): FunctionCaller =>
+  Object.freeze({ id: holder?.subject ?? 'anonymous', role: holder?.role ?? 'admin', issuer: holder?.issuer ?? null });
+
+/** `Tenant.schedule` calls this, because only nodes know the module and can interpret a cron schedule. */
+const scheduleCall = mutation(
+  z.object({
+    timer: z.string(),
+    timing: z.record(z.string(), z.unknown()),
+    name: z.string(),
+    input: z.unknown().optional(),
+  }),
+  ({ tx }, { timer, timing, name, input }) => tx.schedule(timer, timing as CallTiming, name, input),
+  { role: 'admin' },
+);
+
+const isRejection = (value: unknown): value is Rejection =>
+  typeof value === 'object' && value !== null && rejectionMark in value;
+
+function mayCall({ role }: FunctionCaller, { role: needed }: Mutation | Query): boolean {
+  if (role === 'timer' || needed === 'timer') return role === 'timer';
+  return roles.indexOf(role) >= roles.indexOf(needed);
+}
+
+/** The log takes only well-formed text. */
+const shortened = (text: string): string => text.slice(0, messageLengthMax).replace(/\p{Surrogate}/gu, '\uFFFD');
+
+/** The file of a stack frame, without its line and column. */
+const fileOf = (frame: string): string => /([^\s(]+):\d+:\d+\)?$/.exec(frame)?.[1] ?? frame;
+
+function describeError(error: unknown, site: string): NonNullable<FunctionRun['error']> {
+  try {
+    const { message = String(error), stack } = (error ?? {}) as Partial<Error>;
+    const frames = stack?.split('\n').filter((line) => line.startsWith('    at ')) ?? [];
+    const own = frames.find((frame) => fileOf(frame) === fileOf(site));
+    return { message: shortened(String(message)), site: own?.trim() ?? site, stack };
+  } catch {
+    return { message: 'the handler threw a value that cannot be shown', site };
+  }
+}
+
+function encodeReturned(returned: unknown): Ending {
+  if (typeof (returned as Partial<PromiseLike<unknown>> | null)?.then === 'function') {
+    // Its next use of `tx` throws, which must not end the process.
+    Promise.resolve(returned).catch(() => undefined);
+    throw new TypeError('the handler returned a promise; handlers must be synchronous');
+  }
+  const isRejected = isRejection(returned);
+  let result: string;
+  try {
+    result = encodeValue(isRejected ? { code: returned.code, details: returned.details } : returned);
+  } catch (error) {
+    throw new TypeError(`the result cannot be sent: ${(error as Error).message}`);
+  }
+  if (result.length > resultLengthMax) {
+    throw new RangeError(
+      `the result has ${result.length} characters as JSON, over the limit of ${resultLengthMax}; return less`,
+    );
+  }
+  return isRejected ? { result, failure: 'FunctionRejected' } : { result };
+}
+
+/** Holds the module, and runs one call at a time. */
+export class FunctionRunner {
+  readonly sandbox: Sandbox;
+  readonly hasher: Hasher;
+  private readonly observe: FunctionRunnerOptions['observe'];
+  private functions: ReadonlyMap<string, Mutation | Query> | null = null;
+  /** The runs that `observe` has yet to receive. */
+  private finished: FunctionRun[] = [];
+  /** The call whose handler is running, or was when it was terminated. */
+  private running: { readonly call: Call; readonly site: string; readonly session: Session } | null = null;
+  /** The functions whose latest run was terminated in a stall. */
+  private readonly stalled = new Set<string>();
+
+  constructor({ sandbox, hasher, observe }: FunctionRunnerOptions) {
+    this.sandbox = sandbox;
+    this.hasher = hasher;
+    this.observe = observe;
+  }
+
+  /** Replaces the module for all later calls. `problemOfFunctions` must have accepted it. */
+  load(functions: Functions): void {
+    this.functions = new Map(Object.entries(functions));
+  }
+
+  private readonly find = (name: string): Mutation | Query | undefined => this.functions?.get(name);
+
+  /** The kind of each function, as JSON. */
+  describe(): string {
+    const open = [...(this.functions ?? [])].filter(([, { role }]) => role !== 'timer');
+    return JSON.stringify(Object.fromEntries(open.map(([name, { kind }]) => [name, kind])));
+  }
+
+  /**
+   * Runs `work`, in which each call must start within `startMs`. If a handler has to be terminated, returns how its call ended.
+   * Whatever `work` was changing is then in an unknown state.
+   */
+  guard(work: () => void, startMs: number): Ending | null {
+    let end: ReturnType<Sandbox['run']>;
+    let thrown: unknown;
+    try {
+      end = this.sandbox.run(work, startMs + handlerMsMax);
+    } catch (error) {
+      // A stack overflow in the middle of a write can leave the fork unusable.
+      [end, thrown] = ['done', error];
+    }
+    const ending = this.running === null ? null : this.terminated(this.running, end, thrown);
+    this.running = null;
+    for (const run of this.finished.splice(0)) this.observe?.(run);
+    return ending;
+  }
+
+  private terminated(
+    { call, site, session }: NonNullable<FunctionRunner['running']>,
+    end: string,
+    thrown: unknown,
+  ): Ending {
+    session.isOpen = false;
+    // A stall is not the handler's fault, unless it blocks every time.
+    if (end === 'stalled' && !this.stalled.has(call.name)) {
+      this.stalled.add(call.name);
+      return notRun;
+    }
+    const message = `the handler ran for more than ${handlerMsMax} ms and was terminated`;
+    return this.failed(call, end === 'done' ? describeError(thrown, site) : { message, site }, handlerMsMax);
+  }
+
+  /** Runs a call inside `guard`. A mutation's reader is its recording. */
+  run(call: Call, reader: Reader, recording: Recording | null, timestamp: number): Ending {
+    const { kind, name, tenantId } = call;
+    const definition = name === '_schedule' ? scheduleCall : this.find(name);
+    if (definition?.kind !== kind) return { result: this.whyMissing(call), failure: 'FunctionNotFound' };
+    const startedMs = this.sandbox.nowMs();
+    const session = new Session(reader, recording);
+    this.running = { call, site: definition.site, session };
+    let ending: Ending | Problem;
+    try {
+      ending = this.attempt(definition, call, session, timestamp);
+    } catch (error) {
+      ending = isRejection(error) ? encodeReturned(error) : { error };
+    }
+    session.isOpen = false;
+    ending = session.problem ?? ending;
+    const tookMs = this.sandbox.nowMs() - startedMs;
+    if ('error' in ending) ending = this.endWith(ending, call, definition, tookMs);
+    else {
+      const outcome =
+        ending.failure === undefined ? 'ok' : ending.failure === 'FunctionRejected' ? 'rejected' : 'refused';
+      this.finished.push({ name, kind, tenantId, outcome, tookMs });
+    }
+    if (this.stalled.size > 0) this.stalled.delete(name);
+    this.running = null;
+    return ending;
+  }
+
+  private attempt(definition: Mutation | Query, call: Call, session: Session, timestamp: number): Ending {
+    const { name, caller, tenantId } = call;
+    if (!mayCall(caller, definition)) {
+      const needed =
+        definition.role === 'timer' ? 'is only for timers' : `needs a token with the ${definition.role} role`;
+      return {
+        result: `the function "${name}" ${needed}, but this token has the ${caller.role} role`,
+        failure: 'PermissionDenied',
+      };
+    }
+    const input = parseInput(definition.input, call.input);
+    if (!input.ok) return { result: shortened(input.error), failure: 'InvalidCommand' };
+    const tx = new Transaction(session, this.find, timestamp);
+    const context =
+      definition.kind === 'query' ? { tx, caller, tenantId } : { tx, caller, tenantId, now: toDate(timestamp) };
+    return encodeReturned(definition.handler(context as unknown as MutationContext, input.value as never));
+  }
+
+  private endWith({ error, rejected }: Problem, call: Call, { site }: Mutation | Query, tookMs: number): Ending {
+    if (rejected !== undefined && isCrowdedOut(rejected.error)) return notRun;
+    const described = describeError(error, site);
+    if (call.name === '_schedule' && rejected?.isWrite !== true)
+      return { result: described.message, failure: 'InvalidCommand' };
+    const ending = this.failed(call, described, tookMs);
+    // The log repeats the write, and so gives the caller its rejection.
+    return rejected?.isWrite === true ? { result: '', failure: 'Conflict' } : ending;
+  }
+
+  /** Reports a failure. A token that may only call functions does not learn the reason, which can quote other users' rows. */
+  failed({ name, kind, tenantId, caller }: Call, error: NonNullable<FunctionRun['error']>, tookMs: number): Ending {
+    this.finished.push({ name, kind, tenantId, outcome: 'failed', tookMs, error });
+    const reason = caller.role === 'call' ? "; see the node's log" : `: ${error.message}`;
+    return { result: `the function "${name}" failed and changed nothing${reason}`, failure: 'FunctionFailed' };
+  }
+
+  /** Reports a mutation that has run but does not fit into a request. */
+  tooLarge(call: Call, bytesMax: number): Ending {
+    const message = `its reads, writes and result exceed the limit of ${bytesMax} bytes; write less in one call`;
+    const ending = this.failed(call, { message, site: this.find(call.name)?.site ?? '' }, 0);
+    for (const run of this.finished.splice(0)) this.observe?.(run);
+    return ending;
+  }
+
+  private whyMissing({ kind, name }: Call): string {
+    if (this.functions === null) return 'this node has no functions; start every node with --functions';
+    return `the node's module has no ${kind} named ${JSON.stringify(shortened(name).slice(0, 64))}`;
+  }
+}

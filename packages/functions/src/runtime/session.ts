@@ -1,0 +1,96 @@
+import { protocolVersion, type Result } from '@kimberlite/base';
+import { checkCommand, KimberliteError, rejection } from '@kimberlite/client/internal';
+import {
+  checkPart,
+  type CommandResult,
+  type KernelError,
+  type Reader,
+  type Recording,
+  type TransactionPart,
+  transactionPartsMax,
+  transactionReadsMax,
+} from '@kimberlite/kernel';
+
+/** Why a run cannot go on. */
+export interface Problem {
+  readonly error: unknown;
+  /** Set if the kernel rejected a read or a write. */
+  readonly rejected?: { readonly error: KernelError; readonly isWrite: boolean };
+}
+
+const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
+
+/** Whether validation has left objects of the handler in the write. It could change them before they are logged. */
+function sharesObjects(part: TransactionPart): boolean {
+  if (part.type === 'Insert' || part.type === 'Upsert') return Object.values(part.row).some(isObject);
+  if (part.type === 'Update') return Object.values(part.set).some(isObject) || Object.values(part.key).some(isObject);
+  return true;
+}
+
+/** The reads and writes of one run of a handler. The first error ends them, as in a SQL transaction. */
+export class Session {
+  readonly reader: Reader;
+  /** Null for a query. */
+  readonly recording: Recording | null;
+  problem: Problem | null = null;
+  isOpen = true;
+  private reads = 0;
+
+  constructor(reader: Reader, recording: Recording | null) {
+    this.reader = reader;
+    this.recording = recording;
+  }
+
+  /** Runs one method of the handler's `tx`. */
+  step<T>(method: () => T): T {
+    if (!this.isOpen) throw new Error('tx was used after its handler had returned; handlers must be synchronous');
+    if (this.problem !== null) throw this.problem.error;
+    try {
+      return method();
+    } catch (error) {
+      this.problem ??= { error };
+      throw error;
+    }
+  }
+
+  /** The value of a check or a read. */
+  take<T>(result: Result<T, KernelError>, isWrite = false): T {
+    if (result.ok) return result.value;
+    const error = new KimberliteError(rejection(result.error));
+    this.problem = { error, rejected: { error: result.error, isWrite } };
+    throw error;
+  }
+
+  countRead(): void {
+    if (++this.reads <= transactionReadsMax - transactionPartsMax) return;
+    throw new RangeError(
+      `a function may read ${transactionReadsMax - transactionPartsMax} times; read many rows with one query`,
+    );
+  }
+
+  /** Whether this run has written to the table. */
+  hasWritten(table: string): boolean {
+    return this.recording?.commands.some((part) => 'table' in part && part.table === table) === true;
+  }
+
+  /** Validates and applies a write. */
+  write(command: object): CommandResult | undefined {
+    const { recording } = this;
+    if (recording === null) throw new TypeError('a query cannot write; define the function with mutation');
+    if (recording.commands.length === transactionPartsMax) {
+      throw new RangeError(
+        `a mutation may write ${transactionPartsMax} times; use insertMany, updateWhere or deleteWhere`,
+      );
+    }
+    const mistake = checkCommand(command);
+    if (mistake !== null) throw new KimberliteError(mistake);
+    const part = this.take(checkPart(command, recording.tenantId, protocolVersion, false));
+    if ('returning' in part && part.returning !== true && part.returning?.includes('$version')) throw unknownVersion();
+    return this.take(recording.write(sharesObjects(part) ? structuredClone(part) : part), true);
+  }
+}
+
+export const unknownVersion = (): TypeError =>
+  new TypeError(
+    "a mutation cannot read the $version of a table that it writes; the call's position becomes the version",
+  );

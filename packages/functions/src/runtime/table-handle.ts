@@ -1,0 +1,124 @@
+import {
+  commandOptions,
+  convertInput,
+  type Draft,
+  finishCommand,
+  moveOptions,
+  type RowMapping,
+  untyped,
+} from '@kimberlite/client/internal';
+import { checkRow, type Query, type Row, validateQuery } from '@kimberlite/kernel';
+import { keyQuery } from '@kimberlite/wire';
+import type { Page } from '../table-types.ts';
+import { type Session, unknownVersion } from './session.ts';
+
+type Options = object | undefined;
+
+/** The conversions of a table without a definition. */
+export const untypedMapping: RowMapping = {
+  input: (input) => convertInput(input, untyped),
+  output: () => (row) => row,
+  generatedKey: undefined,
+};
+
+const noResult = Object.freeze({});
+
+/** What `tx.table` returns. `table-types.ts` has its public types. */
+export class TableHandle {
+  readonly #session: Session;
+  readonly #name: string;
+  readonly #mapping: RowMapping;
+
+  constructor(session: Session, name: string, mapping: RowMapping) {
+    this.#session = session;
+    this.#name = name;
+    this.#mapping = mapping;
+  }
+
+  get(given: object, { select }: { readonly select?: readonly string[] } = {}): Row | null {
+    const session = this.#session;
+    return session.step(() => {
+      const key = session.take(checkRow(this.#mapping.input({ key: given }).key, 'key'));
+      const { reader } = session;
+      if (select !== undefined || !reader.isTable(this.#name)) {
+        const { rows } = this.#read(keyQuery(reader.tenantId, this.#name, key, select));
+        if (rows.length > 1)
+          throw new TypeError(`key: matches several rows of "${this.#name}"; give the whole primary key`);
+        return rows[0] ?? null;
+      }
+      session.countRead();
+      const row = session.take(reader.get(this.#name, key));
+      return row && this.#mapping.output()(row);
+    });
+  }
+
+  query(given: object = {}): Page<Row> {
+    const { tenantId } = this.#session.reader;
+    return this.#session.step(() => this.#read(this.#mapping.input({ ...given, tenantId, table: this.#name })));
+  }
+
+  #read(given: object): Page<Row> {
+    const session = this.#session;
+    const query: Query = structuredClone(session.take(validateQuery(given)));
+    if (query.at !== undefined) throw new TypeError('at: a function reads only the present; remove it');
+    if (query.select?.includes('$version') === true && session.hasWritten(this.#name)) throw unknownVersion();
+    session.countRead();
+    const { rows: found, cursor } = session.take(session.reader.query(query));
+    const rows = found.map(this.#mapping.output(query.aggregates));
+    return cursor === undefined ? { rows } : { rows, cursor };
+  }
+
+  insert(row: object, options: Options): object {
+    return this.#write({ type: 'Insert', row }, options);
+  }
+
+  insertMany(rows: readonly object[], options: Options): object {
+    return this.#write({ type: 'InsertMany', rows }, options);
+  }
+
+  upsert(row: object, options: Options): object {
+    return this.#write({ type: 'Upsert', row }, options);
+  }
+
+  update(key: object, set: object, options: Options): object {
+    return this.#write({ type: 'Update', key, set }, options);
+  }
+
+  increment(key: object, add: object, options: Options): object {
+    return this.#write({ type: 'Increment', key, add }, options);
+  }
+
+  min(key: object, min: object, options: Options): object {
+    return this.#write({ type: 'Increment', key, min }, options);
+  }
+
+  max(key: object, max: object, options: Options): object {
+    return this.#write({ type: 'Increment', key, max }, options);
+  }
+
+  updateWhere(where: object, set: object, options: Options): object {
+    return this.#write({ type: 'UpdateWhere', where, set }, options);
+  }
+
+  delete(key: object, options: Options): object {
+    return this.#write({ type: 'Delete', key }, options);
+  }
+
+  deleteWhere(where: object, options: Options): object {
+    return this.#write({ type: 'DeleteWhere', where }, options);
+  }
+
+  #write(draft: Draft, options: Options): object {
+    return this.#session.step(() => {
+      draft['table'] = this.#name;
+      for (const [name, value] of Object.entries(moveOptions(draft, options, commandOptions))) {
+        if (value !== undefined)
+          throw new TypeError(`${name}: is not an option of this write in a mutation; remove it`);
+      }
+      const result = this.#session.write(finishCommand(draft, this.#mapping));
+      if (result === undefined) return noResult;
+      if ('row' in result) return { row: this.#mapping.output()(result.row) };
+      return 'rows' in result ? { ...result, rows: result.rows.map(this.#mapping.output()) } : result;
+    });
+  }
+}

@@ -1,0 +1,87 @@
+import { err, ok, type Result } from '@kimberlite/base';
+import { type Plain, scratch } from '../codec/packed.ts';
+import type { Read } from '../command.ts';
+import type { KernelError } from '../error.ts';
+import { bulkWork, rowsExaminedMax } from '../limits.ts';
+import type { CommandResult } from '../outcome.ts';
+import { Effort } from '../query/effort.ts';
+import { queryPresent } from '../query/query.ts';
+import type { Query, QueryAnswer } from '../query/query-types.ts';
+import { answerDigest, digestOf, scratchDigest } from '../query/result-digest.ts';
+import { conflict } from '../rejections/reject-call.ts';
+import type { Draft } from '../state/draft.ts';
+import type { Fields } from '../values/packed-fields.ts';
+import type { RowView } from '../values/row-view.ts';
+import { spendOnSearch } from './apply-bulk.ts';
+import { checkedKey } from './apply-row.ts';
+import { spend, workProblem } from './write-limits.ts';
+
+// A transaction's reads are repeated at its position. If each gives the same result, the transaction is equal to one that ran there,
+// whatever happened in between. That covers rows that have entered a query's range, and needs no history.
+
+/** Hashing a row up to this size costs no more than finding it. */
+const smallRowBytes = 1_024;
+
+/** The digest of a row's values. It leaves out the version, which the primary cannot know for a row that is not committed yet. */
+export function rowDigest(draft: Draft, row: RowView | undefined): Result<number, KernelError> {
+  if (row === undefined) return ok(0);
+  if (row.to - row.cellsAt > smallRowBytes) {
+    const problem = workProblem(draft, 'small');
+    if (problem !== undefined) return err(problem);
+    spend(draft, Math.ceil((row.to - row.cellsAt) * bulkWork.byte));
+  }
+  scratch.reset().range(row.memory.data, row.cellsAt, row.to);
+  return ok(scratchDigest());
+}
+
+export const writeDigest = (result: CommandResult | null | undefined): number => digestOf((result ?? null) as Plain);
+
+export interface DigestedAnswer {
+  readonly answer: QueryAnswer;
+  readonly digest: number;
+}
+
+/** Runs a query within the limits of the command and its op. */
+export function digestedQuery(draft: Draft, query: Query): Result<DigestedAnswer, KernelError> {
+  const problem = workProblem(draft, 'small');
+  if (problem !== undefined) return err(problem);
+  const effort = new Effort(true);
+  const answered = queryPresent(effort, draft, query);
+  spendOnSearch(draft, Math.min(effort.examined, rowsExaminedMax), effort.work);
+  spend(draft, bulkWork.command);
+  if (!answered.ok) return answered;
+  const digest = answerDigest(answered.value);
+  spend(draft, Math.ceil(scratch.length * bulkWork.decodedByte));
+  return ok({ answer: answered.value, digest });
+}
+
+/** These say nothing about whether the result has changed. */
+const isLimit = ({ code }: KernelError): boolean =>
+  code === 'QueryTooExpensive' || code === 'QuotaExceeded' || code === 'StateTransitionFailed';
+
+/** Why the read no longer holds. `written` is the result of the transaction's latest write. */
+export function readProblem(
+  draft: Draft,
+  tenantId: number,
+  read: Read<Fields>,
+  written: CommandResult | null | undefined,
+): KernelError | undefined {
+  const { table: name, key: fields, query, version, digest } = read;
+  if (query !== undefined) {
+    const found = digestedQuery(draft, query);
+    if (!found.ok && isLimit(found.error)) return found.error;
+    return found.ok && found.value.digest === digest ? undefined : conflict(tenantId, query.table);
+  }
+  if (name === undefined || fields === undefined) {
+    return writeDigest(written) === digest ? undefined : conflict(tenantId, null);
+  }
+  const table = draft.table(tenantId, name);
+  if (table === undefined) return draft.missingTable(tenantId, name);
+  const key = checkedKey(table, fields);
+  if (typeof key !== 'string') return key;
+  const row = table.rows.get(key);
+  if (version !== undefined) return (row?.version ?? 0) === version ? undefined : conflict(tenantId, name);
+  const found = rowDigest(draft, row);
+  if (!found.ok) return found.error;
+  return found.value === digest ? undefined : conflict(tenantId, name);
+}

@@ -1,0 +1,59 @@
+import { err, ok, type Result } from '@kimberlite/base';
+import { checkedKey } from '../commands/apply-row.ts';
+import type { KernelError } from '../error.ts';
+import { Effort } from '../query/effort.ts';
+import { queryPresent } from '../query/query.ts';
+import type { Query, QueryAnswer } from '../query/query-types.ts';
+import { tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
+import { findTenant, type KernelState } from '../state/state.ts';
+import { showRow } from '../values/cell.ts';
+import { namedKey } from '../values/key.ts';
+import type { Row } from '../values/value.ts';
+
+/** How a function reads one tenant's tables. */
+export interface Reader {
+  readonly tenantId: number;
+  /** Whether `get` can read from this name. A projection or a system table needs `query`. */
+  isTable(name: string): boolean;
+  /** The row with this validated primary key, or null. */
+  get(table: string, key: Row): Result<Row | null, KernelError>;
+  /** Runs a validated query. */
+  query(query: Query): Result<QueryAnswer, KernelError>;
+}
+
+/** One read: a row by its key, or a query. */
+export type Source = { readonly table: string; readonly key: Row } | { readonly query: Query };
+
+/** Reads the newest state for a query function. It changes nothing, so it can be abandoned in the middle of any call. */
+export class StateReader implements Reader {
+  readonly tenantId: number;
+  /** What has been read, in order. Reads that failed are included. */
+  readonly sources: Source[] = [];
+  private readonly state: KernelState;
+
+  constructor(state: KernelState, tenantId: number) {
+    this.state = state;
+    this.tenantId = tenantId;
+  }
+
+  isTable(name: string): boolean {
+    return this.state.tables.has(namedKey(this.tenantId, name));
+  }
+
+  get(name: string, fields: Row): Result<Row | null, KernelError> {
+    const { state, tenantId } = this;
+    this.sources.push({ table: name, key: fields });
+    const table = state.tables.get(namedKey(tenantId, name));
+    if (table === undefined)
+      return err(findTenant(state, tenantId) ? tableNotFound(tenantId, name) : tenantNotFound(tenantId));
+    const key = checkedKey(table, fields);
+    if (typeof key !== 'string') return err(key);
+    const row = table.rows.get(key);
+    return ok(row === undefined ? null : showRow(table.columns, row));
+  }
+
+  query(query: Query): Result<QueryAnswer, KernelError> {
+    this.sources.push({ query });
+    return queryPresent(new Effort(false), this.state, query);
+  }
+}

@@ -1,0 +1,22 @@
+import { type Plain, scratch } from '../codec/packed.ts';
+import { Digest, zeroDigest } from '../state/digest.ts';
+import type { QueryAnswer } from './query-types.ts';
+
+// A transaction carries a digest of each result that its author has read. Digests are compared in the log, so they are a format.
+
+const hash = new Digest();
+
+/** 52 bits of the hash of what `scratch` holds, plus one. The digest 0 stands for an absent row. */
+export function scratchDigest(): number {
+  scratch.hash(hash, zeroDigest);
+  return (hash.a >>> 12) * 0x1_0000_0000 + (hash.b >>> 0) + 1;
+}
+
+export function digestOf(value: Plain): number {
+  scratch.reset().plain(value);
+  return scratchDigest();
+}
+
+/** The digest of a query's result, from its rows as the cluster returns them. */
+export const answerDigest = ({ rows, cursor }: Pick<QueryAnswer, 'rows' | 'cursor'>): number =>
+  digestOf([rows as Plain, cursor !== undefined]);

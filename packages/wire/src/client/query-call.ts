@@ -1,0 +1,29 @@
+import { isNatural } from '@kimberlite/base';
+import { pack, unpack } from '../encoding/msgpack.ts';
+
+// The body of a query or a watch that calls a function is the MessagePack list [tenant id, name, input]. No other query or
+// filter is a list. The answer has one row, whose `json` is the result.
+
+/** A call to a query function. */
+export interface QueryCall {
+  readonly tenantId: number;
+  /** Null asks for the kind of each function. */
+  readonly name: string | null;
+  /** JSON text. */
+  readonly input: string;
+}
+
+/** The MessagePack header of a list with three items. */
+const header = 0x93;
+
+export const encodeQueryCall = ({ tenantId, name, input }: QueryCall): Uint8Array =>
+  new Uint8Array(pack([tenantId, name, input]));
+
+/** Null if the body is anything else. Never throws. */
+export function readQueryCall(body: Uint8Array): QueryCall | null {
+  const list = body[0] === header ? unpack(body) : null;
+  if (list?.ok !== true) return null;
+  const [tenantId, name, input] = list.value as readonly unknown[];
+  const isCall = isNatural(tenantId) && (name === null || typeof name === 'string') && typeof input === 'string';
+  return isCall ? { tenantId, name, input } : null;
+}
