@@ -1,7 +1,13 @@
 import { assert } from '@kimberlite/base';
-import { scratch } from '../codec/packed.ts';
 import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
-import { type Accounting, changeChunkBytes, changeOverheadBytes, chunkOverheadBytes } from '../limits.ts';
+import {
+  type Accounting,
+  changeChunkBytes,
+  changeOverheadBytes,
+  chunkOverheadBytes,
+  nameLengthMax,
+} from '../limits.ts';
+import { writeByteString } from '../pages/record.ts';
 import { logBlockBytes } from '../pages/block.ts';
 import { Digest, isSameHash, zeroDigest } from '../state/digest.ts';
 import { columnsHash, rowSeed } from '../state/entry-digest.ts';
@@ -75,18 +81,32 @@ export function emptyChangeLog(tenantId: number, floor: number, edit: Edit | nul
   };
 }
 
+/** What a link hashes: the previous link, four i64, three hashes and the table's name. The last 16 bytes are the hash's slack. */
+const linked = new DataView(new ArrayBuffer(96 + nameLengthMax + 16));
+
+function setLanes(at: number, { a, b, c, d }: Lanes): void {
+  linked.setInt32(at, a);
+  linked.setInt32(at + 4, b);
+  linked.setInt32(at + 8, c);
+  linked.setInt32(at + 12, d);
+}
+
+function setInt64(at: number, value: number): void {
+  linked.setInt32(at, Math.floor(value / 0x1_0000_0000));
+  linked.setInt32(at + 4, value | 0);
+}
+
 /** Advances `link` by one change. */
 function linkChange(link: Digest, origin: Origin, table: string, columns: Lanes, change: RowChange): void {
-  scratch.reset().lanes(link);
-  scratch.i64(origin.position);
-  scratch.i64(origin.op);
-  scratch.i64(origin.timestamp);
-  scratch.i64(origin.session);
-  scratch.lanes(columns);
-  scratch.lanes(change.beforeHash);
-  scratch.lanes(change.afterHash);
-  scratch.codeUnits(table);
-  scratch.hash(link, zeroDigest);
+  setLanes(0, link);
+  setInt64(16, origin.position);
+  setInt64(24, origin.op);
+  setInt64(32, origin.timestamp);
+  setInt64(40, origin.session);
+  setLanes(48, columns);
+  setLanes(64, change.beforeHash);
+  setLanes(80, change.afterHash);
+  link.hash(zeroDigest, linked, 0, writeByteString(linked, 96, table));
 }
 
 const beforeRecord = new RowRecord();
