@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { type LoadedMachine, loadMachine, StartError } from '@kimberlite/node';
+import { type LoadedFunctions, type LoadedMachine, loadFunctions, loadMachine, StartError } from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
 import type { Context } from './context.ts';
 
@@ -12,6 +12,15 @@ export async function requireModule(context: Context, path: string): Promise<Loa
     return await loadMachine(resolve(context.directory, path));
   } catch (error) {
     throw error instanceof StartError ? fail('MachineInvalid', error.message) : error;
+  }
+}
+
+/** Loads the module that `--functions` names. */
+export async function requireFunctions(context: Context, path: string): Promise<LoadedFunctions> {
+  try {
+    return await loadFunctions(resolve(context.directory, path));
+  } catch (error) {
+    throw error instanceof StartError ? fail('FunctionsInvalid', error.message) : error;
   }
 }
 

@@ -33,6 +33,8 @@ export { decodeTextFile } from './platform/text-file.ts';
 export { clusterUri } from '@kimberlite/base';
 export { checkSecurityFiles } from './security/node-security.ts';
 export { type LoadedMachine, loadMachine } from './machine/load-machine.ts';
+export { type LoadedModule, loadModule, ModuleError } from './modules/load-module.ts';
+export { type LoadedFunctions, loadFunctions } from './functions/load-functions.ts';
 export { requireMachine, writeMachineMarker } from './machine/machine-marker.ts';
 export { describeMismatch } from './machine/replay-check.ts';
 export { copyStateMarks, readStateMarks } from './machine/state-mark-file.ts';

@@ -22,6 +22,7 @@ import { authModeOf } from './config/security-config.ts';
 import { type DataDirectory, openDataDirectory } from './storage/data-directory.ts';
 import { type DescriptorPlan, planDescriptors } from './network/descriptor-limit.ts';
 import { formatInMemory } from './format-node.ts';
+import { loadFunctions } from './functions/load-functions.ts';
 import { HttpApi } from './http-api/http-api.ts';
 import { createLogger } from './logging/logger.ts';
 import { chooseStateMachine } from './machine/choose-state-machine.ts';
@@ -62,8 +63,11 @@ export async function startNode(options: StartOptions): Promise<RunningNode> {
   const { config, inMemory = false } = options;
   const securityFiles = loadSecurityFiles(config);
   const program = config.machine === undefined ? null : await loadMachine(config.machine);
+  const functions =
+    options.functions ??
+    (config.functions === undefined ? undefined : (await loadFunctions(config.functions)).functions);
   const directory = await (inMemory ? formatInMemory(config) : openDataDirectory(config.dataDir));
-  const node = new Node(options, directory, securityFiles, program);
+  const node = new Node({ ...options, functions }, directory, securityFiles, program);
   try {
     await node.listen();
     await node.replayGuard?.check();

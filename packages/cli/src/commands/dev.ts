@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { type Context, examples, wholeNumber } from '../context.ts';
 import { type DevNodeCount, devNodeCount } from '../dev/node-count.ts';
 import { runDev } from '../dev/run-dev.ts';
@@ -9,6 +9,7 @@ interface Flags {
   readonly dataDir: string;
   readonly basePort: number;
   readonly machine?: string;
+  readonly functions?: string;
   readonly fresh?: boolean;
   readonly secure?: boolean;
   readonly restart: boolean;
@@ -27,6 +28,12 @@ export function addDev(program: Command, context: Context): void {
     .option('--nodes <1|3|5>', 'set the number of nodes in a new cluster (default: 3)', devNodeCount)
     .option('--data-dir <dir>', 'store the data in this directory', '.kimberlite')
     .option('--base-port <port>', "set the first node's client port", wholeNumber('--base-port', 1, 65_500), 7001)
+    .addOption(
+      new Option(
+        '--functions <module>',
+        'serve these functions, and reload them on save; pass it on every start',
+      ).conflicts('machine'),
+    )
     .option('--machine <module>', 'run this state machine instead of tables; pass it on every start')
     .option('--fresh', "delete the dev cluster's data first; fails if the directory holds other files")
     .option(
@@ -42,6 +49,7 @@ export function addDev(program: Command, context: Context): void {
         directory: resolve(context.directory, flags.dataDir),
         basePort: flags.basePort,
         machine: flags.machine === undefined ? undefined : resolve(context.directory, flags.machine),
+        functions: flags.functions === undefined ? undefined : resolve(context.directory, flags.functions),
         fresh: flags.fresh === true,
         secure: flags.secure,
         restart: flags.restart,
@@ -52,6 +60,7 @@ export function addDev(program: Command, context: Context): void {
   examples(command, [
     ['run three nodes on ports 7001 to 7003', 'kimberlite dev'],
     ['run one node, without replication', 'kimberlite dev --nodes 1'],
+    ['serve your functions', 'kimberlite dev --functions ./app.ts'],
     ['run your own state machine', 'kimberlite dev --machine ./auction.js'],
     ['require TLS and tokens, as in production', 'kimberlite dev --secure'],
     ['run a separate cluster of five nodes', 'kimberlite dev --nodes 5 --data-dir /tmp/five --base-port 8001'],

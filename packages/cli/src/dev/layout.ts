@@ -235,12 +235,18 @@ function requireEveryNode(directory: string, cluster: DevCluster): void {
   }
 }
 
+/** The absolute paths of the application's modules. At most one is set. */
+export interface DevModules {
+  readonly machine?: string | undefined;
+  readonly functions?: string | undefined;
+}
+
 /** The same keys an operator would write. */
 export function nodeConfig(
   cluster: DevCluster,
   node: DevNode,
   all: readonly DevNode[],
-  machine?: string,
+  { machine, functions }: DevModules = {},
 ): Readonly<Record<string, unknown>> {
   return {
     clusterId: cluster.clusterId,
@@ -251,12 +257,13 @@ export function nodeConfig(
     admin: `127.0.0.1:${node.admin}`,
     replicas: all.map(({ peer }) => `127.0.0.1:${peer}`),
     ...(machine !== undefined && { machine }),
+    ...(functions !== undefined && { functions }),
     ...(cluster.secure === true && securityKeys(node.replica)),
   };
 }
 
-export function writeConfigs(cluster: DevCluster, nodes: readonly DevNode[], machine?: string): void {
+export function writeConfigs(cluster: DevCluster, nodes: readonly DevNode[], modules?: DevModules): void {
   for (const node of nodes) {
-    writeFileSync(node.configFile, `${JSON.stringify(nodeConfig(cluster, node, nodes, machine), null, 2)}\n`);
+    writeFileSync(node.configFile, `${JSON.stringify(nodeConfig(cluster, node, nodes, modules), null, 2)}\n`);
   }
 }

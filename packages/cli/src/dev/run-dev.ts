@@ -5,7 +5,7 @@ import { expectMachine } from '@kimberlite/backup';
 import { type LoadedMachine, writeMachineMarker } from '@kimberlite/node';
 import type { Context } from '../context.ts';
 import { chooseEndpoints } from '../endpoints.ts';
-import { machineFrom } from '../machine-option.ts';
+import { machineFrom, requireFunctions } from '../machine-option.ts';
 import { configOfFile, formatNode } from '../node-process.ts';
 import { fileNames } from '../security/credential-files.ts';
 import { exportLines } from '../security/shell-lines.ts';
@@ -13,6 +13,7 @@ import { line } from '../terminal.ts';
 import { type DevCredentials, prepareCredentials } from './credentials.ts';
 import {
   type DevCluster,
+  type DevModules,
   type DevNode,
   nodesOf,
   planSecurity,
@@ -30,13 +31,11 @@ import { onSignals } from './stop-signals.ts';
 import { Supervisor } from './supervisor.ts';
 import { clusterAnswers } from './wait.ts';
 
-export interface DevOptions {
+export interface DevOptions extends DevModules {
   readonly nodes: DevNodeCount | undefined;
   /** Absolute. */
   readonly directory: string;
   readonly basePort: number;
-  /** The absolute path of a machine's module. @default the table kernel */
-  readonly machine?: string | undefined;
   readonly fresh: boolean;
   /** @default as on the previous start */
   readonly secure?: boolean | undefined;
@@ -55,6 +54,7 @@ const bin = fileURLToPath(new URL('../../bin/kimberlite.js', import.meta.url));
 export async function runDev(context: Context, options: DevOptions): Promise<0 | 1> {
   const { directory } = options;
   const machine = await machineFrom(context, options.machine);
+  if (options.functions !== undefined) await requireFunctions(context, options.functions);
   const lock = takeLock(directory);
   try {
     if (options.fresh) {
@@ -77,7 +77,7 @@ export async function runDev(context: Context, options: DevOptions): Promise<0 |
     };
     if (before === null) await formatAll(context, directory, cluster, nodes, machine);
     writeCluster(directory, { ...cluster, formatted: true });
-    writeConfigs(cluster, nodes, options.machine);
+    writeConfigs(cluster, nodes, options);
     const credentials = cluster.secure === true ? await prepareCredentials(directory, cluster) : null;
     return await supervise(context, options, nodes, credentials, machine?.machine.name);
   } finally {

@@ -46,6 +46,12 @@ const definitions = {
     defaultText: 'Tables',
     report: asIs,
   }),
+  functions: optional(type.modulePath, {
+    help: "TypeScript or JavaScript module of the application's functions, on all nodes; SIGHUP reloads it",
+    details: 'excludes `machine`; see [Deploying functions](../operations/deployment.md#deploying-functions)',
+    defaultText: 'None',
+    report: asIs,
+  }),
   client: defaulted(type.address, {
     help: 'listen address for clients, "host:port" (default 127.0.0.1:7001 + replica)',
     default: ({ replica }) => loopback(7001 + replica),

@@ -21,6 +21,7 @@ export function checkRelations(config: NodeConfig): readonly ConfigProblem[] {
     ...checkPorts(config),
     ...checkExposure(config),
     ...checkQueues(config),
+    ...checkModules(config),
     ...securityErrors(config),
     ...exposures(config).values(),
   ];
@@ -130,6 +131,13 @@ function checkExposure(config: NodeConfig): readonly ConfigProblem[] {
     problems.push(warning(key, message, 'Set it to the URL at which other machines reach this node.'));
   }
   return problems;
+}
+
+function checkModules({ machine, functions }: NodeConfig): readonly ConfigProblem[] {
+  if (machine === undefined || functions === undefined) return [];
+  return [
+    error('functions', 'is set together with `machine`, which has no tables for functions', 'Remove one of them.'),
+  ];
 }
 
 function checkQueues({ clientQueueBytes, clientQueueBytesTotal }: NodeConfig): readonly ConfigProblem[] {

@@ -22,7 +22,7 @@ type OptionalKey = { [Key in ConfigKeyName]: undefined extends ConfigValues[Key]
 
 /**
  * A node's validated configuration, with defaults applied and absolute paths. config-keys.ts describes each field. Only
- * `machine` affects the outcome of a command.
+ * `machine` and `functions` affect the outcome of a command.
  */
 export interface NodeConfig extends Omit<ConfigValues, OptionalKey>, Partial<Pick<ConfigValues, OptionalKey>> {}
 

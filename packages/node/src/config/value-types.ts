@@ -206,7 +206,7 @@ export const pemFile = parsedPath((value, refuse) =>
 
 export const modulePath = parsedPath((value, refuse) =>
   /^$|^~\/|\0/.test(value)
-    ? refuse('is not a path', 'Give the path of a JavaScript module, without a leading ~.')
+    ? refuse('is not a path', 'Give the path of a TypeScript or JavaScript module, without a leading ~.')
     : resolve(value),
 );
 

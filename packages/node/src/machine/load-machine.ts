@@ -2,6 +2,8 @@ import { readFileSync, statSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import type { AnyMachine } from '@kimberlite/machine';
 import { holdState, type Program, problemOfMachine, versionsOf } from '@kimberlite/machine/runtime';
+import { type LoadedModule, loadModule } from '../modules/load-module.ts';
+import { isTypeScript } from '../modules/resolve-import.ts';
 import { nodeHasher } from '../platform/checksums.ts';
 import { StartError } from '../start-error.ts';
 import { version } from '../version.ts';
@@ -17,15 +19,16 @@ export interface LoadedMachine extends Program {
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
-async function importModule(path: string): Promise<LoadedMachine['exports']> {
+/** Node imports JavaScript itself, and only the named file is hashed, because stored state marks carry that hash. */
+async function importModule(path: string): Promise<Pick<LoadedModule, 'exports' | 'hash'>> {
+  if (isTypeScript(path)) return loadModule(path, 'the machine');
   if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
-    throw new StartError(`the machine ${path} is not a file; give the path of its JavaScript module`);
+    throw new StartError(`the machine ${path} is not a file; give the path of its JavaScript or TypeScript module`);
   }
   try {
-    return await import(pathToFileURL(path).href);
+    return { exports: await import(pathToFileURL(path).href), hash: nodeHasher(readFileSync(path)).slice(0, 12) };
   } catch (error) {
-    const fix = /\.[cm]?ts$/.test(path) ? '; compile it to JavaScript first' : '';
-    throw new StartError(`the machine ${path} cannot be imported: ${messageOf(error)}${fix}`);
+    throw new StartError(`the machine ${path} cannot be imported: ${messageOf(error)}`);
   }
 }
 
@@ -37,8 +40,8 @@ function zodVersionOf({ commands }: AnyMachine): string {
   return found === undefined ? '' : `${found['major']}.${found['minor']}.${found['patch']}`;
 }
 
-const codeVersionsOf = (path: string, machine: AnyMachine): CodeVersions => ({
-  module: nodeHasher(readFileSync(path)).slice(0, 12),
+const codeVersionsOf = (hash: string, machine: AnyMachine): CodeVersions => ({
+  module: hash,
   zod: versionField(zodVersionOf(machine)),
   node: versionField(process.versions.node),
   kimberlite: versionField(version),
@@ -47,7 +50,7 @@ const codeVersionsOf = (path: string, machine: AnyMachine): CodeVersions => ({
 /** Imports the operator's module, which runs with all rights of this process. Rejects with a `StartError` if it is unusable. */
 export async function loadMachine(path: string): Promise<LoadedMachine> {
   installPurityGuard();
-  const exports = await importModule(path);
+  const { exports, hash } = await importModule(path);
   const problem = problemOfMachine(exports['default']);
   if (problem !== null) {
     throw new StartError(
@@ -62,5 +65,5 @@ export async function loadMachine(path: string): Promise<LoadedMachine> {
       throw new StartError(`initial fails in version ${each.version} of ${path}: ${messageOf(error)}`);
     }
   }
-  return { machine, guard, exports, code: codeVersionsOf(path, machine) };
+  return { machine, guard, exports, code: codeVersionsOf(hash, machine) };
 }

@@ -1,0 +1,18 @@
+import { type Functions, problemOfFunctions } from '@kimberlite/functions/runtime';
+import { type LoadedModule, loadModule, ModuleError } from '../modules/load-module.ts';
+
+/** A module of functions, loaded and checked. */
+export interface LoadedFunctions extends LoadedModule {
+  /** The default export. */
+  readonly functions: Functions;
+}
+
+/** Loads a module of functions with {@link loadModule}. Rejects with a `ModuleError` if it is unusable. */
+export async function loadFunctions(path: string): Promise<LoadedFunctions> {
+  const module = await loadModule(path, 'the functions module');
+  const functions = module.exports['default'];
+  const problem = problemOfFunctions(functions);
+  if (problem === null) return { functions: functions as Functions, ...module };
+  const fix = 'write `export default defineFunctions({ … })`';
+  throw new ModuleError(`${path} does not export functions: ${problem}; ${fix}`, module.files);
+}

@@ -1,0 +1,71 @@
+import { resolve } from 'node:path';
+import { nodeHasher } from '../platform/checksums.ts';
+import { StartError } from '../start-error.ts';
+import { isFile } from './resolve-import.ts';
+
+/** An application's module after it has run. */
+export interface LoadedModule {
+  /** All exports of the module. */
+  readonly exports: Readonly<Record<string, unknown>>;
+  /** Twelve hex digits from the text of the module and of its own imports. Paths and packages do not count. */
+  readonly hash: string;
+  /** The paths to watch for a change of the module. Some may not exist. */
+  readonly files: readonly string[];
+}
+
+/** A module cannot be used. The message gives the file and line, if they are known. */
+export class ModuleError extends StartError {
+  /** The paths to watch for a repair. */
+  readonly files: readonly string[];
+
+  constructor(message: string, files: readonly string[]) {
+    super(message);
+    this.files = files;
+  }
+}
+
+/** How long a file's top level may compute, during which a node serves nothing. */
+const runMsMax = 5_000;
+/** How long a module may take to load, including its packages and what it awaits. */
+const loadMsMax = 60_000;
+
+function explain(error: unknown, files: readonly string[]): string {
+  if (!(error instanceof Error)) return String(error);
+  const compiler = /^Error transforming (.+?): (.*) \((\d+):\d+\)$/s.exec(error.message);
+  if (compiler !== null) return `${compiler[2]} (${compiler[1]}:${compiler[3]})`;
+  const places = [...(error.stack ?? '').matchAll(/(?:^|\(|at )((?:\/|[A-Z]:\\).*?):(\d+)(?::\d+\)?)?$/gm)];
+  const place = places.find(([, file = '']) => files.includes(file));
+  return place === undefined ? error.message : `${error.message} (${place[1]}:${place[2]})`;
+}
+
+/**
+ * Runs a TypeScript or JavaScript module with all rights of this process. Each call reads and runs the module and its own imports
+ * anew, and writes nothing. Packages resolve from the importing file, and load once per process.
+ * @param subject What to call the module in an error, such as `the machine`.
+ * @throws `ModuleError`
+ */
+export async function loadModule(path: string, subject = 'the module'): Promise<LoadedModule> {
+  const entry = resolve(path);
+  if (!isFile(entry))
+    throw new ModuleError(`${subject} ${path} is not a file; give the path of a TypeScript or JavaScript module`, [
+      entry,
+    ]);
+  // Most processes never need the compiler.
+  const [{ ModuleGraph }, { ready }] = await Promise.all([import('./module-graph.ts'), import('./compile.ts')]);
+  await ready;
+  const graph = new ModuleGraph(runMsMax);
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<never>((_resolve, reject) => {
+    timer = setTimeout(() => reject(new Error(`it was still awaiting after ${loadMsMax} ms`)), loadMsMax);
+  });
+  try {
+    const exports = await Promise.race([graph.load(entry), late]);
+    const hash = nodeHasher(Buffer.from(JSON.stringify(graph.sources))).slice(0, 12);
+    return { exports, hash, files: [...graph.files] };
+  } catch (error) {
+    const files = [...graph.files];
+    throw new ModuleError(`${subject} ${path} cannot be imported: ${explain(error, files)}`, files);
+  } finally {
+    clearTimeout(timer);
+  }
+}

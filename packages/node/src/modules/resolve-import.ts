@@ -1,0 +1,54 @@
+import { statSync } from 'node:fs';
+import { dirname, isAbsolute, resolve, sep } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { resolve as resolveLikeNode } from 'import-meta-resolve';
+
+/** One of the application's own files, which is the first candidate that exists, or a package, which Node loads once. */
+export type Target = { readonly candidates: readonly string[] } | { readonly load: () => Promise<object> };
+
+/** Serve a module that has no `kimberlite` package beside it, such as one mounted into a container. */
+const ownPackages: ReadonlyMap<string, () => Promise<object>> = new Map<string, () => Promise<object>>([
+  ['kimberlite/functions', () => import('@kimberlite/functions')],
+  ['kimberlite/machine', () => import('@kimberlite/machine')],
+  ['kimberlite/client', () => import('@kimberlite/client')],
+]);
+
+export const isTypeScript = (path: string): boolean => /\.[cm]?ts$/.test(path);
+export const isPath = (specifier: string): boolean => /^\.\.?(\/|$)/.test(specifier) || isAbsolute(specifier);
+
+export function isFile(path: string): boolean {
+  try {
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
+}
+
+/** As in TypeScript, `./a.js` and `./a` name `a.ts`, even if a compiled `a.js` lies beside it. */
+export function candidatesOf(specifier: string, importer: string): readonly string[] {
+  const path = resolve(dirname(importer), specifier);
+  if (/\.[cm]?js$/.test(path)) {
+    const both = [path, path.replace(/js$/, 'ts')];
+    return isTypeScript(importer) ? both.reverse() : both;
+  }
+  const endings = isTypeScript(importer) ? ['.ts', '.js'] : ['.js', '.ts'];
+  return [path, ...[path, `${path}${sep}index`].flatMap((stem) => endings.map((ending) => stem + ending))];
+}
+
+/** Throws if the specifier names a package that is not installed. */
+export function resolveImport(specifier: string, importer: string): Target {
+  if (isPath(specifier)) return { candidates: candidatesOf(specifier, importer) };
+  let url: string;
+  try {
+    url = resolveLikeNode(specifier, pathToFileURL(importer).href);
+  } catch (error) {
+    const load = ownPackages.get(specifier);
+    if (load === undefined) throw error;
+    return { load };
+  }
+  // A workspace package may export TypeScript, and `#name` may stand for one of the application's files.
+  const isOwn = specifier.startsWith('#') && !url.includes('/node_modules/');
+  if (url.startsWith('file:') && (isOwn || isTypeScript(url) || url.endsWith('.json')))
+    return { candidates: candidatesOf(fileURLToPath(url), importer) };
+  return { load: () => import(url) };
+}

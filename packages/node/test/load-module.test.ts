@@ -1,0 +1,98 @@
+import { mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { loadFunctions } from '../src/functions/load-functions.ts';
+import { loadModule } from '../src/modules/load-module.ts';
+
+function project(files: Record<string, string>): (name: string) => string {
+  const directory = realpathSync(mkdtempSync(join(tmpdir(), 'kimberlite module ')));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(directory, name)), { recursive: true });
+    writeFileSync(join(directory, name), text);
+  }
+  return (name) => join(directory, name);
+}
+
+it('loads TypeScript with its own imports and its packages, and writes nothing', async () => {
+  const at = project({
+    'package.json': '{ "imports": { "#rate": "./rate.ts" } }',
+    'app.ts': `#!/usr/bin/env node
+      import { createRequire } from 'node:module';
+      import { Shape, size } from './lib/index.js';
+      import { Only } from './missing-types';
+      import data from './data.json' with { type: 'json' };
+      import old from './old.cjs';
+      import rate from "#rate";
+      import esm, { named } from 'esm-only';
+      import cjs from 'cjs-only';
+      export * from './lib';
+      const require = createRequire(import.meta.url);
+      enum Level { Low, High }
+      const { late } = await import('./late.ts');
+      export const base = 5;
+      export default [size() as Shape<Only>, data.n, old, rate, esm, named, cjs.n, require('cjs-only').n, Level.High, late, 'import.meta'];`,
+    'lib/index.ts': `import { base } from '../app'; export type Shape<T> = T; export const size = (): number => base;`,
+    'rate.ts': 'export default 3 satisfies number;',
+    'late.ts': 'export const late = await Promise.resolve(9);',
+    'data.json': '\uFEFF{ "n": 1 }',
+    'old.cjs': `module.exports = require('./older');`,
+    'older.js': 'module.exports = 2;',
+    'node_modules/esm-only/package.json': '{ "type": "module", "exports": { "import": "./main.js" } }',
+    'node_modules/esm-only/main.js': 'export default 6; export const named = 7;',
+    'node_modules/cjs-only/package.json': '{}',
+    'node_modules/cjs-only/index.js': 'exports.n = 8;',
+  });
+  const before = readdirSync(at('.'), { recursive: true });
+  const { exports } = await loadModule(at('app.ts'));
+  expect(exports['default']).toEqual([5, 1, 2, 3, 6, 7, 8, 8, 1, 9, 'import.meta']);
+  expect(exports['size']).toBeTypeOf('function');
+  expect(readdirSync(at('.'), { recursive: true })).toEqual(before);
+});
+
+it('reloads imports, and hashes their text but not their place or line ends', async () => {
+  const files = { 'app.ts': `export { n } from './n.ts';\n`, 'n.ts': 'export const n = 1;\n' };
+  const at = project(files);
+  const first = await loadModule(at('app.ts'));
+  const elsewhere = project({ ...files, 'n.ts': 'export const n = 1;\r\n' });
+  expect((await loadModule(elsewhere('app.ts'))).hash).toBe(first.hash);
+  writeFileSync(at('n.ts'), 'export const n = 2;\n');
+  const second = await loadModule(at('app.ts'));
+  expect([first.exports['n'], second.exports['n']]).toEqual([1, 2]);
+  expect(second.hash).not.toBe(first.hash);
+  expect(second.files).toEqual([at('app.ts'), at('n.ts')]);
+});
+
+it('keeps the file and line in stacks and in the site of a function', async () => {
+  const at = project({
+    'app.ts': `import {
+        defineFunctions, query, z,
+      } from 'kimberlite/functions';
+      interface Unused {
+        n: number;
+      }
+      export default defineFunctions({
+        where: query(z.object({}), () =>
+          new Error().stack),
+      });`,
+  });
+  const { where } = (await loadFunctions(at('app.ts'))).functions;
+  expect(where?.site).toContain(`${at('app.ts')}:8:`);
+  expect(where?.handler(null as never, null as never)).toContain(`${at('app.ts')}:9:`);
+});
+
+it.each([
+  ['\nconst a = ;', /Unexpected token \(.*part\.ts:2\)$/],
+  ['\nlet a; let a;', /already been declared \(.*part\.ts:2\)$/],
+  ['\n\nthrow new Error("no");', /no \(.*part\.ts:3\)$/],
+  ['import "./gone.ts";', /part\.ts imports "\.\/gone\.ts", which does not exist$/],
+  ['import "not-installed";', /Cannot find package 'not-installed'/],
+  ['', /does not export functions/],
+])('explains what is wrong with %j, and names the files to watch', async (part, message) => {
+  const at = project({ 'app.ts': `import './part.ts';`, 'part.ts': part });
+  await expect(loadFunctions(at('app.ts'))).rejects.toMatchObject({
+    message: expect.stringMatching(message),
+    files: expect.arrayContaining([at('app.ts'), at('part.ts')]),
+  });
+});
