@@ -47,7 +47,7 @@ export interface Mutation<Input = unknown, Returned = unknown, Role = MutationRo
   readonly kind: 'mutation';
   /** The lowest role that may call it. */
   readonly role: Role;
-  /** Exists only as a type, from which clients derive theirs. @internal */
+  /** Exists only as a type, from which clients derive theirs. */
   readonly types?: Types<Input, Returned>;
 }
 
@@ -57,14 +57,17 @@ export interface Query<Input = unknown, Returned = unknown> extends Definition<Q
   readonly kind: 'query';
   /** The lowest role that may call it. */
   readonly role: QueryRole;
-  /** Exists only as a type, from which clients derive theirs. @internal */
+  /** Exists only as a type, from which clients derive theirs. */
   readonly types?: Types<Input, Returned>;
 }
 
-/** A function's input, result and rejections. @internal */
+/** A function's input, result and rejections. */
 export interface Types<Input, Returned> {
+  /** What a caller passes. */
   readonly input: Input;
+  /** What the handler returns, apart from rejections. */
   readonly result: Exclude<Returned, Rejection>;
+  /** The rejections that the handler returns. */
   readonly rejection: Extract<Returned, Rejection>;
 }
 

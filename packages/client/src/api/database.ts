@@ -10,6 +10,7 @@ import { internals } from '../calls/internals.ts';
 import { answerOf, levelOf, withBigints } from '../calls/read-results.ts';
 import { replyShare, returnsFrom } from '../calls/reply-share.ts';
 import type { RowMapping } from '../calls/row-mapping.ts';
+import { retryableWithKey } from '../calls/retryable.ts';
 import { execSchemaCommand } from '../calls/schema-commands.ts';
 import type { CreateOptions, DropOptions, SchemaResult } from '../calls/write-types.ts';
 import { type CallOptions, invalidOption, isSignal } from '../driver/call-options.ts';
@@ -244,15 +245,6 @@ export class Database implements Executor {
 const beginMs = 30_000;
 /** The same for a query that later writes wait for: half of their default timeout. */
 const barrierMs = 15_000;
-
-/** An idempotency key makes a write with an unknown outcome retryable, unless a retry would fail in the same way. */
-export function retryableWithKey(result: CallResult): CallResult {
-  if (result.type !== 'failure' || result.failure.outcome !== 'unknown') return result;
-  const { code } = result.failure;
-  if (code === 'Closed' || code === 'Aborted' || code === 'ProtocolError') return result;
-  if (code === 'Unauthenticated' || code === 'PermissionDenied') return result;
-  return { type: 'failure', failure: { ...result.failure, retryable: true } };
-}
 
 const isList = (value: CommandInput | readonly CommandInput[]): value is readonly CommandInput[] =>
   Array.isArray(value);

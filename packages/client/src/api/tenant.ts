@@ -4,9 +4,13 @@ import type { ReadOptions, TransactionResult, WriteOptions, WriteResult } from '
 import type { Executor } from '../calls/executor.ts';
 import { type Internals, internals } from '../calls/internals.ts';
 import { execSchemaCommand } from '../calls/schema-commands.ts';
-import type { CancelResult, ScheduleResult, Timing } from '../calls/timer-types.ts';
+import type { CallTiming, CancelResult, ScheduleResult, Timing } from '../calls/timer-types.ts';
 import type { Known, RowInput, WhereInput } from '../calls/typed-rows.ts';
 import type { CreateOptions, DropOptions, SchemaResult, WithReturned } from '../calls/write-types.ts';
+import { createApi } from '../functions/api.ts';
+import { type FunctionCalls, functionCalls } from '../functions/function-calls.ts';
+import type { AnyFunctions, FunctionsApi } from '../functions/function-types.ts';
+import { scheduleCall } from '../functions/schedule-call.ts';
 import type { ColumnDefinition, TableDefinition } from '../schema/define-table.ts';
 import type { TypedTable } from '../schema/typed-table.ts';
 import type { Subscription, Watch, WatchOptions } from '../watch/watch.ts';
@@ -201,6 +205,19 @@ export class Tenant {
   }
 
   /**
+   * Returns the application's functions, as the nodes' module defines them. Import only the module's type, so that its code
+   * stays out of a browser bundle.
+   * @example
+   * import type app from './app.js';
+   * const api = shop.functions<typeof app>();
+   * const ordered = await api.order({ sku: 'tea' });
+   * if (!ordered.ok) console.log(ordered.error);
+   */
+  functions<App extends object = AnyFunctions>(): FunctionsApi<App> {
+    return createApi(this.functionCalls());
+  }
+
+  /**
    * Acquires a named lock, waiting up to `timeoutMs` (30,000 ms by default). The lock renews itself until it is
    * released or lost. Only its fencing token guarantees exclusion; see {@link Lock}.
    * @throws `Timeout` if the lock is not acquired in time.
@@ -252,21 +269,47 @@ export class Tenant {
    * @example
    * await clinic.schedule('discharge:1', { afterMs: 60_000 }, (tx) => tx.table('patients').delete({ id: 1 }));
    */
-  async schedule(
+  schedule(
     timer: string,
     timing: Timing,
     build: (tx: TransactionBuilder) => unknown,
     options?: WriteOptions,
+  ): Promise<ScheduleResult>;
+  /**
+   * Stores a timer that calls a mutation once per due time. It needs a token with the `admin` role.
+   * @throws `InvalidCommand` if the module has no such mutation, or the input or the cron schedule is invalid.
+   * @example
+   * await shop.schedule('report', { cron: '0 3 * * *', timeZone: 'Europe/Berlin' }, 'report', { days: 1 });
+   */
+  schedule(
+    timer: string,
+    timing: CallTiming,
+    mutation: string,
+    input?: unknown,
+    options?: WriteOptions,
+  ): Promise<ScheduleResult>;
+  async schedule(
+    timer: string,
+    timing: CallTiming,
+    work: string | ((tx: TransactionBuilder) => unknown),
+    given?: unknown,
+    options?: WriteOptions,
   ): Promise<ScheduleResult> {
+    if (typeof work === 'string')
+      return scheduleCall(this.functionCalls(), { timer, timing, name: work, input: given }, options);
     return this.run(
-      scheduleCommand((table) => targetOf(this.database, this.tenantId, table), timer, timing, build),
-      options,
+      scheduleCommand((table) => targetOf(this.database, this.tenantId, table), timer, timing, work),
+      given as WriteOptions | undefined,
     );
   }
 
   /** Removes a timer and its last outcome. Once this has succeeded, the timer does not run again. */
   cancel(timer: string, options?: WriteOptions): Promise<CancelResult> {
     return this.run({ type: 'Cancel', timer }, options);
+  }
+
+  private functionCalls(): FunctionCalls {
+    return functionCalls((internals.get(this.database) as Internals).driver, this.tenantId);
   }
 
   /** Executes a command for this tenant, and adds the members of its result to the reply. */

@@ -12,6 +12,17 @@ export interface Timing {
   readonly ifNotExists?: boolean;
 }
 
+/** When a timer calls its mutation: as for any timer, or on a cron schedule. */
+export interface CallTiming extends Timing {
+  /** A schedule such as `'0 3 * * MON'`, in place of `at`, `afterMs` and `everyMs`. A sixth field in front gives seconds. */
+  readonly cron?: string;
+  /**
+   * The IANA time zone of `cron`, such as `'Europe/Berlin'`.
+   * @default 'UTC'
+   */
+  readonly timeZone?: string;
+}
+
 /** The result of `Tenant.schedule`. */
 export interface ScheduleResult extends WriteResult {
   /** When the timer is next due, in microseconds since 1970. */

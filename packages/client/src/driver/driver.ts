@@ -7,7 +7,7 @@ import {
 } from '@kimberlite/wire/client';
 import type { Access } from '../access/access.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
-import type { ClientTiming } from '../session/limits.ts';
+import { type ClientTiming, defaultTiming } from '../session/limits.ts';
 import { NumberMap } from '../session/number-map.ts';
 import { StallDetector } from '../session/process-stall.ts';
 import type {
@@ -146,6 +146,11 @@ export class Driver {
     });
   }
 
+  /** The timeout of a call that sets none. */
+  get callTimeoutMs(): number {
+    return this.timing.callTimeoutMs ?? defaultTiming.callTimeoutMs;
+  }
+
   /** Whether calls may be encoded in compact form. */
   get acceptsCompact(): boolean {
     return this.session.acceptsCompact();
@@ -175,6 +180,20 @@ export class Driver {
     returnsFrom?: string,
   ): Promise<CallResult> {
     return this.call({ type: 'command', call: this.nextCall++, packed, replyShare, returnsFrom, timeoutMs }, signal);
+  }
+
+  /** Queues a command that keeps its place and its timeout until `decision` resolves, with a query to send instead or undefined. */
+  undecided(
+    packed: Uint8Array,
+    { signal, timeoutMs }: CallOptions,
+    decision: Promise<Uint8Array | undefined>,
+  ): Promise<CallResult> {
+    const call = this.nextCall++;
+    void decision.then((query) => {
+      this.input({ type: 'decide', call, query });
+      this.scheduleFlush();
+    });
+    return this.call({ type: 'command', call, packed, timeoutMs, isUndecided: true }, signal);
   }
 
   /** With `isBarrier`, later commands wait for the answer. */

@@ -49,6 +49,7 @@ export class CallQueue {
       const call = this.items[at];
       if (call === undefined || call.type === 'query') break;
       if (!waits(call)) continue;
+      if (call.isUndecided && calls.length > 0) break;
       bytes += call.packed.length;
       compactBytes += compactItemBytesMax(call.packed);
       hasCompact ||= isCompact(call.packed);

@@ -6,8 +6,10 @@ import type { CallId, Level } from './session-types.ts';
 /** One call of the SDK: a command or a query, until it is settled. */
 export interface Call {
   readonly id: CallId;
-  readonly type: 'command' | 'query';
-  readonly packed: Uint8Array;
+  type: 'command' | 'query';
+  packed: Uint8Array;
+  /** It may yet become a query. Until that is decided, it holds its place in the queue and is not sent. */
+  isUndecided: boolean;
   readonly level: Level;
   readonly deadlineMs: number;
   /** No later command is sent until this call is answered. */

@@ -46,6 +46,7 @@ function findFeature(call: Call, problem: CallFailure, nodeVersion: number): Mis
     const feature = schemaFeature(sent, problem);
     return feature ? needsVersion(`${problem.message}; ${feature}`, 2) : null;
   }
+  if (Array.isArray(sent)) return nodeVersion < 3 ? needsVersion('a function', 3) : null;
   const command = (call.type === 'query' ? { type: 'Query', query: sent } : sent) as ClientCommand;
   const found = sent?.type === 'Ask' ? needsVersion('a state machine', 2) : newestFeature(command);
   // A primary that has the feature explains that other nodes lack it, but release 0.2.0 does not name a release.

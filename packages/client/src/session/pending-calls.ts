@@ -52,6 +52,7 @@ export class PendingCalls {
       id,
       type,
       packed,
+      isUndecided: input.type === 'command' && input.isUndecided === true,
       level,
       deadlineMs,
       isBarrier,
@@ -66,6 +67,18 @@ export class PendingCalls {
     this.nextDeadlineMs = Math.min(this.nextDeadlineMs, call.deadlineMs);
     this.count(call, 1);
     this.queue.push(call);
+  }
+
+  /** Releases an undecided command. With `query`, it becomes that linearizable query. */
+  decide(id: CallId, query: Uint8Array | undefined): void {
+    const call = this.live.get(id);
+    if (call?.isUndecided !== true) return;
+    call.isUndecided = false;
+    if (query === undefined) return;
+    this.bytes += query.length - call.packed.length;
+    call.type = 'query';
+    call.packed = query;
+    this.count(call, 1);
   }
 
   private count(call: Call, by: number): void {

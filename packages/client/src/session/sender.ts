@@ -94,7 +94,7 @@ export class Sender {
     if (this.links.active?.outdatedMs !== undefined) return;
     const { queue } = this.calls;
     for (let call = queue.peek(); call !== undefined; call = queue.peek()) {
-      if (call.type === 'command' && this.flight.isHeldBack()) break;
+      if (call.isUndecided || (call.type === 'command' && this.flight.isHeldBack())) break;
       if (call.level.type === 'linearizable' && this.flight.awaitsLarge()) break;
       const went = call.type === 'query' ? this.issueQuery(call, nowMs) : this.issueRequest(nowMs);
       if (!went) break;

@@ -53,7 +53,11 @@ export type SessionInput =
       /** Identifies the table whose rows it returns. The session then scales `replyShare` by that table's results. */
       readonly returnsFrom?: string | undefined;
       readonly timeoutMs?: number | undefined;
+      /** Holds back this call and all later ones until `decide`. Without a primary, weak reads still overtake them. */
+      readonly isUndecided?: boolean;
     }
+  /** Releases an undecided command, or replaces it with a linearizable query that is no longer. Follow it with `flush`. */
+  | { readonly type: 'decide'; readonly call: CallId; readonly query?: Uint8Array | undefined }
   /** A query, packed by `encodeQuery`, or by `encodeShapedQuery` or `encodeCompactGet` if the session accepts that. */
   | {
       readonly type: 'query';

@@ -77,6 +77,8 @@ class Session implements ClientSession {
       case 'query':
         state.version.noteCall();
         return state.calls.take(input, nowMs + (input.timeoutMs ?? state.timing.callTimeoutMs));
+      case 'decide':
+        return state.calls.decide(input.call, input.query);
       case 'abort':
         return giveUp(state, input.call, 'Aborted', 'The caller aborted the call.');
       case 'flush':

@@ -15,7 +15,7 @@ export { forwardingVersion, replicaUrl } from './client-url.ts';
 export { clusterHealth } from './cluster-health.ts';
 export { encodeCompactCommand, encodeCompactGet } from '../compact/encode-calls.ts';
 export { keyQuery } from '../compact/key-query.ts';
-export { machineCallEncoder } from '../compact/machine-calls.ts';
+export { invokeEncoder, machineCallEncoder } from '../compact/machine-calls.ts';
 export { encodeShapedCommand, encodeShapedQuery } from '../compact/shaped-calls.ts';
 export { isCompact } from '../compact/shapes.ts';
 export {

@@ -9,17 +9,16 @@ const textHeaderBytes = 5;
 /** Characters of input up to which the slab is faster than msgpackr, which encodes long texts natively. */
 const shortLengthMax = 256;
 
-/**
- * Returns an encoder for one caller's calls of a machine's command: MessagePack of `{ type: 'Call', name, input, caller }`.
- * Everything but the input is encoded once.
- */
-export function machineCallEncoder(name: string, caller: string): (inputJson: string) => Uint8Array {
-  const before = pack(['type', 'Call', 'name', name, 'input']).slice();
+type InputEncoder = (inputJson: string) => Uint8Array;
+
+/** Returns an encoder of the MessagePack of `{ type, name, input, [member]: value }`. Everything but the input is encoded once. */
+function inputEncoder(type: string, name: string, member: string, value: string | number): InputEncoder {
+  const before = pack(['type', type, 'name', name, 'input']).slice();
   // The list's header becomes that of a map with four members.
   before[0] = 0x84;
-  const after = pack(['caller', caller]).slice(1);
+  const after = pack([member, value]).slice(1);
   return (inputJson) => {
-    if (inputJson.length > shortLengthMax) return pack({ type: 'Call', name, input: inputJson, caller });
+    if (inputJson.length > shortLengthMax) return pack({ type, name, input: inputJson, [member]: value });
     writer.begin(before.length + textHeaderBytes + 3 * inputJson.length + after.length);
     writer.raw(before);
     writer.u8(text32);
@@ -28,3 +27,11 @@ export function machineCallEncoder(name: string, caller: string): (inputJson: st
     return writer.finish();
   };
 }
+
+/** Returns an encoder for one caller's calls of a machine's command. */
+export const machineCallEncoder = (name: string, caller: string): InputEncoder =>
+  inputEncoder('Call', name, 'caller', caller);
+
+/** Returns an encoder for calls of a tenant's mutation that have no idempotency key. */
+export const invokeEncoder = (name: string, tenantId: number): InputEncoder =>
+  inputEncoder('Invoke', name, 'tenantId', tenantId);

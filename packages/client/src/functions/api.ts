@@ -1,0 +1,27 @@
+import type { FunctionCalls, FunctionOptions } from './function-calls.ts';
+import type { FunctionsApi } from './function-types.ts';
+import { encodeInput, finishCall } from './results.ts';
+
+/** Promises, `JSON.stringify` and UI frameworks probe objects for members that no function may be named after. */
+const isFunctionName = (name: string): boolean => /^[A-Za-z]/.test(name) && name !== 'then' && name !== 'toJSON';
+
+/** The member of the API for one function. */
+function memberOf(calls: FunctionCalls, name: string): unknown {
+  const call = (input?: unknown, options?: FunctionOptions): Promise<unknown> => {
+    try {
+      return calls.call(name, encodeInput(input), options, finishCall);
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  };
+  return call;
+}
+
+/** Returns an object with a member for any function name, because the client has only the module's type. */
+export function createApi<App>(calls: FunctionCalls): FunctionsApi<App> {
+  const members: Record<string | symbol, unknown> = {};
+  const get = (_: object, name: string | symbol): unknown =>
+    members[name] ??
+    (typeof name === 'string' && isFunctionName(name) ? (members[name] = memberOf(calls, name)) : undefined);
+  return new Proxy(members, { get }) as FunctionsApi<App>;
+}

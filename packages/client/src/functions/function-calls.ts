@@ -1,0 +1,170 @@
+import { backoffMs, isNatural, isWellFormed, utf8Length } from '@kimberlite/base';
+import { idempotencyIdBytesMax, isName } from '@kimberlite/kernel';
+import { encodeQueryCall, invokeEncoder, pack } from '@kimberlite/wire/client';
+import type { ReadOptions, WriteOptions } from '../calls/call-types.ts';
+import { levelOf } from '../calls/read-results.ts';
+import { retryableWithKey } from '../calls/retryable.ts';
+import { type CallOptions, invalidOption } from '../driver/call-options.ts';
+import type { Driver } from '../driver/driver.ts';
+import { type CallFailure, failure, KimberliteError } from '../session/failure.ts';
+import type { CallResult } from '../session/session-types.ts';
+import { sleep } from '../transport/timers.ts';
+
+export type FunctionOptions = ReadOptions & WriteOptions;
+
+/** Converts the end of a call. `isQuery` tells as what it was sent. */
+export type Finish<T> = (result: CallResult, isQuery: boolean) => T;
+
+const optionNames = ['idempotencyKey', 'consistency', 'timeoutMs', 'signal'];
+/** Names whose encoders a client keeps. The bound matters only if names come from untrusted input. */
+const encodersMax = 256;
+/** The same for tenants, of which a cluster has at most this many. */
+const tenantsMax = 10_000;
+/** The longest pause before a call is sent again. The first repetition does not wait. */
+const pauseMsMax = 100;
+
+const invalid = (message: string): KimberliteError => new KimberliteError(invalidOption(message));
+
+/** An ignored `idempotencyId` would let a retry commit twice. */
+function checkOptions(options: FunctionOptions): void {
+  if (typeof options !== 'object' || options === null) throw invalid('options: must be an object');
+  for (const name in options) {
+    if (!optionNames.includes(name))
+      throw invalid(`${name}: is not an option; valid options are ${optionNames.join(', ')}`);
+  }
+  const { idempotencyKey: key, consistency } = options;
+  if (key === undefined) return;
+  if (consistency !== undefined)
+    throw invalid('consistency: is for queries, and idempotencyKey for mutations; pass only one');
+  if (typeof key !== 'string' || key === '' || !isWellFormed(key) || utf8Length(key) > idempotencyIdBytesMax)
+    throw invalid(`idempotencyKey: must be well-formed text of 1 to ${idempotencyIdBytesMax} bytes`);
+}
+
+/** Such a call changed nothing, and its next run is likely to succeed. */
+const mustRepeat = ({ code, details }: CallFailure): boolean =>
+  code === 'Conflict' || (code === 'QuotaExceeded' && details?.['scope'] === 'batch');
+
+/** Sends one client's calls to one tenant's functions. Inputs and results are encoded text here. */
+export class FunctionCalls {
+  readonly driver: Driver;
+  readonly tenantId: number;
+  /** Whether each known function is a query. */
+  private readonly kinds = new Map<string, boolean>([['_schedule', false]]);
+  private learning: Promise<void> | null = null;
+  private readonly encoders = new Map<string, (input: string) => Uint8Array>();
+
+  constructor(driver: Driver, tenantId: number) {
+    this.driver = driver;
+    this.tenantId = tenantId;
+  }
+
+  /**
+   * Throws at once for an invalid argument. It is not an async function, which would add a suspended frame to every
+   * pending call.
+   */
+  call<T>(name: string, input: string, options: FunctionOptions | undefined, finish: Finish<T>): Promise<T> {
+    if (options !== undefined) checkOptions(options);
+    const given = options ?? {};
+    const untilMs = performance.now() + (given.timeoutMs ?? this.driver.callTimeoutMs);
+    // Options of only one kind settle the matter, so a weak read does not wait for the primary to name the kinds.
+    let isQuery = given.consistency !== undefined || (given.idempotencyKey === undefined && this.kinds.get(name));
+    const end = (result: CallResult): T => {
+      if (result.type !== 'failure') return finish(result, isQuery === true);
+      if (result.failure.code === 'FunctionNotFound' && name !== '_schedule') this.kinds.delete(name);
+      return finish(given.idempotencyKey === undefined ? result : retryableWithKey(result), isQuery === true);
+    };
+    const settle = (result: CallResult): T | Promise<T> => {
+      if (result.type !== 'failure' || !mustRepeat(result.failure)) return end(result);
+      const again = (timeoutMs: number): Promise<CallResult> =>
+        this.send(name, input, isQuery === true, { ...given, timeoutMs });
+      return repeat(again, result.failure, untilMs, given).then(end);
+    };
+    if (isQuery !== undefined) return this.send(name, input, isQuery, given).then(settle);
+    const packed = this.encoderOf(name)(input);
+    const decision = this.learnKinds().then(() => {
+      // A name that is still unknown is sent as a mutation, and the primary says what is wrong with it.
+      isQuery = this.kinds.get(name) === true;
+      return isQuery ? this.queryBody(name, input) : undefined;
+    });
+    return this.driver.undecided(packed, given, decision).then(settle);
+  }
+
+  /** The body of a query, or of a watch that follows it. */
+  queryBody(name: string | null, input: string): Uint8Array {
+    return encodeQueryCall({ tenantId: this.tenantId, name, input });
+  }
+
+  private send(name: string, input: string, isQuery: boolean, options: FunctionOptions): Promise<CallResult> {
+    const { driver, tenantId } = this;
+    const { idempotencyKey: idempotencyId, consistency } = options;
+    const encode = this.encoderOf(name);
+    if (isQuery) return driver.query(this.queryBody(name, input), levelOf(consistency), options);
+    const packed =
+      idempotencyId === undefined ? encode(input) : pack({ type: 'Invoke', tenantId, name, input, idempotencyId });
+    return driver.command(packed, options);
+  }
+
+  private encoderOf(name: string): (input: string) => Uint8Array {
+    let encoder = this.encoders.get(name);
+    if (encoder === undefined) {
+      if (!isNatural(this.tenantId) || this.tenantId === 0) {
+        throw new KimberliteError({
+          ...invalidOption('tenantId: must be a positive integer'),
+          code: 'InvalidTenantId',
+        });
+      }
+      if (!isName(name)) throw invalid('name: is not a valid name for a function');
+      encoder = invokeEncoder(name, this.tenantId);
+      if (this.encoders.size < encodersMax) this.encoders.set(name, encoder);
+    }
+    return encoder;
+  }
+
+  /** Never rejects: the calls that wait meet the same problem themselves. They also have the timeouts. */
+  private learnKinds(): Promise<void> {
+    this.learning ??= this.driver
+      .query(this.queryBody(null, ''), levelOf(), { timeoutMs: Number.POSITIVE_INFINITY })
+      .then((result) => {
+        if (result.type !== 'answer') return;
+        const kinds = Object.entries(JSON.parse(String(result.answer.rows[0]?.['json'])));
+        for (const [name, kind] of kinds) this.kinds.set(name, kind === 'query');
+      })
+      .catch(() => undefined)
+      .then(() => {
+        this.learning = null;
+      });
+    return this.learning;
+  }
+}
+
+async function repeat(
+  again: (timeoutMs: number) => Promise<CallResult>,
+  first: CallFailure,
+  untilMs: number,
+  { signal }: CallOptions,
+): Promise<CallResult> {
+  let last = first;
+  for (let repeats = 0; ; repeats++) {
+    const pauseMs = repeats === 0 ? 0 : Math.random() * backoffMs(1, repeats, { maxMs: pauseMsMax });
+    await sleep(Math.min(pauseMs, untilMs - performance.now()), signal);
+    const leftMs = untilMs - performance.now();
+    if (leftMs <= 0) {
+      const text = `The call timed out after ${repeats + 1} attempts; the last ended with: ${last.message}.`;
+      return { type: 'failure', failure: failure('Timeout', 'not-applied', text) };
+    }
+    const result = await again(leftMs);
+    if (result.type !== 'failure' || !mustRepeat(result.failure)) return result;
+    last = result.failure;
+  }
+}
+
+const callsByClient = new WeakMap<Driver, Map<number, FunctionCalls>>();
+
+/** Handles of one client and tenant share what they know of the module. */
+export function functionCalls(driver: Driver, tenantId: number): FunctionCalls {
+  let byTenant = callsByClient.get(driver);
+  if (byTenant === undefined) callsByClient.set(driver, (byTenant = new Map()));
+  const calls = byTenant.get(tenantId) ?? new FunctionCalls(driver, tenantId);
+  if (byTenant.size < tenantsMax) byTenant.set(tenantId, calls);
+  return calls;
+}

@@ -1,0 +1,88 @@
+import type { ReadOptions, WriteOptions } from '../calls/call-types.ts';
+
+// The types of a client follow from the `kind`, `role` and `types` of each definition, so the SDK does not import their package.
+
+/** What a client's types need of a function's definition. */
+export interface FunctionTypes {
+  /** What a caller passes. */
+  readonly input: unknown;
+  /** What the handler returns, apart from rejections. */
+  readonly result: unknown;
+  /** The rejections that the handler returns. */
+  readonly rejection: unknown;
+}
+
+/** The module of a client that was given no type. Any name may be called with any input. */
+export type AnyFunctions = Readonly<Record<string, unknown>>;
+
+/** A mutation that has committed. */
+export interface MutationCommitted<Result> {
+  /** Tells a result from a rejection. */
+  readonly ok: true;
+  /** What the handler returned. */
+  readonly result: Result;
+  /** The call's sequence number in the cluster. A query with `{ atLeast: position }` sees its writes. */
+  readonly position: number;
+  /** The cluster's time for the call, in microseconds since 1970. */
+  readonly timestamp: number;
+}
+
+/** A mutation whose handler returned `reject(…)`. It changed nothing. */
+export interface MutationRejected<Code = string, Details = unknown> {
+  /** Tells a rejection from a result. */
+  readonly ok: false;
+  /** The code that the handler passed to `reject`. */
+  readonly error: Code;
+  /** The details that the handler passed to `reject`. */
+  readonly details: Details;
+  /** The call's sequence number in the cluster. */
+  readonly position: number;
+}
+
+/** How a mutation ended. Check `ok` first; `error` then narrows `details`. */
+export type MutationOutcome<Result = unknown, Rejection = { readonly code: string; readonly details: unknown }> =
+  | MutationCommitted<Result>
+  | (Rejection extends { readonly code: infer Code; readonly details: infer Details }
+      ? MutationRejected<Code, Details>
+      : never);
+
+/** The arguments of a call. The input may be omitted if its schema accepts `undefined` or `{}`. */
+export type CallArguments<Input, Options> = undefined extends Input
+  ? [input?: Input, options?: Options]
+  : Record<never, never> extends Input
+    ? [input?: Input, options?: Options]
+    : [input: Input, options?: Options];
+
+/**
+ * Calls a mutation, which commits exactly once, also across a failover. Resolves with its result or its rejection.
+ * @throws {@link KimberliteError} with `InvalidCommand` if the input does not match the schema, `FunctionFailed` if the handler
+ * threw, or the error of a write that the tables rejected. None of these changes anything.
+ */
+export type MutationCall<T extends FunctionTypes> = (
+  ...args: CallArguments<T['input'], WriteOptions>
+) => Promise<MutationOutcome<T['result'], T['rejection']>>;
+
+/** A query function. */
+export interface QueryCall<T extends FunctionTypes> {
+  /**
+   * Runs the query, and resolves with what its handler returned. It is linearizable unless `consistency` says otherwise.
+   * @throws {@link KimberliteError} with `FunctionRejected` if the handler returned `reject(…)`. The error's `details` then has
+   * `code` and `details`.
+   */
+  (...args: CallArguments<T['input'], ReadOptions>): Promise<T['result']>;
+}
+
+/** A function of unknown kind. A mutation resolves with a {@link MutationOutcome}, and a query with its value. */
+export type UntypedCall = QueryCall<FunctionTypes> & ((input: unknown, options: WriteOptions) => Promise<unknown>);
+
+/** The functions of a module by name, without the mutations that only timers may call. */
+export type FunctionsApi<App> = {
+  readonly [Name in keyof App as App[Name] extends { readonly role: 'timer' } ? never : Name]: App[Name] extends {
+    readonly kind: infer Kind;
+    readonly types?: infer T extends FunctionTypes;
+  }
+    ? Kind extends 'query'
+      ? QueryCall<T>
+      : MutationCall<T>
+    : UntypedCall;
+};
