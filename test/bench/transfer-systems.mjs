@@ -8,7 +8,7 @@ import { createRequire } from 'node:module';
 import { createServer } from 'node:net';
 import { join, resolve } from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { pathToFileURL } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { ProcessCluster, waitFor } from '@kimberlite/drill';
 import { cpuSeconds } from '../e2e/fuzz/processes.mjs';
 
@@ -17,6 +17,8 @@ export const openingBalance = 1_000_000_000;
 
 export const kimberliteSystems = {
   increment: (options) => kimberlite(options, increment),
+  function: (options) =>
+    kimberlite(options, callFunction, { functions: fileURLToPath(new URL('transfer-functions.mjs', import.meta.url)) }),
   'read-write': (options) => kimberlite(options, readThenWrite),
 };
 export const otherSystems = { valkey, postgres, tigerbeetle };
@@ -53,6 +55,10 @@ function increment(bank, from, to) {
   });
 }
 
+async function callFunction(bank, from, to) {
+  assert.ok((await (bank.api ??= bank.functions()).transfer({ from, to })).ok);
+}
+
 async function readThenWrite(bank, from, to) {
   const read = (id) => bank.table('accounts').get({ id }, { select: ['balance', '$version'] });
   for (;;) {
@@ -69,10 +75,10 @@ async function readThenWrite(bank, from, to) {
   }
 }
 
-async function kimberlite({ checkout, directory, connections }, transfer) {
+async function kimberlite({ checkout, directory, connections }, transfer, settings = {}) {
   const { connect } = await import(pathToFileURL(join(checkout, 'packages/client/dist/index.js')).href);
   const bin = join(checkout, 'packages/cli/bin/kimberlite.js');
-  const cluster = await ProcessCluster.create({ bin, nodes: 3, directory });
+  const cluster = await ProcessCluster.create({ bin, nodes: 3, directory, settings });
   process.on('exit', () => cluster.close());
   cluster.startAll();
   await cluster.converged(patient.timeoutMs);

@@ -4,6 +4,7 @@
 //     [--warm-up 4] [--callers 1000] [--connections 10] [--skew 0] [--rate 0] [--directory DIR] [--json]
 //
 //   increment    Kimberlite: a transaction of two increments, the first guarded by the balance
+//   function     Kimberlite: a mutation that reads both accounts, checks the balance and updates both
 //   read-write   Kimberlite: two reads, then a transaction with `ifVersion`, repeated after a conflict
 //   valkey       A Lua script. Needs `valkey-server` and iovalkey.
 //   postgres     A PL/pgSQL function, on at most 64 connections. Needs `postgres`, `initdb`, `pg_basebackup` and pg.

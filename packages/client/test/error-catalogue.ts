@@ -24,6 +24,10 @@ export interface Provoked {
   readonly by: readonly CommandInput[] | { readonly query: Query };
 }
 
+/** What the primary logs for a call that has no result. */
+const ended = (failure: string, result: string) =>
+  ({ type: 'Transaction', tenantId: 1, failure, result }) as CommandInput;
+
 const insert = (row: Record<string, string | number | null>, more: object = {}): CommandInput => ({
   type: 'Insert',
   tenantId: 1,
@@ -32,7 +36,7 @@ const insert = (row: Record<string, string | number | null>, more: object = {}):
   ...more,
 });
 
-export const rejections: { readonly [Code in KernelErrorCode]: Provoked } = {
+export const rejections: { readonly [Code in Exclude<KernelErrorCode, ClientErrorCode>]: Provoked } = {
   TenantNotFound: {
     when: 'The tenant does not exist.',
     by: [{ type: 'CreateTable', tenantId: 2, table: 't', columns: { id: 'int' }, primaryKey: ['id'] }],
@@ -119,6 +123,30 @@ export const rejections: { readonly [Code in KernelErrorCode]: Provoked } = {
   PositionUnavailable: {
     when: 'The requested position is no longer retained, was lost in a restore, or is in the future.',
     by: { query: { tenantId: 1, table: 'patients', at: { position: 99 } } },
+  },
+  Conflict: {
+    when: 'What a transaction read has changed since. `transact` and mutations run again, and fail with it only at their timeout.',
+    by: [
+      {
+        type: 'Transaction',
+        tenantId: 1,
+        reads: [{ table: 'patients', key: { id: 1 }, version: 0 }],
+        result: '',
+        commands: [],
+      },
+    ],
+  },
+  FunctionRejected: {
+    when: 'A [function](../guides/functions.md#rejections-and-errors) returned `reject(…)`. For a mutation the SDK resolves with `ok: false` instead.',
+    by: [ended('FunctionRejected', '{"code":"SoldOut"}')],
+  },
+  FunctionFailed: {
+    when: "A handler threw, returned a promise or passed a [limit](limits.md#functions). The node's log has the source line.",
+    by: [ended('FunctionFailed', 'the function "order" failed and changed nothing: item is null')],
+  },
+  FunctionNotFound: {
+    when: 'The node has no module, or its module has no function of that name and kind.',
+    by: [ended('FunctionNotFound', 'this node has no functions; start every node with --functions')],
   },
   DuplicateIdempotencyId: {
     when: 'The idempotency key was used before, with another command.',

@@ -17,11 +17,15 @@ import {
   type MemberAddress,
   type ServerMessage,
 } from '@kimberlite/wire';
+import { mutation, z } from '@kimberlite/functions';
+import { FunctionRunner, vmSandbox, withFunctions } from '@kimberlite/functions/runtime';
 import { isCompact } from '@kimberlite/wire/client';
 import { type WebSocket, WebSocketServer } from 'ws';
 
 const codec = createCodec();
-const machine = createKernelStateMachine();
+const runner = new FunctionRunner({ sandbox: vmSandbox(), hasher: sha256Hasher });
+runner.load({ admit: mutation(z.object({ name: z.string() }), (_, { name }) => name) });
+const machine = withFunctions(createKernelStateMachine(), runner);
 /** The client id of the commands that a cluster issues itself. */
 const systemClient = '0'.repeat(32) as ClientId;
 
@@ -150,7 +154,9 @@ export class OneNodeServer {
       client,
       session,
       checksum: request.checksum,
-      body,
+      body: machine.weigh(this.state, request).needsExpansion
+        ? machine.expand(this.state, { op, timestamp, version: protocolVersion, requests: [request] })[0]
+        : body,
       version: protocolVersion,
     });
     this.state = state;

@@ -197,6 +197,22 @@ const transaction = of('Transaction', {
   ),
 });
 
+/** What the primary logs for a call, and the SDK for a transaction that reads. */
+const run = of('Transaction', {
+  tenantId,
+  reads: fc.array(
+    fc.oneof(
+      fc.record({ table, key: fc.constant({ id: 1 }), version: fc.nat(1), after: fc.nat(2) }),
+      fc.record({ table, key: fc.constant({ id: 1 }), digest: fc.nat(1) }),
+      fc.record({ query, digest: fc.nat(1) }),
+    ),
+    { maxLength: 1 },
+  ),
+  commands: fc.array(data.map(withoutId), { maxLength: 1 }),
+  result: fc.constant('a result or a reason'),
+  failure: fc.constantFrom(undefined, 'FunctionRejected', 'FunctionFailed', 'FunctionNotFound', 'PermissionDenied'),
+});
+
 const schema = fc.oneof(
   of('CreateTenant', {
     tenantId,
@@ -254,6 +270,7 @@ const rare = fc.oneof(
   of('DropTable', { tenantId, table, ifExists: mostly(undefined, [true], 3) }),
   of('DropIndex', { tenantId, index: fc.constantFrom('i', 'j', 'by_name', 'by_must') }),
   of('Checkpoint', {}),
+  of('Invoke', { tenantId, name: fc.constant('order'), input: fc.constantFrom('', '{}') }),
   of('Compact', {}),
   of('ClaimKey', { tenantId, idempotencyId: fc.constantFrom('k', 'l'), fingerprint: fc.constantFrom('a', 'b') }),
   of('RevokeTokens', { tokenId: fc.constantFrom('a', 'é', ''), expiresAt: fc.constantFrom(undefined, 5, 9_000) }),
@@ -279,6 +296,7 @@ export const rawCommand: fc.Arbitrary<unknown> = fc.oneof(
   { weight: 14, arbitrary: data },
   { weight: 6, arbitrary: transaction },
   { weight: 2, arbitrary: delivery },
+  { weight: 2, arbitrary: run },
   { weight: 3, arbitrary: schema },
   { weight: 2, arbitrary: query.map((q) => ({ type: 'Query', query: q })) },
   { weight: 1, arbitrary: rare },

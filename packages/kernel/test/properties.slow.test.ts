@@ -261,7 +261,8 @@ test('arbitrary commands reach every kind of command and every error, and none t
     { numRuns: 250, seed: 20261123 },
   );
   expect([...unlisted]).toEqual([]);
-  expect([...kinds].sort()).toEqual([...commandTypes].sort());
+  // An Invoke succeeds only as the Transaction that the primary logs for it.
+  expect([...kinds].sort()).toEqual(commandTypes.filter((type) => type !== 'Invoke').sort());
   const every: Record<KernelErrorCode, true> = {
     TenantNotFound: true,
     TenantAlreadyExists: true,
@@ -285,6 +286,11 @@ test('arbitrary commands reach every kind of command and every error, and none t
     QueryTooExpensive: true,
     PositionUnavailable: true,
     DuplicateIdempotencyId: true,
+    Conflict: true,
+    FunctionRejected: true,
+    FunctionFailed: true,
+    FunctionNotFound: true,
+    PermissionDenied: true,
     InvalidCommand: true,
     StateTransitionFailed: true,
   };

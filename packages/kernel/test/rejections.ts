@@ -109,7 +109,7 @@ const ofMessages = (command: CommandInput): Provoked => ({
   QuotaExceeded: [noRoom, { ...command, idempotencyId: 'once' } as CommandInput],
 });
 
-type NewerType = 'Increment' | 'Publish' | 'Send' | 'Schedule' | 'Cancel' | 'ClaimKey' | BulkCommand['type'];
+type NewerType = 'Increment' | 'Publish' | 'Send' | 'Schedule' | 'Cancel' | 'ClaimKey' | 'Invoke' | BulkCommand['type'];
 
 /** The commands that protocol version 1 also has. */
 export const rejections: { readonly [Type in Exclude<CommandType, NewerType>]: Provoked } = {
@@ -237,5 +237,15 @@ export const allRejections: { readonly [Type in CommandType]: Provoked } = {
   },
   ClaimKey: { TenantNotFound: [{ type: 'ClaimKey', tenantId: 9, idempotencyId: 'k', fingerprint: 'f' }] },
   Cancel: { TenantNotFound: [{ type: 'Cancel', tenantId: 9, timer: 'a' }] },
-  Transaction: { ...rejections.Transaction, NumericOverflow: [counted, transaction(increment(overflowing))] },
+  Invoke: { QuotaExceeded: [{ type: 'Invoke', tenantId: 1, name: 'order', input: '' }] },
+  Transaction: {
+    ...rejections.Transaction,
+    NumericOverflow: [counted, transaction(increment(overflowing))],
+    ...Object.fromEntries(
+      ['Conflict', 'FunctionRejected', 'FunctionFailed', 'FunctionNotFound', 'PermissionDenied'].map((failure) => [
+        failure,
+        [{ type: 'Transaction', tenantId: 1, result: 'why', failure }],
+      ]),
+    ),
+  },
 };

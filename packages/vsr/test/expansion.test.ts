@@ -1,0 +1,86 @@
+import { requestBodyBytesMax } from '@kimberlite/base';
+import { expect, test } from 'vitest';
+import { bodiesOf, byteMachine, bytesOf, textOf } from './byte-machine.ts';
+import { alone, register, request } from './replica-alone.ts';
+
+/** Clients 1 and 2 send calls, of groups 1 and 2. Clients 3 and 4 send plain requests of those groups. */
+const weigh = (_, { body }) => {
+  const client = Number(textOf(body)[0]);
+  return { group: 2 - (client % 2), work: 0, isBulk: false, needsExpansion: client < 3 };
+};
+
+/** An expansion adds the position of the state that it saw. The disk answers on `commit`. */
+function primary(more = {}, version = 3) {
+  const expand = (state, { requests }) => requests.map(({ body }) => bytesOf(`${textOf(body)}@${state.position}`));
+  const node = alone({ ...byteMachine, weigh, expand, ...more });
+  node.replica.versions.inForce = version;
+  const sessions = new Map([...'1234'].map((client) => [client, register(node, client)]));
+  const numbers = new Map();
+  node.holdWrites();
+  const next = (client) =>
+    request(client, sessions.get(client), numbers.set(client, (numbers.get(client) ?? 0) + 1).get(client));
+  return {
+    node,
+    send: (clients: string) => node.send({ type: 'client-requests', requests: [...clients].map(next) }),
+    resend: (client) => node.send({ type: 'client-requests', requests: [request(client, sessions.get(client), 1)] }),
+    commit: () => {
+      while (node.finishWrite());
+      return bodiesOf(node.replica.state);
+    },
+  };
+}
+
+test("a call waits for its group's ops in the pipeline, with its group but without other groups", () => {
+  const { send, commit } = primary();
+  for (const client of '3134') send(client);
+  expect(commit()).toEqual(['31', '41', '11@1', '32@1']);
+});
+
+test('only one expanded op is in the pipeline at a time', () => {
+  const { send, commit } = primary();
+  for (const client of '121') send(client);
+  expect(commit()).toEqual(['11@0', '21@1', '12@1']);
+});
+
+test('a resent call gets its outcome, although the log has another body', () => {
+  const { node, send, resend, commit } = primary();
+  send('1');
+  resend('1');
+  commit();
+  resend('1');
+  expect(commit()).toEqual(['11@0']);
+  expect(node.replies.slice(-2).map(({ type, body }) => `${type} ${textOf(body)}`)).toEqual(
+    Array(2).fill('outcome 1 11@0'),
+  );
+});
+
+test.each([
+  ['were not expanded', (_, { requests }) => [requests[0].body]],
+  [
+    'do not fit',
+    (_, { requests }) => requests.map(({ body }) => bytesOf(textOf(body).padEnd(requestBodyBytesMax * 0.6))),
+  ],
+])('requests that %s stay queued in order', (_, expand) => {
+  const { node, send, commit } = primary({
+    expand,
+    apply: (state, op) => byteMachine.apply(state, { ...op, body: op.body.subarray(0, 2) }),
+  });
+  const { head } = node.replica;
+  send('121');
+  expect(commit()).toEqual(['11', '21', '12']);
+  expect([node.replica.head - head, node.replica.intake.queuedCount]).toEqual([3, 0]);
+});
+
+test('a scheduled command waits for an empty pipeline, and shares its op with the calls', () => {
+  const due = (state) => (state.position === 1 ? { atUs: 0, body: bytesOf('due'), needsExpansion: () => true } : null);
+  const apply = (state, applied) => ({ ...byteMachine.apply(state, applied), dueChanged: true });
+  const { send, commit } = primary({ due, apply });
+  for (const client of '342') send(client);
+  expect(commit()).toEqual(['31', '41', 'due@2', '21@2']);
+});
+
+test('nothing is expanded before protocol version 3', () => {
+  const { send, commit } = primary({}, 2);
+  send('1');
+  expect(commit()).toEqual(['11']);
+});
