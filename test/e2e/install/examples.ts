@@ -11,6 +11,7 @@ import { startCluster, type TestCluster } from '../../support/cluster.ts';
 import { repository } from '../../support/files.ts';
 import { testAuction } from './auction.ts';
 import type { Project } from './project.ts';
+import { testShop } from './shop.ts';
 
 /** Lends the examples the libraries that a user would install, because the project has no access to a registry. */
 function linkLibraries(examples: string): void {
@@ -147,6 +148,7 @@ export function testExamples(project: Project): void {
     expect(tabs.flatMap(({ complaints }) => complaints).filter((line) => !isExpected(line))).toEqual([]);
   });
 
+  testShop(project, { origin: () => origin, files });
   testAuction(project, { origin: () => origin, files });
 }
 
