@@ -83,6 +83,11 @@ export class Expansion {
     return this.runner.sandbox.nowMs() - this.beganMs < msMax && fork.writtenBytes + this.resultBytes < startBytesMax;
   }
 
+  /** The first has longer, or the expiries before it could keep it waiting for as long as their backlog lasts. */
+  private hasTimeForTimer(fork: Fork): boolean {
+    return this.hasTime(fork, this.timerRuns.length === 0 ? startMsMax.call : startMsMax.timer);
+  }
+
   private runAll(fork: Fork, mayRunTimers: boolean): void {
     this.beganMs = this.runner.sandbox.nowMs();
     const tenants = new Set(this.requests.flatMap((request) => request?.runs.map((ran) => ran?.call.tenantId) ?? []));
@@ -94,7 +99,7 @@ export class Expansion {
       if (request !== null) this.runRequest(fork, request, tenants);
       else
         fork.fireTimers((due, recording) =>
-          mayRunTimers && this.hasTime(fork, startMsMax.timer) ? this.runTimer(due, recording) : undefined,
+          mayRunTimers && this.hasTimeForTimer(fork) ? this.runTimer(due, recording) : undefined,
         );
     }
   }

@@ -138,7 +138,8 @@ export class FunctionRunner {
     try {
       end = this.sandbox.run(work, startMs + handlerMsMax);
     } catch (error) {
-      // A stack overflow in the middle of a write can leave the fork unusable.
+      // A stack overflow in the middle of a write can leave the fork unusable. Without one, the error is a bug of the node.
+      if (this.running === null && this.finished.every(({ outcome }) => outcome !== 'failed')) throw error;
       [end, thrown] = ['done', error];
     }
     const ending = this.running === null ? null : this.terminated(this.running, end, thrown);
