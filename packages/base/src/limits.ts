@@ -66,6 +66,12 @@ export const watchesPerConnectionMax = 32_768;
 /** The protocol version from which one message reports the progress of many watches. */
 export const watchProgressVersion = 3;
 
+/**
+ * The pause after a live query or a live call has read for `tookMs`. All changes during a pause cost one read, and an expensive read
+ * is repeated less often.
+ */
+export const livePauseMs = (tookMs: number): number => Math.max(50, 3 * tookMs);
+
 /** Bytes of one reply: outcomes of a request, or rows of a query. */
 export const replyBytesMax = 2_097_152;
 

@@ -37,3 +37,8 @@ await api.order({ sku: 1 });
 await api.order({ sku: 'tea' }, { consistency: 'local' });
 // @ts-expect-error only mutations have a key
 await api.total({}, { idempotencyKey: 'k' });
+
+for await (const ids of api.byId.live('a')) expectTypeOf(ids).toEqualTypeOf<string[]>();
+expectTypeOf(api.total.live().getSnapshot().value).toEqualTypeOf<bigint | undefined>();
+// @ts-expect-error only queries can be followed
+api.order.live({ sku: 'tea' });

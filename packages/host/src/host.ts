@@ -191,6 +191,7 @@ export class Host<State> {
     else if (timer === 'scrub') this.scrub.due();
     else if (timer === 'watch') this.clients.watches.check();
     else if (timer === 'watch-drain') this.clients.watches.resumeDrained();
+    else if (timer === 'live-call') this.clients.watches.resumeCalls();
     else this.post({ type: 'timer', timer });
   }
 

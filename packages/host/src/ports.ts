@@ -37,9 +37,10 @@ export interface Clock {
 
 /**
  * The replica's timers and the host's own: `space` rechecks a full disk, `scrub` continues the scrub, `watch`
- * reviews all watches, and `watch-drain` resumes those that waited for their connection.
+ * reviews all watches, `watch-drain` resumes those that waited for their connection, and `live-call` ends the pauses of
+ * live calls.
  */
-export type HostTimer = TimerName | 'space' | 'scrub' | 'watch' | 'watch-drain';
+export type HostTimer = TimerName | 'space' | 'scrub' | 'watch' | 'watch-drain' | 'live-call';
 
 /** Calls the host's `timerFired(name)` once after the delay unless set again or cancelled. */
 export interface Timers {

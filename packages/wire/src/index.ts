@@ -17,7 +17,7 @@ export type { PeerHello } from './peer/peer-hello.ts';
 export type { WireError, WireErrorCode } from './wire-error.ts';
 export { decodeQueryAnswer, encodeQueryAnswer, type TypedAnswer } from './client/answers.ts';
 export * from './client/change-feed.ts';
-export { decodeChanges, encodeChangeFilter, type WatchedChange } from './client/changes.ts';
+export { decodeChanges, encodeCallResult, encodeChangeFilter, type WatchedChange } from './client/changes.ts';
 export {
   type AdmissionError,
   batchOverheadBytes,
@@ -41,6 +41,7 @@ export { parseJson, parseJsonOrLines, toBase64, toJson } from './encoding/json.t
 export { firstRoundedNumber, fitsDouble } from './encoding/json-numbers.ts';
 export { decodeOutcomes, encodeOutcomes } from './client/outcomes.ts';
 export { validate, validateChangeFilter, validateQuery } from '@kimberlite/kernel';
+export { changeDetector, conditionBytes } from './state-machine/kernel-change-feed.ts';
 export { createKernelStateMachine, type KernelStateMachine } from './state-machine/kernel-state-machine.ts';
 export type { AccessPolicy, Denial } from './access/access-policy.ts';
 export { clusterDenial, mayReceiveNotice } from './access/rules.ts';

@@ -1,5 +1,7 @@
+import type { LiveOptions } from '../live/live-types.ts';
 import type { FunctionCalls, FunctionOptions } from './function-calls.ts';
 import type { FunctionsApi } from './function-types.ts';
+import { liveCall } from './live-call.ts';
 import { encodeInput, finishCall } from './results.ts';
 
 /** Promises, `JSON.stringify` and UI frameworks probe objects for members that no function may be named after. */
@@ -14,6 +16,7 @@ function memberOf(calls: FunctionCalls, name: string): unknown {
       return Promise.reject(error);
     }
   };
+  call.live = (input?: unknown, options?: LiveOptions): unknown => liveCall(calls, name, encodeInput(input), options);
   return call;
 }
 

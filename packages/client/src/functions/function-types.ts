@@ -1,4 +1,6 @@
 import type { ReadOptions, WriteOptions } from '../calls/call-types.ts';
+import type { LiveOptions } from '../live/live-types.ts';
+import type { LiveCall } from './live-call.ts';
 
 // The types of a client follow from the `kind`, `role` and `types` of each definition, so the SDK does not import their package.
 
@@ -70,6 +72,12 @@ export interface QueryCall<T extends FunctionTypes> {
    * `code` and `details`.
    */
   (...args: CallArguments<T['input'], ReadOptions>): Promise<T['result']>;
+  /**
+   * Follows the query: yields its current result, and a new one whenever a change to something that it read alters the result.
+   * @example
+   * for await (const orders of api.myOrders.live()) render(orders);
+   */
+  live(...args: CallArguments<T['input'], LiveOptions>): LiveCall<T['result']>;
 }
 
 /** A function of unknown kind. A mutation resolves with a {@link MutationOutcome}, and a query with its value. */

@@ -1,15 +1,12 @@
-import { backoffMs } from '@kimberlite/base';
+import { livePauseMs } from '@kimberlite/base';
 import type { QueryResult } from '../calls/call-types.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { sleep } from '../transport/timers.ts';
 import { onAltered } from '../watch/watch.ts';
 import type { Changes, LiveQueryInput, LiveSource } from './live-types.ts';
+import { restarting } from './restarting.ts';
 import { fingerprint } from './stable-rows.ts';
 
-/** The shortest pause between two reads. All changes during a pause cost one read. */
-const pauseMsMin = 50;
-/** A pause lasts this many times as long as a read, so an expensive query or a busy replica gets fewer reads. */
-const pausePerRead = 3;
 /** Outlasts a node's time limit, so a query that is too slow fails with `QueryTooExpensive` and is not retried. */
 const readTimeoutMs = 90_000;
 /** Time after a read in which the watch must catch up with it. Otherwise a new watch skips the backlog. */
@@ -18,9 +15,6 @@ const catchUpMs = 1_000;
 const schemaCheckMs = 5_000;
 /** Between reads of a projection whose table the token may not watch. */
 const pollMs = 1_000;
-/** The first delay before a restart. It doubles up to `restartMsMax`, and resets after an attempt that lasted longer. */
-const restartMs = 50;
-const restartMsMax = 2_000;
 /** The `limit` of a query that has none. */
 const limitDefault = 1_000;
 
@@ -44,27 +38,8 @@ export async function follow<R, Query extends LiveQueryInput>(
   publish: (result: QueryResult<R>) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  for (let restarts = 0; !signal.aborted; restarts++) {
-    const startedMs = performance.now();
-    const attempt = new AbortController();
-    const abort = (): void => attempt.abort();
-    signal.addEventListener('abort', abort);
-    try {
-      await new Attempt(source, query, publish, attempt.signal).run();
-    } catch (error) {
-      if (!signal.aborted && !isTransient(error)) throw error;
-    } finally {
-      signal.removeEventListener('abort', abort);
-      abort();
-    }
-    if (performance.now() - startedMs > restartMsMax) restarts = 0;
-    await sleep(backoffMs(restartMs, restarts, { maxMs: restartMsMax }) * (0.5 + Math.random() / 2), signal);
-  }
+  await restarting((attempt) => new Attempt(source, query, publish, attempt).run(), signal);
 }
-
-const isTransient = (error: unknown): boolean =>
-  error instanceof KimberliteError &&
-  (error.retryable || error.code === 'Resync' || error.details['temporary'] === true);
 
 /** One first read and the watch that follows it. */
 class Attempt<R, Query extends LiveQueryInput> {
@@ -124,7 +99,7 @@ class Attempt<R, Query extends LiveQueryInput> {
     this.readMs = performance.now();
     const tookMs = this.readMs - startedMs;
     // The shorter of two reads counts, because a single slow one may only have waited for a failover.
-    this.nextReadMs = this.readMs + Math.max(pauseMsMin, pausePerRead * Math.min(tookMs, this.tookMs));
+    this.nextReadMs = this.readMs + livePauseMs(Math.min(tookMs, this.tookMs));
     this.tookMs = tookMs;
     if (!signal.aborted) this.publish(result);
   }

@@ -57,6 +57,7 @@ function findFeature(call: Call, problem: CallFailure, nodeVersion: number): Mis
 export function missingWatchFeature(body: Uint8Array, nodeVersion: number): MissingFeature | null {
   const unpacked = unpack(body);
   if (!unpacked.ok) return null;
+  if (Array.isArray(unpacked.value)) return nodeVersion < 3 ? needsVersion('a live call', 3) : null;
   const { topic, inbox, ...query } = unpacked.value as ChangeFilter;
   const found =
     (topic ?? inbox) ? needsVersion('a subscription', 2) : newestFeature({ type: 'Query', query } as ClientCommand);

@@ -100,6 +100,8 @@ function encodeReturned(returned: unknown): Ending {
 export class FunctionRunner {
   readonly sandbox: Sandbox;
   readonly hasher: Hasher;
+  /** The number of modules that have been loaded. */
+  loads = 0;
   private readonly observe: FunctionRunnerOptions['observe'];
   private functions: ReadonlyMap<string, Mutation | Query> | null = null;
   /** The runs that `observe` has yet to receive. */
@@ -118,6 +120,7 @@ export class FunctionRunner {
   /** Replaces the module for all later calls. `problemOfFunctions` must have accepted it. */
   load(functions: Functions): void {
     this.functions = new Map(Object.entries(functions));
+    this.loads += 1;
   }
 
   private readonly find = (name: string): Mutation | Query | undefined => this.functions?.get(name);

@@ -3,6 +3,7 @@ import type { KernelState } from '@kimberlite/kernel';
 import { type Present, systemClient } from '@kimberlite/vsr';
 import { encodeQueryAnswer, type KernelStateMachine, readQueryCall } from '@kimberlite/wire';
 import { Expansion } from './expansion.ts';
+import { liveCalls } from './live-call.ts';
 import { runQuery } from './run-query.ts';
 import type { FunctionRunner } from './runner.ts';
 
@@ -27,6 +28,7 @@ export function withFunctions(machine: KernelStateMachine, runner: FunctionRunne
 
   return {
     ...machine,
+    liveCalls: liveCalls(runner),
     expand: (state, op) => {
       const bodies = new Expansion(runner, machine, op).run(state, !wereRequestsPassedOver);
       wereRequestsPassedOver =

@@ -209,7 +209,7 @@ export class ClientIntake<State> {
         this.longQueries.noteCancelled(client, message.query);
         return this.scheduleFlush();
       case 'watch':
-        return this.watches.open(connection, message);
+        return this.watches.open(connection, message, this.access.holderOf(connection));
       case 'watch-more':
         return this.watches.more(connection, message.watch, message.credit);
       case 'unwatch':

@@ -1,4 +1,4 @@
-import { assert, type Checksum } from '@kimberlite/base';
+import { assert } from '@kimberlite/base';
 import type { BatchAfter, ChangePlace, ChangeReader, ChangeRouting, RoutedBatch, Working } from '@kimberlite/wire';
 import { comparePlaces, type Watch, type WatchHolder, type WatchOutlet } from './watch.ts';
 
@@ -21,7 +21,7 @@ export class Sweep<State> implements WatchHolder<State> {
   readonly watches = new Set<Watch<State>>();
   private readonly routing: ChangeRouting<State>;
   private readonly outlet: WatchOutlet<State>;
-  private readonly byFilter = new Map<Checksum, Group<State>>();
+  private readonly byFilter = new Map<Watch<State>['filter'], Group<State>>();
   private readonly byReader = new Map<ChangeReader<State>, Group<State>>();
   /** Watches that need their position even without a change: they are new, or were sent part of a position. */
   private readonly unreported = new Set<Watch<State>>();
@@ -88,6 +88,11 @@ export class Sweep<State> implements WatchHolder<State> {
   private *deliver({ watches }: Group<State>, batchAfter: BatchAfter, next: ChangePlace): Working<void> {
     let encoded: RoutedBatch | null = null;
     for (const watch of watches) {
+      if (watch.call !== null) {
+        if (batchAfter(this.placeOf(watch)) !== null) this.rerun(watch);
+        yield sendWork;
+        continue;
+      }
       if (!this.outlet.canSend(watch)) {
         this.park(watch);
         yield 1;
@@ -125,6 +130,11 @@ export class Sweep<State> implements WatchHolder<State> {
     if (this.outlet.canSend(watch)) this.outlet.send(watch, null, through);
     else if (isHeldBack) this.park(watch);
     return sendWork;
+  }
+
+  private rerun(watch: Watch<State>): void {
+    this.delete(watch);
+    this.outlet.rerun(watch);
   }
 
   private park(watch: Watch<State>): void {

@@ -90,7 +90,8 @@ export class TopicWatches<State> {
     const { feed, outlet, position } = this.options;
     const place = watch.reader.resume(state, watch.place);
     if ('type' in place) {
-      outlet.lose(watch, place);
+      if (watch.call === null) outlet.lose(watch, place);
+      else outlet.rerun(watch);
       return joinWork;
     }
     watch.place = place;
@@ -98,7 +99,7 @@ export class TopicWatches<State> {
     const message = place.through > position(state) ? null : watch.reader.misfit(state);
     watch.misfit = message === null ? null : { position: position(state), message };
     const sweep = this.sweepFor(place, position(state)) ?? new Sweep(place, feed.routing(watch.reader), outlet);
-    sweep.add(watch, true);
+    sweep.add(watch, watch.call === null);
     this.sweeps.add(sweep);
     this.awake.add(sweep);
     return joinWork + this.sweeps.size / 16;

@@ -7,6 +7,8 @@ const heapShare = 0.25;
 const totalBytesMin = 268_435_456;
 /** Heap bytes of a watch besides its filter. */
 const watchBytes = 768;
+/** Heap bytes for the conditions of one live call: about 800 keys, or a dozen once half of a limit is used. */
+const callFilterBytesMax = { ample: 262_144, scarce: 4_096 } as const;
 
 /** What one connection's watches take. */
 export interface ConnectionUse {
@@ -28,12 +30,23 @@ export class WatchMemory {
     if (watches.size >= watchesPerConnectionMax) {
       return `a connection can have at most ${watchesPerConnectionMax} watches; close some first`;
     }
+    return this.sizeProblem(filterBytes, topic, bytes);
+  }
+
+  /** Why a connection whose filters take `filterBytes` cannot have another of this size, or null. */
+  sizeProblem(filterBytes: number, topic: string, bytes: number): string | null {
     if (filterBytes + bytes > filterBytesMax) {
       return `the watch filters of this connection need ${filterBytes + bytes} bytes, but the limit is ${filterBytesMax}; use fewer or smaller filters`;
     }
     const topicBytes = this.byTopic.get(topic) ?? 0;
     if (topicBytes + watchBytes + bytes <= this.freeBytes) return null;
     return `this tenant's watches take ${topicBytes} bytes on this node, and only ${this.freeBytes} are free; close some, or give the node a larger heap`;
+  }
+
+  /** The heap bytes that the conditions of a live call may take. */
+  callAllowance(filterBytes: number, topic: string): number {
+    const isAmple = 2 * filterBytes < filterBytesMax && 2 * (this.byTopic.get(topic) ?? 0) < this.freeBytes;
+    return isAmple ? callFilterBytesMax.ample : callFilterBytesMax.scarce;
   }
 
   add(topic: string, bytes: number): void {

@@ -1,20 +1,26 @@
 import type { Checksum } from '@kimberlite/base';
-import type { ChangePlace, ChangeReader, ChangesGone } from '@kimberlite/wire';
+import type { ChangePlace, ChangeReader, ChangesGone, LiveCall } from '@kimberlite/wire';
 import type { ConnectionId } from '../ports.ts';
 
 /** All that a replica keeps for a watcher. Unsent changes stay in the state, so a slow watcher costs no more memory. */
 export interface Watch<State> {
   readonly connection: ConnectionId;
   readonly number: number;
-  /** The checksum of the filter. Watches with the same filter share their batches. */
-  readonly filter: Checksum;
-  readonly reader: ChangeReader<State>;
+  /** Watches with the same filter share their batches. It is the checksum of the filter, or a live call, which shares nothing. */
+  readonly filter: Checksum | LiveCall<State>;
+  /** Set if the watch follows a query function. It is then sent results instead of changes. */
+  readonly call: LiveCall<State> | null;
+  /** Each run of a live call replaces it. */
+  reader: ChangeReader<State>;
+  /** When the pause after a live call's last run ends, on the monotonic clock. */
+  pausedUntilMs: number;
   /**
    * - `joining`: waits for a sweep.
    * - `swept`: is in `sweep`.
    * - `parked`: had a batch that the client could not take, and waits for credit or for its connection to drain.
+   * - `stale`: a live call that waits for its next run.
    */
-  status: 'joining' | 'swept' | 'parked' | 'closed';
+  status: 'joining' | 'swept' | 'parked' | 'stale' | 'closed';
   sweep: WatchHolder<State> | null;
   /** Every change up to here has been sent. The watch's sweep may be further. */
   place: ChangePlace;
@@ -45,6 +51,8 @@ export interface WatchOutlet<State> {
   readonly park: (watch: Watch<State>) => void;
   /** Ends a watch whose filter is invalid for its table. */
   readonly endUnfit: (watch: Watch<State>, message: string) => void;
+  /** Takes over a live call that is in no sweep, and whose result may have changed. */
+  readonly rerun: (watch: Watch<State>) => void;
   readonly lose: (watch: Watch<State>, gone: ChangesGone) => void;
 }
 

@@ -1,6 +1,7 @@
-import type { Hasher } from '@kimberlite/base';
+import { assert, type Caller, type Hasher, livePauseMs, ok } from '@kimberlite/base';
 import type { ChangeFeed, ChangesGone, ServerMessage, WatchEnded, WatchRequest, Working } from '@kimberlite/wire';
 import type { ConnectionId, Ports } from '../ports.ts';
+import { CallQueue } from './call-queue.ts';
 import { ProgressReport } from './progress.ts';
 import { TopicWatches } from './topic-watches.ts';
 import type { Watch, WatchOutlet } from './watch.ts';
@@ -15,6 +16,8 @@ const reviewedMax = 4_096;
 const waitingBytesMax = 1_048_576;
 /** The interval at which such a connection is checked. */
 const drainMs = 25;
+/** The interval at which paused live calls are checked. */
+const callTickMs = 10;
 /** The interval of reviews, which report progress and schema changes. */
 const reviewIntervalMs = 1_000;
 /** Consecutive intervals in which this replica may lag before it sends its watchers elsewhere. */
@@ -24,7 +27,7 @@ const noChanges = new Uint8Array(0);
 
 export interface WatchesOptions<State> {
   readonly hasher: Hasher;
-  readonly ports: Pick<Ports, 'clients' | 'timers' | 'metrics' | 'heap'>;
+  readonly ports: Pick<Ports, 'clients' | 'clock' | 'timers' | 'metrics' | 'heap'>;
   readonly feed: ChangeFeed<State> & { readonly position: (state: State) => number };
   /** The applied state; null while it is not loaded or not trusted. */
   readonly state: () => State | null;
@@ -48,6 +51,8 @@ export class Watches<State> {
   private readonly options: WatchesOptions<State>;
   private readonly byConnection = new Map<ConnectionId, Watcher<State>>();
   private readonly byTopic = new Map<string, TopicWatches<State>>();
+  /** The stale live calls of each topic. The `live-call` timer is set while there is an entry. */
+  private readonly callQueues = new Map<string, CallQueue<State>>();
   /** The topics with work, in round-robin order. A review takes a slot as null. */
   private readonly busy = new Set<string | null>();
   /** The connections with watches that wait for the client to read. */
@@ -55,6 +60,8 @@ export class Watches<State> {
   private review: Working<void> | null = null;
   /** The position at which a review would find nothing to do, or null. */
   private reviewedPosition: number | null = null;
+  /** The version of the query functions at the last check. */
+  private codeVersion = 0;
   private count = 0;
   private readonly memory: WatchMemory;
   private laggingIntervals = 0;
@@ -73,6 +80,7 @@ export class Watches<State> {
       if (this.congested.size === 0) this.options.ports.timers.set('watch-drain', drainMs);
       this.congested.add(watch.connection);
     },
+    rerun: (watch) => this.enqueue(watch),
     endUnfit: (watch, message) => this.end(watch, 'gone', null, message),
     lose: (watch, gone) => this.end(watch, 'gone', gone.oldest, lostMessage(watch.place.through, gone)),
   };
@@ -86,9 +94,11 @@ export class Watches<State> {
     return this.count > 0;
   }
 
-  open(connection: ConnectionId, { watch: number, after, credit, body }: WatchRequest): void {
+  open(connection: ConnectionId, { watch: number, after, credit, body }: WatchRequest, caller?: Caller): void {
     this.close(connection, number);
-    const reader = this.options.feed.watch(body);
+    const { feed } = this.options;
+    const call = feed.liveCalls?.open(body, caller) ?? null;
+    const reader = call === null ? feed.watch(body) : ok(call.reader);
     if (!reader.ok) return this.refuse(connection, number, reader.error.message);
     const watcher = this.byConnection.get(connection) ?? { watches: new Map<number, Watch<State>>(), filterBytes: 0 };
     const { heapBytes, topic } = reader.value;
@@ -97,8 +107,10 @@ export class Watches<State> {
     const watch: Watch<State> = {
       connection,
       number,
-      filter: this.options.hasher(body),
+      filter: call ?? this.options.hasher(body),
+      call,
       reader: reader.value,
+      pausedUntilMs: 0,
       status: 'joining',
       sweep: null,
       place: { through: after, taken: 0 },
@@ -136,6 +148,7 @@ export class Watches<State> {
     this.memory.remove(watch.reader.topic, watch.reader.heapBytes);
     this.count -= 1;
     watch.sweep?.delete(watch);
+    if (watch.status === 'stale') this.callQueues.get(watch.reader.topic)?.delete(watch);
     watch.status = 'closed';
     // The topic removes a sweep that has become empty.
     this.wake(watch.reader.topic);
@@ -158,9 +171,61 @@ export class Watches<State> {
     for (const slot of state === null ? [null] : this.busy) {
       if (work >= sliceWork) break;
       this.busy.delete(slot);
-      work += 1 + (slot === null || state === null ? this.continueReview() : this.continueTopic(slot, state));
+      work += 1 + (slot === null || state === null ? this.continueReview() : this.continueSlot(slot, state));
     }
     if (state === null ? this.review !== null : this.busy.size > 0) this.options.schedule();
+  }
+
+  private continueSlot(name: string, state: State): number {
+    return this.continueTopic(name, state) + this.continueCalls(name, state);
+  }
+
+  private continueCalls(name: string, state: State): number {
+    const queue = this.callQueues.get(name);
+    if (queue === undefined) return 0;
+    const nowMs = this.nowMs();
+    const work = queue.work(nowMs, this.options.feed.position(state), slotWork, (watch) => this.runCall(watch, state));
+    if (queue.isBusy(nowMs)) this.busy.add(name);
+    return work;
+  }
+
+  /** Sends a live call's result if it is new, and starts to look for changes to what it has read. Returns the milliseconds. */
+  private runCall(watch: Watch<State>, state: State): number {
+    const { call, connection } = watch;
+    const watcher = this.byConnection.get(connection);
+    assert(call !== null && watcher !== undefined, 'a stale watch is an open live call');
+    if (!this.outlet.canSend(watch)) {
+      this.outlet.park(watch);
+      return 0;
+    }
+    const { topic, heapBytes } = watch.reader;
+    const { body, reader, tookMs } = call.run(state, this.memory.callAllowance(watcher.filterBytes, topic));
+    const addedBytes = reader.heapBytes - heapBytes;
+    const problem = addedBytes > 0 ? this.memory.sizeProblem(watcher.filterBytes, topic, addedBytes) : null;
+    if (problem !== null) {
+      this.end(watch, 'invalid', null, problem);
+      return tookMs;
+    }
+    this.memory.remove(topic, heapBytes);
+    this.memory.add(topic, reader.heapBytes);
+    watcher.filterBytes += addedBytes;
+    watch.reader = reader;
+    watch.place = { through: this.options.feed.position(state), taken: 0 };
+    watch.pausedUntilMs = this.nowMs() + livePauseMs(tookMs);
+    if (body !== null) this.outlet.send(watch, body, watch.place.through);
+    this.join(watch);
+    return tookMs;
+  }
+
+  /** The `live-call` timer has fired. */
+  resumeCalls(): void {
+    const nowMs = this.nowMs();
+    for (const [name, queue] of this.callQueues) {
+      queue.tick();
+      if (queue.isBusy(nowMs)) this.activate(name);
+      else if (queue.isSettled(nowMs)) this.callQueues.delete(name);
+    }
+    if (this.callQueues.size > 0) this.options.ports.timers.set('live-call', callTickMs);
   }
 
   private continueTopic(name: string, state: State): number {
@@ -200,6 +265,9 @@ export class Watches<State> {
     this.isArmed = false;
     const state = this.options.state();
     this.laggingIntervals = this.options.keepsUp() && state !== null ? 0 : this.laggingIntervals + 1;
+    const codeVersion = this.options.feed.liveCalls?.codeVersion() ?? 0;
+    if (codeVersion !== this.codeVersion) this.reviewedPosition = null;
+    this.codeVersion = codeVersion;
     if (this.laggingIntervals >= laggingIntervalsMax) this.review = this.dismissAll();
     else if (state !== null && this.options.feed.position(state) !== this.reviewedPosition) {
       // No effect announces a deleted tenant or a state that came from another replica.
@@ -249,6 +317,12 @@ export class Watches<State> {
     const position = this.options.feed.position(state);
     // A replica that lags behind the watcher has an older table.
     if (through > position) return 0.1;
+    if (watch.call !== null) {
+      if (!watch.call.isOutdated(state)) return 1;
+      watch.sweep.delete(watch);
+      this.enqueue(watch);
+      return 8;
+    }
     const schemaVersion = watch.reader.schemaVersion(state);
     const isAltered = schemaVersion !== watch.schemaVersion;
     if (isAltered) {
@@ -272,20 +346,41 @@ export class Watches<State> {
     this.options.ports.timers.set('watch', reviewIntervalMs);
   }
 
+  private nowMs(): number {
+    return this.options.ports.clock.read().monotonicUs / 1_000;
+  }
+
   private start(watch: Watch<State>): void {
-    const { feed, schedule } = this.options;
+    if (watch.call === null) this.join(watch);
+    else this.enqueue(watch);
+  }
+
+  private enqueue(watch: Watch<State>): void {
+    const name = watch.reader.topic;
+    if (this.callQueues.size === 0) this.options.ports.timers.set('live-call', callTickMs);
+    const queue = this.callQueues.get(name) ?? new CallQueue<State>();
+    this.callQueues.set(name, queue);
+    queue.add(watch);
+    this.activate(name);
+  }
+
+  private join(watch: Watch<State>): void {
+    const { feed } = this.options;
     const name = watch.reader.topic;
     const topic = this.byTopic.get(name) ?? new TopicWatches({ feed, outlet: this.outlet, position: feed.position });
     this.byTopic.set(name, topic);
     topic.add(watch);
-    this.busy.add(name);
-    schedule();
+    this.activate(name);
   }
 
   private wake(name: string): void {
     const topic = this.byTopic.get(name);
     if (topic === undefined) return;
     topic.wake();
+    this.activate(name);
+  }
+
+  private activate(name: string): void {
     this.busy.add(name);
     this.options.schedule();
   }

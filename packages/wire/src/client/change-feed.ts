@@ -1,4 +1,4 @@
-import type { Result } from '@kimberlite/base';
+import type { Caller, Result } from '@kimberlite/base';
 import type { ChangePlace, ChangesRead, SendMessage, Working } from '@kimberlite/kernel';
 
 // What a state machine offers to watchers.
@@ -23,8 +23,8 @@ export interface ChangeReader<State> {
   readonly topic: string;
   /** Approximate heap bytes that the filter retains, also in a `ChangeRouting`. */
   readonly heapBytes: number;
-  /** Reads for this filter alone. */
-  readonly next: (state: State, from: ChangePlace) => ChangesOnWire;
+  /** Reads for this filter alone. The reader of a live call has no changes to show, and omits it. */
+  readonly next?: (state: State, from: ChangePlace) => ChangesOnWire;
   /** The place at which reading continues after `from`, unless changes for this filter may be lost. */
   readonly resume: (state: State, from: ChangePlace) => ChangePlace | ChangesGone;
   /** A number that changes with the definition of the watched table, or 0 without one. */
@@ -60,6 +60,36 @@ export interface ChangeRouting<State> {
   readonly slice: (state: State, from: ChangePlace) => RoutedSlice<State> | null;
 }
 
+/** One run of a live call. */
+export interface LiveRun<State> {
+  /** The result for the client, or null if it equals that of the previous run. */
+  readonly body: Uint8Array | null;
+  /** Selects the changes that may lead to another result. Its batches are never sent. */
+  readonly reader: ChangeReader<State>;
+  readonly tookMs: number;
+}
+
+/** A query function that one caller follows. */
+export interface LiveCall<State> {
+  /** Stands for the call until its first run, and selects nothing. */
+  readonly reader: ChangeReader<State>;
+  /**
+   * Runs the function on the replica's newest state. The reader's conditions take at most about `filterBytesMax`, and select more
+   * changes than necessary if they would take more.
+   */
+  readonly run: (state: State, filterBytesMax: number) => LiveRun<State>;
+  /** Whether the last result may be out of date for a reason that is no change, such as an altered table or new code. */
+  readonly isOutdated: (state: State) => boolean;
+}
+
+/** What a state machine with query functions offers to watchers. */
+export interface LiveCalls<State> {
+  /** Null if the body of a watch does not call a function. Never throws. */
+  readonly open: (body: Uint8Array, caller: Caller | undefined) => LiveCall<State> | null;
+  /** A number that changes when the functions are replaced. */
+  readonly codeVersion: () => number;
+}
+
 /** A notice for one client session. */
 export type NoticeTo = Pick<SendMessage, 'session' | 'tenantId' | 'position' | 'notice' | 'message'>;
 
@@ -75,6 +105,7 @@ export interface ChangeFeed<State> {
   readonly watch: (body: Uint8Array) => Result<ChangeReader<State>, { readonly message: string }>;
   /** Creates an empty routing for the topic of this reader. */
   readonly routing: (reader: ChangeReader<State>) => ChangeRouting<State>;
+  readonly liveCalls?: LiveCalls<State>;
   /** Extracts the topics and client notices from an op's effects. */
   readonly messages: (effects: readonly unknown[]) => Messages;
 }

@@ -41,6 +41,17 @@ export function encodeChanges(changes: readonly Change[]): Uint8Array {
   return new Uint8Array(pack([shapes, packed]));
 }
 
+const callColumns = [
+  { name: 'json', type: 'text', nullable: true },
+  { name: 'error', type: 'text', nullable: true },
+] as const;
+
+/** A result of a live call travels as one inserted row. It has the result in `json`, or else a kernel error as JSON in `error`. */
+export const encodeCallResult = (position: number, after: Row): Uint8Array =>
+  encodeChanges([
+    { position, timestamp: 0, session: 0, table: '', change: 'insert', before: null, after, columns: callColumns },
+  ]);
+
 type Shape = readonly [table: string, names: readonly string[], types: readonly ColumnType[]];
 
 function isShape(value: unknown): value is Shape {

@@ -1,6 +1,7 @@
 import { assert, ok } from '@kimberlite/base';
 import {
   type Change,
+  type ChangeFilter,
   type ChangePlace,
   ChangeReading,
   ChangeRouter,
@@ -30,6 +31,10 @@ import { unpackViews } from '../encoding/msgpack.ts';
 /** Heap bytes that the index takes for each value in a condition. */
 const indexedValueBytes = 256;
 
+/** Heap bytes of a compiled filter besides its values, and of a value besides its index entry and its text. */
+const readingBytes = 768;
+const valueBytes = 64;
+
 const topicOf = (tenantId: number): Topic => `changes/${tenantId}`;
 
 const hasMore = ({ position }: KernelState, next: ChangePlace): boolean => next.through < position;
@@ -38,6 +43,14 @@ const hasMore = ({ position }: KernelState, next: ChangePlace): boolean => next.
 function valuesIn(where: unknown): number {
   if (typeof where !== 'object' || where === null || where instanceof Uint8Array) return 1;
   return Object.values(where).reduce((sum: number, member) => sum + valuesIn(member), 0);
+}
+
+/** Approximate heap bytes that a validated condition takes in a `changeDetector`. */
+export function conditionBytes(where: unknown): number {
+  if (typeof where === 'string' || where instanceof Uint8Array)
+    return indexedValueBytes + valueBytes + 4 * where.length;
+  if (typeof where !== 'object' || where === null) return indexedValueBytes + valueBytes;
+  return Object.values(where).reduce((sum: number, member) => sum + conditionBytes(member), valueBytes);
 }
 
 class KernelReader implements ChangeReader<KernelState> {
@@ -76,9 +89,51 @@ class KernelReader implements ChangeReader<KernelState> {
   }
 }
 
-function readingOf(reader: ChangeReader<KernelState>): ChangeReading {
+/** Finds out whether a change matches any of several filters. */
+class ChangeDetector implements ChangeReader<KernelState> {
+  readonly readings: readonly ChangeReading[];
+  readonly topic: string;
+  readonly heapBytes: number;
+
+  constructor(tenantId: number, filters: readonly ChangeFilter[], ownerBytes: number) {
+    // No table has the empty name. Its reading selects nothing, but can tell where reading resumes.
+    const atLeastOne = filters.length > 0 ? filters : [{ tenantId, table: '' }];
+    this.readings = atLeastOne.map((filter) => new ChangeReading(filter));
+    this.topic = topicOf(tenantId);
+    this.heapBytes = filters.reduce((sum, { where = {} }) => sum + readingBytes + conditionBytes(where), ownerBytes);
+  }
+
+  resume(state: KernelState, from: ChangePlace): ChangePlace | ChangesGone {
+    let place: ChangePlace | ChangesGone = from;
+    for (const reading of this.readings) {
+      place = reading.resume(state, from);
+      if ('type' in place) break;
+    }
+    return place;
+  }
+
+  schemaVersion(): number {
+    return 0;
+  }
+
+  misfit(): null {
+    return null;
+  }
+}
+
+/** The reader of a live call, whose own heap bytes are `ownerBytes`. Its batches are empty. */
+export const changeDetector = (
+  tenantId: number,
+  filters: readonly ChangeFilter[],
+  ownerBytes: number,
+): ChangeReader<KernelState> => new ChangeDetector(tenantId, filters, ownerBytes);
+
+const noBody = new Uint8Array(0);
+
+function readingsOf(reader: ChangeReader<KernelState>): readonly ChangeReading[] {
+  if (reader instanceof ChangeDetector) return reader.readings;
   assert(reader instanceof KernelReader, 'a routing takes the readers of its own feed');
-  return reader.reading;
+  return [reader.reading];
 }
 
 class KernelRouting implements ChangeRouting<KernelState> {
@@ -91,13 +146,17 @@ class KernelRouting implements ChangeRouting<KernelState> {
   }
 
   add(reader: ChangeReader<KernelState>): void {
-    this.readers.set(readingOf(reader), reader);
-    this.router.add(readingOf(reader));
+    for (const reading of readingsOf(reader)) {
+      this.readers.set(reading, reader);
+      this.router.add(reading);
+    }
   }
 
   delete(reader: ChangeReader<KernelState>): void {
-    this.readers.delete(readingOf(reader));
-    this.router.delete(readingOf(reader));
+    for (const reading of readingsOf(reader)) {
+      this.readers.delete(reading);
+      this.router.delete(reading);
+    }
   }
 
   slice(state: KernelState, from: ChangePlace): RoutedSlice<KernelState> | null {
@@ -121,13 +180,20 @@ class KernelRouting implements ChangeRouting<KernelState> {
     const shown: Change[] = [];
     const show = (i: number): Change => (shown[i] ??= showChange(changes[i] as ChangeSlice['changes'][number]));
     const batches = new Map<ChangeReader<KernelState>, BatchAfter>();
+    const lastPositions = new Map<ChangeReader<KernelState>, number>();
     for (const [reading, wanted] of yield* this.router.route(changes)) {
       const reader = this.readers.get(reading);
       if (reader === undefined) continue;
+      const bodyFrom = (first: number): Uint8Array =>
+        reader instanceof ChangeDetector ? noBody : encodeChanges(wanted.slice(first).map(show));
+      const last = positionOf(wanted.at(-1));
+      // Of a detector's readings, the one with the latest change counts.
+      if (last < (lastPositions.get(reader) ?? 0)) continue;
+      lastPositions.set(reader, last);
       const batchAfter = batchesOf(
         wanted.length,
         (index, place) => isAfter(wanted[index] as number, place),
-        (first) => ({ body: encodeChanges(wanted.slice(first).map(show)), last: positionOf(wanted.at(-1)) }),
+        (first) => ({ body: bodyFrom(first), last }),
       );
       batches.set(reader, batchAfter);
       yield 1;
@@ -147,7 +213,7 @@ export const changeFeed: ChangeFeed<KernelState> = {
     const indexBytes = indexedValueBytes * valuesIn(filter.value.where);
     return ok(new KernelReader(new ChangeReading(filter.value), heapBytes + indexBytes));
   },
-  routing: (reader) => new KernelRouting(readingOf(reader).tenantId),
+  routing: (reader) => new KernelRouting(readingsOf(reader)[0]?.tenantId ?? 0),
   messages: (effects) => {
     const topics = new Set<string>();
     const notices: NoticeTo[] = [];

@@ -1,0 +1,147 @@
+import { failure, KimberliteError } from '../session/failure.ts';
+import { onLeave } from '../watch/on-leave.ts';
+
+/** Publishes each result until `signal` aborts. Rejects on a permanent error. */
+export type Follow<Result> = (publish: (result: Result) => void, signal: AbortSignal) => Promise<void>;
+
+interface Status {
+  readonly status: 'loading' | 'ready' | 'failed';
+  readonly error?: KimberliteError | undefined;
+}
+
+type Ready<Snapshot> = Extract<Snapshot, { readonly status: 'ready' }>;
+
+export interface LiveStoreOptions<Result, Snapshot> {
+  readonly follow: Follow<Result>;
+  readonly signal: AbortSignal | undefined;
+  readonly loading: Snapshot;
+  /** The snapshot that shows a result. It must be `last` if the result is equal. */
+  readonly ready: (result: Result, last: Snapshot) => Snapshot;
+  readonly failed: (error: KimberliteError, last: Snapshot) => Snapshot;
+}
+
+interface Subscriber {
+  readonly notify: () => void;
+  /** Also notified of a read that leaves the snapshot unchanged, which may be the first result of an iterator. */
+  readonly isIterator: boolean;
+}
+
+/** Holds the latest snapshot of a live query or a live call, and follows it while it has subscribers or iterators. */
+export class LiveStore<Result, Snapshot extends Status> {
+  snapshot: Snapshot;
+  private readonly options: LiveStoreOptions<Result, Snapshot>;
+  private readonly subscribers = new Set<Subscriber>();
+  /** Stops following. Null while there are no subscribers, and after a failure. */
+  private running: AbortController | null = null;
+  /** False while the snapshot is left over from earlier subscribers. */
+  private isCurrent = false;
+
+  constructor(options: LiveStoreOptions<Result, Snapshot>) {
+    this.options = options;
+    this.snapshot = options.loading;
+  }
+
+  subscribe(listener: () => void): () => void {
+    if (typeof listener !== 'function') throw new TypeError('subscribe: the listener must be a function.');
+    return this.add({ notify: listener, isIterator: false });
+  }
+
+  /** Yields what `show` makes of the latest snapshot, whenever that is a new result. */
+  iterate<Item>(show: (snapshot: Ready<Snapshot>) => Item): AsyncGenerator<Item, undefined> {
+    const left = new AbortController();
+    return onLeave(this.results(show, left.signal), () => left.abort());
+  }
+
+  private async *results<Item>(
+    show: (snapshot: Ready<Snapshot>) => Item,
+    left: AbortSignal,
+  ): AsyncGenerator<Item, undefined> {
+    let wake = (): void => {};
+    const notify = (): void => wake();
+    left.addEventListener('abort', notify);
+    const unsubscribe = this.add({ notify, isIterator: true });
+    try {
+      let yielded: Snapshot | null = null;
+      while (!left.aborted) {
+        const { snapshot } = this;
+        if (snapshot.error?.code === 'Closed') break;
+        if (snapshot.error !== undefined) throw snapshot.error;
+        if (snapshot.status === 'ready' && this.isCurrent && snapshot !== yielded) {
+          yielded = snapshot;
+          yield show(snapshot as Ready<Snapshot>);
+        } else {
+          await new Promise<void>((resolve) => {
+            wake = resolve;
+          });
+        }
+      }
+      return undefined;
+    } finally {
+      unsubscribe();
+    }
+  }
+
+  private add(subscriber: Subscriber): () => void {
+    this.subscribers.add(subscriber);
+    if (this.subscribers.size === 1) this.start();
+    return () => {
+      if (!this.subscribers.delete(subscriber) || this.subscribers.size > 0) return;
+      this.stop();
+      // The next subscriber tries again, as after an error boundary resets.
+      if (this.snapshot.status === 'failed') this.snapshot = this.options.loading;
+    };
+  }
+
+  private start(): void {
+    const running = new AbortController();
+    const { signal } = running;
+    const fail = (error: unknown): void => {
+      if (!signal.aborted) this.fail(error);
+    };
+    const aborted = (): void =>
+      fail(new KimberliteError(failure('Aborted', 'not-applied', 'The caller aborted the live query.')));
+    this.running = running;
+    // Deferred, so that a listener never runs before `subscribe` has returned.
+    if (this.options.signal?.aborted === true) return queueMicrotask(aborted);
+    this.options.signal?.addEventListener('abort', aborted);
+    signal.addEventListener('abort', () => this.options.signal?.removeEventListener('abort', aborted));
+    this.options.follow((result) => this.publish(result), signal).catch(fail);
+  }
+
+  private stop(): void {
+    this.running?.abort();
+    this.running = null;
+    this.isCurrent = false;
+  }
+
+  private publish(result: Result): void {
+    const snapshot = this.options.ready(result, this.snapshot);
+    this.isCurrent = true;
+    this.show(snapshot);
+  }
+
+  private fail(cause: unknown): void {
+    const error =
+      cause instanceof KimberliteError
+        ? cause
+        : new KimberliteError(failure('ProtocolError', 'not-applied', String(cause)));
+    this.stop();
+    this.show(this.options.failed(error, this.snapshot));
+  }
+
+  private show(snapshot: Snapshot): void {
+    const isChanged = snapshot !== this.snapshot;
+    this.snapshot = snapshot;
+    for (const subscriber of [...this.subscribers]) {
+      const { notify, isIterator } = subscriber;
+      try {
+        if ((isChanged || isIterator) && this.subscribers.has(subscriber)) notify();
+      } catch (error) {
+        // Reported as uncaught, like the error of an event listener, so that the other subscribers still run.
+        queueMicrotask(() => {
+          throw error;
+        });
+      }
+    }
+  }
+}

@@ -1,0 +1,70 @@
+import { type Caller, type Checksum, encodeUtf8 } from '@kimberlite/base';
+import type { KernelState } from '@kimberlite/kernel';
+import {
+  type ChangeReader,
+  changeDetector,
+  encodeCallResult,
+  type LiveCall,
+  type LiveCalls,
+  type LiveRun,
+  type QueryCall,
+  readQueryCall,
+} from '@kimberlite/wire';
+import { type Definition, definitionOf, dependenciesOf } from './live-dependencies.ts';
+import { runQuery } from './run-query.ts';
+import type { FunctionRunner } from './runner.ts';
+
+/** Heap bytes of a call besides its text and its filters. */
+const callBytes = 512;
+
+/** A query function that one caller follows. It keeps a checksum of its last result, and nothing of the rows. */
+class FollowedQuery implements LiveCall<KernelState> {
+  reader: ChangeReader<KernelState>;
+  private readonly runner: FunctionRunner;
+  private readonly call: QueryCall;
+  private readonly caller: Caller | undefined;
+  private readonly heapBytes: number;
+  private resultChecksum: Checksum | null = null;
+  /** The runner's `loads` at the last run, and the definitions of the names that it read. */
+  private loads = 0;
+  private definitions: readonly (readonly [name: string, definition: Definition])[] = [];
+
+  constructor(runner: FunctionRunner, call: QueryCall, caller: Caller | undefined) {
+    this.runner = runner;
+    this.call = call;
+    this.caller = caller;
+    this.heapBytes = callBytes + 2 * (call.input.length + (call.name?.length ?? 0));
+    this.reader = changeDetector(call.tenantId, [], this.heapBytes);
+  }
+
+  run(state: KernelState, filterBytesMax: number): LiveRun<KernelState> {
+    const { runner, call } = this;
+    const startedMs = runner.sandbox.nowMs();
+    const { result, sources } = runQuery(runner, state, call, this.caller);
+    // An error is the last result that the client takes.
+    const { names, filters } = dependenciesOf(state, call.tenantId, result.ok ? sources : [], filterBytesMax);
+    this.loads = runner.loads;
+    this.definitions = names.map((name) => [name, definitionOf(state, call.tenantId, name)]);
+    this.reader = changeDetector(call.tenantId, filters, this.heapBytes);
+    const checksum = result.ok ? runner.hasher(encodeUtf8(result.value)) : null;
+    const isNew = checksum === null || checksum !== this.resultChecksum;
+    this.resultChecksum = checksum;
+    const row = result.ok ? { json: result.value } : { error: JSON.stringify(result.error) };
+    const body = isNew ? encodeCallResult(state.position, row) : null;
+    return { body, reader: this.reader, tookMs: runner.sandbox.nowMs() - startedMs };
+  }
+
+  isOutdated(state: KernelState): boolean {
+    if (this.loads !== this.runner.loads) return true;
+    return this.definitions.some(([name, definition]) => definitionOf(state, this.call.tenantId, name) !== definition);
+  }
+}
+
+/** Lets watchers follow the runner's query functions. */
+export const liveCalls = (runner: FunctionRunner): LiveCalls<KernelState> => ({
+  open: (body, caller) => {
+    const call = readQueryCall(body);
+    return call && new FollowedQuery(runner, call, caller);
+  },
+  codeVersion: () => runner.loads,
+});

@@ -1,0 +1,107 @@
+import { type ChangeFilter, type KernelState, namedKey, type Row, type Source, type Where } from '@kimberlite/kernel';
+import { conditionBytes } from '@kimberlite/wire';
+
+// Turns what a query function has read into change filters. They may match more changes than necessary, but never fewer.
+
+/** Each filter is compiled and indexed again after every run. More queries of one table than this share one filter. */
+const filtersPerTableMax = 8;
+
+/** Compared by identity. */
+export type Definition = object | number | undefined;
+
+/**
+ * Changes when reads of `name` may give other results although the change log has nothing for them. A system table has no
+ * change log, so any command counts.
+ */
+export function definitionOf(state: KernelState, tenantId: number, name: string): Definition {
+  if (name.startsWith('$')) return state.position;
+  const key = namedKey(tenantId, name);
+  return state.tables.get(key)?.columns ?? state.projections.get(key)?.created;
+}
+
+export interface Dependencies {
+  /** The tables, projections and system tables that were read, and the tables of those projections. */
+  readonly names: readonly string[];
+  readonly filters: readonly ChangeFilter[];
+}
+
+/** What was read of one table. */
+interface TableReads {
+  readonly keys: Row[];
+  readonly conditions: Where[];
+}
+
+/** The conditions on a projection's groups that hold for their rows too: those on grouping columns that must all be met. */
+function onRows(where: Where, groupBy: readonly string[]): readonly Where[] {
+  return Object.entries(where).flatMap(([name, condition]) => {
+    if (name === 'and') return (condition as readonly Where[]).flatMap((part) => onRows(part, groupBy));
+    return groupBy.includes(name) ? [{ [name]: condition }] : [];
+  });
+}
+
+function keysCondition(keys: readonly Row[]): Where {
+  const [column, ...others] = Object.keys(keys[0] ?? {});
+  if (column !== undefined && others.length === 0) return { [column]: { in: keys.map((key) => key[column] ?? null) } };
+  return {
+    or: keys.map((key) => Object.fromEntries(Object.entries(key).map(([name, value]) => [name, { eq: value }]))),
+  };
+}
+
+const isEmpty = (where: Where): boolean => Object.keys(where).length === 0;
+
+/** Null stands for the whole table. */
+function conditionsOf({ keys, conditions }: TableReads): readonly Where[] | null {
+  if (conditions.some(isEmpty)) return null;
+  const queried = conditions.length > filtersPerTableMax ? [{ or: conditions }] : conditions;
+  return keys.length === 0 ? queried : [keysCondition(keys), ...queried];
+}
+
+/**
+ * The dependencies of a run whose reads all succeeded. If the conditions would take more than `bytesMax`, the tables with the
+ * largest ones are followed as a whole.
+ */
+export function dependenciesOf(
+  state: KernelState,
+  tenantId: number,
+  sources: readonly Source[],
+  bytesMax: number,
+): Dependencies {
+  const names = new Set<string>();
+  const byTable = new Map<string, TableReads>();
+  const readsOf = (table: string): TableReads => {
+    const reads = byTable.get(table) ?? { keys: [], conditions: [] };
+    byTable.set(table, reads);
+    names.add(table);
+    return reads;
+  };
+  for (const source of sources) {
+    if ('key' in source) {
+      readsOf(source.table).keys.push(source.key);
+      continue;
+    }
+    const { table: name, where = {} } = source.query;
+    const projection = state.projections.get(namedKey(tenantId, name));
+    names.add(name);
+    if (projection !== undefined) {
+      const parts = onRows(where, projection.groupBy);
+      const all = projection.where === undefined ? parts : [...parts, projection.where.value() as Where];
+      readsOf(projection.table).conditions.push(all.length === 0 ? {} : { and: all });
+    } else if (!name.startsWith('$')) readsOf(name).conditions.push(where);
+  }
+  return { names: [...names], filters: filtersWithin(tenantId, byTable, bytesMax) };
+}
+
+function filtersWithin(tenantId: number, byTable: ReadonlyMap<string, TableReads>, bytesMax: number): ChangeFilter[] {
+  const tables = [...byTable].map(([table, reads]) => {
+    const conditions = conditionsOf(reads);
+    return { table, conditions, bytes: conditions === null ? 0 : conditionBytes(conditions) };
+  });
+  let freeBytes = bytesMax;
+  return tables
+    .sort((a, b) => a.bytes - b.bytes)
+    .flatMap(({ table, conditions, bytes }) => {
+      freeBytes -= bytes;
+      if (conditions === null || freeBytes < 0) return [{ tenantId, table }];
+      return conditions.map((where) => ({ tenantId, table, where }));
+    });
+}
