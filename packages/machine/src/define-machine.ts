@@ -1,5 +1,15 @@
 import { isRecord } from '@kimberlite/kernel';
-import type { AnyMachine, CommandOf, CommandSchemas, Machine, Transition } from './definition.ts';
+import type {
+  AnyMachine,
+  ApplyContext,
+  CommandOf,
+  CommandSchemas,
+  HandledMachine,
+  Machine,
+  MachineDefinition,
+  Transition,
+} from './definition.ts';
+import type { NamedCommand } from './effects.ts';
 
 const keys = ['name', 'version', 'initial', 'commands', 'access', 'apply', 'queries', 'codec', 'upgrade'];
 const accessLevels: readonly unknown[] = ['write', 'admin', 'timer'];
@@ -14,8 +24,8 @@ const isVersion = (value: unknown): value is number => Number.isSafeInteger(valu
 
 function problemOfCommands(commands: unknown, access: unknown = {}): string | null {
   if (!isRecord(commands)) return 'commands must be an object of zod schemas, such as { add: z.object({}) }';
-  const invalid = Object.keys(commands).find((name) => !hasFunctions(commands[name], 'safeParse'));
-  if (invalid !== undefined) return `commands.${invalid} must be a zod schema, such as z.object({})`;
+  const notSchema = Object.keys(commands).find((name) => !hasFunctions(commands[name], 'safeParse'));
+  if (notSchema !== undefined) return `commands.${notSchema} must be a zod schema, such as z.object({})`;
   if (!isRecord(access)) return "access must be an object, such as { close: 'timer' }";
   for (const [name, level] of Object.entries(access)) {
     if (!Object.hasOwn(commands, name)) return `access.${name} is not one of the commands`;
@@ -46,7 +56,7 @@ export function problemOfMachine(value: unknown): string | null {
   if (typeof name !== 'string' || !machineNamePattern.test(name)) return 'name must be 1 to 32 letters, digits, _ or -';
   if (!isVersion(version)) return 'version must be a positive integer';
   if (!hasFunctions(value, 'initial')) return 'initial must be a function that returns the first state';
-  if (!hasFunctions(value, 'apply')) return 'apply must be a function';
+  if (!hasFunctions(value, 'apply')) return 'apply must be a function, or an object with one for each command';
   if (!isRecord(queries) || !hasFunctions(queries, ...Object.keys(queries))) {
     return 'queries must be an object of functions';
   }
@@ -61,6 +71,31 @@ export function problemOfMachine(value: unknown): string | null {
 export const versionsOf = (machine: AnyMachine): readonly AnyMachine[] =>
   machine.upgrade === undefined ? [machine] : [...versionsOf(machine.upgrade.from), machine];
 
+function problemOfHandlers(handlers: Readonly<Record<string, unknown>>, commands: object): string | null {
+  const unknown = Object.keys(handlers).find((name) => !Object.hasOwn(commands, name));
+  if (unknown !== undefined) return `apply.${unknown} is not one of the commands`;
+  const missing = Object.keys(commands).find((name) => !Object.hasOwn(handlers, name) || !hasFunctions(handlers, name));
+  return missing === undefined ? null : `apply.${missing} must be a function, because ${missing} is a command`;
+}
+
+const invalid = (problem: string): TypeError => new TypeError(`defineMachine: ${problem}.`);
+
+function checked(machine: unknown): AnyMachine {
+  const problem = problemOfMachine(machine);
+  if (problem !== null) throw invalid(problem);
+  return machine as AnyMachine;
+}
+
+/** Nodes of every release run a single `apply`, so the handlers become one. */
+function withSingleApply(definition: object, handlers: Readonly<Record<string, unknown>>): AnyMachine {
+  const apply = (state: unknown, command: NamedCommand, context: ApplyContext): unknown =>
+    (handlers[command.type] as typeof apply)(state, command, context);
+  const machine = checked({ ...definition, apply });
+  const problem = problemOfHandlers(handlers, machine.commands);
+  if (problem !== null) throw invalid(problem);
+  return machine;
+}
+
 /**
  * Defines a replicated state machine. Make it the default export of a module, and run it with `kimberlite dev --machine`.
  * @throws `TypeError` for an invalid definition.
@@ -70,7 +105,7 @@ export const versionsOf = (machine: AnyMachine): readonly AnyMachine[] =>
  *   version: 1,
  *   initial: () => ({ count: 0 }),
  *   commands: { add: z.object({ by: z.int() }) },
- *   apply: ({ count }, { by }) => ({ state: { count: count + by }, result: count + by }),
+ *   apply: { add: ({ count }, { by }) => ({ state: { count: count + by }, result: count + by }) },
  *   queries: { count: ({ count }) => count },
  * });
  */
@@ -81,8 +116,16 @@ export function defineMachine<
   const Out extends Transition<NoInfer<State>, CommandOf<NoInfer<Commands>, 'input'>>,
   Reads,
   OldState,
->(machine: Machine<Name, State, Commands, Out, Reads, OldState>): Machine<Name, State, Commands, Out, Reads, OldState> {
-  const problem = problemOfMachine(machine);
-  if (problem !== null) throw new TypeError(`defineMachine: ${problem}.`);
-  return machine;
+  Apply = unknown,
+>(
+  machine: MachineDefinition<Name, State, Commands, Out, Reads, OldState, Apply>,
+): Apply extends (...args: never) => unknown
+  ? Machine<Name, State, Commands, Out, Reads, OldState>
+  : unknown extends Apply
+    ? Machine<Name, State, Commands, Out, Reads, OldState>
+    : HandledMachine<Name, State, Commands, Apply, Reads, OldState>;
+export function defineMachine(machine: unknown): unknown {
+  return isRecord(machine) && isRecord(machine['apply'])
+    ? withSingleApply(machine, machine['apply'])
+    : checked(machine);
 }

@@ -29,7 +29,7 @@ export type CommandOf<Commands extends CommandSchemas, Side extends 'input' | 'o
   [Name in keyof Commands & string]: { readonly type: Name } & Known<FieldsOf<Commands[Name], Side>>;
 }[keyof Commands & string];
 
-/** The client that sent a command. */
+/** The client that sent a command or a query. */
 export interface MachineCaller {
   /** The subject of its token, or `anonymous:` and a random id. Nodes verify it if they require tokens. */
   readonly id: string;
@@ -45,6 +45,12 @@ export interface ApplyContext {
   readonly caller: MachineCaller | null;
 }
 
+/** What a query knows besides the state and its input. */
+export interface QueryContext {
+  /** The client that asks. Its id is the one that `apply` sees for that client's commands. */
+  readonly caller: MachineCaller;
+}
+
 /** What `apply` returns: the next state, or an error that changes nothing. */
 export type Transition<State, Command = NamedCommand> =
   | {
@@ -54,6 +60,18 @@ export type Transition<State, Command = NamedCommand> =
       readonly error?: undefined;
     }
   | { readonly error: NonNullable<unknown>; readonly state?: undefined };
+
+/** Accepts no value, but infers `T` from one. TypeScript 5.6 infers no parameter types from an intersection of `T` and handlers. */
+type Capture<T> = T & { readonly '~never': never };
+
+/** An `apply` with one function for each command. */
+export type Handlers<State, Commands extends CommandSchemas, Out> = {
+  readonly [Name in keyof Commands & string]: (
+    state: State,
+    command: { readonly type: Name } & Known<FieldsOf<Commands[Name], 'output'>>,
+    context: ApplyContext,
+  ) => Out;
+};
 
 /** Encodes a state that is not plain data. Equal states must give equal bytes. */
 export interface StateCodec<State> {
@@ -79,7 +97,21 @@ export type CommandAccess = 'write' | 'admin' | 'timer';
 /** Maps query names to read-only functions of the state. */
 export type Queries<State> = Readonly<Record<string, (state: State, input: never) => unknown>>;
 
-/** The argument and result of `defineMachine`. */
+/**
+ * Accepts a query whose optional third parameter is its own. The compiler infers no parameter types from overloads whose type
+ * parameters differ, so it takes them from the other member of {@link MachineQuery}.
+ */
+interface QueryWithoutContext<State> {
+  (state: State, input: never): unknown;
+  <Same extends State>(state: Same, input: never): unknown;
+}
+
+/** A read-only function of the state. It may omit the input and the context. */
+export type MachineQuery<State> =
+  | ((state: State, input: never, context: QueryContext) => unknown)
+  | QueryWithoutContext<State>;
+
+/** The result of `defineMachine`. */
 export interface Machine<Name extends string, State, Commands extends CommandSchemas, Out, Reads, OldState = unknown> {
   /** Identifies the machine for the life of its cluster: 1 to 32 letters, digits, `_` or `-`. */
   readonly name: Name;
@@ -105,6 +137,40 @@ export interface Machine<Name extends string, State, Commands extends CommandSch
   readonly codec?: StateCodec<NoInfer<State>>;
   /** How this version follows the previous one. Omit it in the first version. */
   readonly upgrade?: Upgrade<NoInfer<State>, OldState>;
+}
+
+/** The argument of `defineMachine`. */
+export interface MachineDefinition<
+  Name extends string,
+  State,
+  Commands extends CommandSchemas,
+  Out,
+  Reads,
+  OldState,
+  Apply,
+> extends Omit<Machine<Name, State, Commands, Out, Reads, OldState>, 'apply' | 'queries'> {
+  /**
+   * A pure function for each command, or one for all. It must not change `state`, read a clock, use randomness or do I/O.
+   * With a function for each, clients know the result of each command and the messages of each topic.
+   */
+  readonly apply:
+    | ((state: NoInfer<State>, command: CommandOf<Commands>, context: ApplyContext) => Out)
+    | Handlers<NoInfer<State>, Commands, NoInfer<Out>>
+    | Capture<Apply>;
+  /** Functions `(state, input, { caller })` that only read. Their input is unvalidated JSON from a client. */
+  readonly queries?: Reads & Readonly<Record<string, MachineQuery<NoInfer<State>>>>;
+}
+
+/** What any of the handlers returns. */
+export type ReturnedBy<Apply> = {
+  [Name in keyof Apply]: Apply[Name] extends (...args: never) => infer Out ? Out : never;
+}[keyof Apply];
+
+/** The result of `defineMachine` if each command has its own function. Its `apply` calls the one for the command. */
+export interface HandledMachine<Name extends string, State, Commands extends CommandSchemas, Apply, Reads, OldState>
+  extends Machine<Name, State, Commands, ReturnedBy<Apply>, Reads, OldState> {
+  /** Exists only as a type, from which clients derive the result of each command. */
+  readonly '~handlers'?: Apply;
 }
 
 /** A machine of any state, commands and results. */

@@ -10,6 +10,35 @@ export interface Broadcast<Message = unknown> {
   readonly message: Message;
 }
 
+type IsLiteral<Text extends string> = Record<never, never> extends Record<Text, 0> ? false : true;
+
+/** The text before a template's first placeholder. */
+type PrefixOf<Text extends string, Found extends string = ''> = Text extends `${infer First}${infer Rest}`
+  ? IsLiteral<First> extends true
+    ? PrefixOf<Rest, `${Found}${First}`>
+    : Found
+  : Found;
+
+/** The topics that a type may stand for: a literal itself, or all that start as a template does. */
+export type TopicsLike<Topic extends string> = Topic extends unknown
+  ? IsLiteral<Topic> extends true
+    ? `${Topic}`
+    : `${PrefixOf<Topic>}${string}`
+  : never;
+
+/**
+ * A {@link Broadcast} whose type records its topic, or the start of it, in the name of an absent member. A literal type for
+ * `topic` would keep a program from adding a broadcast on another topic to an inferred array.
+ */
+export type BroadcastOn<Topic extends string, Message> = Broadcast<Message> &
+  (Topic extends unknown
+    ? IsLiteral<Topic> extends true
+      ? { readonly [Mark in `~topic ${Topic}`]?: never }
+      : PrefixOf<Topic> extends ''
+        ? unknown
+        : { readonly [Mark in `~prefix ${PrefixOf<Topic>}`]?: never }
+    : never);
+
 /** Sends a message to the clients whose `caller.id` is `to`. */
 export interface SendMessage<Message = unknown> {
   readonly type: 'SendMessage';
@@ -38,11 +67,10 @@ export interface CancelTimer {
 export type MachineEffect<Command = NamedCommand> = Broadcast | SendMessage | SetTimer<Command> | CancelTimer;
 
 /** Creates a {@link Broadcast} effect. */
-export const broadcast = <const Message>(topic: string, message: Message): Broadcast<Message> => ({
-  type: 'Broadcast',
-  topic,
-  message,
-});
+export const broadcast = <const Message, Topic extends string = string>(
+  topic: Topic,
+  message: Message,
+): BroadcastOn<Topic, Message> => ({ type: 'Broadcast', topic, message }) as BroadcastOn<Topic, Message>;
 
 /** Creates a {@link SendMessage} effect. */
 export const sendMessage = <const Message>(to: string, message: Message): SendMessage<Message> => ({

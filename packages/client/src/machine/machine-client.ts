@@ -10,17 +10,17 @@ import { resync } from '../session/watch-session.ts';
 import { Watch, type WatchOptions, type WatchStart } from '../watch/watch.ts';
 import type {
   Answered,
-  BroadcastOf,
   Called,
+  CommandError,
   CommandInput,
   CommandName,
+  CommandResult,
   DirectMessageOf,
-  ErrorOf,
   MachineSubscription,
   QueryInput,
   QueryName,
   QueryValue,
-  ResultOf,
+  TopicMessage,
 } from './machine-types.ts';
 
 /** For the query that starts a subscription. It outlasts a failover, and leaves time to the commands that wait for it. */
@@ -50,7 +50,7 @@ export const describeQuery = (): Uint8Array => pack({ type: 'Ask', name: null, i
 
 /** A client of an application's machine, returned by `connectMachine`. Calls take effect in the order issued. */
 export class MachineClient<M extends AnyMachine> {
-  /** The `caller.id` that `apply` sees: the subject of the token, or `anonymous:` and a random id. */
+  /** The `caller.id` that `apply` and queries see: the subject of the token, or `anonymous:` and a random id. */
   readonly id: string;
   private readonly driver: Driver;
   private readonly encoders = new Map<string, ReturnType<typeof machineCallEncoder>>();
@@ -69,7 +69,7 @@ export class MachineClient<M extends AnyMachine> {
     name: Name,
     input: CommandInput<M, Name>,
     options: CallOptions = {},
-  ): Promise<Called<ResultOf<M>, ErrorOf<M>>> {
+  ): Promise<Called<CommandResult<M, Name>, CommandError<M, Name>>> {
     const packed = this.encoderOf(name)(jsonOf(input) ?? '{}');
     const settled = orThrow(await this.driver.command(packed, options));
     if (settled.type !== 'outcome')
@@ -89,7 +89,7 @@ export class MachineClient<M extends AnyMachine> {
       : [input: QueryInput<M, Name>, options?: ReadOptions]
   ): Promise<Answered<QueryValue<M, Name>>> {
     checkName('query', name);
-    return this.ask(pack({ type: 'Ask', name, input: jsonOf(input) }), options);
+    return this.ask(pack({ type: 'Ask', name, input: jsonOf(input), caller: this.id }), options);
   }
 
   /** Returns the machine's version that is in force. */
@@ -98,7 +98,10 @@ export class MachineClient<M extends AnyMachine> {
   }
 
   /** Subscribes to the broadcasts on a topic. To miss nothing after a query, pass its `position` as `from`. */
-  subscribe(topic: string, options: WatchOptions = {}): MachineSubscription<BroadcastOf<M>> {
+  subscribe<Topic extends string>(
+    topic: Topic,
+    options: WatchOptions = {},
+  ): MachineSubscription<TopicMessage<M, Topic>> {
     return this.open('Topic', topic, options);
   }
 

@@ -1,9 +1,10 @@
-import type { AnyMachine, Broadcast, FieldsOf, SendMessage } from '@kimberlite/machine';
+import type { AnyMachine, Broadcast, FieldsOf, ReturnedBy, SendMessage, TopicsLike } from '@kimberlite/machine';
 
 // The types of a client, derived from the type of a machine's definition.
 
 type Returned<M extends AnyMachine> = ReturnType<M['apply']>;
-type Succeeded<M extends AnyMachine> = Exclude<Returned<M>, { readonly error: NonNullable<unknown> }>;
+type Declined = { readonly error: NonNullable<unknown> };
+type Succeeded<M extends AnyMachine> = Exclude<Returned<M>, Declined>;
 type FieldIn<Out, Name> = Out extends unknown ? (Name extends keyof Out ? Out[Name] : undefined) : never;
 type ItemOf<List> = List extends readonly (infer Item)[] ? Item : never;
 type EffectIn<Out> = ItemOf<FieldIn<Out, 'effects'>>;
@@ -18,11 +19,50 @@ export type CommandInput<M extends AnyMachine, Name extends CommandName<M>> = Fi
 /** The union of the results that `apply` returns. */
 export type ResultOf<M extends AnyMachine> = FieldIn<Succeeded<M>, 'result'>;
 /** The union of the errors that `apply` returns. */
-export type ErrorOf<M extends AnyMachine> = Extract<Returned<M>, { readonly error: NonNullable<unknown> }>['error'];
+export type ErrorOf<M extends AnyMachine> = Extract<Returned<M>, Declined>['error'];
 /** The union of the messages that `apply` broadcasts. */
 export type BroadcastOf<M extends AnyMachine> = MessageIn<EffectIn<Succeeded<M>>, Broadcast>;
 /** The union of the messages that `apply` sends to one caller. */
 export type DirectMessageOf<M extends AnyMachine> = MessageIn<EffectIn<Succeeded<M>>, SendMessage>;
+
+// A machine with a single `apply` keeps the unions. Its programs may test for any member, which a narrower type would refuse.
+type HasHandlers<M> = '~handlers' extends keyof M ? (0 extends 1 & M ? false : true) : false;
+type HandlersOf<M> = NonNullable<M['~handlers' & keyof M]>;
+type ReturnedFor<M extends AnyMachine, Name> =
+  HasHandlers<M> extends true ? ReturnedBy<Pick<HandlersOf<M>, Name & keyof HandlersOf<M>>> : Returned<M>;
+
+/** The result of one command. With a single `apply`, it is {@link ResultOf}. */
+export type CommandResult<M extends AnyMachine, Name extends CommandName<M>> = Extract<
+  FieldIn<Exclude<ReturnedFor<M, Name>, Declined>, 'result'>,
+  ResultOf<M>
+>;
+/** The errors of one command. With a single `apply`, it is {@link ErrorOf}. */
+export type CommandError<M extends AnyMachine, Name extends CommandName<M>> = Extract<
+  Extract<ReturnedFor<M, Name>, Declined>['error'],
+  ErrorOf<M>
+>;
+
+type MarkedTopics<Key> = Key extends `~topic ${infer Topic}`
+  ? Topic
+  : Key extends `~prefix ${infer Prefix}`
+    ? `${Prefix}${string}`
+    : never;
+type Or<Found, Otherwise> = [Found] extends [never] ? Otherwise : Found;
+type Overlap<A, B> = Extract<A, B> | Extract<B, A>;
+type MessageOn<Effect, Topics> =
+  Effect extends Broadcast<infer Message>
+    ? [Overlap<Topics, Or<MarkedTopics<keyof Effect>, TopicsLike<Effect['topic']>>>] extends [never]
+      ? never
+      : Message
+    : never;
+
+/** The messages of one topic. With a single `apply`, or if no broadcast matches, it is {@link BroadcastOf}. */
+export type TopicMessage<M extends AnyMachine, Topic extends string> = Extract<
+  HasHandlers<M> extends true
+    ? Or<MessageOn<EffectIn<Succeeded<M>>, TopicsLike<Topic>>, BroadcastOf<M>>
+    : BroadcastOf<M>,
+  BroadcastOf<M>
+>;
 
 /** The union of a machine's query names. */
 export type QueryName<M extends AnyMachine> = keyof {
@@ -31,9 +71,17 @@ export type QueryName<M extends AnyMachine> = keyof {
   keyof Queries<M> &
   string;
 /** The input that a query takes. */
-export type QueryInput<M extends AnyMachine, Name extends QueryName<M>> = Parameters<Queries<M>[Name]>[1];
+export type QueryInput<M extends AnyMachine, Name extends QueryName<M>> = Or<
+  Parameters<Queries<M>[Name]>[1],
+  undefined
+>;
+// `ReturnType` gives `any` for a function with a parameter of type `never`, such as an unused input.
 /** The value that a query returns. */
-export type QueryValue<M extends AnyMachine, Name extends QueryName<M>> = ReturnType<Queries<M>[Name]>;
+export type QueryValue<M extends AnyMachine, Name extends QueryName<M>> = Queries<M>[Name] extends (
+  ...args: never
+) => infer Value
+  ? Value
+  : never;
 
 /** A place in the cluster's history. */
 export interface Moment {

@@ -1,8 +1,8 @@
-import type { Grant } from '@kimberlite/base';
+import type { Caller, Grant } from '@kimberlite/base';
 import type { KernelState } from '@kimberlite/kernel';
 import { type AccessPolicy, type ClientMessage, clusterDenial } from '@kimberlite/wire';
 import { versionsOf } from '../define-machine.ts';
-import type { AnyMachine } from '../definition.ts';
+import type { AnyMachine, MachineCaller } from '../definition.ts';
 import { type Call, readCalls } from './calls.ts';
 import type { MachineState } from './machine-state.ts';
 import { readAsk, readSubscribe } from './requests.ts';
@@ -12,11 +12,19 @@ type Verdict = ReturnType<AccessPolicy<MachineState>['authorize']>;
 const verdictOf = (message: string | null): Verdict =>
   message === null ? { allowed: true, audit: [] } : { allowed: false, message };
 
+const anonymousPrefix = 'anonymous:';
+
 /** A token with a subject acts only as that subject. Any other token acts only under anonymous ids. */
 function identityDenial(grant: Grant, id: string): string | null {
   const subject = 'subject' in grant ? grant.subject : null;
-  if (typeof subject === 'string' ? id === subject : id.startsWith('anonymous:')) return null;
+  if (typeof subject === 'string' ? id === subject : id.startsWith(anonymousPrefix)) return null;
   return "the caller's id is not the subject of the token; connect a new client to change the subject";
+}
+
+/** The caller of a query: the id that it claims if its commands could use that id, and otherwise what the token proves. */
+export function queryCaller(holder: Caller | undefined, claimed: string | null): MachineCaller {
+  const isAllowed = claimed !== null && (holder === undefined || identityDenial(holder, claimed) === null);
+  return { id: isAllowed ? claimed : (holder?.subject ?? anonymousPrefix) };
 }
 
 /** A machine has no tenants or tables, so a token that is limited to some grants nothing. */

@@ -102,7 +102,7 @@ export function createCustomStateMachine(program: Program, options: CustomOption
     restoreReply: (stored) => tables.restoreReply?.(stored) ?? stored,
     query: (state, body, present) => {
       const ask = readAsk(body);
-      if (ask !== null) return answerAsk(program, state, ask);
+      if (ask !== null) return answerAsk(program, state, ask, present?.caller);
       return tables.query(state.kernel, body, present && { ...present, state: present.state.kernel });
     },
     position: ({ kernel }) => kernel.position,

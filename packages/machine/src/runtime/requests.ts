@@ -11,6 +11,8 @@ export interface Ask {
   readonly type: 'Ask';
   readonly name: string | null;
   readonly input: string | null;
+  /** The id that the client claims. Clients of release 0.2.0 send none, and its nodes ignore it. */
+  readonly caller: string | null;
 }
 
 /** A subscription to a topic, or to the direct messages for the caller `name`. */
@@ -36,9 +38,10 @@ function decoded(body: Uint8Array): unknown {
 export function readAsk(body: Uint8Array): Ask | null {
   const value = decoded(body);
   if (!isRecord(value)) return null;
-  const { type, name, input } = value;
+  const { type, name, input, caller } = value;
   const isText = (text: unknown): text is string | null => text === null || typeof text === 'string';
-  return type === 'Ask' && isText(name) && isText(input) ? { type, name, input } : null;
+  if (type !== 'Ask' || !isText(name) || !isText(input)) return null;
+  return { type, name, input, caller: isName(caller) ? caller : null };
 }
 
 export function readSubscribe(body: Uint8Array): Subscribe | null {
