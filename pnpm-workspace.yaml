@@ -7,6 +7,7 @@ publicHoistPattern:
   - '@kimberlite/auth'
   - '@kimberlite/cli'
   - '@kimberlite/client'
+  - '@kimberlite/functions'
   - '@kimberlite/machine'
   - '@kimberlite/testing'
 engineStrict: true

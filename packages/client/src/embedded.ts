@@ -9,7 +9,7 @@ import { checkCommand } from './calls/command-guards.ts';
 import { internals } from './calls/internals.ts';
 import { replyShare, rowShare } from './calls/reply-share.ts';
 import { retryableWithKey } from './calls/retryable.ts';
-import { Driver } from './driver/driver.ts';
+import { TableDriver } from './driver/table-driver.ts';
 import type { CallFailure } from './session/failure.ts';
 import { rejection } from './session/rejection.ts';
 import { nodePlatform } from './transport/node-platform.ts';
@@ -30,7 +30,7 @@ export function embeddedClient(token: string | undefined, openStream: () => Dupl
   };
   const platform = { ...here, dial: safely(dial, here.defer) };
   const access = { platform, tokens: new TokenSource(token), requiresTls: false };
-  return new Database(new Driver(access, [ownEndpoint], {}, () => {}), 'auto');
+  return new Database(new TableDriver(access, [ownEndpoint], {}, () => {}), 'auto');
 }
 
 export interface EncodedCommand {

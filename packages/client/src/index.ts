@@ -45,6 +45,7 @@ export {
   Watch,
   type WatchOptions,
 } from './watch/watch.ts';
+export type { ConnectionOptions } from './driver/open-driver.ts';
 export type { CallOptions } from './driver/call-options.ts';
 export {
   type CallOutcome,

@@ -1,4 +1,5 @@
 import { connect } from '@kimberlite/client';
+import { connectFunctions } from '@kimberlite/client/functions';
 import { startDatabase } from '@kimberlite/testing';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { defineFunctions, defineTable, mutation, query, reject, z } from '../src/index.ts';
@@ -125,6 +126,18 @@ it('times out, aborts and closes calls that wait for the kinds of functions', as
   expect(await ending(api.add({}, { signal: AbortSignal.timeout(20) }))).toBe('Aborted not-applied');
   await client.close();
   expect(await waiting).toBe('Closed not-applied');
+});
+
+it('connects a client that only calls functions', async () => {
+  const { tenantId } = (await newTenant()).tenant;
+  const { api, close } = await connectFunctions({ endpoints: [db.endpoint], tenantId });
+  onTestFinished(close);
+  expect([(await api.add({ text: 'a' })).result, await api.all()]).toEqual([1, ['a']]);
+  await expect(api.add({})).rejects.toThrow('input.text');
+  await close();
+  await expect(api.all()).rejects.toMatchObject({ code: 'Closed' });
+  await expect(connectFunctions({ endpoints: [db.endpoint] })).rejects.toThrow('connectFunctions: tenantId must be');
+  await expect(connectFunctions()).rejects.toThrow('connectFunctions: endpoints must be');
 });
 
 it('schedules a mutation once and on a cron schedule', async () => {

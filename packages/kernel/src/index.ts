@@ -15,7 +15,8 @@ export { changesOf } from './changes/change-log.ts';
 export { beginRestore, finishRestore } from './restore/restore.ts';
 export { refounded } from './version-1/restore.ts';
 export { showCell, showRow, toJson } from './values/cell.ts';
-export { columnRules, columnTypes, isColumnType } from './values/column-rules.ts';
+export { columnRules } from './values/column-rules.ts';
+export { columnTypes, isColumnType } from './values/column-types.ts';
 export { toBase64 } from './values/text-forms.ts';
 export type * from './command.ts';
 export {
@@ -50,7 +51,7 @@ export {
 } from './changes/read-changes.ts';
 export { ChangeRouter, type Working } from './changes/change-router.ts';
 export { type Fields, PackedFields, rowOfFields } from './values/packed-fields.ts';
-export { shapesVersion } from './shapes/members.ts';
+export { shapesVersion } from './shapes/version.ts';
 export { type PreparedShape, prepareShape } from './shapes/prepare-shape.ts';
 export { CallReader, plainCommand } from './shapes/read-call.ts';
 export { CallWriter } from './shapes/write-call.ts';
@@ -87,7 +88,7 @@ export {
 export { withVersion1Wording } from './version-1/wording.ts';
 export { validate, validateInVersion } from './validation/validate.ts';
 export { validateQuery } from './validation/validate-query.ts';
-export { isName } from './validation/validate-value.ts';
+export { isName } from './validation/name.ts';
 export { isRecord } from './values/canonical-json.ts';
 export type { RowView } from './values/row-view.ts';
 export type * from './values/value.ts';

@@ -7,7 +7,7 @@ import { vendor } from './vendor.ts';
 /** Assembles the standalone `@kimberlite/client` package in `destination`, ready for `npm pack`. */
 export function writeClientPackage(repository: string, destination: string): void {
   const source = join(repository, 'packages/client');
-  writeEntryPoints(join(destination, 'dist'), ['client']);
+  writeEntryPoints(join(destination, 'dist'), ['client', 'functions-client']);
   vendor([source], join(destination, 'dist'));
   copyFileSync(join(repository, 'LICENSE'), join(destination, 'LICENSE'));
   cpSync(join(repository, 'docs'), join(destination, 'docs'), { recursive: true });
@@ -24,8 +24,10 @@ export function writeClientPackage(repository: string, destination: string): voi
     files: ['dist', 'docs'],
     main: './dist/client.cjs',
     types: './dist/client.d.ts',
+    typesVersions: { '*': { 'functions-client': ['./dist/functions-client.d.ts'] } },
     exports: {
       '.': { require: './dist/client.cjs', default: './dist/client.js' },
+      './functions-client': { require: './dist/functions-client.cjs', default: './dist/functions-client.js' },
       './package.json': './package.json',
     },
   });

@@ -2,7 +2,10 @@ import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** Entry points that are not named after their package. */
-const modules: Readonly<Record<string, string>> = { 'machine-client': 'client/machine' };
+const modules: Readonly<Record<string, string>> = {
+  'functions-client': 'client/functions',
+  'machine-client': 'client/machine',
+};
 
 /** By extension. `import` and `require` load the same module, so `instanceof KimberliteError` holds across both. */
 function filesOf(name: string): Readonly<Record<string, string>> {

@@ -27,7 +27,15 @@ function packClient(npmFlags: readonly string[]): number {
 const [step, ...flags] = process.argv.slice(2);
 switch (step) {
   case 'entry-points':
-    writeEntryPoints(join(repository, 'dist'), ['client', 'auth', 'testing', 'functions', 'machine', 'machine-client']);
+    writeEntryPoints(join(repository, 'dist'), [
+      'client',
+      'auth',
+      'testing',
+      'functions',
+      'functions-client',
+      'machine',
+      'machine-client',
+    ]);
     await bundleCli(repository);
     break;
   case 'prepare':

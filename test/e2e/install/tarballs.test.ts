@@ -15,8 +15,8 @@ import { Project } from './project.ts';
 // Packs both tarballs, installs each offline in an empty project, and uses it there.
 
 const packTimeoutMs = 600_000;
-/** Gzipped bytes of a minified browser bundle of `connect`. */
-const bundleBytesMax = 72_000;
+/** Gzipped bytes of a minified browser bundle that only calls functions and follows queries. */
+const bundleBytesMax = 40_000;
 const directory = temporaryDirectory({ onDisk: true });
 const full = new Project(join(directory.path, 'full'));
 const sdkOnly = new Project(join(directory.path, 'sdk only'));
@@ -24,8 +24,13 @@ const bin = join(full.path, 'node_modules/.bin/kimberlite');
 const read = (path: string): string => readFileSync(join(repository, path), 'utf8');
 const { version } = JSON.parse(read('package.json')) as { version: string };
 const packages = [
-  { project: full, file: `kimberlite-${version}.tgz`, specifier: 'kimberlite/client' },
-  { project: sdkOnly, file: `kimberlite-client-${version}.tgz`, specifier: '@kimberlite/client' },
+  { project: full, file: `kimberlite-${version}.tgz`, specifier: 'kimberlite/client', name: 'kimberlite' },
+  {
+    project: sdkOnly,
+    file: `kimberlite-client-${version}.tgz`,
+    specifier: '@kimberlite/client',
+    name: '@kimberlite/client',
+  },
 ];
 let basePort: number;
 
@@ -52,7 +57,7 @@ afterAll(async () => {
   directory.remove();
 });
 
-describe.each(packages)('$specifier', ({ project, file, specifier }) => {
+describe.each(packages)('$specifier', ({ project, file, specifier, name: packageName }) => {
   const tarball = (): Uint8Array<ArrayBuffer> => new Uint8Array(readFileSync(join(project.path, file)));
   const application = read('test/e2e/browser/web-application/application.ts').replace('@kimberlite/client', specifier);
 
@@ -92,19 +97,29 @@ describe.each(packages)('$specifier', ({ project, file, specifier }) => {
     expect(warnings).toEqual([]);
   });
 
-  test('keeps a browser bundle within its budget, without libraries or the rest of the kernel', async () => {
-    const stdin = { contents: `export { connect } from '${specifier}';`, resolveDir: project.path };
+  async function bundle(contents: string): Promise<{ inputs: string[]; gzippedBytes: number }> {
+    const stdin = { contents, resolveDir: project.path };
     const options = { bundle: true, minify: true, format: 'esm', platform: 'browser', metafile: true } as const;
     const { outputFiles, metafile } = await build({ stdin, write: false, ...options });
+    return {
+      inputs: Object.values(metafile.outputs).flatMap((output) => Object.keys(output.inputs)),
+      gzippedBytes: gzipSync(outputFiles.map(({ text }) => text).join('')).length,
+    };
+  }
+
+  test('keeps libraries and the rest of the kernel out of a browser bundle', async () => {
+    const bundled = await bundle(`export { connect } from '${specifier}';`);
     // The writer of packed values, which shaped calls use, needs these two.
     const forWriter = /\/kernel\/dist\/(pages\/record|state\/digest)\.js$/;
-    const inputs = Object.values(metafile.outputs)
-      .flatMap((output) => Object.keys(output.inputs))
-      .filter((path) => !forWriter.test(path));
+    const inputs = bundled.inputs.filter((path) => !forWriter.test(path));
     expect(
       inputs.filter((path) => /\/(zod|msgpackr|kernel\/dist\/(pages|state|commands|rejections\/reject))\b/.test(path)),
     ).toEqual([]);
-    expect(gzipSync(outputFiles.map(({ text }) => text).join('')).length).toBeLessThanOrEqual(bundleBytesMax);
+  });
+
+  test('keeps a browser bundle for functions within its budget', async () => {
+    const { gzippedBytes } = await bundle(`export * from '${packageName}/functions-client';`);
+    expect(gzippedBytes).toBeLessThanOrEqual(bundleBytesMax);
   });
 });
 
@@ -154,6 +169,50 @@ describe('kimberlite/testing', () => {
       }`;
     for (const name of files) full.write(name, source);
     expect(await typeCheck(full, files)).toBe('');
+  });
+});
+
+describe('kimberlite/functions', () => {
+  const app = `import { defineFunctions, mutation, query, reject, z } from 'kimberlite/functions';
+    export default defineFunctions({
+      half: mutation(z.object({ n: z.int() }), (_, { n }) => (n % 2 === 0 ? n / 2 : reject('Odd', { n }))),
+      epoch: query(z.object({}), () => new Date(0)),
+    });`;
+
+  test('runs a module, which the small client calls', async () => {
+    full.write('halves.mjs', app);
+    full.write(
+      'call-halves.mjs',
+      `import { connectFunctions } from 'kimberlite/functions-client';
+       import { startDatabase } from 'kimberlite/testing';
+       import functions from './halves.mjs';
+       const db = await startDatabase({ functions });
+       await db.createTenant({ tenantId: 1, name: 'one' });
+       const { api, close } = await connectFunctions({ endpoints: [db.endpoint], tenantId: 1 });
+       console.log((await api.half({ n: 4 })).result, (await api.half({ n: 3 })).error, await api.epoch());
+       await Promise.all([close(), db.close()]);`,
+    );
+    expect(await full.run(process.execPath, 'call-halves.mjs')).toBe('2 Odd 1970-01-01T00:00:00.000Z\n');
+  });
+
+  test('gives both clients strict types, in ES modules and CommonJS', async () => {
+    const use = (module: string): string => `import type { Tenant } from 'kimberlite/client';
+      import { connectFunctions } from 'kimberlite/functions-client';
+      import type app from './halves.${module}js';
+      export async function use(tenant: Tenant): Promise<[number, Date]> {
+        await using client = await connectFunctions<typeof app>({ endpoints: [], tenantId: 1 });
+        // @ts-expect-error
+        await client.api.half({ n: '4' });
+        const half = await client.api.half({ n: 4 });
+        // @ts-expect-error
+        if (!half.ok && half.error === 'Even') throw half;
+        return [half.ok ? half.result : half.details.n, await tenant.functions<typeof app>().epoch()];
+      }`;
+    for (const module of ['m', 'c']) {
+      full.write(`halves.${module}ts`, app);
+      full.write(`use-halves.${module}ts`, use(module));
+    }
+    expect(await typeCheck(full, ['use-halves.mts', 'use-halves.cts'])).toBe('');
   });
 });
 

@@ -14,7 +14,8 @@ import { retryableWithKey } from '../calls/retryable.ts';
 import { execSchemaCommand } from '../calls/schema-commands.ts';
 import type { CreateOptions, DropOptions, SchemaResult } from '../calls/write-types.ts';
 import { type CallOptions, invalidOption, isSignal } from '../driver/call-options.ts';
-import { type Driver, orThrow, withId } from '../driver/driver.ts';
+import { orThrow } from '../driver/driver.ts';
+import { type TableDriver, withId } from '../driver/table-driver.ts';
 import { type CallFailure, KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';
 import type { CallResult } from '../session/session-types.ts';
@@ -37,11 +38,11 @@ import { Tenant } from './tenant.ts';
  * failed call rejects with a {@link KimberliteError}.
  */
 export class Database implements Executor {
-  private readonly driver: Driver;
+  private readonly driver: TableDriver;
   private readonly ints: 'auto' | 'bigint';
   private readonly conversion: Conversion;
 
-  constructor(driver: Driver, ints: 'auto' | 'bigint', nulls: Nulls = 'lowest') {
+  constructor(driver: TableDriver, ints: 'auto' | 'bigint', nulls: Nulls = 'lowest') {
     this.driver = driver;
     this.ints = ints;
     this.conversion = { ...untyped, isSql: nulls === 'sql' };

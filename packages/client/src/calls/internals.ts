@@ -1,12 +1,12 @@
 import type { ChangeFilter, Nulls } from '@kimberlite/kernel';
-import type { Driver } from '../driver/driver.ts';
+import type { TableDriver } from '../driver/table-driver.ts';
 import type { Subscription, Watch, WatchOptions } from '../watch/watch.ts';
 import type { Executor } from './executor.ts';
 import type { RowMapping } from './row-mapping.ts';
 
 /** What tables need from their database beyond its public interface. */
 export interface Internals {
-  readonly driver: Driver;
+  readonly driver: TableDriver;
   readonly ints: 'auto' | 'bigint';
   readonly nulls: Nulls;
   readonly watch: (filter: ChangeFilter, options: WatchOptions, mapping: RowMapping) => Watch;

@@ -1,13 +1,9 @@
 import { assert, seedRandom } from '@kimberlite/base';
-import {
-  createClientCodec,
-  encodeCompactCommand,
-  encodeShapedCommand,
-  encodeShapedQuery,
-} from '@kimberlite/wire/client';
+import { createClientCodec } from '@kimberlite/wire/client';
 import type { Access } from '../access/access.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
 import { type ClientTiming, defaultTiming } from '../session/limits.ts';
+import type { FeatureFinder } from '../session/missing-feature.ts';
 import { NumberMap } from '../session/number-map.ts';
 import { StallDetector } from '../session/process-stall.ts';
 import type {
@@ -19,7 +15,7 @@ import type {
   SessionOutput,
   SessionView,
 } from '../session/session-types.ts';
-import { createClientSession } from '../session/session.ts';
+import { Session } from '../session/session.ts';
 import { randomClientId } from '../transport/random-client-id.ts';
 import type { Platform } from '../transport/socket.ts';
 import { Sockets } from '../transport/sockets.ts';
@@ -44,7 +40,7 @@ const checkMs = 100;
 export class Driver {
   readonly access: Access;
   private readonly platform: Platform;
-  private readonly session: ClientSession;
+  protected readonly session: ClientSession;
   private readonly sockets: Sockets;
   private readonly waiters = new NumberMap<Waiter>();
   private readonly aborts = new AbortWatch((call) => {
@@ -57,6 +53,7 @@ export class Driver {
   private closed: Promise<void> | null = null;
   private onWelcome: (() => void) | null = null;
   private readonly timing: Partial<ClientTiming>;
+  private readonly finder: FeatureFinder;
   private watching: WatchDriver | null = null;
 
   private readonly onNotice: (notice: Notice) => void;
@@ -66,28 +63,33 @@ export class Driver {
     endpoints: readonly string[],
     timing: Partial<ClientTiming>,
     onNotice: (notice: Notice) => void,
+    finder: FeatureFinder,
   ) {
     const { platform, tokens, requiresTls } = access;
     this.access = access;
     this.platform = platform;
     this.onNotice = onNotice;
     this.timing = timing;
+    this.finder = finder;
     this.sockets = new Sockets(platform, (input) => this.input(input));
     this.ticker = new Ticker(platform.defer, () => this.input({ type: 'tick' }));
     const { hasher, crc32 } = platform;
     const [seed] = crypto.getRandomValues(new Uint32Array(1));
     assert(seed !== undefined, 'getRandomValues returns a seed');
-    this.session = createClientSession({
-      endpoints,
-      client: randomClientId(),
-      codec: createClientCodec({ crc32 }),
-      hasher,
-      random: seedRandom(seed),
-      timing,
-      forwarding: true,
-      credentials: tokens,
-      requiresTls,
-    });
+    this.session = new Session(
+      {
+        endpoints,
+        client: randomClientId(),
+        codec: createClientCodec({ crc32 }),
+        hasher,
+        random: seedRandom(seed),
+        timing,
+        forwarding: true,
+        credentials: tokens,
+        requiresTls,
+      },
+      finder,
+    );
     tokens.subscribe(() => this.input({ type: 'flush' }));
   }
 
@@ -98,10 +100,10 @@ export class Driver {
   /** The client's watches. They have their own connection, so that a slow consumer does not delay calls. */
   watches(): WatchDriver {
     if (this.closed !== null) throw new KimberliteError(failure('Closed', 'not-applied', 'The client was closed.'));
-    const { access, timing } = this;
+    const { access, timing, finder } = this;
     const { endpoints, cluster, connectedTo: reached } = this.look();
     const members = (): SessionView['members'] => this.look().members;
-    this.watching ??= new WatchDriver({ access, endpoints, reached, cluster, members, timing });
+    this.watching ??= new WatchDriver({ access, endpoints, reached, cluster, members, timing, finder });
     return this.watching;
   }
 
@@ -149,28 +151,6 @@ export class Driver {
   /** The timeout of a call that sets none. */
   get callTimeoutMs(): number {
     return this.timing.callTimeoutMs ?? defaultTiming.callTimeoutMs;
-  }
-
-  /** Whether calls may be encoded in compact form. */
-  get acceptsCompact(): boolean {
-    return this.session.acceptsCompact();
-  }
-
-  /** Whether calls may be encoded as shapes and values. */
-  get acceptsShapes(): boolean {
-    return this.session.acceptsShapes();
-  }
-
-  /** Null if the query needs `validateQuery` and MessagePack. */
-  encodeShortQuery(query: unknown): Uint8Array | null {
-    return this.acceptsShapes ? encodeShapedQuery(query) : null;
-  }
-
-  /** Encodes an unvalidated command in the fastest form that the cluster reads. Null if it needs `validate` and MessagePack. */
-  encodeShort(command: object, idempotencyId?: string, takesWhere = true): Uint8Array | null {
-    if (this.acceptsShapes) return encodeShapedCommand(command, idempotencyId, takesWhere);
-    if (!this.acceptsCompact) return null;
-    return encodeCompactCommand(idempotencyId === undefined ? command : withId(command, idempotencyId));
   }
 
   command(
@@ -273,7 +253,3 @@ export function orThrow(result: CallResult): Settled {
   if (result.type === 'failure') throw new KimberliteError(result.failure);
   return result;
 }
-
-/** The id comes first in the literal, because adding a member after a spread is slow on Node 20. */
-export const withId = (command: object, idempotencyId: string): object =>
-  Object.assign({ idempotencyId, ...command }, { idempotencyId });

@@ -54,7 +54,7 @@ function findFeature(call: Call, problem: CallFailure, nodeVersion: number): Mis
 }
 
 /** The feature of an encoded watch filter that a node of this version lacks, if any. */
-export function missingWatchFeature(body: Uint8Array, nodeVersion: number): MissingFeature | null {
+function missingWatchFeature(body: Uint8Array, nodeVersion: number): MissingFeature | null {
   const unpacked = unpack(body);
   if (!unpacked.ok) return null;
   if (Array.isArray(unpacked.value)) return nodeVersion < 3 ? needsVersion('a live call', 3) : null;
@@ -70,8 +70,21 @@ export const withMissingFeature = (problem: CallFailure, { version, message }: M
   details: { ...problem.details, neededRelease: releaseOfVersion[version] },
 });
 
-/** Rewords the rejection of a call if a missing feature caused it. `nodeVersion` is that of the connection. */
-export function explainMissingFeature(call: Call, problem: CallFailure, nodeVersion: number): CallFailure {
-  const found = findFeature(call, problem, nodeVersion);
-  return found === null ? problem : withMissingFeature(problem, found);
+/**
+ * Finds the feature whose absence caused a rejection. `nodeVersion` is that of the connection. Sessions take it as a parameter,
+ * because `anyFeature` needs the kernel's whole validation, which a client without tables leaves out of its bundle.
+ */
+export interface FeatureFinder {
+  readonly ofCall: (call: Call, problem: CallFailure, nodeVersion: number) => MissingFeature | null;
+  readonly ofWatch: (body: Uint8Array, nodeVersion: number) => MissingFeature | null;
 }
+
+export const anyFeature: FeatureFinder = { ofCall: findFeature, ofWatch: missingWatchFeature };
+
+const functions = (isMissing: boolean): MissingFeature | null => (isMissing ? needsVersion('a function', 3) : null);
+
+/** For a client that sends nothing but calls to functions. */
+export const functionsFeature: FeatureFinder = {
+  ofCall: (_, { code }, nodeVersion) => functions(code === 'InvalidCommand' && nodeVersion < 3),
+  ofWatch: (_, nodeVersion) => functions(nodeVersion < 3),
+};

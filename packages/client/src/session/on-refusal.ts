@@ -3,7 +3,7 @@ import type { Link } from './connections.ts';
 import { failDenied, permissionDenied } from './denial.ts';
 import { type CallFailure, failure } from './failure.ts';
 import { failRefusedGrowth } from './heap-refusal.ts';
-import { explainMissingFeature } from './missing-feature.ts';
+import { withMissingFeature } from './missing-feature.ts';
 import { diskFullText, type Refusal, type Reply } from './refusals.ts';
 import { certainlyNotAdmitted } from './request.ts';
 import { restartSending, type SessionState } from './session-state.ts';
@@ -12,7 +12,8 @@ import { restartSending, type SessionState } from './session-state.ts';
 
 /** Fails a call as invalid, and names the release that it needs if the node lacks a feature. */
 export function reject(state: SessionState, link: Link, call: Call, problem: CallFailure): void {
-  state.calls.fail(call, explainMissingFeature(call, problem, link.version));
+  const missing = state.finder.ofCall(call, problem, link.version);
+  state.calls.fail(call, missing === null ? problem : withMissingFeature(problem, missing));
 }
 
 export function onDenied(

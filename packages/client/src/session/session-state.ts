@@ -1,5 +1,6 @@
 import { Connections } from './connections.ts';
 import { type ClientTiming, defaultTiming } from './limits.ts';
+import type { FeatureFinder } from './missing-feature.ts';
 import { PendingCalls } from './pending-calls.ts';
 import { ReconnectPolicy } from './reconnect-policy.ts';
 import { Refusals } from './refusals.ts';
@@ -11,6 +12,7 @@ import { VersionInForce } from './version-in-force.ts';
 /** What the handlers of a session's inputs share. */
 export interface SessionState {
   readonly options: SessionOptions;
+  readonly finder: FeatureFinder;
   readonly timing: ClientTiming;
   readonly emit: (output: SessionOutput) => void;
   readonly policy: ReconnectPolicy;
@@ -30,7 +32,11 @@ export interface SessionState {
   readonly noticed: Set<string>;
 }
 
-export function createSessionState(options: SessionOptions, emit: SessionState['emit']): SessionState {
+export function createSessionState(
+  options: SessionOptions,
+  finder: FeatureFinder,
+  emit: SessionState['emit'],
+): SessionState {
   const timing = { ...defaultTiming, ...options.timing };
   const { endpoints, random, forwarding, requiresTls } = options;
   const policy = new ReconnectPolicy(endpoints, timing, random, forwarding, requiresTls);
@@ -39,6 +45,7 @@ export function createSessionState(options: SessionOptions, emit: SessionState['
   const calls = new PendingCalls(emit);
   return {
     options,
+    finder,
     timing,
     emit,
     policy,

@@ -2,6 +2,7 @@ import { unreachable } from '@kimberlite/base';
 import { failure } from './failure.ts';
 import { expire, giveUp, requireToken } from './give-up.ts';
 import { idleTickMs, restTickMs, stallMs, tickMs, waitTickMs } from './limits.ts';
+import { anyFeature, type FeatureFinder } from './missing-feature.ts';
 import { onFrame } from './on-frame.ts';
 import { noSession } from './sender.ts';
 import { createSessionState, restartSending, type SessionState } from './session-state.ts';
@@ -16,14 +17,14 @@ const closedText = 'The client was closed.';
  * A failed command is `not-applied` only if every transmission of its request number was refused. Otherwise the same
  * request is sent again until its outcome is known or the caller gives up.
  */
-class Session implements ClientSession {
+export class Session implements ClientSession {
   private readonly state: SessionState;
   private outputs: SessionOutput[] = [];
   private advancedMs = 0;
   private closed = false;
 
-  constructor(options: SessionOptions) {
-    this.state = createSessionState(options, (output) => this.outputs.push(output));
+  constructor(options: SessionOptions, finder: FeatureFinder) {
+    this.state = createSessionState(options, finder, (output) => this.outputs.push(output));
   }
 
   step(input: SessionInput, nowMs: number): readonly SessionOutput[] {
@@ -160,4 +161,4 @@ function refuseClosed(input: SessionInput): readonly SessionOutput[] {
 }
 
 /** Creates a session without sockets or timers, for simulators and custom transports. Applications use `connect`. */
-export const createClientSession = (options: SessionOptions): ClientSession => new Session(options);
+export const createClientSession = (options: SessionOptions): ClientSession => new Session(options, anyFeature);

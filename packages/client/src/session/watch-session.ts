@@ -11,7 +11,7 @@ import type { Credential } from './credentials.ts';
 import { permissionDenied } from './denial.ts';
 import { type CallFailure, failure } from './failure.ts';
 import { type ClientTiming, defaultTiming, idleTickMs, watchMessagesMax } from './limits.ts';
-import { missingWatchFeature, withMissingFeature } from './missing-feature.ts';
+import { anyFeature, type FeatureFinder, withMissingFeature } from './missing-feature.ts';
 import { complete, lastComplete, none, type Watch } from './open-watch.ts';
 import { StallDetector } from './process-stall.ts';
 import { ReconnectPolicy } from './reconnect-policy.ts';
@@ -49,7 +49,7 @@ const silencesKeptMs = 60_000;
  * One client's watches as a pure state machine, using a separate connection to any replica. Each watch tracks its
  * position, so it resumes on another replica without gaps or duplicates. Applications use `Table.watch`.
  */
-export class WatchSession {
+export class Watches {
   private readonly options: WatchSessionOptions;
   private readonly timing: ClientTiming;
   private readonly policy: ReconnectPolicy;
@@ -70,7 +70,10 @@ export class WatchSession {
   /** Consecutive dials whose handshake timed out. The network may be slow. */
   private unwelcomed = 0;
 
-  constructor(options: WatchSessionOptions) {
+  private readonly finder: FeatureFinder;
+
+  constructor(options: WatchSessionOptions, finder: FeatureFinder) {
+    this.finder = finder;
     this.options = options;
     this.timing = { ...defaultTiming, ...options.timing };
     this.cluster = options.cluster;
@@ -374,7 +377,7 @@ export class WatchSession {
     // others.
     const isEarly = ended.reason === 'gone' && ended.oldest === null;
     // During an upgrade, another node may already have the feature.
-    const missing = ended.reason === 'invalid' ? missingWatchFeature(watch.body, link.version) : null;
+    const missing = ended.reason === 'invalid' ? this.finder.ofWatch(watch.body, link.version) : null;
     if (ended.reason === 'elsewhere' || ((isEarly || missing) && ++watch.misses < this.policy.routeCount(nowMs))) {
       link.leaveFor = ended.message;
       return;
@@ -412,3 +415,10 @@ export const resync = (why: string, oldest: number | null): CallFailure => ({
   ),
   details: { oldest },
 });
+
+/** The watches of one client, for simulators and custom transports. */
+export class WatchSession extends Watches {
+  constructor(options: WatchSessionOptions) {
+    super(options, anyFeature);
+  }
+}

@@ -3,7 +3,8 @@ import { createClientCodec, type MemberAddress, type WatchedChange } from '@kimb
 import type { Access } from '../access/access.ts';
 import type { CallFailure } from '../session/failure.ts';
 import type { ClientTiming } from '../session/limits.ts';
-import { WatchSession } from '../session/watch-session.ts';
+import type { FeatureFinder } from '../session/missing-feature.ts';
+import { Watches } from '../session/watch-session.ts';
 import type { WatchId, WatchInput, WatchOutput } from '../session/watch-types.ts';
 import { randomClientId } from '../transport/random-client-id.ts';
 import { Sockets } from '../transport/sockets.ts';
@@ -28,11 +29,12 @@ export interface WatchDriverOptions {
   /** The current members, as the call session knows them. */
   readonly members: () => readonly MemberAddress[];
   readonly timing: Partial<ClientTiming>;
+  readonly finder: FeatureFinder;
 }
 
 /** Runs a watch session with a socket and a timer. The session makes all protocol decisions. */
 export class WatchDriver {
-  private readonly session: WatchSession;
+  private readonly session: Watches;
   private readonly members: WatchDriverOptions['members'];
   private readonly sockets: Sockets;
   private readonly listeners = new Map<WatchId, WatchListener>();
@@ -40,7 +42,7 @@ export class WatchDriver {
   private readonly ticker: Ticker;
   private isClosed = false;
 
-  constructor({ access, endpoints, reached, cluster, members, timing }: WatchDriverOptions) {
+  constructor({ access, endpoints, reached, cluster, members, timing, finder }: WatchDriverOptions) {
     this.members = members;
     const { platform, tokens, requiresTls } = access;
     const { crc32 } = platform;
@@ -48,18 +50,21 @@ export class WatchDriver {
     assert(seed !== undefined, 'getRandomValues returns a seed');
     const codec = createClientCodec({ crc32 });
     const random = seedRandom(seed);
-    this.session = new WatchSession({
-      endpoints,
-      client: randomClientId(),
-      codec,
-      random,
-      cluster,
-      timing,
-      reached,
-      forwarding: true,
-      credentials: tokens,
-      requiresTls,
-    });
+    this.session = new Watches(
+      {
+        endpoints,
+        client: randomClientId(),
+        codec,
+        random,
+        cluster,
+        timing,
+        reached,
+        forwarding: true,
+        credentials: tokens,
+        requiresTls,
+      },
+      finder,
+    );
     tokens.subscribe(() => this.input({ type: 'tick' }));
     this.sockets = new Sockets(platform, (input) => this.input(input));
     this.ticker = new Ticker(platform.defer, () => this.input({ type: 'tick' }));

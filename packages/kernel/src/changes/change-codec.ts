@@ -6,7 +6,7 @@ import { Digest, zeroDigest } from '../state/digest.ts';
 import { columnsHash, columnsPlain, rowSeed } from '../state/entry-digest.ts';
 import { messagesTable } from '../state/internal-tables.ts';
 import { RowRecord } from '../state/row-record.ts';
-import { isName } from '../validation/validate-value.ts';
+import { isName } from '../validation/name.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import { intKey, intOfKey } from '../values/key.ts';
 import type { RowView } from '../values/row-view.ts';

@@ -8,7 +8,8 @@ import { type Plain, pack } from './packed.ts';
 import { makeProjection, type ProjectionState } from '../derived/projection.ts';
 import type { TableState } from '../state/state.ts';
 import { checkDefinition } from '../validation/validate-projection.ts';
-import { checkMembers, isName } from '../validation/validate-value.ts';
+import { checkMembers } from '../validation/validate-value.ts';
+import { isName } from '../validation/name.ts';
 
 const members = ['tenantId', 'name', 'table', 'where', 'groupBy', 'aggregates', 'created', 'filled', 'problem'];
 

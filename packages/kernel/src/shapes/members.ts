@@ -16,9 +16,6 @@ import type { JsonValue } from '../values/value.ts';
 // A data command or query is sent as its shape and its packed values. The shape is the command as JSON, with a placeholder for each
 // value, so `validate` checks it once for all calls. This table says what belongs to the shape, and checks the values.
 
-/** The first protocol version under which a cluster accepts shaped calls. */
-export const shapesVersion = 3;
-
 /** Where in a call a shape may stand, as bits. */
 export const positions = {
   alone: 1,

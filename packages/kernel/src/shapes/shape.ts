@@ -8,7 +8,8 @@ import { checkQuery } from '../validation/validate-query.ts';
 import type { Unknowns } from '../validation/validate-value.ts';
 import { whereProblem } from '../validation/validate-where.ts';
 import { isRecord } from '../values/canonical-json.ts';
-import { positions, shapesVersion, shapeUseBytes } from './members.ts';
+import { positions, shapeUseBytes } from './members.ts';
+import { shapesVersion } from './version.ts';
 
 /** The shape of a command, a query, a precondition, a read, or one row of an InsertMany as `{ row }`. */
 export interface CallShape {

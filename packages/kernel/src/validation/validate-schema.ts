@@ -5,7 +5,8 @@ import type { KernelError } from '../error.ts';
 import { columnsMax } from '../limits.ts';
 import { checkMembers, checkName, checkValue, checkWhole, invalid, type Unknowns } from './validate-value.ts';
 import type { Column, ColumnType } from '../values/value.ts';
-import { columnRules, columnTypes } from '../values/column-rules.ts';
+import { columnRules } from '../values/column-rules.ts';
+import { columnTypes } from '../values/column-types.ts';
 
 interface TypeAndNull {
   readonly type: ColumnType;

@@ -6,6 +6,7 @@ import { invalidField, invalidTenantId } from '../rejections/invalid-input.ts';
 import { clip } from '../rejections/shown-values.ts';
 import { isInt64 } from '../values/text-forms.ts';
 import type { Row, Value } from '../values/value.ts';
+import { isName } from './name.ts';
 import type { Problem } from '../rejections/validation-problems.ts';
 
 // Checks of the parts of commands and queries. Each takes the value's path, for the error message.
@@ -15,21 +16,6 @@ export type Unknowns = Readonly<Record<string, unknown>>;
 
 export const invalid = (path: string, problem: Problem): { readonly ok: false; readonly error: KernelError } =>
   err(invalidField(path, problem));
-
-/** The keywords of `where`, and `__proto__`. */
-const reserved: ReadonlySet<string> = new Set(['and', 'or', 'not', '__proto__']);
-
-/** Letters, digits, `_`, `-` and `.`, not beginning with a digit, `-` or `.`. */
-export function isName(value: unknown): value is string {
-  if (typeof value !== 'string' || value.length === 0 || value.length > nameLengthMax) return false;
-  for (let i = 0; i < value.length; i++) {
-    const c = value.charCodeAt(i);
-    const letter = (c >= 97 && c <= 122) || (c >= 65 && c <= 90) || c === 95;
-    if (letter) continue;
-    if (i === 0 || !((c >= 48 && c <= 57) || c === 45 || c === 46)) return false;
-  }
-  return !reserved.has(value);
-}
 
 export function checkName(value: unknown, path: string): Result<string, KernelError> {
   return isName(value) ? ok(value) : invalid(path, ['name', value]);

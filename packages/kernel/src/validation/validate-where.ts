@@ -5,7 +5,8 @@ import type { Where } from '../query/query-types.ts';
 import { withSqlNulls } from '../query/sql-nulls.ts';
 import { invalidField } from '../rejections/invalid-input.ts';
 import { isRecord } from '../values/canonical-json.ts';
-import { invalid, isName, type Unknowns, valueProblem } from './validate-value.ts';
+import { isName } from './name.ts';
+import { invalid, type Unknowns, valueProblem } from './validate-value.ts';
 
 const version1Operators = ['eq', 'ne', 'lt', 'lte', 'gt', 'gte', 'in', 'prefix'] as const;
 export type Operator = (typeof version1Operators)[number] | 'contains';

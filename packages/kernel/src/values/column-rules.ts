@@ -145,8 +145,3 @@ export const columnRules: Readonly<Record<ColumnType, ColumnRules>> = {
     explain: (kind) => `${kind === 'bigint' ? 'is a bigint, which ' : ''}has no JSON form; convert it to a string`,
   },
 };
-
-/** A type's index is its byte in compact answers. */
-export const columnTypes = Object.keys(columnRules) as readonly ColumnType[];
-
-export const isColumnType = (value: unknown): value is ColumnType => columnTypes.some((type) => type === value);

@@ -43,6 +43,19 @@ Under each signature, "Options" lists every option and links to its meaning and 
     hasTypesPage: true,
   },
   {
+    name: 'functions',
+    source: 'packages/functions/src/index.ts',
+    introduction: 'Defines the functions that run beside the tables. See [Functions](../../guides/functions.md).',
+    first: ['defineFunctions', 'mutation', 'query', 'reject', 'MutationContext', 'QueryContext'],
+  },
+  {
+    name: 'functions-client',
+    source: 'packages/client/src/functions/index.ts',
+    introduction:
+      'A small client for browsers, which only calls functions and follows queries. See [Functions](../../guides/functions.md).',
+    first: ['connectFunctions', 'FunctionsClient'],
+  },
+  {
     name: 'testing',
     source: 'packages/testing/src/index.ts',
     introduction: 'A real node inside your tests. See [Testing applications](../../guides/testing.md).',

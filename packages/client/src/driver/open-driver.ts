@@ -1,0 +1,95 @@
+import { redactTokens } from '@kimberlite/base';
+import { type Access, type AccessOptions, openAccess } from '../access/access.ts';
+import { failure, KimberliteError } from '../session/failure.ts';
+import type { ClientTiming } from '../session/limits.ts';
+import { awaitsDnsText, lookupWaitMaxMs } from '../transport/socket.ts';
+import { durationRule, isDuration, isSignal, signalRule } from './call-options.ts';
+import type { Driver } from './driver.ts';
+
+/** The options with which every kind of client connects. */
+export interface ConnectionOptions extends AccessOptions {
+  /**
+   * Client URLs, as `ws://host:port` or `wss://host:port`. One reachable node is enough; the client discovers the
+   * others.
+   */
+  readonly endpoints: readonly string[];
+  /**
+   * Milliseconds allowed for the first connection. If omitted, up to 30,000 ms of waiting for DNS is allowed on top.
+   * @default 5000
+   */
+  readonly connectTimeoutMs?: number;
+  /**
+   * Milliseconds allowed for each call that does not set its own `timeoutMs`.
+   * @default 30000
+   */
+  readonly timeoutMs?: number;
+  /** Aborts connecting. It has no effect once the client has connected. */
+  readonly signal?: AbortSignal;
+  /** Overrides retry and failure-detection intervals. Most applications should keep the defaults. */
+  readonly timing?: Partial<ClientTiming>;
+}
+
+const connectTimeoutMsDefault = 5_000;
+
+function checkEndpoints(caller: string, endpoints: unknown): asserts endpoints is readonly string[] {
+  const complain = (what: string): never => {
+    throw new TypeError(`${caller}: ${redactTokens(what)}; give endpoints like ['ws://127.0.0.1:7001'].`);
+  };
+  if (!Array.isArray(endpoints) || endpoints.length === 0) complain('endpoints must be a non-empty array');
+  for (const endpoint of endpoints as readonly unknown[]) {
+    if (typeof endpoint !== 'string' || !/^wss?:\/\/[^/\s]+\/?$/.test(endpoint))
+      complain(`${JSON.stringify(endpoint)} is not a valid endpoint`);
+  }
+}
+
+/** A browser does not reveal why a connection was refused. */
+const pageAdvice = (origin: string | null): string =>
+  origin === null
+    ? ''
+    : ` Nodes refuse web pages whose origin is not in allowedOrigins; this page's origin is ${origin}. A node with TLS needs a wss:// endpoint, and a certificate that this browser trusts.`;
+
+/** Throws a `TypeError` that starts with the name of the `caller`. */
+export function checkConnectionOptions(caller: string, options: ConnectionOptions): void {
+  // Plain JavaScript may pass no options, or a list.
+  checkEndpoints(caller, (options as Partial<ConnectionOptions> | undefined)?.endpoints);
+  const { timeoutMs, connectTimeoutMs, signal } = options;
+  for (const [name, value] of Object.entries({ timeoutMs, connectTimeoutMs })) {
+    if (value !== undefined && !isDuration(value)) throw new TypeError(`${caller}: ${name} ${durationRule}.`);
+  }
+  if (!isSignal(signal)) throw new TypeError(`${caller}: signal ${signalRule}.`);
+}
+
+/** Resolves with the driver from `create` once a node has answered, or explains why none did. The options must have been checked. */
+export async function openDriver<D extends Driver>(
+  caller: string,
+  options: ConnectionOptions,
+  create: (access: Access, timing: Partial<ClientTiming>) => D,
+): Promise<D> {
+  const { endpoints, timeoutMs, connectTimeoutMs = connectTimeoutMsDefault, signal } = options;
+  const timing = { ...options.timing, ...(timeoutMs === undefined ? {} : { callTimeoutMs: timeoutMs }) };
+  const abortedFailure = (): KimberliteError =>
+    new KimberliteError(failure('Aborted', 'not-applied', 'The signal was aborted while connecting.'));
+  const isAborted = (): boolean => signal?.aborted === true;
+  const access = await openAccess(caller, endpoints, options);
+  const { platform: here, tokens } = access;
+  // The signal may have fired during that await, and it does not fire again.
+  if (isAborted()) throw abortedFailure();
+  const driver = create(access, timing);
+  const lookupMs = options.connectTimeoutMs === undefined ? lookupWaitMaxMs : 0;
+  const welcomed = await driver.open(connectTimeoutMs, lookupMs, signal);
+  if (welcomed) return driver;
+  const unresolved = endpoints.filter(here.awaitsDns).map((endpoint) => `${endpoint}: ${awaitsDnsText}`);
+  const caProblem = access.authorities?.isEmpty ? access.authorities.problem : null;
+  const troubles = caProblem === null ? [...unresolved, ...driver.look().troubles] : [caProblem];
+  const tokenProblem =
+    tokens.current() === null
+      ? (tokens.problem ??
+        `the token function did not return within ${connectTimeoutMs} ms; check it, or raise connectTimeoutMs`)
+      : null;
+  await driver.close();
+  if (isAborted()) throw abortedFailure();
+  if (tokenProblem !== null) throw new KimberliteError(failure('Unauthenticated', 'not-applied', `${tokenProblem}.`));
+  const reasons = troubles.length > 0 ? troubles.join('; ') : `${endpoints.join(', ')}: no answer`;
+  const text = `No Kimberlite node answered within ${connectTimeoutMs} ms (${reasons}). Check that the cluster is running, that these are its client ports, and that nothing in between blocks WebSockets.${pageAdvice(here.origin)}`;
+  throw new KimberliteError({ ...failure('ConnectFailed', 'not-applied', text), retryable: true });
+}
