@@ -91,11 +91,28 @@ const timing = mostly(
 const schedule = (part) => of('Schedule', fc.record({ timer: label }), timing, parts(part));
 const transaction = of('Transaction', parts(mostly(write, schedule(mostly(write, schedule(write))))));
 
+const read = merged(
+  fc.record({ digest: mostly(fc.nat(1), strange) }),
+  fc.oneof(fc.record({ table, key }), fc.constant({})),
+  some({ after: small }),
+  rarely({ version: small, where, exists: fc.boolean(), tenantId: fc.constant(1) }),
+);
+const run = of(
+  'Transaction',
+  fc.record({ result: mostly(fc.constantFrom('', '"é"'), strange) }),
+  some({
+    reads: fc.array(mostly(read, strange), { maxLength: 2 }),
+    commands: fc.array(write, { minLength: 1, maxLength: 2 }),
+  }),
+  rarely({ failure: mostly(fc.constantFrom('FunctionRejected', 'Conflict', 'NotRun'), strange), fingerprint: label }),
+);
+
 export const dataCommand: fc.Arbitrary<Record<string, unknown>> = merged(
   fc.constant({ tenantId: 1 }),
   fc.oneof(
     { weight: 6, arbitrary: write },
     { weight: 4, arbitrary: transaction },
+    { weight: 2, arbitrary: run },
     { weight: 1, arbitrary: schedule(write) },
   ),
   rarely({ idempotencyId: label }),
