@@ -46,12 +46,23 @@ describe('a query of the past', () => {
           kernel.run(command);
           states.push(kernel.state);
         }
-        for (const by of [{}, { where: { text: { gte: 'a' } }, orderBy: ['text'] }]) {
+        const throughIndex = [
+          { where: { text: { gte: 'a' } }, orderBy: ['text'] },
+          { where: { text: '' } },
+          { orderBy: [{ column: 'text', direction: 'desc' }], limit: 3 },
+          { where: { text: { lt: 'a' } }, aggregates: { n: 'count' }, select: ['n'] },
+          { aggregates: { last: { max: 'text' } }, select: ['last'] },
+          { where: { or: [{ id: 1 }, { text: '' }] } },
+        ];
+        for (const by of [{}, ...throughIndex.map((each) => ({ explain: true, ...each }))]) {
           states.forEach((state, i) => {
             const then = query(state, asked(by));
             const rows = then.ok ? then.value.rows : [];
             const past = query(kernel.state, asked({ ...by, at: state.position }));
             expect(past).toMatchObject({ ok: true, value: { rows, position: state.position } });
+            expect(past).toMatchObject({
+              value: { ...(then.ok && then.value.plan && { plan: { access: then.value.plan.access } }) },
+            });
             const isLast = states[i + 1]?.timestamp !== state.timestamp;
             if (isLast)
               expect(query(kernel.state, asked({ ...by, at: { timestamp: state.timestamp } }))).toMatchObject({
@@ -62,6 +73,54 @@ describe('a query of the past', () => {
       }),
       { numRuns: 60 },
     );
+  });
+
+  describe('with an index', () => {
+    const index: CommandInput = { type: 'CreateIndex', tenantId: 1, table, index: 'byText', columns: ['text'] };
+    const put = (id: number, text: string): CommandInput => ({ type: 'Upsert', tenantId: 1, table, row: { id, text } });
+    const started = (...commands: CommandInput[]): Kernel => {
+      const kernel = new Kernel();
+      kernel.run({ type: 'CreateTenant', tenantId: 1, name: 'one' }, create(), ...commands);
+      return kernel;
+    };
+
+    it('examines only the matching rows, except in the log', () => {
+      const kernel = started(index, ...Array.from({ length: 500 }, (_, id) => put(id, `t${id}`)));
+      const past = asked({ at: kernel.state.position, where: { text: 't7' }, explain: true });
+      kernel.run(put(7, 'moved'), put(8, 't7'));
+      const rows = [{ id: 7, text: 't7' }];
+      expect(query(kernel.state, past)).toMatchObject({ value: { rows, plan: { access: 'index', examined: 3 } } });
+      for (const version of [2, 3]) {
+        const plan = { access: 'scan', examined: 502 };
+        expect(query({ ...kernel.state, version }, past)).toMatchObject({ value: { rows, plan } });
+      }
+    });
+
+    it('finds rows that a later unique index could not hold', () => {
+      const kernel = started(put(1, 'a'), put(2, 'a'), put(3, 'x'.repeat(5_000)));
+      const at = kernel.state.position;
+      kernel.run(put(3, 'c'), put(2, 'b'), { ...index, unique: true });
+      const found = (position: number) => query(kernel.state, asked({ at: position, where: { text: { gte: 'a' } } }));
+      for (const position of [at, at + 1]) {
+        expect(found(position)).toMatchObject({ value: { rows: [{ text: 'a' }, { text: 'a' }, { id: 3 }] } });
+      }
+    });
+
+    it('pages through rows that have changed many times since', () => {
+      const ids = Array.from({ length: 12 }, (_, id) => id);
+      const kernel = started(index, ...ids.map((id) => put(id, id % 2 === 0 ? 'even' : 'odd')));
+      const at = kernel.state.position;
+      for (let round = 0; round < 200; round++) kernel.run(...ids.map((id) => put(id, `${round}`.repeat(20))));
+      const found: unknown[] = [];
+      let cursor: string | undefined;
+      do {
+        const page = query(kernel.state, asked({ at, where: { text: { lt: 'f' } }, limit: 2, cursor }));
+        if (!page.ok) throw new Error(page.error.message);
+        found.push(...page.value.rows.map((row) => row['id']));
+        cursor = page.value.cursor;
+      } while (cursor !== undefined);
+      expect(found).toEqual([0, 2, 4, 6, 8, 10]);
+    });
   });
 
   it('rejects a trimmed position with the oldest available one, and a future position as retryable', () => {

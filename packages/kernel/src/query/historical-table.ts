@@ -7,7 +7,9 @@ import { rowsExaminedMax } from '../limits.ts';
 import { refusesLostPositions, resumeAfterLost } from '../restore/lost-positions.ts';
 import { type Effort, lookupWork, queryMemoryBytesMax, type Steps } from './effort.ts';
 import { changesAboveKey, cursorKey } from './paged-history.ts';
-import { findTable, type QueryState } from './prepare-query.ts';
+import { PastIndexes } from './past-indexes.ts';
+import { accessesOf, findTable, type QueryState } from './prepare-query.ts';
+import type { Access } from './routes.ts';
 import {
   positionLost,
   positionUnavailable,
@@ -31,8 +33,10 @@ import { isAbsentAt, isHashedAt, valueAt } from '../pages/record.ts';
 // far as the log is retained, adds no cost to writes, and is the same on every replica.
 
 export interface HistoricalTable {
-  /** It has the current columns, and the current indexes only if its rows have not changed since. */
+  /** It has the current columns. */
   readonly table: QueryTable;
+  /** The primary key and the current indexes. In the log, a table whose rows have changed since has no indexes. */
+  readonly accesses: readonly Access[];
   /** The position that the table reflects, and the time of the last change up to it (0 if none is retained). */
   readonly position: number;
   readonly timestamp: number;
@@ -120,15 +124,14 @@ export function* historicalTable(
   if (!found.ok) return found;
   const table = state.tables.get(found.value.key);
   if (table === undefined) return err(projectionHasNoPast());
-  return yield* undoChanges(state, table, at, cursorKey(state, table, asked, effort), effort);
+  return yield* undoChanges(state, table, asked, at, effort);
 }
 
-/** Rows up to `afterKey` may stay as they are now. */
 function* undoChanges(
   state: QueryState,
   table: TableState,
+  asked: Query,
   at: Moment,
-  afterKey: string | null,
   effort: Effort,
 ): Steps<Result<HistoricalTable, KernelError>> {
   const created = findTenant(state, table.tenantId)?.created;
@@ -144,6 +147,10 @@ function* undoChanges(
   const notFound = err(tableCreatedLater(table.tenantId, table.name, table.created));
   if ('position' in at && at.position < table.created) return notFound;
   const rows = new PastRows(table);
+  const accesses = accessesOf(state, table);
+  const indexes = new PastIndexes(table, effort.isInLog ? [] : accesses.slice(1), asked, effort);
+  // Rows up to this key stay as they are now.
+  const afterKey = cursorKey(state, table, asked, effort);
   let last: WriteToLog | undefined;
   const paged = afterKey !== null && 'position' in at && { table: table.name, position: at.position, key: afterKey };
   for (const change of log === undefined ? [] : paged ? changesAboveKey(log, paged, effort) : changesBack(log)) {
@@ -160,7 +167,10 @@ function* undoChanges(
     if (effort.examined > effort.rowsMax) {
       return err(tooFarBack(table, { bound: 'rowsExaminedMax', limit: rowsExaminedMax }));
     }
-    if (change.table === table.name) effort.memoryBytes += rows.undo(change);
+    if (change.table === table.name && (afterKey === null || change.key > afterKey)) {
+      effort.memoryBytes += rows.undo(change);
+      indexes.undo(change);
+    }
     if (effort.isOverMemory) return err(queryTooLarge(table, queryMemoryBytesMax));
     effort.work += change.table === table.name ? 2 * lookupWork : 2;
     if (effort.isDue) yield;
@@ -172,6 +182,7 @@ function* undoChanges(
   const newest = last !== undefined && !isLater(last, at) ? last : undefined;
   return ok({
     table: rows.isChanged ? { ...table, edit: null, rows, indexes: [] } : table,
+    accesses: rows.isChanged ? [accesses[0] as Access, ...indexes.accesses()] : accesses,
     // Never below the table's creation, because a client continues from the position of an answer.
     position: 'position' in at ? at.position : Math.max(newest?.position ?? 0, table.created),
     timestamp: newest?.timestamp ?? 0,

@@ -153,6 +153,9 @@ export function prepare(
     const { at: _at, ...present } = query;
     after ??= decode(present, query.cursor);
   }
+  // The SDK's transactions prefix a cursor with the position that issued it, which makes it valid at any other.
+  const issued = (state.version ?? 3) >= 3 && after === undefined && /^(\d{1,16})\.(.*)$/.exec(query.cursor ?? '');
+  if (issued) after = decode({ ...query, at: { position: Number(issued[1]) } }, issued[2] as string);
   if (query.cursor !== undefined && after === undefined) {
     return err(state.restored === null ? cursorOfOtherQuery() : cursorOfOtherQueryOrCluster());
   }

@@ -136,7 +136,7 @@ function* steps(state: QueryState, asked: Query, latestUs: number | null, effort
   }
   const then =
     past === undefined ? state : { ...state, position: past.value.position, timestamp: past.value.timestamp };
-  const source = { table, accesses: accessesOf(state, table), effort };
+  const source = { table, accesses: past?.value.accesses ?? accessesOf(state, table), effort };
   return yield* isGrouped(asked) ? answerGroups(then, source, asked) : answerRows(then, source, asked);
 }
 

@@ -1,4 +1,4 @@
-import type { EntryMap } from '../pages/entry-map.ts';
+import type { RecordMap } from '../pages/record-map.ts';
 import { afterPrefix } from '../values/key.ts';
 import { conjunctsOf, constantOf, type KeyRange, narrow } from './key-ranges.ts';
 import type { Predicate } from './where-operators.ts';
@@ -13,7 +13,7 @@ export interface Access {
   readonly places: readonly number[];
   /** No two rows have this many leading columns in common, unless one is null. */
   readonly unique: number;
-  readonly entries: EntryMap | undefined;
+  readonly entries: RecordMap<string> | undefined;
 }
 
 export interface Order {

@@ -1,0 +1,117 @@
+import type { ChangeView } from '../changes/change-chunk.ts';
+import { scratch } from '../codec/packed.ts';
+import { indexPartsKey } from '../derived/index-entry.ts';
+import { keyBytesMax } from '../limits.ts';
+import { readRowKey } from '../pages/entry-map.ts';
+import { hide, Overlay } from '../pages/overlay.ts';
+import { PageTree } from '../pages/page-tree.ts';
+import { RecordMap } from '../pages/record-map.ts';
+import type { TableState } from '../state/state.ts';
+import { type Effort, lookupWork, queryMemoryBytesMax } from './effort.ts';
+import type { Query } from './query-types.ts';
+import type { Access } from './routes.ts';
+
+// An index's past is its current entries, overlaid with those of the undone rows.
+
+/** Memory of an overlaid entry, apart from its key. */
+const undoneEntryBytes = 32;
+
+class PastEntries extends RecordMap<string> {
+  readonly changes = new PageTree();
+  private readonly present: RecordMap<string>;
+
+  constructor(present: RecordMap<string>) {
+    super(readRowKey, present.size);
+    this.present = present;
+  }
+
+  get backlog(): RecordMap<string>['backlog'] {
+    return this.present.backlog;
+  }
+
+  catchUp(recordsMax: number): boolean {
+    return this.present.catchUp(recordsMax);
+  }
+
+  records(low?: string, high?: string): Overlay {
+    return new Overlay(this.present.records(low, high), this.changes);
+  }
+
+  /** Changes a row's entry. `from` and `to` are the key parts of its indexed columns, or null without a row. */
+  move(key: string, from: string | null, to: string | null): void {
+    this.size += (to === null ? 0 : 1) - (from === null ? 0 : 1);
+    if (from !== null) hide(this.changes, from + key);
+    if (to === null) return;
+    scratch.reset().u16(to.length + key.length);
+    scratch.codeUnits(to + key);
+    const value = scratch.beginLength();
+    scratch.u16(to.length);
+    scratch.endLength(value);
+    this.changes.put(to + key, scratch.data, 0);
+  }
+}
+
+/** Whether a name occurs in a part of a query, as a member's name or as a value. */
+function mentions(part: unknown, name: string): boolean {
+  if (typeof part !== 'object' || part === null || part instanceof Uint8Array) return part === name;
+  return Object.entries(part).some(([member, value]) => member === name || mentions(value, name));
+}
+
+interface PastIndex {
+  readonly access: Access;
+  readonly entries: PastEntries;
+  /** The indexed columns, without the primary key that follows them. */
+  readonly places: readonly number[];
+}
+
+/** The indexes that a query could use, with the changes undone that its rows have undone. */
+export class PastIndexes {
+  private indexes: PastIndex[] = [];
+  private bytes = 0;
+  private readonly table: TableState;
+  private readonly effort: Effort;
+
+  constructor(table: TableState, present: readonly Access[], { where, orderBy, aggregates }: Query, effort: Effort) {
+    this.table = table;
+    this.effort = effort;
+    for (const access of present) {
+      const places = access.places.slice(0, -table.keyPlaces.length);
+      // No route uses an index without its first column.
+      const isUseful = mentions([where, orderBy, aggregates], table.columns[places[0] as number]?.name ?? '');
+      if (isUseful && access.entries) this.indexes.push({ access, places, entries: new PastEntries(access.entries) });
+    }
+  }
+
+  undo({ key, before, after }: ChangeView): void {
+    const { table, effort } = this;
+    for (const index of this.indexes) {
+      const from = after && indexPartsKey(table, index.places, after);
+      const to = before && indexPartsKey(table, index.places, before);
+      effort.work += lookupWork;
+      if (from === to) continue;
+      // A row from before the index was created may be too long for it.
+      if (Math.max(from?.length ?? 0, to?.length ?? 0) > keyBytesMax) {
+        this.indexes = this.indexes.filter((other) => other !== index);
+        continue;
+      }
+      const { changes } = index.entries;
+      const sizeBefore = changes.size;
+      index.entries.move(key, from, to);
+      const added = (changes.size - sizeBefore) * (undoneEntryBytes + key.length + (to ?? from ?? '').length);
+      this.bytes += added;
+      effort.memoryBytes += added;
+      effort.work += 2 * lookupWork;
+    }
+    // An index must not make a query fail that the primary key alone can answer.
+    if (this.bytes > 0 && effort.memoryBytes > queryMemoryBytesMax / 2) {
+      effort.memoryBytes -= this.bytes;
+      this.bytes = 0;
+      this.indexes = [];
+    }
+  }
+
+  /** None is unique, because the rows may be older than the index. */
+  accesses(): readonly Access[] {
+    return this.indexes.map(({ access, entries }) => ({ ...access, entries, unique: access.places.length }));
+  }
+}
