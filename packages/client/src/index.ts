@@ -32,7 +32,7 @@ export {
 export type { MigrateOptions, Migration, Schema } from './api/migrate.ts';
 export type { WhereOf } from './schema/query-types.ts';
 export type { InsertOf, KeyOf, RowOf, UpdateOf } from './schema/row-types.ts';
-export type { TypedTable, TypedTransactionTable } from './schema/typed-table.ts';
+export type { TypedReadingTable, TypedTable, TypedTransactionTable } from './schema/typed-table.ts';
 export { Database } from './api/database.ts';
 export { Table } from './api/table.ts';
 export { Tenant } from './api/tenant.ts';
@@ -57,6 +57,7 @@ export { Lock, type LockOptions } from './api/lock.ts';
 export { type ClientTiming, defaultTiming } from './session/limits.ts';
 export type { Notice } from './session/session-types.ts';
 export { type ClusterStatus, clusterStatus, type ReplicaStatus } from './status/status.ts';
+export type { ReadingTable, ReadingTransaction } from './api/reading-transaction.ts';
 export type { PreconditionInput, TransactionBuilder, TransactionTable } from './api/transaction.ts';
 export type { Columns, Found, RowInput, WhereInput } from './calls/typed-rows.ts';
 /** Argument and result types, re-exported so that applications need not depend on the kernel. */

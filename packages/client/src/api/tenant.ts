@@ -6,7 +6,14 @@ import { type Internals, internals } from '../calls/internals.ts';
 import { execSchemaCommand } from '../calls/schema-commands.ts';
 import type { CallTiming, CancelResult, ScheduleResult, Timing } from '../calls/timer-types.ts';
 import type { Known, RowInput, WhereInput } from '../calls/typed-rows.ts';
-import type { CreateOptions, DropOptions, SchemaResult, WithReturned } from '../calls/write-types.ts';
+import type {
+  CreateOptions,
+  DropOptions,
+  PendingWrites,
+  ResultsOf,
+  SchemaResult,
+  WithReturned,
+} from '../calls/write-types.ts';
 import { createApi } from '../functions/api.ts';
 import { type FunctionCalls, functionCalls } from '../functions/function-calls.ts';
 import type { AnyFunctions, FunctionsApi } from '../functions/function-types.ts';
@@ -16,8 +23,10 @@ import type { TypedTable } from '../schema/typed-table.ts';
 import type { Subscription, Watch, WatchOptions } from '../watch/watch.ts';
 import { acquireLock, type Lock, type LockOptions } from './lock.ts';
 import { type MigrateOptions, type Migration, migrate, type Schema } from './migrate.ts';
+import type { ReadingTransaction } from './reading-transaction.ts';
 import { Table } from './table.ts';
 import { targetOf } from './target.ts';
+import { transact } from './transact.ts';
 import { runTransaction, scheduleCommand, type TransactionBuilder } from './transaction.ts';
 
 /** A handle for one tenant's tables, transactions, messages, timers and locks, returned by {@link Database.tenant}. */
@@ -167,9 +176,9 @@ export class Tenant {
    * Changes rows of this tenant atomically. On rejection nothing changes, and the error's `details.at` names the
    * failing part, such as `if[0]` or `commands[2]`. A guard covers only its own row: it does not notice rows that were
    * inserted since a query.
-   * @param build Records up to 256 preconditions and 256 writes, which are sent as one command. It must be synchronous:
-   * read first, and guard what you read with `ifVersion`. If it returns writes that have results, alone or in a list or
-   * an object, the transaction's `returned` holds those results in the same shape.
+   * @param build Records up to 256 preconditions and 256 writes, which are sent as one command. It must be synchronous;
+   * to read and then write, use {@link transact}. If it returns writes that have results, alone or in a list or an
+   * object, the transaction's `returned` holds those results in the same shape.
    * @example
    * await clinic.transaction((tx) => {
    *   tx.require({ table: 'patients', key: { id: 2 } });
@@ -183,6 +192,30 @@ export class Tenant {
   transaction(build: (tx: TransactionBuilder) => void, options?: WriteOptions): Promise<TransactionResult>;
   transaction(build: (tx: TransactionBuilder) => unknown, options?: WriteOptions): Promise<TransactionResult> {
     return runTransaction(this.database, this.tenantId, build, options);
+  }
+
+  /**
+   * Reads and writes as one strictly serializable transaction, and resolves with what the callback returns. Reads see one
+   * snapshot. If anything that was read changes before the commit, the callback runs again, so it should have no other
+   * effects. If it throws, nothing is written.
+   * @param run If it returns writes that have results, alone or in a list or an object, their results take their place.
+   * @param options `timeoutMs` covers all runs. A call that repeats an `idempotencyKey` gets the first call's value.
+   * @throws `Conflict` if no run could commit within `timeoutMs`.
+   * @throws `InvalidCommand` for a read of rows that the callback has already written.
+   * @example
+   * await shop.transact(async (tx) => {
+   *   const { rows } = await tx.table(orders).query({ where: { customer, status: 'open' } });
+   *   if (rows.length >= 3) throw new Error('too many open orders');
+   *   tx.table(orders).insert({ id, customer, status: 'open' });
+   * });
+   */
+  transact<T extends PendingWrites>(
+    run: (tx: ReadingTransaction) => T | Promise<T>,
+    options?: WriteOptions,
+  ): Promise<ResultsOf<T>>;
+  transact<T>(run: (tx: ReadingTransaction) => T | Promise<T>, options?: WriteOptions): Promise<T>;
+  transact(run: (tx: ReadingTransaction) => unknown, options: WriteOptions = {}): Promise<unknown> {
+    return transact(this.database, this.tenantId, run, options);
   }
 
   /**

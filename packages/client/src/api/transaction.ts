@@ -43,7 +43,7 @@ export interface PreconditionInput extends Omit<Precondition, 'key' | 'where'> {
 }
 
 /** What a transaction's callback has recorded. */
-interface Recording {
+export interface Recording {
   readonly conditions: object[];
   readonly commands: object[];
   /** The table of each write, by the index of its command. */
@@ -51,11 +51,22 @@ interface Recording {
   /** For each handle that stands for a result, the index of its command. */
   pending: Map<unknown, number> | null;
   isClosed: boolean;
+  /** Whether the callback may be async, as that of `Tenant.transact`. */
+  readonly mayAwait: boolean;
 }
 
-function assertOpen({ isClosed }: Recording): void {
+export const startRecording = (mayAwait: boolean): Recording => ({
+  conditions: [],
+  commands: [],
+  targets: [],
+  pending: null,
+  isClosed: false,
+  mayAwait,
+});
+
+export function assertOpen({ isClosed, mayAwait }: Recording): void {
   if (!isClosed) return;
-  const fix = 'read first, then build the transaction synchronously';
+  const fix = mayAwait ? 'await all work that uses tx' : 'read first, then build the transaction synchronously';
   throw new KimberliteError(invalidOption(`cannot add to a transaction after its callback has returned; ${fix}`));
 }
 
@@ -260,34 +271,28 @@ export class TransactionBuilder {
 }
 
 /** Replaces the handles that a callback returned with their results. Undefined if it returned anything else. */
-function resolvePending(built: unknown, { pending }: Recording, results: readonly unknown[]): unknown {
+export function resolvePending(built: unknown, { pending }: Recording, results: readonly unknown[]): unknown {
   const resultOf = (handle: unknown): unknown => results[pending?.get(handle) ?? -1];
   if (!Array.isArray(built) && !isRecord(built)) return pending === null ? undefined : resultOf(built);
   if (!Object.values(built).every((handle) => pending?.has(handle))) return undefined;
   return Array.isArray(built) ? built.map(resultOf) : mapRecord(built, resultOf);
 }
 
-type TargetOf = (table: string | TableDefinition) => Target;
+export type TargetOf = (table: string | TableDefinition) => Target;
 
 /** Runs a callback. An async one is refused, because only part of its writes would be sent. */
 function record(
   targets: TargetOf,
   build: (tx: TransactionBuilder) => unknown,
 ): [Recording, built: unknown, TransactionBuilder] {
-  const recording: Recording = {
-    conditions: [],
-    commands: [],
-    targets: [],
-    pending: null,
-    isClosed: false,
-  };
+  const recording = startRecording(false);
   const tx = new TransactionBuilder(recording, targets);
   const built = build(tx);
   recording.isClosed = true;
   if (built instanceof Promise) {
     built.catch(() => undefined);
     const rule = 'the transaction callback must not be async; read first, then build the transaction synchronously';
-    throw new KimberliteError(invalidOption(rule));
+    throw new KimberliteError(invalidOption(`${rule}, or use transact`));
   }
   return [recording, built, tx];
 }
@@ -317,14 +322,22 @@ export function runTransaction(
 ): Promise<Done> {
   try {
     const [recording, built, tx] = record((table) => targetOf(database, tenantId, table), build);
-    return database.exec(tx.close(tenantId), options).then((done) => {
-      const results = resultsOf(done.result);
-      if (!results.some(hasRows)) return doneOf(done, results.slice(), built, recording);
-      return convertResults(results, recording, options).then((converted) => doneOf(done, converted, built, recording));
-    });
+    return database.exec(tx.close(tenantId), options).then((done) => withResults(done, built, recording, options));
   } catch (error) {
     return Promise.reject(error);
   }
+}
+
+/** Adds the results of a committed transaction's commands to its outcome. */
+export function withResults(
+  done: WriteResult,
+  built: unknown,
+  recording: Recording,
+  options: WriteOptions | undefined,
+): Done | Promise<Done> {
+  const results = resultsOf(done.result);
+  if (!results.some(hasRows)) return doneOf(done, results.slice(), built, recording);
+  return convertResults(results, recording, options).then((converted) => doneOf(done, converted, built, recording));
 }
 
 async function convertResults(

@@ -128,6 +128,12 @@ export type WithReturned<T> = 0 extends 1 & T
       ? { readonly returned: { readonly [K in keyof T]: T[K] extends Pending<infer Result> ? Result : never } }
       : unknown;
 
+/** Writes that have results, as a callback may return them: one, a list or an object. */
+export type PendingWrites = Pending<unknown> | readonly Pending<unknown>[] | Readonly<Record<string, Pending<unknown>>>;
+
+/** The results of {@link PendingWrites}, in the same shape. */
+export type ResultsOf<T> = WithReturned<T> extends { readonly returned: infer Results } ? Results : T;
+
 /** What a write in a transaction returns: the handle, which also stands for the write's row if there is one. */
 export type Chained<Handle, R, Otherwise = Handle> = [R] extends [never]
   ? Otherwise

@@ -302,3 +302,31 @@ export interface TypedTransactionTable<D extends TableDefinition, Int = number> 
     options?: DeleteWhereSettings<D, Columns>,
   ): TypedTransactionTable<D, Int> & Pending<Matched & WithRows<Returned<D, Columns, Int>>>;
 }
+
+/** A defined table in `Tenant.transact`. It reads the transaction's snapshot, and records writes. */
+export interface TypedReadingTable<D extends TableDefinition, Int = number> extends TypedTransactionTable<D, Int> {
+  /** Returns the row with this primary key, or null. With `select`, changes to other columns cause no conflict. */
+  get<S extends Selectable<D> | '*' = '*'>(
+    key: KeyOf<D>,
+    options?: { readonly select?: readonly S[] },
+  ): Promise<Picked<RowOf<D, Int>, S> | null>;
+
+  /** Returns one page of matching rows, up to 1,000 by default. */
+  query<
+    G extends Sortable<D> = never,
+    const A extends AggregatesOf<D> = NoAggregates,
+    S extends SelectNames<D, G, A> | '*' = '*',
+    O extends OrderNames<D, G, A> = never,
+  >(query?: TypedQuery<D, G, A, S, O> & Omit<Page, 'at'>): Promise<QueryResult<Picked<ResultOf<D, G, A, Int>, S>>>;
+
+  /** Yields every matching row, reading a page at a time. The loop may write to the table; the scan does not see that. */
+  scan<
+    G extends Sortable<D> = never,
+    const A extends AggregatesOf<D> = NoAggregates,
+    S extends SelectNames<D, G, A> | '*' = '*',
+    O extends OrderNames<D, G, A> = never,
+  >(
+    query?: TypedQuery<D, G, A, S, O>,
+    options?: Pick<ScanOptions, 'pageSize'>,
+  ): AsyncGenerator<Picked<ResultOf<D, G, A, Int>, S>, undefined>;
+}

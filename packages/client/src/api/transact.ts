@@ -1,0 +1,184 @@
+import type { CommandInput } from '@kimberlite/kernel';
+import type { WriteOptions, WriteResult } from '../calls/call-types.ts';
+import { checkWriteOptions } from '../calls/command-guards.ts';
+import type { Executor } from '../calls/executor.ts';
+import { type Internals, internals } from '../calls/internals.ts';
+import { Snapshot } from '../calls/snapshot.ts';
+import { durationRule, invalidOption, isDuration, isSignal, signalRule } from '../driver/call-options.ts';
+import { decodeValue, encodeValue } from '../functions/values.ts';
+import { failure, KimberliteError } from '../session/failure.ts';
+import { sleep } from '../transport/timers.ts';
+import { ReadSet } from './read-set.ts';
+import { ReadingTransaction } from './reading-transaction.ts';
+import { targetOf } from './target.ts';
+import { type Recording, resolvePending, startRecording, TransactionTable, withResults } from './transaction.ts';
+
+// Runs the callback of `Tenant.transact` until it commits.
+
+// Runs that overlap on a row conflict, so a pause is measured in the duration of a run. It is random, up to a bound that
+// grows with each conflict until the rivals are spread out.
+
+/** The factor by which the bound grows, from one run's duration. */
+const pauseGrowth = 3;
+/** The largest bound, in runs. It spreads out a few hundred rivals. */
+const pauseRunsMax = 243;
+/** The largest bound, in milliseconds. A run that waited for a failover must not cause a long pause. */
+const pauseMsMax = 3_000;
+/** A pause polls the signal this often, because many calls may share it, and many listeners look like a leak. */
+const pollMs = 50;
+/** A commit gets this long even just before the deadline. Otherwise contention would end in an unknown outcome. */
+const commitMsMin = 1_000;
+/** Identifies the command under an idempotency key, because two runs may write different things. */
+const fingerprint = 'transact';
+
+interface Call {
+  readonly database: Executor;
+  readonly client: Internals;
+  readonly tenantId: number;
+  readonly run: (tx: ReadingTransaction) => unknown;
+  readonly options: WriteOptions;
+  readonly timeoutMs: number;
+  readonly leftMs: () => number;
+}
+
+type Ended = { readonly value: unknown } | { readonly conflict: KimberliteError };
+
+const refusal = (message: string): KimberliteError => new KimberliteError(invalidOption(message));
+
+const isConflict = (error: unknown): error is KimberliteError =>
+  error instanceof KimberliteError && error.code === 'Conflict';
+
+/** The op had no capacity left for the command, which changed nothing. */
+const isCrowdedOut = (error: unknown): error is KimberliteError =>
+  error instanceof KimberliteError && error.code === 'QuotaExceeded' && error.details['scope'] === 'batch';
+
+function send({ database, options, timeoutMs, leftMs }: Call, command: object): Promise<WriteResult> {
+  const allowedMs = Math.max(leftMs(), Math.min(timeoutMs, commitMsMin));
+  return database.exec(command as CommandInput, { ...options, timeoutMs: allowedMs });
+}
+
+/** The value that the first call with an idempotency key has stored. */
+function replayed({ result = {} }: WriteResult): unknown {
+  const { row, erased } = result as { readonly row?: { readonly json: string }; readonly erased?: true };
+  if (erased !== true) return decodeValue(row?.json ?? '');
+  const message = 'the transaction took effect, but its tenant has been deleted';
+  throw new KimberliteError({ code: 'TenantNotFound', message, retryable: false, outcome: 'unknown' });
+}
+
+/**
+ * A repeated call sees the first call's writes, and may throw because of them. So the key's outcome, if it has one, replaces
+ * the error. The command that asks for it ends in a conflict, which is not remembered.
+ */
+async function recall(call: Call, thrown: unknown): Promise<Ended> {
+  const { tenantId, options, leftMs } = call;
+  if (options.idempotencyKey === undefined || leftMs() === 0) throw thrown;
+  try {
+    const probe = { type: 'Transaction', tenantId, if: [], commands: [], result: '', failure: 'Conflict', fingerprint };
+    return { value: replayed(await send(call, probe)) };
+  } catch (error) {
+    throw isConflict(error) ? thrown : error;
+  }
+}
+
+/** The text to remember under an idempotency key. */
+function storedValue(value: unknown, hasResults: boolean): string {
+  if (hasResults) {
+    throw refusal('idempotencyKey: cannot store the results of writes; return another value from the callback');
+  }
+  try {
+    // A callback without braces returns the handle of its last write.
+    return encodeValue(value instanceof TransactionTable || value instanceof ReadingTransaction ? undefined : value);
+  } catch (error) {
+    throw refusal(`idempotencyKey: cannot store the callback's value, because ${(error as Error).message}`);
+  }
+}
+
+async function commit(
+  call: Call,
+  writes: object,
+  reads: ReadSet,
+  recording: Recording,
+  value: unknown,
+): Promise<Ended> {
+  const { options } = call;
+  const { commands, conditions } = recording;
+  const hasKey = options.idempotencyKey !== undefined;
+  if (commands.length + conditions.length === 0 && !hasKey) return { value };
+  if (call.leftMs() === 0) {
+    throw new KimberliteError(failure('Timeout', 'not-applied', 'The callback returned after the timeout.'));
+  }
+  const handles = resolvePending(value, recording, commands);
+  const hasResults = handles !== undefined && Object.keys(handles as object).length > 0;
+  const ending = hasKey ? { fingerprint, result: storedValue(value, hasResults) } : hasResults ? {} : { result: '' };
+  try {
+    const done = await send(call, { reads: reads.list(), ...writes, ...ending });
+    if (hasResults) return { value: (await withResults(done, value, recording, options)).returned };
+    return { value: done.isReplay ? replayed(done) : value };
+  } catch (thrown) {
+    const error = reads.explain(thrown);
+    if (isConflict(error) || isCrowdedOut(error)) return { conflict: error };
+    throw error;
+  }
+}
+
+async function runOnce(call: Call): Promise<Ended> {
+  const { database, client, tenantId, run, options, leftMs } = call;
+  const recording = startRecording(true);
+  const snapshot = new Snapshot(client.driver, () => ({ signal: options.signal, timeoutMs: leftMs() }));
+  const reads = new ReadSet(snapshot, recording, client);
+  const tx = new ReadingTransaction(recording, (table) => targetOf(database, tenantId, table), reads);
+  // A run that fails stays open and is discarded. Its unfinished work would otherwise throw where nothing catches it.
+  let value: unknown;
+  try {
+    value = await run(tx);
+  } catch (error) {
+    if (snapshot.conflict === undefined) return recall(call, error);
+  }
+  if (snapshot.conflict !== undefined) return { conflict: snapshot.conflict };
+  if (reads.pending > 0) throw refusal('the transact callback returned before its reads had ended; await every read');
+  return commit(call, tx.close(tenantId), reads, recording, value);
+}
+
+async function pause(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
+  for (let leftMs = delayMs; leftMs > 0 && signal?.aborted !== true; leftMs -= pollMs) {
+    await sleep(Math.min(leftMs, pollMs));
+  }
+}
+
+function checkOptions(run: unknown, options: WriteOptions, timeoutMs: unknown): void {
+  const mistake = checkWriteOptions(options, {});
+  if (mistake !== null) throw new KimberliteError(mistake);
+  if (typeof run !== 'function') throw refusal('transact: needs a callback, such as async (tx) => { … }');
+  if (!isSignal(options.signal)) throw refusal(`signal: ${signalRule}`);
+  if (!isDuration(timeoutMs)) throw refusal(`timeoutMs: ${durationRule}`);
+}
+
+export async function transact(
+  database: Executor,
+  tenantId: number,
+  run: Call['run'],
+  options: WriteOptions,
+): Promise<unknown> {
+  const client = internals.get(database) as Internals;
+  const { signal, timeoutMs = client.driver.callTimeoutMs } = options;
+  checkOptions(run, options, timeoutMs);
+  const untilMs = performance.now() + timeoutMs;
+  const leftMs = (): number => Math.max(0, untilMs - performance.now());
+  const call = { database, client, tenantId, run, options, timeoutMs, leftMs };
+  let conflict: KimberliteError | undefined;
+  for (let pauseRuns = pauseGrowth; ; pauseRuns = Math.min(pauseRunsMax, pauseRuns * pauseGrowth)) {
+    if (signal?.aborted === true) {
+      throw new KimberliteError(failure('Aborted', 'not-applied', 'The signal was aborted before the commit.'));
+    }
+    const startMs = performance.now();
+    const ended = await runOnce(call).catch((error: unknown) => {
+      const isLate = error instanceof KimberliteError && error.code === 'Timeout' && error.outcome === 'not-applied';
+      throw isLate && leftMs() < 1 ? (conflict ?? error) : error;
+    });
+    if ('value' in ended) return ended.value;
+    conflict = ended.conflict;
+    const runMs = Math.max(1, performance.now() - startMs);
+    if (leftMs() <= runMs) throw conflict;
+    await pause(Math.random() * Math.min(pauseRuns * runMs, pauseMsMax, leftMs() - runMs), signal);
+  }
+}

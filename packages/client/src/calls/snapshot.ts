@@ -1,0 +1,120 @@
+import type { Query } from '@kimberlite/kernel';
+import { answerDigest, encodeQuery, type TypedAnswer } from '@kimberlite/wire/client';
+import type { CallOptions } from '../driver/call-options.ts';
+import type { Driver } from '../driver/driver.ts';
+import { KimberliteError } from '../session/failure.ts';
+import { answerOf, levelOf } from './read-results.ts';
+
+// The first read is linearizable and sets the snapshot's position. Later reads use `at`. A projection has no past, so it is
+// read in the present, and the snapshot moves there if the earlier reads give the same results at that position.
+
+/** A query with its result in the snapshot. */
+export interface Observed {
+  /** It has no `at`. */
+  readonly query: Query;
+  readonly answer: TypedAnswer;
+  /** Of the rows as they arrived, before any conversion. */
+  readonly digest: number;
+  /** Whether it was read with `at`, which shows that it names a table and not a projection. */
+  readonly hasPast: boolean;
+}
+
+const hasNoPast = (error: unknown): boolean =>
+  error instanceof KimberliteError && error.code === 'InvalidCommand' && error.details['path'] === 'at';
+
+/** The history no longer reaches the snapshot, or the table is newer. */
+const isOutOfReach = (error: unknown): boolean =>
+  error instanceof KimberliteError &&
+  (error.code === 'PositionUnavailable' || (error.code === 'TableNotFound' && / was created at /.test(error.message)));
+
+/** Reads one state of the cluster with any number of concurrent queries. */
+export class Snapshot {
+  /** Set once a read has failed because the snapshot cannot be kept, even if the caller catches that error. */
+  conflict: KimberliteError | undefined;
+  private position: number | undefined;
+  private readonly observed: Observed[] = [];
+  private readonly projections = new Set<string>();
+  /** Resolves when the read that may set the position has ended. */
+  private moving: Promise<void> | undefined;
+  private readonly driver: Driver;
+  private readonly options: () => CallOptions;
+
+  constructor(driver: Driver, options: () => CallOptions) {
+    this.driver = driver;
+    this.options = options;
+  }
+
+  async read(query: Query): Promise<Observed> {
+    // Each further round follows a move by another read, or the discovery of a projection.
+    for (;;) {
+      while (this.moving !== undefined) await this.moving;
+      const { position } = this;
+      if (position === undefined || this.projections.has(query.table)) {
+        const moved = this.move(query);
+        const end = (): void => {
+          this.moving = undefined;
+        };
+        this.moving = moved.then(end, end);
+        return moved;
+      }
+      const answer = await this.askAt(query, position);
+      if (answer === null) this.projections.add(query.table);
+      else if (this.moving === undefined && this.position === position) return this.note(query, answer, true);
+    }
+  }
+
+  /** Runs a query outside the snapshot: at a position, or linearizably. */
+  async ask(query: Query, position?: number): Promise<TypedAnswer> {
+    const packed = encodeQuery(position === undefined ? query : { at: { position }, ...query });
+    const level = levelOf(position === undefined ? undefined : { atLeast: position });
+    return answerOf(await this.driver.query(packed, level, this.options())).answer;
+  }
+
+  /** Null for a projection. */
+  private async askAt(query: Query, position: number): Promise<TypedAnswer | null> {
+    // A cursor belongs to its query's `at`. With that position as a prefix, it stays valid at any other.
+    const prefix = `${position}.`;
+    const own = query.cursor?.startsWith(prefix) ? { ...query, cursor: query.cursor.slice(prefix.length) } : query;
+    try {
+      const answer = await this.ask(own, position);
+      return answer.cursor === undefined ? answer : { ...answer, cursor: prefix + answer.cursor };
+    } catch (error) {
+      if (hasNoPast(error)) return null;
+      throw isOutOfReach(error) ? this.lose(query, 'has no history at the snapshot') : error;
+    }
+  }
+
+  private async move(query: Query): Promise<Observed> {
+    const { observed } = this;
+    // Queries that are sent together nearly always read one position, which earlier reads of projections need.
+    const [answer, ...present] = await Promise.all([
+      this.ask(query),
+      ...observed.map((read) => (read.hasPast ? null : this.ask(read.query))),
+    ]);
+    const { position } = answer;
+    const recheck = async (read: Observed, i: number): Promise<void> => {
+      const again = present[i]?.position === position ? present[i] : await this.askAt(read.query, position);
+      if (!again || answerDigest(again) !== read.digest) throw this.lose(read.query, 'has changed since it was read');
+    };
+    if (position !== this.position) await Promise.all(observed.map(recheck));
+    this.position = position;
+    return this.note(query, answer, false);
+  }
+
+  private note(query: Query, answer: TypedAnswer, hasPast: boolean): Observed {
+    const read = { query, answer, digest: answerDigest(answer), hasPast };
+    this.observed.push(read);
+    return read;
+  }
+
+  private lose({ tenantId, table }: Query, problem: string): KimberliteError {
+    this.conflict ??= new KimberliteError({
+      code: 'Conflict',
+      message: `"${table}" ${problem}; run the transaction again`,
+      retryable: true,
+      outcome: 'not-applied',
+      details: { tenantId, table },
+    });
+    return this.conflict;
+  }
+}

@@ -1,0 +1,37 @@
+import { isRecord, type Where } from '@kimberlite/kernel';
+import { convertInput, untyped } from './convert-input.ts';
+
+// Finds reads that a transaction's own earlier writes may change, so that they fail where they are made. The SDK does not
+// know the column types, so it can miss one, such as a time in two notations. The kernel finds those at the commit.
+
+type Members = Readonly<Record<string, unknown>>;
+
+const kindOf = (value: unknown): string => (typeof value === 'bigint' ? 'number' : typeof value);
+const textOf = (value: unknown): string => (value instanceof Uint8Array ? value.join() : String(value));
+
+function differs(a: unknown, b: unknown): boolean {
+  if (a === null || b === null) return a !== b;
+  return kindOf(a) === kindOf(b) && textOf(a) !== textOf(b);
+}
+
+/** Whether a row with these values fails an equality of `where`. */
+function isExcluded(where: Where, values: unknown, excludesOmitted: boolean): boolean {
+  if (!isRecord(values)) return false;
+  return Object.entries(where).some(([column, condition]) => {
+    if (column === 'and') return (condition as Where[]).some((part) => isExcluded(part, values, excludesOmitted));
+    if (column === 'or' || column === 'not') return false;
+    const { eq, ignoreCase }: Members = isRecord(condition) ? condition : { eq: condition };
+    if (eq === undefined || ignoreCase === true) return false;
+    return values[column] === undefined ? excludesOmitted : differs(values[column], eq);
+  });
+}
+
+/** Whether a write to a table may change which of its rows match a validated `where`, or their values. */
+export function mayOverlap(write: object, where: Where, isByKey: boolean): boolean {
+  const { type, key, row, rows } = convertInput(write as Members, untyped);
+  if (key !== undefined) return !isExcluded(where, key, false);
+  // The row that an upsert replaces has only its key in common with the new one.
+  if (type === 'UpdateWhere' || type === 'DeleteWhere' || (type === 'Upsert' && !isByKey)) return true;
+  // A key that the cluster has yet to generate cannot be the one that is read.
+  return !(Array.isArray(rows) ? rows : [row]).every((each) => isExcluded(where, each, isByKey));
+}
