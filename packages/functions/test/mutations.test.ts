@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { namedKey } from '../../kernel/src/values/key.ts';
 import { defineFunctions, defineTable, mutation, query, reject, z } from '../src/index.ts';
 import { call, Primary, timed } from './primary.ts';
 
@@ -156,6 +157,26 @@ describe('a run that missed a write conflicts, and changes nothing', () => {
     primary.send([insert('orders', { customer: 'other' })]);
     expect(primary.commit(expanded)).toEqual([0]);
   });
+});
+
+test('a query does not see a call that was issued after it, and its handler builds no overlay', () => {
+  const backlogs = [];
+  let captured;
+  const primary = shop(3, {
+    nowMs: () => 0,
+    run: (work) => {
+      if (captured)
+        backlogs.push(['orders', 'stock'].map((name) => captured.tables.get(namedKey(1, name)).rows.backlog.writes));
+      return (work(), 'done');
+    },
+  });
+  primary.send([call('order', {})], user('ann'));
+  const before = primary.state;
+  primary.state = primary.machine.branch(before);
+  primary.send([call('order', {})], user('ann'));
+  captured = before;
+  expect(primary.ask('mine', {}, user('ann'), before)).toEqual([{ id: 1 }]);
+  expect(backlogs).toEqual([[0, 0]]);
 });
 
 test('a rejected write fails the call with its own error, even if the handler catches it', () => {

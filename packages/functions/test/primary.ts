@@ -111,10 +111,10 @@ export class Primary {
     return decodeQueryAnswer(this.machine.query(this.state, encodeQuery({ tenantId: 1, table }))).value.value.rows;
   }
 
-  ask(name, input?, caller?) {
+  ask(name, input?, caller?, captured = this.state) {
     const body = encodeQueryCall({ tenantId: 1, name, input: encodeValue(input) });
     const answer = decodeQueryAnswer(
-      this.machine.query(this.state, body, { state: this.state, caller, examined: () => {} }),
+      this.machine.query(captured, body, { state: this.state, caller, examined: () => {} }),
     ).value;
     return answer.ok ? decodeValue(answer.value.rows[0].json) : answer.error;
   }

@@ -95,7 +95,7 @@ export type * from './values/value.ts';
 export type { DueCall } from './commands/run-scheduled.ts';
 export { hasDueCall } from './commands/timers.ts';
 export { Fork, type ForkedOp } from './fork/fork.ts';
-export { type Reader, type Source, StateReader } from './fork/reader.ts';
+export { catchUpTenant, type Reader, type Source, StateReader } from './fork/reader.ts';
 export type { Recording } from './fork/recording.ts';
 export { answerDigest } from './query/result-digest.ts';
 export { callFailure } from './rejections/reject-call.ts';

@@ -11,10 +11,7 @@ export interface QueryRun {
   readonly tookMs: number;
 }
 
-/**
- * Runs a query function. `state` must be the replica's newest: reading an earlier one builds structures that other readers share,
- * and a termination could leave them half built.
- */
+/** Runs a query function. A state that is not the replica's newest needs `catchUpTenant` first. */
 export function runQuery(
   runner: FunctionRunner,
   state: KernelState,

@@ -1,5 +1,5 @@
 import { ok } from '@kimberlite/base';
-import type { KernelState } from '@kimberlite/kernel';
+import { catchUpTenant, type KernelState } from '@kimberlite/kernel';
 import { type Present, systemClient } from '@kimberlite/vsr';
 import { encodeQueryAnswer, type KernelStateMachine, readQueryCall } from '@kimberlite/wire';
 import { Expansion } from './expansion.ts';
@@ -15,11 +15,11 @@ export function withFunctions(machine: KernelStateMachine, runner: FunctionRunne
   /** Whether timers left no time for the requests of their op. The requests then go first in the next. */
   let wereRequestsPassedOver = false;
 
-  /** Null if the body does not call a function. The present state is at least as new as the one that the query may read. */
-  const answer = (captured: KernelState, body: Uint8Array, present?: Present<KernelState>): Uint8Array | null => {
+  /** Null if the body does not call a function. `state` lacks the commands that the client issued after the query. */
+  const answer = (state: KernelState, body: Uint8Array, present?: Present<KernelState>): Uint8Array | null => {
     const asked = readQueryCall(body);
     if (asked === null) return null;
-    const state = present?.state ?? captured;
+    if (state !== present?.state) catchUpTenant(state, asked.tenantId);
     const { result, tookMs } = runQuery(runner, state, asked, present?.caller);
     present?.examined(1 + Math.ceil(tookMs * entriesPerMs));
     const { position, timestamp } = state;

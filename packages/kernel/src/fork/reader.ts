@@ -7,7 +7,7 @@ import type { Query, QueryAnswer } from '../query/query-types.ts';
 import { tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
 import { findTenant, type KernelState } from '../state/state.ts';
 import { showRow } from '../values/cell.ts';
-import { namedKey } from '../values/key.ts';
+import { namedKey, tenantKey } from '../values/key.ts';
 import type { Row } from '../values/value.ts';
 
 /** How a function reads one tenant's tables. */
@@ -24,7 +24,23 @@ export interface Reader {
 /** One read: a row by its key, or a query. */
 export type Source = { readonly table: string; readonly key: Row } | { readonly query: Query };
 
-/** Reads the newest state for a query function. It changes nothing, so it can be abandoned in the middle of any call. */
+/**
+ * Prepares an earlier state for a `StateReader`, until the next write. Reading such a state builds overlays that other readers
+ * share, and a termination could leave them half built.
+ */
+export function catchUpTenant(state: KernelState, tenantId: number): void {
+  const prefix = tenantKey(tenantId);
+  const all = Number.POSITIVE_INFINITY;
+  for (const table = state.tables.ascend(prefix); table.key?.startsWith(prefix); table.next()) {
+    table.value.rows.catchUp(all);
+    table.value.expiries.catchUp(all);
+  }
+  for (const index = state.indexes.ascend(prefix); index.key?.startsWith(prefix); index.next())
+    index.value.entries.catchUp(all);
+  state.idempotency.get(prefix)?.outcomes.catchUp(all);
+}
+
+/** Reads a state for a query function. It changes nothing, so it can be abandoned in the middle of any call. */
 export class StateReader implements Reader {
   readonly tenantId: number;
   /** What has been read, in order. Reads that failed are included. */
