@@ -81,6 +81,8 @@ const jobsRate = 0.25;
 const deliveriesRate = 0.25;
 /** The share of runs in which clients also write and query the stock table. */
 const stockRunsRate = 0.35;
+/** The share of runs in which clients also call functions and run transactions that read. */
+const programRunsRate = 0.3;
 /** The share of runs with clients that watch all changes. */
 const watchersRate = 0.3;
 /** The share of runs with projections. */
@@ -129,7 +131,8 @@ export function planRun(random: RandomState, options: RunOptions): RunPlan {
   const jobs = isFree && randomChance(random, jobsRate) ? { jobRate: 0.25 } : {};
   const deliveries = isFree && randomChance(random, deliveriesRate) ? { deliveryRate: 0.25 } : {};
   const stock = isFree && randomChance(random, stockRunsRate) ? { stockRate: 0.4 } : {};
-  const extras = { ...transfers, ...leases, ...projections, ...chores, ...jobs, ...deliveries, ...stock };
+  const programs = isFree && randomChance(random, programRunsRate) ? { programRate: 0.4 } : {};
+  const extras = { ...transfers, ...leases, ...projections, ...chores, ...jobs, ...deliveries, ...stock, ...programs };
   const workload = { ...drawn.workload, ...extras };
   // If the plan was shrunk to fewer nodes, the weak replicas must still be a minority.
   const inside = drawn.weak.filter((replica) => replica < nodes).slice(0, weak.length);

@@ -12,6 +12,7 @@ import type { ClientMessage, ServerMessage } from '@kimberlite/wire';
 import type { Flips } from '../nemesis/memory-flips.ts';
 import type { Call, History } from '../clients/history.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
+import type { ProgramCall } from '../workloads/program-calls.ts';
 import type { StockCall } from '../workloads/stock.ts';
 import type { HeaderClaim, DurableStorage, SegmentRecord } from './durable-bytes.ts';
 
@@ -57,6 +58,7 @@ const checkerNames = [
   'writes',
   'queries',
   'at-least',
+  'serializability',
 ] as const;
 export type CheckerName = (typeof checkerNames)[number];
 
@@ -187,6 +189,8 @@ export interface Checker {
   readonly returned?: (call: Call) => void;
   /** A client has received the answer to a call about the stock table. */
   readonly stockAnswered?: (call: StockCall) => void;
+  /** A call to a function, or a transaction that reads, has ended. */
+  readonly programEnded?: (call: ProgramCall) => void;
   /** A watcher has received a batch of changes, which may be empty. */
   readonly watched?: (batch: ReceivedBatch) => void;
   readonly ended?: (ending: Ending) => void;

@@ -1,6 +1,7 @@
 import type { Effect, Fields, JsonValue, LoggedCommand, Schedule } from '@kimberlite/kernel';
 import { firstVersion } from '@kimberlite/vsr';
 import { followedTopic } from '../workloads/deliveries.ts';
+import { programTenants } from '../workloads/programs.ts';
 import type { Checker, Fail } from './checker.ts';
 import type { Ledger, LedgerEntry } from './ledger.ts';
 import { type Due, describe, followers } from './watches.ts';
@@ -72,6 +73,8 @@ export function timers(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
     const { op, timestamp } = entry.request;
     const expected: string[] = [];
     for (const [part] of appliedParts(entry)) {
+      // The `serializability` checker has the timers of these tenants.
+      if ('tenantId' in part && programTenants.includes(part.tenantId)) continue;
       if (part.type === 'TimerFired') expected.push(...fire(timestamp));
       if (part.type === 'Cancel') pending.delete(part.timer);
       if (part.type !== 'Schedule') continue;

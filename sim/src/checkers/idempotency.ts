@@ -85,7 +85,8 @@ export function idempotency(ledger: Ledger, fail: Fail): Checker {
     const window = windowOf(command);
     // Encodings differ in what they leave out, such as an empty list of preconditions.
     const valid = validate(command);
-    const text = textOf(valid.ok ? valid.value : command, 'idempotencyId');
+    // A call is logged as the transaction of its run, and a second run may write something else.
+    const text = textOf(command['fingerprint'] ?? (valid.ok ? valid.value : command), 'idempotencyId');
     const first = windows.get(window)?.get(id);
     if (first !== undefined && timestamp - first.timestamp <= idempotencyAgeMaxUs) {
       return onSecond(what, first, text, outcome);

@@ -27,6 +27,7 @@ import { replacement } from './replacement.ts';
 import { replay } from './replay.ts';
 import { replies } from './replies.ts';
 import { Requests } from './requests.ts';
+import { serializability } from './serializability.ts';
 import { onDisks, sessionTables, stateReports } from './state-checkers.ts';
 import { stock } from './stock.ts';
 import { timestamps } from './timestamps.ts';
@@ -88,6 +89,7 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
     projections(world, simTenant, fail),
     jobs(ledger, fail),
     stock(ledger, fail),
+    serializability(ledger, fail),
     topics(ledger, fail),
     timers(ledger, fail),
   ];

@@ -1,7 +1,7 @@
-import { bytesEqual, stateHashInterval } from '@kimberlite/base';
+import { bytesEqual, protocolVersion, stateHashInterval } from '@kimberlite/base';
 import { type KernelState, type Outcome, stateHash } from '@kimberlite/kernel';
 import { type AppliedRequest, firstVersion } from '@kimberlite/vsr';
-import { decodeCommands, decodeOutcomes } from '@kimberlite/wire';
+import { createKernelStateMachine, decodeCommands, decodeOutcomes } from '@kimberlite/wire';
 import type { Flips } from '../nemesis/memory-flips.ts';
 import type { Checker, Execution, Fail } from './checker.ts';
 
@@ -38,6 +38,8 @@ function sameState(state: KernelState, { digest, budgetBytes }: LedgerEntry): bo
   return digest.a === a && digest.b === b && digest.c === c && digest.d === d && state.budgetBytes === budgetBytes;
 }
 
+const { restoreReply } = createKernelStateMachine();
+
 const describe = ({ op, client, session }: AppliedRequest): string => `op ${op}, a request of ${client}/${session}`;
 
 const sameRequest = (a: AppliedRequest, b: AppliedRequest): boolean =>
@@ -48,9 +50,11 @@ const sameRequest = (a: AppliedRequest, b: AppliedRequest): boolean =>
   a.client === b.client &&
   bytesEqual(a.body, b.body);
 
-/** The reply that all replicas agree on. Under version 1, the primary rewords its own for commands of a newer version. */
-const replyOf = ({ request, applied }: Execution): Uint8Array =>
-  request.version === firstVersion ? (applied.storedReply ?? applied.reply) : applied.reply;
+/** The reply that all replicas agree on. Under an older version, the primary rewords its own for commands of a newer one. */
+function replyOf({ request, applied: { reply, storedReply } }: Execution): Uint8Array {
+  if (storedReply === undefined || request.version === protocolVersion) return reply;
+  return request.version === firstVersion ? storedReply : (restoreReply?.(storedReply) ?? storedReply);
+}
 
 function entryOf(execution: Execution, index: number, before: number): LedgerEntry {
   const { replica, request } = execution;

@@ -3,6 +3,7 @@ import type { StateMachine } from '@kimberlite/vsr';
 import type { Codec, ServerMessage } from '@kimberlite/wire';
 import type { Call } from '../clients/history.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
+import type { ProgramCall } from '../workloads/program-calls.ts';
 import type { StockCall } from '../workloads/stock.ts';
 import type { CrashableDisk } from '../environment/machine.ts';
 import type { ApplyEffects, Checker, Ending, LogLine, MessageType, SuperblockView, World } from './checker.ts';
@@ -42,6 +43,7 @@ function listenersOf(checkers: readonly Checker[]): Listeners {
     journaled: of('journaled'),
     returned: of('returned'),
     stockAnswered: of('stockAnswered'),
+    programEnded: of('programEnded'),
     watched: of('watched'),
     ended: of('ended'),
   };
@@ -249,6 +251,10 @@ export class Observer {
 
   stockAnswered(call: StockCall): void {
     for (const listener of this.listeners.stockAnswered) listener(call);
+  }
+
+  programEnded(call: ProgramCall): void {
+    for (const listener of this.listeners.programEnded) listener(call);
   }
 
   watched(batch: ReceivedBatch): void {

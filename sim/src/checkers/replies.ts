@@ -1,4 +1,4 @@
-import { bytesEqual } from '@kimberlite/base';
+import { bytesEqual, protocolVersion } from '@kimberlite/base';
 import type { Command, Outcome } from '@kimberlite/kernel';
 import { type ClientReply, firstVersion } from '@kimberlite/vsr';
 import { decodeOutcomes } from '@kimberlite/wire';
@@ -18,9 +18,9 @@ const withoutMessages = (outcomes: readonly Outcome[]): string =>
 const isInvalid = (outcome: Outcome): outcome is Outcome & { readonly ok: false } =>
   !outcome.ok && outcome.error.code === 'InvalidCommand';
 
-/** Under version 1, the primary's first reply to a command of a newer version has a message of its own. */
+/** Under an older version, the primary's first reply to a command of a newer one has a message of its own. */
 function isReworded({ request, outcomes }: LedgerEntry, body: Uint8Array): boolean {
-  if (request.version !== firstVersion || !outcomes.some(isInvalid)) return false;
+  if (request.version === protocolVersion || !outcomes.some(isInvalid)) return false;
   const sent = decodeOutcomes(body);
   return sent.ok && withoutMessages(sent.value) === withoutMessages(outcomes);
 }

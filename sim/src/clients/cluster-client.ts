@@ -1,4 +1,5 @@
-import type { CommandInput, Outcome, Query, QueryAnswer } from '@kimberlite/kernel';
+import type { CommandInput, KernelError, Outcome, Query, QueryAnswer } from '@kimberlite/kernel';
+import type { QueryCall } from '@kimberlite/wire';
 
 /** The result of a command. `not-applied` guarantees that the command is in no log and never will be. */
 export type CommandEnd =
@@ -8,7 +9,8 @@ export type CommandEnd =
 
 export type QueryEnd =
   | { readonly type: 'answer'; readonly op: number; readonly answer: QueryAnswer }
-  | { readonly type: 'failed' };
+  /** `error` is set if the state machine rejected the query. */
+  | { readonly type: 'failed'; readonly error?: KernelError };
 
 /** A client of the simulated cluster, as the workload sees it. Every call ends in exactly one `done`. */
 export interface ClusterClient {
@@ -16,8 +18,8 @@ export interface ClusterClient {
   /** The number of unfinished calls. */
   readonly inFlight: number;
   readonly submit: (command: CommandInput, done: (end: CommandEnd) => void) => void;
-  /** Runs a linearizable query. */
-  readonly ask: (query: Query, done: (end: QueryEnd) => void) => void;
+  /** Runs a linearizable query, or calls a query function. */
+  readonly ask: (query: Query | QueryCall, done: (end: QueryEnd) => void) => void;
   /** Kills the process. Calls in flight end as `unknown`. The next process must not reuse the client id. */
   readonly crash: () => void;
   /** Starts a new process after `crash`. */

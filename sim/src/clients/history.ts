@@ -70,7 +70,7 @@ export class History {
     if (isAnswer(end)) this.countAnswer(call.type === 'get' ? 'query' : 'command');
   }
 
-  /** Calls about the stock table are counted too, although they are not in `calls`. */
+  /** Programs and calls about the stock table are counted too, although they are not in `calls`. */
   countAnswer(type: 'command' | 'query'): void {
     if (type === 'query') this.queries += 1;
     else this.commands += 1;

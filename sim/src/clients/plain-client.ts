@@ -20,6 +20,8 @@ import {
   decodeQueryAnswer,
   encodeCommands,
   encodeQuery,
+  encodeQueryCall,
+  type QueryCall,
   type ServerMessage,
 } from '@kimberlite/wire';
 import type { ClientLinks } from './client-links.ts';
@@ -129,13 +131,13 @@ export class PlainClient implements ClusterClient {
     if (this.session > 0) this.transmit(pending);
   }
 
-  ask(query: Query, done: (end: QueryEnd) => void): void {
+  ask(query: Query | QueryCall, done: (end: QueryEnd) => void): void {
     const pending: PendingQuery = {
       query: this.nextQuery++,
       after: this.nextNumber - 1,
       level: { type: 'linearizable' },
-      body: encodeQuery(query),
-      done: (end) => done(end.type === 'answer' ? readAnswer(end.op, end.body) : end),
+      body: 'table' in query ? encodeQuery(query) : encodeQueryCall(query),
+      done: (end) => done(end.type === 'answer' ? readAnswer(query, end.op, end.body) : end),
       deadlineUs: this.options.scheduler.nowUs + this.options.giveUpUs,
     };
     this.queries.set(pending.query, pending);
@@ -407,8 +409,11 @@ function readOutcome(op: number, body: Uint8Array): CommandEnd {
   return { type: 'outcome', op, outcome };
 }
 
-function readAnswer(op: number, body: Uint8Array): QueryEnd {
+function readAnswer(query: Query | QueryCall, op: number, body: Uint8Array): QueryEnd {
   const answer = decodeQueryAnswer(body);
+  // A function can be terminated, and a replica can lack the history for a snapshot.
+  const mayFail = !('table' in query) || query.at !== undefined;
+  if (mayFail && answer.ok && !answer.value.ok) return { type: 'failed', error: answer.value.error };
   assert(answer.ok && answer.value.ok, 'the queries of the workload are answered');
   return { type: 'answer', op, answer: answer.value.value };
 }

@@ -8,6 +8,8 @@ import {
   encodeShapedCommand,
   encodeShapedQuery,
   encodeQuery,
+  encodeQueryCall,
+  type QueryCall,
 } from '@kimberlite/wire';
 import type { ClientLinks } from './client-links.ts';
 import type { ClusterClient, CommandEnd, QueryEnd } from './cluster-client.ts';
@@ -84,17 +86,23 @@ export class SdkClient implements ClusterClient {
     );
   }
 
-  ask(query: Query, done: (end: QueryEnd) => void): void {
+  ask(query: Query | QueryCall, done: (end: QueryEnd) => void): void {
     const timeoutMs = this.options.giveUpUs / 1000;
     const level = { type: 'linearizable' } as const;
-    const shaped = this.session?.acceptsShapes() === true ? encodeShapedQuery(query) : null;
+    const packed = 'table' in query ? this.packQuery(query) : encodeQueryCall(query);
     this.call(
-      (call) => ({ type: 'query', call, packed: shaped ?? encodeQuery(query), level, timeoutMs }),
+      (call) => ({ type: 'query', call, packed, level, timeoutMs }),
       (result) => {
         if (result?.type === 'answer') done({ type: 'answer', op: result.op, answer: result.answer });
+        else if (result?.type === 'failure' && !clientCodes.has(result.failure.code))
+          done({ type: 'failed', error: errorOf(result.failure) });
         else done({ type: 'failed' });
       },
     );
+  }
+
+  private packQuery(query: Query): Uint8Array {
+    return (this.session?.acceptsShapes() === true ? encodeShapedQuery(query) : null) ?? encodeQuery(query);
   }
 
   crash(): void {
@@ -170,10 +178,13 @@ export class SdkClient implements ClusterClient {
 function endOfCommand(result: CallResult): CommandEnd {
   if (result.type === 'outcome') return { type: 'outcome', op: result.outcome.op, outcome: result.outcome };
   assert(result.type === 'failure', 'a command is not answered like a query');
-  const { code, message, retryable, outcome, position } = result.failure;
+  const { code, message, outcome, position } = result.failure;
   if (clientCodes.has(code)) return { type: outcome };
   assert(position !== undefined, () => `a rejection has a position: ${code} ${message}`);
-  // The workload uses only the code.
-  const error = { code, message, retryable } as KernelError;
-  return { type: 'outcome', op: null, outcome: { ok: false, position, error } };
+  return { type: 'outcome', op: null, outcome: { ok: false, position, error: errorOf(result.failure) } };
 }
+
+type Failure = Extract<CallResult, { readonly type: 'failure' }>['failure'];
+
+const errorOf = ({ code, message, retryable, details }: Failure): KernelError =>
+  ({ code, message, retryable, ...details }) as KernelError;

@@ -46,6 +46,7 @@ import { drawUpgradePath, Releases } from './releases.ts';
 import type { RunObserver } from '../report/observer.ts';
 import { Scheduler } from './scheduler.ts';
 import { endpointOf } from '../clients/session-links.ts';
+import type { ProgramCall } from '../workloads/program-calls.ts';
 import type { StockCall } from '../workloads/stock.ts';
 import { Supervisor } from './supervisor.ts';
 import { createTrace, digestText, type Trace } from '../trace.ts';
@@ -64,7 +65,7 @@ export interface ClusterSetup {
   readonly options: RunOptions;
   readonly hasher?: Hasher;
   /** Called for each boot. @default the table kernel */
-  readonly createStateMachine?: () => SimulatedStateMachine;
+  readonly createStateMachine?: (() => SimulatedStateMachine) | undefined;
   readonly createCheckers: (world: World, fail: Fail) => readonly Checker[];
 }
 
@@ -310,6 +311,10 @@ export class Cluster {
 
   notifyStockAnswered(call: StockCall): void {
     this.observer.stockAnswered(call);
+  }
+
+  notifyProgramEnded(call: ProgramCall): void {
+    this.observer.programEnded(call);
   }
 
   notifyWatched(batch: ReceivedBatch): void {

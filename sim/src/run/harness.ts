@@ -12,6 +12,7 @@ import { Nemesis } from '../nemesis/nemesis.ts';
 import type { RunOptions } from '../options.ts';
 import { planRun, type RunPlan } from '../plan.ts';
 import { followedTopic } from '../workloads/deliveries.ts';
+import { machineWithPrograms } from '../workloads/program-functions.ts';
 import { Workload } from '../workloads/workload.ts';
 
 /** Runs are short, so by default the scrubber starts two seconds after a boot and then runs continuously. */
@@ -38,8 +39,11 @@ export class Harness {
     this.eventsMax = options.eventsMax ?? Number.POSITIVE_INFINITY;
     this.plan = planRun(new Scheduler(seed).random('plan'), options);
     const { plan } = this;
+    const random = new Scheduler(seed).random('functions');
     this.cluster = new Cluster({
       ...setup,
+      createStateMachine:
+        plan.workload.programRate === undefined ? undefined : () => machineWithPrograms(random, this.cluster.hasher),
       nodes: plan.nodes,
       checkpointInterval: plan.checkpointInterval,
       scrubSeconds: plan.scrubSeconds ?? busyScrubSeconds,
@@ -73,6 +77,7 @@ export class Harness {
         readAnywhere: readAnywhere({ scheduler, links, codec, nodes, machines, index, cluster: simCluster }),
         answered: (call) => cluster.notifyStockAnswered(call),
       },
+      programEnded: (call) => cluster.notifyProgramEnded(call),
       fail: (kind, message) => this.cluster.fail(kind, message),
     });
     this.nemesis = new Nemesis({

@@ -4,6 +4,7 @@ import { rudeClientNumber } from '../clients/misbehaving-clients.ts';
 import { endpointOf } from '../clients/session-links.ts';
 import type { Watcher } from '../clients/watcher.ts';
 import { awaitsTimer } from '../workloads/deliveries.ts';
+import { programTenants } from '../workloads/programs.ts';
 import { simTenant } from '../workloads/workload.ts';
 import { ClusterHealth } from './cluster-health.ts';
 import type { Harness } from './harness.ts';
@@ -68,7 +69,8 @@ function recover(harness: Harness, health: ClusterHealth): void {
   for (const client of harness.clients) client.stop();
   harness.within(rudeSecondsMax, () => !cluster.links.isConnected(rudeClientNumber));
   // The clients have stopped, and their leases and timers are much shorter than the timeout.
-  const allExpired = (): boolean => health.healthy.every(({ state }) => !awaitsTimer(state, simTenant));
+  const allExpired = (): boolean =>
+    health.healthy.every(({ state }) => !awaitsTimer(state, [simTenant, ...programTenants]));
   if (!harness.within(patienceSeconds, allExpired)) return reportStall(harness, 'rows remain after their expiry time');
   if (!harness.within(patienceSeconds, () => health.converged()))
     return reportStall(harness, 'the replicas do not converge');
@@ -87,11 +89,16 @@ function expectAnswers(harness: Harness, settledUs: number): void {
   // A session flood may evict a session, which ends its calls.
   if (harness.nemesis.fired.has('session-flood')) return;
   const inTime = settledUs + reconnectUs + plan.broken.length * brokenPrimaryUs - plan.giveUpUs;
+  // A call that ended sooner than its timeout did so because an older call timed out and ended the session.
+  const hasTimedOut = (invokedUs: number, returnedUs: number): boolean =>
+    invokedUs >= inTime && returnedUs >= settledUs && returnedUs - invokedUs >= plan.giveUpUs;
+  for (const { kind, program, invokedUs, returnedUs } of workload.programs?.unanswered ?? []) {
+    if (hasTimedOut(invokedUs, returnedUs))
+      cluster.fail('liveness', `after the cluster recovered, a client gave up its ${kind} ${program.id}`);
+  }
   for (const { type, client, key, marker, invokedUs, end } of workload.history.calls) {
     if (end === null || end.type === 'ok' || end.type === 'rejected') continue;
-    if (invokedUs < inTime || end.returnedUs < settledUs) continue;
-    // An older call timed out and ended the session, and this call with it.
-    if (end.returnedUs - invokedUs < plan.giveUpUs) continue;
+    if (!hasTimedOut(invokedUs, end.returnedUs)) continue;
     const seconds = ((end.returnedUs - invokedUs) / 1_000_000).toFixed(1);
     const what = `its ${type} ${marker} of row ${key} after ${seconds} seconds: ${end.type}`;
     cluster.fail('liveness', `after the cluster recovered, client ${client} gave up ${what}`);

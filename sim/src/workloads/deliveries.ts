@@ -9,10 +9,12 @@ export const followedTopic = 'news';
 const delayMsMax = 300;
 
 /** Whether a row has yet to expire or a timer to run. Finished timers stay for longer than a run lasts. */
-export function awaitsTimer(state: KernelState, tenantId: number): boolean {
-  const answer = query(state, { tenantId, table: '$timers' });
-  const rows = answer.ok ? answer.value.rows : [];
-  return state.timers.size > Math.min(1, rows.length) || rows.some((row) => row['state'] === 'pending');
+export function awaitsTimer(state: KernelState, tenantIds: readonly number[]): boolean {
+  const tables = tenantIds.flatMap((tenantId) => {
+    const answer = query(state, { tenantId, table: '$timers' });
+    return answer.ok && answer.value.rows.length > 0 ? [answer.value.rows] : [];
+  });
+  return state.timers.size > tables.length || tables.flat().some((row) => row['state'] === 'pending');
 }
 
 /**

@@ -6,6 +6,7 @@ import { Deliveries } from './deliveries.ts';
 import { createAndErase } from './erasures.ts';
 import { Jobs } from './jobs.ts';
 import { Leases, leaseTable } from './leases.ts';
+import { type ProgramCall, ProgramCalls } from './program-calls.ts';
 import { createProjections } from './projections.ts';
 import type { Scheduler } from '../environment/scheduler.ts';
 import type { Fail } from '../checkers/checker.ts';
@@ -36,6 +37,8 @@ export interface WorkloadOptions {
   readonly deliveryRate?: number;
   /** The share of steps that write or query the indexed stock table. If set, the run also has a subscriber. */
   readonly stockRate?: number;
+  /** The share of steps that call a function or run a transaction that reads. If set, the nodes have functions. */
+  readonly programRate?: number;
   /** The number of leases that the clients also compete for. @default 0 */
   readonly leases?: number;
   /** Whether one of the tables has projections. @default false */
@@ -100,6 +103,7 @@ export class Workload {
   /** Set once the tables exist. */
   ready = false;
   running = true;
+  readonly programs: ProgramCalls | null;
   private readonly scheduler: Scheduler;
   private readonly clients: readonly ClusterClient[];
   private readonly options: WorkloadOptions;
@@ -125,6 +129,8 @@ export class Workload {
     readonly returned: (call: Call) => void;
     /** Required for `stockRate`. */
     readonly stock?: StockPorts;
+    /** Required for `programRate`. */
+    readonly programEnded?: (call: ProgramCall) => void;
     readonly fail: Fail;
   }) {
     this.scheduler = options.scheduler;
@@ -139,6 +145,7 @@ export class Workload {
     this.jobs = new Jobs({ tenantId: simTenant, random: scheduler.random('jobs') });
     this.deliveries = new Deliveries({ tenantId: simTenant, random: scheduler.random('deliveries') });
     this.stock = options.stock === undefined ? null : this.createStock(options.stock);
+    this.programs = options.programEnded === undefined ? null : this.createPrograms(options.programEnded, fail);
     const { leases: count = 0, transferRate, projections = false } = this.options;
     this.leases = count === 0 ? null : new Leases({ scheduler, tenantId: simTenant, count });
     this.setup = [
@@ -160,6 +167,15 @@ export class Workload {
         answered(call);
       },
     });
+  }
+
+  private createPrograms(notify: (call: ProgramCall) => void, fail: Fail): ProgramCalls {
+    const ended = (call: ProgramCall): void => {
+      const { type } = call.end;
+      if (type === 'read' || type === 'outcome') this.history.countAnswer(type === 'read' ? 'query' : 'command');
+      notify(call);
+    };
+    return new ProgramCalls({ scheduler: this.scheduler, ended, fail });
   }
 
   start(): void {
@@ -241,12 +257,15 @@ export class Workload {
     const client = this.clients[index];
     if (client === undefined) return;
     const { random } = this;
-    const { transferRate, jobRate, deliveryRate, stockRate, choresRate = 0 } = this.options;
+    const { transferRate, jobRate, deliveryRate, stockRate, programRate, choresRate = 0 } = this.options;
     if (choresRate > 0 && randomChance(random, choresRate)) {
       if (this.options.erasures === true && randomChance(random, erasureRate)) {
         return createAndErase(client, ++this.lastTenant, () => this.continueLane(index, epoch));
       }
       return client.submit(randomPick(random, chores), () => this.continueLane(index, epoch));
+    }
+    if (programRate !== undefined && randomChance(random, programRate) && this.programs?.takesStep() === true) {
+      return this.programs.step(client, onlyReads(index), () => this.continueLane(index, epoch));
     }
     if (stockRate !== undefined && randomChance(random, stockRate) && this.stock?.takesStep() === true) {
       return this.stock.step(client, onlyReads(index), () => this.continueLane(index, epoch));

@@ -1,0 +1,212 @@
+import { decodeValue } from '@kimberlite/client/internal';
+import { type Effect, type Outcome, showRow, type TimerRun, type WriteToLog } from '@kimberlite/kernel';
+import type { ProgramCall } from '../workloads/program-calls.ts';
+import { type Item, itemTable, programTenants, type Trace, traceTable, type WriteStep } from '../workloads/programs.ts';
+import type { Checker, Fail } from './checker.ts';
+import { textOf } from './idempotency.ts';
+import type { Ledger, LedgerEntry } from './ledger.ts';
+import { emptyTenant, nextDueAt, rowsOf, runProgram, type TenantModel, write } from './program-model.ts';
+
+/** The members of a logged command that the checker uses. It never looks at `reads`. */
+interface Logged {
+  readonly type?: string;
+  readonly tenantId?: number;
+  readonly table?: string;
+  readonly row?: Item;
+  readonly key?: Pick<Item, 'id'>;
+  readonly add?: Pick<Item, 'value'>;
+  readonly where?: Pick<Item, 'shelf'>;
+  readonly runs?: readonly TimerRun[];
+}
+
+/** Ops that may commit while a timer is due. A slow op leaves a timer for a later one, so a few are normal. */
+const overdueOpsMax = 60;
+
+/** A write outside a transaction, and its value. */
+function plainWrite({ type, table, row, key, add, where }: Logged): readonly [WriteStep, number] | null {
+  if (table !== itemTable) return null;
+  if (row !== undefined) return [{ type: type === 'Insert' ? 'insert' : 'put', ...row }, row.value];
+  if (key !== undefined) return [{ type: add === undefined ? 'remove' : 'add', ...key }, add?.value ?? 0];
+  return where === undefined ? null : [{ type: 'clear', ...where }, 0];
+}
+
+function returnedTrace(outcome: Outcome): Trace | null {
+  if (!outcome.ok || outcome.isReplay || outcome.result === undefined || !('row' in outcome.result)) return null;
+  return decodeValue(String(outcome.result.row['json'])) as Trace;
+}
+
+class Serializability {
+  private readonly fail: Fail;
+  /** By position: each tenant after it. */
+  private readonly states: ReadonlyMap<number, TenantModel>[] = [new Map()];
+  private tenants = new Map<number, TenantModel>();
+  /** By tenant: the rows according to the changes that the kernel has reported. */
+  private readonly stored = new Map(programTenants.map((tenantId) => [tenantId, new Map<number, Item>()]));
+  /** By program: where it committed. Timers are left out. */
+  private readonly commits = new Map<number, { readonly position: number; readonly trace: Trace }>();
+  /** By timer and due time: the first op that found it due. */
+  private readonly dueSince = new Map<string, number>();
+  private readonly notApplied: number[] = [];
+
+  constructor(fail: Fail) {
+    this.fail = fail;
+  }
+
+  private expectSame(what: () => string, is: unknown, should: unknown): void {
+    if (textOf(is) === textOf(should)) return;
+    this.fail('serializability', `${what()} ${JSON.stringify(is)}; in position order it is ${JSON.stringify(should)}`);
+  }
+
+  private modelOf(tenantId: number): TenantModel {
+    return this.tenants.get(tenantId) ?? emptyTenant;
+  }
+
+  private update(tenantId: number, change: Partial<TenantModel>): void {
+    this.tenants = new Map(this.tenants).set(tenantId, { ...this.modelOf(tenantId), ...change });
+  }
+
+  onEntry(entry: LedgerEntry): void {
+    for (const [index, outcome] of entry.outcomes.entries()) {
+      this.onCommand(entry, entry.commands[index] ?? {}, outcome);
+      this.states.push(this.tenants);
+    }
+    for (const [tenantId, { timers }] of this.tenants) {
+      const { op, timestamp } = entry.request;
+      for (const [name, { dueAt, mayHaveFailed }] of timers) {
+        if (dueAt > timestamp || mayHaveFailed) continue;
+        const what = `timer ${name} of tenant ${tenantId}, due at ${dueAt},`;
+        const since = this.dueSince.get(what) ?? op;
+        this.dueSince.set(what, since);
+        if (op - since > overdueOpsMax) this.fail('liveness', `${what} has waited from op ${since} to op ${op}`);
+      }
+    }
+  }
+
+  private onCommand(entry: LedgerEntry, command: Logged, outcome: Outcome): void {
+    const position = this.states.length;
+    const { timestamp } = entry.request;
+    const { tenantId = 0, type, runs = [] } = command;
+    if (type !== 'TimerFired' && !programTenants.includes(tenantId)) return;
+    const plain = plainWrite(command);
+    if (plain !== null) {
+      const items = new Map(this.modelOf(tenantId).items);
+      const result = write(items, ...plain);
+      const what = (): string => `the error of ${JSON.stringify(command)} at position ${position} is`;
+      this.expectSame(what, outcome.ok ? null : outcome.error.code, typeof result === 'string' ? result : null);
+      this.update(tenantId, { items });
+    }
+    const returned = returnedTrace(outcome);
+    if (returned !== null) this.onCommit(tenantId, returned, timestamp, true);
+    for (const effect of entry.effects as readonly Effect[]) {
+      if (effect.type === 'WriteToLog' && effect.position === position) this.onChange(effect, timestamp);
+    }
+    for (const run of runs) if (run.transaction.failure === 'FunctionFailed') this.onTerminated(run);
+    for (const [id, stored] of this.stored) {
+      const what = (): string => `after position ${position}, the table of tenant ${id} is`;
+      this.expectSame(what, rowsOf(stored), rowsOf(this.modelOf(id).items));
+    }
+  }
+
+  private onChange(effect: WriteToLog, timestamp: number): void {
+    const { tenantId, table, columns, before, after } = effect;
+    const changed = after ?? before;
+    if (changed === null || !programTenants.includes(tenantId)) return;
+    const row = showRow(columns, changed);
+    if (table === traceTable) {
+      const trace: Trace = JSON.parse(String(row['trace']));
+      return this.onCommit(tenantId, trace, timestamp, trace.timer !== undefined);
+    }
+    if (after === null) this.stored.get(tenantId)?.delete(Number(row['id']));
+    else this.stored.get(tenantId)?.set(Number(row['id']), row as Item);
+  }
+
+  private onCommit(tenantId: number, trace: Trace, timestamp: number, isMutation: boolean): void {
+    const position = this.states.length;
+    const { program, salt, timer } = trace;
+    const first = this.commits.get(program.id);
+    if (first !== undefined)
+      return this.fail('serializability', `call ${program.id} commits twice, at ${first.position} and ${position}`);
+    if (timer === undefined) this.commits.set(program.id, { position, trace });
+    else this.onTimerRun(tenantId, timer, program.id, timestamp);
+    const { seen, code, after } = runProgram(this.modelOf(tenantId), program, { salt, timestamp, isMutation });
+    const what = (): string => `${JSON.stringify(program)} commits at position ${position}, but what it saw is`;
+    this.expectSame(what, trace.seen, seen);
+    this.expectSame(() => `the error of ${JSON.stringify(program)} at position ${position} is`, null, code);
+    this.update(tenantId, after);
+  }
+
+  private onTimerRun(tenantId: number, name: string, programId: number, timestamp: number): void {
+    const timers = new Map(this.modelOf(tenantId).timers);
+    const pending = timers.get(name);
+    if (pending?.step.program.id !== programId || pending.dueAt > timestamp) {
+      const what = `timer ${name} of tenant ${tenantId} commits at position ${this.states.length}`;
+      return this.fail('serializability', `${what}, but it is not due: it has run already, was replaced or is early`);
+    }
+    const { step, dueAt, untilMs } = pending;
+    if (Math.floor(timestamp / 1000) >= untilMs) timers.delete(name);
+    else timers.set(name, { step, untilMs, dueAt: nextDueAt(step, dueAt, timestamp) });
+    this.update(tenantId, { timers });
+  }
+
+  private onTerminated({ timer, transaction: { tenantId }, dueAt }: TimerRun): void {
+    const { timers } = this.modelOf(tenantId);
+    const pending = timers.get(timer);
+    if (pending?.dueAt !== dueAt) return;
+    this.update(tenantId, { timers: new Map(timers).set(timer, { mayHaveFailed: true, ...pending }) });
+  }
+
+  onCall({ kind, tenantId, program, floor, isShared, end }: ProgramCall): void {
+    if (end.type !== 'read' && end.type !== 'outcome') {
+      if (end.type !== 'unknown' && !isShared) this.notApplied.push(program.id);
+      return;
+    }
+    const position = end.type === 'read' ? end.position : end.outcome.position;
+    const what = (verb: string) => (): string => `${kind} ${JSON.stringify(program)} at position ${position} ${verb}`;
+    // A read follows its position, and a command takes it.
+    const seenAt = end.type === 'read' ? position : position - 1;
+    if (seenAt < floor && !isShared)
+      return this.fail('serializability', what(`began after position ${floor} was acknowledged`)());
+    const state = this.states[seenAt];
+    if (state === undefined) return this.fail('serializability', what('is beyond the log')());
+    if (end.type === 'outcome' && end.outcome.ok)
+      return this.expectSame(what('returns'), { position, trace: end.trace }, this.commits.get(program.id) ?? null);
+    const run = { salt: end.trace?.salt ?? 0, timestamp: 0, isMutation: kind === 'mutation' };
+    const { seen, code } = runProgram(state.get(tenantId) ?? emptyTenant, program, run);
+    if (end.type === 'outcome' && !end.outcome.ok) this.expectSame(what('has the error'), end.outcome.error.code, code);
+    if (end.trace !== undefined) this.expectSame(what('saw'), end.trace.seen, seen);
+    this.notApplied.push(program.id);
+  }
+
+  onEnded(isIdle: boolean): void {
+    for (const id of this.notApplied) {
+      const commit = this.commits.get(id);
+      if (commit !== undefined)
+        this.fail('serializability', `call ${id} was reported to change nothing, but commits at ${commit.position}`);
+    }
+    if (!isIdle) return;
+    for (const [tenantId, { timers }] of this.tenants) {
+      for (const [name, { step, mayHaveFailed }] of timers) {
+        if (mayHaveFailed && step.timing === 'once') continue;
+        this.fail('liveness', `timer ${name} of tenant ${tenantId} has not run although the cluster is idle`);
+      }
+    }
+  }
+}
+
+/**
+ * Mutations, timers that call one, and transactions that read are strictly serializable in position order.
+ *
+ * - Each that commits saw what it sees when a model runs it at its position, and makes the model's changes.
+ * - A rejected call, a query function and a read-only transaction match the model at the position that they report.
+ * - No call takes effect before a position that was acknowledged when it began.
+ * - A call commits at most once, and a timer once per due time. A timer that waits too long fails as `liveness`.
+ */
+export function serializability(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
+  const checker = new Serializability(fail);
+  ledger.onEntry((entry) => checker.onEntry(entry));
+  return {
+    name: 'serializability',
+    programEnded: (call) => checker.onCall(call),
+    ended: ({ replicas }) => checker.onEnded(replicas.length > 0),
+  };
+}

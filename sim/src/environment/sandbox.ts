@@ -1,0 +1,51 @@
+import { type RandomState, randomChance, randomPick } from '@kimberlite/base';
+import { type Sandbox, startMsMax } from '@kimberlite/functions/runtime';
+
+/** How often a simulated sandbox disturbs the handlers. */
+export interface SandboxFaults {
+  /** The chance that a reading of the clock passes one of an op's time limits. */
+  readonly slowRate: number;
+  /** The chance of a termination at each reading of the clock and each `mayTerminate`. */
+  readonly terminationRate: number;
+}
+
+const slowMs = Object.values(startMsMax);
+const termination = new Error('the simulated sandbox has terminated the run');
+
+/** A sandbox whose clock and terminations depend only on the seed. */
+export class SimSandbox implements Sandbox {
+  private readonly random: RandomState;
+  private readonly faults: SandboxFaults;
+  private elapsedMs = 0;
+  private phase: 'idle' | 'running' | 'terminated' = 'idle';
+
+  constructor(random: RandomState, faults: SandboxFaults) {
+    this.random = random;
+    this.faults = faults;
+  }
+
+  readonly nowMs = (): number => {
+    this.mayTerminate();
+    if (randomChance(this.random, this.faults.slowRate)) this.elapsedMs += randomPick(this.random, slowMs);
+    return this.elapsedMs;
+  };
+
+  /** The runner catches what a handler throws. It reads the clock next, which throws again, so the termination gets through. */
+  mayTerminate(): void {
+    if (this.phase === 'running' && randomChance(this.random, this.faults.terminationRate)) this.phase = 'terminated';
+    if (this.phase === 'terminated') throw termination;
+  }
+
+  run(work: () => void): ReturnType<Sandbox['run']> {
+    this.phase = 'running';
+    try {
+      work();
+      return 'done';
+    } catch (error) {
+      if (error !== termination) throw error;
+      return randomPick(this.random, ['timed-out', 'stalled'] as const);
+    } finally {
+      this.phase = 'idle';
+    }
+  }
+}

@@ -1,0 +1,279 @@
+import { type RandomState, randomChance, randomInt, randomPick, randomU32 } from '@kimberlite/base';
+import { decodeValue, encodeValue } from '@kimberlite/client/internal';
+import {
+  answerDigest,
+  type CommandInput,
+  isCrowdedOut,
+  type Outcome,
+  type Query,
+  type QueryAnswer,
+  type Read,
+  type WriteCommandInput,
+} from '@kimberlite/kernel';
+import type { Fail } from '../checkers/checker.ts';
+import type { ClusterClient, CommandEnd } from '../clients/cluster-client.ts';
+import type { Scheduler } from '../environment/scheduler.ts';
+import {
+  isRead,
+  itemTable,
+  numbersOf,
+  type Program,
+  Programs,
+  programTenants,
+  queryOf,
+  type ReadStep,
+  type Trace,
+  traceRow,
+  traceTable,
+  valueToWrite,
+  type WriteStep,
+} from './programs.ts';
+
+/** A call as its client made it. */
+interface Made {
+  readonly kind: 'mutation' | 'query' | 'transaction';
+  readonly tenantId: number;
+  readonly program: Program;
+  /** The highest position that any of these calls had received when this one began. */
+  readonly floor: number;
+  /** Whether another call has the same idempotency key. */
+  readonly isShared: boolean;
+}
+
+/** How a call ended. A trace is missing if the answer had none. */
+export type ProgramEnd =
+  | { readonly type: 'read'; readonly position: number; readonly trace: Trace }
+  | { readonly type: 'outcome'; readonly outcome: Outcome; readonly trace: Trace | undefined }
+  | { readonly type: 'terminated' | 'not-applied' | 'unknown' };
+
+export interface ProgramCall extends Made {
+  readonly end: ProgramEnd;
+  readonly invokedUs: number;
+  readonly returnedUs: number;
+}
+
+export interface ProgramCallsOptions {
+  readonly scheduler: Scheduler;
+  readonly ended: (call: ProgramCall) => void;
+  readonly fail: Fail;
+}
+
+type Finish = (end: ProgramEnd) => void;
+
+/** A mutation sees the calls before it, so it is repeated only after a slow op or a failover. More attempts mean that it starves. */
+const mutationAttemptsMax = 30;
+/** A client's transaction can lose any number of races, because the simulated client does not back off. */
+const transactionAttemptsMax = 4;
+/** The share of steps that try again to set up the tenants while the protocol version in force has no functions. */
+const prematureRate = 0.2;
+const keyedRate = 0.15;
+
+const table = itemTable;
+
+const setup: readonly CommandInput[] = programTenants.flatMap((tenantId): CommandInput[] => [
+  { type: 'CreateTenant', tenantId, name: `programs-${tenantId}` },
+  { type: 'CreateTable', tenantId, table, columns: { id: 'int', shelf: 'int', value: 'int' }, primaryKey: ['id'] },
+  { type: 'CreateTable', tenantId, table: traceTable, columns: { id: 'int', trace: 'text' }, primaryKey: ['id'] },
+  { type: 'CreateIndex', tenantId, table, index: 'byShelf', columns: ['shelf'] },
+]);
+
+const invoke = (tenantId: number, program: Program): Extract<CommandInput, { readonly type: 'Invoke' }> => ({
+  type: 'Invoke',
+  tenantId,
+  name: 'run',
+  input: encodeValue(program),
+});
+
+function commandOf(step: WriteStep, value: number): WriteCommandInput {
+  switch (step.type) {
+    case 'put':
+    case 'insert':
+      return { type: step.type === 'put' ? 'Upsert' : 'Insert', table, row: { id: step.id, shelf: step.shelf, value } };
+    case 'add':
+      return { type: 'Increment', table, key: { id: step.id }, add: { value } };
+    case 'remove':
+      return { type: 'Delete', table, key: { id: step.id } };
+    case 'clear':
+      return { type: 'DeleteWhere', table, where: { shelf: step.shelf } };
+  }
+}
+
+const mustRepeat = (end: CommandEnd): boolean =>
+  end.type === 'outcome' &&
+  !end.outcome.ok &&
+  (end.outcome.error.code === 'Conflict' || isCrowdedOut(end.outcome.error));
+
+function endOfMutation(outcome: Outcome): ProgramEnd {
+  if (outcome.ok) {
+    const json = outcome.result !== undefined && 'row' in outcome.result ? outcome.result.row['json'] : '';
+    return { type: 'outcome', outcome, trace: decodeValue(String(json)) as Trace | undefined };
+  }
+  const { error } = outcome;
+  if (isTermination(error)) return { type: 'terminated' };
+  const rejection = error.code === 'FunctionRejected' ? (decodeValue(error.json) as { details: Trace }) : undefined;
+  return { type: 'outcome', outcome, trace: rejection?.details };
+}
+
+const isTermination = ({ code, message }: { readonly code: string; readonly message: string }): boolean =>
+  code === 'FunctionFailed' && message.includes('terminated');
+
+/** Calls mutations and query functions, and runs transactions that read, among plain writes to the same rows. */
+export class ProgramCalls {
+  /** The calls that ended without an answer. */
+  readonly unanswered: ProgramCall[] = [];
+  private readonly options: ProgramCallsOptions;
+  private readonly random: RandomState;
+  private readonly programs: Programs;
+  private readonly setup: readonly CommandInput[];
+  /** The number of setup commands that are known to have succeeded. */
+  private created = 0;
+  private isPremature = false;
+  private floor = 0;
+  /** Calls whose idempotency key is yet to be used again. */
+  private readonly keyed: Pick<Made, 'tenantId' | 'program'>[] = [];
+
+  constructor(options: ProgramCallsOptions) {
+    this.options = options;
+    this.random = options.scheduler.random('programs');
+    this.programs = new Programs(this.random);
+    // The last command succeeds only once the protocol version in force has functions.
+    this.setup = [...setup, { type: 'Transaction', tenantId: programTenants[0] ?? 0, commands: [], result: '' }];
+  }
+
+  /** False for most steps while the setup cannot finish, so that the other workloads use them. */
+  takesStep(): boolean {
+    return !this.isPremature || randomChance(this.random, prematureRate);
+  }
+
+  step(client: ClusterClient, onlyReads: boolean, done: () => void): void {
+    const { random, programs } = this;
+    if (this.created < this.setup.length) return onlyReads ? done() : this.setUp(client, done);
+    const tenantId = programTenants[randomChance(random, 0.75) ? 0 : 1] ?? 0;
+    const kind = randomPick(random, onlyReads ? readerSteps : writerSteps);
+    switch (kind) {
+      case 'write':
+        return client.submit({ ...commandOf(programs.write(), randomInt(random, 0, 999)), tenantId }, done);
+      case 'timer': {
+        // It needs no expansion, and shares a queue with the timers that do.
+        const commands = [{ type: 'Publish', topic: 'other', message: 0 } as const];
+        return client.submit({ type: 'Schedule', tenantId, timer: 'plain', afterMs: 30, commands }, done);
+      }
+      case 'query':
+        return this.query(client, tenantId, done);
+      case 'mutation':
+        return this.mutate(client, tenantId, done);
+      case 'snapshot':
+      case 'transaction': {
+        const program = kind === 'snapshot' ? programs.query() : programs.transaction();
+        const finish = this.begin({ kind: 'transaction', tenantId, program, isShared: false }, done);
+        return this.transact(client, tenantId, program, 1, finish);
+      }
+    }
+  }
+
+  private setUp(client: ClusterClient, done: () => void): void {
+    const { created } = this;
+    const missing = this.setup.slice(created);
+    let waiting = missing.length;
+    for (const [i, command] of missing.entries()) {
+      client.submit(command, (end) => {
+        if (end.type === 'outcome' && this.created === created + i) {
+          const isDone = end.outcome.ok || end.outcome.error.code.endsWith('AlreadyExists');
+          this.isPremature = !isDone;
+          if (isDone) this.created += 1;
+        }
+        if (--waiting === 0) done();
+      });
+    }
+  }
+
+  private begin(made: Omit<Made, 'floor'>, done: () => void): Finish {
+    const { scheduler, ended } = this.options;
+    const begun = { floor: this.floor, invokedUs: scheduler.nowUs, ...made };
+    return (end) => {
+      const call = { end, returnedUs: scheduler.nowUs, ...begun };
+      const position = end.type === 'read' ? end.position : end.type === 'outcome' ? end.outcome.position : 0;
+      this.floor = Math.max(this.floor, position);
+      if (end.type === 'unknown') this.unanswered.push(call);
+      ended(call);
+      done();
+    };
+  }
+
+  private query(client: ClusterClient, tenantId: number, done: () => void): void {
+    const program = this.programs.query();
+    const finish = this.begin({ kind: 'query', tenantId, program, isShared: false }, done);
+    client.ask({ tenantId, name: 'look', input: encodeValue(program) }, (end) => {
+      if (end.type === 'answer') {
+        const { position, rows } = end.answer;
+        return finish({ type: 'read', position, trace: decodeValue(String(rows[0]?.['json'])) as Trace });
+      }
+      const { error } = end;
+      if (error !== undefined && !isTermination(error) && !isCrowdedOut(error))
+        this.options.fail('serializability', `query ${program.id} fails with ${error.code}: ${error.message}`);
+      finish({ type: error === undefined ? 'unknown' : 'terminated' });
+    });
+  }
+
+  private mutate(client: ClusterClient, drawnTenant: number, done: () => void): void {
+    const { random, keyed } = this;
+    const again = randomChance(random, 0.5) ? keyed.shift() : undefined;
+    const { tenantId, program } = again ?? { tenantId: drawnTenant, program: this.programs.mutation() };
+    const isShared = again !== undefined || randomChance(random, keyedRate);
+    if (isShared && again === undefined) keyed.push({ tenantId, program });
+    const command = { ...invoke(tenantId, program), ...(isShared && { idempotencyId: `program-${program.id}` }) };
+    const finish = this.begin({ kind: 'mutation', tenantId, program, isShared }, done);
+    const send = (attempt: number): void =>
+      client.submit(command, (end) => {
+        if (!mustRepeat(end)) return finish(end.type === 'outcome' ? endOfMutation(end.outcome) : { type: end.type });
+        if (attempt < mutationAttemptsMax) return send(attempt + 1);
+        this.options.fail('liveness', `mutation ${program.id} has not run after ${attempt} attempts`);
+      });
+    send(1);
+  }
+
+  /** As `Tenant.transact` does: the first read fixes the snapshot, and the commit carries every read. */
+  private transact(client: ClusterClient, tenantId: number, program: Program, attempt: number, finish: Finish): void {
+    const seen: number[][][] = [];
+    const trace = { program, salt: randomU32(this.random), seen };
+    const reads: Read[] = [];
+    const commit = (position: number): void => {
+      const writes = program.steps.filter((step) => !isRead(step)) as WriteStep[];
+      if (writes.length === 0) return finish({ type: 'read', position, trace });
+      const traced = { type: 'Upsert', table: traceTable, row: traceRow(trace) };
+      const commands = [...writes.map((step) => commandOf(step, valueToWrite(trace))), traced];
+      client.submit({ type: 'Transaction', tenantId, reads, commands } as CommandInput, (end) => {
+        if (!mustRepeat(end)) return finish(end.type === 'outcome' ? { trace, ...end } : { type: end.type });
+        if (attempt === transactionAttemptsMax) return finish({ type: 'not-applied' });
+        this.transact(client, tenantId, program, attempt + 1, finish);
+      });
+    };
+    const readNext = (position: number | undefined): void => {
+      const step = program.steps[seen.length];
+      if (step === undefined || !isRead(step)) return commit(position ?? 0);
+      const select = step.type === 'get' && { select: ['id', 'shelf', 'value', '$version'] };
+      const query = { tenantId, table, ...queryOf(step), ...select };
+      client.ask(position === undefined ? query : { at: { position }, ...query }, (end) => {
+        if (end.type === 'failed') return finish({ type: 'not-applied' });
+        seen.push(numbersOf(end.answer.rows));
+        reads.push(readOf(step, query, end.answer));
+        readNext(position ?? end.answer.position);
+      });
+    };
+    readNext(undefined);
+  }
+}
+
+const readerSteps = ['query', 'snapshot'] as const;
+const writerSteps = [
+  ...Array<'mutation'>(9).fill('mutation'),
+  ...Array<'transaction'>(5).fill('transaction'),
+  ...Array<'write'>(4).fill('write'),
+  'query',
+  'timer',
+] as const;
+
+const readOf = (step: ReadStep, query: Query, answer: QueryAnswer): Read =>
+  step.type === 'get'
+    ? { table, key: { id: step.id }, version: Number(answer.rows[0]?.['$version'] ?? 0) }
+    : { query, digest: answerDigest(answer) };

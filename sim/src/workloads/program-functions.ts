@@ -1,0 +1,113 @@
+import { type Hasher, type RandomState, randomPick, randomU32 } from '@kimberlite/base';
+import {
+  defineFunctions,
+  type Functions,
+  type MutationContext,
+  mutation,
+  type QueryTransaction,
+  query,
+  reject,
+  z,
+} from '@kimberlite/functions';
+import { FunctionRunner, withFunctions } from '@kimberlite/functions/runtime';
+import { createKernelStateMachine, type KernelStateMachine } from '@kimberlite/wire';
+import { SimSandbox } from '../environment/sandbox.ts';
+import {
+  type Item,
+  isRead,
+  itemTable,
+  numbersOf,
+  type Program,
+  queryOf,
+  type ReadStep,
+  repeatsForMs,
+  type ScheduleStep,
+  type Trace,
+  traceRow,
+  traceTable,
+  valueToWrite,
+  type WriteStep,
+} from './programs.ts';
+
+function read(tx: QueryTransaction, step: ReadStep): number[][] {
+  const items = tx.table(itemTable);
+  if (step.type !== 'get') return numbersOf(items.query(queryOf(step) as object).rows);
+  const row = items.get({ id: step.id });
+  return numbersOf(row === null ? [] : [row]);
+}
+
+/** Returns what the write has read, if anything. */
+function write({ tx }: MutationContext, step: WriteStep, value: number): number[][] | void {
+  const items = tx.table<Item>(itemTable);
+  switch (step.type) {
+    case 'put':
+      return void items.upsert({ id: step.id, shelf: step.shelf, value });
+    case 'insert':
+      return void items.insert({ id: step.id, shelf: step.shelf, value });
+    case 'remove':
+      return void items.delete({ id: step.id });
+    case 'add':
+      return numbersOf([items.increment({ id: step.id }, { value }, { returning: true }).row]);
+    case 'clear':
+      return [[items.deleteWhere({ shelf: step.shelf }).count]];
+  }
+}
+
+function schedule({ tx, now }: MutationContext, { timer, timing, ms, program }: ScheduleStep): void {
+  const when = { once: { afterMs: ms }, interval: { everyMs: ms }, cron: { cron: '* * * * * *' } }[timing];
+  tx.schedule(timer, when, 'tick', {
+    timer,
+    program,
+    untilMs: timing === 'once' ? null : now.getTime() + repeatsForMs,
+  });
+}
+
+function functionsOf(random: RandomState, sandbox: SimSandbox): Functions {
+  const program = z.custom<Program>();
+
+  const run = (context: MutationContext, given: Program): { trace: Trace; isRejected: boolean } => {
+    const seen: number[][][] = [];
+    const trace = { program: given, salt: randomU32(random), seen };
+    for (const step of given.steps) {
+      sandbox.mayTerminate();
+      if (step.type === 'reject-if-odd') {
+        if (seen.flat().length % 2 === 1) return { trace, isRejected: true };
+      } else if (step.type === 'cancel') context.tx.cancel(step.timer);
+      else if (step.type === 'schedule') schedule(context, step);
+      else {
+        const found = isRead(step) ? read(context.tx, step) : write(context, step, valueToWrite(trace));
+        if (found !== undefined) seen.push(found);
+      }
+    }
+    return { trace, isRejected: false };
+  };
+
+  return defineFunctions({
+    run: mutation(program, (context, given) => {
+      const { trace, isRejected } = run(context, given);
+      return isRejected ? reject('Odd', trace) : trace;
+    }),
+    tick: mutation(
+      z.object({ timer: z.string(), program, untilMs: z.number().nullable() }),
+      (context, { timer, program: given, untilMs }) => {
+        context.tx.table(traceTable).upsert(traceRow({ timer, ...run(context, given).trace }));
+        if (untilMs !== null && context.now.getTime() >= untilMs) context.tx.cancel(timer);
+      },
+      { role: 'timer' },
+    ),
+    look: query(program, ({ tx }, given): Trace => {
+      return { program: given, salt: 0, seen: given.steps.filter(isRead).map((step) => read(tx, step)) };
+    }),
+  });
+}
+
+/** The table kernel with the functions that run programs. Each boot draws how slow its handlers are, and how often they are terminated. */
+export function machineWithPrograms(random: RandomState, hasher: Hasher): KernelStateMachine {
+  const sandbox = new SimSandbox(random, {
+    slowRate: randomPick(random, [0, 0.03, 0.15]),
+    terminationRate: randomPick(random, [0, 0.005, 0.02]),
+  });
+  const runner = new FunctionRunner({ sandbox, hasher });
+  runner.load(functionsOf(random, sandbox));
+  return withFunctions(createKernelStateMachine(), runner);
+}
