@@ -27,6 +27,7 @@ interface HostsOptions {
   readonly absent?: readonly number[];
   /** How far a replica's wall clock is ahead. */
   readonly clockErrorMs?: (replica: number) => number;
+  readonly stateMachine?: (replica: number) => ReturnType<typeof createKernelStateMachine>;
   readonly heap?: (replica: number, later: (work: () => void) => void) => Heap;
 }
 
@@ -39,7 +40,9 @@ export class Hosts {
   drops: (from: number, to: number, type: MessageType) => boolean = () => false;
   /** The replica whose disk completes nothing for now. */
   hungDisk: number | undefined;
-  private nowMs = 1;
+  /** What the clients other than the session's were sent, by connection. */
+  readonly sent = new Map<number, ServerMessage[]>();
+  nowMs = 1;
   private readonly due = new Map<number, (() => void)[]>();
   private readonly received: ServerMessage[] = [];
   private session = 0;
@@ -123,7 +126,7 @@ export class Hosts {
       ports,
       replicaCount: options.count ?? 3,
       codec: options.old?.includes(replica) ? createCodec({ hasher, versions: { oldest: 1, newest: 1 } }) : codec,
-      stateMachine: createKernelStateMachine(),
+      stateMachine: options.stateMachine?.(replica) ?? createKernelStateMachine(),
       seed: replica + 1,
       nonce: String(replica).repeat(32),
       members: () => [],
@@ -148,10 +151,10 @@ export class Hosts {
         },
       },
       clients: {
-        send: (_, frame) => {
+        send: (connection, frame) => {
           const messages = codec.decodeServerFrame(frame);
           assert(messages.ok, 'a server frame can be decoded');
-          this.received.push(...messages.value);
+          (this.sent.get(connection) ?? this.received).push(...messages.value);
         },
         waitingBytes: () => 0,
         close: ignored,

@@ -1,5 +1,6 @@
 import { type ChangeFilter, type KernelState, namedKey, type Row, type Source, type Where } from '@kimberlite/kernel';
 import { conditionBytes } from '@kimberlite/wire';
+import { PageRanges } from './live-pages.ts';
 
 // Turns what a query function has read into change filters. They may match more changes than necessary, but never fewer.
 
@@ -68,6 +69,7 @@ export function dependenciesOf(
 ): Dependencies {
   const names = new Set<string>();
   const byTable = new Map<string, TableReads>();
+  const pages = new PageRanges(state);
   const readsOf = (table: string): TableReads => {
     const reads = byTable.get(table) ?? { keys: [], conditions: [] };
     byTable.set(table, reads);
@@ -86,7 +88,7 @@ export function dependenciesOf(
       const parts = onRows(where, projection.groupBy);
       const all = projection.where === undefined ? parts : [...parts, projection.where.value() as Where];
       readsOf(projection.table).conditions.push(all.length === 0 ? {} : { and: all });
-    } else if (!name.startsWith('$')) readsOf(name).conditions.push(where);
+    } else if (!name.startsWith('$')) readsOf(name).conditions.push(pages.conditionOf(source.query));
   }
   return { names: [...names], filters: filtersWithin(tenantId, byTable, bytesMax) };
 }

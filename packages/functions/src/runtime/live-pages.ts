@@ -1,0 +1,60 @@
+import { type KernelState, namedKey, type Query, QueryRun, type Row, type Where } from '@kimberlite/kernel';
+
+/** Slices of about a millisecond that one run may spend on finding where its pages end. Other queries keep their whole range. */
+const slicesMax = 8;
+/** A longer page costs more to find again than it is likely to save. */
+const limitMax = 1_000;
+
+interface Order {
+  readonly column: string;
+  readonly isDescending: boolean;
+}
+
+/** Matches the rows that sort no later than `last`. */
+function upTo(order: readonly Order[], last: Row): Where {
+  const equal: Where[] = [];
+  const earlier = order.map(({ column, isDescending }) => {
+    const value = last[column] ?? null;
+    const parts = [...equal, { [column]: isDescending ? { gt: value } : { lt: value } }];
+    equal.push({ [column]: { eq: value } });
+    return { and: parts };
+  });
+  return { or: [...earlier, { and: equal }] };
+}
+
+/** Narrows the conditions of queries with a `limit`, so that the top ten of a table do not depend on all its rows. */
+export class PageRanges {
+  private readonly state: KernelState;
+  private slices = 0;
+
+  constructor(state: KernelState) {
+    this.state = state;
+  }
+
+  /** The rows on which a query of a table depends: its page, and the next row, which decides whether it has a cursor. */
+  conditionOf(query: Query): Where {
+    const { where = {}, limit = limitMax } = query;
+    const isGrouped = query.groupBy !== undefined || query.aggregates !== undefined;
+    if (isGrouped || limit >= limitMax || this.slices >= slicesMax) return where;
+    const order = this.orderOf(query);
+    const run = new QueryRun(this.state, { ...query, limit: limit + 1, select: order.map(({ column }) => column) });
+    let answer: ReturnType<QueryRun['advance']>;
+    while (answer === undefined && this.slices++ < slicesMax) answer = run.advance();
+    const next = answer?.ok === true ? answer.value.rows[limit] : undefined;
+    return next === undefined ? where : { and: [where, upTo(order, next)] };
+  }
+
+  /** The primary key breaks ties, in the direction of the last column. */
+  private orderOf({ tenantId, table: name, orderBy = [] }: Query): readonly Order[] {
+    const table = this.state.tables.get(namedKey(tenantId, name));
+    const asked = orderBy.map((by) =>
+      typeof by === 'string'
+        ? { column: by, isDescending: false }
+        : { column: by.column, isDescending: by.direction === 'desc' },
+    );
+    const isDescending = asked.at(-1)?.isDescending ?? false;
+    const key = table?.keyPlaces.map((place) => ({ column: table.columns[place]?.name ?? '', isDescending })) ?? [];
+    const all = [...asked, ...key];
+    return all.filter(({ column }, i) => all.findIndex((by) => by.column === column) === i);
+  }
+}

@@ -1,0 +1,190 @@
+import { decodeValue, encodeValue } from '@kimberlite/client/internal';
+import { createCodec, createKernelStateMachine, decodeChanges, encodeQueryCall } from '@kimberlite/wire';
+import { expect, test } from 'vitest';
+import { Hosts } from '../../host/test/hosts.ts';
+import { hasher } from '../../log/test/harness.ts';
+import { defineFunctions, query, z } from '../src/index.ts';
+import { FunctionRunner, withFunctions } from '../src/runtime/index.ts';
+
+const codec = createCodec({ hasher });
+const columns = [
+  { name: 'owner', type: 'text', nullable: false },
+  { name: 'secret', type: 'int', nullable: false },
+];
+const put = (owner, secret, tenantId = 1) => ({ type: 'Upsert', tenantId, table: 'vault', row: { owner, secret } });
+const moduleOf = (factor) =>
+  defineFunctions({
+    tens: query(z.any(), ({ tx, caller }) => {
+      const row = tx.table('vault').get({ owner: caller.id });
+      return factor * Math.floor((row?.secret ?? 0) / 10);
+    }),
+    broken: query(z.any(), ({ tx }) => tx.table('hidden').query()),
+    closed: query(z.any(), () => 1, { role: 'admin' }),
+  });
+
+/** Three replicas in virtual time. Each run of a handler counts as `runMs`. */
+class Cluster {
+  readonly runs = [];
+  readonly runners = [];
+  readonly hosts;
+  private connections = 1;
+
+  constructor(runMs = 0) {
+    let spentMs = 0;
+    const sandbox = { nowMs: () => spentMs, run: (work) => (work(), (spentMs += runMs), 'done') };
+    const stateMachine = (replica) => {
+      this.runners[replica] = new FunctionRunner({ sandbox, hasher, observe: (run) => this.runs.push(run) });
+      this.runners[replica].load(moduleOf(1));
+      return withFunctions(createKernelStateMachine(), this.runners[replica]);
+    };
+    this.hosts = new Hosts({ stateMachine });
+    for (const tenantId of [1, 2]) {
+      const table = { type: 'CreateTable', tenantId, table: 'vault', columns, primaryKey: ['owner'] };
+      this.write({ type: 'CreateTenant', tenantId, name: `t${tenantId}` }, table);
+    }
+  }
+
+  write(...commands) {
+    this.hosts.send(commands);
+    this.hosts.run(100);
+  }
+
+  /** Connects with a token that has only the call role. */
+  user(subject, { replica = this.hosts.primary, tenantId = 1 } = {}) {
+    const connection = ++this.connections;
+    const host = this.hosts.host(replica);
+    const messages = [];
+    const post = (...sent) => host.receiveClient(connection, codec.encodeClientFrame(sent));
+    const times = { issuedAtMs: 0, expiresAtMs: Number.MAX_SAFE_INTEGER };
+    const caller = { subject, role: 'call', tenantId, tables: null, issuer: null, tokenId: null, ...times };
+    this.hosts.sent.set(connection, messages);
+    host.clientOpened(connection);
+    host.access.authenticated(connection, { caller, isVerified: true });
+    post({
+      type: 'hello',
+      protocolVersion: 3,
+      protocolVersionOldest: 1,
+      client: String(connection).repeat(32),
+      cluster: null,
+    });
+    this.hosts.run(1);
+    messages.length = 0;
+    const follow = ({ watch = 1, name = 'tens', input = 0, after = 0, credit = 16, tenant = tenantId } = {}) => {
+      const body = encodeQueryCall({ tenantId: tenant, name, input: encodeValue(input) });
+      post({ type: 'watch', watch, after, credit, body });
+    };
+    const results = () =>
+      messages.map((message) => {
+        if (message.type !== 'changes') return message;
+        const [{ after }] = decodeChanges(message.body).value;
+        return after.error === null ? decodeValue(after.json) : JSON.parse(after.error);
+      });
+    return { messages, post, follow, results };
+  }
+}
+
+test('a token with the call role is sent its own new results and nothing else', () => {
+  const cluster = new Cluster();
+  const [ann, bob] = ['ann', 'bob'].map((name) => cluster.user(name));
+  for (const user of [ann, bob]) user.follow();
+  cluster.hosts.run(100);
+  cluster.write(put('ann', 21));
+  cluster.write(put('ann', 22));
+  cluster.write(put('eve', 90));
+  cluster.hosts.run(3_000);
+  expect([ann.results(), bob.results(), cluster.runs.length]).toEqual([[0, 2], [0], 4]);
+  expect(ann.messages.map(({ body }) => Buffer.from(body).toString()).join()).not.toMatch(/vault|secret|owner/);
+});
+
+test('that token cannot follow another tenant or a function above its role, or learn why one fails', () => {
+  const cluster = new Cluster();
+  const ann = cluster.user('ann');
+  for (const [watch, call] of [{ tenant: 2 }, { name: 'closed' }, { name: 'broken' }].entries())
+    ann.follow({ watch, ...call });
+  cluster.hosts.run(100);
+  expect(ann.results()).toMatchObject([{ reason: 'denied' }, { code: 'PermissionDenied' }, { code: 'FunctionFailed' }]);
+  expect(JSON.stringify(ann.results())).not.toContain('hidden');
+});
+
+test('a revoked token gets no result that committed with its revocation', () => {
+  const cluster = new Cluster();
+  const ann = cluster.user('ann');
+  ann.follow();
+  cluster.hosts.run(100);
+  cluster.write({ type: 'RevokeTokens', subject: 'ann' }, put('ann', 50));
+  expect(ann.results()).toMatchObject([0, { code: 'unauthenticated' }]);
+});
+
+test('a lagging backup waits until it has reached the last result', () => {
+  const cluster = new Cluster();
+  const [replica] = cluster.hosts.backups;
+  const first = cluster.user('ann');
+  cluster.hosts.drops = (_, to) => to === replica;
+  cluster.write(put('ann', 30));
+  first.follow();
+  cluster.hosts.run(5);
+  const second = cluster.user('ann', { replica });
+  second.follow({ after: first.messages[0].through });
+  cluster.hosts.run(50);
+  expect([first.results(), second.results()]).toEqual([[3], []]);
+  cluster.hosts.drops = () => false;
+  cluster.hosts.run(1_000);
+  expect(second.results()).toEqual([3]);
+});
+
+test('a reloaded module gives a new result without any write', () => {
+  const cluster = new Cluster();
+  const ann = cluster.user('ann');
+  cluster.write(put('ann', 30));
+  ann.follow();
+  cluster.hosts.run(3_000);
+  cluster.runners[cluster.hosts.primary].load(moduleOf(100));
+  cluster.hosts.run(3_000);
+  expect([ann.results(), cluster.runs.length]).toEqual([[3, 300], 2]);
+});
+
+test('a call does not run while its client can take no result, and a burst of writes costs few runs', () => {
+  const cluster = new Cluster();
+  const ann = cluster.user('ann');
+  ann.follow({ credit: 1 });
+  cluster.hosts.run(100);
+  for (const secret of [10, 20]) cluster.write(put('ann', secret));
+  ann.post({ type: 'watch-more', watch: 1, credit: 16 });
+  cluster.hosts.run(100);
+  expect([ann.results(), cluster.runs.length]).toEqual([[0, 2], 2]);
+  for (let i = 1; i <= 20; i++) {
+    cluster.hosts.send([put('ann', 100 * i)]);
+    cluster.hosts.run(5);
+  }
+  cluster.hosts.run(100);
+  expect(ann.results().at(-1)).toBe(200);
+  expect(cluster.runs.length).toBeLessThanOrEqual(2 + 3);
+});
+
+test("a tenant's calls take a quarter of the time, and do not hold up other tenants or connections", () => {
+  const cluster = new Cluster(1);
+  const [crowd, ann, other] = [cluster.user('crowd'), cluster.user('ann'), cluster.user('ann', { tenantId: 2 })];
+  for (let watch = 0; watch < 2_000; watch++) crowd.follow({ watch });
+  cluster.hosts.run(1_000);
+  expect(cluster.runs.length).toBeGreaterThan(250);
+  expect(cluster.runs.length).toBeLessThan(280);
+  for (const user of [ann, other]) user.follow();
+  cluster.hosts.run(15);
+  expect([ann.results(), other.results()]).toEqual([[0], [0]]);
+  cluster.hosts.run(8_000);
+  cluster.write(put('ann', 10));
+  expect([crowd.messages.length, ann.results(), cluster.runs.length]).toEqual([2_000, [0, 1], 2_003]);
+});
+
+test('inputs count towards the memory of a connection until their calls end', () => {
+  const cluster = new Cluster();
+  const ann = cluster.user('ann');
+  const input = 'x'.repeat(500_000);
+  for (let watch = 0; watch < 17; watch++) ann.follow({ watch, input });
+  cluster.hosts.run(100);
+  expect(ann.results().filter((result) => result !== 0)).toMatchObject([{ watch: 16, reason: 'invalid' }]);
+  ann.post({ type: 'unwatch', watch: 0 });
+  ann.follow({ watch: 17, input });
+  cluster.hosts.run(100);
+  expect(ann.messages.at(-1)).toMatchObject({ type: 'changes', watch: 17 });
+});
