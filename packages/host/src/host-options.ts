@@ -66,6 +66,7 @@ export interface ShellStatus {
   readonly dataDir: string;
   readonly pid: number;
   readonly version: string;
+  readonly functionsHash?: string;
 }
 
 /** Disk usage and damage counts. */

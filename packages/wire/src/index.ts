@@ -8,6 +8,7 @@ export {
   stateAgreement,
   type StateComparison,
 } from './client/state-agreement.ts';
+export { describeModuleDifference } from './client/module-agreement.ts';
 export type { HeapModel, RequestGrowth } from './state-machine/heap-model.ts';
 export { describeDivergence } from './client/divergence-text.ts';
 export { frameHeaderBytes } from './frame.ts';

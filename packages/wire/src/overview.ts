@@ -67,6 +67,20 @@ export interface ClusterEndpoints {
   readonly scope?: { readonly tenantId: number | 'all'; readonly tables: readonly string[] | null };
 }
 
+/** The runs of one function on one node since the node started, by outcome. */
+export interface FunctionTotals {
+  readonly name: string;
+  readonly kind: 'mutation' | 'query';
+  readonly ok: number;
+  /** The handler returned `reject(…)`. */
+  readonly rejected: number;
+  /** The input or the caller's role kept the handler from running. */
+  readonly refused: number;
+  readonly failed: number;
+  /** The time of all runs together. */
+  readonly tookMs: number;
+}
+
 /** The body of `GET /overview`. */
 export interface NodeOverview {
   readonly status: StatusRow;
@@ -75,6 +89,8 @@ export interface NodeOverview {
   readonly run: string;
   readonly nowMs: number;
   readonly capacity: NodeCapacity;
+  /** Absent before release 0.3.0. */
+  readonly functions?: readonly FunctionTotals[];
   /** By replica. Null while the connection is down. */
   readonly roundTripsMs: Readonly<Record<number, number | null>>;
   readonly events: readonly NodeEvent[];

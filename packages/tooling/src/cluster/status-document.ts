@@ -1,6 +1,12 @@
 import { epochOf, viewInEpoch } from '@kimberlite/base';
 import type { ClusterStatus, ReplicaStatus } from '@kimberlite/client';
-import { clusterHealth, primaryRow, stateAgreement, type StateAgreement } from '@kimberlite/wire';
+import {
+  clusterHealth,
+  describeModuleDifference,
+  primaryRow,
+  stateAgreement,
+  type StateAgreement,
+} from '@kimberlite/wire';
 
 /** One replica in `status --json`. `lag` is in ops, and is null if the replica is unreachable. */
 export type ReplicaRow = ReplicaStatus & { readonly lag: number | null };
@@ -21,6 +27,8 @@ export interface StatusDocument {
   readonly canCommit: boolean;
   readonly problem: string | null;
   readonly states: StateAgreement;
+  /** Present if the nodes that answered have different modules of functions, or only some have one. */
+  readonly functionsWarning?: string;
   readonly replicas: readonly ReplicaRow[];
 }
 
@@ -34,6 +42,7 @@ export function statusDocument(status: ClusterStatus): StatusDocument | null {
   const replicas = status.replicas.map((row) => ({ ...row, lag: row.reachable ? lagOf(row) : null }));
   const { canLose, hasQuorum, problem } = clusterHealth(answered);
   const primary = primaryRow(answered)?.replica ?? null;
+  const functionsWarning = describeModuleDifference(answered);
   return {
     cluster,
     view,
@@ -45,6 +54,7 @@ export function statusDocument(status: ClusterStatus): StatusDocument | null {
     canCommit: problem === null,
     problem,
     states: stateAgreement(answered),
+    ...(functionsWarning !== null && { functionsWarning }),
     replicas,
   };
 }

@@ -121,6 +121,8 @@ export interface StatusRow {
   readonly damageFound: number;
   readonly damageRepaired: number;
   readonly members: readonly MemberAddress[];
+  /** The hash of the node's module of functions. Absent if it has none, and before protocol version 3. */
+  readonly functionsHash?: string;
   /** Absent in protocol version 1, and until the replica has opened its log. */
   readonly health?: ReplicaHealth;
   /** Absent in protocol version 1. */

@@ -9,6 +9,6 @@ export function toVersion(version: number, messages: readonly ServerMessage[]): 
 
 function toVersion2(message: ServerMessage): ServerMessage {
   if (message.type !== 'status') return message;
-  const { recentHashes: _recentHashes, ...row } = message.row;
+  const { recentHashes: _recentHashes, functionsHash: _functionsHash, ...row } = message.row;
   return { type: 'status', row };
 }

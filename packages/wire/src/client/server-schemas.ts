@@ -85,6 +85,7 @@ const statusRow = object({
   damageFound: natural,
   damageRepaired: natural,
   members,
+  functionsHash: optional(messageText),
   health: optional(
     object({
       contacts: replicas,
