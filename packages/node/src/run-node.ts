@@ -1,7 +1,9 @@
+import { inspect } from 'node:util';
 import type { Logger } from '@kimberlite/host';
 import { explainProblems, type ConfigProblem } from './config/config-problem.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { Pages } from './admin/admin-http.ts';
+import { catchApplicationErrors } from './modules/application-code.ts';
 import { descriptorProblems } from './network/descriptor-limit.ts';
 import { tuneV8 } from './platform/v8-options.ts';
 import { ListenError } from './network/listen.ts';
@@ -32,7 +34,7 @@ const stopSignals = ['SIGINT', 'SIGTERM'] as const;
 
 /**
  * Runs a node as this process's main task, until a stop signal, the parent's exit, removal from the cluster or a fatal
- * error. SIGHUP reloads certificates and keys.
+ * error. SIGHUP reloads certificates, keys and functions.
  * @returns The exit code: 0 after a clean stop, 1 after a failure.
  */
 export async function runNode(options: RunOptions): Promise<number> {
@@ -44,13 +46,14 @@ export async function runNode(options: RunOptions): Promise<number> {
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
   // Handle signals before starting, so that one that arrives while the ports open still stops the node cleanly.
   const { requested, release: releaseStop } = watchForStop();
+  let node: RunningNode | undefined;
+  if (config.functions !== undefined) endOnOwnErrors(() => node, complain);
   const starting = startNode({ config, ...(options.pages === undefined ? {} : { pages: options.pages }) });
   const releaseReload = reloadOnHangup(starting);
   const release = (): void => {
     releaseStop();
     releaseReload();
   };
-  let node: RunningNode;
   try {
     node = await starting;
   } catch (error) {
@@ -59,7 +62,8 @@ export async function runNode(options: RunOptions): Promise<number> {
     complain(error.message);
     return 1;
   }
-  endOnUnexpected(node.journal, config.machine !== undefined);
+  if (config.functions === undefined) endOnUnexpected(node.journal, config.machine !== undefined);
+  else reloadOnRequest(node);
   void node.opened.then(() => announce(node, config, say));
   const removed = node.left.then(() => 'removed from the cluster: stopping');
   const end = await Promise.race([requested, removed, node.failed]);
@@ -92,13 +96,21 @@ function announce(node: RunningNode, config: NodeConfig, say: (line: string) => 
 /** A signal during the start reloads after it. Returns a function that removes the handler. */
 function reloadOnHangup(starting: Promise<RunningNode>): () => void {
   const reload = (node: RunningNode): Promise<void> => {
-    node.journal.write('info', 'SIGHUP: reloading certificates and keys; other settings need a restart', {});
+    node.journal.write('info', 'SIGHUP: reloading certificates, keys and functions; other settings need a restart', {});
     return node.reload();
   };
   // `runNode` reports a failed start.
   const onSignal = (): void => void starting.then(reload, () => {});
   process.on('SIGHUP', onSignal);
   return () => process.off('SIGHUP', onSignal);
+}
+
+/** `dev` asks for this after a save. A request that arrives during the start waits in the channel. */
+function reloadOnRequest(node: RunningNode): void {
+  process.on('message', async (message: { readonly type?: unknown } | null) => {
+    if (message?.type !== 'reload-functions') return;
+    process.send?.({ type: 'functions-reloaded', result: await node.reloadFunctions() }, () => {});
+  });
 }
 
 /** `requested` resolves with the reason after a stop signal or the parent's exit. */
@@ -131,13 +143,32 @@ function watchForStop(): { readonly requested: Promise<string>; readonly release
 }
 
 /** Exits after an unexpected error, which may have left the state half changed. A restart rebuilds it from the log. */
+function exitWith(logger: Logger, error: unknown): never {
+  const message = error instanceof Error ? error.message : String(error);
+  logger.write('error', `unexpected error: ${message}`, { stack: error instanceof Error ? error.stack : undefined });
+  process.exit(1);
+}
+
 function endOnUnexpected(logger: Logger, runsMachine: boolean): void {
-  const end = (error: unknown): void => {
-    const message = error instanceof Error ? error.message : String(error);
-    logger.write('error', `unexpected error: ${message}`, { stack: error instanceof Error ? error.stack : undefined });
-    process.exit(1);
-  };
+  const end = (error: unknown): void => exitWith(logger, error);
   process.on('uncaughtException', end);
   // With a custom machine, the purity guard reports them.
   if (!runsMachine) process.on('unhandledRejection', end);
+}
+
+/** Only logs what the functions leave behind, because the same call would otherwise end each new primary in turn. */
+function endOnOwnErrors(current: () => RunningNode | undefined, complain: (line: string) => void): void {
+  catchApplicationErrors(
+    (error) => {
+      const node = current();
+      if (node === undefined) complain(`a timer or promise of the functions module failed: ${inspect(error)}`);
+      else node.reportUncaught(error);
+    },
+    (error) => {
+      const node = current();
+      if (node !== undefined) exitWith(node.journal, error);
+      complain(inspect(error));
+      process.exit(1);
+    },
+  );
 }

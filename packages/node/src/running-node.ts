@@ -9,7 +9,7 @@ import type { Address } from './network/address.ts';
 /** Options for `startNode`. */
 export interface StartOptions {
   readonly config: NodeConfig;
-  /** The application's functions, from `defineFunctions`. */
+  /** The application's functions, from `defineFunctions`, in place of the module that `config.functions` names. */
   readonly functions?: Functions | undefined;
   /**
    * HTML pages that the admin port serves, by path. The dashboard is at `/`.
@@ -33,6 +33,16 @@ export interface StartOptions {
   readonly processMetrics?: boolean;
 }
 
+/** The result of reloading the module of functions. */
+export interface Reloaded {
+  /** The hash of the module that is now in use. */
+  readonly hash: string;
+  /** Why the files on disk are not in use; null if they are. */
+  readonly problem: string | null;
+  /** The paths to watch for the next change. */
+  readonly files: readonly string[];
+}
+
 /** A node whose ports are open. Await `opened` for its replica to start. */
 export interface RunningNode {
   /** The bound client address. As in `peer` and `admin`, port 0 is replaced by the actual port. */
@@ -51,8 +61,12 @@ export interface RunningNode {
   readonly left: Promise<void>;
   /** Resolves with the error if the replica cannot continue. The process should then exit. */
   readonly failed: Promise<Error>;
-  /** Rereads the certificates and token keys, and fetches the identity provider's keys. It logs the result and never rejects. */
+  /** Rereads the certificates, token keys and functions, and fetches the identity provider's keys. It logs the result and never rejects. */
   readonly reload: () => Promise<void>;
+  /** Reloads only the module that the `functions` key names. Resolves with null if there is none, and never rejects. */
+  readonly reloadFunctions: () => Promise<Reloaded | null>;
+  /** Logs an error of a timer or promise that the functions have left behind. */
+  readonly reportUncaught: (error: unknown) => void;
   /**
    * Hands over the primary role (waiting up to `stopGraceMs`), finishes HTTP requests (up to 1 s), closes the ports (up to 2 s) and releases the data
    * directory.

@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto';
 import { type RandomState, seedRandom } from '@kimberlite/base';
-import { FunctionRunner, vmSandbox } from '@kimberlite/functions/runtime';
 import { Host, type HostOptions, type Logger } from '@kimberlite/host';
 import type { Program } from '@kimberlite/machine/runtime';
 import { membersOf } from '@kimberlite/vsr';
@@ -22,7 +21,7 @@ import { authModeOf } from './config/security-config.ts';
 import { type DataDirectory, openDataDirectory } from './storage/data-directory.ts';
 import { type DescriptorPlan, planDescriptors } from './network/descriptor-limit.ts';
 import { formatInMemory } from './format-node.ts';
-import { loadFunctions } from './functions/load-functions.ts';
+import { type FunctionSource, functionSourceOf, NodeFunctions } from './functions/node-functions.ts';
 import { HttpApi } from './http-api/http-api.ts';
 import { createLogger } from './logging/logger.ts';
 import { chooseStateMachine } from './machine/choose-state-machine.ts';
@@ -63,11 +62,9 @@ export async function startNode(options: StartOptions): Promise<RunningNode> {
   const { config, inMemory = false } = options;
   const securityFiles = loadSecurityFiles(config);
   const program = config.machine === undefined ? null : await loadMachine(config.machine);
-  const functions =
-    options.functions ??
-    (config.functions === undefined ? undefined : (await loadFunctions(config.functions)).functions);
+  const functions = await functionSourceOf(options);
   const directory = await (inMemory ? formatInMemory(config) : openDataDirectory(config.dataDir));
-  const node = new Node({ ...options, functions }, directory, securityFiles, program);
+  const node = new Node(options, directory, securityFiles, program, functions);
   try {
     await node.listen();
     await node.replayGuard?.check();
@@ -91,7 +88,7 @@ class Node {
   private readonly closing = new AbortController();
   private readonly heap = new ProcessHeap();
   private readonly codec = createCodec({ crc32: nodeCrc32, hasher: nodeHasher });
-  private readonly functions = new FunctionRunner({ sandbox: vmSandbox(), hasher: nodeHasher });
+  private readonly functions: NodeFunctions;
   private readonly wipedPeerCheck: WipedPeerCheck;
   private readonly timers: NodeTimers;
   private readonly descriptors: DescriptorPlan;
@@ -117,15 +114,16 @@ class Node {
     directory: DataDirectory,
     securityFiles: SecurityFiles,
     program: LoadedMachine | null,
+    functions: FunctionSource,
   ) {
     const { config, pages, journal: logger, inMemory = false, processMetrics = true } = options;
     this.metrics = new NodeMetrics({ defaults: processMetrics });
     this.config = config;
-    if (options.functions !== undefined) this.functions.load(options.functions);
     this.directory = directory;
     this.bound = { client: config.client, peer: config.peer, admin: config.admin };
     this.logger =
       logger ?? createLogger({ level: config.logLevel, replica: config.replica, position: () => this.host.status() });
+    this.functions = new NodeFunctions(functions, this.logger, this.metrics);
     const random = seedRandom(randomBytes(4).readUInt32LE());
     let fail: (error: Error) => void = () => {};
     this.failed = new Promise((resolve) => {
@@ -178,6 +176,7 @@ class Node {
       host,
       peers,
       clients,
+      functions: this.functions,
       heap,
       metrics,
       logger: this.logger,
@@ -248,7 +247,9 @@ class Node {
       opened,
       left: this.left,
       failed: this.failed,
-      reload: () => this.security.reload(),
+      reload: async () => void (await Promise.all([this.security.reload(), this.functions.reload()])),
+      reloadFunctions: () => this.functions.reload(),
+      reportUncaught: (error) => this.functions.failures.uncaught(error),
       stop: () => (this.stopping ??= this.stop()),
     };
   }
@@ -391,7 +392,7 @@ class Node {
       hasher: nodeHasher,
       crc32: nodeCrc32,
       codec: this.codec,
-      stateMachine: chooseStateMachine(program, this.functions, {
+      stateMachine: chooseStateMachine(program, this.functions.runner, {
         heapLimitBytes: this.heap.limitBytes,
         peerVersions: () =>
           [...this.connections()].map(([peer, isUp]) => (isUp && this.peers.hellos()[peer]?.machine?.version) || null),
@@ -426,8 +427,14 @@ class Node {
       },
       members: () => this.members(),
       connections: () => this.connections(),
-      warnings: () => this.security.warnings(),
-      describe: () => ({ ...this.urls(), dataDir: this.directory.path, pid: process.pid, version }),
+      warnings: () => [...this.security.warnings(), ...this.functions.warnings()],
+      describe: () => ({
+        ...this.urls(),
+        ...this.functions.describe(),
+        dataDir: this.directory.path,
+        pid: process.pid,
+        version,
+      }),
     };
   }
 }

@@ -33,6 +33,11 @@ function problemsOf(changes: Record<string, unknown>): string {
   return explainProblems(checked.ok ? checked.value.warnings : checked.error);
 }
 
+it('refuses a machine together with functions', () => {
+  expect(problemsOf({ functions: '/app.ts' })).not.toContain('functions');
+  expect(problemsOf({ functions: '/app.ts', machine: '/auction.ts' })).toContain('is set together with `machine`');
+});
+
 describe('sources', () => {
   it('takes the flag before the variable before the file before the default, for every key', () => {
     const texts = 'tlsCert tlsKey tlsCa tlsPeerCert tlsPeerKey tlsPeerName authKeys authIssuer authAudience'.split(' ');

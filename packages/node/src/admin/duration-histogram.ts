@@ -26,9 +26,9 @@ function samplesOf(name: string, { labels, durations }: DurationSeries): Sample[
 }
 
 /** Exports `Durations` in seconds. The library's own histogram would hash the labels of every observation. */
-export function durationHistogram(name: string, help: string, series: readonly DurationSeries[]): Metric {
+export function durationHistogram(name: string, help: string, series: () => readonly DurationSeries[]): Metric {
   const about = { name, help, type: 'histogram', aggregator: 'sum' };
-  const get = async () => ({ values: series.flatMap((each) => samplesOf(name, each)), ...about });
+  const get = async () => ({ values: series().flatMap((each) => samplesOf(name, each)), ...about });
   // A registry needs only these members, but its type accepts only the library's classes.
   return { get, reset: () => {}, ...about } as unknown as Metric;
 }

@@ -76,6 +76,9 @@ const help: Readonly<Record<string, string>> = {
   backup_last_success_timestamp_seconds: 'when a network backup last reported success to this node; absent before',
   archive_last_success_timestamp_seconds: 'when a log archive last reported progress to this node; absent before',
   archive_gaps_total: 'gaps that log archives have reported to this node',
+  function_runs_total: 'runs of each function, by outcome',
+  function_duration_seconds: 'time that each run of a function took',
+  functions_module: '1 for the hash of the module of functions in use',
   rows_expired_total: 'rows that expired while this replica was the primary',
   rows_expired_late_seconds_total: 'total delay between the expiry time of rows and their deletion',
 };

@@ -28,7 +28,7 @@ export class NodeMetrics implements Metrics {
     if (options.defaults) collectProcessMetrics(this.registry);
     for (const name of fromZero) this.count(name, 0);
     const series = Object.entries(this.requests).map(([kind, durations]) => ({ labels: { kind }, durations }));
-    this.watchDurations('request_duration_seconds', series);
+    this.watchDurations('request_duration_seconds', () => series);
   }
 
   readonly count = (name: string, by: number): void => {
@@ -91,18 +91,24 @@ export class NodeMetrics implements Metrics {
 
   /** Adds a counter whose total is read at each scrape. */
   watchCounter(name: string, read: () => number): void {
+    this.watchLabelledCounter(name, [], () => [{ labels: {}, value: read() }]);
+  }
+
+  /** Adds a counter whose series are read at each scrape. */
+  watchLabelledCounter(name: string, labelNames: readonly string[], read: () => Iterable<Tally>): void {
     new Counter({
       name: `kimberlite_${name}`,
       help: explain(name),
+      labelNames,
       registers: [this.registry],
       collect() {
         this.reset();
-        this.inc(read());
+        for (const { labels, value } of read()) this.inc(labels, value);
       },
     });
   }
 
-  watchDurations(name: string, series: readonly DurationSeries[]): void {
+  watchDurations(name: string, series: () => readonly DurationSeries[]): void {
     this.registry.registerMetric(durationHistogram(`kimberlite_${name}`, explain(name), series));
   }
 
@@ -118,16 +124,7 @@ export class NodeMetrics implements Metrics {
   private register(name: string, label: 'peer' | 'reason' | 'status' | null): Map<string, Tally> {
     const tallies = new Map<string, Tally>();
     this.tallies.set(name, tallies);
-    new Counter({
-      name: `kimberlite_${name}`,
-      help: explain(name),
-      labelNames: label === null ? [] : [label],
-      registers: [this.registry],
-      collect() {
-        this.reset();
-        for (const { labels, value } of tallies.values()) this.inc(labels, value);
-      },
-    });
+    this.watchLabelledCounter(name, label === null ? [] : [label], () => tallies.values());
     return tallies;
   }
 }

@@ -1,5 +1,6 @@
 import type { Host, Logger } from '@kimberlite/host';
 import type { NodeConfig } from '../config/config.ts';
+import type { NodeFunctions } from '../functions/node-functions.ts';
 import type { ClientNetwork } from '../network/client/client-network.ts';
 import type { PeerNetwork } from '../network/peer/peer-network.ts';
 import type { ProcessHeap } from '../platform/process-heap.ts';
@@ -13,6 +14,7 @@ export interface NodeParts {
   readonly host: Host<unknown>;
   readonly peers: PeerNetwork;
   readonly clients: ClientNetwork;
+  readonly functions: NodeFunctions;
   readonly heap: ProcessHeap;
   readonly metrics: NodeMetrics;
   readonly logger: Logger;

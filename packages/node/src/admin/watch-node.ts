@@ -91,5 +91,5 @@ function watchQueues({ directory: { meter }, host, metrics }: NodeParts): void {
   if (meter === undefined) return;
   metrics.watchGauge('disk_writes_pending', () => meter.pendingWrites);
   metrics.watchCounter('disk_writes_total', () => meter.completedWrites);
-  metrics.watchDurations('disk_sync_duration_seconds', [{ labels: {}, durations: meter.syncs }]);
+  metrics.watchDurations('disk_sync_duration_seconds', () => [{ labels: {}, durations: meter.syncs }]);
 }

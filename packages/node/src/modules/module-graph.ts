@@ -4,8 +4,8 @@ import { dirname } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { Script } from 'node:vm';
-import { vmSandbox } from '@kimberlite/functions/runtime';
 import { decodeTextFile } from '../platform/text-file.ts';
+import { applicationSandbox, noteApplicationFile } from './application-code.ts';
 import { type Compiled, compile, hooks } from './compile.ts';
 import { candidatesOf, isFile, isPath, resolveImport } from './resolve-import.ts';
 
@@ -27,7 +27,7 @@ export class ModuleGraph {
   /** The text of each file, in the order of loading. */
   readonly sources: string[] = [];
   private readonly instances = new Map<string, Instance>();
-  private readonly sandbox = vmSandbox();
+  private readonly sandbox = applicationSandbox();
   private readonly runMsMax: number;
 
   constructor(runMsMax: number) {
@@ -52,6 +52,7 @@ export class ModuleGraph {
     const source = decodeTextFile(readFileSync(file)).replaceAll('\r\n', '\n');
     this.sources.push(source);
     this.files.add(file);
+    noteApplicationFile(file);
     const instance = { file, module: { exports: {} }, ...compile(source, file) };
     this.instances.set(file, instance);
     return instance;

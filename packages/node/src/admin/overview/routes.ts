@@ -46,7 +46,8 @@ export function overviewRoutes(parts: NodeParts, guard: AdminGuard): readonly Ad
     const later = { events: history.events.after(event), samples: history.load.after(sample) };
     const cursor = [run, later.events.at(-1)?.sequence ?? event, later.samples.at(-1)?.sequence ?? sample].join('.');
     const roundTripsMs = Object.fromEntries([...peers.figures()].map(([peer, { roundTripMs }]) => [peer, roundTripMs]));
-    return { status, hasTables, run, nowMs: Date.now(), capacity, roundTripsMs, cursor, ...later };
+    const functions = parts.functions.metrics.totals();
+    return { status, hasTables, run, nowMs: Date.now(), capacity, functions, roundTripsMs, cursor, ...later };
   };
 
   return [

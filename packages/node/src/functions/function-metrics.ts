@@ -1,0 +1,49 @@
+import type { FunctionRun, Functions } from '@kimberlite/functions/runtime';
+import type { FunctionTotals } from '@kimberlite/wire';
+import type { NodeMetrics } from '../admin/metrics.ts';
+import { Durations } from '../platform/durations.ts';
+
+interface Tally {
+  readonly kind: FunctionRun['kind'];
+  readonly runs: Record<FunctionRun['outcome'], number>;
+  readonly durations: Durations;
+}
+
+/** Counts runs by function. Only the current module's names are labels, so callers cannot add series. */
+export class FunctionMetrics {
+  private tallies: ReadonlyMap<string, Tally> = new Map();
+
+  constructor(metrics: NodeMetrics) {
+    metrics.watchLabelledCounter('function_runs_total', ['function', 'outcome'], () =>
+      [...this.tallies].flatMap(([name, { runs }]) =>
+        Object.entries(runs).map(([outcome, value]) => ({ labels: { function: name, outcome }, value })),
+      ),
+    );
+    metrics.watchDurations('function_duration_seconds', () =>
+      [...this.tallies].map(([name, { durations }]) => ({ labels: { function: name }, durations })),
+    );
+  }
+
+  /** A function that remains keeps its counts. A new one starts at zero, so that an alert sees its first failure. */
+  load(functions: Functions): void {
+    const tallyOf = (name: string): Omit<Tally, 'kind'> =>
+      this.tallies.get(name) ?? { runs: { ok: 0, rejected: 0, refused: 0, failed: 0 }, durations: new Durations() };
+    this.tallies = new Map(Object.entries(functions).map(([name, { kind }]) => [name, { ...tallyOf(name), kind }]));
+  }
+
+  add({ name, outcome, tookMs }: FunctionRun): void {
+    const tally = this.tallies.get(name);
+    if (tally === undefined) return;
+    tally.runs[outcome] += 1;
+    tally.durations.add(tookMs * 1000);
+  }
+
+  totals(): readonly FunctionTotals[] {
+    return [...this.tallies].map(([name, { kind, runs, durations }]) => ({
+      name,
+      kind,
+      ...runs,
+      tookMs: durations.sumUs / 1000,
+    }));
+  }
+}

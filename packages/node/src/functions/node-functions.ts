@@ -1,0 +1,92 @@
+import { FunctionRunner, type Functions } from '@kimberlite/functions/runtime';
+import type { Logger } from '@kimberlite/host';
+import type { StatusWarning } from '@kimberlite/wire';
+import type { NodeMetrics } from '../admin/metrics.ts';
+import { applicationSandbox } from '../modules/application-code.ts';
+import { ModuleError } from '../modules/load-module.ts';
+import { truncateUtf8 } from '../network/truncate-utf8.ts';
+import { nodeHasher } from '../platform/checksums.ts';
+import type { Reloaded, StartOptions } from '../running-node.ts';
+import { FailureLog } from './failure-log.ts';
+import { FunctionMetrics } from './function-metrics.ts';
+import { type LoadedFunctions, loadFunctions } from './load-functions.ts';
+
+/** What a node starts with: a module that it can reload, functions that the calling process has given it, or none. */
+export type FunctionSource =
+  | (LoadedFunctions & { readonly path: string })
+  | { readonly functions: Functions | undefined };
+
+export async function functionSourceOf({ functions, config }: StartOptions): Promise<FunctionSource> {
+  if (functions !== undefined || config.functions === undefined) return { functions };
+  return { path: config.functions, ...(await loadFunctions(config.functions)) };
+}
+
+const code = 'functions-reload-failed';
+/** A module's error may have any length, and clients refuse a status row with a long text. */
+const problemBytesMax = 2000;
+
+/** A node's functions: it reloads their module, and reports their runs. */
+export class NodeFunctions {
+  readonly runner: FunctionRunner;
+  readonly metrics: FunctionMetrics;
+  readonly failures: FailureLog;
+  private readonly logger: Logger;
+  private module: { readonly path: string; readonly hash: string } | null = null;
+  private warning: StatusWarning | null = null;
+  private reloading: Promise<Reloaded | null> = Promise.resolve(null);
+
+  constructor(source: FunctionSource, logger: Logger, metrics: NodeMetrics) {
+    this.logger = logger;
+    this.metrics = new FunctionMetrics(metrics);
+    this.failures = new FailureLog(logger);
+    this.runner = new FunctionRunner({
+      sandbox: applicationSandbox(),
+      hasher: nodeHasher,
+      observe: (run) => {
+        this.metrics.add(run);
+        if (run.error !== undefined) this.failures.failed(run, run.error);
+      },
+    });
+    if (source.functions !== undefined) this.use(source.functions);
+    if ('path' in source) this.module = { path: source.path, hash: source.hash };
+    metrics.watchLabelled('functions_module', 'hash', () => (this.module === null ? [] : [[this.module.hash, 1]]));
+  }
+
+  /** The part of the status row. */
+  describe(): { readonly functionsHash?: string } {
+    return this.module === null ? {} : { functionsHash: this.module.hash };
+  }
+
+  warnings(): readonly StatusWarning[] {
+    return this.warning === null ? [] : [this.warning];
+  }
+
+  /** Starts after any reload that is running, so that older files never replace newer ones. Null without a module. Never rejects. */
+  reload(): Promise<Reloaded | null> {
+    this.reloading = this.reloading.then(() => this.module && this.replace(this.module.path, this.module.hash));
+    return this.reloading;
+  }
+
+  private async replace(path: string, previous: string): Promise<Reloaded> {
+    try {
+      const { functions, hash, files } = await loadFunctions(path);
+      this.use(functions);
+      this.module = { path, hash };
+      this.warning = null;
+      this.logger.write('info', 'reloaded the functions', { hash, previous });
+      return { hash, problem: null, files };
+    } catch (error) {
+      const problem = truncateUtf8(error instanceof Error ? error.message : 'unknown error', problemBytesMax);
+      const message = `still using the previous functions: ${problem}`;
+      this.warning = { code, message };
+      this.logger.write('warn', `reload failed: ${message}`, { code });
+      return { hash: previous, problem, files: error instanceof ModuleError ? error.files : [path] };
+    }
+  }
+
+  private use(functions: Functions): void {
+    this.runner.load(functions);
+    this.metrics.load(functions);
+    this.failures.reset();
+  }
+}
