@@ -1,7 +1,33 @@
-import { checkSecurityFiles, loadConfig, explainProblems } from '@kimberlite/node';
+import {
+  checkSecurityFiles,
+  type ConfigProblem,
+  explainProblems,
+  loadConfig,
+  loadFunctions,
+  ModuleError,
+} from '@kimberlite/node';
 import type { Command } from 'commander';
+import { besideModule } from '../beside-module.ts';
 import { type Context, examples, printJson, withJson } from '../context.ts';
 import { line } from '../terminal.ts';
+
+async function checkFunctions(context: Context, path: string | undefined): Promise<readonly ConfigProblem[]> {
+  if (path === undefined) return [];
+  try {
+    await besideModule(context, () => loadFunctions(path));
+    return [];
+  } catch (error) {
+    if (!(error instanceof ModuleError)) throw error;
+    return [
+      {
+        severity: 'error',
+        key: 'functions',
+        message: `is unusable: ${error.message}`,
+        fix: 'Correct the module or its path.',
+      },
+    ];
+  }
+}
 
 export function addConfig(program: Command, context: Context): void {
   const config = program
@@ -11,13 +37,17 @@ export function addConfig(program: Command, context: Context): void {
   const check = withJson(config.command('check'))
     .summary('validate a configuration file')
     .description(
-      'Validate a configuration file, with the certificates and keys that it names, and show how to fix each problem.',
+      'Validate a configuration file, with the certificates, keys and functions that it names, and show how to fix each problem.',
     )
     .argument('<file>', 'check this YAML or JSON file')
-    .action((file: string, options: { json?: boolean }) => {
+    .action(async (file: string, options: { json?: boolean }) => {
       const loaded = loadConfig({ file });
       const problems = loaded.ok
-        ? [...loaded.value.warnings, ...checkSecurityFiles(loaded.value.config)]
+        ? [
+            ...loaded.value.warnings,
+            ...checkSecurityFiles(loaded.value.config),
+            ...(await checkFunctions(context, loaded.value.config.functions)),
+          ]
         : loaded.error;
       const ok = problems.every(({ severity }) => severity !== 'error');
       if (options.json === true) {

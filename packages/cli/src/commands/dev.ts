@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
+import { besideModule } from '../beside-module.ts';
 import { type Context, examples, wholeNumber } from '../context.ts';
 import { type DevNodeCount, devNodeCount } from '../dev/node-count.ts';
 import { runDev } from '../dev/run-dev.ts';
@@ -44,18 +45,20 @@ export function addDev(program: Command, context: Context): void {
     .option('--no-restart', 'do not restart nodes that exit')
     .option('--verbose', 'show all node log lines, not only warnings and errors')
     .action(async (flags: Flags) => {
-      process.exitCode = await runDev(context, {
-        nodes: flags.nodes,
-        directory: resolve(context.directory, flags.dataDir),
-        basePort: flags.basePort,
-        machine: flags.machine === undefined ? undefined : resolve(context.directory, flags.machine),
-        functions: flags.functions === undefined ? undefined : resolve(context.directory, flags.functions),
-        fresh: flags.fresh === true,
-        secure: flags.secure,
-        restart: flags.restart,
-        verbose: flags.verbose === true,
-        afterwards: 'the data is kept',
-      });
+      const run = (): Promise<0 | 1> =>
+        runDev(context, {
+          nodes: flags.nodes,
+          directory: resolve(context.directory, flags.dataDir),
+          basePort: flags.basePort,
+          machine: flags.machine === undefined ? undefined : resolve(context.directory, flags.machine),
+          functions: flags.functions === undefined ? undefined : resolve(context.directory, flags.functions),
+          fresh: flags.fresh === true,
+          secure: flags.secure,
+          restart: flags.restart,
+          verbose: flags.verbose === true,
+          afterwards: 'the data is kept',
+        });
+      process.exitCode = await (flags.functions === undefined ? run() : besideModule(context, run));
     });
   examples(command, [
     ['run three nodes on ports 7001 to 7003', 'kimberlite dev'],

@@ -23,7 +23,7 @@ export function addStart(program: Command, context: Context): void {
   const command = withConfigFlags(program.command('start'))
     .summary('run one node')
     .description(
-      'Run one node until Ctrl-C or SIGTERM. A primary hands over before it stops. SIGHUP reloads certificates and keys.',
+      'Run one node until Ctrl-C or SIGTERM. A primary hands over before it stops. SIGHUP reloads certificates, keys and functions.',
     )
     .action(async (flags: NodeFlags) => {
       const { config, warnings } = configFrom(context, flags);

@@ -150,14 +150,12 @@ function upgradeShown({ replicas }: StatusDocument): string | null {
 export function printStatus(terminal: Terminal, document: StatusDocument): void {
   const { colors } = terminal;
   line(terminal.out, `cluster ${document.cluster}, ${formatView(document.view)}`);
-  line(
-    terminal.out,
-    table(
-      terminal,
-      head,
-      document.replicas.map((row) => cells(terminal, row, document.states)),
-    ),
-  );
+  const hasFunctions = document.replicas.some((row) => row.reachable && row.functionsHash !== undefined);
+  const rows = document.replicas.map((row) => [
+    ...cells(terminal, row, document.states),
+    ...(hasFunctions ? [row.reachable ? (row.functionsHash ?? colors.yellow('none')) : ''] : []),
+  ]);
+  line(terminal.out, table(terminal, hasFunctions ? [...head, 'functions'] : head, rows));
   for (const row of document.replicas) {
     if (row.reachable) continue;
     const problem = row.code === undefined ? 'does not answer' : 'refused the token';
@@ -180,6 +178,7 @@ export function printStatus(terminal: Terminal, document: StatusDocument): void 
   if (document.replicas.some(isBlanked))
     line(terminal.out, 'Disk use, state hashes and warnings need a token for all tenants.');
   printAgreement(terminal, document);
+  if (document.functionsWarning !== undefined) line(terminal.out, colors.yellow(document.functionsWarning));
   printBrokenLinks(terminal, document);
   const pending = upgradeShown(document);
   if (pending !== null) line(terminal.out, colors.yellow(pending));

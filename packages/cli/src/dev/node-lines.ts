@@ -16,6 +16,7 @@ interface LogLine {
   readonly name: string;
   readonly msg: string;
   readonly rest: string;
+  readonly fields: Readonly<Record<string, unknown>>;
 }
 
 function viewFields(view: unknown, epoch: unknown): object {
@@ -44,10 +45,25 @@ function parse(text: string): LogLine | null {
     const fields = Object.entries({ ...viewFields(view, rest['epoch']), ...rest }).map(
       ([name, value]) => `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`,
     );
-    return { level: number, name: String(level), msg: typeof msg === 'string' ? msg : '', rest: fields.join(' ') };
+    return {
+      level: number,
+      name: String(level),
+      msg: typeof msg === 'string' ? msg : '',
+      rest: fields.join(' '),
+      fields: rest,
+    };
   } catch {
     return null;
   }
+}
+
+/** Shows an error of the application's code as a stack trace does, so that terminals and editors can open the place. */
+function showFailure({ msg, fields }: LogLine, colors: Colors): string {
+  const { function: name, tenantId, error, site, callers, omitted } = fields;
+  const subject = name === undefined ? msg : `${name} failed for tenant ${tenantId}`;
+  const more = omitted === undefined ? '' : ` (${omitted} earlier failures are not shown)`;
+  const places = [site ?? [], callers ?? []].flat().map((place) => `\n    at ${escapeControls(String(place))}`);
+  return `${colors.red(escapeControls(`${subject}: ${error}`))}${colors.dim(more + places.join(''))}`;
 }
 
 /** Formats a node's log line for `dev`. Null if the line is empty or below `levelMin`. */
@@ -61,6 +77,10 @@ export function showLine(
   const parsed = parse(text);
   if (parsed === null) return text.trim() === '' ? null : `${who} ${escapeControls(text)}`;
   if (parsed.level < levelMin) return null;
+  // `dev` reports a failed reload itself, once for all nodes.
+  if (parsed.fields['code'] === 'functions-reload-failed' && levelMin > 0) return null;
+  if (/^a (function|timer or promise of the functions module) failed$/.test(parsed.msg))
+    return `${who} ${showFailure(parsed, colors)}`;
   const { name } = parsed;
   const level = parsed.level >= 50 ? colors.red(name) : parsed.level >= 40 ? colors.yellow(name) : colors.dim(name);
   return `${who} ${level} ${escapeControls(parsed.msg)}${parsed.rest === '' ? '' : ` ${colors.dim(escapeControls(parsed.rest))}`}`;

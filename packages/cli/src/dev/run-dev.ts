@@ -2,7 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expectMachine } from '@kimberlite/backup';
-import { type LoadedMachine, writeMachineMarker } from '@kimberlite/node';
+import { escapeControls } from '@kimberlite/base';
+import { type LoadedFunctions, type LoadedMachine, type Reloaded, writeMachineMarker } from '@kimberlite/node';
 import type { Context } from '../context.ts';
 import { chooseEndpoints } from '../endpoints.ts';
 import { machineFrom, requireFunctions } from '../machine-option.ts';
@@ -27,6 +28,7 @@ import { takeLock } from './lock.ts';
 import { type DevNodeCount, nodesText } from './node-count.ts';
 import { showLine } from './node-lines.ts';
 import { requireFreePorts } from './ports.ts';
+import { reloadOnSave } from './reload-on-save.ts';
 import { onSignals } from './stop-signals.ts';
 import { Supervisor } from './supervisor.ts';
 import { clusterAnswers } from './wait.ts';
@@ -45,6 +47,14 @@ export interface DevOptions extends DevModules {
   readonly afterwards: 'the data is kept' | 'the copy is then deleted';
 }
 
+/** What the nodes run besides the table kernel. */
+interface Application {
+  readonly machineName: string | undefined;
+  readonly functions: LoadedFunctions | null;
+  /** A time before the functions were read. */
+  readonly readMs: number;
+}
+
 /** Nodes allow themselves five seconds to stop. After this they are killed. */
 const stopTimeoutMs = 15_000;
 const answerTimeoutMs = 60_000;
@@ -54,7 +64,8 @@ const bin = fileURLToPath(new URL('../../bin/kimberlite.js', import.meta.url));
 export async function runDev(context: Context, options: DevOptions): Promise<0 | 1> {
   const { directory } = options;
   const machine = await machineFrom(context, options.machine);
-  if (options.functions !== undefined) await requireFunctions(context, options.functions);
+  const readMs = Date.now();
+  const functions = options.functions === undefined ? null : await requireFunctions(context, options.functions);
   const lock = takeLock(directory);
   try {
     if (options.fresh) {
@@ -79,7 +90,11 @@ export async function runDev(context: Context, options: DevOptions): Promise<0 |
     writeCluster(directory, { ...cluster, formatted: true });
     writeConfigs(cluster, nodes, options);
     const credentials = cluster.secure === true ? await prepareCredentials(directory, cluster) : null;
-    return await supervise(context, options, nodes, credentials, machine?.machine.name);
+    return await supervise(context, options, nodes, credentials, {
+      machineName: machine?.machine.name,
+      functions,
+      readMs,
+    });
   } finally {
     lock.release();
   }
@@ -108,7 +123,7 @@ async function supervise(
   options: DevOptions,
   nodes: readonly DevNode[],
   credentials: DevCredentials | null,
-  machineName: string | undefined,
+  application: Application,
 ): Promise<0 | 1> {
   const { terminal } = context;
   const warn = (text: string): void => line(terminal.err, terminal.colors.yellow(text));
@@ -160,20 +175,36 @@ async function supervise(
       },
     },
     () => {
-      line(terminal.err, 'SIGHUP: reloading certificates and keys.');
+      line(terminal.err, 'SIGHUP: reloading certificates, keys and functions.');
       supervisor.reload();
     },
   );
   try {
     supervisor.start();
+    if (application.functions !== null) {
+      void reloadOnSave({
+        files: application.functions.files,
+        readMs: application.readMs,
+        reload: () => supervisor.reloadFunctions(),
+        report: (results) => printReload(context, results),
+        hasEnded: () => ended,
+      });
+    }
     const answers = await clusterAnswers(nodes, { timeoutMs: answerTimeoutMs, giveUp: () => ended, credentials });
     if (!options.verbose) levelMin = 40;
-    if (answers) printWelcome(context, options, nodes, credentials !== null, machineName);
+    if (answers) printWelcome(context, options, nodes, credentials !== null, application);
     else if (!ended) warn('The cluster is not ready yet. Run `kimberlite status` to check each node.');
     return await end;
   } finally {
     release();
   }
+}
+
+function printReload({ terminal: { err, colors } }: Context, results: readonly Reloaded[]): void {
+  const problems = new Set(results.flatMap(({ problem }) => problem ?? []));
+  for (const problem of problems) line(err, colors.red(`Keeping the previous functions: ${escapeControls(problem)}`));
+  if (problems.size === 0)
+    line(err, colors.green(`Reloaded the functions on ${nodesText(results.length)} (module ${results[0]?.hash}).`));
 }
 
 /** Only client endpoints are printed as ws:// URLs, so that any such URL can be copied into a program. */
@@ -182,7 +213,7 @@ function printWelcome(
   options: DevOptions,
   nodes: readonly DevNode[],
   isSecure: boolean,
-  machineName: string | undefined,
+  { machineName, functions }: Application,
 ): void {
   const { out, colors } = { out: context.terminal.out, colors: context.terminal.colors };
   const s = isSecure ? 's' : '';
@@ -200,6 +231,10 @@ function printWelcome(
     );
   }
   line(out);
+  if (functions !== null) {
+    line(out, `Functions (reloaded on save): ${Object.keys(functions.functions).join(', ') || 'none'}`);
+    line(out);
+  }
   line(out, 'Connect from another terminal:');
   if (isSecure && !found) for (const text of exportLines(options.directory, endpoints)) line(out, text);
   if (machineName === undefined) {

@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import type { Reloaded } from '@kimberlite/node';
 import type { DevNode } from './layout.ts';
 
 /** Delays before a dead node is started again; the last one repeats. */
@@ -77,6 +78,12 @@ export class Supervisor {
     for (const slot of this.slots) if (slot.isUp) slot.child?.kill('SIGHUP');
   }
 
+  /** Resolves when each running node has reloaded its functions or has exited. A node that starts later reads them anyway. */
+  async reloadFunctions(): Promise<readonly Reloaded[]> {
+    const results = await Promise.all(this.slots.map(({ child }) => (child?.connected ? askToReload(child) : null)));
+    return results.flatMap((result) => result ?? []);
+  }
+
   kill(): void {
     this.stopping = true;
     for (const slot of this.slots) slot.child?.kill('SIGKILL');
@@ -131,6 +138,21 @@ export class Supervisor {
     warn(`node ${slot.node.replica} ended ${how}; starting it again in ${delay} ms`);
     slot.timer = setTimeout(() => this.launch(slot), delay);
   }
+}
+
+function askToReload(child: ChildProcess): Promise<Reloaded | null> {
+  return new Promise((resolve) => {
+    const finish = (result: Reloaded | null = null): void => {
+      child.off('message', onMessage).off('disconnect', finish);
+      resolve(result);
+    };
+    const onMessage = (message: { readonly type?: unknown; readonly result: Reloaded | null }): void => {
+      if (message.type === 'functions-reloaded') finish(message.result);
+    };
+    child.on('message', onMessage).on('disconnect', finish);
+    // Without a callback, a node that has just exited would cause an error event.
+    child.send({ type: 'reload-functions' }, () => {});
+  });
 }
 
 /** Variables that can apply to all nodes alike. */

@@ -10,7 +10,7 @@ const statusFields = [
   ...['cluster', 'replica', 'endpoint', 'adminUrl', 'dataDir', 'pid', 'reachable', 'role', 'status', 'view', 'primary'],
   ...['epoch', 'voters', 'standbys', 'op', 'commit', 'checkpoint', 'position', 'stateHash', 'stateHashOp', 'version'],
   ...['versionInForce', 'versionNewest', 'clockOffsetUs', 'diskUsedBytes', 'diskRoom', 'damageFound', 'damageRepaired'],
-  ...['health', 'lag'],
+  ...['health', 'lag', 'functionsHash'],
 ] as const satisfies readonly (keyof AnsweredRow | 'lag')[];
 
 const hashOnly = (text: string): string => (/^[0-9a-f]*$/.test(text) ? text : '(omitted)');
@@ -41,9 +41,9 @@ const checkPart = /^\[\+\]\w+ ok$|^\[-\](log|state|peers|serving) .*|^\[-\]repli
 export const shareableChecks = (text: string): string[] =>
   text.split('\n').flatMap((line) => checkPart.exec(line)?.[0] ?? []);
 
-/** Samples only. Their labels come from fixed lists. */
+/** Samples only. Their labels come from fixed lists, except the names of the application's functions. */
 export const shareableMetrics = (text: string): string[] =>
-  text.split('\n').filter((line) => /^(kimberlite|process|nodejs)_/.test(line));
+  text.split('\n').filter((line) => /^(kimberlite|process|nodejs)_/.test(line) && !line.includes('function="'));
 
 /** A warning's event quotes its message after a colon. */
 export const shareableEvents = ({ events }: NodeEvents): object[] =>

@@ -1,0 +1,126 @@
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { StatusDocument } from '@kimberlite/tooling';
+import { expect, test } from 'vitest';
+import { cleanUp } from '../../support/cleanup.ts';
+import { cli } from '../../support/cli.ts';
+import { clusterForTest } from '../../support/cluster.ts';
+import { startDev } from '../../support/dev.ts';
+import { directoryForTest } from '../../support/files.ts';
+import { clientOf, endpointAt } from '../../support/nodes.ts';
+import { freeBasePort } from '../../support/ports.ts';
+import { until } from '../../support/wait.ts';
+
+// The tests assert line numbers of this text.
+const app = `import { defineFunctions, mutation, z } from 'kimberlite/functions';
+import { label } from './label.ts';
+const none = z.object({});
+setInterval(() => {}, 1000);
+export default defineFunctions({
+  label: mutation(none, (): string => label),
+  spin: mutation(none, () => { for (;;); }),
+  fail: mutation(none, () => {
+    throw new Error('PLANTED');
+  }),
+  stray: mutation(none, ({ tx }) => {
+    setTimeout(() => tx.publish('late', 1));
+    void Promise.reject('no stack');
+  }),
+});`;
+
+const labelled = (label: string): string => `export const label: string = '${label}';`;
+
+function writeApp(): { readonly path: string; readonly saveLabel: (text: string) => void } {
+  const directory = directoryForTest();
+  // Many editors replace the file.
+  const saveLabel = (text: string): void => {
+    writeFileSync(join(directory, 'new'), text);
+    renameSync(join(directory, 'new'), join(directory, 'label.ts'));
+  };
+  writeFileSync(join(directory, 'app.ts'), app);
+  saveLabel(labelled('one'));
+  return { path: join(directory, 'app.ts'), saveLabel };
+}
+
+test('three nodes outlast faulty handlers and modules, and report them', async () => {
+  const { path, saveLabel } = writeApp();
+  const cluster = await clusterForTest({ settings: { functions: path } });
+  const db = await cluster.connect();
+  await db.createTenant({ tenantId: 1, name: 'shop' });
+  const api = db.tenant(1).functions();
+  const replicas = [0, 1, 2];
+  const logged = (text: string, among = replicas) =>
+    among
+      .flatMap((replica) =>
+        cluster
+          .log(replica)
+          .split('\n')
+          .filter((line) => line.includes(text)),
+      )
+      .map((line) => JSON.parse(line));
+  const status = async (): Promise<StatusDocument> =>
+    JSON.parse((await cli(['status', '--json', ...cluster.flags])).out);
+  const hangUp = async (replica: number, result: string): Promise<void> => {
+    const before = logged(result, [replica]).length;
+    process.kill(cluster.pid(replica) ?? Number.NaN, 'SIGHUP');
+    await until(`replica ${replica} logs "${result}"`, () => logged(result, [replica]).length > before);
+  };
+
+  const [spun, other] = await Promise.allSettled([api.spin({}), api.label({})]);
+  expect(spun).toMatchObject({ reason: { code: 'FunctionFailed' } });
+  expect(other).toMatchObject({ value: { result: 'one' } });
+  expect(logged('"function":"spin"')[0]).toMatchObject({ tenantId: 1, site: `${path}:7` });
+  // A busy machine may cause one failover, but the call must not visit every node.
+  expect(replicas.filter((replica) => logged('"function":"spin"', [replica]).length > 0).length).toBeLessThan(3);
+
+  await api.stray({});
+  await until('both stray errors are logged', () => logged('a timer or promise').length >= 2);
+  await expect(api.fail({})).rejects.toMatchObject({ code: 'FunctionFailed' });
+  expect(logged('"function":"fail"')[0]).toMatchObject({ error: 'PLANTED', site: `${path}:9` });
+
+  saveLabel('export const = PLANTED');
+  for (const replica of replicas) await hangUp(replica, 'reload failed');
+  expect(await api.label({})).toMatchObject({ result: 'one' });
+  const broken = await status();
+  const warning = { code: 'functions-reload-failed', message: expect.stringContaining('label.ts:1') };
+  expect(broken.replicas).toMatchObject(Array(3).fill({ warnings: [warning] }));
+  expect(broken).not.toHaveProperty('functionsWarning');
+  const check = await cli(['config', 'check', cluster.member(0).config]);
+  expect(check).toMatchObject({ code: 1, err: expect.stringContaining('label.ts:1') });
+
+  const logs = cluster.members.flatMap(({ logFile }) => ['--log', logFile]);
+  const dump = join(cluster.directory, 'dump.json');
+  await cli(['sysdump', ...cluster.flags, ...logs, '-o', dump]);
+  expect(readFileSync(dump, 'utf8')).toContain('a function failed');
+  expect(readFileSync(dump, 'utf8')).not.toMatch(/PLANTED|spin|label\.ts/);
+
+  saveLabel(labelled('two'));
+  await hangUp(0, 'reloaded the functions');
+  const [{ hash, previous }] = logged('reloaded the functions');
+  const { out } = await cli(['status', ...cluster.flags]);
+  expect(out).toMatch(new RegExp(`^0 .* ${hash}$`, 'm'));
+  expect(out).toContain(`Function modules differ: ${hash} on replica 0; ${previous} on replicas 1, 2.`);
+  for (const replica of [1, 2]) await hangUp(replica, 'reloaded the functions');
+  expect(await api.label({})).toMatchObject({ result: 'two' });
+  expect((await status()).replicas).toMatchObject(Array(3).fill({ functionsHash: hash, warnings: [] }));
+});
+
+test('dev reloads an imported file on save, and stops although the module has a timer', async () => {
+  const { path, saveLabel } = writeApp();
+  const dev = await startDev(directoryForTest(), await freeBasePort(1), ['--nodes', '1', '--functions', path]);
+  cleanUp(dev.stop);
+  const printed = (text: string): Promise<void> => until(`dev prints "${text}"`, () => dev.process.err.includes(text));
+  const db = await clientOf([{ endpoint: endpointAt(dev.basePort) }]);
+  await db.createTenant({ tenantId: 1, name: 'shop' });
+  const api = db.tenant(1).functions();
+  await expect(api.fail({})).rejects.toThrow('PLANTED');
+  await printed(`fail failed for tenant 1: PLANTED\n    at ${path}:9\n`);
+
+  saveLabel(`export * from './later';`);
+  await printed('Keeping the previous functions');
+  expect(await api.label({})).toMatchObject({ result: 'one' });
+  writeFileSync(join(path, '../later.ts'), labelled('two'));
+  await printed('Reloaded the functions on 1 node');
+  expect(await api.label({})).toMatchObject({ result: 'two' });
+  expect(await dev.process.kill('SIGTERM')).toEqual({ code: 0, signal: null });
+});
