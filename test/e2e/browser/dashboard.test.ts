@@ -158,6 +158,23 @@ test('shows epoch and view apart, and a state that differs at a common op', asyn
   expect([await column('Epoch'), await column('View')]).toEqual([Array(3).fill('5'), Array(3).fill('2')]);
 });
 
+test('sums the runs of each function over the nodes, and warns of differing modules', async () => {
+  const page = await visit('', '#summary.good');
+  expect(await card(page, 'Functions').count()).toBe(0);
+  for (const replica of [0, 1, 2]) {
+    const overview = await (await fetch(`${adminUrl(replica)}/overview`)).json();
+    const status = { ...overview.status, functionsHash: replica === 1 ? 'bb' : 'aa' };
+    const functions = [{ name: 'order', kind: 'mutation', ok: 4, rejected: 3, refused: 2, failed: 1, tookMs: 5 }];
+    const headers = { 'access-control-allow-origin': adminUrl(0) };
+    await page.route(`${adminUrl(replica)}/overview*`, (route) =>
+      route.fulfill({ headers, json: { ...overview, status, functions } }),
+    );
+  }
+  await card(page, 'Functions').getByText('aa on replicas 0, 2; bb on replica 1').waitFor();
+  const cells = await card(page, 'Functions').locator('td').allTextContents();
+  expect(cells).toEqual(['mutation', '30', '9', '6', '3', '0.5 ms', '15 ms']);
+});
+
 test('browses to a row and its history by keyboard, on a phone, without a write', async () => {
   const state = async () => {
     const { rows, position } = await db.query({ tenantId: 0, table: '$sessions', select: ['client', 'requestNumber'] });

@@ -5,6 +5,7 @@ import type { Survey } from '../session/cluster-survey.ts';
 import type { Observed } from '../session/use-survey.ts';
 import { Capacity } from './capacity.tsx';
 import { EventList } from './event-list.tsx';
+import { FunctionsTable } from './functions-table.tsx';
 import { LoadCharts } from './load-charts.tsx';
 import { loadSeries } from './load-series.ts';
 import { NodesTable } from './nodes-table.tsx';
@@ -59,6 +60,7 @@ export function ClusterPage({ survey, timeline }: Observed): VNode {
       <Banner survey={survey} states={states} rate={series.commandsPerSecond.at(-1) ?? null} />
       <NodesTable survey={survey} states={states} />
       <LoadCharts series={series} events={events} />
+      <FunctionsTable nodes={survey.nodes} />
       <div class="pair uneven">
         <Reachability nodes={survey.nodes} />
         <Capacity nodes={survey.nodes} />
