@@ -75,6 +75,22 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} reports {{ $labels.code }} and may not start again"
           runbook_url: deploy/runbook.md#failed-reload
+      - alert: KimberliteFunctionFailing
+        # A rejection is the function's own answer, and does not count.
+        expr: sum by (function) (increase(kimberlite_function_runs_total{outcome="failed"}[5m])) > 0
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The function {{ $labels.function }} keeps failing; the nodes log the source line"
+          runbook_url: deploy/runbook.md#a-function-fails
+      - alert: KimberliteFunctionsDiffer
+        # Fires unless the most common module runs on every node that is up.
+        expr: max(count by (hash) (kimberlite_functions_module)) < count(kimberlite_replica_up)
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The nodes run different modules of functions, or one has none"
+          runbook_url: deploy/runbook.md#a-function-fails
       - alert: KimberliteProviderKeysStale
         expr: kimberlite_warning{code="provider-keys-stale"} == 1
         for: 5m

@@ -23,6 +23,7 @@ const deposed = { ...isolated, ...leads, replica_view: 0 };
 const expiresIn = (days: number) => ({ ...backup, tls_certificate_expiry_timestamp_seconds: days * 86_400 });
 const keysLast = (hours: number) => ({ ...backup, provider_keys_expiry_timestamp_seconds: hours * 3600 });
 const warns = (code: string, node: Node = backup): Node => ({ ...node, [`warning code="${code}"`]: 1 });
+const runs = (hash: string, node: Node = backup): Node => ({ ...node, [`functions_module hash="${hash}"`]: 1 });
 
 const withBackup = (series: Node): readonly Node[] => [primary, backup, { ...backup, ...series }];
 const rising = (start: number, perMinute: number): string => `${start}+${perMinute}x40`;
@@ -73,6 +74,22 @@ const scenarios: readonly (readonly [string, readonly Node[], readonly string[],
   ],
   ['a bad new certificate', [primary, warns('certificate-reload-failed')], [], ['ReloadFailed']],
   ['bad new token keys', [primary, warns('token-keys-reload-failed')], [], ['ReloadFailed']],
+  ['a broken new module', [primary, warns('functions-reload-failed')], [], ['ReloadFailed']],
+  [
+    'a failing function',
+    withBackup({ 'function_runs_total function="a",outcome="failed"': rising(0, 1) }),
+    [],
+    ['FunctionFailing'],
+  ],
+  [
+    'a function that failed once',
+    withBackup({ 'function_runs_total function="a",outcome="failed"': '0 1+0x40' }),
+    [],
+    [],
+  ],
+  ['one module', [runs('a', primary), runs('a'), runs('a')], [], []],
+  ['two modules', [runs('a', primary), runs('a'), runs('b')], [], ['FunctionsDiffer']],
+  ['a node without the module', [runs('a', primary), runs('a'), backup], [], ['FunctionsDiffer']],
   ['a provider outage', [primary, warns('provider-keys-stale', keysLast(24))], [], ['ProviderKeysStale']],
   [
     'a long provider outage',
