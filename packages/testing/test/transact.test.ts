@@ -374,6 +374,16 @@ describe('retries', () => {
     expect((await balanceOf(shop, 1)) % 10).toBe(0);
   });
 
+  test('follow a precondition that was computed from a changed read', async () => {
+    const shop = await openShop();
+    const read = async (tx: ReadingTransaction): Promise<number> => {
+      const balance = await balanceOf(tx, 1);
+      tx.table(accounts).require({ id: 2 }, { where: { balance } });
+      return balance;
+    };
+    expect(await disturbed(shop, read, () => shop.table(accounts).updateWhere({}, { balance: 5 }))).toEqual([100, 5]);
+  });
+
   test('do not follow a failed guard', async () => {
     const shop = await openShop();
     let runs = 0;

@@ -80,7 +80,7 @@ export function applyTransaction(draft: Draft, command: Transaction<Fields>): Ke
   assert(commands.length <= transactionPartsMax, 'a transaction has a bounded number of commands');
   for (let i = 0; i < conditions.length; i++) {
     const problem = objection(draft, tenantId, conditions[i] as Precondition<Fields>);
-    if (problem !== undefined) return within(`if[${i}]`, problem);
+    if (problem !== undefined) return staleRead(draft, command) ?? within(`if[${i}]`, problem);
   }
   const isPlain = command.reads === undefined && command.result === undefined;
   const isSimple =
@@ -90,6 +90,15 @@ export function applyTransaction(draft: Draft, command: Transaction<Fields>): Ke
 }
 
 const noReads: readonly Read[] = [];
+
+/** A precondition may have been computed from a read that has changed. Its failure then says nothing about a new run. */
+function staleRead(draft: Draft, { tenantId, reads = noReads }: Transaction<Fields>): KernelError | undefined {
+  for (let i = 0; i < reads.length && ((reads[i] as Read<Fields>).after ?? 0) === 0; i++) {
+    const problem = readProblem(draft, tenantId, reads[i] as Read<Fields>, null);
+    if (problem !== undefined) return within(`reads[${i}]`, problem);
+  }
+  return undefined;
+}
 
 function applyParts(draft: Draft, transaction: Transaction<Fields>): KernelError | undefined {
   const { tenantId, commands, reads = noReads } = transaction;
