@@ -19,12 +19,13 @@ import {
 } from '@kimberlite/wire';
 import { mutation, z } from '@kimberlite/functions';
 import { FunctionRunner, vmSandbox, withFunctions } from '@kimberlite/functions/runtime';
-import { isCompact } from '@kimberlite/wire/client';
+import { isCompact, joinCommands } from '@kimberlite/wire/client';
 import { type WebSocket, WebSocketServer } from 'ws';
 
 const codec = createCodec();
 const runner = new FunctionRunner({ sandbox: vmSandbox(), hasher: sha256Hasher });
 runner.load({ admit: mutation(z.object({ name: z.string() }), (_, { name }) => name) });
+const emptyBody = joinCommands([]);
 const machine = withFunctions(createKernelStateMachine(), runner);
 /** The client id of the commands that a cluster issues itself. */
 const systemClient = '0'.repeat(32) as ClientId;
@@ -44,6 +45,8 @@ export class OneNodeServer {
   losesAnswers = false;
   /** The protocol version that it negotiates and reports to be in force. */
   version = 1;
+  /** If set, every request with commands is refused as invalid, as a released node refuses a member that it does not know. */
+  refusesRequests = false;
   requests = 0;
   /** Requests and queries that arrived in compact form. */
   compactCalls = 0;
@@ -141,6 +144,16 @@ export class OneNodeServer {
       return { type: 'reply', reply: { type: 'registered', session: known.session as SessionNumber } };
     }
     this.requests++;
+    if (this.refusesRequests && body.length > emptyBody.length) {
+      const refusal = {
+        reason: 'invalid',
+        retryAfterMs: 0,
+        view: 0 as View,
+        primary: this.replica,
+        message: 'InvalidCommand: is not known here',
+      } as const;
+      return { type: 'reply', reply: { type: 'refused', session: request.session, number, refusal } };
+    }
     if (isCompact(body)) this.compactCalls++;
     const entry = this.sessions.get(client);
     const before = entry?.replies.get(number);

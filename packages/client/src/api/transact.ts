@@ -52,9 +52,17 @@ const isConflict = (error: unknown): error is KimberliteError =>
 const isCrowdedOut = (error: unknown): error is KimberliteError =>
   error instanceof KimberliteError && error.code === 'QuotaExceeded' && error.details['scope'] === 'batch';
 
-function send({ database, options, timeoutMs, leftMs }: Call, command: object): Promise<WriteResult> {
+async function send({ database, options, timeoutMs, leftMs }: Call, command: object): Promise<WriteResult> {
   const allowedMs = Math.max(leftMs(), Math.min(timeoutMs, commitMsMin));
-  return database.exec(command as CommandInput, { ...options, timeoutMs: allowedMs });
+  try {
+    return await database.exec(command as CommandInput, { ...options, timeoutMs: allowedMs });
+  } catch (error) {
+    // The refusal of an older cluster names a member of the command, which the caller has never seen.
+    if (error instanceof KimberliteError && error.details['neededRelease'] !== undefined) {
+      error.message = error.message.replace(/^(reads|result|failure|fingerprint) uses a feature that/, 'transact');
+    }
+    throw error;
+  }
 }
 
 /** The value that the first call with an idempotency key has stored. */
