@@ -6,11 +6,11 @@ import { accounts, payInterest, transfer, transfers } from './transfer.ts';
 const textOf = (file: string): string => readFileSync(new URL(file, import.meta.url), 'utf8');
 
 async function openBank() {
-  const { tenant: bank } = await startTenant();
+  const { tenant: bank, server } = await startTenant();
   await bank.migrate([accounts, transfers]);
   await bank.table(accounts).insertMany([1, 2, 3].map((id) => ({ id, balance: 100 })));
   const balances = async () => (await bank.table(accounts).query()).rows.map(({ balance }) => balance);
-  return { bank, balances };
+  return { bank, balances, server };
 }
 
 it('the guide has the examples that are tested', () => {
@@ -29,8 +29,18 @@ it('concurrent transfers lose nothing, and each takes effect once', async () => 
   expect(await balances()).toEqual([0, 210, 90]);
 });
 
-it('concurrent read-modify-write loops lose no update', async () => {
+it('concurrent transactions that read lose no update', async () => {
   const { bank, balances } = await openBank();
   await Promise.all([payInterest(bank, 1, 0.1), payInterest(bank, 1, 0.1)]);
   expect(await balances()).toEqual([121, 100, 100]);
+});
+
+it('a released node refuses the commit of transact, and the error names the release', async () => {
+  const { bank, server } = await openBank();
+  server.refusesRequests = true;
+  expect(await bank.transact((tx) => tx.table(accounts).get({ id: 1 }))).toEqual({ id: 1, balance: 100 });
+  await expect(payInterest(bank, 1, 0.1)).rejects.toMatchObject({
+    outcome: 'not-applied',
+    message: expect.stringMatching(/^transact needs protocol version 3 \(release 0\.3\.0/),
+  });
 });

@@ -26,17 +26,12 @@ export async function transfer(bank: Tenant, id: string, from: number, to: numbe
   }
 }
 
-export async function payInterest(bank: Tenant, id: number, rate: number): Promise<void> {
-  for (;;) {
-    const account = await bank.table(accounts).get({ id }, { select: ['balance', '$version'] });
+export async function payInterest(bank: Tenant, id: number, rate: number): Promise<number> {
+  return bank.transact(async (tx) => {
+    const account = await tx.table(accounts).get({ id });
     if (account === null) throw new Error('unknown account');
     const balance = Math.round(account.balance * (1 + rate));
-    try {
-      await bank.table(accounts).update({ id }, { balance }, { ifVersion: account.$version });
-      return;
-    } catch (error) {
-      // Another client changed the account first: read it again.
-      if (!(error instanceof KimberliteError && error.code === 'PreconditionFailed')) throw error;
-    }
-  }
+    tx.table(accounts).update({ id }, { balance });
+    return balance;
+  });
 }
