@@ -1,9 +1,11 @@
 import { mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { loadFunctions } from '../src/functions/load-functions.ts';
+import { loadMachine } from '../src/machine/load-machine.ts';
 import { loadModule } from '../src/modules/load-module.ts';
+import { nodeHasher } from '../src/platform/checksums.ts';
 
 function project(files: Record<string, string>): (name: string) => string {
   const directory = realpathSync(mkdtempSync(join(tmpdir(), 'kimberlite module ')));
@@ -80,6 +82,23 @@ it('keeps the file and line in stacks and in the site of a function', async () =
   const { where } = (await loadFunctions(at('app.ts'))).functions;
   expect(where?.site).toContain(`${at('app.ts')}:8:`);
   expect(where?.handler(null as never, null as never)).toContain(`${at('app.ts')}:9:`);
+});
+
+it('hashes the imports of a TypeScript machine, but only the named file of a JavaScript one, as its state marks do', async () => {
+  const script = `export { default } from './held.mjs';`;
+  const at = project({
+    'counter.ts': `import { defineMachine, z } from 'kimberlite/machine';
+      export default defineMachine({
+        name: 'counter', version: 1, initial: (): number => 0, commands: { add: z.object({}) }, apply: (state) => ({ state }),
+      });`,
+    'app.ts': `export { default } from './counter.ts';`,
+    'app.mjs': script,
+    'held.mjs': 'export default globalThis.heldMachine;',
+  });
+  const { machine, code } = await loadMachine(at('app.ts'));
+  expect([machine.name, code.module]).toEqual(['counter', (await loadModule(at('app.ts'))).hash]);
+  vi.stubGlobal('heldMachine', machine);
+  expect((await loadMachine(at('app.mjs'))).code.module).toBe(nodeHasher(Buffer.from(script)).slice(0, 12));
 });
 
 it.each([
