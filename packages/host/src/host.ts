@@ -10,6 +10,7 @@ import {
   type MemberChange,
   type Replica,
   type ReplicaStatus,
+  logTimeUs,
   replicaStatus,
   step,
   wantedIds,
@@ -193,6 +194,14 @@ export class Host<State> {
     else if (timer === 'watch-drain') this.clients.watches.resumeDrained();
     else if (timer === 'live-call') this.clients.watches.resumeCalls();
     else this.post({ type: 'timer', timer });
+  }
+
+  /** Starts what is due by the clock. Returns the log time and the earliest deadline that is not yet applied. */
+  checkDue(): { readonly nowUs: number; readonly dueUs: number | null } {
+    this.timerFired('due');
+    const { replica } = this;
+    assert(replica !== undefined, 'the replica has booted');
+    return { nowUs: logTimeUs(replica), dueUs: replica.machine.due?.(replica.state)?.atUs ?? null };
   }
 
   /**

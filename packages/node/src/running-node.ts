@@ -1,7 +1,9 @@
+import type { Caller } from '@kimberlite/base';
 import type { Functions } from '@kimberlite/functions/runtime';
-import type { Logger } from '@kimberlite/host';
+import type { Clock, Logger } from '@kimberlite/host';
 import type { Pages } from './admin/admin-http.ts';
 import type { NodeConfig } from './config/config.ts';
+import type { LoadedMachine } from './machine/load-machine.ts';
 import type { Address } from './network/address.ts';
 
 // What `startNode` takes and returns.
@@ -31,6 +33,15 @@ export interface StartOptions {
    * @default true
    */
   readonly processMetrics?: boolean;
+  /** The application's machine, in place of the module that `config.machine` names. */
+  readonly machine?: LoadedMachine | undefined;
+  /**
+   * The replica's clock.
+   * @default the system's
+   */
+  readonly clock?: Clock;
+  /** Tokens that the calling process has issued, and their holders. A node without authentication enforces their grants. */
+  readonly issuedTokens?: ReadonlyMap<string, Caller>;
 }
 
 /** The result of reloading the module of functions. */
@@ -57,6 +68,11 @@ export interface RunningNode {
   readonly journal: Logger;
   /** Resolves when the log is open and the replica is running. Never rejects; see `failed`. */
   readonly opened: Promise<void>;
+  /**
+   * Starts the timers and expiries that are due by the clock. Returns the log time and the earliest deadline that is not yet
+   * applied, in microseconds since 1970. Call it only after `opened`.
+   */
+  readonly checkDue: () => { readonly nowUs: number; readonly dueUs: number | null };
   /** Resolves when the replica has been removed from the cluster. The process should then exit. */
   readonly left: Promise<void>;
   /** Resolves with the error if the replica cannot continue. The process should then exit. */

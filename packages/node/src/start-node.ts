@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { type RandomState, seedRandom } from '@kimberlite/base';
-import { Host, type HostOptions, type Logger } from '@kimberlite/host';
+import { type Clock, Host, type HostOptions, type Logger } from '@kimberlite/host';
 import type { Program } from '@kimberlite/machine/runtime';
 import { membersOf } from '@kimberlite/vsr';
 import { createCodec, describeDivergence, type MemberAddress } from '@kimberlite/wire';
@@ -61,7 +61,7 @@ export type { RunningNode, StartOptions };
 export async function startNode(options: StartOptions): Promise<RunningNode> {
   const { config, inMemory = false } = options;
   const securityFiles = loadSecurityFiles(config);
-  const program = config.machine === undefined ? null : await loadMachine(config.machine);
+  const program = options.machine ?? (config.machine === undefined ? null : await loadMachine(config.machine));
   const functions = await functionSourceOf(options);
   const directory = await (inMemory ? formatInMemory(config) : openDataDirectory(config.dataDir));
   const node = new Node(options, directory, securityFiles, program, functions);
@@ -138,6 +138,7 @@ class Node {
     this.security = new NodeSecurity(securityFiles, {
       config,
       directory: inMemory ? null : directory.path,
+      issuedTokens: options.issuedTokens,
       logger: this.logger,
       metrics: this.metrics,
     });
@@ -156,7 +157,7 @@ class Node {
       this.logger.write('error', `the replica cannot continue: ${error.message}`, { stack: error.stack });
       fail(error);
     };
-    const hostOptions = this.makeHostOptions(program, inMemory);
+    const hostOptions = this.makeHostOptions(program, inMemory, options.clock ?? createClock());
     this.host = new Host(this.replayGuard?.protect(hostOptions) ?? hostOptions);
     const { host, wipedPeerCheck } = this;
     const machine = program === null ? undefined : { name: program.machine.name, version: program.machine.version };
@@ -172,6 +173,7 @@ class Node {
     const { peers, clients, heap, metrics } = this;
     const parts: NodeParts = {
       config,
+      machineName: machine?.name,
       directory,
       host,
       peers,
@@ -245,6 +247,7 @@ class Node {
       adminUrl,
       journal: this.logger,
       opened,
+      checkDue: () => this.host.checkDue(),
       left: this.left,
       failed: this.failed,
       reload: async () => void (await Promise.all([this.security.reload(), this.functions.reload()])),
@@ -382,7 +385,7 @@ class Node {
     });
   }
 
-  private makeHostOptions(program: Program | null, inMemory: boolean): HostOptions<unknown> {
+  private makeHostOptions(program: Program | null, inMemory: boolean, clock: Clock): HostOptions<unknown> {
     const { clusterId, replica, scrubSeconds, clientQueueBytes } = this.config;
     const effects = createAppliedEffects(this.logger, this.metrics);
     return {
@@ -411,7 +414,7 @@ class Node {
         network: this.peers,
         clients: this.clients,
         disk: this.directory.disk,
-        clock: createClock(),
+        clock,
         timers: this.timers,
         heap: this.heap,
         metrics: this.metrics,

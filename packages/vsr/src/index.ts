@@ -1,6 +1,6 @@
 export { epochOf, type Quorums, quorumsOf, viewsPerEpoch } from '@kimberlite/base';
 export { clockDisagreesWith } from './clock/agreement.ts';
-export { clockProblem, type ClockProblem } from './clock/log-time.ts';
+export { clockProblem, type ClockProblem, logTimeUs } from './clock/log-time.ts';
 export { clockStepUsMax } from './clock/read-clock.ts';
 export { settledView } from './core/send.ts';
 export type { ReplicaOptions } from './create-replica.ts';

@@ -10,6 +10,8 @@ import type { NodeMetrics } from './metrics.ts';
 /** The parts of a node that its admin port reports on. */
 export interface NodeParts {
   readonly config: NodeConfig;
+  /** The name of the application's machine. Undefined for tables. */
+  readonly machineName: string | undefined;
   readonly directory: DataDirectory;
   readonly host: Host<unknown>;
   readonly peers: PeerNetwork;

@@ -22,10 +22,10 @@ const ofMachine = ({ installed }: MachineState): StateSize => ({
 });
 
 /** Returns null until the replica has loaded its state. */
-export function stateSize({ config, host }: Pick<NodeParts, 'config' | 'host'>): StateSize | null {
+export function stateSize({ machineName, host }: Pick<NodeParts, 'machineName' | 'host'>): StateSize | null {
   const replica = host.inspect();
   if (replica === undefined || !replica.execution.stateLoaded) return null;
-  // The configuration chose the state machine, and with it the type of the state.
+  // The kind of state machine decides the type of the state.
   const { state } = replica;
-  return config.machine === undefined ? ofKernel(state as KernelState) : ofMachine(state as MachineState);
+  return machineName === undefined ? ofKernel(state as KernelState) : ofMachine(state as MachineState);
 }

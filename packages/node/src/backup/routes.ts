@@ -2,7 +2,6 @@ import type { ServerResponse } from 'node:http';
 import type { AdminGuard } from '../admin/admin-access.ts';
 import { type AdminRoute, replyJson } from '../admin/admin-route.ts';
 import type { NodeParts } from '../admin/node-parts.ts';
-import { loadMachine } from '../machine/load-machine.ts';
 import { accessProblem } from './access.ts';
 import { FrameStream } from './frame-stream.ts';
 import { backupMetrics } from './metrics.ts';
@@ -42,10 +41,9 @@ function route({ config }: NodeParts, path: string, numeric: readonly string[], 
   return { path, method: 'POST', role: 'admin', serve };
 }
 
-function offering({ config, host, firstOp }: NodeParts): Handler {
-  let machine: string | null | undefined;
+function offering({ machineName, host, firstOp }: NodeParts): Handler {
+  const machine = machineName ?? null;
   return async (response) => {
-    machine ??= config.machine === undefined ? null : (await loadMachine(config.machine)).machine.name;
     const source = currentSource(host);
     if (!source.ok) return source.error;
     const stable = stableCheckpoint(source.value);

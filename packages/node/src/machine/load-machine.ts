@@ -7,7 +7,7 @@ import { isTypeScript } from '../modules/resolve-import.ts';
 import { nodeHasher } from '../platform/checksums.ts';
 import { StartError } from '../start-error.ts';
 import { version } from '../version.ts';
-import { guard, installPurityGuard } from './purity-guard.ts';
+import { guard, installPurityGuard, temporaryGuard } from './purity-guard.ts';
 import { type CodeVersions, versionField } from './state-mark-file.ts';
 
 /** A machine's module, imported and checked. */
@@ -47,6 +47,16 @@ const codeVersionsOf = (hash: string, machine: AnyMachine): CodeVersions => ({
   kimberlite: versionField(version),
 });
 
+function checkInitial(program: Program, source: string): void {
+  for (const each of versionsOf(program.machine)) {
+    try {
+      program.guard(() => holdState(each, each.initial()));
+    } catch (error) {
+      throw new StartError(`initial fails in version ${each.version} of ${source}: ${messageOf(error)}`);
+    }
+  }
+}
+
 /** Imports the operator's module, which runs with all rights of this process. Rejects with a `StartError` if it is unusable. */
 export async function loadMachine(path: string): Promise<LoadedMachine> {
   installPurityGuard();
@@ -58,12 +68,13 @@ export async function loadMachine(path: string): Promise<LoadedMachine> {
     );
   }
   const machine = exports['default'] as AnyMachine;
-  for (const each of versionsOf(machine)) {
-    try {
-      guard(() => holdState(each, each.initial()));
-    } catch (error) {
-      throw new StartError(`initial fails in version ${each.version} of ${path}: ${messageOf(error)}`);
-    }
-  }
+  checkInitial({ machine, guard }, path);
   return { machine, guard, exports, code: codeVersionsOf(hash, machine) };
+}
+
+/** Prepares a valid definition that the calling process has imported itself. Throws a `StartError` if `initial` fails. */
+export function adoptMachine(machine: AnyMachine): LoadedMachine {
+  const program = { machine, guard: temporaryGuard };
+  checkInitial(program, `machine "${machine.name}"`);
+  return { exports: { default: machine }, code: codeVersionsOf(versionField(''), machine), ...program };
 }

@@ -19,8 +19,11 @@ function check(what: string, fix: string): void {
   throw violation;
 }
 
+/** Replaces a member of a global object. */
+type Replace = (owner: object, name: string, value: unknown) => void;
+
 /** Makes each of these functions of `owner` throw while the guard is active. */
-function trap(owner: object, prefix: string, names: readonly string[], fix: string): void {
+function trap(replace: Replace, owner: object, prefix: string, names: readonly string[], fix: string): void {
   for (const name of names) {
     const original: unknown = Reflect.get(owner, name);
     if (typeof original !== 'function') continue;
@@ -31,11 +34,11 @@ function trap(owner: object, prefix: string, names: readonly string[], fix: stri
         return Reflect.apply(target, self, args);
       },
     });
-    Reflect.set(owner, name, trapped);
+    replace(owner, name, trapped);
   }
 }
 
-function trapDateConstructor(): void {
+function trapDateConstructor(replace: Replace): void {
   const trapped = new Proxy(Date, {
     apply: (target) => {
       check('Date()', useTimestamp);
@@ -47,24 +50,28 @@ function trapDateConstructor(): void {
     },
   });
   // Libraries recognize a date by `constructor === Date`.
-  Date.prototype.constructor = trapped;
-  globalThis.Date = trapped;
+  replace(Date.prototype, 'constructor', trapped);
+  replace(globalThis, 'Date', trapped);
+}
+
+function setTraps(replace: Replace): void {
+  trap(replace, Date, 'Date.', ['now'], useTimestamp);
+  trapDateConstructor(replace);
+  trap(replace, performance, 'performance.', ['now'], useTimestamp);
+  trap(replace, process.hrtime, 'process.hrtime.', ['bigint'], useTimestamp);
+  trap(replace, process, 'process.', ['hrtime', 'uptime'], useTimestamp);
+  trap(replace, Math, 'Math.', ['random'], useInput);
+  trap(replace, globalThis.crypto, 'crypto.', ['getRandomValues', 'randomUUID'], useInput);
+  trap(replace, crypto, 'crypto.', ['randomBytes', 'randomFillSync', 'randomInt', 'randomUUID'], useInput);
+  trap(replace, globalThis, '', ['setTimeout', 'setInterval', 'fetch'], useEffect);
+  syncBuiltinESMExports();
 }
 
 /** Call it before importing a machine, so that the module cannot keep a reference to an original function. */
 export function installPurityGuard(): void {
   if (isInstalled) return;
   isInstalled = true;
-  trap(Date, 'Date.', ['now'], useTimestamp);
-  trapDateConstructor();
-  trap(performance, 'performance.', ['now'], useTimestamp);
-  trap(process.hrtime, 'process.hrtime.', ['bigint'], useTimestamp);
-  trap(process, 'process.', ['hrtime', 'uptime'], useTimestamp);
-  trap(Math, 'Math.', ['random'], useInput);
-  trap(globalThis.crypto, 'crypto.', ['getRandomValues', 'randomUUID'], useInput);
-  trap(crypto, 'crypto.', ['randomBytes', 'randomFillSync', 'randomInt', 'randomUUID'], useInput);
-  trap(globalThis, '', ['setTimeout', 'setInterval', 'fetch'], useEffect);
-  syncBuiltinESMExports();
+  setTraps(Reflect.set);
   // A promise that `apply` leaves behind fails on every replica and in every replay, so it must not end the process.
   process.on('unhandledRejection', (reason) => {
     process.emitWarning(
@@ -84,5 +91,25 @@ export function guard<T>(run: () => T): T {
   } finally {
     isGuarding = before;
     if (!before) violation = null;
+  }
+}
+
+/**
+ * Like {@link guard}, for a process that the node does not own. The traps exist only during `run`, so the process's other
+ * code sees its own globals, and may mock them.
+ */
+export function temporaryGuard<T>(run: () => T): T {
+  if (isGuarding) return guard(run);
+  const undo: (() => void)[] = [];
+  try {
+    setTraps((owner, name, value) => {
+      const own = Object.getOwnPropertyDescriptor(owner, name);
+      undo.push(() => (own ? Reflect.defineProperty(owner, name, own) : Reflect.deleteProperty(owner, name)));
+      Reflect.defineProperty(owner, name, own && 'value' in own ? { value } : { value, configurable: true });
+    });
+    return guard(run);
+  } finally {
+    for (const restore of undo.reverse()) restore();
+    syncBuiltinESMExports();
   }
 }

@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { readUnverifiedToken } from '@kimberlite/auth';
 import type { TokenRefusal, TokenVerifier } from '@kimberlite/auth/verifier';
-import { callerFields, err, ok, type Result } from '@kimberlite/base';
+import { type Caller, callerFields, err, ok, type Result } from '@kimberlite/base';
 import type { Credentials, Logger, Metrics } from '@kimberlite/host';
 import { LogThrottle } from '../logging/log-throttle.ts';
 
@@ -19,6 +19,8 @@ export interface AuthenticatorOptions {
   /** Null if the node has no authentication. */
   readonly verifier: TokenVerifier | null;
   readonly isRequired: boolean;
+  /** Without a verifier, these tokens count as verified. */
+  readonly issuedTokens?: ReadonlyMap<string, Caller> | undefined;
   readonly logger: Logger;
   readonly metrics: Metrics;
 }
@@ -56,6 +58,8 @@ export class Authenticator {
       return ok({});
     }
     if (verifier === null) {
+      const issued = this.options.issuedTokens?.get(token);
+      if (issued !== undefined) return ok({ credentials: { caller: issued, isVerified: true } });
       const caller = readUnverifiedToken(token);
       return ok(caller === null ? {} : { credentials: { caller, isVerified: false } });
     }

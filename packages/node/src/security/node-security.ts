@@ -7,7 +7,7 @@ import type { ConfigProblem } from '../config/config-problem.ts';
 import type { NodeConfig } from '../config/config.ts';
 import { authModeOf, exposures, securityErrors } from '../config/security-config.ts';
 import { StartError } from '../start-error.ts';
-import { Authenticator } from './authenticator.ts';
+import { Authenticator, type AuthenticatorOptions } from './authenticator.ts';
 import { type Certificates, certificateSource, peerNameOf } from './certificates.ts';
 import { IdentityProvider, type IdentityProviderOptions } from './identity-provider.ts';
 import { NodeTls } from './node-tls.ts';
@@ -79,8 +79,8 @@ export class NodeSecurity {
   private readonly logger: Logger;
   private readonly exposures: ReadonlyMap<string, ConfigProblem>;
 
-  constructor(files: SecurityFiles, options: IdentityProviderOptions) {
-    const { config, logger, metrics } = options;
+  constructor(files: SecurityFiles, options: IdentityProviderOptions & Pick<AuthenticatorOptions, 'issuedTokens'>) {
+    const { config, logger, metrics, issuedTokens } = options;
     const { certificates, keys } = files;
     const { tlsMode: mode = 'require', clusterId: cluster, authAudience: audience } = config;
     this.logger = logger;
@@ -94,7 +94,13 @@ export class NodeSecurity {
     const provider = this.identityProvider?.provider;
     const authMode = authModeOf(config);
     const verifier = authMode && new TokenVerifier({ cluster, audience, provider, keys: () => keys?.value ?? [] });
-    this.authenticator = new Authenticator({ verifier, isRequired: authMode === 'require', logger, metrics });
+    this.authenticator = new Authenticator({
+      verifier,
+      isRequired: authMode === 'require',
+      issuedTokens,
+      logger,
+      metrics,
+    });
     certificates?.watch(logger);
     keys?.watch(logger);
   }

@@ -24,7 +24,7 @@ export function overviewRoutes(parts: NodeParts, guard: AdminGuard): readonly Ad
   const history = new NodeHistory(parts);
   const readCapacity = capacityReader(parts);
   const run = randomBytes(8).toString('hex');
-  const hasTables = config.machine === undefined;
+  const hasTables = parts.machineName === undefined;
 
   const events = (): NodeEvents => {
     history.observe();
