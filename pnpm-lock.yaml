@@ -414,12 +414,21 @@ importers:
 
   packages/testing:
     dependencies:
+      '@kimberlite/auth':
+        specifier: workspace:*
+        version: link:../auth
       '@kimberlite/base':
         specifier: workspace:*
         version: link:../base
       '@kimberlite/client':
         specifier: workspace:*
         version: link:../client
+      '@kimberlite/functions':
+        specifier: workspace:*
+        version: link:../functions
+      '@kimberlite/machine':
+        specifier: workspace:*
+        version: link:../machine
       '@kimberlite/node':
         specifier: workspace:*
         version: link:../node

@@ -31,7 +31,7 @@ const packages: Record<string, { path: string; may: readonly string[]; pure: boo
     may: ['base', 'kernel', 'vsr', 'log', 'wire', 'host', 'machine', 'replay', 'auth', 'client', 'functions'],
     pure: false,
   },
-  testing: { path: 'packages/testing', may: ['base', 'client', 'node'], pure: false },
+  testing: { path: 'packages/testing', may: ['base', 'machine', 'auth', 'client', 'functions', 'node'], pure: false },
   dashboard: {
     path: 'packages/dashboard',
     may: ['base', 'kernel', 'vsr', 'log', 'wire', 'replay', 'client'],

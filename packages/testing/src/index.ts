@@ -1,2 +1,4 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-export { startDatabase, type TestDatabase, type TestDatabaseOptions } from './start-database.ts';
+export type { TestDatabaseOptions, TestMachineOptions, TestNodeOptions } from './options.ts';
+export { startDatabase, type TestControls, type TestDatabase, type TestMachine } from './start-database.ts';
+export type { TestUser } from './test-tokens.ts';

@@ -1,65 +1,52 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { protocolVersion } from '@kimberlite/base';
-import { type BigintDatabase, connect, type ConnectOptions, type Database } from '@kimberlite/client';
+import { type BigintDatabase, connect, type Database } from '@kimberlite/client';
+import { connectMachine, type MachineClient } from '@kimberlite/client/machine';
+import type { AnyMachine } from '@kimberlite/machine';
 import {
+  adoptMachine,
   checkConfig,
   explainProblems,
   formatNode,
   type RunningNode,
   StartError,
   startNode,
-  type StartOptions,
 } from '@kimberlite/node';
+import { type AnyOptions, checkOptions, type TestDatabaseOptions, type TestMachineOptions } from './options.ts';
+import { printFailures } from './print-failures.ts';
+import { TestClock } from './test-clock.ts';
 import { newClusterId, openTestDirectory } from './test-directory.ts';
+import { TestTokens, type TestUser } from './test-tokens.ts';
 
-/** Options for {@link startDatabase}. `ints`, `nulls`, `timeoutMs` and `onNotice` are those of `connect`. */
-export interface TestDatabaseOptions extends Pick<ConnectOptions, 'ints' | 'nulls' | 'timeoutMs' | 'onNotice'> {
+/** What `startDatabase` adds to the client that it returns. */
+export interface TestControls<Client> {
+  /** The node's `ws://` URL, for further clients and the CLI. */
+  readonly endpoint: string;
   /**
-   * Keeps the data here, so that a later start finds it. It must be missing, empty or from an earlier start.
-   * @default the data stays in memory
+   * Connects another client with a token for this user, whose role and limits the node enforces. It closes with the database.
+   * @example
+   * const ada = await db.connectAs({ subject: 'ada', role: 'call' });
    */
-  readonly directory?: string | undefined;
-  /** The application's functions, from `defineFunctions`. */
-  readonly functions?: StartOptions['functions'];
-  /** Origins of the web pages that may connect, such as `http://localhost:5173`. */
-  readonly allowedOrigins?: readonly string[] | undefined;
-  /**
-   * Receives the node's log.
-   * @default the log is discarded
-   */
-  readonly onLog?: (level: 'debug' | 'info' | 'warn' | 'error', message: string, fields: object) => void;
+  connectAs(user: TestUser): Promise<Client>;
+  /** Moves the node's clock forward. Resolves when the timers and expiries of that time have committed, each at its deadline. */
+  advanceTime(ms: number): Promise<void>;
 }
 
 /** A client whose `close` also stops its node. */
-export interface TestDatabase extends Database {
-  /** The node's `ws://` URL, for further clients and the CLI. */
-  readonly endpoint: string;
-}
+export interface TestDatabase extends Database, TestControls<Database> {}
 
-const optionNames = ['directory', 'functions', 'allowedOrigins', 'onLog', 'ints', 'nulls', 'timeoutMs', 'onNotice'];
+/** A client of a machine whose `close` also stops its node. */
+export type TestMachine<M extends AnyMachine> = MachineClient<M> & TestControls<MachineClient<M>>;
+
+type Client = Pick<Database, 'close'>;
 
 /** Time allowed for the newest protocol version to take effect once the log is open. */
 const readyTimeoutMs = 30_000;
 const pollMs = 2;
 
-/** A misspelled `directory` would otherwise start an empty database in memory. */
-function checkOptions(options: TestDatabaseOptions): void {
-  const invalid = (problem: string): TypeError => new TypeError(`startDatabase: ${problem}.`);
-  if (typeof options !== 'object' || options === null) throw invalid("pass an object, such as { directory: 'data' }");
-  const unknown = Object.keys(options).find((name) => !optionNames.includes(name));
-  if (unknown !== undefined) throw invalid(`${unknown} is not an option; valid options are ${optionNames.join(', ')}`);
-  const { directory } = options;
-  if (directory !== undefined && (typeof directory !== 'string' || directory === '')) {
-    throw invalid('directory must be a path; omit it to keep the data in memory');
-  }
-}
-
-async function startSingleNode({
-  directory,
-  functions,
-  allowedOrigins,
-  onLog,
-}: TestDatabaseOptions): Promise<RunningNode> {
+async function startSingleNode(options: AnyOptions, clock: TestClock, tokens: TestTokens): Promise<RunningNode> {
+  const { directory, functions, allowedOrigins, onLog } = options;
+  const machine = options.machine && adoptMachine(options.machine);
   const stored = directory === undefined ? null : await openTestDirectory(directory);
   const anyPort = '127.0.0.1:0';
   const checked = checkConfig({
@@ -78,8 +65,16 @@ async function startSingleNode({
   }
   const config = { ...checked.value.config, peer: { host: '127.0.0.1', port: 0 } };
   if (stored?.isFormatted === false) await formatNode(config);
-  const logger = { write: onLog ?? (() => {}) };
-  return startNode({ config, functions, journal: logger, inMemory: stored === null, processMetrics: false });
+  return startNode({
+    config,
+    functions,
+    machine,
+    clock,
+    issuedTokens: tokens.issued,
+    journal: { write: onLog ?? printFailures },
+    inMemory: stored === null,
+    processMetrics: false,
+  });
 }
 
 /** A cluster is founded in the oldest protocol version, which lacks newer commands, and then upgrades itself. */
@@ -93,10 +88,17 @@ async function untilNewestProtocol(database: Database, signal: AbortSignal): Pro
   throw new StartError(`the node was not ready within ${readyTimeoutMs} ms; pass onLog to see its log`);
 }
 
+/**
+ * Starts a single node that runs an application's machine, and returns a typed client of it.
+ * @example
+ * await using client = await startDatabase({ machine: counter });
+ * await client.call('add', { by: 2 });
+ */
+export function startDatabase<M extends AnyMachine>(options: TestMachineOptions<M>): Promise<TestMachine<M>>;
 /** Starts a single node, with a client that returns every int column as a bigint. */
 export function startDatabase(
   options: TestDatabaseOptions & { readonly ints: 'bigint' },
-): Promise<BigintDatabase & Pick<TestDatabase, 'endpoint'>>;
+): Promise<BigintDatabase & TestControls<BigintDatabase>>;
 /**
  * Starts a single node in this process, on free loopback ports, and returns a client that is connected to it.
  * @throws `TypeError` for an invalid option, and an `Error` if the directory is in use or holds other files.
@@ -105,36 +107,55 @@ export function startDatabase(
  * await db.createTenant({ tenantId: 1, name: 'clinic' });
  */
 export function startDatabase(options?: TestDatabaseOptions): Promise<TestDatabase>;
-export async function startDatabase(options: TestDatabaseOptions = {}): Promise<Pick<TestDatabase, 'endpoint'>> {
+export async function startDatabase(options: AnyOptions = {}): Promise<TestControls<Client>> {
   checkOptions(options);
   const {
     directory: _directory,
     functions: _functions,
-    allowedOrigins: _allowedOrigins,
+    allowedOrigins: _origins,
     onLog: _onLog,
-    ...clientOptions
+    machine,
+    ...rest
   } = options;
-  const node = await startSingleNode(options);
+  const [clock, tokens] = [new TestClock(), new TestTokens()];
+  const node = await startSingleNode(options, clock, tokens);
   const { endpoint } = node;
   const stopped = new AbortController();
-  let closeClient = async (): Promise<void> => {};
+  const { signal } = stopped;
+  const clientOptions = { endpoints: [endpoint], signal, ...rest };
+  const closers: Client['close'][] = [];
+  const keep = <C extends Client>(client: C): C => {
+    closers.push(client.close.bind(client));
+    return client;
+  };
+  const open = async (access: { readonly token?: string }): Promise<Client> =>
+    keep<Client>(
+      machine === undefined
+        ? await connect({ ...clientOptions, ...access })
+        : await connectMachine({ machine: machine.name, ...clientOptions, ...access }),
+    );
   const close = async (): Promise<void> => {
-    stopped.abort();
-    await closeClient();
+    stopped.abort(new Error('The test database is closed.'));
+    await Promise.all(closers.map((closeClient) => closeClient()));
     await node.stop();
   };
   const failed = node.failed.then((error) => Promise.reject(error));
   try {
     await Promise.race([node.opened, failed]);
-    const database = await connect({ endpoints: [endpoint], ...clientOptions });
-    closeClient = database.close.bind(database);
-    await Promise.race([untilNewestProtocol(database, stopped.signal), failed]);
+    const database = keep(await connect(clientOptions));
+    await Promise.race([untilNewestProtocol(database, signal), failed]);
+    const client = machine === undefined ? database : await Promise.race([open({}), failed]);
     // Without this, calls to a failed node would only time out, and the discarded log would hide the reason.
     void node.failed.then((error) => {
       process.emitWarning(`the test database has stopped: ${error.message}`, { code: 'KIMBERLITE_NODE_FAILED' });
       return close();
     });
-    return Object.assign(database, { endpoint, close });
+    return Object.assign(client, {
+      endpoint,
+      close,
+      connectAs: async (user: TestUser) => open({ token: await tokens.issue(user) }),
+      advanceTime: (ms: number) => clock.advance(node, ms, signal),
+    });
   } catch (error) {
     await close();
     throw error;

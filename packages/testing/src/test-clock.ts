@@ -1,0 +1,53 @@
+import { setImmediate as nextIteration } from 'node:timers/promises';
+import { createClock, type RunningNode } from '@kimberlite/node';
+
+/** A century, which keeps timestamps well within the safe integers. */
+const advanceMsMax = 100 * 365 * 86_400_000;
+/** Real time for the timers and expiries of one deadline to commit. */
+const stuckMs = 30_000;
+
+/** The system's clock, plus the time that a test has skipped. */
+export class TestClock {
+  private readonly system = createClock();
+  private skippedUs = 0;
+  private advancing: Promise<unknown> = Promise.resolve();
+
+  /** Both readings move, because a replica ignores a jump of the wall clock alone. */
+  readonly read = (): { readonly monotonicUs: number; readonly realtimeUs: number } => {
+    const { monotonicUs, realtimeUs } = this.system.read();
+    return { monotonicUs: monotonicUs + this.skippedUs, realtimeUs: realtimeUs + this.skippedUs };
+  };
+
+  /** Calls run one after another, so their times add up. */
+  advance(node: RunningNode, ms: number, signal: AbortSignal): Promise<void> {
+    const advanced = this.advancing.then(() => this.skip(node, ms, signal));
+    this.advancing = advanced.catch(() => {});
+    return advanced;
+  }
+
+  /** Stops at each deadline, so that a timer sees its own time, and one that it sets can fire too. */
+  private async skip(node: RunningNode, ms: number, signal: AbortSignal): Promise<void> {
+    if (typeof ms !== 'number' || !(ms >= 0 && this.skippedUs / 1000 + ms <= advanceMsMax)) {
+      throw new TypeError(`advanceTime: ${String(ms)} is not valid; pass milliseconds from 0, up to a century in all.`);
+    }
+    signal.throwIfAborted();
+    const targetUs = node.checkDue().nowUs + Math.ceil(ms * 1000);
+    let waiting = { dueUs: -1, sinceMs: 0 };
+    for (;;) {
+      const { nowUs, dueUs } = node.checkDue();
+      const stopUs = Math.min(dueUs ?? targetUs, targetUs);
+      if (stopUs > nowUs) this.skippedUs += stopUs - nowUs;
+      else if (dueUs === null || dueUs > targetUs) return;
+      else {
+        if (dueUs !== waiting.dueUs) waiting = { dueUs, sinceMs: performance.now() };
+        if (performance.now() - waiting.sinceMs > stuckMs) {
+          throw new Error(
+            `advanceTime: a due timer did not fire within ${stuckMs} ms; pass onLog to see the node's log.`,
+          );
+        }
+        await nextIteration();
+        signal.throwIfAborted();
+      }
+    }
+  }
+}

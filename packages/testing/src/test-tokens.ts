@@ -1,0 +1,34 @@
+import { type Caller, createToken, generateSigningKey, readUnverifiedToken, type TokenOptions } from '@kimberlite/auth';
+import { assert } from '@kimberlite/base';
+
+/** What a test client's token says. The members are those of `createToken`. */
+export interface TestUser extends Pick<TokenOptions, 'subject' | 'role' | 'tables'> {
+  /**
+   * The tenant that the token is limited to.
+   * @default 'all'
+   */
+  readonly tenantId?: TokenOptions['tenantId'];
+}
+
+const userFields = ['subject', 'role', 'tenantId', 'tables'];
+/** Longer than any test. */
+const ttlMs = 7 * 86_400_000;
+
+/** Issues the tokens of one test database. */
+export class TestTokens {
+  /** The node enforces the grants of these tokens only, so an application's own tokens stay unrestricted. */
+  readonly issued = new Map<string, Caller>();
+  private key: string | undefined;
+
+  async issue(user: TestUser): Promise<string> {
+    if (typeof user !== 'object' || user === null || Object.keys(user).some((name) => !userFields.includes(name))) {
+      throw new TypeError('connectAs: pass { subject, role }, and optionally tenantId and tables.');
+    }
+    this.key ??= generateSigningKey().privateKey;
+    const token = await createToken({ ...user, key: this.key, tenantId: user.tenantId ?? 'all', ttlMs });
+    const caller = readUnverifiedToken(token);
+    assert(caller !== null, 'a new token is readable');
+    this.issued.set(token, caller);
+    return token;
+  }
+}
