@@ -14,6 +14,8 @@ interface State {
 
 const lotName = z.string().min(1).max(100);
 
+const findLot = ({ lots }: State, name: string): Lot | undefined => lots.find((lot) => lot.name === name);
+
 const withLot = ({ lots }: State, lot: Lot): State => ({
   lots: lots.map((other) => (other.name === lot.name ? lot : other)),
 });
@@ -29,36 +31,44 @@ export default defineMachine({
   },
   access: { close: 'timer' },
 
-  apply(state, command, { caller }) {
-    const lot = state.lots.find(({ name }) => name === command.lot);
-    if (command.type === 'open') {
-      if (lot !== undefined) return { error: { code: 'LotExists' } };
-      const opened: Lot = { name: command.lot, isOpen: true, bids: [] };
-      const timer = setTimer(command.lot, { afterMs: command.seconds * 1000 }, { type: 'close', lot: command.lot });
+  apply: {
+    open(state, { lot: name, seconds }) {
+      if (findLot(state, name) !== undefined) return { error: { code: 'LotExists' } };
+      const opened: Lot = { name, isOpen: true, bids: [] };
+      const timer = setTimer(name, { afterMs: seconds * 1000 }, { type: 'close', lot: name });
       return { state: { lots: [...state.lots, opened] }, effects: [timer, broadcast('lots', summary(opened))] };
-    }
-    if (lot === undefined || !lot.isOpen) return { error: { code: 'NotOpen' } };
-    if (command.type === 'close' || caller === null) {
+    },
+
+    bid(state, command, { caller }) {
+      const lot = findLot(state, command.lot);
+      if (lot === undefined || !lot.isOpen || caller === null) return { error: { code: 'NotOpen' } };
+      const leading = lot.bids.at(-1);
+      if (leading !== undefined && command.cents <= leading.cents) {
+        return { error: { code: 'TooLow', cents: leading.cents } };
+      }
+      const next = { ...lot, bids: [...lot.bids, { bidder: caller.id, cents: command.cents }] };
+      const outbid = leading === undefined || leading.bidder === caller.id ? [] : [leading.bidder];
+      return {
+        state: withLot(state, next),
+        effects: [
+          broadcast('lots', summary(next)),
+          ...outbid.map((bidder) => sendMessage(bidder, { outbidOn: lot.name, cents: command.cents })),
+        ],
+      };
+    },
+
+    close(state, { lot: name }) {
+      const lot = findLot(state, name);
+      if (lot === undefined || !lot.isOpen) return { error: { code: 'NotOpen' } };
       const closed = { ...lot, isOpen: false };
       return { state: withLot(state, closed), effects: [broadcast('lots', summary(closed))] };
-    }
-    const leading = lot.bids.at(-1);
-    if (leading !== undefined && command.cents <= leading.cents) {
-      return { error: { code: 'TooLow', cents: leading.cents } };
-    }
-    const next = { ...lot, bids: [...lot.bids, { bidder: caller.id, cents: command.cents }] };
-    const outbid = leading === undefined || leading.bidder === caller.id ? [] : [leading.bidder];
-    return {
-      state: withLot(state, next),
-      effects: [
-        broadcast('lots', summary(next)),
-        ...outbid.map((bidder) => sendMessage(bidder, { outbidOn: lot.name, cents: command.cents })),
-      ],
-    };
+    },
   },
 
   queries: {
     lots: ({ lots }) => lots.map(summary),
+    leadingOn: ({ lots }, _input, { caller }) =>
+      lots.filter(({ bids }) => bids.at(-1)?.bidder === caller.id).map(summary),
   },
 });
 
