@@ -73,6 +73,12 @@ export class GrantReader {
     // The token also states a grant. Each limits the other, so that neither restriction is lost.
     const limit = parseGrant(grantClaim, stated);
     if (!limit.ok) return limit;
+    // `call` may run mutations and `read` may not, so neither is within the other.
+    if ([role.value, limit.value.role].sort().join() === 'call,read') {
+      return err(
+        `invalid claim ${grantClaim}: it has the role ${limit.value.role}, but ${roleClaim} gives ${role.value}`,
+      );
+    }
     const tenantId = tenant.value === 'all' ? limit.value.tenantId : tenant.value;
     if (limit.value.tenantId === 'all' || limit.value.tenantId === tenantId) {
       return ok({ role: lowerRole(role.value, limit.value.role), tenantId, tables: limit.value.tables });

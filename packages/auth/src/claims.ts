@@ -13,7 +13,7 @@ const tenantIdAsText = z.string().regex(/^\d+$/, tenantRule).transform(Number).p
 /** Strict, and without a default tenant: a misspelled or missing restriction must not widen a token. */
 const grant = z.strictObject(
   {
-    role: z.enum(roles, 'must be read, write or admin'),
+    role: z.enum(roles, 'must be call, read, write or admin'),
     tenantId: z.union([tenantId, tenantIdAsText, z.literal('all')], tenantRule),
     tables: z.array(z.string().min(1)).min(1, 'must name a table; leave it out to allow all tables').optional(),
   },

@@ -8,11 +8,12 @@ import { parseClaims } from './claims.ts';
 export interface TokenOptions {
   /** The contents of `signing-key.pem`. */
   readonly key: string | Uint8Array;
+  /** What the holder may do. `call` allows functions and nothing else. */
   readonly role: Role;
   /** The tenant that the token is limited to. `'all'` with the admin role administers the cluster. */
   readonly tenantId: number | 'all';
   /**
-   * The tables and projections that the token is limited to. Locks need `_locks`.
+   * The tables, projections and functions that the token is limited to. Locks need `_locks`.
    * @default all of them
    */
   readonly tables?: readonly string[];

@@ -99,6 +99,11 @@ it.each([
   [plain, { role: 'not editor', tenant: 7 }, 'authRoles expects'],
   [plain, { kimberlite: grant }, 'role: it is missing'],
   [plain, { role: 'editor', tenant: 7, sub: undefined }, 'no sub claim'],
+  [
+    plain,
+    { role: 'viewer', tenant: 7, kimberlite: { ...grant, role: 'call' } },
+    'has the role call, but role gives read',
+  ],
   [plain, { role: 'editor', tenant: 8, kimberlite: grant }, 'names tenant 7, but tenant names 8'],
   [plain, { role: 'editor', tenant: 7, kimberlite: { ...grant, table: ['a'] } }, 'Unrecognized key'],
   [groups, { groups: ['editor', '7', 'all', 'tenant-all', 'tenant-*', 'tenant-', 'x-tenant-7'] }, 'authTenants lists'],
@@ -134,6 +139,12 @@ it('gives all tenants only by a rule, and no more than a grant in the same token
 it("does not map the operators' tokens", async () => {
   const token = createToken({ key: own.privateKey, role: 'admin', tenantId: 'all', audience: 'db' });
   expect(await verdict({ ...groups, audienceClaim: 'azp' }, token)).toBe('admin all');
+});
+
+it('maps a value to the call role, which limits a stated write role', async () => {
+  const mapping = { ...plain, roles: [{ value: 'customer', role: 'call' }] };
+  for (const kimberlite of [undefined, grant])
+    expect(await verdict(mapping, mock.token({ role: 'customer', tenant: 7, kimberlite }))).toBe('call 7');
 });
 
 it('shows values short and without control characters', async () => {

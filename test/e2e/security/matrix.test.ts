@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { generateSigningKey } from '@kimberlite/auth';
 import { commandTypes } from '@kimberlite/kernel';
 import { requestAction } from '@kimberlite/node';
-import { encodeChangeFilter, encodeCommands } from '@kimberlite/wire';
+import { encodeChangeFilter, encodeCommands, encodeQueryCall } from '@kimberlite/wire';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { systemTables } from '../../../packages/kernel/src/validation/validate-query.ts';
 import { clientMessageSchema } from '../../../packages/wire/src/client/client-schemas.ts';
@@ -23,10 +23,14 @@ const scopes = {
 };
 const callers = (roles, ...among) => among.flatMap((scope) => roles.map((role) => `${scope} ${role}`));
 const [read, write, admin] = [['read', 'write', 'admin'], ['write', 'admin'], ['admin']];
+const [everyRole, mayMutate] = [
+  ['call', ...read],
+  ['call', ...write],
+];
 const ofCluster = (roles) => callers(roles, 'cluster');
 const ofTenant = (roles) => callers(roles, 'cluster', 'tenant');
 const ofTable = (roles) => callers(roles, 'cluster', 'tenant', 'table', 'table of every tenant');
-const valid = callers(read, ...Object.keys(scopes));
+const valid = callers(everyRole, ...Object.keys(scopes));
 const invalid = ['no token', 'expired', 'revoked', 'wrong key', 'wrong cluster', 'altered'];
 
 const notes = { tenantId: 1, table: 'notes' };
@@ -34,8 +38,12 @@ const secret = { tenantId: 1, table: 'secret' };
 const key = { id: 1 };
 const upsert = (table) => ({ type: 'Upsert', table, row: key });
 const later = { timer: 'a', afterMs: 3_600_000, commands: [upsert('notes')] };
+const laterCall = { timer: 'a', afterMs: 3_600_000, call: { name: 'notes', input: '' } };
 const locks = { tenantId: 1, table: '_locks', columns: { name: 'text', holder: 'text' }, primaryKey: ['name'] };
 const totals = { ...notes, projection: 'totals', aggregates: { n: 'count' } };
+
+const secretRead = { table: 'secret', key, version: 0 };
+const ofAnyTable = (roles) => [...ofTable(roles), ...callers(roles, 'other table')];
 
 const queries = [
   [notes, ofTable(read)],
@@ -96,6 +104,20 @@ const commands = [
   ['Transaction', { tenantId: 1, if: [{ table: 'notes', key }], commands: [upsert('notes')] }, ofTable(write)],
   ['Transaction', { tenantId: 1, if: [{ table: 'secret', key }], commands: [upsert('notes')] }, ofTenant(write)],
   ['Transaction', { tenantId: 1, commands: [upsert('notes'), upsert('secret')] }, ofTenant(write)],
+  [
+    'Transaction',
+    { tenantId: 1, reads: [{ table: 'notes', key, version: 0 }], commands: [upsert('notes')] },
+    ofTable(write),
+  ],
+  ['Transaction', { tenantId: 1, reads: [secretRead], commands: [upsert('notes')] }, ofTenant(write)],
+  ['Transaction', { tenantId: 1, reads: [{ query: secret, digest: 0 }], commands: [upsert('notes')] }, ofTenant(write)],
+  ['Transaction', { tenantId: 1, reads: [secretRead], result: '' }, ofTenant(write)],
+  ['Transaction', { tenantId: 1, reads: [{ digest: 0 }], result: '' }, ofAnyTable(write)],
+  ['Transaction', { tenantId: 1, result: '1', idempotencyId: 'call', fingerprint: 'f' }, ofAnyTable(write)],
+  ['Invoke', { tenantId: 1, name: 'notes', input: '' }, ofTable(mayMutate)],
+  ['Invoke', { tenantId: 1, name: 'secret', input: '' }, ofTenant(mayMutate)],
+  ['Schedule', { tenantId: 1, ...laterCall }, ofTenant(admin)],
+  ['Transaction', { tenantId: 1, commands: [{ type: 'Schedule', ...laterCall }] }, ofTenant(admin)],
   ['Publish', { tenantId: 1, topic: 'notes', message: 1 }, ofTable(write)],
   ['Publish', { tenantId: 1, topic: 'secret', message: 1 }, ofTenant(write)],
   ['Send', { tenantId: 1, inbox: 'notes', message: 1 }, ofTenant(write)],
@@ -121,6 +143,9 @@ const watch = (table, source) => ({
   credit: 1,
   body: encodeChangeFilter({ ...notes, table, ...source }),
 });
+const callBody = (name) => encodeQueryCall({ tenantId: 1, name, input: '' });
+const queryCall = (name) => ({ type: 'query', query: { ...question(1, notes).query, body: callBody(name) } });
+const liveCall = (name) => ({ ...watch(null), body: callBody(name) });
 const status = { type: 'status' };
 /** A message without an answer is followed by `status`, which shows that the connection survived it. */
 const messages = [
@@ -128,6 +153,12 @@ const messages = [
   ['request', [request(0, 0, new Uint8Array(0))], valid],
   ['request', [request(0, 0, encodeCommands([{ type: 'Compact' }]))], []],
   ['query', [question(1, notes)], ofTable(read)],
+  ['query', [queryCall('notes')], ofTable(everyRole)],
+  ['query', [queryCall('secret')], ofTenant(everyRole)],
+  ['query', [queryCall(null)], ofAnyTable(everyRole)],
+  ['watch', [liveCall('notes'), status], ofTable(everyRole)],
+  ['watch', [liveCall('secret'), status], ofTenant(everyRole)],
+  ['watch', [watch(null, { inbox: 'tenant call' }), status], ofTenant(read)],
   ['queries', [question(1, notes), question(2, notes), question(3, notes)], ofTable(read)],
   ['watch', [watch('notes'), status], ofTable(read)],
   ['watch', [watch(null), status], ofTenant(read)],
@@ -159,7 +190,7 @@ beforeAll(async () => {
   cluster = await SecureCluster.start(1, { tlsMode: 'allow' });
   cluster.scheme = 'ws';
   for (const [scope, limits] of Object.entries(scopes)) {
-    for (const role of read)
+    for (const role of everyRole)
       tokens[`${scope} ${role}`] = await cluster.token({ role, subject: `${scope} ${role}`, ...limits });
   }
   const clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now() - 5000);
@@ -244,6 +275,16 @@ const overHttp = (method, path) => async (token) =>
   ({ 401: 'Unauthenticated', 403: 'PermissionDenied' })[(await cluster.http(method, path, token)).status] ?? 'allowed';
 
 it.each(pages)('GET %s', (path, allowed) => expectAllowed(allowed, overHttp('GET', path)));
+
+it.each(['/events', '/overview', '/diagnostics'])('GET %s', (path) =>
+  expectAllowed(ofCluster(read), overHttp('GET', path)),
+);
+
+it('hides the details of a status from a token that may only call functions', async () => {
+  const raw = await cluster.hello(tokens['cluster call'], { more: [status] });
+  const { row } = await vi.waitUntil(() => raw.received.find(({ type }) => type === 'status'), { timeout: 20_000 });
+  expect(row).toMatchObject({ dataDir: '', pid: 0, stateHash: '', recentHashes: [], diskUsedBytes: 0 });
+});
 
 it.each(actions)('action %s, on the admin port and on the client port', async (route) => {
   await expectAllowed(ofCluster(admin), overHttp('POST', route));

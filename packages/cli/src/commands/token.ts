@@ -62,9 +62,11 @@ export function addToken(program: Command, context: Context): void {
     .summary('print a signed token')
     .description('Print a signed JWT. This needs no connection to the cluster.')
     .requiredOption('--key <file>', 'sign with this private key')
-    .addOption(new Option('--role <role>', 'grant this role').choices(roles).makeOptionMandatory())
+    .addOption(
+      new Option('--role <role>', 'grant this role; call allows only functions').choices(roles).makeOptionMandatory(),
+    )
     .option('--tenant <id>', 'limit it to this tenant (default: all)', parseTenant)
-    .option('--tables <a,b>', 'limit it to these tables and projections (default: all)', listOf('--tables'))
+    .option('--tables <a,b>', 'limit it to these tables, projections and functions (default: all)', listOf('--tables'))
     .option('--ttl <time>', 'set the lifetime, such as 90s, 15m or 30d', '1h')
     .option('--subject <name>', 'name its holder, for logs and revocation')
     .option('--audience <id>', 'limit it to the cluster with this id or authAudience')

@@ -179,7 +179,7 @@ export const roleRule = parsedText<RoleRule>((rule, refuse) => {
   if (value !== '' && role !== undefined) return { value, role };
   return refuse(
     `is not VALUE=ROLE (${quote(rule)})`,
-    'Write a value of the claim and read, write or admin, such as "editors=write".',
+    'Write a value of the claim and call, read, write or admin, such as "editors=write".',
   );
 });
 

@@ -163,6 +163,6 @@ export function watchDenial(grant: Grant, filter: unknown): string | null {
     : need(grant, "an inbox other than the token's subject", 'read', tenantId, all);
 }
 
-/** A notice reports a tenant's use of its quota. */
+/** A notice reports a tenant's use of its quota, which a token that may only call functions must not learn. */
 export const mayReceiveNotice = (grant: Grant, tenantId: number | undefined): boolean =>
-  grant.tenantId === 'all' || grant.tenantId === tenantId;
+  grant.role !== 'call' && (grant.tenantId === 'all' || grant.tenantId === tenantId);
