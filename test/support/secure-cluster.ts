@@ -21,6 +21,8 @@ export class SecureCluster {
   signingKey = generateSigningKey();
   /** The scheme of raw connections and admin requests. */
   scheme = 'wss';
+  /** Set it before a node starts. */
+  functions = undefined;
   nodes = [];
   clients = [];
   /** Every node's log lines. */
@@ -85,7 +87,11 @@ export class SecureCluster {
   async restart(replica, settings = {}) {
     await this.nodes[replica]?.stop();
     const journal = { write: (level, message, fields) => this.log.push({ ...fields, replica, level, line: message }) };
-    this.nodes[replica] = await startNode({ config: this.config(replica, settings), journal });
+    this.nodes[replica] = await startNode({
+      config: this.config(replica, settings),
+      journal,
+      functions: this.functions,
+    });
     await this.nodes[replica].opened;
   }
 

@@ -69,6 +69,11 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
         load: async () => (await import('./commands/query.ts')).addQuery,
       },
       {
+        name: 'call',
+        summary: 'call a mutation or a query function',
+        load: async () => (await import('./commands/call.ts')).addCall,
+      },
+      {
         name: 'watch',
         summary: 'print changes as they commit',
         load: async () => (await import('./commands/watch.ts')).addWatch,

@@ -1,4 +1,4 @@
-// `@kimberlite/client/embedded`: the SDK inside a node, where it serves the HTTP API. It is not public.
+// `@kimberlite/client/embedded`: the SDK inside a node, where it serves the HTTP API, and what the CLI shares with that. It is not public.
 import type { Duplex } from 'node:stream';
 import { assert, err, ok, type Result } from '@kimberlite/base';
 import type { CommandInput, Outcome } from '@kimberlite/kernel';
@@ -10,6 +10,8 @@ import { internals } from './calls/internals.ts';
 import { replyShare, rowShare } from './calls/reply-share.ts';
 import { retryableWithKey } from './calls/retryable.ts';
 import { TableDriver } from './driver/table-driver.ts';
+import { functionCalls, type FunctionOptions } from './functions/function-calls.ts';
+import { callWithJson, type JsonCallReport } from './functions/json-call.ts';
 import type { CallFailure } from './session/failure.ts';
 import { rejection } from './session/rejection.ts';
 import { nodePlatform } from './transport/node-platform.ts';
@@ -31,6 +33,19 @@ export function embeddedClient(token: string | undefined, openStream: () => Dupl
   const platform = { ...here, dial: safely(dial, here.defer) };
   const access = { platform, tokens: new TokenSource(token), requiresTls: false };
   return new Database(new TableDriver(access, [ownEndpoint], {}, () => {}), 'auto');
+}
+
+export type { JsonCallReport };
+
+/** Calls a function with an input that was parsed from JSON. */
+export function callFunction(
+  client: Database,
+  { tenantId, name, input }: { readonly tenantId: number; readonly name: string; readonly input: unknown },
+  options: FunctionOptions,
+): Promise<JsonCallReport> {
+  const driver = internals.get(client)?.driver;
+  assert(driver !== undefined, 'every client has internals');
+  return callWithJson(functionCalls(driver, tenantId), name, input, options);
 }
 
 export interface EncodedCommand {

@@ -32,10 +32,8 @@ function checkOptions(options: FunctionOptions): void {
     if (!optionNames.includes(name))
       throw invalid(`${name}: is not an option; valid options are ${optionNames.join(', ')}`);
   }
-  const { idempotencyKey: key, consistency } = options;
+  const { idempotencyKey: key } = options;
   if (key === undefined) return;
-  if (consistency !== undefined)
-    throw invalid('consistency: is for queries, and idempotencyKey for mutations; pass only one');
   if (typeof key !== 'string' || key === '' || !isWellFormed(key) || utf8Length(key) > idempotencyIdBytesMax)
     throw invalid(`idempotencyKey: must be well-formed text of 1 to ${idempotencyIdBytesMax} bytes`);
 }
@@ -66,8 +64,8 @@ export class FunctionCalls {
     if (options !== undefined) checkOptions(options);
     const given = options ?? {};
     const untilMs = performance.now() + (given.timeoutMs ?? this.driver.callTimeoutMs);
-    // Options of only one kind settle the matter, so a weak read does not wait for the primary to name the kinds.
-    let isQuery = given.consistency !== undefined || (given.idempotencyKey === undefined && this.kinds.get(name));
+    // Only a query can be a weak read, which must not wait for the primary to name the kinds.
+    let isQuery = (given.consistency ?? 'linearizable') !== 'linearizable' || this.kinds.get(name);
     const end = (result: CallResult): T => {
       if (result.type !== 'failure') return finish(result, isQuery === true);
       if (result.failure.code === 'FunctionNotFound' && name !== '_schedule') this.kinds.delete(name);
@@ -80,7 +78,7 @@ export class FunctionCalls {
       return repeat(again, result.failure, untilMs, given).then(end);
     };
     if (isQuery !== undefined) return this.send(name, input, isQuery, given).then(settle);
-    const packed = this.encoderOf(name)(input);
+    const packed = this.commandBody(name, input, given.idempotencyKey);
     const decision = this.learnKinds().then(() => {
       // A name that is still unknown is sent as a mutation, and the primary says what is wrong with it.
       isQuery = this.kinds.get(name) === true;
@@ -95,29 +93,27 @@ export class FunctionCalls {
   }
 
   private send(name: string, input: string, isQuery: boolean, options: FunctionOptions): Promise<CallResult> {
-    const { driver, tenantId } = this;
-    const { idempotencyKey: idempotencyId, consistency } = options;
-    const encode = this.encoderOf(name);
-    if (isQuery) return driver.query(this.queryBody(name, input), levelOf(consistency), options);
-    const packed =
-      idempotencyId === undefined ? encode(input) : pack({ type: 'Invoke', tenantId, name, input, idempotencyId });
-    return driver.command(packed, options);
+    if (!isQuery) return this.driver.command(this.commandBody(name, input, options.idempotencyKey), options);
+    this.check(name);
+    return this.driver.query(this.queryBody(name, input), levelOf(options.consistency), options);
   }
 
-  private encoderOf(name: string): (input: string) => Uint8Array {
-    let encoder = this.encoders.get(name);
-    if (encoder === undefined) {
-      if (!isNatural(this.tenantId) || this.tenantId === 0) {
-        throw new KimberliteError({
-          ...invalidOption('tenantId: must be a positive integer'),
-          code: 'InvalidTenantId',
-        });
-      }
-      if (!isName(name)) throw invalid('name: is not a valid name for a function');
-      encoder = invokeEncoder(name, this.tenantId);
-      if (this.encoders.size < encodersMax) this.encoders.set(name, encoder);
+  private commandBody(name: string, input: string, idempotencyId: string | undefined): Uint8Array {
+    const { tenantId } = this;
+    let encode = this.encoders.get(name);
+    if (encode === undefined) {
+      this.check(name);
+      encode = invokeEncoder(name, tenantId);
+      if (this.encoders.size < encodersMax) this.encoders.set(name, encode);
     }
-    return encoder;
+    return idempotencyId === undefined ? encode(input) : pack({ type: 'Invoke', tenantId, name, input, idempotencyId });
+  }
+
+  private check(name: string): void {
+    if (!isNatural(this.tenantId) || this.tenantId === 0) {
+      throw new KimberliteError({ ...invalidOption('tenantId: must be a positive integer'), code: 'InvalidTenantId' });
+    }
+    if (!isName(name)) throw invalid('name: is not a valid name for a function');
   }
 
   /** Never rejects: the calls that wait meet the same problem themselves. They also have the timeouts. */

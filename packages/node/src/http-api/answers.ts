@@ -29,6 +29,7 @@ const statuses: Readonly<Partial<Record<string, number>>> = {
   IndexNotFound: 404,
   ProjectionNotFound: 404,
   RowNotFound: 404,
+  FunctionNotFound: 404,
   TenantAlreadyExists: 409,
   TableAlreadyExists: 409,
   IndexAlreadyExists: 409,
@@ -37,7 +38,9 @@ const statuses: Readonly<Partial<Record<string, number>>> = {
   UniqueViolation: 409,
   PreconditionFailed: 409,
   DuplicateIdempotencyId: 409,
+  Conflict: 409,
   RequestTooLarge: 413,
+  FunctionFailed: 500,
   ProtocolError: 502,
   Timeout: 503,
   Overloaded: 503,
@@ -62,7 +65,13 @@ export function retryHeaders(error: ErrorReport): Answer['headers'] {
   return { 'retry-after': String(typeof retryAfterMs === 'number' ? Math.max(1, Math.ceil(retryAfterMs / 1000)) : 1) };
 }
 
-export function reportOf({ code, message, outcome, retryable, details }: Omit<CallFailure, 'position'>): ErrorReport {
+export function reportOf({
+  code,
+  message,
+  outcome,
+  retryable,
+  details,
+}: Omit<CallFailure, 'position' | 'code'> & { readonly code: string }): ErrorReport {
   // Only a stopping node closes a client that has calls, and another node can serve them.
   if (code === 'Closed')
     return { code: 'Unavailable', message: stoppingMessage, outcome, retryable: outcome !== 'unknown' };

@@ -15,7 +15,7 @@ export interface ClientKey {
   /** Whether the request came over TLS. It is then never forwarded without. */
   readonly isEncrypted: boolean;
   /** A client keeps its calls in order, so a slow query would delay other callers' writes. */
-  readonly purpose: 'exec' | 'query';
+  readonly purpose: 'exec' | 'query' | 'call';
 }
 
 export interface ClientPoolOptions {

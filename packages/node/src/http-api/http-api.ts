@@ -11,6 +11,7 @@ import { expire } from '../platform/expire.ts';
 import { type Authenticator, bearerToken } from '../security/authenticator.ts';
 import { isEncrypted } from '../security/node-tls.ts';
 import { type Answer, errorAnswer, lengthOf, refusal, stoppingMessage } from './answers.ts';
+import { call, callPath, type CallTarget, callTargetOf } from './call.ts';
 import { ClaimSupport } from './claim-support.ts';
 import { type ClientKey, ClientPool, type ClientPoolOptions, type Lease } from './client-pool.ts';
 import { exec } from './exec.ts';
@@ -32,6 +33,12 @@ export interface HttpApiOptions extends ClientPoolOptions {
 
 type Purpose = ClientKey['purpose'];
 
+/** What the URL asks for. */
+type Work = { readonly timeoutMs: number } & (
+  | { readonly purpose: 'exec' | 'query' }
+  | { readonly purpose: 'call'; readonly target: CallTarget }
+);
+
 /** One request, from its headers until its response has been sent or its connection has closed. */
 interface Exchange {
   readonly request: IncomingMessage;
@@ -49,7 +56,7 @@ const purposes = new Map<string, Purpose>([
 ]);
 
 const portAdvice =
-  'This is the client port: connect with the SDK or `kimberlite --endpoints ws://…`, or POST JSON to /v1/exec or /v1/query.\n';
+  'This is the client port: connect with the SDK or `kimberlite --endpoints ws://…`, or POST JSON to /v1/exec, /v1/query or /v1/call/NAME.\n';
 
 const preflight: Answer = {
   status: 204,
@@ -66,14 +73,28 @@ const statusHeaders: Readonly<Partial<Record<number, Readonly<Record<string, str
   405: { allow: 'OPTIONS, POST' },
 };
 
-function timeoutMsOf(search: string): Result<number, Answer> {
-  if (search === '') return ok(defaultTiming.callTimeoutMs);
-  const timeoutMs = Number(/^timeoutMs=(\d+)$/.exec(search)?.[1]);
+/** `rule` starts the error. */
+function timeoutMsOf(text: string | null, rule: string): Result<number, Answer> {
+  if (text === null) return ok(defaultTiming.callTimeoutMs);
+  const timeoutMs = /^\d+$/.test(text) ? Number(text) : 0;
   if (timeoutMs >= 1 && timeoutMs <= timeoutMsMax) return ok(timeoutMs);
-  return err(refusal(400, 'WrongUsage', `the only URL parameter is timeoutMs, an integer from 1 to ${timeoutMsMax}`));
+  return err(refusal(400, 'WrongUsage', `${rule} an integer from 1 to ${timeoutMsMax}`));
 }
 
-/** The client port's plain HTTP requests: `POST /v1/exec` and `POST /v1/query`. */
+function workOf(purpose: Purpose, path: string, search: string, caller: Caller | undefined): Result<Work, Answer> {
+  if (purpose !== 'call') {
+    const text = search === '' ? null : (/^timeoutMs=(.*)$/.exec(search)?.[1] ?? '');
+    const timeoutMs = timeoutMsOf(text, 'the only URL parameter is timeoutMs,');
+    return timeoutMs.ok ? ok({ purpose, timeoutMs: timeoutMs.value }) : timeoutMs;
+  }
+  const parameters = new URLSearchParams(search);
+  const target = callTargetOf(path, parameters, caller?.tenantId ?? 'all');
+  if (!target.ok) return target;
+  const timeoutMs = timeoutMsOf(parameters.get('timeoutMs'), 'timeoutMs must be');
+  return timeoutMs.ok ? ok({ purpose, target: target.value, timeoutMs: timeoutMs.value }) : timeoutMs;
+}
+
+/** The client port's plain HTTP requests: `POST /v1/exec`, `POST /v1/query` and `POST /v1/call/NAME`. */
 export class HttpApi {
   private readonly options: HttpApiOptions;
   private readonly pool: ClientPool;
@@ -155,35 +176,38 @@ export class HttpApi {
       response.setHeader('access-control-expose-headers', 'retry-after, www-authenticate');
     }
     const [path = '', search = ''] = url.split('?', 2);
-    const purpose = purposes.get(path);
-    if (purpose === undefined) return refuse(refusal(404, 'WrongUsage', 'unknown path; use /v1/exec or /v1/query'));
+    const purpose = path.startsWith(callPath) ? 'call' : purposes.get(path);
+    if (purpose === undefined)
+      return refuse(refusal(404, 'WrongUsage', 'unknown path; use /v1/exec, /v1/query or /v1/call/NAME'));
     if (request.method === 'OPTIONS') return this.send(exchange, preflight);
     if (request.method !== 'POST') return refuse(refusal(405, 'WrongUsage', `${path} takes only POST`));
     const token = bearerToken(headers);
-    const problem = (await this.loginProblem(token, socket)) ?? bodyProblem(request) ?? this.loadProblem();
+    const caller = await this.login(token, socket);
+    if (!caller.ok) return refuse(caller.error);
+    const problem = bodyProblem(request) ?? this.loadProblem();
     if (problem !== null) return refuse(problem);
-    const timeoutMs = timeoutMsOf(search);
-    if (!timeoutMs.ok) return refuse(timeoutMs.error);
+    const work = workOf(purpose, path, search, caller.value);
+    if (!work.ok) return refuse(work.error);
     this.options.budget.established(socket);
     const key = { token, purpose, isEncrypted: isEncrypted(socket) };
-    const done = this.run(exchange, key, timeoutMs.value).then((answer) => this.send(exchange, answer));
+    const done = this.run(exchange, key, work.value).then((answer) => this.send(exchange, answer));
     const finished = Promise.all([done, exchange.ended]).finally(() => this.running.delete(finished));
     this.running.add(finished);
     await finished;
   }
 
   /** Keeps callers without a valid token from taking any capacity. The serving replica checks the token again. */
-  private async loginProblem(token: string | undefined, socket: Socket): Promise<Answer | null> {
+  private async login(token: string | undefined, socket: Socket): Promise<Result<Caller | undefined, Answer>> {
     const login = await this.options.authenticator.login(token, socket.remoteAddress);
     if (!login.ok) {
       const { code, message } = login.error;
-      return code === 'unauthenticated'
-        ? refusal(401, 'Unauthenticated', message)
-        : refusal(503, 'Unavailable', message);
+      return err(
+        code === 'unauthenticated' ? refusal(401, 'Unauthenticated', message) : refusal(503, 'Unavailable', message),
+      );
     }
     const { credentials } = login.value;
     const isRevoked = credentials?.isVerified === true && this.options.isRevoked(credentials.caller);
-    return isRevoked ? refusal(401, 'Unauthenticated', revokedMessage) : null;
+    return isRevoked ? err(refusal(401, 'Unauthenticated', revokedMessage)) : ok(credentials?.caller);
   }
 
   private loadProblem(): Answer | null {
@@ -192,7 +216,7 @@ export class HttpApi {
     return refusal(503, 'Overloaded', `this node is running ${requestsMax} HTTP requests; try again shortly`);
   }
 
-  private async run(exchange: Exchange, key: ClientKey, timeoutMs: number): Promise<Answer> {
+  private async run(exchange: Exchange, key: ClientKey, work: Work): Promise<Answer> {
     let reserved = 0;
     const reserve = (bytes: number): boolean => {
       if (this.bodyBytes + bytes > bodyBytesTotalMax) return false;
@@ -206,26 +230,22 @@ export class HttpApi {
       if (this.isStopping) return refusal(503, 'Unavailable', stoppingMessage);
       const lease = await this.pool.lease(key);
       if (!lease.ok) return refusal(503, 'Overloaded', lease.error);
-      return await this.call(exchange, key.purpose, body.value, lease.value, timeoutMs).finally(lease.value.release);
+      return await this.perform(exchange, work, body.value, lease.value).finally(lease.value.release);
     } finally {
       this.bodyBytes -= reserved;
     }
   }
 
-  private async call(
-    exchange: Exchange,
-    purpose: Purpose,
-    body: Buffer,
-    lease: Lease,
-    timeoutMs: number,
-  ): Promise<Answer> {
+  private async perform(exchange: Exchange, work: Work, body: Buffer, lease: Lease): Promise<Answer> {
     const { request, signal, resize } = exchange;
     const { client, sender, queue } = lease;
     const budget = this.responses;
-    if (purpose === 'query') return query(body, { client, budget, resize, signal, timeoutMs });
+    const { timeoutMs } = work;
+    if (work.purpose === 'query') return query(body, { client, budget, resize, signal, timeoutMs });
+    const key = request.headers['idempotency-key']?.toString();
+    if (work.purpose === 'call') return call(body, work.target, key, { client, budget, resize, timeoutMs });
     const deadlineMs = performance.now() + timeoutMs;
     const supportsClaims = (): Promise<boolean | null> => this.claims.ask(client, deadlineMs, () => this.isStopping);
-    const key = request.headers['idempotency-key']?.toString();
     return exec(body, key, { sender, queue, budget, resize, deadlineMs, supportsClaims });
   }
 

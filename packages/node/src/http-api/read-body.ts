@@ -64,11 +64,25 @@ export function readBody(
   });
 }
 
-/** Parses UTF-8 JSON. With `acceptsLines`, JSON lines are read as an array, as `kimberlite exec` reads them. */
-export function parseBody(body: Buffer, acceptsLines: boolean): Result<unknown, Answer> {
+function textOf(body: Buffer): Result<string, Answer> {
   if (!isUtf8(body) || body.includes(0)) return malformed('the body is not UTF-8 text; convert it to UTF-8');
   // The decoder drops a byte order mark.
-  const text = new TextDecoder().decode(body);
+  return ok(new TextDecoder().decode(body));
+}
+
+/** Parses the input of a function. An empty body stands for none. */
+export function parseInput(body: Buffer): Result<unknown, Answer> {
+  const text = textOf(body);
+  if (!text.ok) return text;
+  const parsed = text.value.trim() === '' ? ok(undefined) : parseJson(text.value);
+  return parsed.ok ? parsed : malformed(parsed.error);
+}
+
+/** Parses UTF-8 JSON. With `acceptsLines`, JSON lines are read as an array, as `kimberlite exec` reads them. */
+export function parseBody(body: Buffer, acceptsLines: boolean): Result<unknown, Answer> {
+  const decoded = textOf(body);
+  if (!decoded.ok) return decoded;
+  const text = decoded.value;
   if (text.trim() === '') return malformed('the body is empty; send JSON');
   const parsed = acceptsLines ? parseJsonOrLines(text, commandsMax + 1) : parseJson(text);
   if (!parsed.ok) return malformed(parsed.error);

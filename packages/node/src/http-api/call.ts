@@ -1,0 +1,106 @@
+import { err, ok, type Result } from '@kimberlite/base';
+import type { Database, ReadOptions } from '@kimberlite/client';
+import { callFunction } from '@kimberlite/client/embedded';
+import { isName } from '@kimberlite/kernel';
+import {
+  type Answer,
+  errorAnswer,
+  jsonAnswer,
+  lengthOf,
+  refusal,
+  reportOf,
+  retryHeaders,
+  statusOf,
+} from './answers.ts';
+import { tooManyResponses } from './exec-response.ts';
+import { keyOf } from './idempotency-key.ts';
+import { smallResponseBytes } from './limits.ts';
+import { parseInput } from './read-body.ts';
+import type { ResponseBudget } from './response-budget.ts';
+
+// `POST /v1/call/NAME`, from the URL and the body to the answer.
+
+export const callPath = '/v1/call/';
+
+/** What the URL of a call selects. */
+export interface CallTarget {
+  readonly name: string;
+  readonly tenantId: number;
+  readonly consistency: ReadOptions['consistency'];
+}
+
+export interface CallOptions {
+  readonly client: Database;
+  readonly budget: ResponseBudget;
+  /** Sets the size with which the budget counts this response. */
+  readonly resize: (bytes: number) => void;
+  readonly timeoutMs: number;
+}
+
+const parameterNames = ['tenantId', 'consistency', 'atLeast', 'timeoutMs'];
+
+const wrongUsage = (message: string): Result<never, Answer> => err(refusal(400, 'WrongUsage', message));
+
+/** At most 15 digits, so that the number is exact. */
+const naturalOf = (text: string): number | null => (/^\d{1,15}$/.test(text) ? Number(text) : null);
+
+function consistencyOf(parameters: URLSearchParams): Result<CallTarget['consistency'], Answer> {
+  const [level, position] = [parameters.get('consistency') ?? undefined, parameters.get('atLeast')];
+  if (position === null) {
+    const isKnown = level === undefined || level === 'local' || level === 'linearizable';
+    return isKnown ? ok(level) : wrongUsage('consistency must be linearizable or local');
+  }
+  if (level !== undefined) return wrongUsage('the URL has both consistency and atLeast; use only one of them');
+  const atLeast = naturalOf(position);
+  return atLeast === null ? wrongUsage('atLeast must be a position (a non-negative integer)') : ok({ atLeast });
+}
+
+/** `ownTenant` is the token's, and `all` without a token. */
+export function callTargetOf(
+  path: string,
+  parameters: URLSearchParams,
+  ownTenant: number | 'all',
+): Result<CallTarget, Answer> {
+  const name = path.slice(callPath.length);
+  if (!isName(name))
+    return err(refusal(404, 'WrongUsage', `the path must end with a function's name, such as ${callPath}order`));
+  const given = [...parameters.keys()];
+  if (given.some((each, i) => !parameterNames.includes(each) || given.indexOf(each) < i)) {
+    return wrongUsage(`the URL parameters are ${parameterNames.join(', ')}, each at most once`);
+  }
+  const tenantId = naturalOf(parameters.get('tenantId') ?? String(ownTenant));
+  if (tenantId === null || tenantId === 0) {
+    return wrongUsage('select the tenant with a positive integer, such as ?tenantId=1, or use a token for one tenant');
+  }
+  const consistency = consistencyOf(parameters);
+  return consistency.ok ? ok({ name, tenantId, consistency: consistency.value }) : consistency;
+}
+
+/** A call goes on without its caller, as a command does. */
+export async function call(
+  body: Buffer,
+  target: CallTarget,
+  header: string | undefined,
+  options: CallOptions,
+): Promise<Answer> {
+  const { client, budget, resize, timeoutMs } = options;
+  const input = parseInput(body);
+  if (!input.ok) return input.error;
+  const key = header === undefined ? ok(undefined) : keyOf(header, []);
+  if (!key.ok) return key.error;
+  // The result of a mutation that has committed is never dropped, so the budget must be checked first.
+  if (!budget.allowsGrowth(smallResponseBytes)) return errorAnswer(tooManyResponses);
+  const { name, tenantId, consistency } = target;
+  const settings = { timeoutMs, idempotencyKey: key.value, ...(consistency && { consistency }) };
+  const report = await callFunction(client, { tenantId, name, input: input.value }, settings);
+  if (!report.ok) {
+    const { code, message, outcome, retryable, ...details } = report.error;
+    const error = reportOf({ code, message, outcome, retryable, details });
+    const headers = retryHeaders(error);
+    return { ...jsonAnswer(statusOf(error), { ...report, error }), ...(headers && { headers }) };
+  }
+  const answer = jsonAnswer(200, report);
+  if (report.isReplay === undefined && !budget.admits(lengthOf(answer))) return errorAnswer(tooManyResponses);
+  resize(lengthOf(answer));
+  return answer;
+}
