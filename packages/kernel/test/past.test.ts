@@ -110,7 +110,8 @@ describe('a query of the past', () => {
       const ids = Array.from({ length: 12 }, (_, id) => id);
       const kernel = started(index, ...ids.map((id) => put(id, id % 2 === 0 ? 'even' : 'odd')));
       const at = kernel.state.position;
-      for (let round = 0; round < 200; round++) kernel.run(...ids.map((id) => put(id, `${round}`.repeat(20))));
+      // Row -1 is newer than the snapshot, and below every cursor.
+      for (let round = 0; round < 200; round++) kernel.run(...[-1, ...ids].map((id) => put(id, `${round}`.repeat(20))));
       const found: unknown[] = [];
       let cursor: string | undefined;
       do {
