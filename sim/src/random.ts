@@ -39,3 +39,7 @@ export function shuffled<T>(random: RandomState, items: readonly T[]): T[] {
 /** An id of 128 bits. */
 export const randomHex128 = (random: RandomState): string =>
   Array.from({ length: 4 }, () => randomU32(random).toString(16).padStart(8, '0')).join('');
+
+/** A version 4 UUID. */
+export const randomUuid = (random: RandomState): string =>
+  randomHex128(random).replace(/(.{8})(.{4}).(.{3}).(.{3})/, '$1-$2-4$3-8$4-');

@@ -9,7 +9,8 @@ export type { Default, Fields, Found, Known, Only, Returned, RowInput, WhereInpu
 export { commandOptions, type Draft, finishCommand, moveOptions } from './calls/write-commands.ts';
 export type * from './calls/write-types.ts';
 export { bytesOfBase64, decodeValue, encodeValue } from './functions/values.ts';
-export { defineTable, type TableDefinition } from './schema/define-table.ts';
+export { checkDefinition, defineTable, type TableDefinition } from './schema/define-table.ts';
+export { wantedTables } from './schema/plan-migration.ts';
 export type * from './schema/query-types.ts';
 export type * from './schema/row-types.ts';
 export { schemaMapping } from './schema/schema-mapping.ts';

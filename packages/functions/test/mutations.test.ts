@@ -161,20 +161,15 @@ describe('a run that missed a write conflicts, and changes nothing', () => {
 
 test('a query does not see a call that was issued after it, and its handler builds no overlay', () => {
   const backlogs = [];
-  let captured;
-  const primary = shop(3, {
-    nowMs: () => 0,
-    run: (work) => {
-      if (captured)
-        backlogs.push(['orders', 'stock'].map((name) => captured.tables.get(namedKey(1, name)).rows.backlog.writes));
-      return (work(), 'done');
-    },
-  });
+  const primary = shop(3, timed());
   primary.send([call('order', {})], user('ann'));
   const before = primary.state;
   primary.state = primary.machine.branch(before);
   primary.send([call('order', {})], user('ann'));
-  captured = before;
+  primary.runner.sandbox.run = (work) => {
+    backlogs.push(['orders', 'stock'].map((name) => before.tables.get(namedKey(1, name)).rows.backlog.writes));
+    return (work(), 'done');
+  };
   expect(primary.ask('mine', {}, user('ann'), before)).toEqual([{ id: 1 }]);
   expect(backlogs).toEqual([[0, 0]]);
 });

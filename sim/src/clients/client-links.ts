@@ -17,7 +17,7 @@ export interface ClientEnd {
 /** The nodes' end of every connection. */
 export interface NodeEnd {
   /** Returns false to refuse the connection, because no process is listening. */
-  readonly opened: (node: number, connection: number) => boolean;
+  readonly opened: (node: number, connection: number, client: number) => boolean;
   readonly received: (node: number, connection: number, frame: Uint8Array) => void;
   readonly closed: (node: number, connection: number) => void;
 }
@@ -96,7 +96,7 @@ export class ClientLinks {
         this.scheduler.after(silenceUs, () => this.endAtClient(connection));
         return;
       }
-      if (!this.nodeEnd.opened(node, connection.id)) {
+      if (!this.nodeEnd.opened(node, connection.id, client)) {
         this.notifyObserver(connection, 'refused');
         this.scheduler.after(this.latencyUs(), () => this.endAtClient(connection));
         return;

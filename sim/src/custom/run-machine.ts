@@ -1,193 +1,38 @@
-import { type Hasher, randomPick } from '@kimberlite/base';
+import type { CommandInput } from '@kimberlite/kernel';
 import type { NamedCommand } from '@kimberlite/machine';
-import { createCustomStateMachine, describeThrown, type Program } from '@kimberlite/machine/runtime';
-import type { FailureKind } from '../checkers/checker.ts';
-import { Cluster, type SimulatedStateMachine } from '../environment/cluster.ts';
-import { formatAll } from '../environment/format-machines.ts';
-import { Scheduler } from '../environment/scheduler.ts';
-import { drawFaults } from '../nemesis/draw.ts';
-import { type FaultKind, faultKinds } from '../nemesis/kinds.ts';
-import { Nemesis } from '../nemesis/nemesis.ts';
-import { planRun, type RunPlan } from '../plan.ts';
-import { type Invariants, MachineChecks, type MachineFailureKind } from './machine-checks.ts';
-import { MachineWorkload } from './machine-workload.ts';
+import { createCustomStateMachine, type Program } from '@kimberlite/machine/runtime';
+import type { SimulatedStateMachine } from '../environment/cluster.ts';
+import { type Invariants, MachineChecks } from './machine-checks.ts';
+import { type ApplicationRunOptions, type ApplicationRunResult, runApplication } from './run-application.ts';
 
-/** These need the table kernel's state or commands, or change the members or their releases. */
-const tablesOnly: readonly FaultKind[] = [
-  'flip-state',
-  'rude-client',
-  'flood',
-  'session-flood',
-  'upgrade',
-  'change-members',
-  'lose-machine',
-];
-
-/** The faults that a run of a custom machine can inject. */
-export const machineFaultKinds: readonly FaultKind[] = faultKinds.filter((kind) => !tablesOnly.includes(kind));
-
-export interface MachineRunOptions {
+export interface MachineRunOptions extends ApplicationRunOptions {
   readonly program: Program;
   /** Returns the next generated command. The sequence must depend only on the seed. */
   readonly nextCommand: () => NamedCommand;
   readonly invariants: Invariants;
-  /** @default 3 or 5, chosen by the seed */
-  readonly nodes?: number | undefined;
-  /** @default crashes, and others chosen by the seed */
-  readonly faults?: readonly FaultKind[] | undefined;
-  readonly hasher: Hasher;
-}
-
-export interface MachineFailure {
-  readonly kind: MachineFailureKind | FailureKind;
-  readonly message: string;
-  /** The last requests before the failure. */
-  readonly recent: readonly string[];
-}
-
-export interface MachineRunResult {
-  readonly seed: number;
-  readonly failure: MachineFailure | null;
-  /** Commands for which a client received what `apply` returned. */
-  readonly acknowledged: number;
-  /** The kinds of fault that occurred. */
-  readonly faults: readonly FaultKind[];
-  readonly traceHash: string;
-}
-
-/** Virtual seconds for a healthy cluster to answer its first command. */
-const startSecondsMax = 10;
-/** Commands that must be acknowledged after the faults have stopped. */
-const recoveredCallsMin = 10;
-
-function planOf(seed: number, { nodes: wantedNodes, faults: wantedFaults }: MachineRunOptions): RunPlan {
-  const random = new Scheduler(seed).random('plan');
-  const nodes = wantedNodes ?? randomPick(random, [3, 3, 5]);
-  const drawn = drawFaults(random, nodes).filter((kind) => machineFaultKinds.includes(kind));
-  const faults = wantedFaults ?? [...new Set<FaultKind>(['crash', ...drawn])];
-  // Frequent checkpoints make restarts decode the state.
-  const checkpointInterval = randomPick(random, [16, 24, 48]);
-  return planRun(random, { nodes, faults, plan: { broken: [], exceeds: false, checkpointInterval } });
-}
-
-class MachineRun {
-  private failure: MachineFailure | null = null;
-  private readonly plan: RunPlan;
-  private readonly checks: MachineChecks;
-  private readonly cluster: Cluster;
-  private readonly workload: MachineWorkload;
-  private readonly nemesis: Nemesis;
-
-  constructor(seed: number, options: MachineRunOptions) {
-    const plan = planOf(seed, options);
-    this.plan = plan;
-    this.checks = new MachineChecks(options.invariants, (kind, message) => this.fail(kind, message));
-    this.cluster = new Cluster({
-      seed,
-      nodes: plan.nodes,
-      checkpointInterval: plan.checkpointInterval,
-      scrubSeconds: 2,
-      hasher: options.hasher,
-      options: {},
-      createCheckers: () => [],
-      // Only the table kernel's checkers and the faults in `tablesOnly` look into the state.
-      createStateMachine: () =>
-        this.checks.watch(createCustomStateMachine(options.program)) as unknown as SimulatedStateMachine,
-    });
-    this.workload = new MachineWorkload(this.cluster, options.nextCommand);
-    this.nemesis = new Nemesis({ cluster: this.cluster, workload: this.workload, plan, script: undefined });
-  }
-
-  fail(kind: MachineFailure['kind'], message: string): void {
-    if (this.cluster.failure !== null) return;
-    this.failure = { kind, message, recent: [...this.checks.recent] };
-    this.cluster.fail('replica', kind);
-  }
-
-  execute(): void {
-    const { cluster, workload, nemesis, plan } = this;
-    const { history } = workload;
-    formatAll(cluster, () => cluster.machines.forEach((_, index) => cluster.boot(index)));
-    workload.start();
-    if (!this.within(startSecondsMax, () => history.acknowledged > 0)) {
-      return this.fail(
-        'hollow',
-        `no generated command reached apply: ${workload.lastRejection ?? 'none was answered'}`,
-      );
-    }
-    nemesis.start();
-    this.within(plan.seconds, () => false);
-    if (cluster.failure !== null) return;
-    nemesis.calm();
-    nemesis.stop();
-    const before = history.acknowledged;
-    if (!this.expect('no commands succeed after the faults', () => history.acknowledged >= before + recoveredCallsMin))
-      return;
-    workload.isRunning = false;
-    if (!this.expect('calls never complete', () => workload.isIdle)) return;
-    // Every replica restarts, and so rebuilds its state from a checkpoint and the log.
-    cluster.machines.forEach((_, index) => cluster.crash(index));
-    nemesis.restoreAll();
-    this.expect('the replicas do not converge on the acknowledged commands', () => this.hasConverged());
-  }
-
-  result(seed: number): MachineRunResult {
-    const { cluster, workload, nemesis } = this;
-    const other = cluster.failure && {
-      kind: cluster.failure.kind,
-      message: cluster.failure.message,
-      recent: this.checks.recent,
-    };
-    const { acknowledged } = workload.history;
-    return {
-      seed,
-      failure: this.failure ?? other,
-      acknowledged,
-      faults: [...nemesis.fired.keys()],
-      traceHash: cluster.trace.hash(),
-    };
-  }
-
-  private hasConverged(): boolean {
-    const { states, nodes, primary } = this.cluster;
-    if (primary === null || states.length < nodes) return false;
-    const { machine, state, applied } = primary;
-    if (machine.position(state) < this.workload.history.lastPosition) return false;
-    return states.every(
-      (other) => other.applied === applied && machine.stateHash(other.state) === machine.stateHash(state),
-    );
-  }
-
-  /** A cluster whose disks have lost more than the protocol tolerates may stop. */
-  private expect(problem: string, isReached: () => boolean): boolean {
-    const reached = this.within(this.plan.patienceSeconds, isReached);
-    if (!reached && !this.nemesis.budget.exceeded) this.fail('liveness', problem);
-    return reached;
-  }
-
-  /** Runs until the condition holds, the run fails or the virtual time is up. Returns whether it holds. */
-  private within(seconds: number, isReached: () => boolean): boolean {
-    const { cluster, nemesis } = this;
-    const { scheduler } = cluster;
-    const untilUs = scheduler.nowUs + seconds * 1_000_000;
-    while (cluster.failure === null) {
-      if (isReached()) return true;
-      if (scheduler.step(Math.min(untilUs, nemesis.nextAtUs))) continue;
-      if (nemesis.nextAtUs > untilUs) break;
-      scheduler.runUntil(nemesis.nextAtUs);
-      nemesis.act();
-    }
-    return false;
-  }
 }
 
 /** Runs an application's machine on a simulated cluster under faults. The same seed and options give the same run. */
-export function runMachineSeed(seed: number, options: MachineRunOptions): MachineRunResult {
-  const run = new MachineRun(seed, options);
-  try {
-    run.execute();
-  } catch (error) {
-    run.fail('fatal', describeThrown(error, 'stack'));
-  }
-  return run.result(seed);
+export function runMachineSeed(seed: number, options: MachineRunOptions): ApplicationRunResult {
+  return runApplication(seed, options, ({ fail }) => {
+    const checks = new MachineChecks(options.invariants, fail);
+    let lastRejection = 'none was answered';
+    return {
+      clients: 4,
+      recent: checks.recent,
+      // Only the table kernel's checkers and the faults that are left out look into the state.
+      createStateMachine: () =>
+        checks.watch(createCustomStateMachine(options.program)) as unknown as SimulatedStateMachine,
+      makeCall: (client, index, done) => {
+        const { type: name, ...fields } = options.nextCommand();
+        const call = { type: 'Call', name, input: JSON.stringify(fields), caller: `client-${index}` };
+        // The session encodes a command without inspecting it.
+        client.submit(call as unknown as CommandInput, (end) => {
+          if (end.type === 'outcome' && !end.outcome.ok) lastRejection = end.outcome.error.message;
+          done(end.type === 'outcome' && end.outcome.ok ? end.outcome.position : null);
+        });
+      },
+      whyHollow: () => `no generated command reached apply: ${lastRejection}`,
+    };
+  });
 }

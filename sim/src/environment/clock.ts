@@ -45,6 +45,11 @@ export class SimClock {
     this.error = error;
   }
 
+  /** Advances the time of day, but not the monotonic clock. */
+  leap(us: number): void {
+    this.realtimeBase += us;
+  }
+
   read(): ClockReading {
     const passed = this.passedUs();
     return {

@@ -9,7 +9,7 @@ import {
   replicasMax,
   sha256Hasher,
 } from '@kimberlite/base';
-import { Host, scrubSecondsDefault } from '@kimberlite/host';
+import { type Credentials, Host, scrubSecondsDefault } from '@kimberlite/host';
 import type { KernelState } from '@kimberlite/kernel';
 import type { LogMark } from '@kimberlite/log';
 import {
@@ -66,6 +66,8 @@ export interface ClusterSetup {
   readonly hasher?: Hasher;
   /** Called for each boot. @default the table kernel */
   readonly createStateMachine?: (() => SimulatedStateMachine) | undefined;
+  /** The token that a client presents. Without one, it is unrestricted. */
+  readonly credentialsOf?: ((client: number) => Credentials | undefined) | undefined;
   readonly createCheckers: (world: World, fail: Fail) => readonly Checker[];
 }
 
@@ -327,10 +329,14 @@ export class Cluster {
 
   private nodeEnd(): ConstructorParameters<typeof ClientLinks>[0]['nodeEnd'] {
     return {
-      opened: (node, connection) => {
+      opened: (node, connection, client) => {
         const machine = this.machines[node];
         if (machine === undefined || machine.power === 'off') return false;
-        machine.input(() => machine.host?.clientOpened(connection));
+        const credentials = this.setup.credentialsOf?.(client);
+        machine.input(() => {
+          machine.host?.clientOpened(connection);
+          if (credentials !== undefined) machine.host?.access.authenticated(connection, credentials);
+        });
         return true;
       },
       received: (node, connection, frame) => {

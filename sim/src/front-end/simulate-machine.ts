@@ -1,9 +1,8 @@
-import { randomInt } from 'node:crypto';
-import { setImmediate as nextIteration } from 'node:timers/promises';
 import { isRecord } from '@kimberlite/kernel';
 import type { NamedCommand } from '@kimberlite/machine';
-import { fail, type Reporter, UsageFailure } from '@kimberlite/tooling';
-import { type FaultKind, type Invariants, machineFaultKinds, type MachineRunResult, runMachineSeed } from '../index.ts';
+import { fail, type Reporter } from '@kimberlite/tooling';
+import { type ApplicationRunResult, type Invariants, runMachineSeed } from '../index.ts';
+import { type ApplicationCampaign, type ApplicationReport, runApplicationCampaign } from './application-campaign.ts';
 import { platformHasher } from './platform-hasher.ts';
 
 /** A loaded state machine, with all exports of its module. */
@@ -11,35 +10,12 @@ type MachineModule = Parameters<typeof runMachineSeed>[1]['program'] & {
   readonly exports: Readonly<Record<string, unknown>>;
 };
 
-export interface MachineReport {
-  readonly ok: boolean;
-  /** The first seed. */
-  readonly seed: number;
-  readonly runs: number;
-  readonly commands: number;
-  readonly faults: readonly FaultKind[];
-  /** Of the last run. */
-  readonly traceHash: string;
-  readonly failure:
-    | (NonNullable<MachineRunResult['failure']> & { readonly seed: number; readonly replay: string })
-    | null;
-}
-
-export interface MachineCampaign {
-  readonly seed?: number;
-  readonly runs?: number;
-  readonly minutes?: number;
-  readonly nodes?: number;
-  readonly faults?: readonly FaultKind[];
-}
-
 interface Simulation {
   /** Returns a source of the commands of one seed. */
   readonly commandsOf: (seed: number) => () => NamedCommand;
   readonly invariants: Invariants;
 }
 
-const runsDefault = 20;
 /** Commands generated at a time. */
 const sampleSize = 256;
 
@@ -80,56 +56,19 @@ async function simulationOf({ exports: { simulation } }: MachineModule): Promise
   return { commandsOf, invariants: invariants as Invariants };
 }
 
-function replayCommand(path: string, seed: number, { nodes, faults }: MachineCampaign): string {
-  const module = /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
-  const pinned = `${nodes === undefined ? '' : ` --nodes ${nodes}`}${faults === undefined ? '' : ` --faults ${faults.join()}`}`;
-  return `kimberlite sim --machine ${module} --seed ${seed}${pinned}`;
-}
-
 /** Runs seeds of the state machine at `path` until the first failure. */
-export async function simulateMachine(
+export function simulateMachine(
   path: string,
   load: (path: string) => Promise<MachineModule>,
-  flags: MachineCampaign,
+  flags: ApplicationCampaign,
   reporter: Reporter,
   signal: AbortSignal,
-): Promise<MachineReport> {
-  const { nodes, faults, minutes } = flags;
-  const unsupported = faults?.find((kind) => !machineFaultKinds.includes(kind));
-  if (unsupported !== undefined) throw new UsageFailure(`The fault "${unsupported}" cannot be used with --machine.`);
-  const program = await load(path);
-  const { commandsOf, invariants } = await simulationOf(program);
-  const first = flags.seed ?? randomInt(2 ** 31);
-  const runsMax =
-    flags.runs ?? (minutes !== undefined ? Number.POSITIVE_INFINITY : flags.seed === undefined ? runsDefault : 1);
-  const untilMs = performance.now() + (minutes ?? Number.POSITIVE_INFINITY) * 60_000;
-  const injected = new Set<FaultKind>();
-  let [runs, commands] = [0, 0];
-  let last: MachineRunResult;
-  do {
-    const seed = first + runs++;
-    last = runMachineSeed(seed, {
-      program,
-      nextCommand: commandsOf(seed),
-      invariants,
-      nodes,
-      faults,
-      hasher: platformHasher,
-    });
-    commands += last.acknowledged;
-    for (const kind of last.faults) injected.add(kind);
-    reporter.progress(() => `${runs} runs, ${commands} commands`);
-    await nextIteration();
-  } while (last.failure === null && runs < runsMax && performance.now() < untilMs && !signal.aborted);
-  reporter.endProgress();
-  const failure = last.failure && { seed: last.seed, ...last.failure, replay: replayCommand(path, last.seed, flags) };
-  return {
-    ok: failure === null,
-    seed: first,
-    runs,
-    commands,
-    faults: [...injected].sort(),
-    traceHash: last.traceHash,
-    failure,
+): Promise<ApplicationReport> {
+  const prepare = async (): Promise<(seed: number) => ApplicationRunResult> => {
+    const program = await load(path);
+    const { commandsOf, invariants } = await simulationOf(program);
+    const shared = { program, invariants, nodes: flags.nodes, faults: flags.faults, hasher: platformHasher };
+    return (seed) => runMachineSeed(seed, { nextCommand: commandsOf(seed), ...shared });
   };
+  return runApplicationCampaign({ flag: '--machine', path }, prepare, flags, reporter, signal);
 }

@@ -1,18 +1,20 @@
 import { type CampaignOptions, type FaultKind, faultKinds, type SimulationReport } from '@kimberlite/sim';
 import {
+  type ApplicationReport,
   executeSeed,
-  type MachineReport,
+  type FunctionsReport,
   replayFailure,
   reportFirstFailure,
   runCampaign,
   shrinkSecondsDefault,
+  simulateFunctions,
   simulateMachine,
   summaryLines,
 } from '@kimberlite/sim/front-end';
 import { UsageFailure } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
 import { type Context, type ExitCode, examples, printJson, wholeNumber, withJson } from '../context.ts';
-import { requireModule } from '../machine-option.ts';
+import { requireFunctions, requireModule } from '../machine-option.ts';
 import { line, type Terminal } from '../terminal.ts';
 import { terminalReporter } from '../terminal-reporter.ts';
 import { addExplore } from './explore.ts';
@@ -28,6 +30,7 @@ interface Flags {
   readonly jobs?: number;
   readonly json?: boolean;
   readonly machine?: string;
+  readonly functions?: string;
   readonly replay?: string;
   readonly out?: string;
   readonly shrink: number;
@@ -84,6 +87,12 @@ export function addSim(program: Command, context: Context): void {
         'simulate this state machine until a run fails (default: 20 runs, or 1 with --seed)',
       ).conflicts(['watchers', 'jobs', 'replay', 'out']),
     )
+    .addOption(
+      new Option(
+        '--functions <module>',
+        "check this module's invariants until a run fails (default: 20 runs, or 1 with --seed)",
+      ).conflicts(['machine', 'watchers', 'jobs', 'replay', 'out']),
+    )
     .option('--replay <file>', 'replay the schedule file of a failed run')
     .option(
       '--out <dir>',
@@ -100,6 +109,7 @@ export function addSim(program: Command, context: Context): void {
       'kimberlite sim --runs 100 --nodes 5 --faults crash,partition',
     ],
     ['replay a shrunk run and write its report', 'kimberlite sim --replay seed-4711-stale-read.json --out .'],
+    ['check the invariants of your functions', 'kimberlite sim --functions ./app.ts'],
     ['test your own state machine', 'kimberlite sim --machine ./auction.js'],
     ['run for eight hours', 'kimberlite sim --minutes 480 --json'],
   ]);
@@ -129,7 +139,19 @@ async function act(context: Context, flags: Flags): Promise<ExitCode> {
       signal,
     );
     if (flags.json === true) printJson(context, report);
-    else printMachineReport(terminal, report);
+    else printApplicationReport(terminal, report);
+    return report.ok ? 0 : 1;
+  }
+  if (flags.functions !== undefined) {
+    const report = await simulateFunctions(
+      flags.functions,
+      (path) => requireFunctions(context, path),
+      flags,
+      reporter,
+      signal,
+    );
+    if (flags.json === true) printJson(context, report);
+    else printFunctionsReport(terminal, report);
     return report.ok ? 0 : 1;
   }
   const campaign: CampaignOptions = {
@@ -144,7 +166,20 @@ async function act(context: Context, flags: Flags): Promise<ExitCode> {
   return isClean(report) ? 0 : 1;
 }
 
-function printMachineReport({ out, colors }: Terminal, { seed, runs, commands, faults, failure }: MachineReport): void {
+function printFunctionsReport(terminal: Terminal, report: FunctionsReport): void {
+  printApplicationReport(terminal, report);
+  if (!report.ok) return;
+  for (const [name, { succeeded, rejected, lastError }] of Object.entries(report.functions)) {
+    const text = `  ${name}: ${succeeded} succeeded, ${rejected} rejected`;
+    const reason = lastError === undefined ? '' : ` (${lastError})`;
+    line(terminal.out, succeeded > 0 ? text : terminal.colors.yellow(`${text}, so it is untested${reason}`));
+  }
+}
+
+function printApplicationReport(
+  { out, colors }: Terminal,
+  { seed, runs, commands, faults, failure }: ApplicationReport,
+): void {
   if (failure === null) {
     const counts = `${commands} commands, ${faults.length} kinds of fault`;
     return line(out, `${colors.green('✓')} ${runs} runs passed (seeds ${seed} to ${seed + runs - 1}), ${counts}`);

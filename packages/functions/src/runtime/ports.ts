@@ -18,5 +18,11 @@ export interface FunctionRun {
   readonly outcome: 'ok' | 'rejected' | 'refused' | 'failed';
   readonly tookMs: number;
   /** Set if it failed. `site` is the frame of the application's code that threw, or else the function's definition. */
-  readonly error?: { readonly message: string; readonly site: string; readonly stack?: string | undefined };
+  readonly error?: {
+    readonly message: string;
+    readonly site: string;
+    readonly stack?: string | undefined;
+    /** Set if the kernel rejected a write. The caller then receives that rejection. */
+    readonly rejectedWrite?: true;
+  };
 }

@@ -217,7 +217,11 @@ export class FunctionRunner {
     const described = describeError(error, site);
     if (call.name === '_schedule' && rejected?.isWrite !== true)
       return { result: described.message, failure: 'InvalidCommand' };
-    const ending = this.failed(call, described, tookMs);
+    const ending = this.failed(
+      call,
+      rejected?.isWrite === true ? { rejectedWrite: true, ...described } : described,
+      tookMs,
+    );
     // The log repeats the write, and so gives the caller its rejection.
     return rejected?.isWrite === true ? { result: '', failure: 'Conflict' } : ending;
   }

@@ -1,33 +1,31 @@
 import { randomInt, type RandomState } from '@kimberlite/base';
-import type { CommandInput } from '@kimberlite/kernel';
-import type { NamedCommand } from '@kimberlite/machine';
 import { SdkClient } from '../clients/sdk-client.ts';
 import type { Cluster } from '../environment/cluster.ts';
 
-const clientCount = 4;
 /** The longest pause between a client's calls. */
 const thinkUsMax = 80_000;
 const giveUpUs = 3_000_000;
 
-/** Clients that send generated commands through the SDK's session. Each sends one at a time, so a request holds one command. */
-export class MachineWorkload {
+/** Makes one call. `done` takes its position if the application's code ran for it, and null otherwise. */
+export type MakeCall = (client: SdkClient, index: number, done: (position: number | null) => void) => void;
+
+/** Clients that make an application's calls through the SDK's session. Each makes one at a time, so a request holds one command. */
+export class Callers {
   readonly history = { acknowledged: 0, lastPosition: 0 };
   isRunning = true;
-  /** Explains a run in which no command reached `apply`. */
-  lastRejection: string | null = null;
   private readonly cluster: Cluster;
-  private readonly nextCommand: () => NamedCommand;
+  private readonly makeCall: MakeCall;
   private readonly random: RandomState;
   private readonly clients: readonly SdkClient[];
   private readonly down = new Set<number>();
 
-  constructor(cluster: Cluster, nextCommand: () => NamedCommand) {
+  constructor(cluster: Cluster, count: number, makeCall: MakeCall) {
     const { scheduler, links, codec, hasher, nodes } = cluster;
     this.cluster = cluster;
-    this.nextCommand = nextCommand;
+    this.makeCall = makeCall;
     this.random = scheduler.random('machine workload');
     const shared = { scheduler, links, codec, hasher, nodes, giveUpUs };
-    this.clients = Array.from({ length: clientCount }, (_, index) => new SdkClient({ index, ...shared }));
+    this.clients = Array.from({ length: count }, (_, index) => new SdkClient({ index, ...shared }));
   }
 
   start(): void {
@@ -42,7 +40,7 @@ export class MachineWorkload {
   }
 
   hasClient(index: number): boolean {
-    return index < clientCount;
+    return index < this.clients.length;
   }
 
   crashClient(index: number, forUs: number): void {
@@ -59,22 +57,14 @@ export class MachineWorkload {
   private think(client: SdkClient, index: number): void {
     this.cluster.scheduler.after(randomInt(this.random, 1, thinkUsMax), () => {
       if (!this.isRunning) return;
-      if (this.down.has(index)) this.think(client, index);
-      else this.call(client, index);
-    });
-  }
-
-  private call(client: SdkClient, index: number): void {
-    const { type: name, ...fields } = this.nextCommand();
-    const call = { type: 'Call', name, input: JSON.stringify(fields), caller: `client-${index}` };
-    // The session encodes a command without inspecting it.
-    client.submit(call as unknown as CommandInput, (end) => {
-      if (end.type === 'outcome' && end.outcome.ok) {
-        this.history.acknowledged += 1;
-        this.history.lastPosition = Math.max(this.history.lastPosition, end.outcome.position);
-      }
-      if (end.type === 'outcome' && !end.outcome.ok) this.lastRejection = end.outcome.error.message;
-      this.think(client, index);
+      if (this.down.has(index)) return this.think(client, index);
+      this.makeCall(client, index, (position) => {
+        if (position !== null) {
+          this.history.acknowledged += 1;
+          this.history.lastPosition = Math.max(this.history.lastPosition, position);
+        }
+        this.think(client, index);
+      });
     });
   }
 }
