@@ -2,7 +2,7 @@ import type { Known, TableDefinition, Timing } from '@kimberlite/client/internal
 import type { Row } from '@kimberlite/kernel';
 import type { MutationTable, QueryTable, UntypedMutationTable, UntypedQueryTable } from './table-types.ts';
 
-/** Who called a function. */
+/** Who called a function. It has the members of a machine's caller, and more. */
 export interface FunctionCaller {
   /** The subject of the token. It is `'anonymous'` if there is no subject, and `'timer'` for a timer. */
   readonly id: string;

@@ -71,9 +71,9 @@ test('a machine serves its client and others, and stops with it', async () => {
 
 test('queries and commands see the same caller, whose role is enforced', async () => {
   const client = await start(counter);
-  const ada = await client.connectAs({ subject: 'ada', role: 'write' });
+  const ada = await client.connectAs({ subject: 'adà', role: 'write' });
   const nameless = await client.connectAs({ role: 'write' });
-  expect(ada.id).toBe('ada');
+  expect(ada.id).toBe('adà');
   for (const each of [client, ada, nameless]) {
     expect((await each.query('me')).value).toBe(each.id);
     expect(await each.call('who', {})).toMatchObject({ result: each.id });

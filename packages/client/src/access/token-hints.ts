@@ -1,3 +1,5 @@
+import { decodeUtf8 } from '@kimberlite/base';
+
 /** Unverified claims. They only decide when to refresh, and whether the session can continue. */
 export interface TokenHints {
   /** Equal for tokens that a node treats as one identity. */
@@ -7,10 +9,25 @@ export interface TokenHints {
   readonly expiresAtMs: number;
 }
 
+/** A token's unverified claims. Throws if it is not a JWT. */
+function claimsOf(token: string) {
+  const payload = atob((token.split('.')[1] ?? '').replaceAll('-', '+').replaceAll('_', '/'));
+  return JSON.parse(decodeUtf8(Uint8Array.from(payload, (byte) => byte.charCodeAt(0))) ?? '');
+}
+
+/** The token's unverified `sub` claim, or null. */
+export function subjectOf(token = ''): string | null {
+  try {
+    const { sub } = claimsOf(token);
+    return typeof sub === 'string' ? sub : null;
+  } catch {
+    return null;
+  }
+}
+
 export function readHints(token: string): TokenHints {
   try {
-    const payload = (token.split('.')[1] ?? '').replaceAll('-', '+').replaceAll('_', '/');
-    const { iss, sub, iat, exp, kimberlite } = JSON.parse(atob(payload));
+    const { iss, sub, iat, exp, kimberlite } = claimsOf(token);
     // Without the claim, the nodes map the grant from other claims, and the identity is the issuer and subject.
     const grant = (typeof kimberlite === 'string' ? JSON.parse(kimberlite) : kimberlite) ?? {};
     const identity = JSON.stringify([iss, String(grant.tenantId), sub ?? [grant.role, grant.tables?.toSorted()]]);

@@ -2,6 +2,7 @@ import { backoffMs, isNatural, isWellFormed, utf8Length } from '@kimberlite/base
 import { idempotencyIdBytesMax, isName } from '@kimberlite/kernel';
 import { encodeQueryCall, invokeEncoder, pack } from '@kimberlite/wire/client';
 import type { ReadOptions, WriteOptions } from '../calls/call-types.ts';
+import { answerText, cachedEncoders } from '../calls/named-calls.ts';
 import { levelOf } from '../calls/read-results.ts';
 import { retryableWithKey } from '../calls/retryable.ts';
 import { type CallOptions, invalidOption } from '../driver/call-options.ts';
@@ -16,9 +17,7 @@ export type FunctionOptions = ReadOptions & WriteOptions;
 export type Finish<T> = (result: CallResult, isQuery: boolean) => T;
 
 const optionNames = ['idempotencyKey', 'consistency', 'timeoutMs', 'signal'];
-/** Names whose encoders a client keeps. The bound matters only if names come from untrusted input. */
-const encodersMax = 256;
-/** The same for tenants, of which a cluster has at most this many. */
+/** Tenants whose calls a client keeps. A cluster has at most this many. */
 const tenantsMax = 10_000;
 /** The longest pause before a call is sent again. The first repetition does not wait. */
 const pauseMsMax = 100;
@@ -49,7 +48,10 @@ export class FunctionCalls {
   /** Whether each known function is a query. */
   private readonly kinds = new Map<string, boolean>([['_schedule', false]]);
   private learning: Promise<void> | null = null;
-  private readonly encoders = new Map<string, (input: string) => Uint8Array>();
+  private readonly encoderOf = cachedEncoders((name) => {
+    this.check(name);
+    return invokeEncoder(name, this.tenantId);
+  });
 
   constructor(driver: Driver, tenantId: number) {
     this.driver = driver;
@@ -100,12 +102,7 @@ export class FunctionCalls {
 
   private commandBody(name: string, input: string, idempotencyId: string | undefined): Uint8Array {
     const { tenantId } = this;
-    let encode = this.encoders.get(name);
-    if (encode === undefined) {
-      this.check(name);
-      encode = invokeEncoder(name, tenantId);
-      if (this.encoders.size < encodersMax) this.encoders.set(name, encode);
-    }
+    const encode = this.encoderOf(name);
     return idempotencyId === undefined ? encode(input) : pack({ type: 'Invoke', tenantId, name, input, idempotencyId });
   }
 
@@ -122,7 +119,7 @@ export class FunctionCalls {
       .query(this.queryBody(null, ''), levelOf(), { timeoutMs: Number.POSITIVE_INFINITY })
       .then((result) => {
         if (result.type !== 'answer') return;
-        const kinds = Object.entries(JSON.parse(String(result.answer.rows[0]?.['json'])));
+        const kinds = Object.entries(JSON.parse(answerText(result.answer) ?? '{}'));
         for (const [name, kind] of kinds) this.kinds.set(name, kind === 'query');
       })
       .catch(() => undefined)

@@ -1,3 +1,4 @@
+import { answerText } from '../calls/named-calls.ts';
 import { invalidOption } from '../driver/call-options.ts';
 import { type CallFailure, KimberliteError } from '../session/failure.ts';
 import type { CallResult } from '../session/session-types.ts';
@@ -32,7 +33,7 @@ export function decodeFailure(problem: CallFailure): CallFailure {
 /** What the handler returned. Throws for a failure or a rejection. */
 export function returnedValue(result: CallResult): unknown {
   if (result.type === 'failure') throw new KimberliteError(decodeFailure(result.failure));
-  if (result.type === 'answer') return decodeValue(String(result.answer.rows[0]?.['json']));
+  if (result.type === 'answer') return decodeValue(String(answerText(result.answer)));
   const returned = result.outcome.result as { readonly row?: { readonly json: string } } | undefined;
   if (returned === undefined) return undefined;
   if (returned.row === undefined) throw new KimberliteError(erased);

@@ -1,29 +1,18 @@
-import { assert, decodeUtf8 } from '@kimberlite/base';
 import type { AnyMachine } from '@kimberlite/machine';
-import { internals } from '../calls/internals.ts';
+import { subjectOf } from '../access/token-hints.ts';
+import { answerText } from '../calls/named-calls.ts';
 import { answerOf } from '../calls/read-results.ts';
-import { type ConnectOptions, connect } from '../connect.ts';
-import type { Driver } from '../driver/driver.ts';
+import { Driver } from '../driver/driver.ts';
+import { checkConnectionOptions, type ConnectionOptions, openDriver } from '../driver/open-driver.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
+import { machineFeature } from '../session/missing-feature.ts';
 import { randomClientId } from '../transport/random-client-id.ts';
 import { describeQuery, MachineClient } from './machine-client.ts';
 
 /** Options for {@link connectMachine}. Apart from `machine`, they are those of `connect`. */
-export interface ConnectMachineOptions<M extends AnyMachine>
-  extends Omit<ConnectOptions, 'ints' | 'nulls' | 'onNotice'> {
+export interface ConnectMachineOptions<M extends AnyMachine> extends ConnectionOptions {
   /** The machine's name. Connecting fails if the cluster runs something else. */
   readonly machine: M['name'];
-}
-
-/** The token's unverified `sub` claim, or null. */
-function subjectOf(token = ''): string | null {
-  try {
-    const payload = atob((token.split('.')[1] ?? '').replaceAll('-', '+').replaceAll('_', '/'));
-    const { sub } = JSON.parse(decodeUtf8(Uint8Array.from(payload, (byte) => byte.charCodeAt(0))) ?? '');
-    return typeof sub === 'string' ? sub : null;
-  } catch {
-    return null;
-  }
 }
 
 /** What the cluster runs, as an error names it. The table kernel rejects the query as invalid. */
@@ -33,7 +22,7 @@ async function whatRuns(driver: Driver, signal: AbortSignal | undefined): Promis
     if (result.failure.details?.['neededRelease'] === undefined) return 'tables';
     throw new KimberliteError({ ...result.failure, code: 'ConnectFailed' });
   }
-  const { name } = JSON.parse(String(answerOf(result).answer.rows[0]?.['json'])) as { readonly name: string };
+  const { name } = JSON.parse(String(answerText(answerOf(result).answer))) as { readonly name: string };
   return `machine "${name}"`;
 }
 
@@ -50,9 +39,13 @@ export async function connectMachine<M extends AnyMachine>(
   options: ConnectMachineOptions<M>,
 ): Promise<MachineClient<M>> {
   if (typeof options?.machine !== 'string') throw new TypeError("connectMachine: machine must be the machine's name.");
-  const { machine, ...rest } = options;
-  const driver = internals.get(await connect(rest))?.driver;
-  assert(driver !== undefined, 'a database has a driver');
+  checkConnectionOptions('connectMachine', options);
+  const { machine, endpoints } = options;
+  const driver = await openDriver(
+    'connectMachine',
+    options,
+    (access, timing) => new Driver(access, endpoints, timing, () => {}, machineFeature),
+  );
   try {
     const subject = subjectOf(driver.access.tokens.current()?.reveal().token);
     const [found, wanted] = [await whatRuns(driver, options.signal), `machine "${machine}"`];

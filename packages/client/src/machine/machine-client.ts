@@ -2,6 +2,7 @@ import { isNatural, isWellFormed } from '@kimberlite/base';
 import type { AnyMachine } from '@kimberlite/machine';
 import { machineCallEncoder, pack } from '@kimberlite/wire/client';
 import type { ReadOptions } from '../calls/call-types.ts';
+import { answerText, cachedEncoders } from '../calls/named-calls.ts';
 import { answerOf, levelOf } from '../calls/read-results.ts';
 import { type CallOptions, invalidOption, isSignal } from '../driver/call-options.ts';
 import { type Driver, orThrow } from '../driver/driver.ts';
@@ -25,9 +26,6 @@ import type {
 
 /** For the query that starts a subscription. It outlasts a failover, and leaves time to the commands that wait for it. */
 const beginMs = 15_000;
-
-/** Command names whose encoders a client keeps. The bound matters only if names come from untrusted input. */
-const encodersMax = 256;
 
 const parse = <T>(json: unknown): T => (typeof json === 'string' ? JSON.parse(json) : undefined) as T;
 
@@ -53,7 +51,10 @@ export class MachineClient<M extends AnyMachine> {
   /** The `caller.id` that `apply` and queries see: the subject of the token, or `anonymous:` and a random id. */
   readonly id: string;
   private readonly driver: Driver;
-  private readonly encoders = new Map<string, ReturnType<typeof machineCallEncoder>>();
+  private readonly encoderOf = cachedEncoders((name) => {
+    checkName('command', name);
+    return machineCallEncoder(name, this.id);
+  });
 
   constructor(driver: Driver, id: string) {
     this.driver = driver;
@@ -120,19 +121,9 @@ export class MachineClient<M extends AnyMachine> {
     return this.close();
   }
 
-  private encoderOf(name: string): ReturnType<typeof machineCallEncoder> {
-    let encoder = this.encoders.get(name);
-    if (encoder === undefined) {
-      checkName('command', name);
-      encoder = machineCallEncoder(name, this.id);
-      if (this.encoders.size < encodersMax) this.encoders.set(name, encoder);
-    }
-    return encoder;
-  }
-
   private async ask<Value>(packed: Uint8Array, options: ReadOptions, isBarrier = false): Promise<Answered<Value>> {
     const { answer } = answerOf(await this.driver.query(packed, levelOf(options.consistency), options, isBarrier));
-    return { value: parse(answer.rows[0]?.['json']), position: answer.position, timestamp: answer.timestamp };
+    return { value: parse(answerText(answer)), position: answer.position, timestamp: answer.timestamp };
   }
 
   /** Later commands wait for the query, so that the subscription sees their messages. */

@@ -48,7 +48,7 @@ function findFeature(call: Call, problem: CallFailure, nodeVersion: number): Mis
   }
   if (Array.isArray(sent)) return nodeVersion < 3 ? needsVersion('a function', 3) : null;
   const command = (call.type === 'query' ? { type: 'Query', query: sent } : sent) as ClientCommand;
-  const found = sent?.type === 'Ask' ? needsVersion('a state machine', 2) : newestFeature(command);
+  const found = newestFeature(command);
   // A primary that has the feature explains that other nodes lack it, but release 0.2.0 does not name a release.
   return found && (found.version > nodeVersion || problem.message.includes(' needs protocol version ')) ? found : null;
 }
@@ -87,4 +87,11 @@ const functions = (isMissing: boolean): MissingFeature | null => (isMissing ? ne
 export const functionsFeature: FeatureFinder = {
   ofCall: (_, { code }, nodeVersion) => functions(code === 'InvalidCommand' && nodeVersion < 3),
   ofWatch: (_, nodeVersion) => functions(nodeVersion < 3),
+};
+
+/** For the client of a machine. Its first query fails on a node of version 1, so it never opens a watch there. */
+export const machineFeature: FeatureFinder = {
+  ofCall: (_, { code }, nodeVersion) =>
+    code === 'InvalidCommand' && nodeVersion < 2 ? needsVersion('a state machine', 2) : null,
+  ofWatch: () => null,
 };
