@@ -4,7 +4,7 @@ export { convertInput, untyped } from './calls/convert-input.ts';
 export { checkCommand } from './calls/command-guards.ts';
 export { toDate } from './calls/dates.ts';
 export type { RowMapping } from './calls/row-mapping.ts';
-export type { Timing } from './calls/timer-types.ts';
+export type { CallTiming } from './calls/timer-types.ts';
 export type { Default, Fields, Found, Known, Only, Returned, RowInput, WhereInput } from './calls/typed-rows.ts';
 export { commandOptions, type Draft, finishCommand, moveOptions } from './calls/write-commands.ts';
 export type * from './calls/write-types.ts';

@@ -1,4 +1,4 @@
-import type { Known, TableDefinition, Timing } from '@kimberlite/client/internal';
+import type { CallTiming, Known, TableDefinition } from '@kimberlite/client/internal';
 import type { Row } from '@kimberlite/kernel';
 import type { MutationTable, QueryTable, UntypedMutationTable, UntypedQueryTable } from './table-types.ts';
 
@@ -38,16 +38,7 @@ export interface QueryTransaction {
   table<R extends object = Row>(table: string): UntypedQueryTable<R>;
 }
 
-/** When a timer calls its mutation: as for any timer, or on a cron schedule. */
-export interface CallTiming extends Timing {
-  /** A schedule such as `'0 3 * * MON'`, in place of `at`, `afterMs` and `everyMs`. A sixth field in front gives seconds. */
-  readonly cron?: string;
-  /**
-   * The IANA time zone of `cron`, such as `'Europe/Berlin'`.
-   * @default 'UTC'
-   */
-  readonly timeZone?: string;
-}
+export type { CallTiming };
 
 /** Reads and writes a tenant, and sees its own writes. An error of any method fails the call, even if the handler catches it. */
 export interface MutationTransaction {
