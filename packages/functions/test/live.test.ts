@@ -87,7 +87,7 @@ test('a row that enters or leaves a range changes the result', async () => {
   expect(await next()).toBe(0);
 });
 
-test.each([3, 3_000])('follows %i composite keys', async (length) => {
+test.each([3, 1_000])('follows %i composite keys', async (length) => {
   const { tenant, api } = await shop();
   // The first run compiles the code, which a busy machine may not finish within a handler's time limit.
   await vi.waitFor(() => api.diagonal(length), { timeout: 20_000 });

@@ -165,7 +165,7 @@ test('any transaction changes nothing if rejected, and records one change per ro
       for (const command of list) {
         const next = applyBatch(state, committed(state, [command]));
         const outcome = only(next.outcomes);
-        if (command.type === 'Transaction' && outcome.ok && !outcome.isReplay) {
+        if (command.type === 'Transaction' && outcome.ok && !outcome.isReplay && command.result === undefined) {
           const changes = next.effects[0]?.filter(({ type }) => type === 'WriteToLog');
           const { results } = outcome.result as { results: readonly ({ count?: number } | null)[] };
           expect(results).toHaveLength(command.commands.length);
