@@ -16,6 +16,7 @@ export * from './utf8.ts';
 export { type Quorums, quorumsOf } from './quorums.ts';
 export { type BackoffLimits, backoffMs } from './backoff.ts';
 export * from './caller.ts';
+export { nextInTurns } from './next-in-turns.ts';
 export { clusterUri } from './cluster-uri.ts';
 export { certificateProblem } from './tls-advice.ts';
 export { withTls } from './tls-url.ts';

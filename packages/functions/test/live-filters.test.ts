@@ -29,7 +29,7 @@ function primaryWith(rows) {
 function effectOf(primary, reads, command, filterBytesMax = 262_144) {
   const { machine } = primary;
   const call = machine.liveCalls.open(encodeQueryCall({ tenantId: 1, name: 'read', input: encodeValue(reads) }));
-  const { reader } = call.run(primary.state, filterBytesMax);
+  const { reader } = call.run(primary.state, filterBytesMax, () => []);
   expect(primary.runs.at(-1)).toMatchObject({ outcome: 'ok' });
   const from = { through: primary.state.position, taken: 0 };
   const routing = machine.routing(reader);
@@ -38,7 +38,10 @@ function effectOf(primary, reads, command, filterBytesMax = 262_144) {
   const routed = routing.slice(primary.state, from).route();
   let step = routed.next();
   while (!step.done) step = routed.next();
-  return { isMatched: step.value.has(reader), isChanged: call.run(primary.state, filterBytesMax).body !== null };
+  return {
+    isMatched: step.value.has(reader),
+    isChanged: call.run(primary.state, filterBytesMax, () => []).body !== null,
+  };
 }
 
 const small = fc.nat(3);

@@ -1,5 +1,11 @@
 import { decodeValue, encodeValue } from '@kimberlite/client/internal';
-import { createCodec, createKernelStateMachine, decodeChanges, encodeQueryCall } from '@kimberlite/wire';
+import {
+  createCodec,
+  createKernelStateMachine,
+  decodeChanges,
+  decodeQueryAnswer,
+  encodeQueryCall,
+} from '@kimberlite/wire';
 import { expect, test } from 'vitest';
 import { Hosts } from '../../host/test/hosts.ts';
 import { hasher } from '../../log/test/harness.ts';
@@ -22,19 +28,24 @@ const moduleOf = (factor) =>
     closed: query(z.any(), () => 1, { role: 'admin' }),
   });
 
-/** Three replicas in virtual time. Each run of a handler counts as `runMs`. */
+/** Three replicas in virtual time. Each run of `tens` counts as `runMs`, and each entry of the sandbox as `entryMs`. */
 class Cluster {
   readonly runs = [];
   readonly runners = [];
   readonly hosts;
+  entries = 0;
   private connections = 1;
 
-  constructor(runMs = 0) {
+  constructor(runMs = 0, entryMs = 0) {
     let spentMs = 0;
-    const sandbox = { nowMs: () => spentMs, run: (work) => (work(), (spentMs += runMs), 'done') };
+    const sandbox = { nowMs: () => spentMs, run: (work) => (work(), this.entries++, (spentMs += entryMs), 'done') };
+    const timed = ({ handler, ...rest }) => ({
+      ...rest,
+      handler: (...given) => ((spentMs += runMs), handler(...given)),
+    });
     const stateMachine = (replica) => {
       this.runners[replica] = new FunctionRunner({ sandbox, hasher, observe: (run) => this.runs.push(run) });
-      this.runners[replica].load(moduleOf(1));
+      this.runners[replica].load({ ...moduleOf(1), tens: timed(moduleOf(1).tens) });
       return withFunctions(createKernelStateMachine(), this.runners[replica]);
     };
     this.hosts = new Hosts({ stateMachine });
@@ -79,7 +90,7 @@ class Cluster {
         const [{ after }] = decodeChanges(message.body).value;
         return after.error === null ? decodeValue(after.json) : JSON.parse(after.error);
       });
-    return { messages, post, follow, results };
+    return { client: String(connection).repeat(32), messages, post, follow, results };
   }
 }
 
@@ -174,6 +185,48 @@ test("a tenant's calls take a quarter of the time, and do not hold up other tena
   cluster.hosts.run(8_000);
   cluster.write(put('ann', 10));
   expect([crowd.messages.length, ann.results(), cluster.runs.length]).toEqual([2_000, [0, 1], 2_003]);
+});
+
+test('waiting live calls and queries share entries of the sandbox, and each gets its own result', () => {
+  const cluster = new Cluster(0, 0.2);
+  const owners = ['ann', 'bob', 'cy'];
+  cluster.write(...owners.map((owner, i) => put(owner, 10 * i)));
+  const users = owners.map((owner) => cluster.user(owner));
+  const each = Array.from({ length: 200 }, (_, i) => i + 1);
+  const own = users.map((_, i) => each.map(() => i));
+  for (const user of users) for (const watch of each) user.follow({ watch });
+  cluster.hosts.run(500);
+  expect([users.map((user) => user.results()), cluster.runs.length]).toEqual([own, 600]);
+  expect(cluster.entries).toBeLessThan(60);
+
+  cluster.entries = 0;
+  const body = encodeQueryCall({ tenantId: 1, name: 'tens', input: '' });
+  for (const { client, messages, post } of users) {
+    messages.length = 0;
+    post(
+      ...each.map((query) => ({
+        type: 'query',
+        query: { client, session: 0, query, after: 0, level: { type: 'local' }, body },
+      })),
+    );
+  }
+  cluster.hosts.run(100);
+  const answers = users.map(({ messages }) =>
+    messages.map((message) => decodeValue(decodeQueryAnswer(message.reply.body).value.value.rows[0].json)),
+  );
+  expect([answers, cluster.runs.length]).toEqual([own, 1_200]);
+  expect(cluster.entries).toBeLessThan(120);
+});
+
+test('a result that was computed ahead is not sent after a later write', () => {
+  const cluster = new Cluster(0, 100);
+  const ann = cluster.user('ann');
+  for (const watch of [1, 2]) ann.follow({ watch });
+  cluster.hosts.run(10);
+  expect([ann.results(), cluster.runs.length]).toEqual([[0], 2]);
+  cluster.write(put('ann', 10));
+  cluster.hosts.run(2_000);
+  expect(ann.results()).toEqual([0, 1, 1]);
 });
 
 test('inputs count towards the memory of a connection until their calls end', () => {

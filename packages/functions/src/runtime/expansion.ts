@@ -72,11 +72,13 @@ export class Expansion {
     if (terminated !== null && this.current !== null)
       Object.assign(this.current, { ending: terminated, recording: null });
     while (requests[this.started]?.hasCalls === false) this.started += 1;
-    return op.requests.slice(0, this.started).map(({ body }, i) => {
+    const bodies = op.requests.slice(0, this.started).map(({ body }, i) => {
       const request = requests[i] as Request | null;
       if (request === null) return encodeTimerRuns(this.timerRuns, runner);
       return (request.hasCalls ? encodeRequest(request.body, request.runs, runner) : null) ?? body;
     });
+    runner.report();
+    return bodies;
   }
 
   private hasTime(fork: Fork, msMax: number): boolean {

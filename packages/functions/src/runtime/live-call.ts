@@ -9,9 +9,11 @@ import {
   type LiveRun,
   type QueryCall,
   readQueryCall,
+  type WaitingCalls,
 } from '@kimberlite/wire';
+import { queriesAheadMax } from './limits.ts';
 import { type Definition, definitionOf, dependenciesOf } from './live-dependencies.ts';
-import { runQuery } from './run-query.ts';
+import { type AskedQuery, type QueryRun, runQueries } from './run-query.ts';
 import type { FunctionRunner } from './runner.ts';
 
 /** Heap bytes of a call besides its text and its filters. */
@@ -28,6 +30,8 @@ class FollowedQuery implements LiveCall<KernelState> {
   /** The runner's `loads` at the last run, and the definitions of the names that it read. */
   private loads = 0;
   private definitions: readonly (readonly [name: string, definition: Definition])[] = [];
+  /** A run that was made with that of an earlier call in the queue. */
+  private ahead: { readonly run: QueryRun; readonly position: number; readonly loads: number } | null = null;
 
   constructor(runner: FunctionRunner, call: QueryCall, caller: Caller | undefined) {
     this.runner = runner;
@@ -37,10 +41,11 @@ class FollowedQuery implements LiveCall<KernelState> {
     this.reader = changeDetector(call.tenantId, [], this.heapBytes);
   }
 
-  run(state: KernelState, filterBytesMax: number): LiveRun<KernelState> {
+  run(state: KernelState, filterBytesMax: number, waiting: WaitingCalls<KernelState>): LiveRun<KernelState> {
     const { runner, call } = this;
     const startedMs = runner.sandbox.nowMs();
-    const { result, sources } = runQuery(runner, state, call, this.caller);
+    const { result, sources } = this.usableRun(state) ?? this.runWithOthers(state, waiting);
+    this.ahead = null;
     // An error is the last result that the client takes.
     const { names, filters } = dependenciesOf(state, call.tenantId, result.ok ? sources : [], filterBytesMax);
     this.loads = runner.loads;
@@ -52,6 +57,28 @@ class FollowedQuery implements LiveCall<KernelState> {
     const row = result.ok ? { json: result.value } : { error: JSON.stringify(result.error) };
     const body = isNew ? encodeCallResult(state.position, row) : null;
     return { body, reader: this.reader, tookMs: runner.sandbox.nowMs() - startedMs };
+  }
+
+  /** A failure holds for any position, so that a handler that never ends is not run ahead again and again. */
+  private usableRun({ position }: KernelState): QueryRun | null {
+    const { ahead } = this;
+    return ahead?.loads === this.runner.loads && (ahead.position === position || !ahead.run.result.ok)
+      ? ahead.run
+      : null;
+  }
+
+  private runWithOthers(state: KernelState, waiting: WaitingCalls<KernelState>): QueryRun {
+    const { runner } = this;
+    const calls = (waiting(queriesAheadMax.count) as FollowedQuery[]).filter((next) => next.usableRun(state) === null);
+    const asked = ({ call, caller }: FollowedQuery): AskedQuery => ({ state, call, caller });
+    const [own, ...others] = runQueries(runner, [asked(this), ...calls.map(asked)]);
+    for (const [i, run] of others.entries())
+      (calls[i] as FollowedQuery).ahead = { run, position: state.position, loads: runner.loads };
+    return own;
+  }
+
+  postpone(): void {
+    if (this.ahead?.run.result.ok === true) this.ahead = null;
   }
 
   isOutdated(state: KernelState): boolean {

@@ -147,8 +147,12 @@ export class FunctionRunner {
     }
     const ending = this.running === null ? null : this.terminated(this.running, end, thrown);
     this.running = null;
-    for (const run of this.finished.splice(0)) this.observe?.(run);
     return ending;
+  }
+
+  /** Passes the runs of the last `guard` to `observe`. It must follow each one. */
+  report(): void {
+    for (const run of this.finished.splice(0)) this.observe?.(run);
   }
 
   private terminated(
@@ -236,9 +240,9 @@ export class FunctionRunner {
   /** Reports a mutation that has run but does not fit into a request. */
   tooLarge(call: Call, bytesMax: number): Ending {
     const message = `its reads, writes and result exceed the limit of ${bytesMax} bytes; write less in one call`;
-    const ending = this.failed(call, { message, site: this.find(call.name)?.site ?? '' }, 0);
-    for (const run of this.finished.splice(0)) this.observe?.(run);
-    return ending;
+    const at = this.finished.findIndex(({ name, outcome }) => name === call.name && outcome === 'ok');
+    const [counted] = at < 0 ? [] : this.finished.splice(at, 1);
+    return this.failed(call, { message, site: this.find(call.name)?.site ?? '' }, counted?.tookMs ?? 0);
   }
 
   private whyMissing({ kind, name }: Call): string {

@@ -1,3 +1,5 @@
+import { nextInTurns } from '@kimberlite/base';
+import type { WaitingCalls } from '@kimberlite/wire';
 import type { ConnectionId } from '../ports.ts';
 import type { Watch } from './watch.ts';
 
@@ -48,9 +50,16 @@ export class CallQueue<State> {
   }
 
   /** Runs calls for about `workMax`, and returns the work. `run` takes over the watch, and returns its milliseconds. */
-  work(nowMs: number, position: number, workMax: number, run: (watch: Watch<State>) => number): number {
+  work(
+    nowMs: number,
+    position: number,
+    workMax: number,
+    run: (watch: Watch<State>, waiting: WaitingCalls<State>) => number,
+  ): number {
     const canRun = ({ pausedUntilMs, place }: Watch<State>): boolean =>
       pausedUntilMs <= nowMs && place.through <= position;
+    const waiting: WaitingCalls<State> = (countMax) =>
+      nextInTurns(this.due.values(), countMax).flatMap((watch) => (canRun(watch) && watch.call) || []);
     let work = 0;
     if (this.needsCheck && this.isBusy(nowMs)) {
       this.needsCheck = false;
@@ -61,7 +70,7 @@ export class CallQueue<State> {
       const watch = this.take();
       if (watch === undefined) break;
       let tookMs = checkMs;
-      if (canRun(watch)) tookMs = Math.min(Math.max(run(watch), chargedMs.min), chargedMs.max);
+      if (canRun(watch)) tookMs = Math.min(Math.max(run(watch, waiting), chargedMs.min), chargedMs.max);
       else this.waiting.add(watch);
       work += this.charge(nowMs, tookMs);
     }

@@ -1,5 +1,13 @@
 import { assert, type Caller, type Hasher, livePauseMs, ok } from '@kimberlite/base';
-import type { ChangeFeed, ChangesGone, ServerMessage, WatchEnded, WatchRequest, Working } from '@kimberlite/wire';
+import type {
+  ChangeFeed,
+  ChangesGone,
+  ServerMessage,
+  WaitingCalls,
+  WatchEnded,
+  WatchRequest,
+  Working,
+} from '@kimberlite/wire';
 import type { ConnectionId, Ports } from '../ports.ts';
 import { CallQueue } from './call-queue.ts';
 import { ProgressReport } from './progress.ts';
@@ -184,22 +192,25 @@ export class Watches<State> {
     const queue = this.callQueues.get(name);
     if (queue === undefined) return 0;
     const nowMs = this.nowMs();
-    const work = queue.work(nowMs, this.options.feed.position(state), slotWork, (watch) => this.runCall(watch, state));
+    const work = queue.work(nowMs, this.options.feed.position(state), slotWork, (watch, waiting) =>
+      this.runCall(watch, state, waiting),
+    );
     if (queue.isBusy(nowMs)) this.busy.add(name);
     return work;
   }
 
   /** Sends a live call's result if it is new, and starts to look for changes to what it has read. Returns the milliseconds. */
-  private runCall(watch: Watch<State>, state: State): number {
+  private runCall(watch: Watch<State>, state: State, waiting: WaitingCalls<State>): number {
     const { call, connection } = watch;
     const watcher = this.byConnection.get(connection);
     assert(call !== null && watcher !== undefined, 'a stale watch is an open live call');
     if (!this.outlet.canSend(watch)) {
+      call.postpone();
       this.outlet.park(watch);
       return 0;
     }
     const { topic, heapBytes } = watch.reader;
-    const { body, reader, tookMs } = call.run(state, this.memory.callAllowance(watcher.filterBytes, topic));
+    const { body, reader, tookMs } = call.run(state, this.memory.callAllowance(watcher.filterBytes, topic), waiting);
     const addedBytes = reader.heapBytes - heapBytes;
     const problem = addedBytes > 0 ? this.memory.sizeProblem(watcher.filterBytes, topic, addedBytes) : null;
     if (problem !== null) {

@@ -103,7 +103,11 @@ export function createCustomStateMachine(program: Program, options: CustomOption
     query: (state, body, present) => {
       const ask = readAsk(body);
       if (ask !== null) return answerAsk(program, state, ask, present?.caller);
-      return tables.query(state.kernel, body, present && { ...present, state: present.state.kernel });
+      return tables.query(
+        state.kernel,
+        body,
+        present && { ...present, state: present.state.kernel, waiting: () => [] },
+      );
     },
     position: ({ kernel }) => kernel.position,
     stateHash: (state) => hashState(state, tables.stateHash(state.kernel)),

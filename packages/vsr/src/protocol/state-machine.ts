@@ -116,11 +116,22 @@ export interface Present<State> {
   readonly state: State;
   /** The holder of the token that the query came with. */
   readonly caller?: Caller | undefined;
+  /** Identifies the query that is being answered, as `waiting` has if it listed it before. */
+  readonly id?: object;
+  /** The next queries to be answered, in order, for a state machine that can answer several at a lower cost. */
+  readonly waiting?: (countMax: number) => readonly WaitingQuery<State>[];
   readonly sessions: () => Iterable<SessionInfo>;
   /** An upper bound on the cluster's time, in microseconds since 1970. */
   readonly latestUs: () => number;
   /** Receives the number of entries that the query examined, as a measure of work. */
   readonly examined: (entries: number) => void;
+}
+
+export interface WaitingQuery<State> {
+  readonly id: object;
+  readonly state: State;
+  readonly body: Uint8Array;
+  readonly caller?: Caller | undefined;
 }
 
 /** A query that is answered in slices. Commands may be applied between them. */

@@ -1,4 +1,4 @@
-import { type ClientId, op as toOp, queryQueueMax, timestamp as toTimestamp } from '@kimberlite/base';
+import { type ClientId, nextInTurns, op as toOp, queryQueueMax, timestamp as toTimestamp } from '@kimberlite/base';
 import { latestUs } from '../clock/agreement.ts';
 import { notify, refuseQuery } from '../core/send.ts';
 import { armTimer } from '../core/timers.ts';
@@ -6,7 +6,7 @@ import { branchState } from '../execution/branch.ts';
 import type { ClientQuery, RefusalReason } from '../protocol/client-messages.ts';
 import type { Replica } from '../replica.ts';
 import { describeSessions } from '../sessions/table.ts';
-import type { Present, RunningQuery } from '../protocol/state-machine.ts';
+import type { Present, RunningQuery, WaitingQuery } from '../protocol/state-machine.ts';
 import { RunningAnswers } from './running/state.ts';
 import type { Captured, DueAnswer } from './state.ts';
 
@@ -37,6 +37,10 @@ export function answer<S>(r: Replica<S>, query: ClientQuery, at: Captured<S>, ne
   armTimer(r, 'answer', 0);
 }
 
+function asWaiting<S>(due: DueAnswer<S>): WaitingQuery<S> {
+  return { id: due, state: due.at.state, body: due.query.body, caller: due.query.caller };
+}
+
 /** Gives a query its first slice. */
 export function startAnswer<S>(r: Replica<S>, due: DueAnswer<S>): void {
   const { query, at, takenUs } = due;
@@ -44,6 +48,8 @@ export function startAnswer<S>(r: Replica<S>, due: DueAnswer<S>): void {
   const present: Present<S> = {
     state: r.state,
     caller: query.caller,
+    id: due,
+    waiting: (countMax) => nextInTurns(r.reading.answering.waiting.values(), countMax).map(asWaiting),
     sessions: () => describeSessions(r.clientTable.sessions),
     // Use the time of the capture, because the captured state lacks anything that happened since.
     latestUs: () => (boundUs ??= Math.min(latestUs(r) - (r.now - takenUs), beforeNextUs(r, at))),

@@ -125,8 +125,9 @@ export function onAnswerTimer<S>(r: Replica<S>): void {
     if (answering.examined >= examinedAtOnceMax) break;
     // Reinserting moves the client to the end of the map, where this loop visits it again.
     waiting.delete(client);
+    waiting.set(client, own);
     answerNext(r, own);
-    if (own.size > 0) waiting.set(client, own);
+    if (own.size === 0) waiting.delete(client);
   }
   advanceRunning(r);
   if (waiting.size + answering.running.size > 0) armTimer(r, 'answer', 0);

@@ -69,6 +69,9 @@ export interface LiveRun<State> {
   readonly tookMs: number;
 }
 
+/** The calls that will run next. They may share the fixed costs of a run. */
+export type WaitingCalls<State> = (countMax: number) => LiveCall<State>[];
+
 /** A query function that one caller follows. */
 export interface LiveCall<State> {
   /** Stands for the call until its first run, and selects nothing. */
@@ -77,7 +80,9 @@ export interface LiveCall<State> {
    * Runs the function on the replica's newest state. The reader's conditions take at most about `filterBytesMax`, and select more
    * changes than necessary if they would take more.
    */
-  readonly run: (state: State, filterBytesMax: number) => LiveRun<State>;
+  readonly run: (state: State, filterBytesMax: number, waiting: WaitingCalls<State>) => LiveRun<State>;
+  /** Frees the result of a run that was made ahead, because the client cannot take it now. */
+  readonly postpone: () => void;
   /** Whether the last result may be out of date for a reason that is no change, such as an altered table or new code. */
   readonly isOutdated: (state: State) => boolean;
 }
