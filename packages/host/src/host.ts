@@ -198,6 +198,8 @@ export class Host<State> {
 
   /** Starts what is due by the clock. Returns the log time and the earliest deadline that is not yet applied. */
   checkDue(): { readonly nowUs: number; readonly dueUs: number | null } {
+    // After a jump of the clock, a sole voter would otherwise seem to have been stuck since its last heartbeat.
+    this.timerFired('heartbeat');
     this.timerFired('due');
     const { replica } = this;
     assert(replica !== undefined, 'the replica has booted');

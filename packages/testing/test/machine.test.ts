@@ -84,7 +84,8 @@ test('queries and commands see the same caller, whose role is enforced', async (
 });
 
 test('advanceTime fires each timer at its deadline, and subscriptions continue', async () => {
-  const client = await start(counter);
+  const errors: string[] = [];
+  const client = await start(counter, { onLog: (level, message) => level === 'error' && errors.push(message) });
   const counts = client.subscribe('counts')[Symbol.asyncIterator]();
   const { timestamp } = await client.call('tick', {});
   const hours = async () =>
@@ -95,6 +96,7 @@ test('advanceTime fires each timer at its deadline, and subscriptions continue',
   expect(await hours()).toEqual([0, 1, 2, 3]);
   await client.call('add', { by: 1 });
   expect((await counts.next()).value).toMatchObject({ message: 1 });
+  expect(errors).toEqual([]);
   for (const ms of [-1, Number.NaN, Number.POSITIVE_INFINITY, '5'])
     await expect(client.advanceTime(ms as number)).rejects.toThrow('pass milliseconds');
 });
