@@ -4,6 +4,7 @@ import {
   defineTable,
   type MutationTransaction,
   mutation,
+  type QueryContext,
   query,
   reject,
   z,
@@ -76,3 +77,14 @@ export default defineFunctions({
       .rows.map(({ id, sku, state }) => ({ id, state, name: tx.table(products).get({ sku })?.name ?? sku })),
   ),
 });
+
+// `kimberlite sim --functions` checks these after every commit.
+export const invariants = {
+  'stock is never negative': ({ tx }: QueryContext) =>
+    tx.table(products).query({ where: { stock: { lt: 0 } } }).rows.length === 0,
+  'no customer passes the credit limit': ({ tx }: QueryContext) =>
+    tx
+      .table(orders)
+      .query({ where: { state: 'open' }, groupBy: ['customer'], aggregates: { owed: { sum: 'cents' } } })
+      .rows.every(({ owed }) => (owed ?? 0) <= creditLimitCents),
+};

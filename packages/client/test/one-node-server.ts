@@ -167,8 +167,8 @@ export class OneNodeServer {
       client,
       session,
       checksum: request.checksum,
-      body: machine.weigh(this.state, request).needsExpansion
-        ? machine.expand(this.state, { op, timestamp, version: protocolVersion, requests: [request] })[0]
+      body: machine.weigh?.(this.state, request).needsExpansion
+        ? (machine.expand?.(this.state, { op, timestamp, version: protocolVersion, requests: [{ ...request, client }] })[0] ?? body)
         : body,
       version: protocolVersion,
     });
