@@ -168,7 +168,12 @@ export class OneNodeServer {
       session,
       checksum: request.checksum,
       body: machine.weigh?.(this.state, request).needsExpansion
-        ? (machine.expand?.(this.state, { op, timestamp, version: protocolVersion, requests: [{ ...request, client }] })[0] ?? body)
+        ? (machine.expand?.(this.state, {
+            op,
+            timestamp,
+            version: protocolVersion,
+            requests: [{ ...request, client }],
+          })[0] ?? body)
         : body,
       version: protocolVersion,
     });
