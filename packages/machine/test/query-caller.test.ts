@@ -5,6 +5,8 @@ import { defineMachine } from '../src/index.ts';
 import { TestReplica, unwrap } from './replica.ts';
 
 const limited = (_state: number, _input: unknown, limit = 10): number => limit;
+const paged = (_state: number, _from = 0, limit = 20): number => limit;
+const mine = (_state: number, _filter = {}, { caller }) => caller.id;
 
 const replica = new TestReplica(
   defineMachine({
@@ -13,7 +15,7 @@ const replica = new TestReplica(
     initial: () => 0,
     commands: {},
     apply: (state) => ({ state }),
-    queries: { me: (_state, _input, { caller }) => caller.id, limited },
+    queries: { me: (_state, _input, { caller }) => caller.id, limited, paged, mine },
   }),
 ).propose();
 
@@ -47,5 +49,5 @@ test('without a token, a query comes from the id that it claims, if that is vali
 });
 
 test("a query's own third parameter keeps its default", () => {
-  expect(ask('limited', 'ada')).toBe(10);
+  expect(['limited', 'paged', 'mine'].map((name) => ask(name, 'ada'))).toEqual([10, 20, 'ada']);
 });

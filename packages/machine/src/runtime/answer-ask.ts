@@ -9,6 +9,20 @@ import type { Ask } from './requests.ts';
 import { parseInput, resultJson, unknownName } from './run-command.ts';
 import { installedOrInitial } from './upgrades.ts';
 
+/**
+ * A third parameter with a default value is the query's own, such as a limit, and must keep that value. A function's `length` stops
+ * at its first default, so a shorter query gets the context only if it fails without one. Queries are pure, and may run twice.
+ */
+function withContext(run: (...context: QueryContext[]) => unknown, length: number, context: QueryContext): unknown {
+  if (length > 2) return run(context);
+  try {
+    return run();
+  } catch (error) {
+    if (length === 2 || !(error instanceof TypeError)) throw error;
+    return run(context);
+  }
+}
+
 /** The answer has the table kernel's form: one row, whose only column is the result as JSON. Never throws. */
 export function answerAsk(
   program: Program,
@@ -26,9 +40,9 @@ export function answerAsk(
     const query = Object.hasOwn(queries, name) ? queries[name] : undefined;
     if (query === undefined) return encodeQueryAnswer(err(rejectionOf('invalid', unknownName('query', name, queries))));
     const given = input === null ? undefined : parseInput(input);
-    // A third parameter with a default value is the function's own, such as the depth of a recursion, and must keep that value.
-    const context: QueryContext[] = query.length === 2 ? [] : [{ caller: queryCaller(holder, caller) }];
-    const value: unknown = Reflect.apply(query, undefined, [readOnlyValue(machine, held), given, ...context]);
+    const run = (...context: QueryContext[]): unknown =>
+      Reflect.apply(query, undefined, [readOnlyValue(machine, held), given, ...context]);
+    const value = withContext(run, query.length, { caller: queryCaller(holder, caller) });
     return answer(requireSynchronous(value, 'the query'));
   } catch (error) {
     return encodeQueryAnswer(err(rejectionOf('failed', `the query failed: ${describeThrown(error, 'message')}`)));
