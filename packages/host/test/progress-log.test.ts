@@ -106,4 +106,6 @@ test('a sole voter with a damaged op that no standby supplies reports an operato
   expect(operatorProblem(replica)).toBe(null);
   for (let i = 0; i < 200; i++) send({ type: 'timer', timer: 'heartbeat' });
   expect(operatorProblem(replica)).toMatch(/op 1 of its log is damaged.*start the standbys/);
+  // As after a long pause of the process, when no op is waiting.
+  expect(operatorProblem({ ...replica, applied: replica.head })).toBe(null);
 });

@@ -27,11 +27,10 @@ const failedRoundsMax = 100;
  */
 const stuckUs = 15_000_000;
 
-function isStuck<State>({ group, self, status, stateSync, now, detector }: Replica<State>): boolean {
-  const { loading, syncing } = stateSync;
-  const { progress } = detector;
+function isStuck<State>({ group, self, status, stateSync, now, detector, applied, head }: Replica<State>): boolean {
   const isOnlyVoter = group.voters.length === 1 && group.voters[0] === self;
-  return isOnlyVoter && status === 'normal' && loading === null && syncing === null && now - progress.atUs > stuckUs;
+  const hasState = stateSync.loading === null && stateSync.syncing === null;
+  return isOnlyVoter && status === 'normal' && hasState && applied < head && now - detector.progress.atUs > stuckUs;
 }
 
 /** Describes a problem that needs an operator, with its fix. Returns null if there is none. */
