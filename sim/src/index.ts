@@ -73,5 +73,10 @@ export { type Candidate, isSameFailure, optionsOf, pinned, type Size, sizeOf } f
 export { formatSchedule, parseSchedule as parseRunSchedule, type Schedule, scheduleOf } from './shrink/schedule.ts';
 export { shrink, type ShrinkProgress, type Shrunk, shrinkRunsMax } from './shrink/shrink.ts';
 export type { Invariants } from './custom/machine-checks.ts';
-export { applicationFaultKinds, type ApplicationRunResult } from './custom/run-application.ts';
+export {
+  applicationFaultKinds,
+  applicationFaultKinds as machineFaultKinds,
+  type ApplicationRunResult,
+  type ApplicationRunResult as MachineRunResult,
+} from './custom/run-application.ts';
 export { runMachineSeed } from './custom/run-machine.ts';
