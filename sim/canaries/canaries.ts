@@ -4,6 +4,7 @@ import { checkers } from './checkers.ts';
 import { data } from './data.ts';
 import { divergence } from './divergence.ts';
 import { execution } from './execution.ts';
+import { inFunctions } from './functions.ts';
 import { liveness } from './liveness.ts';
 import { lostHeads } from './lost-head.ts';
 import { membership } from './membership.ts';
@@ -21,6 +22,7 @@ export const canaries: readonly Canary[] = [
   ...execution,
   ...checkers,
   ...data,
+  ...inFunctions,
   ...availability,
   ...model,
   ...membership,

@@ -57,6 +57,7 @@ export const log: ReturnType<typeof patchOf> = patchOf('packages/log');
 export const wire: ReturnType<typeof patchOf> = patchOf('packages/wire');
 export const host: ReturnType<typeof patchOf> = patchOf('packages/host');
 export const client: ReturnType<typeof patchOf> = patchOf('packages/client');
+export const functions: ReturnType<typeof patchOf> = patchOf('packages/functions');
 export const sim: ReturnType<typeof patchOf> = patchOf('sim');
 
 /** Makes `names` available in the module that the patch changes. */

@@ -8,7 +8,7 @@ import { insertsOverRows } from './execution.ts';
  * Only client connections fail. A restart would read a checkpoint, which reveals some of these bugs to another checker
  * first.
  */
-export const withWorkload = (workload: Partial<WorkloadOptions>): World => ({
+export const withWorkload = (workload: Partial<WorkloadOptions>): Extract<World, { readonly type: 'run' }> => ({
   ...faults('client-cut'),
   plan: {
     workload: { keys: 4, window: 2, thinkUs: 30_000, plenty: 400, readRate: 0.2, sharedRate: 0, ...workload },

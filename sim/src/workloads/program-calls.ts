@@ -5,7 +5,6 @@ import {
   type CommandInput,
   isCrowdedOut,
   type Outcome,
-  type Query,
   type QueryAnswer,
   type Read,
   type WriteCommandInput,
@@ -21,7 +20,6 @@ import {
   Programs,
   programTenants,
   queryOf,
-  type ReadStep,
   type Trace,
   traceRow,
   traceTable,
@@ -242,7 +240,7 @@ export class ProgramCalls {
       if (writes.length === 0) return finish({ type: 'read', position, trace });
       const traced = { type: 'Upsert', table: traceTable, row: traceRow(trace) };
       const commands = [...writes.map((step) => commandOf(step, valueToWrite(trace))), traced];
-      client.submit({ type: 'Transaction', tenantId, reads, commands } as CommandInput, (end) => {
+      client.submit({ type: 'Transaction', tenantId, reads, commands, result: '' } as CommandInput, (end) => {
         if (!mustRepeat(end)) return finish(end.type === 'outcome' ? { trace, ...end } : { type: end.type });
         if (attempt === transactionAttemptsMax) return finish({ type: 'not-applied' });
         this.transact(client, tenantId, program, attempt + 1, finish);
@@ -251,12 +249,14 @@ export class ProgramCalls {
     const readNext = (position: number | undefined): void => {
       const step = program.steps[seen.length];
       if (step === undefined || !isRead(step)) return commit(position ?? 0);
-      const select = step.type === 'get' && { select: ['id', 'shelf', 'value', '$version'] };
+      // The SDK sends each read as a query. A read by version is for other clients.
+      const isByVersion = step.type === 'get' && program.id % 3 === 0;
+      const select = isByVersion && { select: ['id', 'shelf', 'value', '$version'] };
       const query = { tenantId, table, ...queryOf(step), ...select };
       client.ask(position === undefined ? query : { at: { position }, ...query }, (end) => {
         if (end.type === 'failed') return finish({ type: 'not-applied' });
         seen.push(numbersOf(end.answer.rows));
-        reads.push(readOf(step, query, end.answer));
+        reads.push(isByVersion ? readByVersion(step.id, end.answer) : { query, digest: answerDigest(end.answer) });
         readNext(position ?? end.answer.position);
       });
     };
@@ -273,7 +273,8 @@ const writerSteps = [
   'timer',
 ] as const;
 
-const readOf = (step: ReadStep, query: Query, answer: QueryAnswer): Read =>
-  step.type === 'get'
-    ? { table, key: { id: step.id }, version: Number(answer.rows[0]?.['$version'] ?? 0) }
-    : { query, digest: answerDigest(answer) };
+const readByVersion = (id: number, { rows }: QueryAnswer): Read => ({
+  table,
+  key: { id },
+  version: Number(rows[0]?.['$version'] ?? 0),
+});

@@ -1,4 +1,4 @@
-import { type Hasher, type RandomState, randomPick, randomU32 } from '@kimberlite/base';
+import { type Hasher, type RandomState, randomChance, randomPick, randomU32 } from '@kimberlite/base';
 import {
   defineFunctions,
   type Functions,
@@ -28,6 +28,9 @@ import {
   valueToWrite,
   type WriteStep,
 } from './programs.ts';
+
+/** The share of requests that count for the wrong tenant, in half of the boots. */
+const wrongGroupRate = 0.3;
 
 function read(tx: QueryTransaction, step: ReadStep): number[][] {
   const items = tx.table(itemTable);
@@ -109,5 +112,15 @@ export function machineWithPrograms(random: RandomState, hasher: Hasher): Kernel
   });
   const runner = new FunctionRunner({ sandbox, hasher });
   runner.load(functionsOf(random, sandbox));
-  return withFunctions(createKernelStateMachine(), runner);
+  const machine = withFunctions(createKernelStateMachine(), runner);
+  const { weigh } = machine;
+  if (weigh === undefined || randomChance(random, 0.5)) return machine;
+  // The primary then runs calls while writes to their tenant are in flight. That mistake must cost only a retry.
+  return {
+    ...machine,
+    weigh: (state, request) => {
+      const load = weigh(state, request);
+      return randomChance(random, wrongGroupRate) ? { ...load, group: -1 } : load;
+    },
+  };
 }

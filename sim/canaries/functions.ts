@@ -1,0 +1,95 @@
+import { type Canary, functions, kernel, plain, wire } from './canary.ts';
+import { withWorkload } from './checkers.ts';
+
+// Transactions that read, and functions (pitfalls 77 to 79). The workload of programs finds these.
+
+const world = { ...withWorkload({ programRate: 0.8, thinkUs: 10_000 }), seconds: 1.5 };
+const inPrograms = { ...plain, world, seedsMax: 20 } as const;
+
+export const inFunctions: readonly Canary[] = [
+  {
+    ...inPrograms,
+    id: '77.1',
+    name: "a missed phantom: a read still holds after a row has entered its query's range",
+    patches: [
+      kernel(
+        'return found.ok && found.value.digest === digest ? undefined',
+        `const isWithout = (_, i, rows) => answerDigest({ rows: rows.toSpliced(i, 1) }) === digest;
+        return found.ok && (found.value.digest === digest || found.value.answer.rows.some(isWithout)) ? undefined`,
+      ),
+    ],
+    caughtBy: { kind: 'serializability', message: 'saw' },
+    fast: true,
+  },
+  {
+    ...inPrograms,
+    id: '77.2',
+    name: 'a lost update: a read still holds after its row was overwritten',
+    patches: [
+      kernel(
+        'return found.ok && found.value.digest === digest ? undefined',
+        `const isByKey = query.orderBy === undefined && query.aggregates === undefined;
+        return found.ok && (found.value.digest === digest || (isByKey && found.value.answer.rows.length > 0)) ? undefined`,
+      ),
+    ],
+    caughtBy: { kind: 'serializability', message: 'saw' },
+    fast: true,
+  },
+  {
+    ...inPrograms,
+    id: '77.3',
+    name: "a read by version still holds after the row's version has changed",
+    patches: [kernel('(row?.version ?? 0) === version ?', '(row === undefined) === (version === 0) ?')],
+    caughtBy: { kind: 'serializability', message: 'saw' },
+  },
+  {
+    ...inPrograms,
+    id: '77.4',
+    name: 'a mutation commits although its fork missed a write to a row that it read',
+    patches: [kernel('return found.value === digest ? undefined', 'return true ? undefined')],
+    caughtBy: { kind: 'serializability', message: 'saw' },
+  },
+  {
+    ...inPrograms,
+    id: '78.1',
+    name: "a call commits twice, because its idempotency key is not logged with the run's writes",
+    patches: [functions('const id = isRemembered(ending) ? key : undefined;', 'const id = undefined;')],
+    caughtBy: { kind: 'serializability', message: 'commits twice' },
+    fast: true,
+  },
+  {
+    ...inPrograms,
+    id: '78.2',
+    name: 'a timer stays due after its mutation has committed',
+    patches: [kernel('if (!isBlocked)\n', 'if (!isBlocked && (called === undefined || draft.op % 2 === 0))\n')],
+    caughtBy: { kind: 'serializability', message: 'is not due' },
+  },
+  {
+    ...inPrograms,
+    id: '78.3',
+    name: "the primary never runs a timer's mutation",
+    patches: [wire('hasDueCall(state, timestampUs)', 'false')],
+    caughtBy: { kind: 'liveness', message: 'has waited' },
+  },
+  {
+    ...inPrograms,
+    id: '79.1',
+    name: "a fork writes to the pages of the primary's state",
+    patches: [
+      kernel(
+        'map.forked = new ForkedRecords(',
+        'if (this.lineage !== null) return map;\nmap.forked = new ForkedRecords(',
+      ),
+    ],
+    caughtBy: { kind: 'serializability' },
+  },
+  {
+    ...inPrograms,
+    id: '79.2',
+    name: 'a query function reads the newest state, not the one that was captured for it',
+    patches: [functions('const asked = { state, call,', 'const asked = { state: present.state, call,')],
+    caughtBy: { kind: 'issue-order' },
+    // A query and a later write must be in flight together.
+    world: { ...withWorkload({ programRate: 0.8, window: 8, thinkUs: 60_000, bursts: true }), seconds: 1.5 },
+  },
+];
