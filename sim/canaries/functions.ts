@@ -61,7 +61,7 @@ export const inFunctions: readonly Canary[] = [
     ...inPrograms,
     id: '78.2',
     name: 'a timer stays due after its mutation has committed',
-    patches: [kernel('if (!isBlocked)\n', 'if (!isBlocked && (called === undefined || draft.op % 2 === 0))\n')],
+    patches: [kernel('if (!isBlocked && !isRewritten())', 'if (!isBlocked && !isRewritten() && draft.op % 2 === 0)')],
     caughtBy: { kind: 'serializability', message: 'is not due' },
   },
   {

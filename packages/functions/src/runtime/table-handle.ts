@@ -61,6 +61,9 @@ export class TableHandle {
     const session = this.#session;
     const query: Query = structuredClone(session.take(validateQuery(given)));
     if (query.at !== undefined) throw new TypeError('at: a function reads only the present; remove it');
+    // A fork lacks some of what they show, such as the size of the history, so the log would never confirm the read.
+    if (session.recording !== null && this.#name.startsWith('$'))
+      throw new TypeError(`a mutation cannot read the system table "${this.#name}"; read it in a query`);
     if (query.select?.includes('$version') === true && session.hasWritten(this.#name)) throw unknownVersion();
     session.countRead();
     const { rows: found, cursor } = session.take(session.reader.query(query));

@@ -27,6 +27,7 @@ export type TimerRow = {
   readonly runs: number;
   readonly failures: number;
   readonly missed: number;
+  readonly lastError?: string | null;
   readonly transaction: Uint8Array | null;
 };
 
@@ -57,10 +58,12 @@ function tableProblem(draft: Draft, { tenantId, if: conditions, commands }: Sche
 /** After a rejection, the caller must roll back the draft, which may have gained the table. */
 export function applySchedule(draft: Draft, command: Schedule<Fields>): Failure {
   const { tenantId, timer, at, afterMs, everyMs = null } = command;
-  const { timestamp, session } = draft;
+  const { timestamp, session, runningTimer } = draft;
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
   const found = draft.table(tenantId, timersTable);
-  const keptDueAt = command.ifNotExists === true ? readTimer(found, timerKey(timer))?.dueAt : null;
+  // A timer in its only run is no longer pending, so its mutation can schedule it again.
+  const mayKeep = command.ifNotExists === true && (timer !== runningTimer?.name || runningTimer.repeats);
+  const keptDueAt = mayKeep ? readTimer(found, timerKey(timer))?.dueAt : null;
   if (typeof keptDueAt === 'number') {
     draft.result = { dueAt: keptDueAt, skipped: true };
     return undefined;
@@ -88,13 +91,9 @@ export function applySchedule(draft: Draft, command: Schedule<Fields>): Failure 
     missed: 0,
     transaction,
   };
-  const failure = insertRow(
-    draft,
-    table,
-    row,
-    { type: 'Upsert', tenantId, table: timersTable, row, expiresAt: dueAt },
-    null,
-  );
+  // Timers that keep scheduling each other for the past would otherwise stay ahead of all others.
+  const expiresAt = runningTimer === undefined ? dueAt : Math.max(dueAt, timestamp);
+  const failure = insertRow(draft, table, row, { type: 'Upsert', tenantId, table: timersTable, row, expiresAt }, null);
   draft.result = failure === undefined ? { dueAt, skipped: false } : undefined;
   return failure;
 }

@@ -122,13 +122,39 @@ export function runScheduled(
   spend(draft, timerWork.timer + Math.ceil(packed.length * timerWork.byte));
   if (waitsForQuota(draft, tenantId, key, Math.max(dueAt, scheduledAt))) return 'handled';
   const call = isCall(packed) ? callOf(packed) : undefined;
-  const called = call && runOf({ tenantId, timer: timer.timer, scheduledAt, dueAt, call });
-  let isBlocked = call !== undefined && called === undefined;
-  if (isBlocked) return 'blocked';
+  if (call !== undefined) {
+    draft.runningTimer = { name: timer.timer, repeats: timer.everyMs !== null || call.cron !== undefined };
+    const ended = runCall(draft, key, timer, { tenantId, timer: timer.timer, scheduledAt, dueAt, call }, runOf);
+    draft.runningTimer = undefined;
+    return ended;
+  }
   alertOfWork(draft, tenantId, () => {
-    const error = run(draft, called?.transaction ?? transactionOf(draft, tenantId, packed));
-    isBlocked = called !== undefined && error !== undefined && (error.code === 'Conflict' || isCrowdedOut(error));
-    if (!isBlocked) update(draft, tenantId, key, ...afterRun(draft, timer, dueAt, error, called?.nextAt ?? null));
+    const error = run(draft, transactionOf(draft, tenantId, packed));
+    update(draft, tenantId, key, ...afterRun(draft, timer, dueAt, error, null));
+  });
+  return 'handled';
+}
+
+/** A timer is run at most once in a command, so that its name identifies its run. */
+function runCall(draft: Draft, key: string, timer: TimerRow, due: DueCall, runOf: RunOf): 'handled' | 'blocked' {
+  const { tenantId, dueAt } = due;
+  const isRewritten = (): boolean => draft.table(tenantId, timersTable)?.rows.get(key)?.version === draft.position;
+  const called = isRewritten() ? undefined : runOf(due);
+  if (called === undefined) return 'blocked';
+  let isBlocked = false;
+  alertOfWork(draft, tenantId, () => {
+    const error = run(draft, called.transaction);
+    isBlocked = error !== undefined && (error.code === 'Conflict' || isCrowdedOut(error));
+    if (error?.code === 'Conflict') noteConflict(draft, key, timer, due);
+    if (!isBlocked && !isRewritten())
+      update(draft, tenantId, key, ...afterRun(draft, timer, dueAt, error, called.nextAt));
   });
   return isBlocked ? 'blocked' : 'handled';
+}
+
+/** A timer keeps its place after one conflict. After more it steps back, so that it cannot block the others for good. */
+function noteConflict(draft: Draft, key: string, { lastError }: TimerRow, { tenantId, dueAt }: DueCall): void {
+  const { timestamp } = draft;
+  const retryAt = lastError === 'Conflict' ? timestamp + 1 + Math.min(timestamp - dueAt, timerBackoffUsMax) : dueAt;
+  update(draft, tenantId, key, { lastError: 'Conflict' }, retryAt);
 }

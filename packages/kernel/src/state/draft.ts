@@ -64,6 +64,8 @@ export class Draft {
   private opChangeBytes = 0;
   /** The session that sent the current command. */
   session: number;
+  /** The timer whose mutation is running. */
+  runningTimer: { readonly name: string; readonly repeats: boolean } | undefined = undefined;
   /** The current command's result, or undefined if it returns no data. */
   result: CommandResult | undefined;
   /** The most recently used table and tenant. Most batches use only one. */
@@ -222,8 +224,8 @@ export class Draft {
       return undefined;
     }
     dropEdit(this.edit);
-    const { spent, opChangeBytes, version, session, effects } = this;
-    Object.assign(this, new Draft(saved), { edit, timerMoved, result, spent, version, session, effects });
+    const { spent, opChangeBytes, version, session, runningTimer, effects } = this;
+    Object.assign(this, new Draft(saved), { edit, timerMoved, result, spent, version, session, runningTimer, effects });
     this.setOpChangeBytes(opChangeBytes);
     effects.length = effectCount;
     return problem;
