@@ -16,6 +16,7 @@ const app = defineFunctions({
   release: mutation(seatInput, ({ tx }, { seat }) => void tx.table(holds).delete({ seat }), { role: 'timer' }),
   mine: query(z.object({}), ({ tx, caller }) => tx.table(holds).query({ where: { holder: caller.id } }).rows),
   me: query(z.object({}), ({ caller }) => caller),
+  copy: mutation(z.object({}), ({ tx }) => void tx.table(holds).insert(tx.table(holds).query().rows[0])),
   clear: mutation(z.object({}), () => {}, { role: 'admin' }),
   broken: mutation(z.object({}), () => {
     throw new Error('no seats configured');
@@ -30,6 +31,16 @@ async function start(options: TestDatabaseOptions = {}) {
   const apiOf = async (user: TestUser) => (await db.connectAs(user)).tenant(1).functions<typeof app>();
   return { db, api: db.tenant(1).functions<typeof app>(), apiOf };
 }
+
+test('a token with the call role learns the code of a rejected write, and nothing of the row', async () => {
+  const { api, apiOf } = await start();
+  await api.hold({ seat: 7_654_321 });
+  const ada = await apiOf({ subject: 'ada', role: 'call' });
+  const shown = (error) => [error.code, JSON.stringify([error.message, error.details]).includes('7654321')];
+  expect(await api.copy().catch(shown)).toEqual(['DuplicateKey', true]);
+  for (const options of [{}, { idempotencyKey: 'k' }, { idempotencyKey: 'k' }])
+    expect(await ada.copy({}, options).catch(shown)).toEqual(['DuplicateKey', false]);
+});
 
 test('each user calls under its own subject, role and limits', async () => {
   const { db, api, apiOf } = await start();

@@ -46,5 +46,6 @@ export { changeDetector, conditionBytes } from './state-machine/kernel-change-fe
 export { createKernelStateMachine, type KernelStateMachine } from './state-machine/kernel-state-machine.ts';
 export type { AccessPolicy, Denial } from './access/access-policy.ts';
 export { clusterDenial, mayReceiveNotice } from './access/rules.ts';
+export { visibleOutcomes } from './access/visible-outcomes.ts';
 export { encodeQueryCall, type QueryCall, readQueryCall } from './client/query-call.ts';
 export { keyQuery } from './compact/key-query.ts';

@@ -1,5 +1,5 @@
 import { assert, type Caller, type ClientId, clientId, encodeUtf8, type Role } from '@kimberlite/base';
-import { isApplyingInherited, type Replica, trustedState } from '@kimberlite/vsr';
+import { type ClientReply, isApplyingInherited, type Replica, trustedState } from '@kimberlite/vsr';
 import {
   type AccessPolicy,
   type ClientMessage,
@@ -7,6 +7,7 @@ import {
   type Denial,
   mayReceiveNotice,
   type StatusRow,
+  visibleOutcomes,
 } from '@kimberlite/wire';
 import type { HostOptions } from '../host-options.ts';
 import type { ConnectionId } from '../ports.ts';
@@ -115,6 +116,13 @@ export class AccessGuard<State> {
   mayReceiveNotice(connection: ConnectionId, tenantId: number | undefined): boolean {
     const caller = this.callers.get(connection);
     return caller === undefined || mayReceiveNotice(caller, tenantId);
+  }
+
+  visibleReply(connection: ConnectionId, reply: ClientReply): ClientReply {
+    const caller = this.callers.get(connection);
+    if (caller === undefined || reply.type !== 'outcome') return reply;
+    const body = visibleOutcomes(caller, reply.body);
+    return body === reply.body ? reply : { ...reply, body };
   }
 
   /** Hides details of the machine and of other tenants' data from a limited caller. */

@@ -342,7 +342,7 @@ export class ClientIntake<State> {
     const tooMuch =
       reply.type === 'answer' &&
       !this.connections.admitAnswer(connection, reply.body.length, this.ports.clients.waitingBytes(connection));
-    if (!tooMuch) return this.send(connection, { type: 'reply', reply });
+    if (!tooMuch) return this.send(connection, { type: 'reply', reply: this.access.visibleReply(connection, reply) });
     const refusal = { reason: 'overloaded', retryAfterMs: 100, ...this.currentView() } as const;
     this.send(connection, { type: 'reply', reply: { type: 'query-refused', query: reply.query, refusal } });
   }
