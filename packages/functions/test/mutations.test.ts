@@ -192,6 +192,24 @@ test("an idempotency key gives the first outcome without a run, and is each user
   expect([results, primary.runs.length]).toEqual([[1, 1, 2, 'DuplicateIdempotencyId'], 2]);
 });
 
+test('tokens without a subject share idempotency keys only within their role', () => {
+  const primary = shop();
+  const send = (role) => codes(primary.send([call('reset', {}, { idempotencyId: 'k' })], user(null, role)))[0];
+  expect(['admin', 'write', 'call', 'admin'].map(send)).toEqual([
+    'done',
+    'PermissionDenied',
+    'PermissionDenied',
+    'done',
+  ]);
+  expect(primary.runs.filter(({ outcome }) => outcome === 'ok')).toHaveLength(1);
+});
+
+test('an async handler fails without being started', () => {
+  let starts = 0;
+  const primary = new Primary(defineFunctions({ wait: mutation(none, async () => starts++) }), []);
+  expect([codes(primary.send([call('wait')])), starts]).toEqual([['FunctionFailed'], 0]);
+});
+
 test('inputs keep their types, and plain JSON is converted where the schema asks for it', () => {
   const input = { at: new Date(5), n: 2n ** 70n, raw: Uint8Array.of(1, 255) };
   const plain = { at: '1970-01-01T00:00:00.005Z', n: String(input.n), raw: 'Af8=' };

@@ -60,8 +60,9 @@ export class Expansion {
     const call: Call = { kind: 'mutation', tenantId, name, input, caller: callerOf(holder) };
     if (key === undefined) return { call, ending: notRun, recording: null };
     const hash = (...parts: unknown[]): string => this.runner.hasher(encodeUtf8(JSON.stringify(parts)));
-    // Users have keys of their own, so that one can neither read nor block another's outcome.
-    const id = holder?.subject == null ? key : hash(holder.issuer, holder.subject, key);
+    // Users have keys of their own, so that one can neither read nor block another's outcome. Tokens without a subject share by role.
+    const { issuer = null, subject = null, role = 'admin' } = holder ?? {};
+    const id = subject === null && role === 'admin' ? key : hash(issuer, subject ?? { role }, key);
     return { call, ending: notRun, recording: null, key: { id, fingerprint: hash(name, input) } };
   }
 

@@ -5,10 +5,10 @@
 export const handlerMsMax = 100;
 /** An op starts no further timer's mutation, request or call after these times. The rest wait for a later op. */
 export const startMsMax = { timer: 7, request: 15, call: 30 } as const;
-/** Waiting queries are run ahead, with the one that is being answered, for this long and up to this number. */
-export const queriesAheadMax = { ms: 0.5, count: 31 } as const;
 /** The same for the bytes that its mutations have written and returned, which the op must carry. */
 export const startBytesMax = 1_048_576;
+/** Waiting queries are run ahead, with the one that is being answered, for this long and up to this number. */
+export const queriesAheadMax = { ms: 0.5, count: 31 } as const;
 /** UTF-16 units of a result or of a rejection's details, as JSON. As UTF-8 they fit a reply. */
 export const resultLengthMax = 524_288;
 /** UTF-16 units of an error's message that are logged and returned. */

@@ -5,6 +5,7 @@ import { z } from 'zod';
 import type { CallTiming, FunctionCaller, MutationContext } from '../context.ts';
 import { mutation } from '../define-functions.ts';
 import { type Functions, type Mutation, type Query, type Rejection, rejectionMark } from '../definition.ts';
+import type { Cooldown } from './cooldown.ts';
 import { handlerMsMax, messageLengthMax, resultLengthMax } from './limits.ts';
 import { parseInput } from './parse-input.ts';
 import type { FunctionRun, Sandbox } from './ports.ts';
@@ -14,6 +15,7 @@ import { Transaction } from './transaction.ts';
 export interface FunctionRunnerOptions {
   readonly sandbox: Sandbox;
   readonly hasher: Hasher;
+  readonly cooldown?: Cooldown;
   /** Receives each run of a known function, outside the sandbox. */
   readonly observe?: (run: FunctionRun) => void;
 }
@@ -75,11 +77,14 @@ function describeError(error: unknown, site: string): NonNullable<FunctionRun['e
   }
 }
 
+const isAsync = (handler: object): boolean => Reflect.get(handler, Symbol.toStringTag) === 'AsyncFunction';
+const returnedPromise = (): TypeError => new TypeError('the handler returned a promise; handlers must be synchronous');
+
 function encodeReturned(returned: unknown): Ending {
   if (typeof (returned as Partial<PromiseLike<unknown>> | null)?.then === 'function') {
     // Its next use of `tx` throws, which must not end the process.
     Promise.resolve(returned).catch(() => undefined);
-    throw new TypeError('the handler returned a promise; handlers must be synchronous');
+    throw returnedPromise();
   }
   const isRejected = isRejection(returned);
   let result: string;
@@ -102,6 +107,7 @@ export class FunctionRunner {
   readonly hasher: Hasher;
   /** The number of modules that have been loaded. */
   loads = 0;
+  private readonly cooldown: Cooldown | undefined;
   private readonly observe: FunctionRunnerOptions['observe'];
   private functions: ReadonlyMap<string, Mutation | Query> | null = null;
   /** The runs that `observe` has yet to receive. */
@@ -111,9 +117,10 @@ export class FunctionRunner {
   /** The functions whose latest run was terminated in a stall. */
   private readonly stalled = new Set<string>();
 
-  constructor({ sandbox, hasher, observe }: FunctionRunnerOptions) {
+  constructor({ sandbox, hasher, cooldown, observe }: FunctionRunnerOptions) {
     this.sandbox = sandbox;
     this.hasher = hasher;
+    this.cooldown = cooldown;
     this.observe = observe;
   }
 
@@ -161,6 +168,7 @@ export class FunctionRunner {
     thrown: unknown,
   ): Ending {
     session.isOpen = false;
+    if (end !== 'done') this.cooldown?.start(call);
     // A stall is not the handler's fault, unless it blocks every time.
     if (end === 'stalled' && !this.stalled.has(call.name)) {
       this.stalled.add(call.name);
@@ -175,6 +183,7 @@ export class FunctionRunner {
     const { kind, name, tenantId } = call;
     const definition = name === '_schedule' ? scheduleCall : this.find(name);
     if (definition?.kind !== kind) return { result: this.whyMissing(call), failure: 'FunctionNotFound' };
+    if (this.cooldown?.holds(call) === true) return notRun;
     const startedMs = this.sandbox.nowMs();
     const session = new Session(reader, recording);
     this.running = { call, site: definition.site, session };
@@ -208,6 +217,8 @@ export class FunctionRunner {
         failure: 'PermissionDenied',
       };
     }
+    // What follows its first `await` would run outside the sandbox, without a time limit.
+    if (isAsync(definition.handler)) throw returnedPromise();
     const input = parseInput(definition.input, call.input);
     if (!input.ok) return { result: shortened(input.error), failure: 'InvalidCommand' };
     const tx = new Transaction(session, this.find, timestamp);
