@@ -65,8 +65,10 @@ function flip(replica: State, part: FlipPart, pick: number): Gone | 'in-another-
       return 'in-another-state';
     }
     case 'schema': {
-      const column = nth(state.tables, pick)?.columns[1];
-      if (column === undefined) return null;
+      const table = nth(state.tables, pick);
+      const column = table?.columns[1];
+      // The columns of `$timers` are a constant, which all replicas and later runs in this process share.
+      if (column === undefined || table?.name === '$timers') return null;
       change(column, { nullable: !column.nullable });
       return 'in-another-state';
     }
