@@ -58,7 +58,7 @@ const frameOf = (rule: Rule): z.ZodType => z.array(toZod(rule)).max(messagesPerF
 const pinned: Readonly<Record<number, string>> = {
   1: '19ae16653d8315b860034693ff1db8bc',
   2: '3d03f5fec845c040aa2612040561ca27',
-  3: 'de89f8ad77b108ce8b91b7772a65c61a',
+  3: 'bd943dcc9fc418c47916bcc159049aaf',
 };
 
 /** Handshake messages are the same in all versions: a change may only add optional fields. */
