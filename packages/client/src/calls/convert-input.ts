@@ -23,11 +23,15 @@ export interface Conversion {
 /** Returned to {@link mapRecord} to remove a member. */
 export const omitted = Symbol();
 
+const { hasOwnProperty } = Object.prototype;
+
 /** Returns the same object if no member changes. */
 export function mapRecord(record: unknown, convert: (member: unknown, name: string) => unknown): unknown {
   if (!isRecord(record)) return record;
   let copy: Record<string, unknown> | undefined;
-  for (const name of Object.keys(record)) {
+  // Unlike `Object.keys`, this loop needs neither a list nor a lookup for each member.
+  for (const name in record) {
+    if (!hasOwnProperty.call(record, name)) continue;
     const member = record[name];
     const converted = convert(member, name);
     if (Object.is(converted, member)) continue;

@@ -78,6 +78,20 @@ export function schemaMapping(
   }
   // A client with SQL's null rules applies them itself.
   const conversion = conversionOf(types, nulls !== 'sql');
+  const outputOf = (resultTypes: ReadonlyMap<string, string>): ((row: Row) => Row) => {
+    const convert = (value: unknown, type: string): unknown =>
+      typeof value !== 'number' && typeof value !== 'bigint' ? value : type === 'int' ? BigInt(value) : toDate(value);
+    const converted = [...resultTypes].filter(([, type]) => type === 'timestamp' || (type === 'int' && ints === 'bigint'));
+    return (row) => {
+      let copy: Record<string, unknown> | undefined;
+      for (const [name, type] of converted) {
+        const value = convert(row[name], type);
+        if (value !== row[name]) (copy ??= { ...row })[name] = value;
+      }
+      return (copy ?? row) as Row;
+    };
+  };
+  const outputOfRows = outputOf(types);
   return {
     generatedKey,
     input(input) {
@@ -89,14 +103,6 @@ export function schemaMapping(
       timestampOf(expiresAt, 'expiresAt');
       return convertInput(input, conversion);
     },
-    output(aggregates) {
-      const resultTypes = aggregates === undefined ? types : typesOfResult(types, aggregates);
-      const convert = (value: unknown, column: string): unknown => {
-        if (typeof value !== 'number' && typeof value !== 'bigint') return value;
-        const type = resultTypes.get(column);
-        return type === 'timestamp' ? toDate(value) : type === 'int' && ints === 'bigint' ? BigInt(value) : value;
-      };
-      return (row) => mapRecord(row, convert) as Row;
-    },
+    output: (aggregates) => (aggregates === undefined ? outputOfRows : outputOf(typesOfResult(types, aggregates))),
   };
 }

@@ -114,6 +114,7 @@ export class FunctionRunner {
   private finished: FunctionRun[] = [];
   /** The call whose handler is running, or was when it was terminated. */
   private running: { readonly call: Call; readonly site: string; readonly session: Session } | null = null;
+  private now: { readonly timestamp: number; readonly date: Date } | null = null;
   /** The functions whose latest run was terminated in a stall. */
   private readonly stalled = new Set<string>();
 
@@ -223,8 +224,15 @@ export class FunctionRunner {
     if (!input.ok) return { result: shortened(input.error), failure: 'InvalidCommand' };
     const tx = new Transaction(session, this.find, timestamp);
     const context =
-      definition.kind === 'query' ? { tx, caller, tenantId } : { tx, caller, tenantId, now: toDate(timestamp) };
+      definition.kind === 'query' ? { tx, caller, tenantId } : { tx, caller, tenantId, now: this.dateOf(timestamp) };
     return encodeReturned(definition.handler(context as unknown as MutationContext, input.value as never));
+  }
+
+  /** The calls of an op share one Date, unless a handler changes it. One that keeps its microseconds is costly to make. */
+  private dateOf(timestamp: number): Date {
+    if (this.now?.timestamp !== timestamp || this.now.date.getTime() !== Math.floor(timestamp / 1000))
+      this.now = { timestamp, date: toDate(timestamp) };
+    return this.now.date;
   }
 
   private endWith({ error, rejected }: Problem, call: Call, { site }: Mutation | Query, tookMs: number): Ending {

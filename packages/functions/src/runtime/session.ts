@@ -6,6 +6,7 @@ import {
   type KernelError,
   type Reader,
   type Recording,
+  type Row,
   type TransactionPart,
   transactionPartsMax,
   transactionReadsMax,
@@ -18,13 +19,18 @@ export interface Problem {
   readonly rejected?: { readonly error: KernelError; readonly isWrite: boolean };
 }
 
-const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
+function hasObject(row: Row): boolean {
+  for (const name in row) if (typeof row[name] === 'object' && row[name] !== null) return true;
+  return false;
+}
 
 /** Whether validation has left objects of the handler in the write. It could change them before they are logged. */
 function sharesObjects(part: TransactionPart): boolean {
-  if (part.type === 'Insert' || part.type === 'Upsert') return Object.values(part.row).some(isObject);
-  if (part.type === 'Update') return Object.values(part.set).some(isObject) || Object.values(part.key).some(isObject);
-  return true;
+  if (part.type === 'Insert' || part.type === 'Upsert') return hasObject(part.row);
+  if (part.type === 'Update') return hasObject(part.set) || hasObject(part.key);
+  if (part.type === 'Delete') return hasObject(part.key);
+  if (part.type !== 'Increment' || part.where !== undefined) return true;
+  return [part.key, part.set, part.add, part.min, part.max].some((row) => row !== undefined && hasObject(row));
 }
 
 /** The reads and writes of one run of a handler. The first error ends them, as in a SQL transaction. */

@@ -114,8 +114,9 @@ export class TableHandle {
   #write(draft: Draft, options: Options): object {
     return this.#session.step(() => {
       draft['table'] = this.#name;
-      for (const [name, value] of Object.entries(moveOptions(draft, options, commandOptions))) {
-        if (value !== undefined)
+      const others: Readonly<Record<string, unknown>> = moveOptions(draft, options, commandOptions);
+      for (const name in others) {
+        if (others[name] !== undefined)
           throw new TypeError(`${name}: is not an option of this write in a mutation; remove it`);
       }
       const result = this.#session.write(finishCommand(draft, this.#mapping));

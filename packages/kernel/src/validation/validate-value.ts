@@ -9,6 +9,8 @@ import type { Row, Value } from '../values/value.ts';
 import { isName } from './name.ts';
 import type { Problem } from '../rejections/validation-problems.ts';
 
+const { hasOwnProperty } = Object.prototype;
+
 // Checks of the parts of commands and queries. Each takes the value's path, for the error message.
 
 /** An unvalidated command or query. */
@@ -91,7 +93,8 @@ export function checkRow(value: unknown, path: string, mayBeEmpty = false): Resu
   if (!isRecord(value)) return invalid(path, ['row', value]);
   const row: Record<string, Value> = {};
   let count = 0;
-  for (const name of Object.keys(value)) {
+  for (const name in value) {
+    if (!hasOwnProperty.call(value, name)) continue;
     if (!isName(name)) return invalid(`${path}[${JSON.stringify(clip(name))}]`, ['columnName']);
     if (++count > columnsMax) return invalid(path, ['rowWidth', columnsMax]);
     const member = value[name];
@@ -104,8 +107,8 @@ export function checkRow(value: unknown, path: string, mayBeEmpty = false): Resu
 
 /** Rejects unknown members, so that a misspelt option is not silently ignored. */
 export function checkMembers(value: Unknowns, path: string, known: readonly string[]): Result<void, KernelError> {
-  for (const name of Object.keys(value)) {
-    if (known.includes(name) || value[name] === undefined) continue;
+  for (const name in value) {
+    if (known.includes(name) || !hasOwnProperty.call(value, name) || value[name] === undefined) continue;
     return invalid(path === '' ? clip(name) : `${path}.${clip(name)}`, ['unknownField', known.join(', ')]);
   }
   return ok(undefined);
