@@ -81,7 +81,9 @@ export function schemaMapping(
   const outputOf = (resultTypes: ReadonlyMap<string, string>): ((row: Row) => Row) => {
     const convert = (value: unknown, type: string): unknown =>
       typeof value !== 'number' && typeof value !== 'bigint' ? value : type === 'int' ? BigInt(value) : toDate(value);
-    const converted = [...resultTypes].filter(([, type]) => type === 'timestamp' || (type === 'int' && ints === 'bigint'));
+    const converted = [...resultTypes].filter(
+      ([, type]) => type === 'timestamp' || (type === 'int' && ints === 'bigint'),
+    );
     return (row) => {
       let copy: Record<string, unknown> | undefined;
       for (const [name, type] of converted) {

@@ -91,11 +91,12 @@ export function commitByMessage<S>(r: Replica<S>, commit: number): void {
 export function advanceApply<S>(r: Replica<S>): void {
   // The checkpoint is still being read or fetched.
   if (!r.execution.stateLoaded) return;
+  const before = r.applied;
   const isMuch = applyReady(r);
   if (r.applied < r.commit) readCommitted(r);
   if (isMuch && r.applied < r.commit && r.wal.bodies.has(r.applied + 1)) armTimer(r, 'go-on', 0);
   ackOnceEpochPrefixDurable(r);
-  afterApply(r);
+  afterApply(r, r.applied > before);
 }
 
 /** Sends the withheld acks once everything before the epoch is durable. */
@@ -136,9 +137,13 @@ export function acknowledge<S>(r: Replica<S>, op: number): void {
 }
 
 /** Answers queries that waited for the applied ops, then refills the pipeline. */
-export function afterApply<S>(r: Replica<S>): void {
+export function afterApply<S>(r: Replica<S>, hasApplied: boolean): void {
   if (r.reading.queries.size > 0) answerConfirmed(r);
   if (r.reading.positionQueries.size > 0) answerPositions(r);
   openAdmission(r);
-  startPrepares(r);
+  const isExpansionNext = r.intake.queue[0]?.load?.needsExpansion === true && r.applied === r.head;
+  if (!hasApplied || !isExpansionNext || !isNormalPrimary(r)) return startPrepares(r);
+  // An expansion takes long, so it gets a step of its own. Meanwhile clients get their replies, and backups apply the last op.
+  sendHeartbeat(r);
+  armTimer(r, 'go-on', 0);
 }
