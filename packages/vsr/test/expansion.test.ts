@@ -24,7 +24,7 @@ function primary(more = {}, version = 3) {
     send: (clients: string) => node.send({ type: 'client-requests', requests: [...clients].map(next) }),
     resend: (client) => node.send({ type: 'client-requests', requests: [request(client, sessions.get(client), 1)] }),
     commit: () => {
-      while (node.finishWrite());
+      while (node.finishWrite()) if (node.replica.armed.has('go-on')) node.send({ type: 'timer', timer: 'go-on' });
       return bodiesOf(node.replica.state);
     },
   };
@@ -40,6 +40,16 @@ test('only one expanded op is in the pipeline at a time', () => {
   const { send, commit } = primary();
   for (const client of '121') send(client);
   expect(commit()).toEqual(['11@0', '21@1', '12@1']);
+});
+
+test("an op's replies leave before the next expansion starts", () => {
+  const { node, send } = primary();
+  for (const client of '12') send(client);
+  const { head } = node.replica;
+  node.finishWrite();
+  expect([textOf(node.replies.at(-1).body), node.replica.head]).toEqual(['1 11@0', head]);
+  node.send({ type: 'timer', timer: 'go-on' });
+  expect(node.replica.head).toBe(head + 1);
 });
 
 test('a resent call gets its outcome, although the log has another body', () => {

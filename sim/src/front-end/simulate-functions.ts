@@ -151,7 +151,7 @@ export async function simulateFunctions(
   const fc = await import('fast-check');
   const totals = new Map<string, FunctionCounts>();
   const run = async (seed: number): Promise<FunctionsRunResult> => {
-    // Each seed loads the module anew, so that its variables do not depend on the seeds before.
+    // Each seed loads the module again, so that its variables do not depend on the seeds before.
     const { names, result } = await withSeededGlobals(async () => {
       Object.assign(seeded, { random: seedRandom(seed), nowMs: () => epochUs / 1000 });
       const simulation = simulationOf(await load(path), fc);

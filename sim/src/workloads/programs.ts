@@ -50,7 +50,7 @@ export interface Program {
 /** One run of a program. */
 export interface Trace {
   readonly program: Program;
-  /** Drawn anew by each run, and part of every value that it writes. */
+  /** Drawn again by each run, and part of every value that it writes. */
   readonly salt: number;
   /** The rows that each read has found, as lists of numbers. */
   readonly seen: readonly (readonly (readonly number[])[])[];

@@ -40,7 +40,7 @@ function explain(error: unknown, files: readonly string[]): string {
 
 /**
  * Runs a TypeScript or JavaScript module with all rights of this process. Each call reads and runs the module and its own imports
- * anew, and writes nothing. Packages resolve from the importing file, and load once per process.
+ * again, and writes nothing. Packages resolve from the importing file, and load once per process.
  * @param subject What to call the module in an error, such as `the machine`.
  * @throws `ModuleError`
  */

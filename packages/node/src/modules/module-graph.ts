@@ -20,7 +20,7 @@ function namespaceOf(exports: unknown): Record<string, unknown> {
   return members['__esModule'] === true ? members : { ...members, default: exports };
 }
 
-/** Runs an application's files once each. A new graph reads them anew, and an unused one is garbage. */
+/** Runs an application's files once each. A new graph reads them again, and an unused one is garbage. */
 export class ModuleGraph {
   /** The paths whose change could change the result, including those of imports that were not found. */
   readonly files = new Set<string>();
