@@ -47,11 +47,13 @@ async function startPrometheus(program: string, targets: readonly string[]) {
   };
 }
 
-/** These appear only with TLS, with clients, or after the event that they describe. */
+/** These appear only with TLS, with clients, with functions, or after the event that they describe. */
 const conditional = [
   'kimberlite_tls_certificate_expiry_timestamp_seconds',
   'kimberlite_provider_keys_expiry_timestamp_seconds',
   'kimberlite_warning',
+  'kimberlite_functions_module',
+  'kimberlite_function_runs_total',
   'kimberlite_client_connections',
   'kimberlite_client_refusals_total',
   'kimberlite_peer_refusals_total',
