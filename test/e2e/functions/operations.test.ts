@@ -97,6 +97,8 @@ test('three nodes outlast faulty handlers and modules, and report them', async (
   saveLabel(labelled('two'));
   await hangUp(0, 'reloaded the functions');
   const [{ hash, previous }] = logged('reloaded the functions');
+  const metrics = await fetch(`http://127.0.0.1:${cluster.member(0).admin}/metrics`);
+  expect(await metrics.text()).toContain(`kimberlite_functions_module{hash="${hash}"} 1`);
   const { out } = await cli(['status', ...cluster.flags]);
   expect(out).toMatch(new RegExp(`^0 .* ${hash}$`, 'm'));
   expect(out).toContain(`Function modules differ: ${hash} on replica 0; ${previous} on replicas 1, 2.`);
