@@ -55,6 +55,22 @@ const only = (outcomes: readonly Outcome[]): Outcome => {
   return outcomes[0] as Outcome;
 };
 
+test('a rollback restores the table, index, tenant and history that earlier commands of its batch changed', () => {
+  const insert = (id: number) => ({ type: 'Insert', table, row: { id, owner: `owner ${id}`, balance: 0 } });
+  const inserts = (...ids: number[]) => ({ type: 'Transaction', tenantId: 1, commands: ids.map(insert) });
+  const before = opened();
+  const held = content(before);
+  const together = run(before, [inserts(3, 4), inserts(5, 6), inserts(7, 8, 3), inserts(9, 4), inserts(7, 9)]);
+  expect(together.outcomes.map(({ ok }) => ok)).toEqual([true, true, false, false, true]);
+  const duplicate = { ...insert(3), tenantId: 1 };
+  const { state } = run(opened(), [inserts(3, 4), inserts(5, 6), duplicate, duplicate, inserts(7, 9)]);
+  expect(content(together.state)).toBe(content(state));
+  expect(stateHash(together.state)).toBe(recomputeStateHash(state));
+  expect(together.state.indexes.ascend().value.entries.size).toBe(8);
+  expect(together.state.tenants.ascend().value.rows).toBe(8);
+  expect(content(before)).toBe(held);
+});
+
 test('all commands take effect at one position, with one row change each and one notification', () => {
   const before = opened();
   const { state, outcomes, effects } = run(before, [transfer(7)]);

@@ -26,7 +26,10 @@ function digestLog(draft: Draft, log: ChangeLog, how: 'add' | 'subtract'): void 
 /** The log as this draft may change it. */
 function ownLog(draft: Draft, tenantId: number): ChangeLog {
   const last = draft.lastLog;
-  const own = last?.tenantId === tenantId && last.edit === draft.edit ? last : findOwnLog(draft, tenantId);
+  const own =
+    last?.tenantId === tenantId && (last.edit === draft.edit || draft.takesOver(last, copyChangeLog))
+      ? last
+      : findOwnLog(draft, tenantId);
   draft.lastLog = own;
   // Otherwise the previous state's undo record would keep every chunk that a bulky op adds and trims.
   if (draft.edit.copiesPages) own.full = own.full.apart(draft.edit);

@@ -25,6 +25,13 @@ import {
   type TenantState,
 } from './state.ts';
 
+interface Savepoint {
+  /** The edit token before it. */
+  readonly edit: Edit;
+  /** Records that have changed in place since, each followed by a copy from before. */
+  readonly records: object[];
+}
+
 /**
  * The state that a batch is building. Commands check before they change anything, so a rejected one leaves no trace. A
  * record or tree node is copied on its first change in the batch, when its `edit` is not yet this draft's. The copy is
@@ -73,6 +80,8 @@ export class Draft {
   private lastTenant: TenantState | undefined;
   /** The change log that was written last. */
   lastLog: ChangeLog | undefined;
+  /** The innermost savepoint. */
+  private savepoint: Savepoint | null = null;
   /** The effects of all commands so far, in order. */
   readonly effects: Effect[] = [];
 
@@ -210,7 +219,9 @@ export class Draft {
    * is a new edit token, so that records and maps keep their earlier versions, and no command needs code to undo itself.
    */
   atomically<C>(apply: (draft: Draft, command: C) => KernelError | undefined, command: C): KernelError | undefined {
-    const { edit, timerMoved, result } = this;
+    const { edit, timerMoved, result, savepoint } = this;
+    const records: object[] = [];
+    this.savepoint = { edit, records };
     const effectCount = this.effects.length;
     const saved = this.soFar();
     this.edit = newEdit(edit.branch);
@@ -221,19 +232,31 @@ export class Draft {
     const problem = apply(this, command);
     if (problem === undefined) {
       endEdit(edit);
+      this.savepoint = savepoint;
       return undefined;
     }
     dropEdit(this.edit);
+    for (let i = 0; i < records.length; i += 2) Object.assign(records[i] as object, records[i + 1]);
     const { spent, opChangeBytes, version, session, runningTimer, effects } = this;
     Object.assign(this, new Draft(saved), { edit, timerMoved, result, spent, version, session, runningTimer, effects });
+    this.savepoint = savepoint;
     this.setOpChangeBytes(opChangeBytes);
     effects.length = effectCount;
     return problem;
   }
 
+  /** Takes over a record that was private to the draft at the savepoint. The copy is for a rollback, so no map has to change. */
+  takesOver<R extends { edit: Edit | null }>(record: R, copy: (record: R, edit: Edit) => R): boolean {
+    const { savepoint } = this;
+    if (savepoint === null || record.edit !== savepoint.edit) return false;
+    savepoint.records.push(record, copy(record, savepoint.edit));
+    record.edit = this.edit;
+    return true;
+  }
+
   /** The table, copied first unless this draft owns it. */
   ownTable(table: TableState): TableState {
-    if (table.edit === this.edit) return table;
+    if (table.edit === this.edit || this.takesOver(table, copyTable)) return table;
     const own = copyTable(table, this.edit);
     this.tables = this.tables.set(table.key, own, this.edit);
     this.lastTable = own;
@@ -243,7 +266,7 @@ export class Draft {
   ownTenant(tenantId: number): TenantState {
     const tenant = this.tenant(tenantId);
     assert(tenant !== undefined, 'the owning tenant exists');
-    if (tenant.edit === this.edit) return tenant;
+    if (tenant.edit === this.edit || this.takesOver(tenant, copyTenant)) return tenant;
     const own = copyTenant(tenant, this.edit);
     this.tenants = this.tenants.set(tenantKey(tenantId), own, this.edit);
     this.lastTenant = own;
@@ -251,7 +274,7 @@ export class Draft {
   }
 
   ownIndex(index: IndexState): IndexState {
-    if (index.edit === this.edit) return index;
+    if (index.edit === this.edit || this.takesOver(index, copyIndex)) return index;
     const own = copyIndex(index, this.edit);
     this.indexes = this.indexes.set(index.key, own, this.edit);
     return own;
