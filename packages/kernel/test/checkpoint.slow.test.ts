@@ -217,6 +217,20 @@ describe('chunks', () => {
     expect(first.done === true ? 0 : first.value.length).toBeLessThan(whole(state).length / 2);
   });
 
+  test('share their memory only if the reader borrows them', () => {
+    const state = after(wideChanged, after(wide));
+    const chunks = encodeChunks(state);
+    const copies: Uint8Array[] = [];
+    const buffers = new Set<ArrayBufferLike>();
+    for (let next = chunks.next(true); next.done !== true; next = chunks.next(true)) {
+      copies.push(next.value.slice());
+      buffers.add(next.value.buffer);
+    }
+    expect(bytesEqual(concatBytes(copies), whole(state))).toBe(true);
+    expect(buffers.size).toBeLessThan(copies.length);
+    expect(new Set(encode(state).map(({ buffer }) => buffer)).size).toBe(copies.length);
+  });
+
   test('are produced in slices even if the tables are empty', () => {
     const tables = 5_000;
     const state = made(

@@ -151,21 +151,34 @@ export function writeChange(
   return at;
 }
 
-const keyEnd = (data: DataView, at: number): number => at + keyOffset + data.getUint16(at + keyLengthOffset);
-const rowEnd = (data: DataView, at: number): number => at + valueLengthBytes + data.getUint32(at);
+// The parts of the change at `at`. The row before starts at the end of the key, and the row after at the end of that row.
+export const positionAt = (data: DataView, at: number): number => data.getFloat64(at, true);
+export const opAt = (data: DataView, at: number): number => data.getFloat64(at + 8, true);
+export const timestampAt = (data: DataView, at: number): number => data.getFloat64(at + 16, true);
+export const sessionAt = (data: DataView, at: number): number => data.getFloat64(at + 24, true);
+export const shapeAt = (data: DataView, at: number): number => data.getUint16(at + shapeOffset);
+export const keyStart = (at: number): number => at + keyOffset;
+export const keyEnd = (data: DataView, at: number): number => at + keyOffset + data.getUint16(at + keyLengthOffset);
+export const rowEnd = (data: DataView, at: number): number => at + valueLengthBytes + data.getUint32(at);
+export const changeEnd = (data: DataView, at: number): number => rowEnd(data, rowEnd(data, keyEnd(data, at)));
+
+/** The chunk's blocks with the bytes that it has in each, oldest first. */
+export function blocksOf(chunk: ChangeChunk): readonly Pick<EarlierBlock, 'block' | 'length'>[] {
+  const blocks: EarlierBlock[] = [];
+  for (let each: EarlierBlock | null = chunk; each !== null; each = each.earlier) blocks.push(each);
+  return blocks.reverse();
+}
 
 /** The chunk's changes above a position, oldest first. `only` limits them to these ascending indexes in the chunk. */
 export function changesIn(tenantId: number, chunk: ChangeChunk, position = -1, only?: Uint32Array): ChangeView[] {
-  const blocks: EarlierBlock[] = [];
-  for (let each: EarlierBlock | null = chunk; each !== null; each = each.earlier) blocks.push(each);
   const changes: ChangeView[] = [];
   let [index, next] = [0, 0];
-  for (const { block, length } of blocks.reverse()) {
+  for (const { block, length } of blocksOf(chunk)) {
     const { data } = block;
-    for (let at = 0; at < length; at = rowEnd(data, rowEnd(data, keyEnd(data, at)))) {
+    for (let at = 0; at < length; at = changeEnd(data, at)) {
       if (only !== undefined && only[next] !== index++) continue;
       next++;
-      if (data.getFloat64(at, true) > position) changes.push(new ChangeView(tenantId, chunk.shapes, block, at));
+      if (positionAt(data, at) > position) changes.push(new ChangeView(tenantId, chunk.shapes, block, at));
     }
   }
   return changes;
@@ -187,13 +200,13 @@ export class ChangeView implements WriteToLog {
 
   constructor(tenantId: number, shapes: readonly Shape[], block: Block, at: number) {
     const { data } = block;
-    const { table, columns } = shapes[data.getUint16(at + shapeOffset)] as Shape;
+    const { table, columns } = shapes[shapeAt(data, at)] as Shape;
     const beforeAt = keyEnd(data, at);
     const hasAfter = data.getInt32(rowEnd(data, beforeAt)) > 0;
-    this.position = data.getFloat64(at, true);
-    this.op = data.getFloat64(at + 8, true);
-    this.timestamp = data.getFloat64(at + 16, true);
-    this.session = data.getFloat64(at + 24, true);
+    this.position = positionAt(data, at);
+    this.op = opAt(data, at);
+    this.timestamp = timestampAt(data, at);
+    this.session = sessionAt(data, at);
     this.tenantId = tenantId;
     this.table = table;
     const hasBefore = data.getInt32(beforeAt) > 0;

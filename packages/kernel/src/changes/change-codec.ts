@@ -1,7 +1,8 @@
 import { isHex128, isNatural } from '@kimberlite/base';
 import { readColumns } from '../codec/decode-columns.ts';
-import { type PackedReader, type PackedWriter, type Plain, tags } from '../codec/packed.ts';
+import { cellEnd, int64At, type PackedReader, type PackedWriter, type Plain, tags } from '../codec/packed.ts';
 import { keyBytesMax } from '../limits.ts';
+import { valueLengthBytes } from '../pages/record.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
 import { columnsHash, columnsPlain, rowSeed } from '../state/entry-digest.ts';
 import { messagesTable } from '../state/internal-tables.ts';
@@ -11,7 +12,7 @@ import { isRecord } from '../values/canonical-json.ts';
 import { intKey, intOfKey } from '../values/key.ts';
 import type { RowView } from '../values/row-view.ts';
 import type { Column } from '../values/value.ts';
-import type { ChangeView } from './change-chunk.ts';
+import { keyEnd, keyStart, opAt, positionAt, rowEnd, sessionAt, shapeAt, timestampAt } from './change-chunk.ts';
 import { appendChange, type ChangeLog, emptyChangeLog } from './change-log.ts';
 import { readTrimmed } from './trimmed-channels.ts';
 
@@ -33,17 +34,56 @@ function shapeName({ table, columns }: Shape): string {
   return [a, b, c, d, bytes, table].join();
 }
 
-function writeRow(writer: PackedWriter, row: RowView | null): void {
-  if (row === null) return writer.cell(null);
-  const { version, expiresAt } = row;
+/** Writes the stored row whose length is at `at`. */
+function writeRow(writer: PackedWriter, data: DataView, at: number): void {
+  const from = at + valueLengthBytes;
+  const to = rowEnd(data, at);
+  if (from === to) return writer.u8(tags.null);
+  const version = int64At(data, from);
+  const cellsAt = from + (version < 0 ? 16 : 8);
+  let items = version < 0 ? 2 : 1;
+  for (let cell = cellsAt; cell < to; cell = cellEnd(data, cell)) items++;
   writer.u8(tags.list);
-  writer.u32(row.cellCount + (expiresAt === undefined ? 1 : 2));
-  writer.cell(expiresAt === undefined ? version : -version);
-  if (expiresAt !== undefined) writer.cell(expiresAt);
-  writer.range(row.memory.data, row.cellsAt, row.to);
+  writer.u32(items);
+  writeInt(writer, version);
+  if (version < 0) writeInt(writer, int64At(data, from + 8));
+  writer.range(data, cellsAt, to);
 }
 
-/** Encodes the changes of one log, in order. */
+function writeInt(writer: PackedWriter, value: number): void {
+  writer.u8(tags.safeInt);
+  writer.i64(value);
+}
+
+/** Writes the `intKey` of a natural number. */
+function writeIntKey(writer: PackedWriter, value: number): void {
+  writer.i64(value);
+  writer.data.setUint8(writer.length - 8, 0x80);
+}
+
+/** Writes bytes as the text that has one code unit for each. */
+function writeKey(writer: PackedWriter, data: DataView, from: number, to: number): void {
+  writer.u8(tags.text);
+  const start = writer.beginLength();
+  writer.skip(2 * (to - from));
+  const { bytes } = writer;
+  let end = start;
+  for (let at = from; at < to; at++) {
+    const byte = data.getUint8(at);
+    if (byte >= 0x80) bytes[end++] = 0xc0 | (byte >> 6);
+    bytes[end++] = byte >= 0x80 ? byte & 0xbf : byte;
+  }
+  writer.length = end;
+  writer.endLength(start);
+}
+
+/** Bytes of the part of a change's key after the log's. */
+export const changeKeyBytes = 16;
+
+/**
+ * Encodes the changes of one log, in order. It reads them in place and creates no object or string for one, because history is
+ * most of a busy cluster's checkpoint.
+ */
 export class ChangeWriter {
   private readonly numbers = new Map<string, number>();
   /** The shapes' numbers by object identity, which saves building the name again. */
@@ -51,26 +91,31 @@ export class ChangeWriter {
   private position = 0;
   private place = 0;
 
-  /** The part of a change's key after the log's: its position, then its place among the changes of that position. */
-  key({ position }: ChangeView): string {
+  /** Writes the part of a change's key after the log's: its position, then its place among the changes of that position. */
+  key(writer: PackedWriter, data: DataView, at: number): void {
+    const position = positionAt(data, at);
     this.place = position === this.position ? this.place + 1 : 0;
     this.position = position;
-    return intKey(position) + intKey(this.place);
+    writeIntKey(writer, position);
+    writeIntKey(writer, this.place);
   }
 
-  value(writer: PackedWriter, change: ChangeView): void {
+  value(writer: PackedWriter, shapes: readonly Shape[], data: DataView, at: number): void {
     writer.u8(tags.list);
     writer.u32(changeItems);
-    writer.cell(change.op);
-    writer.cell(change.timestamp);
-    writer.cell(change.session);
-    writer.plain(this.shape(change));
-    writer.cell(change.key);
-    writeRow(writer, change.before);
-    writeRow(writer, change.after);
+    writeInt(writer, opAt(data, at));
+    writeInt(writer, timestampAt(data, at));
+    writeInt(writer, sessionAt(data, at));
+    const shape = this.shape(shapes[shapeAt(data, at)] as Shape);
+    if (typeof shape === 'number') writeInt(writer, shape);
+    else writer.plain(shape);
+    const beforeAt = keyEnd(data, at);
+    writeKey(writer, data, keyStart(at), beforeAt);
+    writeRow(writer, data, beforeAt);
+    writeRow(writer, data, rowEnd(data, beforeAt));
   }
 
-  private shape({ table, columns }: ChangeView): Plain {
+  private shape({ table, columns }: Shape): Plain {
     const known = this.known.get(columns);
     if (known?.table === table) return known.number;
     const name = shapeName({ table, columns });

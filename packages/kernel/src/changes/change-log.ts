@@ -191,6 +191,13 @@ export function* changesOf(log: ChangeLog, position = -1): Generator<ChangeView,
   return undefined;
 }
 
+/** Yields the chunks, oldest first. */
+export function* chunksOf({ full, open }: ChangeLog): Generator<ChangeChunk, undefined> {
+  for (const at = full.ascend(); at.key !== undefined; at.next()) yield at.value.chunk;
+  yield open;
+  return undefined;
+}
+
 /** Yields the chunks, newest first. */
 export function* chunksBack({ full, open }: ChangeLog): Generator<ChangeChunk, undefined> {
   yield open;

@@ -1,8 +1,9 @@
 import { assert } from '@kimberlite/base';
-import type { ChangeView } from '../changes/change-chunk.ts';
-import { ChangeWriter } from '../changes/change-codec.ts';
-import { type ChangeLog, changesOf, relinkChange } from '../changes/change-log.ts';
+import { blocksOf, type ChangeChunk, changeEnd, ChangeView } from '../changes/change-chunk.ts';
+import { changeKeyBytes, ChangeWriter } from '../changes/change-codec.ts';
+import { type ChangeLog, chunksOf, relinkChange } from '../changes/change-log.ts';
 import { catchUpRecordsMin, chunkBytes, recordBytesMax, tablesPerChunkMax } from '../limits.ts';
+import type { Block } from '../pages/block.ts';
 import type { ByteMap } from '../pages/byte-map.ts';
 import { keyAt, keyLengthAt, keyOffset, type Memory, valueEnd } from '../pages/record.ts';
 import { Digest } from '../state/digest.ts';
@@ -31,13 +32,14 @@ import { PackedWriter, type Plain, tags } from './packed.ts';
 
 /** Takes the record at `at`. Like every method of a visitor, it returns true to pause. */
 type VisitRecord = (memory: Memory, at: number) => boolean;
+type VisitChange = (chunk: ChangeChunk, block: Block, at: number) => boolean;
 
 /** Receives the entries of a state in the order of the encoding. */
 interface EntryVisitor {
   entity(which: Part, key: string, value: Plain): boolean;
   rows(table: TableState): VisitRecord;
   outcome(tenantId: number, outcome: OutcomeView): boolean;
-  changes(log: ChangeLog): (change: ChangeView) => boolean;
+  changes(log: ChangeLog): VisitChange;
 }
 
 /** Visits records from `from` on. Returns the key to resume from after a pause, or null at the end. */
@@ -60,6 +62,15 @@ function* visitRecords(map: ByteMap<unknown>, take: VisitRecord): Generator<unde
     seenWrites = map.loggedWrites;
     if (isReady) from = visitSlice(map, from, take);
     if (from !== null) yield;
+  }
+  return undefined;
+}
+
+function* visitChanges(log: ChangeLog, take: VisitChange): Generator<undefined, undefined> {
+  for (const chunk of chunksOf(log)) {
+    for (const { block, length } of blocksOf(chunk)) {
+      for (let at = 0; at < length; at = changeEnd(block.data, at)) if (take(chunk, block, at)) yield;
+    }
   }
   return undefined;
 }
@@ -92,8 +103,7 @@ function* visit(state: KernelState, visitor: EntryVisitor): Generator<undefined,
   }
   for (const log = state.changes.ascend(); log.key !== undefined; log.next()) {
     if (visitor.entity(part.changes, log.key, changeLogPlain(log.value))) yield;
-    const take = visitor.changes(log.value);
-    for (const change of changesOf(log.value)) if (take(change)) yield;
+    yield* visitChanges(log.value, visitor.changes(log.value));
   }
   for (const at = state.revocations.entries.ascend(); at.key !== undefined; at.next()) {
     if (visitor.entity(part.revocation, at.key, revocationPlain(at.value))) yield;
@@ -133,12 +143,18 @@ class Encoder implements EntryVisitor {
     return this.end(value);
   }
 
-  changes({ tenantId }: ChangeLog): (change: ChangeView) => boolean {
+  changes({ tenantId }: ChangeLog): VisitChange {
+    const { chunk } = this;
     const writer = new ChangeWriter();
     const logKey = tenantKey(tenantId);
-    return (change) => {
-      const value = this.begin(part.changes, logKey + writer.key(change));
-      writer.value(this.chunk, change);
+    return ({ shapes }, { data }, at) => {
+      this.start = chunk.length;
+      chunk.u8(part.changes);
+      chunk.u32(logKey.length + changeKeyBytes);
+      chunk.codeUnits(logKey);
+      writer.key(chunk, data, at);
+      const value = chunk.beginLength();
+      writer.value(chunk, shapes, data, at);
       return this.end(value);
     };
   }
@@ -160,13 +176,16 @@ class Encoder implements EntryVisitor {
 /**
  * Lazily encodes the state as canonical chunks for `decode`. Later commands can run while a checkpoint is written. A chunk
  * has at most `chunkBytes` plus one record, and may be short or empty.
+ *
+ * A reader that passes true to `next` only borrows the chunk, until its following call. Copies would be garbage of the state's size.
  */
-export function* encodeChunks(state: KernelState): Generator<Uint8Array, undefined> {
+export function* encodeChunks(state: KernelState): Generator<Uint8Array, undefined, boolean | undefined> {
   const encoder = new Encoder();
   const { chunk } = encoder;
   const slices = visit(state, encoder);
+  let isBorrowed = false;
   while (slices.next().done !== true) {
-    yield chunk.take();
+    isBorrowed = (yield isBorrowed ? chunk.bytes.subarray(0, chunk.length) : chunk.take()) === true;
     chunk.reset();
   }
   if (chunk.length > 0) yield chunk.take();
@@ -213,14 +232,14 @@ export function recomputeStateHash(state: KernelState): string {
       digestOutcome(one, tenantId, outcome);
       return add(one);
     },
-    changes: ({ floorLink }) => {
+    changes: ({ tenantId, floorLink }) => {
       const link = new Digest();
       link.add(floorLink);
       add(link);
       // The newest link of the hash chain covers all earlier changes.
-      return (change) => {
+      return ({ shapes }, block, at) => {
         sum.subtract(link);
-        relinkChange(link, change);
+        relinkChange(link, new ChangeView(tenantId, shapes, block, at));
         return add(link);
       };
     },

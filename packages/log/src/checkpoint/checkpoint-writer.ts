@@ -61,7 +61,8 @@ class PartCutter {
     while (this.length < wantedBytes) {
       if (this.rest.length === 0) {
         if (this.ended) break;
-        const drawn = this.content.next();
+        // True lets the encoder reuse the piece's memory at the next call, by which time the piece has been copied.
+        const drawn = this.content.next(true);
         if (drawn.done === true) this.ended = true;
         else if (drawn.value.length > 0) this.rest = drawn.value;
         else if (++emptyPieces === emptyPiecesMax) return null;

@@ -193,7 +193,10 @@ export interface StateMachine<State> {
    * @default 0
    */
   readonly sizeBytes?: (state: State) => number;
-  /** Encodes the state lazily. Equal states produce equal bytes. */
+  /**
+   * Encodes the state lazily. Equal states produce equal bytes. If the reader passes true to `next`, it needs the returned piece
+   * only until its following call.
+   */
   readonly encode: (state: State) => Iterable<Uint8Array>;
   /** Creates a decoder for the output of `encode`, which may arrive in pieces of any size. */
   readonly decoder: () => StateDecoder<State>;
