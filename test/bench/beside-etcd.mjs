@@ -3,6 +3,9 @@
 //
 //   node test/bench/beside-etcd.mjs [--rounds 3] [--seconds 5] [--warm-up 10] [--levels 1,10,100,1000]
 //     [--connections 10] [--etcd-load /path/to/etcd-load] [--directory /where/all/keep/their/data] [--json]
+//     [--release BUILT_CHECKOUT]
+//
+// With --release, that build's nodes and client are measured too, in the same rounds.
 //
 // All are measured as they are after a while: --warm-up seconds of writes and half as many of reads at the highest
 // level come first, for each, and the JavaScript clients leave their first two seconds out at each level (etcd's is
@@ -14,7 +17,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { cpus, tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ProcessCluster } from '@kimberlite/drill';
 import { cpuSeconds, median, readArguments, shipped } from '../e2e/fuzz/processes.mjs';
@@ -30,6 +33,7 @@ const options = readArguments({
   connections: 10,
   valueBytes: 256,
   etcdLoad: '',
+  release: '',
   directory: tmpdir(),
   json: false,
 });
@@ -41,12 +45,13 @@ const say = (line) => process.stderr.write(`${line}\n`);
 
 const directory = mkdtempSync(join(options.directory, 'kimberlite-beside-etcd-'));
 const load = options.etcdLoad === '' ? buildLoad() : options.etcdLoad;
-const systems = { etcd: runEtcd, kimberlite: runKimberlite, bare: runBarePipeline };
+const systems = { etcd: runEtcd, kimberlite: runKimberlite, release: runRelease, bare: runBarePipeline };
+const compared = ['etcd', 'kimberlite', ...(options.release === '' ? [] : ['release'])];
 const results = [];
 try {
   for (let round = 0; round < options.rounds; round++) {
     // Who goes first changes, so that neither always meets the warmer machine.
-    const order = round % 2 === 0 ? ['etcd', 'kimberlite'] : ['kimberlite', 'etcd'];
+    const order = round % 2 === 0 ? compared : compared.toReversed();
     for (const name of [...order, 'bare']) await systems[name](join(directory, `${name}-${round}`), round);
   }
 } finally {
@@ -118,14 +123,18 @@ async function runEtcd(dir, round) {
   }
 }
 
-async function runKimberlite(dir, round) {
-  const cluster = await ProcessCluster.create({ bin: shipped, nodes: 3, directory: dir });
+function runRelease(dir, round) {
+  return runKimberlite(dir, round, 'release', resolve(options.release, 'packages/cli/bin/kimberlite.js'));
+}
+
+async function runKimberlite(dir, round, system = 'kimberlite', bin = shipped) {
+  const cluster = await ProcessCluster.create({ bin, nodes: 3, directory: dir });
   try {
     cluster.startAll();
     await cluster.primary();
-    const at = nodeLoad([shipped, 'bench', '--endpoints', cluster.endpoints.join(','), '--json']);
+    const at = nodeLoad([bin, 'bench', '--endpoints', cluster.endpoints.join(','), '--json']);
     const pids = cluster.members.map(({ replica }) => cluster.pid(replica));
-    await everything('kimberlite', round, pids, at);
+    await everything(system, round, pids, at);
   } finally {
     await cluster.close();
     rmSync(dir, { recursive: true, force: true });
@@ -208,6 +217,7 @@ function report() {
         etcd,
         kimberlite,
         bare,
+        release: options.release === '' ? undefined : of('release'),
         throughputRatio: kimberlite.opsPerSecond / etcd.opsPerSecond,
         p50Ratio: kimberlite.p50Ms / etcd.p50Ms,
         bareThroughputRatio: kimberlite.opsPerSecond / bare.opsPerSecond,
@@ -229,5 +239,9 @@ function report() {
     say(
       `${r.mode.padEnd(6)} ${String(r.clients).padStart(5)} | ${half(r.etcd)} | ${half(r.kimberlite)} | ${r.throughputRatio.toFixed(2).padStart(9)} ${r.p50Ratio.toFixed(2).padStart(10)} | ${half(r.bare)} | ${r.bareThroughputRatio.toFixed(2).padStart(9)} | ${r.etcd.errors}, ${r.kimberlite.errors}`,
     );
+    if (r.release)
+      say(
+        `${'release'.padEnd(61)} | ${half(r.release)} | ${(r.release.opsPerSecond / r.etcd.opsPerSecond).toFixed(2).padStart(9)}`,
+      );
   }
 }
