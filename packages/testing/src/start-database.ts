@@ -39,13 +39,19 @@ export interface TestDatabase extends Database, TestControls<Database> {}
 export type TestMachine<M extends AnyMachine> = MachineClient<M> & TestControls<MachineClient<M>>;
 
 type Client = Pick<Database, 'close'>;
+type Log = NonNullable<AnyOptions['onLog']>;
 
-/** Time allowed for the newest protocol version to take effect once the log is open. */
+/** Time allowed for the newest protocol version, or the machine's version, to take effect once the log is open. */
 const readyTimeoutMs = 30_000;
 const pollMs = 2;
 
-async function startSingleNode(options: AnyOptions, clock: TestClock, tokens: TestTokens): Promise<RunningNode> {
-  const { directory, functions, allowedOrigins, onLog } = options;
+async function startSingleNode(
+  options: AnyOptions,
+  clock: TestClock,
+  tokens: TestTokens,
+  write: Log,
+): Promise<RunningNode> {
+  const { directory, functions, allowedOrigins } = options;
   const machine = options.machine && adoptMachine(options.machine);
   const stored = directory === undefined ? null : await openTestDirectory(directory);
   const anyPort = '127.0.0.1:0';
@@ -71,21 +77,25 @@ async function startSingleNode(options: AnyOptions, clock: TestClock, tokens: Te
     machine,
     clock,
     issuedTokens: tokens.issued,
-    journal: { write: onLog ?? printFailures },
+    journal: { write },
     inMemory: stored === null,
     processMetrics: false,
   });
 }
 
-/** A cluster is founded in the oldest protocol version, which lacks newer commands, and then upgrades itself. */
-async function untilNewestProtocol(database: Database, signal: AbortSignal): Promise<void> {
+async function until(isReady: () => Promise<boolean>, signal: AbortSignal): Promise<void> {
   const untilMs = performance.now() + readyTimeoutMs;
   while (performance.now() < untilMs) {
-    const { replicas } = await database.status();
-    if (replicas.some((replica) => replica.reachable && replica.versionInForce === protocolVersion)) return;
+    if (await isReady()) return;
     await sleep(pollMs, undefined, { signal });
   }
   throw new StartError(`the node was not ready within ${readyTimeoutMs} ms; pass onLog to see its log`);
+}
+
+/** A cluster is founded in the oldest protocol version, which lacks newer commands, and then upgrades itself. */
+async function hasNewestProtocol(database: Database): Promise<boolean> {
+  const { replicas } = await database.status();
+  return replicas.some((replica) => replica.reachable && replica.versionInForce === protocolVersion);
 }
 
 /**
@@ -113,12 +123,23 @@ export async function startDatabase(options: AnyOptions = {}): Promise<TestContr
     directory: _directory,
     functions: _functions,
     allowedOrigins: _origins,
-    onLog: _onLog,
+    onLog = printFailures,
     machine,
     ...rest
   } = options;
   const [clock, tokens] = [new TestClock(), new TestTokens()];
-  const node = await startSingleNode(options, clock, tokens);
+  let failedMigration: string | undefined;
+  const node = await startSingleNode(options, clock, tokens, (level, message, fields) => {
+    if (message.startsWith('the migration to version')) failedMigration = message;
+    onLog(level, message, fields);
+  });
+  // A directory may hold an earlier version, which the node migrates once it is running.
+  const isMigrated = async (client: Client): Promise<boolean> => {
+    if (machine === undefined || (await (client as MachineClient<AnyMachine>).version()) === machine.version)
+      return true;
+    if (failedMigration === undefined) return false;
+    throw new StartError(failedMigration);
+  };
   const { endpoint } = node;
   const stopped = new AbortController();
   const { signal } = stopped;
@@ -143,8 +164,9 @@ export async function startDatabase(options: AnyOptions = {}): Promise<TestContr
   try {
     await Promise.race([node.opened, failed]);
     const database = keep(await connect(clientOptions));
-    await Promise.race([untilNewestProtocol(database, signal), failed]);
+    await Promise.race([until(() => hasNewestProtocol(database), signal), failed]);
     const client = machine === undefined ? database : await Promise.race([open({}), failed]);
+    await Promise.race([until(() => isMigrated(client), signal), failed]);
     // Without this, calls to a failed node would only time out, and the discarded log would hide the reason.
     void node.failed.then((error) => {
       process.emitWarning(`the test database has stopped: ${error.message}`, { code: 'KIMBERLITE_NODE_FAILED' });

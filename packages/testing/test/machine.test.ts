@@ -131,6 +131,11 @@ test('a directory keeps the state for the next version, and refuses an edit of t
   await expect(startDatabase({ directory })).rejects.toThrow('holds machine "counter"');
   const edited = defineMachine({ ...counter, apply: (state) => ({ state }) });
   await expect(startDatabase({ machine: edited, directory })).rejects.toThrow('would change the past');
+  const broken = (): never => {
+    throw new Error('no such field');
+  };
+  const failing = defineMachine({ ...counter, version: 2, upgrade: { from: counter, migrate: broken } });
+  await expect(startDatabase({ machine: failing, directory, onLog: () => {} })).rejects.toThrow('no such field');
   const migrate = (old: ReturnType<typeof counter.initial>) => ({ ...old, count: old.count * 10 });
   const next = await start(defineMachine({ ...counter, version: 2, upgrade: { from: counter, migrate } }), {
     directory,
