@@ -77,11 +77,18 @@ export const commandDefinitions = {
   DeleteTenant: { ...clusterAdmin, members: { 1: ofTenant, 2: ['ifExists'] }, addsData: false },
   CreateTable: {
     ...tableAdmin,
-    members: { 1: [...ofTable, 'columns', 'primaryKey'], 2: ['ifNotExists'] },
+    members: { 1: [...ofTable, 'columns', 'primaryKey'], 2: ['ifNotExists'], 3: ['references', 'checks'] },
     access: 'custom',
     addsData: true,
   },
-  AlterTable: { ...tableAdmin, members: { 1: [...ofTable, 'add', 'rename', 'drop'] }, addsData: true },
+  AlterTable: {
+    ...tableAdmin,
+    members: {
+      1: [...ofTable, 'add', 'rename', 'drop'],
+      3: ['change', 'addReferences', 'dropReferences', 'addChecks', 'dropChecks'],
+    },
+    addsData: true,
+  },
   DropTable: { ...tableAdmin, members: { 1: ofTable, 2: ['ifExists'] }, addsData: false },
   // Index names belong to the tenant, and a drop does not say which table it affects.
   CreateIndex: {

@@ -2,7 +2,7 @@ import type { Aggregates, JsonValue, Nulls, OrderBy, Query, Where } from './quer
 import type { Fields } from './values/packed-fields.ts';
 import type { PackedJson } from './values/packed-json.ts';
 import type { PackedWhere } from './values/packed-where.ts';
-import type { Column, ColumnInput, Row } from './values/value.ts';
+import type { Column, ColumnInput, ColumnType, Row, Value } from './values/value.ts';
 
 // Commands in the form that `validate` returns: normalised, so that each meaning has one form. They are plain data that
 // survives JSON and MessagePack, and `validate` accepts its own output unchanged.
@@ -59,6 +59,21 @@ export interface DeleteTenant extends Dropping {
   readonly tenantId: number;
 }
 
+/** What deleting a row does to the rows that refer to it: it is rejected, deletes them, or sets their columns to null. */
+export type OnDelete = 'restrict' | 'cascade' | 'setNull';
+
+/** Requires that each row's columns hold the primary key of a row in another table, unless one of them is null. */
+export interface Reference {
+  /** In the order of the other table's primary key, and with the same types. */
+  readonly columns: readonly string[];
+  /** A table of the same tenant, which may be this one. */
+  readonly table: string;
+  /** @default 'restrict' */
+  readonly onDelete?: OnDelete;
+  /** The name by which queries of the other table find these rows. @default the name of this table */
+  readonly inverse?: string;
+}
+
 export interface CreateTable extends Creating {
   readonly type: 'CreateTable';
   readonly tenantId: number;
@@ -67,11 +82,29 @@ export interface CreateTable extends Creating {
   readonly columns: readonly Column[];
   /** At least one column. Key columns cannot be nullable or json. */
   readonly primaryKey: readonly string[];
+  /** By name. This and `checks` need protocol version 3. */
+  readonly references?: Readonly<Record<string, Reference>>;
+  /** Conditions by name, which every row must satisfy. As in SQL, a comparison with a null does not fail a check. */
+  readonly checks?: Readonly<Record<string, Where>>;
+}
+
+/** New settings for a column. Those that are omitted stay. */
+export interface ColumnChange {
+  /** A type that can hold the column's values exactly. */
+  readonly type?: ColumnType;
+  readonly nullable?: boolean;
+  /** Applies to later writes. Null removes the default. */
+  readonly default?: Value;
+  /** The allowed values of a text column. Null allows all. */
+  readonly values?: readonly string[] | null;
 }
 
 /**
- * Adds, renames and drops columns atomically. `rename` and `drop` refer to the old names. Rows are not rewritten: they
+ * Changes a table's schema atomically. `add`, `rename` and `drop` take effect at once, and the last two refer to the old names. Rows
  * show an added column's default, and keep a dropped column's data until their next write.
+ *
+ * `change`, `addReferences` and `addChecks` check the existing rows first, on a large table in the background. They cannot be
+ * combined with `add`, `rename` or `drop`.
  */
 export interface AlterTable extends Idempotent {
   readonly type: 'AlterTable';
@@ -81,8 +114,15 @@ export interface AlterTable extends Idempotent {
   readonly add?: readonly Column[];
   /** Old name to new name. */
   readonly rename?: Readonly<Record<string, string>>;
-  /** Cannot include a column used by the primary key, an index or a projection. */
+  /** Cannot include a column used by the primary key, an index, a projection, a reference or a check. */
   readonly drop?: readonly string[];
+  /** By column name. This and the next members need protocol version 3. */
+  readonly change?: Readonly<Record<string, ColumnChange>>;
+  /** To replace a reference or a check, drop it in the same command. */
+  readonly addReferences?: Readonly<Record<string, Reference>>;
+  readonly dropReferences?: readonly string[];
+  readonly addChecks?: Readonly<Record<string, Where>>;
+  readonly dropChecks?: readonly string[];
 }
 
 export interface DropTable extends Dropping {

@@ -28,7 +28,30 @@ export type KernelError =
   | (Rejection<'ColumnNotFound'> & InTable & { readonly column: string })
   | (Rejection<'ColumnAlreadyExists'> & InTable & { readonly column: string })
   | (Rejection<'TypeMismatch'> & InTable & { readonly column: string; readonly expected: string; readonly got: string })
-  | (Rejection<'NotNullViolation'> & InTable & { readonly column: string })
+  | (Rejection<'NotNullViolation'> & InTable & { readonly column: string; readonly key?: Row })
+  | (Rejection<'CheckViolation'> &
+      InTable & {
+        readonly key: Row;
+        /** The check that failed, or the column whose allowed values or new type exclude the row's value. */
+        readonly check: string | null;
+        readonly column: string | null;
+      })
+  | (Rejection<'ReferenceViolation'> &
+      InTable & {
+        /** The row of `table` that was written or deleted. */
+        readonly key: Row;
+        readonly reference: string;
+        /** The table that has the reference, and the table that it refers to. */
+        readonly child: string;
+        readonly parent: string;
+      })
+  | (Rejection<'CascadeTooLarge'> & InTable & { readonly key: Row })
+  | (Rejection<'ConstraintNotFound' | 'ConstraintAlreadyExists'> & InTable & { readonly constraint: string })
+  | (Rejection<'TableBusy'> &
+      InTable & {
+        /** Of the AlterTable that is in progress. */
+        readonly position: number;
+      })
   | (Rejection<'NumericOverflow'> & InTable & { readonly column: string })
   | (Rejection<'DuplicateKey'> & InTable & { readonly key: Row; readonly version: number })
   | (Rejection<'UniqueViolation'> & InTable & { readonly index: string; readonly key: Row })

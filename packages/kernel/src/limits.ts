@@ -18,6 +18,17 @@ export const columnPlacesMax = 256;
 export const schemaBytesMax = requestBodyBytesMax;
 /** Indexes of one table; each is updated by every write. */
 export const indexesPerTableMax = 16;
+/** References of one table, and checks of one table; each is tested by every write. */
+export const constraintsPerTableMax = 32;
+/** Allowed values of one column, and the characters of each. */
+export const allowedValuesMax = 1_024;
+export const allowedValueLengthMax = 256;
+/** Other rows that the deletion of one row may delete or change. Bounds how long it blocks the event loop. */
+export const cascadeRowsMax = 10_000;
+/** The wait before an expired row is tried again, if its references kept it from being deleted: a minute. */
+export const blockedExpiryDelayUs = 60_000_000;
+/** Bytes that an alteration may test or copy for each row of its slice. Larger rows end the slice sooner. */
+export const alterationBytesPerRow = 1_024;
 /** Rows indexed by one CreateIndex or ContinueWork. Takes a few milliseconds, and completes small tables at once. */
 export const workRowsMax = 1_024;
 /** Maximum rows that one op's new indexes and projections process immediately. More would stall every replica. */
@@ -64,9 +75,17 @@ export const bulkBytesMax = 16_777_216;
 export const bulkWorkMax = 200_000;
 /**
  * Work counted for a command, for a row that is examined and sorted, for a written row, for each of its
- * indexes and projections, and for each of its bytes.
+ * indexes and projections, for each reference to it, and for each of its bytes.
  */
-export const bulkWork = { command: 128, sorted: 2, row: 8, derived: 2, byte: 1 / 128, decodedByte: 1 / 16 } as const;
+export const bulkWork = {
+  command: 128,
+  sorted: 2,
+  row: 8,
+  derived: 2,
+  reference: 4,
+  byte: 1 / 128,
+  decodedByte: 1 / 16,
+} as const;
 /** Maximum bytes of the rows that one command, or one request, returns: half a reply. */
 export const returnedBytesMax = queryReplyBytesMax;
 /** The same for all requests of one op. Bounds the replies that one op encodes and stores. */

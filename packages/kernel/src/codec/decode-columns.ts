@@ -9,16 +9,28 @@ import type { Column } from '../values/value.ts';
 export function readColumns(value: Plain | undefined): readonly Column[] | undefined {
   if (!Array.isArray(value) || value.length > columnPlacesMax) return undefined;
   const items: readonly unknown[] = value;
-  const named = checkColumns(items.filter((item) => !isNameless(item)));
+  const named = checkColumns(items.filter((item) => !isNameless(item)).map(asDefined));
   if (!named.ok || named.value.some(({ lastId }) => lastId !== undefined)) return undefined;
   const columns: Column[] = [];
   let next = 0;
   for (const item of items) {
-    const column = isNameless(item) ? readDropped(item) : named.value[next++];
+    const column = isNameless(item) ? readDropped(item) : withHistory(named.value[next++] as Column, item as Nameless);
     if (column === undefined) return undefined;
     columns.push(column);
   }
   return columns;
+}
+
+/** A stored column without the members that only AlterTable gives it. */
+const asDefined = (item: unknown): unknown =>
+  isRecord(item) ? { ...item, required: undefined, original: undefined } : item;
+
+function withHistory(column: Column, { required, original }: Nameless): Column | undefined {
+  if (required !== undefined && (required !== true || !column.nullable || column.default === null)) return undefined;
+  const full: Column = required === undefined ? column : { ...column, required };
+  if (original === undefined) return full;
+  const kept = checkColumns([{ name: column.name, type: column.type, nullable: column.nullable, default: original }]);
+  return kept.ok ? { ...full, original: kept.value[0]?.default ?? null } : undefined;
 }
 
 type Nameless = Readonly<Record<string, unknown>>;
@@ -27,7 +39,10 @@ const isNameless = (item: unknown): item is Nameless => isRecord(item) && item['
 function readDropped(item: Nameless): Column | undefined {
   const column = checkColumns([{ ...item, name: 'dropped' }]);
   const [found] = column.ok ? column.value : [];
-  return found?.nullable === true && found.default === undefined && found.generated === undefined
+  return found?.nullable === true &&
+    found.default === undefined &&
+    found.generated === undefined &&
+    found.values === undefined
     ? dropped(found)
     : undefined;
 }

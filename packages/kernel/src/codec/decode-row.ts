@@ -1,5 +1,8 @@
 import { assert } from '@kimberlite/base';
 import { addToIndex } from '../commands/apply-index.ts';
+import { alteredViolation } from '../constraints/enforce.ts';
+import { beginReadCopies } from './decode-constraints.ts';
+import { changeCopies, isCopied, rekeyProblem } from '../constraints/rewrite.ts';
 import { canonicalJson, isJsonValue, parseCanonicalJson } from '../values/canonical-json.ts';
 import { toCell } from '../values/cell.ts';
 import { includes } from '../derived/background-build.ts';
@@ -48,6 +51,7 @@ function enterTable(into: PartialState, key: string): CurrentTable | undefined {
     projections.every((projection) => projection !== undefined),
     'projections were read before rows',
   );
+  beginReadCopies(into, table);
   into.current = { table, tenant, indexes, projections };
   into.lastKey = undefined;
   return into.current;
@@ -113,6 +117,12 @@ export function readRow(into: PartialState, reader: PackedReader): string | unde
     const before = projection.groupBytes;
     changeGroup(projection, table, row, 1, into.edit);
     bytes += projection.groupBytes - before;
+  }
+  if (isCopied(table, own)) {
+    if (alteredViolation(table, own, row, { bytes: 0 }) ?? rekeyProblem(table, own, row))
+      return 'does not fit the alteration of its table';
+    bytes += changeCopies(into, table, own, row, 1);
+    into.entries += 1;
   }
   into.entries += 1 + indexes.length + projections.length;
   into.usedBytes += bytes;

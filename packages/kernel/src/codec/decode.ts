@@ -1,5 +1,8 @@
 import { assert, isHex128, isNatural } from '@kimberlite/base';
-import { makeTable } from '../state/make-table.ts';
+import { alterationWorkKey } from '../constraints/alteration.ts';
+import { referenceIndexName } from '../constraints/relations.ts';
+import { newTable } from '../constraints/schema.ts';
+import { readConstraints } from './decode-constraints.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import { ChangeReader } from '../changes/change-codec.ts';
 import { readColumns } from './decode-columns.ts';
@@ -10,6 +13,7 @@ import { Digest, isSameHash } from '../state/digest.ts';
 import {
   changeLogPlain,
   columnsHash,
+  constraintsKey,
   digestEntity,
   indexPlain,
   type Part,
@@ -37,7 +41,6 @@ import { historyBytes } from '../changes/change-log.ts';
 import { idempotencyIdBytesMax } from '../limits.ts';
 import { emptyEntries } from '../pages/entry-map.ts';
 import { buildOutcome, decodeOutcome, type OutcomeView } from '../state/outcome-record.ts';
-import { emptyRows } from '../state/row-record.ts';
 
 // The inverse of `encode`, record by record. The bytes come from a disk or another replica, so everything is checked,
 // nothing throws, and accepted input encodes to the same bytes again. Each record also updates what the encoding omits
@@ -159,11 +162,24 @@ function readTable(into: PartialState, key: string, value: Plain): boolean {
   if (!checkPrimaryKey(columns, keyNames).ok) return false;
   const lastId = readOptional(table['lastId']);
   if (lastId === undefined || (lastId !== null) !== columns.some(({ generated }) => generated === 'id')) return false;
-  const read = makeTable({ tenantId, name, columns, keyPlaces, created, lastId }, emptyRows());
+  const read = newTable({ tenantId, name, columns, keyPlaces, created, lastId });
   read.edit = into.edit;
   into.tables = into.tables.set(key, read, into.edit);
   if (name !== timersTable) tenant.tables += 1;
   admit(into, part.table, key, tablePlain(read), tenantId);
+  return true;
+}
+
+function readTableConstraints(into: PartialState, key: string, value: Plain): boolean {
+  const bare = into.tables.get(key.slice(0, -1));
+  const table = bare && key === constraintsKey(bare) ? readConstraints(bare, value) : undefined;
+  if (table === undefined) return false;
+  into.tables = into.tables.set(table.key, table, into.edit);
+  into.constrained.push(table);
+  if (table.alteration !== null) {
+    into.work = into.work.set(alterationWorkKey(table.alteration), { kind: 'alteration', key: table.key }, into.edit);
+  }
+  admit(into, part.table, key, value, table.tenantId);
   return true;
 }
 
@@ -172,7 +188,7 @@ function readIndex(into: PartialState, key: string, value: Plain): boolean {
   const index = members(value, ['tenantId', 'name', 'table', 'places', 'unique', 'created', ...Object.keys(progress)]);
   if (index === undefined) return false;
   const { tenantId, name, table: tableName, unique, created } = index;
-  if (!isWhole(tenantId) || !isName(name) || !isName(tableName)) return false;
+  if (!isWhole(tenantId) || typeof name !== 'string' || !isName(tableName)) return false;
   if (typeof unique !== 'boolean' || !isWhole(created) || key !== namedKey(tenantId, name)) return false;
   const table = into.tables.get(namedKey(tenantId, tableName));
   const places = table === undefined ? undefined : readPlaces(index['places'], table.columns.length);
@@ -181,6 +197,7 @@ function readIndex(into: PartialState, key: string, value: Plain): boolean {
     return column !== undefined && column.type !== 'json' && !isDropped(column);
   };
   if (table === undefined || places?.every(isOrdered) !== true) return false;
+  if (!isName(name) && name !== referenceIndexName(table, places)) return false;
   const read: IndexState = {
     edit: into.edit,
     kind: 'index',
@@ -286,7 +303,7 @@ function readEntity(into: PartialState, which: number, key: string, value: Plain
     case part.tenant:
       return readTenant(into, key, value);
     case part.table:
-      return readTable(into, key, value);
+      return key.endsWith('\u0000') ? readTable(into, key, value) : readTableConstraints(into, key, value);
     case part.index:
       return readIndex(into, key, value);
     case part.projection:

@@ -9,6 +9,8 @@ import { keyAt, keyLengthAt, keyOffset, type Memory, valueEnd } from '../pages/r
 import { Digest } from '../state/digest.ts';
 import {
   changeLogPlain,
+  constraintsKey,
+  constraintsPlain,
   digestEntity,
   headerPlain,
   indexPlain,
@@ -83,6 +85,8 @@ function* visit(state: KernelState, visitor: EntryVisitor): Generator<undefined,
   }
   for (const at = state.tables.ascend(); at.key !== undefined; at.next()) {
     if (visitor.entity(part.table, at.key, tablePlain(at.value))) yield;
+    const constraints = constraintsPlain(at.value);
+    if (constraints !== undefined && visitor.entity(part.table, constraintsKey(at.value), constraints)) yield;
   }
   for (const at = state.indexes.ascend(); at.key !== undefined; at.next()) {
     if (visitor.entity(part.index, at.key, indexPlain(at.value))) yield;

@@ -41,6 +41,8 @@ export interface PartialState {
   projections: OrderedMap<ProjectionState>;
   work: OrderedMap<Unfinished>;
   readonly digest: Digest;
+  /** The tables that have constraints, in order. */
+  readonly constrained: TableState[];
   /** Rows come table by table. */
   current: CurrentTable | undefined;
   /** The change log that is being read. */
@@ -55,6 +57,7 @@ export interface PartialState {
 
 export const newPartialState = (): PartialState => ({
   edit: newEdit(),
+  constrained: [],
   current: undefined,
   reading: undefined,
   entries: 0,

@@ -1,5 +1,6 @@
 import { assert, type DecodeText, decodeUtf8, err, ok, type Result } from '@kimberlite/base';
 import { type PartialState, builtState, newPartialState } from './partial-state.ts';
+import { linkTables } from './decode-constraints.ts';
 import { readRecord } from './decode.ts';
 import { recordBytesMax } from '../limits.ts';
 import { PackedReader } from './packed.ts';
@@ -65,6 +66,7 @@ class RecordStream {
     if (this.failure !== undefined) return err(this.failure);
     if (this.keptLength > 0) this.failure = `record at byte ${this.offset} is truncated`;
     else if (this.offset === 0) this.failure = 'the encoded state is empty';
+    else this.failure = linkTables(this.building);
     if (this.failure !== undefined) return err(this.failure);
     this.failure = 'the decoder has already finished';
     return ok(builtState(this.building));

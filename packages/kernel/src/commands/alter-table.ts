@@ -1,26 +1,52 @@
-import { assert } from '@kimberlite/base';
-import { columnLayout } from '../state/make-table.ts';
-import { columnNames, dropped, isDropped } from '../values/columns.ts';
+import { err, ok, type Result } from '@kimberlite/base';
 import type { AlterTable } from '../command.ts';
-import { Digest } from '../state/digest.ts';
-import type { Draft } from '../state/draft.ts';
-import { digestEntity, part, tablePlain } from '../state/entry-digest.ts';
+import { alterSchema } from '../constraints/alteration.ts';
+import {
+  alteredChecks,
+  alteredReferences,
+  referenceProblem,
+  respelledCheck,
+} from '../constraints/altered-constraints.ts';
+import { changedColumn } from '../constraints/changed-column.ts';
+import { isReferenceIndex } from '../constraints/relations.ts';
+import { type Schema, withSchema } from '../constraints/schema.ts';
 import type { KernelError } from '../error.ts';
-import { columnPlacesMax, columnsMax, schemaBytesMax } from '../limits.ts';
+import { columnPlacesMax, columnsMax } from '../limits.ts';
 import type { DerivedName } from '../rejections/reject-common.ts';
+import { tableBusy } from '../rejections/reject-constraint.ts';
 import { tooManyColumns, tooManyDroppedColumns } from '../rejections/reject-quota.ts';
-import { rowTooLarge } from '../rejections/reject-row.ts';
 import { columnAlreadyExists, columnInUse, columnNotFound } from '../rejections/reject-schema.ts';
+import type { Draft } from '../state/draft.ts';
 import type { TableState } from '../state/state.ts';
+import { columnNames, dropped, isDropped } from '../values/columns.ts';
 import type { Column } from '../values/value.ts';
 
 type Failure = KernelError | undefined;
 
-/** The primary key, index or projection that uses the column at this place, if any. */
-function userOf(draft: Draft, table: TableState, place: number): DerivedName | 'primaryKey' | undefined {
+/** The constraints that a table keeps or gains. */
+type Constraints = Omit<Schema, 'columns'>;
+
+function referenceOf(references: Constraints['references'], place: number): DerivedName | undefined {
+  const reference = references.find(({ places }) => places.includes(place));
+  return reference && { kind: 'reference', name: reference.name };
+}
+
+/** What uses the column at this place, if anything does. */
+function userOf(
+  draft: Draft,
+  table: TableState,
+  kept: Constraints,
+  place: number,
+): DerivedName | 'primaryKey' | undefined {
   if (table.inKey[place]) return 'primaryKey';
-  const index = table.indexes.map((key) => draft.indexOf(key)).find(({ places }) => places.includes(place));
-  return index === undefined ? projectionOf(draft, table, place) : { kind: 'index', name: index.name };
+  const indexes = table.indexes.map((key) => draft.indexOf(key));
+  const index = indexes.find((each) => !isReferenceIndex(each) && each.places.includes(place));
+  if (index !== undefined) return { kind: 'index', name: index.name };
+  const check = table.rules?.checks.find(
+    ({ name, places }) => places.includes(place) && kept.checks.some((each) => each.name === name),
+  );
+  if (check !== undefined) return { kind: 'check', name: check.name };
+  return projectionOf(draft, table, place) ?? referenceOf(kept.references, place);
 }
 
 /** A projection that names the column at this place, if there is one. */
@@ -29,11 +55,17 @@ function projectionOf(draft: Draft, table: TableState, place: number): DerivedNa
   return projection === undefined ? undefined : { kind: 'projection', name: projection.name };
 }
 
-function dropColumns(draft: Draft, table: TableState, names: readonly string[], columns: Column[]): Failure {
+function dropColumns(
+  draft: Draft,
+  table: TableState,
+  kept: Constraints,
+  names: readonly string[],
+  columns: Column[],
+): Failure {
   for (const name of names) {
     const place = table.places.get(name);
     if (place === undefined) return columnNotFound(table, name, columnNames(table));
-    const user = userOf(draft, table, place);
+    const user = userOf(draft, table, kept, place);
     if (user !== undefined) return columnInUse(table, name, user);
     columns[place] = dropped(columns[place] as Column);
   }
@@ -72,37 +104,63 @@ function columnsProblem(table: TableState, columns: readonly Column[]): Failure 
   return tooManyDroppedColumns(table.name, columnPlacesMax);
 }
 
-/** Changes only the schema and rewrites no row. `drop` and `rename` refer to the old names. */
-export function applyAlterTable(draft: Draft, command: AlterTable): Failure {
+/** A projection's groups and a reference's keys depend on the form of their columns. */
+function changeColumns(
+  draft: Draft,
+  table: TableState,
+  kept: Constraints,
+  command: AlterTable,
+  columns: Column[],
+): Failure {
+  for (const [name, change] of Object.entries(command.change ?? {})) {
+    const place = table.places.get(name);
+    if (place === undefined) return columnNotFound(table, name, columnNames(table));
+    const changed = changedColumn(table, place, change);
+    if (!changed.ok) return changed.error;
+    const [before, after] = [columns[place] as Column, changed.value];
+    const user =
+      (before.type !== after.type || before.nullable !== after.nullable
+        ? projectionOf(draft, table, place)
+        : undefined) ??
+      (before.type === after.type ? undefined : referenceOf([...table.references, ...kept.references], place));
+    if (user !== undefined) return columnInUse(table, name, user);
+    columns[place] = after;
+  }
+  return undefined;
+}
+
+/** `drop` and `rename` refer to the old names. */
+function alteredSchema(draft: Draft, table: TableState, command: AlterTable): Result<Schema, KernelError> {
+  const references = alteredReferences(draft, table, command);
+  if (!references.ok) return references;
+  const checks = alteredChecks(table, command);
+  if (!checks.ok) return checks;
+  const kept = { references: references.value, checks: checks.value };
+  const columns = [...table.columns, ...(command.add ?? [])];
+  let failure =
+    dropColumns(draft, table, kept, command.drop ?? [], columns) ??
+    renameColumns(draft, table, command.rename ?? {}, columns) ??
+    changeColumns(draft, table, kept, command, columns) ??
+    columnsProblem(table, columns);
+  for (const reference of kept.references) failure ??= referenceProblem(table, columns, kept.references, reference);
+  if (failure !== undefined) return err(failure);
+  return ok({ ...kept, columns, checks: kept.checks.map((check) => respelledCheck(table, columns, check)) });
+}
+
+/** Alters the table or starts to, and sets no result. */
+export function alterTable(draft: Draft, command: AlterTable): Failure {
   const table = draft.table(command.tenantId, command.table);
   if (table === undefined) return draft.missingTable(command.tenantId, command.table);
-  const columns = table.columns.slice();
-  const failure =
-    dropColumns(draft, table, command.drop ?? [], columns) ??
-    renameColumns(draft, table, command.rename ?? {}, columns);
-  if (failure !== undefined) return failure;
-  columns.push(...(command.add ?? []));
-  const problem = columnsProblem(table, columns);
-  if (problem !== undefined) return problem;
+  if (table.alteration !== null) return tableBusy(table, table.alteration.created);
+  const schema = alteredSchema(draft, table, command);
+  const altered = schema.ok ? withSchema(table, schema.value) : schema;
+  return altered.ok ? alterSchema(draft, table, altered.value, command.addChecks !== undefined) : altered.error;
+}
 
-  const altered: TableState = {
-    ...table,
-    ...columnLayout(columns, table.keyPlaces),
-    edit: draft.edit,
-    digest: table.digest.copy(),
-  };
-  const before = new Digest();
-  const after = new Digest();
-  const bytes = digestEntity(after, part.table, table.key, tablePlain(altered));
-  const growth = bytes - digestEntity(before, part.table, table.key, tablePlain(table));
-  if (growth > 0 && bytes > schemaBytesMax) return rowTooLarge(table, 'schema', bytes, schemaBytesMax);
-  const full = draft.growthProblem(table.tenantId, growth);
-  if (full !== undefined) return full;
-  draft.tables = draft.tables.set(table.key, altered, draft.edit);
-  draft.forget();
-  draft.digest.subtract(before);
-  draft.digest.add(after);
-  draft.count(table.tenantId, growth);
-  assert(draft.table(table.tenantId, table.name) === altered, 'the altered table took the place of the old one');
-  return undefined;
+export function applyAlterTable(draft: Draft, command: AlterTable): Failure {
+  const failure = alterTable(draft, command);
+  if (failure === undefined && (command.change ?? command.addReferences ?? command.addChecks) !== undefined) {
+    draft.result = { state: draft.table(command.tenantId, command.table)?.alteration ? 'building' : 'ready' };
+  }
+  return failure;
 }

@@ -1,5 +1,6 @@
 import { assert, err, ok, type Result } from '@kimberlite/base';
 import type { BulkCommand, DeleteWhere, InsertMany, UpdateWhere } from '../command.ts';
+import { Cascade } from '../constraints/cascade.ts';
 import type { KernelError } from '../error.ts';
 import { bulkBytesMax, bulkRowsMax, bulkWork, fairSharesVersion, rowsExaminedMax, searchSurcharge } from '../limits.ts';
 import { Effort } from '../query/effort.ts';
@@ -11,10 +12,11 @@ import type { TableState } from '../state/state.ts';
 import { keyNames } from '../values/columns.ts';
 import type { Fields } from '../values/packed-fields.ts';
 import type { Row } from '../values/value.ts';
-import { assignments, checkedKey, deleteRow, insertRow, isError, updateRow } from './apply-row.ts';
+import { assignments, checkedKey, deleteRow, insertRow, updateRow } from './apply-row.ts';
 import { lacksId } from './generated-columns.ts';
 import { type ReturnedRows, returnedRows } from './returning.ts';
 import { rowsWork, spend, surcharge, workProblem } from './write-limits.ts';
+import { isError } from './write-row.ts';
 
 // InsertMany, UpdateWhere and DeleteWhere. They can be rejected after they have written rows, so they run under a savepoint.
 
@@ -38,7 +40,9 @@ function insertMany(draft: Draft, table: TableState, command: InsertMany<Fields>
   let failure: Failure;
   let count = 0;
   for (; count < rows.length && failure === undefined; count++) {
+    const { deferredCount } = draft;
     failure = insertRow(draft, table, rows[count] as Fields, command, returned);
+    draft.attributeDeferred(deferredCount, 'rows', count);
     if (failure !== undefined) failure = within(`rows[${count}]`, failure);
     else if (table.rowBytes - bytesBefore > bulkBytesMax) failure = insertTooLarge(bulkBytesMax);
   }
@@ -94,23 +98,28 @@ function changeMatches(draft: Draft, table: TableState, command: UpdateWhere<Fie
   if (!matches.ok) return matches.error;
   const { keys, isCut } = matches.value;
   const countMax = Math.min(keys.length, command.limit ?? bulkRowsMax);
+  const cascade = command.type === 'DeleteWhere' && table.referrers.length > 0 ? new Cascade(draft) : null;
   let failure: Failure;
   let count = 0;
   let bytes = 0;
-  for (; count < countMax && bytes <= bulkBytesMax; count++) {
-    const key = checkedKey(table, keys[count] as Row);
+  let next = 0;
+  for (; next < countMax && bytes <= bulkBytesMax && cascade?.isFull !== true; next++) {
+    const key = checkedKey(table, keys[next] as Row);
     const old = typeof key === 'string' ? table.rows.get(key) : undefined;
+    // The cascade from an earlier row has deleted it.
+    if (old === undefined && cascade !== null) continue;
     assert(typeof key === 'string' && old !== undefined, 'a row that the query found exists');
     const oldBytes = old.countedBytes(draft.accounting);
     const otherBytes = table.rowBytes - oldBytes;
     if (command.type === 'UpdateWhere') failure = updateRow(draft, table, { key, old }, command, returned);
-    else failure = deleteRow(draft, table, { key, old }, returned);
+    else failure = deleteRow(draft, table, { key, old }, returned, cascade);
     if (failure !== undefined) break;
-    bytes += oldBytes + table.rowBytes - otherBytes;
+    count++;
+    bytes += oldBytes + Math.max(0, table.rowBytes - otherBytes);
   }
   spend(draft, rowsWork(table, count, bytes));
   if (failure !== undefined && !endsEarly(returned, count)) return failure;
-  const more = isCut || count < keys.length;
+  const more = isCut || next < keys.length;
   draft.result = returned === null ? { count, more } : { count, more, rows: returned.rows };
   return undefined;
 }

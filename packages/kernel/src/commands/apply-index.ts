@@ -9,6 +9,8 @@ import {
   noteProgress,
   rowsAtOnce,
 } from '../derived/background-build.ts';
+import { isReferenceIndex } from '../constraints/relations.ts';
+import { rekeyingProblem } from '../constraints/rewrite.ts';
 import { Digest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { digestEntity, indexPlain, part } from '../state/entry-digest.ts';
@@ -71,13 +73,26 @@ export function applyCreateIndex(draft: Draft, command: CreateIndex): Failure {
   const { tenantId, index: name, unique } = command;
   const table = draft.table(tenantId, command.table);
   if (table === undefined) return draft.missingTable(tenantId, command.table);
-  const key = namedKey(tenantId, name);
-  if (draft.indexes.has(key)) return indexAlreadyExists(tenantId, name);
-  if (table.indexes.length >= indexesPerTableMax) {
+  if (draft.indexes.has(namedKey(tenantId, name))) return indexAlreadyExists(tenantId, name);
+  if (table.indexes.filter((key) => !isReferenceIndex(draft.indexOf(key))).length >= indexesPerTableMax) {
     return tooManyIndexes(table.name, indexesPerTableMax);
   }
   const places = indexPlaces(table, command.columns);
   if (!isPlaces(places)) return places;
+  const index = rekeyingProblem(table) ?? addIndex(draft, table, { name, places, unique });
+  if ('code' in index) return index;
+  draft.result = { indexedRows: index.entries.size, state: index.filled === null ? 'ready' : 'building' };
+  return undefined;
+}
+
+/** Adds an index and its first rows, or returns the rejection and changes nothing. */
+export function addIndex(
+  draft: Draft,
+  table: TableState,
+  { name, places, unique }: Pick<IndexState, 'name' | 'places' | 'unique'>,
+): IndexState | KernelError {
+  const { tenantId } = table;
+  const key = namedKey(tenantId, name);
   const index: IndexState = {
     edit: draft.edit,
     kind: 'index',
@@ -103,8 +118,7 @@ export function applyCreateIndex(draft: Draft, command: CreateIndex): Failure {
   draft.count(tenantId, bytes);
   draft.ownTable(table).indexes = [...table.indexes, key].sort();
   noteProgress(draft, index);
-  draft.result = { indexedRows: index.entries.size, state: index.filled === null ? 'ready' : 'building' };
-  return undefined;
+  return index;
 }
 
 const usedBytes = (out: Digest, index: IndexState): number =>
@@ -142,6 +156,8 @@ export function applyDropIndex(draft: Draft, command: DropIndex): Failure {
   if (index === undefined) return indexNotFound(tenantId, name);
   const table = draft.table(tenantId, index.table);
   assert(table !== undefined, 'an index has a table');
+  const busy = rekeyingProblem(table);
+  if (busy !== undefined) return busy;
   removeIndex(draft, index);
   draft.ownTable(table).indexes = table.indexes.filter((key) => key !== index.key);
   return undefined;

@@ -22,6 +22,7 @@ import type { Where } from '../query/query-types.ts';
 import { tooManyProjections } from '../rejections/reject-quota.ts';
 import { invalidInLog } from '../rejections/reject-request.ts';
 import { projectionNotFound, tableAlreadyExists, tenantNotFound } from '../rejections/reject-schema.ts';
+import { rekeyingProblem } from '../constraints/rewrite.ts';
 import type { TableState } from '../state/state.ts';
 import { checkWhere } from '../validation/validate-where.ts';
 import type { StoredRow } from '../values/value.ts';
@@ -55,6 +56,8 @@ export function applyCreateProjection(draft: Draft, command: CreateProjection): 
   if (table.projections.length >= projectionsPerTableMax) {
     return tooManyProjections(table.name, projectionsPerTableMax);
   }
+  const busy = rekeyingProblem(table);
+  if (busy !== undefined) return busy;
   const derived = {
     kind: 'projection',
     key,

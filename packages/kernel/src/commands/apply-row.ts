@@ -1,17 +1,12 @@
 import { assert } from '@kimberlite/base';
-import { recordChange } from '../changes/record-change.ts';
 import type { Delete, Expiring, Increment, Insert, InsertMany, RowCommand, Update, Upsert } from '../command.ts';
-import { includes } from '../derived/background-build.ts';
-import { entryProblem, indexEntryKey, indexPartsKey, rowKey } from '../derived/index-entry.ts';
-import { moveInProjections, projectionsGrowth } from '../derived/projection.ts';
+import { Cascade } from '../constraints/cascade.ts';
+import { rowKey } from '../derived/index-entry.ts';
 import type { KernelError } from '../error.ts';
-import { keyBytesMax, overheads, rowBytesMax } from '../limits.ts';
-import { addEntry } from '../pages/entry-map.ts';
+import { keyBytesMax } from '../limits.ts';
 import { duplicateKey, preconditionFailed, rowNotFound, rowTooLarge } from '../rejections/reject-row.ts';
-import { Digest, zeroDigest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
-import { expiryOf, moveExpiry } from '../state/expiry.ts';
-import { RowRecord } from '../state/row-record.ts';
+import { expiryOf } from '../state/expiry.ts';
 import type { TableState } from '../state/state.ts';
 import { keyNames } from '../values/columns.ts';
 import type { Fields } from '../values/packed-fields.ts';
@@ -23,17 +18,15 @@ import { idOf, idProblem, lacksId, noteId } from './generated-columns.ts';
 import { guardFailure } from './guard.ts';
 import { type ReturnedRows, returnedRows } from './returning.ts';
 import { RowCells } from './row-cells.ts';
+import { workProblem } from './write-limits.ts';
+import { type Existing, isError, record, removeRow, writeRow } from './write-row.ts';
 
-// The commands for one row. Each finds its table and builds the new row. `writeRow` and `removeRow` then check
-// everything else before they change anything. They change the table's rows last, because that invalidates the old row's view.
+// The commands for one row. Each finds its table and builds the new row, which write-row.ts checks and stores.
 
 type Failure = KernelError | undefined;
 /** Null if the command returns no rows. */
 type Returned = ReturnedRows | null;
 
-/** The new row, and the hash of the old one. */
-const record = new RowRecord();
-const oldHash = new Digest();
 /** The checked fields of the current command. */
 const keyCells = new RowCells();
 const newCells = new RowCells();
@@ -42,112 +35,6 @@ export const assignments = new CheckedAssignments();
 /** Checked before any other rejection names the key, because rejections may be remembered. */
 function keyProblem(table: TableState, key: string): Failure {
   return key.length > keyBytesMax ? rowTooLarge(table, 'primaryKey', key.length, keyBytesMax) : undefined;
-}
-
-/** A row's entry in each index of its table; null where a build has not reached the row. Empty if there is no row. */
-type Entries = readonly (string | null)[];
-
-const noEntries: Entries = [];
-
-function newEntries(draft: Draft, table: TableState, key: string, row: RowView): Entries | KernelError {
-  const entries: (string | null)[] = [];
-  for (const indexKey of table.indexes) {
-    const index = draft.indexOf(indexKey);
-    if (!includes(index, key, draft.position)) {
-      entries.push(null);
-      continue;
-    }
-    const parts = indexPartsKey(table, index.places, row);
-    const failure = entryProblem(table, index, parts, key, row);
-    if (failure !== undefined) return failure;
-    entries.push(parts + key);
-  }
-  return entries;
-}
-
-function oldEntries(draft: Draft, table: TableState, key: string, row: RowView | null): Entries {
-  if (row === null || table.indexes.length === 0) return noEntries;
-  return table.indexes.map((indexKey) => {
-    const index = draft.indexOf(indexKey);
-    return includes(index, key, row.version) ? indexEntryKey(table, index, key, row) : null;
-  });
-}
-
-const entryBytes = ({ accounting }: Draft, entry: string | null): number =>
-  entry === null ? 0 : entry.length + overheads[accounting].entryBytes;
-
-function entriesBytes(draft: Draft, entries: Entries): number {
-  let bytes = 0;
-  for (let i = 0; i < entries.length; i++) bytes += entryBytes(draft, entries[i] as string | null);
-  return bytes;
-}
-
-function moveEntries(draft: Draft, table: TableState, from: Entries, to: Entries, key: string): void {
-  for (let i = 0; i < table.indexes.length; i++) {
-    const oldEntry = from[i] ?? null;
-    const newEntry = to[i] ?? null;
-    if (oldEntry === newEntry) continue;
-    const index = draft.ownIndex(draft.indexOf(table.indexes[i] as string));
-    if (oldEntry !== null) index.entries = index.entries.delete(oldEntry, draft.edit);
-    if (newEntry !== null) index.entries = addEntry(index.entries, newEntry, key, draft.edit);
-    index.entryBytes += entryBytes(draft, newEntry) - entryBytes(draft, oldEntry);
-  }
-}
-
-/** Subtracts a stored row's hash from the sums, and returns that hash. */
-function subtractHash(draft: Draft, table: TableState, old: RowView): Digest {
-  oldHash.read(old.memory.data, old.to);
-  table.digest.subtract(oldHash);
-  draft.digest.subtract(oldHash);
-  return oldHash;
-}
-
-/** Checks and stores the row in `record`, in place of `old`. `isExempt` skips the byte quota and the budget. */
-function writeRow(draft: Draft, table: TableState, key: string, old: RowView | null, isExempt = false): Failure {
-  const row = record.seal(table.seed, key);
-  const entries = table.indexes.length === 0 ? noEntries : newEntries(draft, table, key, row);
-  if (entries !== noEntries && isError(entries)) return entries;
-  const sizeBytes = row.countedBytes(1) - overheads[1].rowBytes;
-  if (sizeBytes > rowBytesMax) return rowTooLarge(table, 'row', sizeBytes, rowBytesMax);
-  const tooMany = old === null ? draft.rowsProblem(table.tenantId) : undefined;
-  if (tooMany !== undefined) return tooMany;
-  const isProjected = table.projections.length > 0;
-  const groupsGrowth = isProjected ? projectionsGrowth(draft, table, key, row) : 0;
-  if (typeof groupsGrowth !== 'number') return groupsGrowth;
-  const rowGrowth = row.countedBytes(draft.accounting) - (old === null ? 0 : old.countedBytes(draft.accounting));
-  const former = oldEntries(draft, table, key, old);
-  const growth = rowGrowth + entriesBytes(draft, entries) - entriesBytes(draft, former);
-  const full = isExempt ? undefined : draft.growthProblem(table.tenantId, growth + groupsGrowth);
-  if (full !== undefined) return full;
-
-  const own = draft.ownTable(table);
-  own.rowBytes += rowGrowth;
-  const beforeHash = old === null ? zeroDigest : subtractHash(draft, own, old);
-  own.digest.add(record.hash);
-  draft.digest.add(record.hash);
-  moveEntries(draft, own, former, entries, key);
-  if (moveExpiry(draft, own, key, old?.expiresAt, row.expiresAt)) draft.timerMoved = true;
-  draft.count(own.tenantId, growth, old === null ? 1 : 0);
-  if (isProjected) moveInProjections(draft, own, key, old, row);
-  recordChange(draft, own, { key, before: old, after: row, beforeHash, afterHash: record.hash });
-  own.rows = own.rows.put(key, record.writer.data, record.at, draft.edit);
-  return undefined;
-}
-
-export function removeRow(draft: Draft, table: TableState, key: string, old: RowView): void {
-  const own = draft.ownTable(table);
-  const entries = oldEntries(draft, own, key, old);
-  const rowBytes = old.countedBytes(draft.accounting);
-  own.rowBytes -= rowBytes;
-  const beforeHash = subtractHash(draft, own, old);
-  moveEntries(draft, own, entries, noEntries, key);
-  if (moveExpiry(draft, own, key, old.expiresAt, undefined)) draft.timerMoved = true;
-  draft.count(own.tenantId, -rowBytes - entriesBytes(draft, entries), -1);
-  if (own.projections.length > 0) moveInProjections(draft, own, key, old, null);
-  recordChange(draft, own, { key, before: old, after: null, beforeHash, afterHash: zeroDigest });
-  own.rows = own.rows.delete(key, draft.edit);
-  assert(own.rowBytes >= 0, 'a table never has negative bytes');
-  assert(own.rows.size > 0 || own.rowBytes === 0, 'an empty table has no bytes');
 }
 
 /** Writes the row in `record`, and adds it to the rows that the command returns, if any. */
@@ -196,12 +83,6 @@ export function insertRow(
 const inserted = Object.freeze({ inserted: true });
 const replaced = Object.freeze({ inserted: false });
 
-/** A stored row and its key. */
-interface Existing {
-  readonly key: string;
-  readonly old: RowView;
-}
-
 /** Updates a row by the command that `assignments` has checked. */
 export function updateRow(
   draft: Draft,
@@ -216,20 +97,25 @@ export function updateRow(
   return writeAndReturn(draft, table, key, old, returned);
 }
 
-/** Updates a row of the kernel's own, which must succeed even if the tenant or the cluster is full. */
-export function rewriteRow(draft: Draft, table: TableState, { key, old }: Existing, set: Row, expiresAt: number): void {
-  const invalid = newCells.fillSet(table, set);
-  newCells.write(record.begin(draft.position, expiresAt), table, old);
-  assert((invalid ?? writeRow(draft, table, key, old, true)) === undefined, 'an internal row fits its table');
-}
-
-export function deleteRow(draft: Draft, table: TableState, { key, old }: Existing, returned: Returned): Failure {
+/** `cascade` is null if no reference leads to the table. */
+export function deleteRow(
+  draft: Draft,
+  table: TableState,
+  { key, old }: Existing,
+  returned: Returned,
+  cascade: Cascade | null,
+): Failure {
   const failure = returned?.add(draft, table, old);
-  if (failure === undefined) removeRow(draft, table, key, old);
-  return failure;
+  if (failure !== undefined) return failure;
+  if (cascade !== null) return cascade.remove(table, key, old);
+  removeRow(draft, table, key, old);
+  return undefined;
 }
 
-export const isError = (found: object): found is KernelError => 'code' in found;
+function deleteReferenced(draft: Draft, table: TableState, existing: Existing, returned: Returned): Failure {
+  const remove = (): Failure => deleteRow(draft, table, existing, returned, new Cascade(draft));
+  return workProblem(draft, 'small') ?? (draft.hasSavepoint ? remove() : draft.atomically(remove, null));
+}
 
 /** The key that the fields name, or why no row can have it. */
 export function checkedKey(table: TableState, fields: Fields): string | KernelError {
@@ -251,7 +137,10 @@ function applyToExisting(
   if (ifVersion !== undefined && ifVersion !== old.version) {
     return preconditionFailed(table, shownKeyOf(table, old), ifVersion, old.version);
   }
-  if (command.type === 'Delete') return deleteRow(draft, table, { key, old }, returned);
+  if (command.type === 'Delete') {
+    if (table.referrers.length > 0) return deleteReferenced(draft, table, { key, old }, returned);
+    return deleteRow(draft, table, { key, old }, returned, null);
+  }
   const where = command.type === 'Increment' ? command.where : undefined;
   return (
     assignments.check(table, command) ??

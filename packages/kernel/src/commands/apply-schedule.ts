@@ -11,7 +11,8 @@ import type { TableState } from '../state/state.ts';
 import { showRow } from '../values/cell.ts';
 import { keyPart } from '../values/key.ts';
 import type { Fields } from '../values/packed-fields.ts';
-import { insertRow, removeRow } from './apply-row.ts';
+import { insertRow } from './apply-row.ts';
+import { removeRow } from './write-row.ts';
 import { addTable } from './apply-schema.ts';
 
 type Failure = KernelError | undefined;

@@ -12,12 +12,17 @@ import { forgetTimer } from '../state/expiry.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
 import { tablesPerTenantMax, tenantsMax } from '../limits.ts';
 import { timersTable } from '../state/internal-tables.ts';
-import { makeTable, type TableParts } from '../state/make-table.ts';
+import type { TableParts } from '../state/make-table.ts';
 import { tooMany, tooManyTables, tooManyTenants } from '../rejections/reject-quota.ts';
 import { tableAlreadyExists, tenantAlreadyExists, tenantNotFound } from '../rejections/reject-schema.ts';
 import { makeTenant, type Rate, type TableState } from '../state/state.ts';
 import { countWindow } from '../state/idempotency.ts';
-import { emptyRows } from '../state/row-record.ts';
+import { forgetConstraints } from '../constraints/alteration.ts';
+import { parentKeys, relinkParents } from '../constraints/links.ts';
+import { linkedTable } from '../constraints/relations.ts';
+import { newTable } from '../constraints/schema.ts';
+import { tableReferenced } from '../rejections/reject-constraint.ts';
+import { alterTable } from './alter-table.ts';
 
 type Failure = KernelError | undefined;
 
@@ -131,7 +136,15 @@ export function applySetRetention(draft: Draft, command: SetRetention): Failure 
   return undefined;
 }
 
+/** Constraints are added as to an existing table, which has no rows to check. */
 export function applyCreateTable(draft: Draft, command: CreateTable): Failure {
+  const { tenantId, table, references = {}, checks = {} } = command;
+  if (Object.keys({ ...references, ...checks }).length === 0) return createBareTable(draft, command);
+  const constraints = { type: 'AlterTable', tenantId, table, addReferences: references, addChecks: checks } as const;
+  return draft.atomically(() => createBareTable(draft, command) ?? alterTable(draft, constraints), null);
+}
+
+function createBareTable(draft: Draft, command: CreateTable): Failure {
   const { tenantId, table: name, primaryKey } = command;
   const tenant = draft.tenant(tenantId);
   if (tenant === undefined) return tenantNotFound(tenantId);
@@ -158,7 +171,7 @@ export function applyCreateTable(draft: Draft, command: CreateTable): Failure {
 /** Adds an empty table if its schema fits the quota and the budget. */
 export function addTable(draft: Draft, parts: Omit<TableParts, 'created'>): TableState | KernelError {
   const { tenantId } = parts;
-  const table = makeTable({ created: draft.position, ...parts }, emptyRows());
+  const table = newTable({ created: draft.position, ...parts });
   table.edit = draft.edit;
   const bytes = digestEntity(entity, part.table, table.key, tablePlain(table));
   const full = draft.growthProblem(tenantId, bytes);
@@ -173,7 +186,10 @@ export function applyDropTable(draft: Draft, command: DropTable): Failure {
   assert(command.tenantId !== 0, 'tenant ids start at 1');
   const table = draft.table(command.tenantId, command.table);
   if (table === undefined) return draft.missingTable(command.tenantId, command.table);
+  const child = table.referrers.find((key) => key !== table.key);
+  if (child !== undefined) return tableReferenced(table, linkedTable(draft, child).name);
   recordChange(draft, table, tableDropped);
+  relinkParents(draft, table.key, parentKeys(table), new Set(table.referrers));
   removeTable(draft, table);
   assert(draft.table(command.tenantId, command.table) === undefined, 'a dropped table is gone');
   return undefined;
@@ -186,6 +202,7 @@ function removeTable(draft: Draft, table: TableState): void {
   const bytes = digestEntity(entity, part.table, table.key, tablePlain(table));
   draft.tables = draft.tables.delete(table.key, draft.edit);
   forgetTimer(draft, table);
+  forgetConstraints(draft, table);
   draft.digest.subtract(entity);
   draft.digest.subtract(table.digest);
   draft.forget();

@@ -18,7 +18,8 @@ import { emitTimer } from './timers.ts';
 import { commandWeight } from './command-weight.ts';
 import { returnAgain } from './returning.ts';
 import { withVersion1Wording } from '../version-1/wording.ts';
-import { utf8Key } from '../values/key.ts';
+import { continueAlteration } from '../constraints/alteration.ts';
+import { intOfKey, utf8Key } from '../values/key.ts';
 import { reclaim } from './reclaim.ts';
 import { upgradeAccounting } from '../version-1/upgrade-accounting.ts';
 import { beginTenant } from './write-limits.ts';
@@ -168,10 +169,11 @@ function workRows(command: LoggedCommand, outcome: Outcome): number {
 /** Advances the oldest background build. Every command does so, even a rejected one. */
 function continueWork(draft: Draft, rowsMax: number): void {
   const { kind, key } = draft.work.ascend().value;
-  const { tenantId } = kind === 'index' ? draft.indexOf(key) : draft.projectionOf(key);
-  alertOfWork(draft, tenantId, () => {
+  // Every key starts with its tenant's.
+  alertOfWork(draft, intOfKey(key), () => {
     if (kind === 'index') continueIndex(draft, draft.indexOf(key), rowsMax);
-    else continueProjection(draft, draft.projectionOf(key), rowsMax);
+    else if (kind === 'projection') continueProjection(draft, draft.projectionOf(key), rowsMax);
+    else continueAlteration(draft, key, rowsMax);
   });
 }
 

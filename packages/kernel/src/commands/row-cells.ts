@@ -138,7 +138,7 @@ export class RowCells {
   /** Checks a whole row. Generated columns that it omits get the table's next id or `timestamp`. */
   fillRow(table: TableState, row: Fields, timestamp: number): Failure {
     const unknown = this.open(table, row);
-    const { columns, defaults } = table;
+    const { columns, omitted } = table;
     for (let place = 0; place < columns.length; place++) {
       const index = indexes[place] as number;
       if (index >= 0) {
@@ -148,7 +148,7 @@ export class RowCells {
       }
       const { name, generated } = columns[place] as Column;
       if (generated !== undefined) this.cells[place] = generated === 'now' ? timestamp : (table.lastId ?? 0) + 1;
-      else if (defaults[place] === undefined) return notNullViolation(table, name);
+      else if (omitted[place] === undefined) return notNullViolation(table, name);
     }
     return unknown < 0 ? undefined : given.unknownColumn(table, unknown);
   }
@@ -191,7 +191,7 @@ export class RowCells {
   }
 
   /** Writes the cells of a row. With `old`, the other columns keep their values, and dropped columns lose theirs. */
-  write(writer: PackedWriter, { columns, defaults }: TableState, old: RowView | null): void {
+  write(writer: PackedWriter, { columns, defaults, omitted }: TableState, old: RowView | null): void {
     const { packed, offsets, cells } = this;
     for (let place = 0; place < columns.length; place++) {
       const at = offsets[place] as number;
@@ -204,7 +204,7 @@ export class RowCells {
       else {
         const oldAt = old === null || isDropped(columns[place] as Column) ? -1 : old.locate(place);
         if (old !== null && oldAt >= 0) writer.range(old.memory.data, oldAt, cellEnd(old.memory.data, oldAt));
-        else writer.cell(defaults[place] as Cell);
+        else writer.cell((old === null ? omitted : defaults)[place] as Cell);
       }
     }
   }

@@ -10,7 +10,7 @@ import { timersTable } from '../state/internal-tables.ts';
 import { checkTransaction } from '../validation/validate-transaction.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import type { Row } from '../values/value.ts';
-import { rewriteRow } from './apply-row.ts';
+import { setColumns } from './write-row.ts';
 import { isCall, readTimer, type TimerRow } from './apply-schedule.ts';
 import { pauseTimers } from './pause.ts';
 import { alertOfWork } from './quota-alerts.ts';
@@ -90,7 +90,8 @@ function update(draft: Draft, tenantId: number, key: string, set: Row, expiresAt
   assert(table !== undefined, 'the table of timers lasts as long as its tenant');
   const old = table.rows.get(key);
   // The transaction may have cancelled its own timer.
-  if (old !== undefined) rewriteRow(draft, table, { key, old }, set, expiresAt);
+  const failure = old && setColumns(draft, table, { key, old }, set, expiresAt);
+  assert(failure === undefined, 'an internal row fits its table');
 }
 
 /** Postpones a timer that has been due since `dueAt` if its tenant's rate quota does not admit it, and returns whether it did. */

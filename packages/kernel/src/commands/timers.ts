@@ -15,7 +15,7 @@ import { dueTenants, firstTable, nextExpiry, overdueTables } from '../state/expi
 import { timersTable } from '../state/internal-tables.ts';
 import { type KernelState, spentIn, type TableState } from '../state/state.ts';
 import { intOfKey, namedKey } from '../values/key.ts';
-import { removeRow } from './apply-row.ts';
+import { expireRow } from '../constraints/cascade.ts';
 import { areTimersPaused, endTurn } from './pause.ts';
 import { isCall, readTimer } from './apply-schedule.ts';
 import { type RunOf, runScheduled } from './run-scheduled.ts';
@@ -49,7 +49,7 @@ function fireFirst(draft: Draft, table: TableState, runOf: RunOf): boolean {
   const timer = table.name === timersTable ? runScheduled(draft, table.tenantId, key, runOf) : 'finished';
   if (timer === 'finished') {
     if (draft.version >= fairSharesVersion) spend(draft, dueWork.expiry + rowsWork(table, 1, 0));
-    removeRow(draft, table, key, row);
+    expireRow(draft, table, key, row);
   }
   return timer !== 'blocked';
 }

@@ -113,8 +113,10 @@ function applyParts(draft: Draft, transaction: Transaction<Fields>): KernelError
     if (i === commands.length) break;
     const each = commands[i] as TransactionPart<Fields>;
     assert(each.tenantId === tenantId, 'a transaction is about one tenant');
+    const { deferredCount } = draft;
     const problem = handlerOf(each).apply(draft, each);
     if (problem !== undefined) return within(`commands[${i}]`, problem);
+    draft.attributeDeferred(deferredCount, 'commands', i);
     results[i] = draft.result ?? null;
     draft.result = undefined;
   }

@@ -7,6 +7,7 @@ import type { KernelError } from '../error.ts';
 import { intKey } from '../values/key.ts';
 import { workRowsMax, workRowsPerOp } from '../limits.ts';
 import { spentIn, type TableState } from '../state/state.ts';
+import type { RowView } from '../values/row-view.ts';
 import type { StoredRow } from '../values/value.ts';
 
 // Indexes and projections are derived from a table's rows and updated with each write. On a large table they are built
@@ -51,15 +52,16 @@ export function readProgress(value: unknown): { readonly filled?: string; readon
 /** Adds up to `rowsMax` of the remaining rows in key order. Stops at a row that is rejected, and returns the error. */
 export function fill(
   table: TableState,
-  derived: Derived,
+  derived: Pick<Derived, 'filled' | 'created'>,
   rowsMax: number,
-  take: (key: string, row: StoredRow) => KernelError | undefined,
+  take: (key: string, row: RowView) => KernelError | undefined,
+  isSliceFull?: () => boolean,
 ): KernelError | undefined {
   const { filled, created } = derived;
   // Appending a zero byte gives the next possible key.
   const at = table.rows.ascend(filled === '' ? '' : `${filled}\u0000`);
   for (let rows = 0; at.key !== undefined; rows++, at.next()) {
-    if (rows === rowsMax) return undefined;
+    if (rows === rowsMax || isSliceFull?.()) return undefined;
     const { key, value } = at;
     const failure = value.version > created ? undefined : take(key, value);
     if (failure !== undefined) return failure;
@@ -78,13 +80,19 @@ export function rowsAtOnce(draft: Draft, table: TableState): number {
   return rows;
 }
 
-/** A build in progress. Key: `intKey(created)`, so that builds run in order of creation. */
-export type Unfinished = Pick<Derived, 'kind' | 'key'>;
+/** A build in progress. For an alteration, `key` is that of its table. */
+export interface Unfinished {
+  readonly kind: Derived['kind'] | 'alteration';
+  readonly key: string;
+}
+
+/** Builds run in order of creation. One command can create several. */
+const workKey = ({ created, key }: Derived): string => intKey(created) + key;
 
 /** Lists a build in `draft.work` while it is unfinished, and removes it afterwards. */
 export function noteProgress(draft: Pick<Draft, 'work' | 'edit'>, derived: Derived): void {
   const { kind, key } = derived;
-  const at = intKey(derived.created);
+  const at = workKey(derived);
   draft.work = isUnfinished(derived)
     ? draft.work.set(at, { kind, key }, draft.edit)
     : draft.work.delete(at, draft.edit);
@@ -92,7 +100,7 @@ export function noteProgress(draft: Pick<Draft, 'work' | 'edit'>, derived: Deriv
 
 /** Removes the build of an index or projection that is being dropped. */
 export function forgetWork(draft: Draft, derived: Derived): void {
-  if (isUnfinished(derived)) draft.work = draft.work.delete(intKey(derived.created), draft.edit);
+  if (isUnfinished(derived)) draft.work = draft.work.delete(workKey(derived), draft.edit);
 }
 
 /** The steps of a build that differ between indexes and projections. */

@@ -27,13 +27,15 @@ function indexBytes(state: KernelState, table: TableState, places: readonly numb
   return Math.ceil(Math.max(0, table.rows.size - entriesBuilt) * entryBytes);
 }
 
-/** Budget that the state will use without any further write: the indexes and projections that are still building. */
+/** Budget that the state will use without any further write: the indexes, projections and copies that are still building. */
 export function pendingBudgetBytes(state: KernelState): number {
   let bytes = pendingHeapBytes(state);
   for (const at = state.work.ascend(); at.key !== undefined; at.next()) {
     const index = at.value.kind === 'index' ? state.indexes.get(at.value.key) : undefined;
     const table = index && state.tables.get(namedKey(index.tenantId, index.table));
     if (index !== undefined && table !== undefined) bytes += indexBytes(state, table, index.places, index.entries.size);
+    const altered = at.value.kind === 'alteration' ? state.tables.get(at.value.key) : undefined;
+    if (altered?.alteration?.convertsRows) bytes += Math.max(0, altered.rowBytes - altered.alteration.target.rowBytes);
   }
   return bytes;
 }
@@ -82,7 +84,7 @@ function writeBytes(state: KernelState, write: WriteCommand<Fields>, sentBytes: 
   if (table === undefined) return 0;
   const { rowBytes: rowOverheadBytes, entryBytes } = overheads[state.accounting];
   let rowBytes = sentBytes;
-  for (const cell of table.defaults) {
+  for (const cell of table.omitted) {
     rowBytes += cellBytes + (typeof cell === 'string' || cell instanceof Uint8Array ? cell.length : 0);
   }
   const indexEntryBytes = 2 * Math.min(keyBytesMax, rowBytes) + entryBytes;

@@ -20,7 +20,7 @@ import {
 } from '../rejections/reject-query.ts';
 import type { Moment, Query } from './query-types.ts';
 import { findTenant, type QueryTable, type TableState } from '../state/state.ts';
-import type { ChangeView } from '../changes/change-chunk.ts';
+import { type UndoneChange, withPresentTypes } from './past-types.ts';
 import { hide, Overlay } from '../pages/overlay.ts';
 import { RecordMap } from '../pages/record-map.ts';
 import { PageTree } from '../pages/page-tree.ts';
@@ -79,7 +79,7 @@ class PastRows extends RecordMap<RowView> {
   }
 
   /** Returns the bytes of memory that this adds. */
-  undo({ key, before, after }: ChangeView): number {
+  undo({ key, before, after }: UndoneChange): number {
     const { changes, restored } = this;
     this.size += (before === null ? 0 : 1) - (after === null ? 0 : 1);
     const later = changes.find(key)?.data;
@@ -168,8 +168,10 @@ function* undoChanges(
       return err(tooFarBack(table, { bound: 'rowsExaminedMax', limit: rowsExaminedMax }));
     }
     if (change.table === table.name && (afterKey === null || change.key > afterKey)) {
-      effort.memoryBytes += rows.undo(change);
-      indexes.undo(change);
+      const undone = withPresentTypes(table, change, effort);
+      if (undone === undefined) return err(positionUnavailable({ oldest: change.position, newest: state.position }));
+      effort.memoryBytes += rows.undo(undone);
+      indexes.undo(undone);
     }
     if (effort.isOverMemory) return err(queryTooLarge(table, queryMemoryBytesMax));
     effort.work += change.table === table.name ? 2 * lookupWork : 2;

@@ -1,4 +1,3 @@
-import type { ChangeView } from '../changes/change-chunk.ts';
 import { scratch } from '../codec/packed.ts';
 import { indexPartsKey } from '../derived/index-entry.ts';
 import { keyBytesMax } from '../limits.ts';
@@ -8,6 +7,7 @@ import { PageTree } from '../pages/page-tree.ts';
 import { RecordMap } from '../pages/record-map.ts';
 import type { TableState } from '../state/state.ts';
 import { type Effort, lookupWork, queryMemoryBytesMax } from './effort.ts';
+import type { UndoneChange } from './past-types.ts';
 import type { Query } from './query-types.ts';
 import type { Access } from './routes.ts';
 
@@ -82,7 +82,7 @@ export class PastIndexes {
     }
   }
 
-  undo({ key, before, after }: ChangeView): void {
+  undo({ key, before, after }: UndoneChange): void {
     const { table, effort } = this;
     for (const index of this.indexes) {
       const from = after && indexPartsKey(table, index.places, after);

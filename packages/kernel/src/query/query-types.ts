@@ -17,8 +17,17 @@ export interface Condition {
   readonly ignoreCase?: boolean;
 }
 
+/** Tests the rows of a relation. `{}` matches any row. Needs protocol version 3. */
+export interface RelationCondition {
+  /** At least one related row matches. */
+  readonly some?: Where;
+  /** No related row matches. */
+  readonly none?: Where;
+}
+
 /**
- * Maps column names, or paths into JSON columns such as `meta.tags[0]`, to conditions, all of which must hold. `and` and
+ * Maps column names, or paths into JSON columns such as `meta.tags[0]`, to conditions, all of which must hold. In a query, a name
+ * can also be a path through references such as `customer.name`, or a relation with a {@link RelationCondition}. `and` and
  * `or` take lists of filters; `not` takes one. `{ born: null }` matches rows where `born` is null; see {@link Nulls}.
  */
 export type Where = { readonly [columnOrKeyword: string]: Condition | Value | readonly Where[] | Where };
@@ -47,6 +56,29 @@ export type Aggregates = Readonly<Record<string, Aggregate>>;
 
 /** `"name"` ascending, or with a direction. */
 export type OrderBy = string | { readonly column: string; readonly direction?: 'asc' | 'desc' };
+
+/** Groups a timestamp column by the start of its hour, day, month or year. Needs protocol version 3. */
+export interface TimeGroup {
+  readonly column: string;
+  readonly unit: 'hour' | 'day' | 'month' | 'year';
+  /** The name in the result. @default the column's name */
+  readonly as?: string;
+  /** Minutes by which the local time is ahead of UTC. @default 0 */
+  readonly utcOffsetMinutes?: number;
+}
+
+/** Which rows of a relation to return with each row. */
+export interface RelatedQuery {
+  readonly where?: Where;
+  readonly select?: readonly string[];
+  readonly orderBy?: readonly OrderBy[];
+  /** Maximum related rows for each row. Without it, all are returned. */
+  readonly limit?: number;
+  readonly with?: With;
+}
+
+/** Maps the names of relations to the rows that are wanted of them. `true` stands for `{}`. */
+export type With = Readonly<Record<string, true | RelatedQuery>>;
 
 /** A point in history: after a position, or after the last op at or before a time in microseconds since 1970. */
 export type Moment = { readonly position: number } | { readonly timestamp: number };

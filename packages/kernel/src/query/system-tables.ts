@@ -1,9 +1,10 @@
-import { assert } from '@kimberlite/base';
+import { assert, protocolVersion } from '@kimberlite/base';
 import { makeTable, type TableParts } from '../state/make-table.ts';
 import { toJson } from '../values/cell.ts';
 import { historyBytes, oldestChangeUs } from '../changes/change-log.ts';
-import { canonicalJson } from '../values/canonical-json.ts';
-import { isDropped } from '../values/columns.ts';
+import { isReferenceIndex } from '../constraints/relations.ts';
+import { canonicalJson, parseCanonicalJson } from '../values/canonical-json.ts';
+import { isDropped, isNullable } from '../values/columns.ts';
 import type { Derived } from '../derived/background-build.ts';
 import { rowKey } from '../derived/index-entry.ts';
 import { timerColumns, timersTable } from '../state/internal-tables.ts';
@@ -141,24 +142,73 @@ function showDefault(given: Value): JsonValue {
   return typeof given === 'object' && given !== null ? canonicalJson(given) : given;
 }
 
-const showColumn = ({ name, type, nullable, default: given, generated }: Column, lastId: number | null): JsonValue => ({
-  name,
-  type: nullable ? `${type}?` : type,
-  ...(given === undefined ? {} : { default: showDefault(given) }),
-  ...(generated && { generated }),
-  ...(generated === 'id' && { lastId }),
-});
+function showColumn(column: Column, lastId: number | null): JsonValue {
+  const { name, type, default: given, generated, values } = column;
+  return {
+    name,
+    type: isNullable(column) ? `${type}?` : type,
+    ...(given === undefined ? {} : { default: showDefault(given) }),
+    ...(generated && { generated }),
+    ...(generated === 'id' && { lastId }),
+    ...(values && { values }),
+  };
+}
+
+const showColumns = ({ columns }: TableState, lastId: number | null): JsonValue =>
+  columns.filter((each) => !isDropped(each)).map((each) => showColumn(each, lastId));
+
+/** By name, in the form that CreateTable takes. */
+const showReferences = (table: TableState): JsonValue =>
+  Object.fromEntries(
+    table.references.map(({ name, places, table: parent, onDelete, inverse }) => [
+      name,
+      { columns: places.map((place) => nameAt(table, place)), table: parent, onDelete, ...(inverse && { inverse }) },
+    ]),
+  );
+
+const showChecks = ({ checks }: TableState): JsonValue =>
+  Object.fromEntries(checks.map(({ name, where }) => [name, toJson(where.value())]));
+
+/** A Query in a log of protocol version 1 or 2 lacks these columns of `$tables`. */
+const constraintColumns: readonly Column[] = [
+  column('references', 'json'),
+  column('checks', 'json'),
+  column('alteringSince', 'int', true),
+  column('lastFailure', 'json', true),
+];
+
+function constraintCells(table: TableState): Cell[] {
+  const { alteration, lastFailure } = table;
+  const key = lastFailure?.key == null ? null : parseCanonicalJson(lastFailure.key);
+  return [
+    canonicalJson(showReferences(table)),
+    canonicalJson(showChecks(table)),
+    alteration?.created ?? null,
+    lastFailure && canonicalJson({ ...lastFailure, key }),
+  ];
+}
+
+/** Without those that the kernel keeps for references. */
+function namedIndexes(state: Catalogue, table: TableState): IndexState[] {
+  const indexes = table.indexes.map((key) => state.indexes.get(key));
+  assert(
+    indexes.every((index) => index !== undefined),
+    'an index named by its table exists',
+  );
+  return indexes.filter((index) => !isReferenceIndex(index));
+}
 
 function tableCells(state: Catalogue, table: TableState): Cell[] {
-  const indexes = table.indexes.map((key) => state.indexes.get(key)?.name ?? '');
+  const indexes = namedIndexes(state, table).map(({ name }) => name);
   return [
     table.name,
-    canonicalJson(table.columns.filter((each) => !isDropped(each)).map((each) => showColumn(each, table.lastId))),
+    canonicalJson(showColumns(table, table.lastId)),
     canonicalJson(table.keyPlaces.map((place) => nameAt(table, place))),
     canonicalJson(indexes),
     table.rows.size,
     table.rowBytes,
     table.created,
+    ...constraintCells(table),
   ];
 }
 
@@ -252,9 +302,7 @@ function* rowsOf(state: Catalogue, name: Catalogued, tenantId: number): Generato
       }
       continue;
     }
-    for (const key of table.indexes) {
-      const index = state.indexes.get(key);
-      assert(index !== undefined, 'an index named by its table exists');
+    for (const index of namedIndexes(state, table)) {
       yield [[index.name], index.created, () => indexCells(table, index)];
     }
   }
@@ -272,7 +320,10 @@ function visibleTimers({ tables }: Catalogue, tenantId: number): QueryTable {
 export function systemTable(state: Catalogue, name: Catalogued, tenantId: number): QueryTable {
   assert(tenantId !== 0 || name === '$tenants', 'only $tenants is about all tenants');
   if (name === timersTable) return visibleTimers(state, tenantId);
-  const columns = name === '$tenants' && state.version !== 1 ? [...schemas[name], ...coverageColumns] : schemas[name];
+  const { version = protocolVersion } = state;
+  const newer =
+    name === '$tenants' && version > 1 ? coverageColumns : name === '$tables' && version > 2 ? constraintColumns : [];
+  const columns = [...schemas[name], ...newer];
   return fill({ tenantId, name, columns, keyPlaces: [0], created: 0 }, rowsOf(state, name, tenantId));
 }
 

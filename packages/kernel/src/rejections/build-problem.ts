@@ -1,5 +1,7 @@
 import { assert } from '@kimberlite/base';
 import type { KernelError } from '../error.ts';
+import type { Row } from '../values/value.ts';
+import { storedForm } from './stored-rejection.ts';
 import { showKey } from './shown-values.ts';
 
 /**
@@ -16,4 +18,45 @@ export function buildProblem(of: { readonly kind: string; readonly name: string 
   assert('limitBytes' in error, 'a build fails only on a duplicate, a long key or a byte quota');
   const remedy = error.scope === 'cluster' ? 'the budget with SetBudget' : 'quotaBytes with SetQuota';
   return `the ${error.scope} uses ${error.usedBytes} of ${error.limitBytes} bytes and this needs ${error.neededBytes} more; delete rows or raise ${remedy}, then try again`;
+}
+
+/** How a row breaks a constraint. `name` is that of the column, check or reference. */
+export type Violation =
+  | { readonly kind: 'required' | 'check' | 'size'; readonly name: string }
+  | { readonly kind: 'values'; readonly name: string; readonly value: string; readonly allowed: string }
+  | { readonly kind: 'type'; readonly name: string; readonly value: string; readonly type: string }
+  | { readonly kind: 'reference'; readonly name: string; readonly value: string; readonly table: string };
+
+/** Replicated state too, as part of `alterationProblem`. */
+export function violationText(table: string, key: Row, violation: Violation): string {
+  const row = `row ${showKey(key)} of table "${table}"`;
+  const { name } = violation;
+  switch (violation.kind) {
+    case 'required':
+      return `${row} has no value in the required column "${name}"`;
+    case 'check':
+      return `${row} fails the check "${name}"`;
+    case 'size':
+      return `${row} would be too large with the new types of its columns`;
+    case 'values':
+      return `${row} has ${JSON.stringify(violation.value)} in column "${name}", which allows only: ${violation.allowed}`;
+    case 'type':
+      return `${row} has ${JSON.stringify(violation.value)} in column "${name}", which the type ${violation.type} cannot hold`;
+    case 'reference':
+      return `${row} has ${violation.value}, but reference "${name}" finds no such row in table "${violation.table}"`;
+  }
+}
+
+/** The index that a RowTooLarge names. */
+const changedIndex = (named: unknown): { readonly kind: string; readonly name: string } => ({
+  kind: 'index',
+  name: (named as { readonly name?: string } | undefined)?.name ?? '',
+});
+
+/** The `problem` of an alteration that failed in the background. */
+export function alterationProblem(error: KernelError): string {
+  const stored = storedForm(error);
+  if (stored?.kind !== 'existingRowViolation') return buildProblem(changedIndex(stored?.args[1]), error);
+  const [table, key, violation] = stored.args as [{ readonly name: string }, Row, Violation];
+  return violationText(table.name, key, violation);
 }

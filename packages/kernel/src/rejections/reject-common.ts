@@ -19,9 +19,9 @@ export function defineInTable<Args extends readonly unknown[]>(
   return ({ tenantId, name }, ...args) => make({ tenantId, name }, ...args);
 }
 
-/** Names an index or a projection. */
+/** Names something that depends on a table's columns. */
 export interface DerivedName {
-  readonly kind: 'index' | 'projection';
+  readonly kind: 'index' | 'projection' | 'reference' | 'check';
   readonly name: string;
 }
 

@@ -13,6 +13,7 @@ import type { CommandResult } from '../outcome.ts';
 import type { ProjectionState } from '../derived/projection.ts';
 import { quotaExceeded, tooMany } from '../rejections/reject-quota.ts';
 import { isProjection, tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
+import { within } from '../rejections/stored-rejection.ts';
 import {
   effectiveBudgetBytes,
   type IndexState,
@@ -25,11 +26,23 @@ import {
   type TenantState,
 } from './state.ts';
 
+/** A test that a later write of the same command may still satisfy. */
+type Deferred = () => KernelError | undefined;
+
+const attributed =
+  (test: Deferred, part: string): Deferred =>
+  () => {
+    const problem = test();
+    return problem && within(part, problem);
+  };
+
 interface Savepoint {
   /** The edit token before it. */
   readonly edit: Edit;
   /** Records that have changed in place since, each followed by a copy from before. */
   readonly records: object[];
+  /** The tests that must pass when it ends. */
+  readonly deferred: Deferred[];
 }
 
 /**
@@ -221,7 +234,8 @@ export class Draft {
   atomically<C>(apply: (draft: Draft, command: C) => KernelError | undefined, command: C): KernelError | undefined {
     const { edit, timerMoved, result, savepoint } = this;
     const records: object[] = [];
-    this.savepoint = { edit, records };
+    const deferred: Deferred[] = [];
+    this.savepoint = { edit, records, deferred };
     const effectCount = this.effects.length;
     const saved = this.soFar();
     this.edit = newEdit(edit.branch);
@@ -229,7 +243,8 @@ export class Draft {
     this.digest = saved.digest.copy();
     this.timerMoved = false;
     this.result = undefined;
-    const problem = apply(this, command);
+    let problem = apply(this, command);
+    for (let i = 0; i < deferred.length && problem === undefined; i++) problem = (deferred[i] as Deferred)();
     if (problem === undefined) {
       endEdit(edit);
       this.savepoint = savepoint;
@@ -243,6 +258,28 @@ export class Draft {
     this.setOpChangeBytes(opChangeBytes);
     effects.length = effectCount;
     return problem;
+  }
+
+  get hasSavepoint(): boolean {
+    return this.savepoint !== null;
+  }
+
+  /** Runs the test when the savepoint ends. */
+  defer(test: Deferred): void {
+    assert(this.savepoint !== null, 'a test is deferred under a savepoint');
+    this.savepoint.deferred.push(test);
+  }
+
+  get deferredCount(): number {
+    return this.savepoint?.deferred.length ?? 0;
+  }
+
+  /** Attributes the tests that were deferred since `deferredCount` was `from` to an item of a list in the command. */
+  attributeDeferred(from: number, list: string, index: number): void {
+    const deferred = this.savepoint?.deferred;
+    for (let i = from; deferred !== undefined && i < deferred.length; i++) {
+      deferred[i] = attributed(deferred[i] as Deferred, `${list}[${index}]`);
+    }
   }
 
   /** Takes over a record that was private to the draft at the savepoint. The copy is for a rollback, so no map has to change. */

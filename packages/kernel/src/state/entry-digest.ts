@@ -5,7 +5,7 @@ import { progressPlain } from '../derived/background-build.ts';
 import { Digest } from './digest.ts';
 import { namedKey } from '../values/key.ts';
 import { entityOverheadBytes } from '../limits.ts';
-import { PackedWriter, type Plain, scratch } from '../codec/packed.ts';
+import { PackedWriter, type Plain, type PlainRecord, scratch } from '../codec/packed.ts';
 import type { ProjectionState } from '../derived/projection.ts';
 import { restoredPlain } from '../restore/restore.ts';
 import type { IndexState, KernelState, Rate, TableState, TenantState, RememberedOutcome } from './state.ts';
@@ -60,6 +60,9 @@ const columnPlain = (column: Column): Plain => ({
   nullable: column.nullable,
   default: column.default,
   generated: column.generated,
+  values: column.values,
+  required: column.required,
+  original: column.original,
 });
 
 export const tablePlain = (table: TableState, columns = columnsPlain(table.columns)): Plain => ({
@@ -70,6 +73,32 @@ export const tablePlain = (table: TableState, columns = columnsPlain(table.colum
   created: table.created,
   lastId: table.lastId ?? undefined,
 });
+
+/** A table's constraints are an entry of their own, right after the table's, because that changes with each generated id. */
+export const constraintsKey = ({ key }: TableState): string => `${key}c`;
+
+const listsPlain = ({ references, checks }: TableState): PlainRecord => ({
+  references: references.map((reference) => ({ ...reference })),
+  checks: checks.map((check) => ({ ...check })),
+});
+
+/** Undefined if the table has no such entry. */
+export function constraintsPlain(table: TableState): Plain | undefined {
+  const { references, checks, alteration, lastFailure } = table;
+  if (references.length + checks.length === 0 && alteration === null && lastFailure === null) return undefined;
+  return {
+    ...listsPlain(table),
+    ...(lastFailure && { lastFailure: { ...lastFailure } }),
+    ...(alteration && {
+      alteration: {
+        created: alteration.created,
+        filled: alteration.filled,
+        columns: columnsPlain(alteration.target.columns),
+        ...listsPlain(alteration.target),
+      },
+    }),
+  };
+}
 
 export const indexPlain = (index: IndexState): Plain => ({
   tenantId: index.tenantId,

@@ -1,19 +1,18 @@
 import { assert } from '@kimberlite/base';
 import { showCell, toCell } from '../values/cell.ts';
-import { isDropped } from '../values/columns.ts';
+import { isDropped, isNullable } from '../values/columns.ts';
 import { Digest } from './digest.ts';
 import { rowSeed } from './entry-digest.ts';
 import { namedKey } from '../values/key.ts';
 import type { TableState } from './state.ts';
-import type { Cell, Column } from '../values/value.ts';
+import type { Cell, Column, ColumnType, Value } from '../values/value.ts';
 import { emptyEntries } from '../pages/entry-map.ts';
 
-/** The cell for a row that omits the column, or undefined if the column is required. */
-function defaultCell(column: Column): Cell | undefined {
-  const { default: given } = column;
-  if (given === undefined) return column.nullable ? null : undefined;
+/** The cell for a column's default, or undefined if it has none and takes no null. */
+function defaultCell(type: ColumnType, given: Value | undefined, takesNull: boolean): Cell | undefined {
+  if (given === undefined) return takesNull ? null : undefined;
   if (given === null) return null;
-  const cell = toCell(column.type, given);
+  const cell = toCell(type, given);
   assert(cell !== undefined, 'a default was checked against its type');
   return cell;
 }
@@ -22,31 +21,35 @@ function defaultCell(column: Column): Cell | undefined {
  * The column as a table stores it. A JSON default is parsed from its text on each access, because as objects it may
  * take a dozen times the bytes that it counts for.
  */
-function keptColumn(column: Column, cell: Cell | undefined): Column {
-  const { name, type, nullable } = column;
-  if (type !== 'json' || typeof cell !== 'string') return column;
-  return {
-    name,
-    type,
-    nullable,
-    get default() {
-      return showCell(type, cell);
-    },
-  };
+function keptColumn(column: Column, omitted: Cell | undefined, unstored: Cell | undefined): Column {
+  if (column.type !== 'json') return column;
+  const kept = { ...column };
+  for (const [member, cell] of [
+    ['default', omitted],
+    ['original', unstored],
+  ] as const) {
+    if (typeof cell !== 'string' || kept[member] === undefined) continue;
+    Object.defineProperty(kept, member, { get: () => showCell('json', cell), enumerable: true });
+  }
+  return kept;
 }
 
 /** Derives from the columns the lookups that reads and writes use. */
 export function columnLayout(
   columns: readonly Column[],
   keyPlaces: readonly number[],
-): Pick<TableState, 'columns' | 'places' | 'defaults' | 'keyPlaces' | 'inKey' | 'generated'> {
+): Pick<TableState, 'columns' | 'places' | 'defaults' | 'omitted' | 'keyPlaces' | 'inKey' | 'generated'> {
   const places = new Map<string, number>();
   for (const [place, column] of columns.entries()) if (!isDropped(column)) places.set(column.name, place);
-  const defaults = columns.map(defaultCell);
+  const omitted = columns.map((column) => defaultCell(column.type, column.default, isNullable(column)));
+  const defaults = columns.map(({ type, nullable, original }, place) =>
+    original === undefined ? (omitted[place] ?? (nullable ? null : undefined)) : defaultCell(type, original, nullable),
+  );
   return {
-    columns: columns.map((column, place) => keptColumn(column, defaults[place])),
+    columns: columns.map((column, place) => keptColumn(column, omitted[place], defaults[place])),
     places,
     defaults,
+    omitted,
     keyPlaces,
     inKey: columns.map((_, i) => keyPlaces.includes(i)),
     generated: columns.filter(({ generated }) => generated !== undefined),
@@ -62,7 +65,7 @@ export interface TableParts {
   readonly lastId?: number | null;
 }
 
-/** A table from its schema and the map for its rows. */
+/** A table from its columns and the map for its rows. `withSchema` adds its constraints. */
 export function makeTable<Rows>(parts: TableParts, rows: Rows): TableState<Rows> {
   const { tenantId, name, columns, keyPlaces, created, lastId = null } = parts;
   assert(columns.length > 0, 'a table has columns');
@@ -74,6 +77,12 @@ export function makeTable<Rows>(parts: TableParts, rows: Rows): TableState<Rows>
     ...columnLayout(columns, keyPlaces),
     lastId,
     created,
+    references: [],
+    checks: [],
+    rules: null,
+    referrers: [],
+    alteration: null,
+    lastFailure: null,
     indexes: [],
     projections: [],
     rows,

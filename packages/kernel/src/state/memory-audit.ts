@@ -6,6 +6,8 @@ import { includes } from '../derived/background-build.ts';
 import { Digest, isSameHash } from './digest.ts';
 import {
   changeLogPlain,
+  constraintsKey,
+  constraintsPlain,
   digestEntity,
   indexPlain,
   type Part,
@@ -18,6 +20,7 @@ import {
 import { expiryKey, timerKey, turnKey } from './expiry.ts';
 import { digestOutcome } from './outcome-record.ts';
 import { guaranteedBytes } from './idempotency-window.ts';
+import { copiedBytes } from '../constraints/rewrite.ts';
 import { indexEntryKey } from '../derived/index-entry.ts';
 import { auditSliceBytes, auditSliceEntries, entityOverheadBytes } from '../limits.ts';
 import type { Plain } from '../codec/packed.ts';
@@ -133,6 +136,9 @@ function* auditEntities(current: () => KernelState, slice: Slice): Audit {
     sum.add(table.digest);
     rows.set(table.tenantId, (rows.get(table.tenantId) ?? 0) + table.rows.size);
     if (add(part.table, at.key, tablePlain(table), table.tenantId, table.rowBytes)) yield;
+    const constraints = constraintsPlain(table);
+    if (constraints === undefined) continue;
+    if (add(part.table, constraintsKey(table), constraints, table.tenantId, copiedBytes(table))) yield;
   }
   for (const at = state.indexes.ascend(); at.key !== undefined; at.next()) {
     const index = at.value;

@@ -1,4 +1,6 @@
 import type { ChangeLog } from '../changes/change-log.ts';
+import type { Alteration, AlterationFailure, StoredCheck, StoredReference } from '../constraints/schema.ts';
+import type { ValueRules } from '../constraints/value-rules.ts';
 import type { Derived, Unfinished } from '../derived/background-build.ts';
 import { Digest } from './digest.ts';
 import type { IdempotencyWindow } from './idempotency-window.ts';
@@ -68,8 +70,10 @@ export interface TableState<Rows = RowMap> {
   readonly columns: readonly Column[];
   /** Name to place in `columns`. */
   readonly places: ReadonlyMap<string, number>;
-  /** By place, the cell for a row that omits the column: its default, null, or undefined if it is required. */
+  /** By place, the cell of a stored row that is older than the column. Undefined if there can be no such row. */
   readonly defaults: readonly (Cell | undefined)[];
+  /** By place, the cell for a new row that omits the column: its default, null, or undefined if it is required. */
+  readonly omitted: readonly (Cell | undefined)[];
   /** Places of the primary key's columns, in key order. */
   readonly keyPlaces: readonly number[];
   /** True for each place that is in the primary key. */
@@ -79,6 +83,15 @@ export interface TableState<Rows = RowMap> {
   /** The highest id below 2^53 that the generated id column has held, at least 0. Null if there is no such column. */
   lastId: number | null;
   readonly created: number;
+  readonly references: readonly StoredReference[];
+  readonly checks: readonly StoredCheck[];
+  /** Derived: its checks, allowed values and required columns, or null if it has none. */
+  readonly rules: ValueRules | null;
+  /** Derived: keys of the tables that have or are adding a reference to it, ascending. */
+  referrers: readonly string[];
+  alteration: Alteration | null;
+  /** The latest alteration that failed in the background. It stays, so that a client that waits for it learns why. */
+  readonly lastFailure: AlterationFailure | null;
   /** Keys of its indexes in state, ascending. */
   indexes: readonly string[];
   /** Keys of its projections in state, ascending. */
@@ -193,7 +206,7 @@ export interface KernelState {
   readonly changes: OrderedMap<ChangeLog>;
   /** Derived: bytes of retained changes. The first `changeBytesMax` are outside the budget. */
   readonly changeBytes: number;
-  /** Derived: the indexes and projections that are still building, in build order. */
+  /** Derived: the indexes, projections and alterations that are still building, in build order. */
   readonly work: OrderedMap<Unfinished>;
   /** Sum of the hashes of everything but the header (position, op, timestamp, budget, restores). */
   readonly digest: Digest;

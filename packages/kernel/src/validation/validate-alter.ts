@@ -1,13 +1,15 @@
 import { ok, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
-import type { AlterTable } from '../command.ts';
+import type { AlterTable, ColumnChange } from '../command.ts';
 import type { KernelError } from '../error.ts';
-import { columnsMax } from '../limits.ts';
+import { columnsMax, constraintsPerTableMax } from '../limits.ts';
 import { checkColumns, strayId } from './validate-schema.ts';
-import { checkName, checkNames, invalid, type Unknowns } from './validate-value.ts';
+import { columnTypes, isColumnType } from '../values/column-types.ts';
+import { checkAllowedValues, checkChecks, checkNamed, checkReferences } from './validate-constraints.ts';
+import { checkMembers, checkName, checkNames, checkValue, invalid, type Unknowns } from './validate-value.ts';
 import type { Column } from '../values/value.ts';
 
-type Alterations = Pick<AlterTable, 'add' | 'rename' | 'drop'>;
+type Alterations = Omit<AlterTable, 'type' | 'tenantId' | 'table' | 'idempotencyId'>;
 
 /** Existing rows are not rewritten, so each new column must be nullable or have a default. */
 function checkAdd(value: unknown, version: number): Result<readonly Column[], KernelError> {
@@ -34,6 +36,43 @@ function checkRename(value: unknown): Result<Readonly<Record<string, string>>, K
   return ok(names);
 }
 
+function checkChange(value: unknown, path: string): Result<ColumnChange, KernelError> {
+  const known = ['type', 'nullable', 'default', 'values'];
+  if (!isRecord(value) || Object.values(value).every((member) => member === undefined)) {
+    return invalid(path, ['rule', `must be an object with at least one of ${known.join(', ')}`]);
+  }
+  const members = checkMembers(value, path, known);
+  if (!members.ok) return members;
+  const { type, nullable } = value;
+  if (type !== undefined && !isColumnType(type)) {
+    return invalid(`${path}.type`, ['rule', `must be one of ${columnTypes.join(', ')}; use nullable in place of "?"`]);
+  }
+  if (nullable !== undefined && typeof nullable !== 'boolean') return invalid(`${path}.nullable`, ['flag', nullable]);
+  const fallback = value['default'] === undefined ? undefined : checkValue(value['default'], `${path}.default`);
+  if (fallback?.ok === false) return fallback;
+  const values = value['values'] == null ? undefined : checkAllowedValues(value['values'], `${path}.values`);
+  if (values?.ok === false) return values;
+  return ok({
+    ...(type !== undefined && { type }),
+    ...(nullable !== undefined && { nullable }),
+    ...(fallback && { default: fallback.value }),
+    ...(value['values'] !== undefined && { values: values?.value ?? null }),
+  });
+}
+
+type Check = (value: unknown, path: string, version: number) => Result<object, KernelError>;
+
+const checkDropped: Check = (value, path) => checkNames(value, path, constraintsPerTableMax);
+
+/** The members of protocol version 3. */
+const constraintChecks: Readonly<Record<string, Check>> = {
+  change: (value, path) => checkNamed(value, path, columnsMax, checkChange),
+  addReferences: checkReferences,
+  addChecks: checkChecks,
+  dropReferences: checkDropped,
+  dropChecks: checkDropped,
+};
+
 /** Checks the changes of an AlterTable, which must have at least one. */
 export function checkAlterations(value: Unknowns, version: number): Result<Alterations, KernelError> {
   const found: { -readonly [K in keyof Alterations]: Alterations[K] } = {};
@@ -53,6 +92,17 @@ export function checkAlterations(value: Unknowns, version: number): Result<Alter
     const renamed = drop.value.find((name) => Object.hasOwn(found.rename ?? {}, name));
     if (renamed !== undefined) return invalid('drop', ['renamedAndDropped', renamed]);
     found.drop = drop.value;
+  }
+  const changesColumns = Object.keys(found).length > 0;
+  for (const [member, check] of Object.entries(constraintChecks)) {
+    if (value[member] === undefined) continue;
+    const checked = check(value[member], member, version);
+    if (!checked.ok) return checked;
+    // A violation must leave the whole schema as it was, but columns are added, renamed and dropped at once.
+    if (changesColumns && check !== checkDropped) {
+      return invalid(member, ['rule', 'cannot be combined with add, rename or drop; send it as a second AlterTable']);
+    }
+    if (Object.keys(checked.value).length > 0) Object.assign(found, { [member]: checked.value });
   }
   return Object.keys(found).length > 0 ? ok(found) : invalid('', ['emptyAlter']);
 }

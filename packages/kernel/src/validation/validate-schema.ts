@@ -1,8 +1,9 @@
 import { ok, protocolVersion, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
-import { showCell, toCell } from '../values/cell.ts';
+import { keptValue, toCell } from '../values/cell.ts';
 import type { KernelError } from '../error.ts';
 import { columnsMax } from '../limits.ts';
+import { checkAllowedValues } from './validate-constraints.ts';
 import { checkMembers, checkName, checkValue, checkWhole, invalid, type Unknowns } from './validate-value.ts';
 import type { Column, ColumnType } from '../values/value.ts';
 import { columnRules } from '../values/column-rules.ts';
@@ -40,7 +41,18 @@ function checkColumn(
   const nullable = type.value.nullable || given === true;
   const fallback = value['default'];
   const column = checkGenerated({ name, type: type.value.type, nullable }, value, path);
-  return !column.ok || fallback === undefined ? column : checkDefault(column.value, fallback, `${path}.default`);
+  const full = !column.ok || fallback === undefined ? column : checkDefault(column.value, fallback, `${path}.default`);
+  return !full.ok || value['values'] === undefined ? full : withValues(full.value, value['values'], path);
+}
+
+function withValues(column: Column, given: unknown, path: string): Result<Column, KernelError> {
+  if (column.type !== 'text') return invalid(`${path}.values`, ['rule', 'is allowed only for a text column']);
+  const values = checkAllowedValues(given, `${path}.values`);
+  if (!values.ok) return values;
+  const isAllowed = typeof column.default !== 'string' || values.value.includes(column.default);
+  return isAllowed
+    ? ok({ ...column, values: values.value })
+    : invalid(`${path}.default`, ['rule', 'must be one of values']);
 }
 
 function checkGenerated(column: Column, value: Unknowns, path: string): Result<Column, KernelError> {
@@ -67,8 +79,7 @@ function checkDefault(column: Column, given: unknown, path: string): Result<Colu
   }
   const cell = toCell(column.type, value.value);
   if (cell === undefined) return invalid(path, ['defaultValue', column.type, given]);
-  // The schema outlives the request, whose memory a bytes value may share.
-  return ok({ ...column, default: cell instanceof Uint8Array ? new Uint8Array(cell) : showCell(column.type, cell) });
+  return ok({ ...column, default: keptValue(column.type, cell) });
 }
 
 /** `{ id: "int", … }` or a list of `{ name, type, … }`, as a list in the given order. */
@@ -81,6 +92,7 @@ export function checkColumns(
   // In the object form the key is the name, so an inner `name` could only contradict it.
   const known = Array.isArray(value) ? ['name', 'type', 'nullable', 'default'] : ['type', 'nullable', 'default'];
   if (version > 1) known.push('generated', 'lastId');
+  if (version > 2) known.push('values');
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length && i <= columnsMax; i++) {
       const item: unknown = value[i];

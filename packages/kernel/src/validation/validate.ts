@@ -7,6 +7,7 @@ import { changeBytesMax, keyColumnsMax, retainSecondsMax } from '../limits.ts';
 import { checkAlterations } from './validate-alter.ts';
 import { checkInvoke } from './validate-call.ts';
 import { checkClaimKey } from './validate-claim.ts';
+import { checkChecks, checkReferences } from './validate-constraints.ts';
 import { checkColumns, checkPrimaryKey } from './validate-schema.ts';
 import { checkDefinition } from './validate-projection.ts';
 import { checkQuery } from './validate-query.ts';
@@ -55,7 +56,19 @@ function checkCreateTable(value: Unknowns, base: Base, version: number): Checked
   if (!primaryKey.ok) return primaryKey;
   const sound = checkPrimaryKey(columns.value, primaryKey.value);
   if (!sound.ok) return sound;
-  return ok({ type: 'CreateTable', ...at.value, columns: columns.value, primaryKey: primaryKey.value, ...base });
+  const references = value['references'] === undefined ? undefined : checkReferences(value['references'], 'references');
+  if (references?.ok === false) return references;
+  const conditions = value['checks'] === undefined ? undefined : checkChecks(value['checks'], 'checks', version);
+  if (conditions?.ok === false) return conditions;
+  return ok({
+    type: 'CreateTable',
+    ...at.value,
+    columns: columns.value,
+    primaryKey: primaryKey.value,
+    ...(references && { references: references.value }),
+    ...(conditions && { checks: conditions.value }),
+    ...base,
+  });
 }
 
 function checkCreateIndex(value: Unknowns, base: Base): Checked {

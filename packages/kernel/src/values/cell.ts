@@ -17,6 +17,13 @@ export function showCell(type: ColumnType, cell: Cell): Value {
   return parseCanonicalJson(cell);
 }
 
+/** A cell as a value for a schema, which outlives the request whose memory a bytes value may share. */
+export const keptValue = (type: ColumnType, cell: Cell): Value =>
+  cell instanceof Uint8Array ? new Uint8Array(cell) : showCell(type, cell);
+
+const unstoredValue = ({ original, default: given = null }: Column): Value =>
+  original === undefined ? given : original;
+
 /** Converts a stored row to an object keyed by column name. */
 export function showRow(columns: readonly Column[], row: StoredRow): Row {
   const { cells } = row;
@@ -26,7 +33,7 @@ export function showRow(columns: readonly Column[], row: StoredRow): Row {
     const column = columns[i] as Column;
     const { name, type } = column;
     // An older row still has a cell for a dropped column, and none for a column that was added later.
-    if (name !== '') shown[name] = i < cells.length ? showCell(type, cells[i] as Cell) : (column.default ?? null);
+    if (name !== '') shown[name] = i < cells.length ? showCell(type, cells[i] as Cell) : unstoredValue(column);
   }
   return shown;
 }

@@ -10,6 +10,9 @@ import { RowView } from './row-view.ts';
 /** A dropped column has no name. Older rows still have a cell in its place. */
 export const isDropped = (column: Column): boolean => column.name === '';
 
+/** Whether the column accepts null in a write. */
+export const isNullable = ({ nullable, required }: Column): boolean => nullable && required !== true;
+
 /** The placeholder for a dropped column. It keeps the type of the cells that remain. */
 export const dropped = ({ type }: Column): Column => ({ name: '', type, nullable: true });
 

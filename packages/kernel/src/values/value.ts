@@ -47,10 +47,18 @@ export interface Column {
   readonly generated?: 'id' | 'now';
   /** Only in CreateTable, with `generated: 'id'`: generated ids start after this one. @default 0 */
   readonly lastId?: number;
+  /** The only values that a text column accepts, besides null. Needs protocol version 3. */
+  readonly values?: readonly string[];
+  /** Only in a stored table: a nullable column that was made required. Its keys and its history keep the nullable form. */
+  readonly required?: true;
+  /** Only in a stored table: the value in rows that are older than the column, if its default has changed since. */
+  readonly original?: Value;
 }
 
 /** The input form of a column: `"int"`, `"text?"` (nullable), or an object. */
 export type ColumnInput =
   | ColumnType
   | `${ColumnType}?`
-  | ({ readonly type: ColumnType | `${ColumnType}?` } & Partial<Omit<Column, 'name' | 'type'>>);
+  | ({ readonly type: ColumnType | `${ColumnType}?` } & Partial<
+      Omit<Column, 'name' | 'type' | 'required' | 'original'>
+    >);

@@ -1,0 +1,124 @@
+import { bytesEqual, isNatural } from '@kimberlite/base';
+import { typeProblem } from '../constraints/altered-constraints.ts';
+import { parentKeys, referenceIndexes } from '../constraints/links.ts';
+import { beginCopies, makeAlteration } from '../constraints/rewrite.ts';
+import {
+  type AlterationFailure,
+  allReferences,
+  type StoredCheck,
+  type StoredReference,
+  withSchema,
+} from '../constraints/schema.ts';
+import { constraintsPlain } from '../state/entry-digest.ts';
+import type { TableState } from '../state/state.ts';
+import { isName } from '../validation/name.ts';
+import { checkCondition, isOnDelete } from '../validation/validate-constraints.ts';
+import { isRecord } from '../values/canonical-json.ts';
+import { isDropped } from '../values/columns.ts';
+import { conversions } from '../values/conversions.ts';
+import { namedKey } from '../values/key.ts';
+import type { Column } from '../values/value.ts';
+import { readColumns } from './decode-columns.ts';
+import { type Plain, pack, Prepacked } from './packed.ts';
+import type { PartialState } from './partial-state.ts';
+
+/** Undefined unless every item is valid, and their names ascend. */
+function readList<T extends { readonly name: string }>(
+  value: unknown,
+  read: (item: unknown) => T | undefined,
+): T[] | undefined {
+  const items = Array.isArray(value) ? value.map(read) : undefined;
+  const isValid = items?.every((item, i): item is T => item !== undefined && (items[i - 1]?.name ?? '') < item.name);
+  return isValid ? (items as T[]) : undefined;
+}
+
+function readReference(columns: readonly Column[], value: unknown): StoredReference | undefined {
+  if (!isRecord(value)) return undefined;
+  const { name, places, table, onDelete, inverse } = value;
+  if (!isName(name) || !isName(table) || !isOnDelete(onDelete) || !(inverse === null || isName(inverse)))
+    return undefined;
+  const isColumn = (place: unknown): place is number =>
+    isNatural(place) && place < columns.length && !isDropped(columns[place] as Column);
+  return Array.isArray(places) && places.every(isColumn) ? { name, places, table, onDelete, inverse } : undefined;
+}
+
+function readCheck(value: unknown): StoredCheck | undefined {
+  if (!isRecord(value) || !isName(value['name']) || !checkCondition(value['where'], '').ok) return undefined;
+  return { name: value['name'], where: new Prepacked(value['where'] as Plain) };
+}
+
+function readSchema(
+  table: TableState,
+  columns: readonly Column[],
+  value: Readonly<Record<string, unknown>>,
+): TableState | undefined {
+  const references = readList(value['references'], (item) => readReference(columns, item));
+  const checks = readList(value['checks'], readCheck);
+  const read = references && checks && withSchema(table, { columns, references, checks });
+  return read?.ok ? read.value : undefined;
+}
+
+/** Whether AlterTable can turn one column into the other. */
+const canBecome = (from: Column, to: Column | undefined, isKey: boolean): boolean =>
+  from.name === to?.name &&
+  (from.type === to.type || (!isKey && conversions[from.type].includes(to.type))) &&
+  (from.nullable === to.nullable || (!isKey && to.nullable));
+
+function readAlteration(table: TableState, value: unknown): TableState['alteration'] | undefined {
+  if (value === undefined) return null;
+  if (!isRecord(value)) return undefined;
+  const { created, filled } = value;
+  const columns = readColumns(value['columns'] as Plain);
+  if (!isNatural(created) || typeof filled !== 'string' || columns?.length !== table.columns.length) return undefined;
+  if (!table.columns.every((column, place) => canBecome(column, columns[place], table.inKey[place] === true)))
+    return undefined;
+  const altered = readSchema(table, columns, value);
+  return altered && makeAlteration(table, altered, created, filled);
+}
+
+function readFailure(value: unknown): AlterationFailure | null | undefined {
+  if (value === undefined) return null;
+  if (!isRecord(value)) return undefined;
+  const { position, code, problem, key } = value;
+  if (!isNatural(position) || typeof code !== 'string' || typeof problem !== 'string') return undefined;
+  return key === null || typeof key === 'string'
+    ? { position, code: code as AlterationFailure['code'], problem, key }
+    : undefined;
+}
+
+/** The table with its constraints and its alteration. Undefined if they are invalid. */
+export function readConstraints(bare: TableState, value: Plain): TableState | undefined {
+  const table = isRecord(value) ? readSchema(bare, bare.columns, value) : undefined;
+  if (table === undefined || !isRecord(value)) return undefined;
+  const alteration = readAlteration(table, value['alteration']);
+  const lastFailure = readFailure(value['lastFailure']);
+  if (alteration === undefined || lastFailure === undefined) return undefined;
+  const read = { ...table, alteration, lastFailure };
+  // Accept only the canonical encoding, because equal states must have equal bytes.
+  return bytesEqual(pack(constraintsPlain(read) ?? null), pack(value)) ? read : undefined;
+}
+
+/** Gives an alteration that has begun the copies of its indexes, unless it has them. */
+export function beginReadCopies(into: PartialState, table: TableState): void {
+  const { alteration } = table;
+  if (alteration !== null && alteration.filled !== '' && alteration.indexes.size === 0) beginCopies(into, table);
+}
+
+/** Lists each table among its parents' referrers, once all have been read. Returns the problem, if any. */
+export function linkTables(into: PartialState): string | undefined {
+  const { tables, indexes, constrained } = into;
+  for (const child of constrained) {
+    beginReadCopies(into, child);
+    const isValid =
+      allReferences(child).every((reference) => {
+        const parent = tables.get(namedKey(child.tenantId, reference.table));
+        return parent !== undefined && typeProblem(child, child.columns, reference, parent) === undefined;
+      }) && [...referenceIndexes(child).keys()].every((name) => indexes.has(namedKey(child.tenantId, name)));
+    if (!isValid) return `table "${child.name}" has a reference without its table or its index`;
+    for (const key of parentKeys(child)) {
+      const parent = tables.get(key) as TableState;
+      parent.referrers = [...parent.referrers, child.key];
+    }
+  }
+  return undefined;
+}

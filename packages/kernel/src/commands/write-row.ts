@@ -1,0 +1,181 @@
+import { assert } from '@kimberlite/base';
+import { recordChange } from '../changes/record-change.ts';
+import { constraintProblem, isConstrained } from '../constraints/enforce.ts';
+import { changeCopies, isCopied } from '../constraints/rewrite.ts';
+import { includes } from '../derived/background-build.ts';
+import { entryProblem, indexEntryKey, indexPartsKey } from '../derived/index-entry.ts';
+import { moveInProjections, projectionsGrowth } from '../derived/projection.ts';
+import type { KernelError } from '../error.ts';
+import { overheads, rowBytesMax } from '../limits.ts';
+import { addEntry } from '../pages/entry-map.ts';
+import { rowTooLarge } from '../rejections/reject-row.ts';
+import { Digest, zeroDigest } from '../state/digest.ts';
+import type { Draft } from '../state/draft.ts';
+import { moveExpiry } from '../state/expiry.ts';
+import { RowRecord } from '../state/row-record.ts';
+import type { TableState } from '../state/state.ts';
+import type { RowView } from '../values/row-view.ts';
+import type { Row } from '../values/value.ts';
+import { RowCells } from './row-cells.ts';
+
+// Stores or removes one row, with all that follows from it. Everything is checked before anything changes. The table's rows change
+// last, because that invalidates the old row's view.
+
+type Failure = KernelError | undefined;
+
+/** The new row, and the hash of the old one. */
+export const record = new RowRecord();
+const oldHash = new Digest();
+const ownCells = new RowCells();
+
+export const isError = (found: object): found is KernelError => 'code' in found;
+
+/** A stored row and its key. */
+export interface Existing {
+  readonly key: string;
+  readonly old: RowView;
+}
+
+/** A row's entry in each index of its table; null where a build has not reached the row. Empty if there is no row. */
+type Entries = readonly (string | null)[];
+
+const noEntries: Entries = [];
+
+function newEntries(draft: Draft, table: TableState, key: string, row: RowView): Entries | KernelError {
+  const entries: (string | null)[] = [];
+  for (const indexKey of table.indexes) {
+    const index = draft.indexOf(indexKey);
+    if (!includes(index, key, draft.position)) {
+      entries.push(null);
+      continue;
+    }
+    const parts = indexPartsKey(table, index.places, row);
+    const failure = entryProblem(table, index, parts, key, row);
+    if (failure !== undefined) return failure;
+    entries.push(parts + key);
+  }
+  return entries;
+}
+
+function oldEntries(draft: Draft, table: TableState, key: string, row: RowView | null): Entries {
+  if (row === null || table.indexes.length === 0) return noEntries;
+  return table.indexes.map((indexKey) => {
+    const index = draft.indexOf(indexKey);
+    return includes(index, key, row.version) ? indexEntryKey(table, index, key, row) : null;
+  });
+}
+
+const entryBytes = ({ accounting }: Draft, entry: string | null): number =>
+  entry === null ? 0 : entry.length + overheads[accounting].entryBytes;
+
+function entriesBytes(draft: Draft, entries: Entries): number {
+  let bytes = 0;
+  for (let i = 0; i < entries.length; i++) bytes += entryBytes(draft, entries[i] as string | null);
+  return bytes;
+}
+
+function moveEntries(draft: Draft, table: TableState, from: Entries, to: Entries, key: string): void {
+  for (let i = 0; i < table.indexes.length; i++) {
+    const oldEntry = from[i] ?? null;
+    const newEntry = to[i] ?? null;
+    if (oldEntry === newEntry) continue;
+    const index = draft.ownIndex(draft.indexOf(table.indexes[i] as string));
+    if (oldEntry !== null) index.entries = index.entries.delete(oldEntry, draft.edit);
+    if (newEntry !== null) index.entries = addEntry(index.entries, newEntry, key, draft.edit);
+    index.entryBytes += entryBytes(draft, newEntry) - entryBytes(draft, oldEntry);
+  }
+}
+
+/** Subtracts a stored row's hash from the sums, and returns that hash. */
+function subtractHash(draft: Draft, table: TableState, old: RowView): Digest {
+  oldHash.read(old.memory.data, old.to);
+  table.digest.subtract(oldHash);
+  draft.digest.subtract(oldHash);
+  return oldHash;
+}
+
+/** Updates the copies that an alteration is building. */
+function moveCopies(draft: Draft, own: TableState, key: string, old: RowView | null, row: RowView | null): void {
+  if (old !== null) draft.count(own.tenantId, changeCopies(draft, own, key, old, -1));
+  if (row !== null) draft.count(own.tenantId, changeCopies(draft, own, key, row, 1));
+}
+
+/** Checks and stores the row in `record`, in place of `old`. `isExempt` skips the byte quota and the budget. */
+export function writeRow(draft: Draft, table: TableState, key: string, old: RowView | null, isExempt = false): Failure {
+  const row = record.seal(table.seed, key);
+  const entries = table.indexes.length === 0 ? noEntries : newEntries(draft, table, key, row);
+  if (entries !== noEntries && isError(entries)) return entries;
+  const sizeBytes = row.countedBytes(1) - overheads[1].rowBytes;
+  if (sizeBytes > rowBytesMax) return rowTooLarge(table, 'row', sizeBytes, rowBytesMax);
+  const broken = isConstrained(table) ? constraintProblem(draft, table, key, row, old) : undefined;
+  if (broken !== undefined) return broken;
+  const tooMany = old === null ? draft.rowsProblem(table.tenantId) : undefined;
+  if (tooMany !== undefined) return tooMany;
+  const isProjected = table.projections.length > 0;
+  const groupsGrowth = isProjected ? projectionsGrowth(draft, table, key, row) : 0;
+  if (typeof groupsGrowth !== 'number') return groupsGrowth;
+  const rowGrowth = row.countedBytes(draft.accounting) - (old === null ? 0 : old.countedBytes(draft.accounting));
+  const former = oldEntries(draft, table, key, old);
+  const growth = rowGrowth + entriesBytes(draft, entries) - entriesBytes(draft, former);
+  const full = isExempt ? undefined : draft.growthProblem(table.tenantId, growth + groupsGrowth);
+  if (full !== undefined) return full;
+
+  const own = draft.ownTable(table);
+  own.rowBytes += rowGrowth;
+  const beforeHash = old === null ? zeroDigest : subtractHash(draft, own, old);
+  own.digest.add(record.hash);
+  draft.digest.add(record.hash);
+  moveEntries(draft, own, former, entries, key);
+  if (moveExpiry(draft, own, key, old?.expiresAt, row.expiresAt)) draft.timerMoved = true;
+  draft.count(own.tenantId, growth, old === null ? 1 : 0);
+  if (isProjected) moveInProjections(draft, own, key, old, row);
+  if (isCopied(own, key)) moveCopies(draft, own, key, old, row);
+  recordChange(draft, own, { key, before: old, after: row, beforeHash, afterHash: record.hash });
+  own.rows = own.rows.put(key, record.writer.data, record.at, draft.edit);
+  return undefined;
+}
+
+export function removeRow(draft: Draft, table: TableState, key: string, old: RowView): void {
+  const own = draft.ownTable(table);
+  const entries = oldEntries(draft, own, key, old);
+  const rowBytes = old.countedBytes(draft.accounting);
+  own.rowBytes -= rowBytes;
+  const beforeHash = subtractHash(draft, own, old);
+  moveEntries(draft, own, entries, noEntries, key);
+  if (moveExpiry(draft, own, key, old.expiresAt, undefined)) draft.timerMoved = true;
+  draft.count(own.tenantId, -rowBytes - entriesBytes(draft, entries), -1);
+  if (own.projections.length > 0) moveInProjections(draft, own, key, old, null);
+  if (isCopied(own, key)) moveCopies(draft, own, key, old, null);
+  recordChange(draft, own, { key, before: old, after: null, beforeHash, afterHash: zeroDigest });
+  own.rows = own.rows.delete(key, draft.edit);
+  assert(own.rowBytes >= 0, 'a table never has negative bytes');
+  assert(own.rows.size > 0 || own.rowBytes === 0, 'an empty table has no bytes');
+}
+
+/** Updates a row for the kernel itself, even if the tenant or the cluster is full. */
+export function setColumns(
+  draft: Draft,
+  table: TableState,
+  { key, old }: Existing,
+  set: Row,
+  expiresAt: number | undefined,
+): Failure {
+  const invalid = ownCells.fillSet(table, set);
+  ownCells.write(record.begin(draft.position, expiresAt), table, old);
+  return invalid ?? writeRow(draft, table, key, old, true);
+}
+
+/** Moves the expiry of a row that has one. That is no write: the row keeps its version and size, and nothing can reject it. */
+export function postponeExpiry(draft: Draft, table: TableState, key: string, expiresAt: number): void {
+  const own = draft.ownTable(table);
+  const old = own.rows.get(key);
+  assert(old?.expiresAt !== undefined, 'a postponed row expires');
+  record.begin(old.version, expiresAt).range(old.memory.data, old.cellsAt, old.to);
+  const row = record.seal(own.seed, key);
+  subtractHash(draft, own, old);
+  own.digest.add(record.hash);
+  draft.digest.add(record.hash);
+  if (moveExpiry(draft, own, key, old.expiresAt, expiresAt)) draft.timerMoved = true;
+  if (isCopied(own, key)) moveCopies(draft, own, key, old, row);
+  own.rows = own.rows.put(key, record.writer.data, record.at, draft.edit);
+}

@@ -1,0 +1,135 @@
+import { err, ok, type Result } from '@kimberlite/base';
+import { type Plain, Prepacked } from '../codec/packed.ts';
+import type { AlterTable, Reference } from '../command.ts';
+import type { KernelError } from '../error.ts';
+import { constraintsPerTableMax } from '../limits.ts';
+import { parsePath, withPinnedPaths } from '../query/json-path.ts';
+import type { Where } from '../query/query-types.ts';
+import { constraintNotFound, invalidConstraint, tooManyConstraints } from '../rejections/reject-constraint.ts';
+import { columnNotFound } from '../rejections/reject-schema.ts';
+import type { Draft } from '../state/draft.ts';
+import type { TableState } from '../state/state.ts';
+import { columnNames, isNullable, keyNames } from '../values/columns.ts';
+import type { Column } from '../values/value.ts';
+import { inverseRelations } from './relations.ts';
+import type { StoredCheck, StoredReference } from './schema.ts';
+
+// The references and checks that a table has after an AlterTable.
+
+type Kind = 'reference' | 'check';
+type Altered<T> = Result<readonly T[], KernelError>;
+
+function alteredList<Given, Stored extends { readonly name: string }>(
+  table: TableState,
+  kind: Kind,
+  present: readonly Stored[],
+  {
+    add = {},
+    drop = [],
+  }: { readonly add: Readonly<Record<string, Given>> | undefined; readonly drop: readonly string[] | undefined },
+  store: (name: string, given: Given) => Result<Stored, KernelError>,
+): Altered<Stored> {
+  const missing = drop.find((name) => !present.some((each) => each.name === name));
+  if (missing !== undefined) return err(constraintNotFound(table, kind, missing));
+  const list = present.filter(({ name }) => !drop.includes(name));
+  for (const name of Object.keys(add).sort()) {
+    if (list.some((each) => each.name === name)) return err(invalidConstraint(table, kind, name, ['exists']));
+    const stored = store(name, add[name] as Given);
+    if (!stored.ok) return stored;
+    list.push(stored.value);
+  }
+  if (list.length > constraintsPerTableMax) return err(tooManyConstraints(table, kind, constraintsPerTableMax));
+  return ok(list.sort((a, b) => (a.name < b.name ? -1 : 1)));
+}
+
+function storeReference(
+  draft: Draft,
+  table: TableState,
+  name: string,
+  given: Reference,
+): Result<StoredReference, KernelError> {
+  const parent = draft.table(table.tenantId, given.table);
+  if (parent === undefined) return err(draft.missingTable(table.tenantId, given.table));
+  const unknown = given.columns.find((column) => !table.places.has(column));
+  if (unknown !== undefined) return err(columnNotFound(table, unknown, columnNames(table)));
+  const places = given.columns.map((column) => table.places.get(column) as number);
+  const { onDelete = 'restrict', inverse = null } = given;
+  const isTaken =
+    inverse !== null &&
+    (parent.places.has(inverse) ||
+      parent.references.some((each) => each.name === inverse) ||
+      inverseRelations(draft, parent).some((each) => each.name === inverse && each.table.name !== table.name));
+  if (isTaken) return err(invalidConstraint(table, 'reference', name, ['inverseTaken', parent.name, inverse]));
+  const reference = { name, places, table: parent.name, onDelete, inverse };
+  const mismatch = typeProblem(table, table.columns, reference, parent);
+  return mismatch === undefined ? ok(reference) : err(mismatch);
+}
+
+/** Why a reference's columns cannot hold the parent's key. */
+export function typeProblem(
+  table: TableState,
+  columns: readonly Column[],
+  { name, places }: StoredReference,
+  parent: TableState,
+): KernelError | undefined {
+  const types = parent.keyPlaces.map((place) => parent.columns[place]?.type);
+  if (places.length === types.length && places.every((place, i) => columns[place]?.type === types[i])) return undefined;
+  const key = keyNames(parent).map((column, i) => `${column} ${types[i]}`);
+  return invalidConstraint(table, 'reference', name, ['keyTypes', parent.name, key.join(', ')]);
+}
+
+/** Why a reference does not fit the table's new columns or its other references. */
+export function referenceProblem(
+  table: TableState,
+  columns: readonly Column[],
+  references: readonly StoredReference[],
+  reference: StoredReference,
+): KernelError | undefined {
+  const { name, places, onDelete, inverse } = reference;
+  if (columns.some((column) => column.name === name)) return invalidConstraint(table, 'reference', name, ['isColumn']);
+  const required = places.map((place) => columns[place] as Column).find((column) => !isNullable(column));
+  if (onDelete === 'setNull' && required)
+    return invalidConstraint(table, 'reference', name, ['notNullable', required.name]);
+  const isRival = (other: StoredReference): boolean =>
+    (other !== reference && other.table === reference.table && other.inverse === inverse) ||
+    (reference.table === table.name && other.name === inverse);
+  return inverse !== null && references.some(isRival)
+    ? invalidConstraint(table, 'reference', name, ['inverseTaken', reference.table, inverse])
+    : undefined;
+}
+
+export const alteredReferences = (draft: Draft, table: TableState, command: AlterTable): Altered<StoredReference> =>
+  alteredList(
+    table,
+    'reference',
+    table.references,
+    { add: command.addReferences, drop: command.dropReferences },
+    (name, given) => storeReference(draft, table, name, given),
+  );
+
+export const alteredChecks = (table: TableState, { addChecks, dropChecks }: AlterTable): Altered<StoredCheck> =>
+  // Conditions are plain data, although their interfaces do not declare it.
+  alteredList(table, 'check', table.checks, { add: addChecks, drop: dropChecks }, (name, where) =>
+    ok({ name, where: new Prepacked(where as Plain) }),
+  );
+
+function respell(table: TableState, columns: readonly Column[], where: Where): Where {
+  const entries = Object.entries(where).map(([name, member]) => {
+    if (name === 'not') return [name, respell(table, columns, member as Where)];
+    if (name === 'and' || name === 'or')
+      return [name, (member as Where[]).map((each) => respell(table, columns, each))];
+    const place = table.places.get(name) ?? (parsePath(table, name)?.place as number);
+    const [before, after] = [table.columns[place] as Column, columns[place] as Column];
+    return [after.name + name.slice(before.name.length), member];
+  });
+  return Object.fromEntries(entries) as Where;
+}
+
+/** The check for columns that have been added or renamed. A new name with a dot must not take the place of a JSON path. */
+export function respelledCheck(table: TableState, columns: readonly Column[], check: StoredCheck): StoredCheck {
+  const newNames = columns.filter(({ name }, place) => name !== table.columns[place]?.name);
+  if (newNames.length === 0) return check;
+  const where = check.where.value() as Where;
+  const pinned = columns.some(({ name }) => name.includes('.')) ? withPinnedPaths(table, where) : where;
+  return { name: check.name, where: new Prepacked(respell(table, columns, pinned) as Plain) };
+}
