@@ -29,6 +29,7 @@ export function rowsTable(terminal: Terminal, rows: readonly Row[], types: Colum
       rows.length > 1 &&
       types.get(name) !== 'timestamp' &&
       types.get(name) !== 'int' &&
+      types.get(name) !== 'decimal' &&
       rows.every((row) => typeof row[name] !== 'number'),
   );
   const fitted = fitColumns(names, cells, canCut, terminal.width);

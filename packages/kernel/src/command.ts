@@ -234,7 +234,7 @@ type Message<F> = [F] extends [Row] ? JsonValue : JsonValue | PackedJson;
 export interface Assignments<F = Row> {
   /** Stores the given values. */
   readonly set?: F;
-  /** Adds to int, float or timestamp (microseconds) columns. A stored null counts as 0. Overflow is rejected. */
+  /** Adds to int, float, decimal or timestamp (microseconds) columns. A stored null counts as 0. Overflow is rejected. */
   readonly add?: F;
   /** Stores the lesser of the current and the given value. The given value replaces a stored null. */
   readonly min?: F;

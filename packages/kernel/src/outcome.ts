@@ -2,7 +2,7 @@ import type { KernelError } from './error.ts';
 import type { QueryAnswer } from './query/query-types.ts';
 import type { Row } from './values/value.ts';
 
-/** A write to one row with `returning`, or one that generated an id, which returns the primary key. */
+/** A write to one row with `returning`, or one that generated an id or a uuid for its key, which returns the primary key. */
 export interface RowResult {
   readonly row: Row;
   /** Set by Upsert only. */

@@ -9,6 +9,8 @@ export interface WrittenValues {
   readonly bytes: Uint8Array;
   readonly timestamp: Date;
   readonly json: NonNullable<JsonValue>;
+  readonly decimal: string;
+  readonly uuid: string;
 }
 
 /** A column of a {@link TableDefinition}: a type, with `?` if it is nullable, or an object with more settings. */

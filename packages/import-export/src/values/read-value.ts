@@ -136,7 +136,10 @@ export function readValue(field: Field, reading: Reading, flags: ValueFlags): Va
       return readBool(field);
     case 'timestamp':
       return readTimestamp(scalarText(field), reading.dateOrder, flags);
+    case 'decimal':
+      return numberText(field, reading.decimal) ?? notNumber;
     case 'text':
+    case 'uuid':
       return readText(field);
     case 'bytes':
       return readBytes(field);

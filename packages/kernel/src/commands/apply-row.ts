@@ -56,7 +56,7 @@ export function insertRow(
   command: Insert<Fields> | Upsert<Fields> | InsertMany<Fields>,
   returned: Returned,
 ): Failure {
-  const invalid = idProblem(table, fields) ?? newCells.fillRow(table, fields, draft.timestamp);
+  const invalid = idProblem(table, fields) ?? newCells.fillRow(table, fields, draft);
   if (invalid !== undefined) return invalid;
   newCells.write(record.begin(draft.position, expiryOf(draft, command)), table, null);
   const row = record.view();
@@ -156,7 +156,7 @@ export function applyRowCommand(draft: Draft, command: RowCommand<Fields> | Incr
   const table = draft.table(tenantId, name);
   if (table === undefined) return draft.missingTable(tenantId, name);
   const isWhole = command.type === 'Insert' || command.type === 'Upsert';
-  const generatesId = isWhole && table.lastId !== null && lacksId(table, command.row);
+  const generatesId = isWhole && lacksId(table, command.row);
   const returned = returnedRows(table, command.returning ?? (generatesId ? keyNames(table) : undefined));
   if (returned !== null && isError(returned)) return returned;
   const failure = isWhole

@@ -1,4 +1,5 @@
 import type { Assignments } from '../command.ts';
+import { DecimalSum } from '../derived/decimal-sum.ts';
 import type { KernelError } from '../error.ts';
 import { wrongValueType } from '../rejections/reject-row.ts';
 import { jsonHasNoOrder } from '../rejections/reject-schema.ts';
@@ -7,6 +8,7 @@ import type { TableState } from '../state/state.ts';
 import { kindOf, toCell } from '../values/cell.ts';
 import { columnRules } from '../values/column-rules.ts';
 import { cellAt } from '../values/columns.ts';
+import { parseDecimal } from '../values/decimal.ts';
 import { keyPart } from '../values/key.ts';
 import type { Fields } from '../values/packed-fields.ts';
 import { isInt64, normalInt } from '../values/text-forms.ts';
@@ -80,19 +82,23 @@ export class CheckedAssignments {
   }
 }
 
+/** A string is a decimal. */
+type Term = number | bigint | string;
+
 /** Undefined on overflow. */
-function sum(type: ColumnType, a: number | bigint, b: number | bigint): Cell | undefined {
+function sum(type: ColumnType, a: Term, b: Term): Cell | undefined {
   if (typeof a === 'number' && typeof b === 'number') {
     if (Number.isSafeInteger(a + b)) return a + b;
     if (columnRules[type].cell === 'float') return Number.isFinite(a + b) ? a + b : undefined;
   }
+  if (typeof a === 'string' && typeof b === 'string') return parseDecimal(new DecimalSum().add(a).add(b).total());
   const exact = BigInt(a) + BigInt(b);
   return isInt64(exact) ? normalInt(exact) : undefined;
 }
 
 function operate({ operator, operand }: Operation, type: ColumnType, current: Cell): Cell | undefined {
   if (current === null) return operand;
-  if (operator === 'add') return sum(type, current as number | bigint, operand as number | bigint);
+  if (operator === 'add') return sum(type, current as Term, operand as Term);
   const isLess = keyPart(type, false, operand) < keyPart(type, false, current);
   return isLess === (operator === 'min') ? operand : current;
 }

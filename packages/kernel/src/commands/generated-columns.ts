@@ -8,23 +8,36 @@ import type { TableState } from '../state/state.ts';
 import { type Fields, PackedFields } from '../values/packed-fields.ts';
 import type { RowView } from '../values/row-view.ts';
 import type { Cell, Column } from '../values/value.ts';
+import { nextUuid } from './generated-uuids.ts';
 
 // A table with a generated id keeps the highest id that it has ever held, given or generated, and generates the next one.
 // Generated ids stay below 2^53, so that they are always numbers. Larger ids that a client gives cannot collide with them.
 
 const idColumn = (table: TableState): Column | undefined => table.generated.find(({ generated }) => generated === 'id');
 
-/** Whether an id will be generated for this new row. */
-export function lacksId(table: TableState, row: Fields): boolean {
-  const column = idColumn(table);
-  if (column === undefined) return false;
-  return !(row instanceof PackedFields ? row.names.includes(column.name) : Object.hasOwn(row, column.name));
+const omits = (row: Fields, { name }: Column): boolean =>
+  !(row instanceof PackedFields ? row.names.includes(name) : Object.hasOwn(row, name));
+
+/** The value of a generated column that a new row omits. */
+export function generatedCell(draft: Draft, table: TableState, kind: NonNullable<Column['generated']>): Cell {
+  if (kind === 'uuid') return nextUuid(draft, table.tenantId);
+  return kind === 'now' ? draft.timestamp : (table.lastId ?? 0) + 1;
+}
+
+/** Whether an id or a uuid will be generated for this new row's primary key. */
+export function lacksId({ generated, keyPlaces, columns }: TableState, row: Fields): boolean {
+  if (generated.length === 0) return false;
+  for (const place of keyPlaces) {
+    const column = columns[place] as Column;
+    if ((column.generated === 'id' || column.generated === 'uuid') && omits(row, column)) return true;
+  }
+  return false;
 }
 
 /** Why no id can be generated for this new row. */
 export function idProblem(table: TableState, row: Fields): KernelError | undefined {
-  if ((table.lastId ?? 0) < Number.MAX_SAFE_INTEGER || !lacksId(table, row)) return undefined;
-  return idsExhausted(table, (idColumn(table) as Column).name);
+  const column = (table.lastId ?? 0) < Number.MAX_SAFE_INTEGER ? undefined : idColumn(table);
+  return column !== undefined && omits(row, column) ? idsExhausted(table, column.name) : undefined;
 }
 
 /** The id of a row, if its table generates ids. */

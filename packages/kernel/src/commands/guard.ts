@@ -1,6 +1,6 @@
 import type { KernelError } from '../error.ts';
 import { bulkWork } from '../limits.ts';
-import { type Comparable, comparableAt } from '../query/comparable.ts';
+import { type Comparable, comparableAt, comparableOf } from '../query/comparable.ts';
 import { Matcher } from '../query/matcher.ts';
 import type { Where } from '../query/query-types.ts';
 import { compileWhere, decodesCells, type OneOf, type Predicate, type Test } from '../query/where-operators.ts';
@@ -8,7 +8,9 @@ import { columnsDiffer } from '../rejections/reject-row.ts';
 import type { Draft } from '../state/draft.ts';
 import type { TableState } from '../state/state.ts';
 import { shownKeyOf } from '../values/shown-key.ts';
-import { packedEnd } from '../values/packed-fields.ts';
+import { toCell } from '../values/cell.ts';
+import { columnRules } from '../values/column-rules.ts';
+import { packedEnd, packedValue } from '../values/packed-fields.ts';
 import { PackedWhere, plainWhere, type WhereShape } from '../values/packed-where.ts';
 import type { RowView } from '../values/row-view.ts';
 import type { Column } from '../values/value.ts';
@@ -21,6 +23,14 @@ type Leaf = (Omit<Test, 'value'> & { value: Comparable }) | (Omit<OneOf, 'values
 
 /** A prepared guard keeps its latest operands, so it takes only short ones. */
 const operandBytesMax = 4_096;
+
+/** Undefined if `compileWhere` must convert or reject the operand. An int column's fraction, for one, changes its operator. */
+function operandAt(column: Column, where: PackedWhere, at: number): Comparable | undefined {
+  if (isStoredForm(column, where.data.getUint8(at))) return comparableAt(where.data, at);
+  const value = columnRules[column.type].isVerbatim ? null : packedValue(where, at);
+  const cell = value === null ? undefined : toCell(column.type, value);
+  return cell === undefined ? undefined : comparableOf(column.type, cell);
+}
 
 /** A guard that is compiled for one shape and one version of a table's schema. Each call supplies the operands. */
 class PreparedGuard {
@@ -35,17 +45,17 @@ class PreparedGuard {
     this.leaves = leavesOf(predicate) as Leaf[];
   }
 
-  /** Undefined unless every operand is in its column's stored form. Others are converted or rejected by `compileWhere`. */
-  matches({ shape, data, from }: PackedWhere, row: RowView): boolean | undefined {
+  /** Undefined if it cannot take one of the operands. */
+  matches(where: PackedWhere, row: RowView): boolean | undefined {
+    const { shape, data, from } = where;
     const { leaves, columns, matcher } = this;
     let at = from;
     for (let i = 0; i < leaves.length; i++) {
       const leaf = leaves[i] as Leaf;
       for (let k = 0; k < (shape.runs[i] as number); k++) {
         const end = packedEnd(data, at);
-        if (end - from > operandBytesMax || !isStoredForm(columns[leaf.place] as Column, data.getUint8(at)))
-          return undefined;
-        const operand = comparableAt(data, at);
+        const operand = end - from > operandBytesMax ? undefined : operandAt(columns[leaf.place] as Column, where, at);
+        if (operand === undefined) return undefined;
         at = end;
         if (leaf.kind === 'in') leaf.values[k] = operand;
         else if (operand === null && leaf.operator === 'prefix') return undefined;

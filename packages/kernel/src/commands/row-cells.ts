@@ -9,6 +9,7 @@ import {
   wrongValueType,
 } from '../rejections/reject-row.ts';
 import { columnNotFound } from '../rejections/reject-schema.ts';
+import type { Draft } from '../state/draft.ts';
 import type { TableState } from '../state/state.ts';
 import { toCell } from '../values/cell.ts';
 import { columnRules } from '../values/column-rules.ts';
@@ -18,6 +19,7 @@ import { type Fields, PackedFields, packedEnd, packedValue } from '../values/pac
 import { isJsonTag, writeJsonCell } from '../values/packed-json.ts';
 import { packedKeyPart, type RowView } from '../values/row-view.ts';
 import type { Cell, Column, Row, Value } from '../values/value.ts';
+import { generatedCell } from './generated-columns.ts';
 
 // Checks a command's fields against a table, and turns them into a key or a row's value. A packed value that is already in
 // its column's stored form is copied as bytes, and any other is converted. The order of the checks decides which of several
@@ -32,6 +34,7 @@ export function isStoredForm({ type, nullable }: Column, tag: number): boolean {
   if (!isVerbatim) return false;
   switch (cell) {
     case 'text':
+    case 'decimal':
       return tag === tags.text;
     case 'integer':
       return tag === tags.safeInt || tag === tags.largeInt;
@@ -135,8 +138,8 @@ export class RowCells {
     return undefined;
   }
 
-  /** Checks a whole row. Generated columns that it omits get the table's next id or `timestamp`. */
-  fillRow(table: TableState, row: Fields, timestamp: number): Failure {
+  /** Checks a whole row. Generated columns that it omits get their next value. */
+  fillRow(table: TableState, row: Fields, draft: Draft): Failure {
     const unknown = this.open(table, row);
     const { columns, omitted } = table;
     for (let place = 0; place < columns.length; place++) {
@@ -147,7 +150,7 @@ export class RowCells {
         continue;
       }
       const { name, generated } = columns[place] as Column;
-      if (generated !== undefined) this.cells[place] = generated === 'now' ? timestamp : (table.lastId ?? 0) + 1;
+      if (generated !== undefined) this.cells[place] = generatedCell(draft, table, generated);
       else if (omitted[place] === undefined) return notNullViolation(table, name);
     }
     return unknown < 0 ? undefined : given.unknownColumn(table, unknown);

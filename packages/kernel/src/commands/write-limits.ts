@@ -29,8 +29,9 @@ function spentNow(draft: Draft): WritesSpent {
 }
 
 function setWrites(draft: Draft, writes: WritesSpent): void {
-  const { op, examined, answerBytes, filled, reclaimed, changeBytes, tenantId, isRenewed } = spentIn(draft, draft.op);
-  draft.spent = { op, examined, answerBytes, filled, reclaimed, changeBytes, writes, tenantId, isRenewed };
+  const spent = spentIn(draft, draft.op);
+  const { op, examined, answerBytes, filled, reclaimed, changeBytes, uuidCounts, tenantId, isRenewed } = spent;
+  draft.spent = { op, examined, answerBytes, filled, reclaimed, changeBytes, uuidCounts, writes, tenantId, isRenewed };
 }
 
 /** The state in which a request starts. Each has a reply of its own, even if its session has several requests in one op. */

@@ -60,7 +60,8 @@ function compileFold(table: Readable, aggregate: Aggregate): Result<Fold, Kernel
 }
 
 const isCount = ({ kind }: Fold): boolean => kind === 'count' || kind === 'countDistinct';
-const resultType = (fold: Fold): ColumnType => (fold.kind === 'avg' ? 'float' : isCount(fold) ? 'int' : fold.type);
+const resultType = (fold: Fold): ColumnType =>
+  isCount(fold) ? 'int' : fold.kind === 'avg' && fold.type === 'int' ? 'float' : fold.type;
 
 export function compileGrouping(
   table: Readable,

@@ -1,5 +1,6 @@
 import { assert } from '@kimberlite/base';
 import type { Fold, Grouping } from './aggregate.ts';
+import { DecimalSum } from './decimal-sum.ts';
 import { ExactSum } from './exact-sum.ts';
 import { keyPart } from '../values/key.ts';
 import { groupOverheadBytes, distinctValueOverheadBytes, valuesOverheadBytes } from '../limits.ts';
@@ -19,19 +20,21 @@ interface Counted {
   readonly count: number;
 }
 
+const emptySum = ({ type }: Fold): ExactSum | DecimalSum => (type === 'decimal' ? new DecimalSum() : new ExactSum());
+
 /** Aggregates the non-null values of one column. The minimum and maximum must stay correct when a value is removed. */
 class Values {
   private readonly fold: Fold;
   private readonly edit: Edit | null;
   private count: number;
-  private readonly sum: ExactSum | undefined;
+  private readonly sum: ExactSum | DecimalSum | undefined;
   private ordered: OrderedMap<Counted>;
 
   constructor(fold: Fold, edit: Edit | null, from?: Values) {
     this.fold = fold;
     this.edit = edit;
     this.count = from?.count ?? 0;
-    this.sum = fold.kind === 'sum' || fold.kind === 'avg' ? (from?.sum?.copy() ?? new ExactSum()) : undefined;
+    this.sum = fold.kind === 'sum' || fold.kind === 'avg' ? (from?.sum?.copy() ?? emptySum(fold)) : undefined;
     this.ordered = from?.ordered ?? OrderedMap.empty();
   }
 
@@ -39,6 +42,10 @@ class Values {
   change(cell: Given, by: 1 | -1): number {
     this.count += by;
     if (this.fold.kind === 'count') return 0;
+    if (this.sum instanceof DecimalSum) {
+      this.sum.add(cell as string, by);
+      return 0;
+    }
     if (this.sum !== undefined) {
       assert(typeof cell === 'number' || typeof cell === 'bigint', 'only numbers are added up');
       this.sum.add(by === 1 ? cell : -cell);
@@ -57,6 +64,7 @@ class Values {
     if (this.fold.kind === 'count') return this.count;
     if (this.fold.kind === 'countDistinct') return this.ordered.size;
     if (this.count === 0) return null;
+    if (this.sum instanceof DecimalSum) return this.fold.kind === 'avg' ? this.sum.over(this.count) : this.sum.total();
     if (this.sum !== undefined) return sumOrMean(this.sum, this.fold, this.count);
     return (this.fold.kind === 'min' ? this.ordered.ascend() : this.ordered.descend()).value.cell;
   }

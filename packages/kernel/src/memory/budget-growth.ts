@@ -13,6 +13,8 @@ import { sampleRows } from './row-sample.ts';
 
 /** A cell's tag with its number or length. */
 const cellBytes = 9;
+/** The most text that a decimal has when it is sent as a number, or a uuid when it is generated. */
+const expandedCellBytes = 41;
 /** A timer's row and expiry, without its name and transaction. */
 const timerBytes = 256;
 /** A write stores its row in the table, and the old and new row in the change log. */
@@ -87,6 +89,7 @@ function writeBytes(state: KernelState, write: WriteCommand<Fields>, sentBytes: 
   for (const cell of table.omitted) {
     rowBytes += cellBytes + (typeof cell === 'string' || cell instanceof Uint8Array ? cell.length : 0);
   }
+  for (const { type } of table.columns) if (type === 'decimal' || type === 'uuid') rowBytes += expandedCellBytes;
   const indexEntryBytes = 2 * Math.min(keyBytesMax, rowBytes) + entryBytes;
   const allRowsBytes = Math.min(bulkBytesMax, rows * (Math.min(rowBytesMax, rowBytes) + rowOverheadBytes));
   // An idempotency window keeps the returned rows, whose other columns may be far larger than the command.

@@ -1,6 +1,7 @@
 import { int64At, PackedWriter, tags } from '../codec/packed.ts';
 import { valueLengthBytes } from '../pages/record.ts';
 import { cellAt, type Layout } from '../values/columns.ts';
+import { compareDecimalAt, decimalKey } from '../values/decimal-key.ts';
 import { type Packed, RowView } from '../values/row-view.ts';
 import type { StoredRow } from '../values/value.ts';
 import { type Comparable, comparableAt, compareValues } from './comparable.ts';
@@ -22,11 +23,16 @@ export class Cells {
   bytesRead = 0;
   private readonly table: Layout;
   private readonly places: readonly number[];
+  /** By place. Null if none of `places` is a decimal, whose text does not sort as its value does. */
+  private readonly isDecimal: boolean[] | null = null;
 
   constructor(table: Layout, places: readonly number[]) {
     this.table = table;
     this.places = places;
     this.offsets = new Array<number>(Math.max(-1, ...places) + 1).fill(0);
+    for (const place of places) {
+      if (table.columns[place]?.type === 'decimal') (this.isDecimal ??= this.offsets.map(() => false))[place] = true;
+    }
   }
 
   /** Loads the stored row whose value starts at `from`. */
@@ -73,8 +79,9 @@ export class Cells {
 
   comparable(place: number): Comparable {
     const value = comparableAt(this.data, this.offsets[place] as number);
-    if (typeof value === 'string') this.bytesRead += value.length;
-    return value;
+    if (typeof value !== 'string') return value;
+    this.bytesRead += value.length;
+    return this.isDecimal?.[place] ? decimalKey(value) : value;
   }
 
   /** Negative if the cell is less than the value. */
@@ -87,11 +94,14 @@ export class Cells {
       return cell < value ? -1 : cell > value ? 1 : 0;
     }
     if (tag < tags.text) return compareValues(comparableAt(data, at), value);
-    return typeof value === 'string' ? this.compareText(at, value, data.getInt32(at + 1)) : 1;
+    if (typeof value !== 'string') return 1;
+    if (this.isDecimal?.[place]) return compareDecimalAt(data, at, value);
+    return this.compareText(at, value, data.getInt32(at + 1));
   }
 
   /** Whether a text or bytes cell has this value. Values often share their start, so it compares from the end. */
   equals(place: number, value: string): boolean {
+    if (this.isDecimal?.[place]) return this.compare(place, value) === 0;
     const { data } = this;
     const at = this.offsets[place] as number;
     if (data.getUint8(at) === tags.null || data.getInt32(at + 1) !== value.length) return false;

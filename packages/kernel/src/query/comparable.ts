@@ -1,22 +1,23 @@
 import { int64At, tags } from '../codec/packed.ts';
 import { byteStringAt } from '../pages/record.ts';
+import { decimalKey } from '../values/decimal-key.ts';
 import { utf8Key } from '../values/key.ts';
-import type { Cell } from '../values/value.ts';
+import type { Cell, ColumnType } from '../values/value.ts';
 
 /**
- * A cell in a form that JavaScript's operators compare in key order: a bool is 0 or 1, and text, JSON and bytes are byte
- * strings. Values of one column have one form, except for null, which is the lowest.
+ * A cell in a form that JavaScript's operators compare in key order: a bool is 0 or 1, text, JSON and bytes are byte
+ * strings, and a decimal is its key part. Values of one column have one form, except for null, which is the lowest.
  */
 export type Comparable = null | number | bigint | string;
 
-export function comparableOf(cell: Cell): Comparable {
-  if (typeof cell === 'string') return utf8Key(cell);
+export function comparableOf(type: ColumnType, cell: Cell): Comparable {
+  if (typeof cell === 'string') return type === 'decimal' ? decimalKey(cell) : utf8Key(cell);
   if (typeof cell === 'boolean') return cell ? 1 : 0;
   if (!(cell instanceof Uint8Array)) return cell;
   return byteStringAt(new DataView(cell.buffer, cell.byteOffset, cell.length), 0, cell.length);
 }
 
-/** Reads the packed cell at `at`. */
+/** Reads the packed cell at `at`, which is not a decimal. */
 export function comparableAt(data: DataView, at: number): Comparable {
   const tag = data.getUint8(at);
   if (tag === tags.safeInt) return int64At(data, at + 1);

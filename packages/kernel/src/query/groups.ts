@@ -2,18 +2,17 @@ import { int64At, PackedWriter, tags } from '../codec/packed.ts';
 import type { Fold, Grouping } from '../derived/aggregate.ts';
 import { ExactSum, lostIn } from '../derived/exact-sum.ts';
 import { sumOrMean } from '../derived/group.ts';
+import { decimalOfKey } from '../values/decimal-key.ts';
 import { RowView } from '../values/row-view.ts';
 import type { Cell, ColumnType } from '../values/value.ts';
 import type { Cells } from './cells.ts';
 import type { Comparable } from './comparable.ts';
+import { bigintSumBytes, bigintWork, DecimalSums } from './decimal-sums.ts';
 import type { Effort } from './effort.ts';
 import { KeyTable, withLength } from './key-table.ts';
 import type { Offer, Sink } from './scan.ts';
 import { columnRules } from '../values/column-rules.ts';
 
-/** Work of one step of big-integer arithmetic, and the memory of a sum that needs it. */
-const bigintWork = 64;
-const bigintSumBytes = 400;
 /** Memory of a minimum or maximum, apart from its text. */
 const extremeBytes = 24;
 
@@ -22,7 +21,7 @@ interface Slotted extends Fold {
   readonly slot: number;
 }
 
-/** Each fold has the count of its values. A sum adds two doubles, as in `ExactSum`; an extreme adds its index. */
+/** Each fold has the count of its values. A sum adds two doubles, as in `ExactSum` or `DecimalSums`; an extreme adds its index. */
 const slotsOf = ({ kind, place }: Fold): number =>
   place < 0 ? 0 : kind === 'sum' || kind === 'avg' ? 3 : kind === 'min' || kind === 'max' ? 2 : 1;
 
@@ -32,7 +31,7 @@ function packComparable(type: ColumnType, value: Comparable): void {
   const { cell } = columnRules[type];
   if (typeof value !== 'string') return result.cell(cell === 'bool' && value !== null ? value === 1 : value);
   result.u8(cell === 'bytes' ? tags.bytes : tags.text);
-  result.byteString(value);
+  result.byteString(cell === 'decimal' ? decimalOfKey(value) : value);
 }
 
 /** Aggregates rows by group, with the same results as a projection. Rows are only added, so it needs far less memory. */
@@ -49,6 +48,7 @@ export class Groups implements Sink {
   private numbers: Float64Array;
   /** By slot, the terms of sums that two doubles cannot hold exactly. */
   private readonly remainders = new Map<number, ExactSum>();
+  private readonly decimals: DecimalSums;
   private readonly extremes: Comparable[] = [];
 
   constructor({ by, folds, places }: Grouping, effort: Effort) {
@@ -65,6 +65,7 @@ export class Groups implements Sink {
     this.effort = effort;
     this.keys = new KeyTable(effort);
     this.distinct = new KeyTable(effort);
+    this.decimals = new DecimalSums(effort);
   }
 
   /** Without `groupBy` there is one group, even if it has no rows. */
@@ -85,7 +86,8 @@ export class Groups implements Sink {
       if (tag === tags.null) continue;
       const slot = first + own;
       if (kind === 'sum' || kind === 'avg') {
-        if (tag === tags.largeInt) this.addRemainder(slot, data.getBigInt64(at + 1));
+        if (tag === tags.text) this.decimals.add(numbers, slot, data, at);
+        else if (tag === tags.largeInt) this.addRemainder(slot, data.getBigInt64(at + 1));
         else this.addTerm(slot, tag === tags.float ? data.getFloat64(at + 1) : int64At(data, at + 1));
       } else if (kind === 'min' || kind === 'max') this.compareExtreme(slot, cells, place, kind === 'min');
       else if (kind === 'countDistinct' && this.distinct.size !== this.distinct.add(slot, cells, [place])) continue;
@@ -143,6 +145,7 @@ export class Groups implements Sink {
   }
 
   private total(slot: number, fold: Fold, count: number): Cell {
+    if (fold.type === 'decimal') return this.decimals.result(this.numbers, slot, fold.kind === 'avg', count);
     const high = this.numbers[slot + 1] as number;
     const low = this.numbers[slot + 2] as number;
     const remainder = this.remainders.get(slot);

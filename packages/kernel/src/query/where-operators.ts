@@ -89,7 +89,7 @@ function compilePrefix({ table, place, column }: Target, value: Value): Compiled
     return err(wrongPrefixType(table, column.name, kindOf(value)));
   }
   const operand = keyPrefix(column.nullable, cell as string | Uint8Array);
-  return ok({ kind: 'test', place, operator: 'prefix', operand, value: comparableOf(cell) });
+  return ok({ kind: 'test', place, operator: 'prefix', operand, value: comparableOf(column.type, cell) });
 }
 
 function compileIn(target: Target, given: readonly Value[]): Compiled {
@@ -101,7 +101,7 @@ function compileIn(target: Target, given: readonly Value[]): Compiled {
     if (cell === undefined) return err(wrongValueType(table, column, value));
     const operand = operandOf(column, cell);
     // Null matches nothing in a column that is never null, but its empty operand would be the range of all keys.
-    if (operand !== '' || column.type === 'json') values.set(operand, comparableOf(cell));
+    if (operand !== '' || column.type === 'json') values.set(operand, comparableOf(column.type, cell));
   }
   return ok({ kind: 'in', place, operands: [...values.keys()].sort(), values: [...values.values()] });
 }
@@ -119,13 +119,19 @@ function compileComparison(target: Target, operator: Test['operator'], value: Va
   }
   const cell = cellOf(column, value);
   if (cell === undefined) return err(wrongValueType(table, column, value));
-  return ok({ kind: 'test', place, operator, operand: operandOf(column, cell), value: comparableOf(cell) });
+  return ok({
+    kind: 'test',
+    place,
+    operator,
+    operand: operandOf(column, cell),
+    value: comparableOf(column.type, cell),
+  });
 }
 
 function decodedOperand({ column, ignoreCase }: Target, operator: Operator, value: Value): JsonValue | undefined {
   if (columnRules[column.type].cell === 'bytes') {
     const cell = toCell('bytes', value);
-    return cell === undefined ? undefined : (comparableOf(cell) as string);
+    return cell === undefined ? undefined : (comparableOf('bytes', cell) as string);
   }
   if (typeof value === 'string') return ignoreCase ? foldCase(value) : value;
   if (operator === 'prefix') return undefined;

@@ -4,6 +4,7 @@ import { defineInTable, stateTransitionFailed, type TableName, typeMismatch } fr
 import { defineRejection } from './stored-rejection.ts';
 import type { KernelError } from '../error.ts';
 import { columnRules } from '../values/column-rules.ts';
+import { decimalDigitsMax } from '../values/decimal.ts';
 
 // Rejections of Increment, `returning`, generated ids and the commands for several rows. None occurs in protocol version 1.
 
@@ -17,7 +18,13 @@ const overflow = (at: TableName, column: string, problem: string): KernelError =
 });
 
 export const sumOverflows = defineInTable('sumOverflows', (at: TableName, column: string, type: ColumnType) =>
-  overflow(at, column, `would exceed the range of a 64-bit ${columnRules[type].cell}; add a smaller amount`),
+  overflow(
+    at,
+    column,
+    type === 'decimal'
+      ? `would have more than ${decimalDigitsMax} digits; add a smaller or a rounded amount`
+      : `would exceed the range of a 64-bit ${columnRules[type].cell}; add a smaller amount`,
+  ),
 );
 
 export const idsExhausted = defineInTable('idsExhausted', (at: TableName, column: string) =>
@@ -29,7 +36,7 @@ export const notAddable = defineInTable('notAddable', (at: TableName, column: st
     at,
     column,
     { expected: 'an int, float or timestamp column', got: type },
-    `has type ${type}, but add needs int, float or timestamp; use set`,
+    `has type ${type}, but add needs int, float, decimal or timestamp; use set`,
   ),
 );
 

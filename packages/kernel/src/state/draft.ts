@@ -82,6 +82,8 @@ export class Draft {
   spent: Spent;
   /** `changeBytes` of `spent`, kept apart because every write adds to it. */
   private opChangeBytes = 0;
+  /** `uuidCounts` of `spent`, kept apart because a rollback restores it. */
+  uuidCounts: Spent['uuidCounts'];
   /** The session that sent the current command. */
   session: number;
   /** The timer whose mutation is running. */
@@ -126,6 +128,7 @@ export class Draft {
     this.rejected = state.metrics.rejected;
     this.replayed = state.metrics.replayed;
     this.spent = state.spent;
+    this.uuidCounts = state.spent.op === state.op ? state.spent.uuidCounts : null;
     this.session = 0;
     this.result = undefined;
     this.lastTable = undefined;
@@ -136,7 +139,9 @@ export class Draft {
 
   /** Sets the op of the next command. */
   enterOp(op: number): void {
-    if (op !== this.op) this.setOpChangeBytes(0);
+    if (op === this.op) return;
+    this.setOpChangeBytes(0);
+    this.uuidCounts = null;
     this.op = op;
   }
 
@@ -203,6 +208,7 @@ export class Draft {
         filled,
         reclaimed,
         changeBytes: this.opChangeBytes,
+        uuidCounts: this.uuidCounts,
         writes,
         tenantId,
         isRenewed,

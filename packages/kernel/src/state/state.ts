@@ -169,6 +169,8 @@ export interface Spent {
   readonly reclaimed: number;
   /** Bytes of the changes it stored, including those of rejected transactions. */
   readonly changeBytes: number;
+  /** The uuids that it has generated, by `tenantKey`. Null if there are none. */
+  readonly uuidCounts: OrderedMap<number> | null;
   readonly writes: WritesSpent;
   /** From protocol version 3: the tenant of the latest command, and whether `writes` has been reset for a tenant. */
   readonly tenantId: number;
@@ -253,6 +255,7 @@ const nothingSpent = {
   filled: 0,
   reclaimed: 0,
   changeBytes: 0,
+  uuidCounts: null,
   writes: noWrites,
   tenantId: 0,
   isRenewed: false,

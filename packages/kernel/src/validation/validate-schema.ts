@@ -40,7 +40,7 @@ function checkColumn(
   if (given !== undefined && typeof given !== 'boolean') return invalid(`${path}.nullable`, ['flag', given]);
   const nullable = type.value.nullable || given === true;
   const fallback = value['default'];
-  const column = checkGenerated({ name, type: type.value.type, nullable }, value, path);
+  const column = checkGenerated({ name, type: type.value.type, nullable }, value, path, version);
   const full = !column.ok || fallback === undefined ? column : checkDefault(column.value, fallback, `${path}.default`);
   return !full.ok || value['values'] === undefined ? full : withValues(full.value, value['values'], path);
 }
@@ -55,16 +55,18 @@ function withValues(column: Column, given: unknown, path: string): Result<Column
     : invalid(`${path}.default`, ['rule', 'must be one of values']);
 }
 
-function checkGenerated(column: Column, value: Unknowns, path: string): Result<Column, KernelError> {
+function checkGenerated(column: Column, value: Unknowns, path: string, version: number): Result<Column, KernelError> {
   const { generated, lastId } = value;
   if (lastId !== undefined && generated !== 'id') {
     return invalid(`${path}.lastId`, ['rule', 'is allowed only with generated: "id"']);
   }
   if (generated === undefined) return ok(column);
   if (generated === 'now' && column.type === 'timestamp') return ok({ ...column, generated });
+  if (generated === 'uuid' && column.type === 'uuid') return ok({ ...column, generated });
   if (generated !== 'id' || column.type !== 'int' || column.nullable || value['default'] !== undefined) {
     const rule = 'must be "id" on an int column without null or a default, or "now" on a timestamp column';
-    return invalid(`${path}.generated`, ['rule', rule]);
+    const full = version < columnRules.uuid.since ? rule : `${rule}, or "uuid" on a uuid column`;
+    return invalid(`${path}.generated`, ['rule', full]);
   }
   if (lastId === undefined) return ok({ ...column, generated });
   const last = checkWhole(lastId, `${path}.lastId`, 0, Number.MAX_SAFE_INTEGER);

@@ -1,5 +1,6 @@
 import { canonicalJson, isJsonValue } from './canonical-json.ts';
-import { isInt64, normalInt, parseBase64, parseInt64, parseIsoTimestamp } from './text-forms.ts';
+import { decimalDigitsMax, isDecimalNotation, parseDecimal } from './decimal.ts';
+import { isInt64, normalInt, parseBase64, parseInt64, parseIsoTimestamp, parseUuid } from './text-forms.ts';
 import type { Cell, ColumnType, Value } from './value.ts';
 
 // The rules of each column type. The SDK loads this file too. Json alone has rules elsewhere: it has no order, it has
@@ -8,8 +9,8 @@ import type { Cell, ColumnType, Value } from './value.ts';
 export interface ColumnRules {
   /** The first protocol version in which a column may have the type. */
   readonly since: number;
-  /** The form of its cells, which decides their packing and their order. */
-  readonly cell: 'integer' | 'float' | 'text' | 'bool' | 'bytes';
+  /** The form of its cells, which decides their packing and their order. A decimal is packed as text. */
+  readonly cell: 'integer' | 'float' | 'decimal' | 'text' | 'bool' | 'bytes';
   /** Whether every value of that form is already a canonical cell, so that a packed value can be stored without `toCell`. */
   readonly isVerbatim: boolean;
   /** The canonical cell of a non-null value, or undefined if the type does not accept it. It must accept its own cells. */
@@ -143,5 +144,33 @@ export const columnRules: Readonly<Record<ColumnType, ColumnRules>> = {
     hasSubstrings: false,
     takes: 'a JSON value at most 32 levels deep',
     explain: (kind) => `${kind === 'bigint' ? 'is a bigint, which ' : ''}has no JSON form; convert it to a string`,
+  },
+  decimal: {
+    since: 3,
+    cell: 'decimal',
+    isVerbatim: false,
+    toCell: (value) =>
+      typeof value === 'string' || typeof value === 'number' || typeof value === 'bigint'
+        ? parseDecimal(String(value))
+        : undefined,
+    addend: 'amount',
+    isSummable: true,
+    hasSubstrings: false,
+    takes: `a decimal number of up to ${decimalDigitsMax} digits, such as "19.90"`,
+    explain: (_kind, text) =>
+      isDecimalNotation(text.replace(/\.{3}$/, ''))
+        ? `has more than ${decimalDigitsMax} digits; round it, or use a float column`
+        : 'is not a decimal number; pass a string such as "-1234.50", without spaces or separators',
+  },
+  uuid: {
+    since: 3,
+    cell: 'text',
+    isVerbatim: false,
+    toCell: (value) => (typeof value === 'string' ? parseUuid(value) : undefined),
+    addend: null,
+    isSummable: false,
+    hasSubstrings: false,
+    takes: 'a UUID such as 0199f1c2-7b3e-7a41-9c55-3f0d2e8b6a17',
+    explain: () => 'is not a UUID; pass a string of 32 hexadecimal digits in groups of 8-4-4-4-12',
   },
 };

@@ -10,6 +10,8 @@ const inOrder: Readonly<Record<ColumnType, true>> = {
   bytes: true,
   timestamp: true,
   json: true,
+  decimal: true,
+  uuid: true,
 };
 
 /** A type's index is its byte in compact answers. */

@@ -3,13 +3,15 @@ import type { Cell, ColumnType } from './value.ts';
 
 /** The types that AlterTable can give a column of each type. A value that the new type cannot hold exactly is a violation. */
 export const conversions: Readonly<Record<ColumnType, readonly ColumnType[]>> = {
-  int: ['float', 'text'],
-  float: [],
-  text: [],
+  int: ['float', 'decimal', 'text'],
+  float: ['decimal'],
+  text: ['decimal', 'uuid'],
   bool: [],
   bytes: [],
   timestamp: [],
   json: [],
+  decimal: ['text'],
+  uuid: ['text'],
 };
 
 /** Undefined if the new type cannot hold the value. */

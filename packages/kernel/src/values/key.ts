@@ -2,14 +2,16 @@ import { assert, encodeUtf8 } from '@kimberlite/base';
 import type { Cell, ColumnType } from './value.ts';
 import { byteStringAt, eightBytes } from '../pages/record.ts';
 import { columnRules } from './column-rules.ts';
+import { decimalKey } from './decimal-key.ts';
 
 // The total order of keys. A key is a byte string (one byte per code unit) that sorts like the values it encodes.
 // Primary keys, indexes, `orderBy` and the encoded state all use this order.
 //   nullable column: byte 0 for null, else byte 1 and the value; so null sorts first
 //   int, timestamp: 8 bytes, big-endian, sign bit inverted
 //   float: 8 bytes of IEEE 754, sign bit inverted when positive, all bits when negative
+//   decimal: see decimal-key.ts
 //   bool: 0 or 1
-//   text (as UTF-8), bytes: byte 0 is written as 0 255; two bytes 0 0 end the value
+//   text (as UTF-8), uuid (as text), bytes: byte 0 is written as 0 255; two bytes 0 0 end the value
 // Every part is self-delimiting, so joined parts compare part by part and equal parts are a common prefix.
 
 const two32 = 0x1_0000_0000;
@@ -90,6 +92,7 @@ function valuePart(cell: Exclude<Cell, null>, type: ColumnType): string {
     case 'boolean':
       return cell ? '\u0001' : '\u0000';
     case 'string':
+      return type === 'decimal' ? decimalKey(cell) : `${escaped(cell)}\u0000\u0000`;
     case 'object':
       return `${escaped(cell)}\u0000\u0000`;
   }

@@ -104,7 +104,7 @@ export function packedKeyPart({ type, nullable }: Column, packed: Packed, at: nu
   let part: string | undefined;
   if ((tag === tags.safeInt || tag === tags.largeInt) && columnRules[type].cell !== 'float') {
     part = eightBytes(data.getInt32(at + 1) ^ 0x80000000, data.getInt32(at + 5));
-  } else if (tag === tags.text || tag === tags.bytes) {
+  } else if ((tag === tags.text && type !== 'decimal') || tag === tags.bytes) {
     const content = byteStringAt(data, at + 5, cellEnd(data, at));
     if (!content.includes('\u0000')) part = `${content}\u0000\u0000`;
   }

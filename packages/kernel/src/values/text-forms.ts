@@ -22,6 +22,11 @@ export function parseInt64(text: string): number | bigint | undefined {
   return isInt64(value) ? normalInt(value) : undefined;
 }
 
+const uuid = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i;
+
+/** A UUID of any version in lower case, in which its text sorts as its bytes do. */
+export const parseUuid = (text: string): string | undefined => (uuid.test(text) ? text.toLowerCase() : undefined);
+
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
 const sextets: Readonly<Record<string, number>> = Object.fromEntries([...alphabet].map((c, i) => [c, i]));
 const base64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;

@@ -1,12 +1,13 @@
 /** The types a column may have. */
-export type ColumnType = 'int' | 'float' | 'text' | 'bool' | 'bytes' | 'timestamp' | 'json';
+export type ColumnType = 'int' | 'float' | 'text' | 'bool' | 'bytes' | 'timestamp' | 'json' | 'decimal' | 'uuid';
 
 export type JsonValue = null | boolean | number | string | readonly JsonValue[] | { readonly [key: string]: JsonValue };
 
 /**
  * A value in a command or a returned row. An int or timestamp is a number if it is safe, otherwise a bigint; a decimal
  * string is accepted as input. A float is a finite number. Bytes are a Uint8Array; base64 is accepted as input. A
- * timestamp is in microseconds since 1970; ISO 8601 text is accepted as input.
+ * timestamp is in microseconds since 1970; ISO 8601 text is accepted as input. A decimal is a string such as "19.9"; a
+ * number or a bigint is accepted as input. A uuid is a lower-case string; upper case is accepted as input.
  */
 export type Value = JsonValue | bigint | Uint8Array;
 
@@ -42,9 +43,10 @@ export interface Column {
   readonly default?: Value;
   /**
    * Fills the column when a new row omits it. `id` is for one int column of the primary key, and gives rising ids that are
-   * never reused. `now` is for timestamp columns, and gives the commit timestamp. Needs protocol version 2.
+   * never reused. `now` is for timestamp columns, and gives the commit timestamp. Both need protocol version 2. `uuid` is for
+   * uuid columns, and gives rising version 7 ids, which are not secrets.
    */
-  readonly generated?: 'id' | 'now';
+  readonly generated?: 'id' | 'now' | 'uuid';
   /** Only in CreateTable, with `generated: 'id'`: generated ids start after this one. @default 0 */
   readonly lastId?: number;
   /** The only values that a text column accepts, besides null. Needs protocol version 3. */

@@ -41,7 +41,7 @@ export function schemaOf(row: Row): TableSchema {
       name: column.name,
       type: column.type.replace('?', '') as ColumnType,
       nullable: column.type.endsWith('?'),
-      hasDefault: 'default' in column || column.generated === 'now',
+      hasDefault: 'default' in column || column.generated === 'now' || column.generated === 'uuid',
       lastId: column.lastId ?? 0,
     })),
     primaryKey: row['primaryKey'] as readonly string[],
@@ -82,7 +82,7 @@ function groupedTypes(types: ColumnTypes, { groupBy, aggregates }: Row): ColumnT
   for (const [name, aggregate] of Object.entries(aggregates ?? {})) {
     const [fold, column] = Object.entries(aggregate as object)[0] ?? [];
     const source = types.get(String(column));
-    const keepsType = fold === 'min' || fold === 'max' || (fold === 'sum' && source === 'float');
+    const keepsType = fold === 'min' || fold === 'max' || ((fold === 'sum' || fold === 'avg') && source !== 'int');
     grouped.set(name, keepsType && source !== undefined ? source : fold === 'avg' ? 'float' : 'int');
   }
   return grouped;

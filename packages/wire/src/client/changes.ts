@@ -8,6 +8,7 @@ import {
   type Value,
 } from '@kimberlite/kernel';
 import { isList, isTextList } from './answers.ts';
+import { sentType } from './sent-type.ts';
 import { pack, unpack } from '../encoding/msgpack.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 
@@ -32,7 +33,7 @@ export function encodeChanges(changes: readonly Change[]): Uint8Array {
     let number = numbers.get(columns);
     if (number === undefined || shapes[number]?.[0] !== table) {
       const named = columns.filter(({ name }) => name !== '');
-      number = shapes.push([table, named.map(({ name }) => name), named.map(({ type }) => type)]) - 1;
+      number = shapes.push([table, named.map(({ name }) => name), named.map(({ type }) => sentType(type))]) - 1;
       numbers.set(columns, number);
     }
     const names = shapes[number]?.[1] ?? [];

@@ -8,6 +8,7 @@ import {
   type PackedRowRead,
   type RowView,
 } from '@kimberlite/kernel';
+import { sentType } from '../client/sent-type.ts';
 import { cellBytesMax, writeCell } from '../compact/cells.ts';
 import type { CompactGet } from '../compact/key-query.ts';
 import { compactMarker } from '../compact/shapes.ts';
@@ -80,7 +81,7 @@ function writeColumns(table: Table, shown: readonly number[]): void {
     writer.u8(name.length);
     for (let i = 0; i < name.length; i++) writer.u8(name.charCodeAt(i));
   }
-  for (const place of shown) writer.u8(columnTypes.indexOf(columnAt(table, place).type));
+  for (const place of shown) writer.u8(columnTypes.indexOf(sentType(columnAt(table, place).type)));
 }
 
 /** Null unless the Get names a whole primary key and known columns of a table; the kernel's `query` handles the rest. */

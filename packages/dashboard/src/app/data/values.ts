@@ -1,6 +1,6 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import type { Value, Where } from '@kimberlite/client';
-import type { ColumnType } from '@kimberlite/kernel';
+import { type ColumnType, columnRules } from '@kimberlite/kernel';
 import { toBase64 } from '@kimberlite/wire';
 
 export interface Column {
@@ -49,6 +49,8 @@ const parsers: Readonly<Record<string, Parser>> = {
   timestamp: (text) => parseInteger(text) ?? text,
   bytes: (text) => text,
   json: parseJson,
+  decimal: columnRules.decimal.toCell,
+  uuid: columnRules.uuid.toCell,
 } satisfies Record<Exclude<ColumnType, 'text'>, Parser>;
 
 /** What to type for each type of key column. */
@@ -60,6 +62,8 @@ export const inputHints: Readonly<Record<string, string>> = {
   bytes: 'base64',
   json: 'JSON',
   text: 'text',
+  decimal: 'a number of up to 38 digits',
+  uuid: 'a UUID',
 } satisfies Record<ColumnType, string>;
 
 /** The condition that matches one row, from the text of each key column. */
