@@ -64,6 +64,7 @@ export type { QueryState } from './query/prepare-query.ts';
 export { findPackedRow, type PackedRowRead } from './query/point-read.ts';
 export { queryMemoryBytesMax } from './query/effort.ts';
 export { answerColumns, query, QueryRun } from './query/query.ts';
+export { queryTables } from './query/query-tables.ts';
 export { queryTooSlow } from './rejections/reject-query.ts';
 export { invalidInLog, opQueryLimitReached, replyTooLarge } from './rejections/reject-request.ts';
 export type * from './query/query-types.ts';

@@ -48,8 +48,16 @@ export const keyColumnsMax = 8;
 export const keyBytesMax = 1_024;
 /** Bytes of one row as it is encoded. */
 export const rowBytesMax = 262_144;
-/** Conditions in one `where`, and values in one `in`. */
+/** Conditions in one `where`. Before `relationsVersion`, each value of an `in` counts as one. */
 export const conditionsMax = 256;
+/** The first protocol version with `some`, `none` and long lists. */
+export const relationsVersion = 3;
+/** From that version: the values in one `in`, and the most conditions that they count as. */
+export const inValuesMax = 10_000;
+export const inConditionsMax = 64;
+/** References that one path follows, and that the paths outside a query's `where` follow in total. */
+export const pathReferencesMax = 8;
+export const joinsMax = 32;
 /** Maximum preconditions, and maximum commands, in a transaction. Its results are stored as one outcome. */
 export const transactionPartsMax = 256;
 /** Maximum reads that one transaction carries. As many reads by key fill about a quarter of a request. */

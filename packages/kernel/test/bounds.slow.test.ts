@@ -41,10 +41,11 @@ it('rejects an AlterTable that makes the schema too large for a checkpoint', () 
   expect(() => encode(kernel.state)).not.toThrow();
 });
 
-it('accepts 256 values in a condition and rejects 257', () => {
-  const kernel = withTable();
-  const asked = (count: number, more: object = {}) =>
-    kernel.ask({ tenantId: 1, table: 't', where: { id: { in: Array.from({ length: count }, (_, i) => i) }, ...more } });
+it('accepts 256 values in a condition and rejects 257 under protocol version 2', () => {
+  const asked = (count: number, more: object = {}) => {
+    const where = { id: { in: Array.from({ length: count }, (_, i) => i) }, ...more };
+    return validateInVersion({ type: 'Query', tenantId: 1, table: 't', where }, 2);
+  };
   expect(asked(256)).toMatchObject({ ok: true });
   expect(asked(257)).toMatchObject({ ok: false, error: { path: 'where.id.in' } });
   expect(asked(255, { j: null })).toMatchObject({ ok: true });

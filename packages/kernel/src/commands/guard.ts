@@ -19,7 +19,9 @@ import { spend, workProblem } from './write-limits.ts';
 
 // The `where` of an Increment or a precondition, which tests one row.
 
-type Leaf = (Omit<Test, 'value'> & { value: Comparable }) | (Omit<OneOf, 'values'> & { values: Comparable[] });
+type Leaf =
+  | (Omit<Test, 'value'> & { value: Comparable })
+  | (Omit<OneOf, 'values' | 'isSorted'> & { values: Comparable[]; isSorted: boolean });
 
 /** A prepared guard keeps its latest operands, so it takes only short ones. */
 const operandBytesMax = 4_096;
@@ -43,6 +45,8 @@ class PreparedGuard {
     // Not the table itself, which would keep its rows alive.
     this.matcher = new Matcher(predicate, { columns, defaults });
     this.leaves = leavesOf(predicate) as Leaf[];
+    // Each call's operands come in any order.
+    for (const leaf of this.leaves) if (leaf.kind === 'in') leaf.isSorted = false;
   }
 
   /** Undefined if it cannot take one of the operands. */

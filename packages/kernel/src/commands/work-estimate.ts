@@ -3,6 +3,7 @@ import type { ClientCommand, DeleteWhere, TransactionPart, UpdateWhere } from '.
 import { bulkRowsMax, bulkWork, bulkWorkMax, rowsExaminedMax, timerWork } from '../limits.ts';
 import { Effort, lookupWork } from '../query/effort.ts';
 import { accessesOf } from '../query/prepare-query.ts';
+import { relatedTablesOf } from '../query/query-tables.ts';
 import type { Query, Where } from '../query/query-types.ts';
 import { routesFor } from '../query/routes.ts';
 import { Scan } from '../query/scan.ts';
@@ -24,7 +25,8 @@ const smallTableRowsMax = 1_000;
 /** The keys in the narrowest range of the primary key or an index, if it has few. `wide` and `scan` can reach any row. */
 function countCandidates(state: KernelState, table: TableState, where: Where): number | 'wide' | 'scan' {
   const predicate = compileWhere(table, where);
-  if (!predicate.ok) return 0;
+  // A condition on related rows does not compile here.
+  if (!predicate.ok) return relatedTablesOf(state, table, { where }).length > 0 ? 'scan' : 0;
   const effort = new Effort(true);
   const routes = routesFor(accessesOf(state, table), { predicate: predicate.value, order: [] }).filter(
     ({ score }) => score > 0,

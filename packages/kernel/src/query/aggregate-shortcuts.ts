@@ -4,9 +4,10 @@ import { readCell } from '../values/row-view.ts';
 import type { Cell, Column } from '../values/value.ts';
 import type { Cells } from './cells.ts';
 import type { Steps } from './effort.ts';
+import { searchRelated } from './related-search.ts';
 import type { Route, Wanted } from './routes.ts';
 import { type Offer, Scan, type Sink } from './scan.ts';
-import { plan, run, search, type Source } from './search.ts';
+import { plan, run, type Source } from './search.ts';
 import type { Predicate } from './where-operators.ts';
 
 // Aggregates over all matching rows that need not read them all: a count is the table's size or a count of keys, and a
@@ -67,7 +68,7 @@ function extremeShortcut(source: Source, predicate: Predicate, fold: Fold): Shor
   if (!plan(source, wanted).some(({ orderedColumns }) => orderedColumns > 0)) return undefined;
   return function* () {
     const sinkFor = ({ orderedColumns }: Route): Extreme => new Extreme(fold, orderedColumns > 0);
-    const found = yield* search(source, { predicate, order, askedOrder: order, sortWork: 0, sinkFor });
+    const found = yield* searchRelated(source, { predicate, order, askedOrder: order, sortWork: 0, sinkFor });
     return found.ok ? { cell: found.value.sink.cell, route: found.value.route } : null;
   };
 }
@@ -79,7 +80,7 @@ export function* aggregateDirectly(
   { by, folds }: Grouping,
 ): Steps<{ readonly cells: readonly Cell[]; readonly route: Route } | null> {
   const shortcuts: Shortcut[] = [];
-  for (const fold of by.length === 0 ? folds : []) {
+  for (const fold of by.length === 0 && source.joins === undefined ? folds : []) {
     const own = withValue(source, predicate, fold);
     const isExtreme = fold.kind === 'min' || fold.kind === 'max';
     const shortcut =

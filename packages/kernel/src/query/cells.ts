@@ -21,6 +21,7 @@ export class Cells {
   readonly offsets: number[];
   /** Bytes of text that have been compared, copied or decoded, as a measure of work. */
   bytesRead = 0;
+  private kept: PackedWriter | null = null;
   private readonly table: Layout;
   private readonly places: readonly number[];
   /** By place. Null if none of `places` is a decimal, whose text does not sort as its value does. */
@@ -59,6 +60,15 @@ export class Cells {
   unload(): void {
     this.memory = repacked;
     this.data = repacked.data;
+  }
+
+  /** Keeps the loaded cells valid while other instances load rows. */
+  keep(): void {
+    if (this.memory !== repacked || this.places.length === 0) return;
+    this.kept ??= new PackedWriter(256);
+    this.kept.reset().range(repacked.data, 0, repacked.length);
+    this.memory = this.kept;
+    this.data = this.kept.data;
   }
 
   load(row: StoredRow): void {

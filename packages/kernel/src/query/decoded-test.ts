@@ -16,6 +16,8 @@ export interface DecodedTest {
   readonly operands: readonly Scalar[];
   /** The operands that are lists or objects, as canonical text. They are compared exactly, and have no order. */
   readonly composites: readonly string[];
+  /** Both again, for a long list. */
+  readonly sets: { readonly operands: ReadonlySet<Scalar>; readonly composites: ReadonlySet<string> } | null;
   readonly ignoreCase: boolean;
 }
 
@@ -39,21 +41,30 @@ type Fold = (text: string) => string;
 export function operandsOf(
   operator: DecodedTest['operator'],
   values: readonly JsonValue[],
-): Pick<DecodedTest, 'operands' | 'composites'> {
+  isLong: boolean,
+): Pick<DecodedTest, 'operands' | 'composites' | 'sets'> {
   const isOrdering = operator !== 'eq' && operator !== 'prefix' && operator !== 'contains';
+  const operands = values
+    .filter(isScalar)
+    .map((value) => (isOrdering && typeof value === 'string' ? utf8Key(value) : value));
+  const composites = values.filter((value) => !isScalar(value)).map((value) => canonicalJson(value));
   return {
-    operands: values
-      .filter(isScalar)
-      .map((value) => (isOrdering && typeof value === 'string' ? utf8Key(value) : value)),
-    composites: values.filter((value) => !isScalar(value)).map((value) => canonicalJson(value)),
+    operands,
+    composites,
+    sets: isLong ? { operands: new Set(operands), composites: new Set(composites) } : null,
   };
 }
 
 const isScalar = (value: JsonValue): value is Scalar => value === null || typeof value !== 'object';
 
-function isEqual({ operands, composites }: DecodedTest, value: JsonValue, fold: Fold): boolean {
-  if (isScalar(value)) return operands.includes(typeof value === 'string' ? fold(value) : value);
-  return composites.length > 0 && composites.includes(canonicalJson(value));
+function isEqual({ operands, composites, sets }: DecodedTest, value: JsonValue, fold: Fold): boolean {
+  if (isScalar(value)) {
+    const folded = typeof value === 'string' ? fold(value) : value;
+    return sets?.operands.has(folded) ?? operands.includes(folded);
+  }
+  if (composites.length === 0) return false;
+  const text = canonicalJson(value);
+  return sets?.composites.has(text) ?? composites.includes(text);
 }
 
 /** NaN if the values have different types, or no order. Null is the lowest. */

@@ -36,6 +36,12 @@ export class Effort {
   examined = 0;
   /** Bytes of text compared or decoded. */
   bytesRead = 0;
+  /** The part of `memoryBytes` that caches of related rows hold. */
+  cacheBytes = 0;
+  /** Related rows that were read for the current row. Its scan then counts them as examined. */
+  relatedRows = 0;
+  /** Set if the current row's test has paused among its related rows. Its scan must offer that row again. */
+  isWaiting = false;
   /** Limits on each attempt to find the rows. Only a query in the log has them, because it cannot pause. */
   readonly rowsMax: number;
   readonly bytesMax: number;
@@ -77,6 +83,20 @@ export class Effort {
     this.memoryBytes += overlayBytes - (this.maps.get(map) ?? 0);
     this.maps.set(map, overlayBytes);
     return isReady;
+  }
+
+  /** Continues a computation for about this much work. Returns its result, or undefined if it has none yet. */
+  *spend<T>(steps: Steps<T>, work: number): Steps<T | undefined> {
+    const end = this.work + work;
+    for (;;) {
+      const { sliceEnd } = this;
+      this.sliceEnd = Math.min(sliceEnd, end);
+      const step = steps.next();
+      this.sliceEnd = sliceEnd;
+      if (step.done === true) return step.value;
+      if (this.isDue) yield;
+      if (this.work >= end) return undefined;
+    }
   }
 
   /** In the log, costly planning counts as rows examined, so that the limits of an op cover it. */

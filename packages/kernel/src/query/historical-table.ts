@@ -7,8 +7,9 @@ import { rowsExaminedMax } from '../limits.ts';
 import { refusesLostPositions, resumeAfterLost } from '../restore/lost-positions.ts';
 import { type Effort, lookupWork, queryMemoryBytesMax, type Steps } from './effort.ts';
 import { changesAboveKey, cursorKey } from './paged-history.ts';
-import { PastIndexes } from './past-indexes.ts';
+import { PastIndexes, usefulIndexes } from './past-indexes.ts';
 import { accessesOf, findTable, type QueryState } from './prepare-query.ts';
+import { relatedTablesOf } from './query-tables.ts';
 import type { Access } from './routes.ts';
 import {
   positionLost,
@@ -35,7 +36,7 @@ import { isAbsentAt, isHashedAt, valueAt } from '../pages/record.ts';
 export interface HistoricalTable {
   /** It has the current columns. */
   readonly table: QueryTable;
-  /** The primary key and the current indexes. In the log, a table whose rows have changed since has no indexes. */
+  /** The primary key and the current indexes. If rows have changed since, only those that `usefulIndexes` lists. */
   readonly accesses: readonly Access[];
   /** The position that the table reflects, and the time of the last change up to it (0 if none is retained). */
   readonly position: number;
@@ -109,13 +110,17 @@ function reaches(log: ChangeLog, at: Moment, oldest: WriteToLog | undefined, cre
   return log.floor === created || (oldest !== undefined && oldest.timestamp <= at.timestamp);
 }
 
-/** The table that a query names, as it was at `at`. Errors: those of `findTable`, PositionUnavailable, QueryTooExpensive. */
+/**
+ * The table that a query names, as it was at `at`. `outer` is the query that reads it through a relation, if one does. Errors:
+ * those of `findTable`, PositionUnavailable, QueryTooExpensive.
+ */
 export function* historicalTable(
   state: QueryState,
   asked: Query,
   at: Moment,
   latestUs: number,
   effort: Effort,
+  outer?: Query,
 ): Steps<Result<HistoricalTable, KernelError>> {
   if ('timestamp' in at && at.timestamp > Math.max(latestUs, state.timestamp)) {
     return err(positionUnavailable({ oldest: null, newest: state.position }));
@@ -124,12 +129,19 @@ export function* historicalTable(
   if (!found.ok) return found;
   const table = state.tables.get(found.value.key);
   if (table === undefined) return err(projectionHasNoPast());
-  return yield* undoChanges(state, table, asked, at, effort);
+  const relating = outer ?? (relatedTablesOf(state, table, asked).length > 0 ? asked : undefined);
+  const indexes = new PastIndexes(
+    table,
+    usefulIndexes(table, accessesOf(state, table), asked, relating, effort),
+    effort,
+  );
+  return yield* undoChanges(state, table, indexes, asked, at, effort);
 }
 
 function* undoChanges(
   state: QueryState,
   table: TableState,
+  indexes: PastIndexes,
   asked: Query,
   at: Moment,
   effort: Effort,
@@ -148,7 +160,6 @@ function* undoChanges(
   if ('position' in at && at.position < table.created) return notFound;
   const rows = new PastRows(table);
   const accesses = accessesOf(state, table);
-  const indexes = new PastIndexes(table, effort.isInLog ? [] : accesses.slice(1), asked, effort);
   // Rows up to this key stay as they are now.
   const afterKey = cursorKey(state, table, asked, effort);
   let last: WriteToLog | undefined;

@@ -1,3 +1,4 @@
+import { nameLengthMax } from '../limits.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import type { Column, JsonValue } from '../values/value.ts';
 import type { Where } from './query-types.ts';
@@ -33,7 +34,7 @@ function parseSteps(text: string, from: number): Step[] | undefined {
 
 /** Undefined unless the text is a valid path into one of the table's json columns. */
 export function parsePath({ columns, places }: Named, text: string): JsonPath | undefined {
-  for (let end = text.length - 1; end > 0; end--) {
+  for (let end = Math.min(text.length - 1, nameLengthMax); end > 0; end--) {
     const place = text[end] === '.' || text[end] === '[' ? places.get(text.slice(0, end)) : undefined;
     if (place === undefined || columns[place]?.type !== 'json') continue;
     const steps = parseSteps(text, end);

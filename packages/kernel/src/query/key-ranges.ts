@@ -1,6 +1,6 @@
 import { keyBytesMax } from '../limits.ts';
 import { afterPrefix } from '../values/key.ts';
-import type { Predicate, Test } from './where-operators.ts';
+import type { OneOf, Predicate, Test } from './where-operators.ts';
 
 // Derives from a condition the ranges of an index, or of the primary key, that hold every matching row.
 
@@ -38,6 +38,11 @@ const clip = (operand: string): string => operand.slice(0, keyBytesMax + 1);
 
 /** Combinations of listed values of several columns, beyond which later columns do not narrow the ranges. */
 const rangesMax = 1_024;
+/** A longer list still combines with single values of other columns, if repeating those takes at most this many bytes each. */
+const repeatedBytesMax = 256;
+
+const isSingle = ([only, other]: readonly Interval[]): boolean =>
+  only !== undefined && other === undefined && only.low.length + only.high.length <= 2 * repeatedBytesMax;
 
 function complement(intervals: readonly Interval[]): Interval[] {
   const gaps = intervals.flatMap(({ low }, i) => span(intervals[i - 1]?.high ?? '', low));
@@ -88,14 +93,22 @@ function intervalsOf(operator: Test['operator'], operand: string): Interval[] {
   }
 }
 
+/** Planning asks for a column's values several times. */
+const longLists = new WeakMap<OneOf, Values>();
+
+function listedValues(list: OneOf): Values {
+  const known = list.isSorted ? longLists.get(list) : undefined;
+  if (known !== undefined) return known;
+  const values = { intervals: union(list.operands.map((operand) => point(clip(operand)))), isExact: true };
+  if (list.isSorted) longLists.set(list, values);
+  return values;
+}
+
 function valuesOf(predicate: Predicate, place: number): Values {
   if ('place' in predicate) {
-    if (predicate.place !== place || predicate.kind === 'decoded') return anything;
-    const intervals =
-      predicate.kind === 'in'
-        ? union(predicate.operands.map((operand) => point(clip(operand))))
-        : intervalsOf(predicate.operator, clip(predicate.operand));
-    return { intervals, isExact: true };
+    if (predicate.place !== place || predicate.kind === 'decoded' || predicate.kind === 'related') return anything;
+    if (predicate.kind === 'in') return listedValues(predicate);
+    return { intervals: intervalsOf(predicate.operator, clip(predicate.operand)), isExact: true };
   }
   const parts = predicate.parts.map((part) => valuesOf(part, place));
   const isExact = parts.every((part) => part.isExact);
@@ -131,7 +144,7 @@ export function narrow(predicate: Predicate, places: readonly number[]): Narrowi
   let used = 0;
   for (const place of places) {
     const own = valuesOf(predicate, place).intervals;
-    if (own.length * intervals.length > rangesMax) break;
+    if (own.length * intervals.length > rangesMax && !isSingle(own) && !isSingle(intervals)) break;
     used += 1;
     if (own[0]?.low === '' && own[0].high === top) break;
     intervals = intervals.flatMap((prefix) =>

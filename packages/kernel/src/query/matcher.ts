@@ -5,9 +5,11 @@ import type { Layout } from '../values/columns.ts';
 import { readCell } from '../values/row-view.ts';
 import type { Column, JsonValue, StoredRow } from '../values/value.ts';
 import { Cells } from './cells.ts';
+import type { Comparable } from './comparable.ts';
 import { type DecodedTest, foldCase, passesDecoded } from './decoded-test.ts';
 import { valueAtPath } from './json-path.ts';
-import { placesIn, type Predicate, type Test } from './where-operators.ts';
+import type { Probe, RelatedTest } from './related-test.ts';
+import { type OneOf, placesIn, type Predicate, type Test } from './where-operators.ts';
 import { columnRules } from '../values/column-rules.ts';
 
 const unchanged = (text: string): string => text;
@@ -15,10 +17,19 @@ const unchanged = (text: string): string => text;
 /** Decoding a value and testing it take about as long as comparing this many bytes. */
 const decodeBytes = 64;
 
+/** Comparisons that take as long as a search in a set, or in the cache of a related test. */
+const hashedComparisons = 4;
+
 export function comparisonsIn(predicate: Predicate): number {
-  if (predicate.kind === 'in') return predicate.values.length;
-  if (predicate.kind === 'decoded')
-    return 8 + predicate.operands.length + predicate.composites.length + predicate.steps.length;
+  if (predicate.kind === 'related') return hashedComparisons;
+  if (predicate.kind === 'in') {
+    const { length } = predicate.values;
+    return predicate.isSorted ? 32 - Math.clz32(length) : length;
+  }
+  if (predicate.kind === 'decoded') {
+    const { sets, operands, composites, steps } = predicate;
+    return 8 + (sets === null ? operands.length + composites.length : hashedComparisons) + steps.length;
+  }
   return predicate.kind === 'test' ? 1 : predicate.parts.reduce((sum, part) => sum + comparisonsIn(part), 0);
 }
 
@@ -33,6 +44,7 @@ export class Matcher {
   private decoded: (JsonValue | undefined)[] | null = null;
   private unfolded = '';
   private folded = '';
+  private probes: Map<RelatedTest, Probe> | null = null;
 
   /** `otherPlaces` are located in `cells` as well. */
   constructor(predicate: Predicate, table: Layout, otherPlaces: readonly number[] = []) {
@@ -70,13 +82,36 @@ export class Matcher {
       case 'not':
         return !this.holds(predicate.parts[0] as Predicate);
       case 'in':
+        if (predicate.isSorted) return this.isListed(predicate);
         for (const value of predicate.values) if (this.cells.compare(predicate.place, value) === 0) return true;
         return false;
       case 'decoded':
         return this.passesDecoded(predicate);
+      case 'related':
+        return this.probeFor(predicate).holds(this.cells);
       default:
         return unreachable(predicate);
     }
+  }
+
+  private isListed({ place, values }: OneOf): boolean {
+    for (let low = 0, high = values.length; low < high; ) {
+      const middle = (low + high) >> 1;
+      const order = this.cells.compare(place, values[middle] as Comparable);
+      if (order === 0) return true;
+      if (order > 0) low = middle + 1;
+      else high = middle;
+    }
+    return false;
+  }
+
+  private probeFor(test: RelatedTest): Probe {
+    this.probes ??= new Map();
+    const known = this.probes.get(test);
+    if (known !== undefined) return known;
+    const probe = test.probe();
+    this.probes.set(test, probe);
+    return probe;
   }
 
   private passes({ operator, place, value }: Test): boolean {

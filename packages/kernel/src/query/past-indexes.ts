@@ -51,10 +51,33 @@ class PastEntries extends RecordMap<string> {
   }
 }
 
-/** Whether a name occurs in a part of a query, as a member's name or as a value. */
-function mentions(part: unknown, name: string): boolean {
-  if (typeof part !== 'object' || part === null || part instanceof Uint8Array) return part === name;
-  return Object.entries(part).some(([member, value]) => member === name || mentions(value, name));
+/** Whether a column's name occurs in a part of a query, as a member's name or as a value. */
+function mentions(part: unknown, isName: (text: string) => boolean): boolean {
+  if (typeof part === 'string') return isName(part);
+  if (typeof part !== 'object' || part === null || part instanceof Uint8Array) return false;
+  if (Array.isArray(part)) return part.some((item) => mentions(item, isName));
+  return Object.entries(part).some(([member, value]) => isName(member) || mentions(value, isName));
+}
+
+/**
+ * The indexes that a query could use. No route uses one without its first column. `relating` is the whole query, if it follows
+ * relations. In the log, only such a query has indexes, because it would otherwise scan a table for each row.
+ */
+export function usefulIndexes(
+  { columns, references }: TableState,
+  accesses: readonly Access[],
+  { where, orderBy, aggregates }: Query,
+  relating: Query | undefined,
+  effort: Effort,
+): readonly Access[] {
+  return accesses.slice(1).filter(({ places: [first] }) => {
+    const name = columns[first as number]?.name ?? '';
+    if (relating === undefined)
+      return !effort.isInLog && mentions([where, orderBy, aggregates], (text) => text === name);
+    const ending = `.${name}`;
+    if (references.some(({ places }) => places[0] === first)) return true;
+    return mentions(relating, (text) => text === name || text.endsWith(ending));
+  });
 }
 
 interface PastIndex {
@@ -64,21 +87,19 @@ interface PastIndex {
   readonly places: readonly number[];
 }
 
-/** The indexes that a query could use, with the changes undone that its rows have undone. */
+/** Some indexes of a table, with the changes undone that its rows have undone. */
 export class PastIndexes {
   private indexes: PastIndex[] = [];
   private bytes = 0;
   private readonly table: TableState;
   private readonly effort: Effort;
 
-  constructor(table: TableState, present: readonly Access[], { where, orderBy, aggregates }: Query, effort: Effort) {
+  constructor(table: TableState, present: readonly Access[], effort: Effort) {
     this.table = table;
     this.effort = effort;
     for (const access of present) {
       const places = access.places.slice(0, -table.keyPlaces.length);
-      // No route uses an index without its first column.
-      const isUseful = mentions([where, orderBy, aggregates], table.columns[places[0] as number]?.name ?? '');
-      if (isUseful && access.entries) this.indexes.push({ access, places, entries: new PastEntries(access.entries) });
+      if (access.entries) this.indexes.push({ access, places, entries: new PastEntries(access.entries) });
     }
   }
 

@@ -1,9 +1,11 @@
 import { assert, err, ok, type Result } from '@kimberlite/base';
+import { isReferenceIndex } from '../constraints/relations.ts';
 import { columnNames } from '../values/columns.ts';
 import { decodeCursor, type Place } from './cursor.ts';
 import type { KernelError } from '../error.ts';
 import { namedKey } from '../values/key.ts';
 import { queryLimitDefault } from '../limits.ts';
+import { ownPlaces } from './joined-table.ts';
 import type { Access, Order } from './routes.ts';
 import { compileWhere, type Predicate } from './where-operators.ts';
 import { withGroupOfAll } from '../derived/projection.ts';
@@ -99,11 +101,11 @@ const besideCells: ReadonlyMap<string, number> = new Map([
 ]);
 
 function prepareShown(table: QueryTable, query: Query): Result<readonly number[], KernelError> {
-  if (query.select === undefined) return ok([...table.places.values()]);
+  if (query.select === undefined) return ok(ownPlaces(table));
   const shown: number[] = [];
   for (const name of query.select) {
     if (name === '*') {
-      shown.push(...table.places.values());
+      shown.push(...ownPlaces(table));
       continue;
     }
     const place = besideCells.get(name) ?? table.places.get(name);
@@ -114,6 +116,10 @@ function prepareShown(table: QueryTable, query: Query): Result<readonly number[]
   }
   return ok([...new Set(shown)]);
 }
+
+/** How `explain` shows the index of a reference, such as `orders(customerId)`. */
+export const referenceAccessName = ({ name, columns }: QueryTable, places: readonly number[]): string =>
+  `${name}(${places.map((place) => columns[place]?.name).join(', ')})`;
 
 /** The primary key, then the indexes that are ready. */
 export function accessesOf(state: QueryState, table: QueryTable): readonly Access[] {
@@ -127,23 +133,25 @@ export function accessesOf(state: QueryState, table: QueryTable): readonly Acces
     if (index.filled !== null) continue;
     const places = [...index.places, ...keyPlaces];
     const unique = index.unique ? index.places.length : places.length;
-    accesses.push({ kind: 'index', name: index.name, places, unique, entries: index.entries });
+    const name = isReferenceIndex(index) ? referenceAccessName(table, index.places) : index.name;
+    accesses.push({ kind: 'index', name, places, unique, entries: index.entries });
   }
   return accesses;
 }
 
-/** Resolves a query against a table, with `where` in place of the query's own condition. */
+/** Resolves a query against a table, with `where` in place of the query's own condition. `compile` can add relations. */
 export function prepare(
   state: QueryState,
   table: QueryTable,
   query: Query,
   where: Where | undefined,
+  compile = (given: Where) => compileWhere(table, given, state.version),
 ): Result<Prepared, KernelError> {
   const order = prepareOrder(table, query);
   if (!order.ok) return order;
   const shown = prepareShown(table, query);
   if (!shown.ok) return shown;
-  const predicate = compileWhere(table, where ?? {}, state.version);
+  const predicate = compile(where ?? {});
   if (!predicate.ok) return predicate;
   const decode = (asked: Query, text: string): Place | undefined =>
     decodeCursor({ query: asked, restored: state.restored }, text, order.value.length, table.keyPlaces.length);

@@ -1,4 +1,4 @@
-import { assert, err, ok, type Result } from '@kimberlite/base';
+import { err, ok, type Result } from '@kimberlite/base';
 import { compileGrouping, type Grouping } from '../derived/aggregate.ts';
 import { groupTable } from '../derived/projection.ts';
 import type { KernelError } from '../error.ts';
@@ -12,13 +12,20 @@ import { cursorAfter } from './cursor.ts';
 import { Effort, finish, lookupWork, queryMemoryBytesMax, type Steps } from './effort.ts';
 import { Groups } from './groups.ts';
 import { historicalTable } from './historical-table.ts';
+import { joinedTable } from './joined-table.ts';
+import { withJoins } from './joins.ts';
 import { accessesOf, findTable, isGrouped, type Prepared, prepare, type QueryState } from './prepare-query.ts';
+import { prepareRows } from './prepare-rows.ts';
 import type { Plan, Query, QueryAnswer } from './query-types.ts';
+import type { Tables } from './reference-path.ts';
+import { searchRelated } from './related-search.ts';
+import { RelatedTables } from './related-tables.ts';
+import { compileRelated } from './related-where.ts';
 import type { Route } from './routes.ts';
-import { describeRoute, search, type Source } from './search.ts';
+import { describeRoute, fetchRow, type Source } from './search.ts';
 import { afterOf, heapWork, Selection, totalOrder } from './selection.ts';
 import { version1Query } from '../version-1/query/query.ts';
-import { compileWhere, type Predicate } from './where-operators.ts';
+import type { Predicate } from './where-operators.ts';
 
 export type Answered = Result<QueryAnswer, KernelError>;
 
@@ -41,32 +48,27 @@ function* answerFrom(
   });
 }
 
-function* answerRows(state: QueryState, source: Source, asked: Query): Steps<Answered> {
-  const { table, effort } = source;
-  const prepared = prepare(state, table, asked, asked.where);
-  if (!prepared.ok) return prepared;
-  const order = totalOrder(prepared.value);
-  const found = yield* search(source, {
-    predicate: prepared.value.predicate,
+function* answerRows(state: QueryState, related: RelatedTables, own: Source, asked: Query): Steps<Answered> {
+  const { effort } = own;
+  const resolved = prepareRows(related, own, asked);
+  if (!resolved.ok) return resolved;
+  const { source, prepared } = resolved.value;
+  const order = totalOrder(prepared);
+  const found = yield* searchRelated(source, {
+    predicate: prepared.predicate,
     order,
-    askedOrder: prepared.value.order,
-    after: afterOf(prepared.value),
-    sortWork: prepared.value.limit * (2 * heapWork + lookupWork),
-    sinkFor: ({ orderedColumns }) => new Selection(prepared.value, orderedColumns, effort),
+    askedOrder: prepared.order,
+    after: afterOf(prepared),
+    sortWork: prepared.limit * (2 * heapWork + lookupWork),
+    sinkFor: ({ orderedColumns }) => new Selection(prepared, orderedColumns, effort),
   });
   if (!found.ok) return found;
   const { sink, route } = found.value;
-  const fetch = (key: string): StoredRow => {
-    const row = table.rows.get(key);
-    assert(row !== undefined, 'a selected row is in its table');
-    effort.work += lookupWork;
-    return row;
-  };
   const plan = Object.assign(describeRoute(route), {
     sorted: route.orderedColumns < order.length,
     examined: effort.examined,
   });
-  return yield* answerFrom(state, prepared.value, sink, fetch, plan);
+  return yield* answerFrom(state, prepared, sink, (key) => fetchRow(source, key), plan);
 }
 
 interface Aggregated {
@@ -84,7 +86,7 @@ function* aggregate(
   const direct = yield* aggregateDirectly(source, predicate, grouping);
   if (direct !== null) return ok({ size: 1, row: () => ({ version, cells: direct.cells }), route: direct.route });
   const sinkFor = (): Groups => new Groups(grouping, source.effort);
-  const found = yield* search(source, { predicate, order: [], askedOrder: [], sortWork: 0, sinkFor });
+  const found = yield* searchRelated(source, { predicate, order: [], askedOrder: [], sortWork: 0, sinkFor });
   if (!found.ok) return found;
   const { sink, route } = found.value;
   return ok({ size: sink.size, row: (group) => sink.row(group, version), route });
@@ -93,11 +95,14 @@ function* aggregate(
 const groupingOf = (table: QueryTable, { groupBy = [], aggregates = {} }: Query): Result<Grouping, KernelError> =>
   compileGrouping(table, groupBy, aggregates);
 
-function* answerGroups(state: QueryState, source: Source, asked: Query): Steps<Answered> {
+function* answerGroups(state: QueryState, related: RelatedTables, own: Source, asked: Query): Steps<Answered> {
+  const joined = withJoins(related, own, asked);
+  if (!joined.ok) return joined;
+  const source = joined.value;
   const { table, effort } = source;
   const grouping = groupingOf(table, asked);
   if (!grouping.ok) return grouping;
-  const predicate = compileWhere(table, asked.where ?? {});
+  const predicate = compileRelated(related, own.table, asked.where ?? {});
   if (!predicate.ok) return predicate;
   const prepared = prepare(state, groupTable(grouping.value, table), asked, undefined);
   if (!prepared.ok) return prepared;
@@ -137,7 +142,9 @@ function* steps(state: QueryState, asked: Query, latestUs: number | null, effort
   const then =
     past === undefined ? state : { ...state, position: past.value.position, timestamp: past.value.timestamp };
   const source = { table, accesses: past?.value.accesses ?? accessesOf(state, table), effort };
-  return yield* isGrouped(asked) ? answerGroups(then, source, asked) : answerRows(then, source, asked);
+  const related = yield* RelatedTables.open(state, table, asked, latestUs, effort);
+  if (!related.ok) return related;
+  return yield* (isGrouped(asked) ? answerGroups : answerRows)(then, related.value, source, asked);
 }
 
 /** A query that is answered in slices. Its state must be one that later commands leave valid, not a draft. */
@@ -186,8 +193,10 @@ export function queryWith(effort: Effort, state: QueryState, asked: Query, lates
 export const queryPresent = (effort: Effort, state: QueryState, asked: Query): Answered =>
   finish(steps(state, asked, null, effort), effort);
 
-/** The columns of a query's result, before `select` is applied. */
-export function answerColumns(table: QueryTable, asked: Query): readonly Column[] {
+/** The columns of a query's result, before `select` is applied. Those of paths need the state. */
+export function answerColumns(own: QueryTable, asked: Query, state?: Tables): readonly Column[] {
+  const joined = state && joinedTable(state, own, asked);
+  const table = joined?.ok ? joined.value : own;
   if (!isGrouped(asked)) return table.columns;
   const grouping = groupingOf(table, asked);
   return grouping.ok ? grouping.value.columns : [];

@@ -96,6 +96,18 @@ export class Scan implements Offer {
     }
   }
 
+  /** Starts again with another range, and with its counts at 0. The route must have one leg. */
+  restart(range: KeyRange): this {
+    if (this.legIndex < 0) this.startLeg();
+    this.legIndex = 0;
+    this.ranges = [range];
+    this.isDone = false;
+    this.examined = 0;
+    this.cost = 0;
+    this.bytesRead = 0;
+    return this;
+  }
+
   private mustPause(): boolean {
     return this.effort.isDue || this.cost >= this.costMax || this.isOverLimit;
   }
@@ -123,7 +135,8 @@ export class Scan implements Offer {
       else {
         if (isIndex) this.lookUp(readRowKey(memory, at));
         else this.load(memory, at);
-        if (!this.offer(this.sink, leg, rowCost)) break;
+        if (this.offer(this.sink, leg, rowCost)) continue;
+        return this.isDone ? undefined : keyAt(memory.data, at);
       }
     }
     return undefined;
@@ -167,23 +180,35 @@ export class Scan implements Offer {
     else this.cells.load(this.row());
   }
 
-  /** Returns false if the sink needs no more rows. */
+  /** Returns false if the sink needs no more rows, or if the scan must pause and offer this row again. */
   private offer(sink: Sink, { filter }: Leg, rowCost: number): boolean {
     const matcher = this.matcher as Matcher;
     const { cells } = matcher;
+    const { effort } = this;
     if (sink.isSatisfied?.() === true) {
       this.isDone = true;
       return false;
     }
     this.examined += 1;
     this.cost += rowCost;
-    this.effort.work += rowCost + matcher.extraWork;
-    if (filter === null || matcher.matchesLoaded()) sink.take(this);
+    effort.work += rowCost + matcher.extraWork;
+    if (filter === null || (matcher.matchesLoaded() && !effort.isWaiting)) sink.take(this);
     if (cells.bytesRead > 0) {
       this.bytesRead += cells.bytesRead;
-      this.effort.work += Math.floor(cells.bytesRead / bytesPerWork);
+      effort.work += Math.floor(cells.bytesRead / bytesPerWork);
       cells.bytesRead = 0;
     }
-    return true;
+    return (effort.relatedRows === 0 && !effort.isWaiting) || this.countRelated();
+  }
+
+  /** Returns false if the row is still undecided. */
+  private countRelated(): boolean {
+    const { effort } = this;
+    const { relatedRows, isWaiting } = effort;
+    this.examined += relatedRows - (isWaiting ? 1 : 0);
+    this.cost += relatedRows * lookupWork;
+    effort.relatedRows = 0;
+    effort.isWaiting = false;
+    return !isWaiting;
   }
 }

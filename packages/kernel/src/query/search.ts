@@ -1,9 +1,11 @@
-import { err, ok, type Result } from '@kimberlite/base';
+import { assert, err, ok, type Result } from '@kimberlite/base';
 import type { KernelError } from '../error.ts';
 import { charactersExaminedMax, rowsExaminedMax } from '../limits.ts';
 import { type QueryBound, queryTooExpensive, queryTooLarge } from '../rejections/reject-query.ts';
 import type { QueryTable } from '../state/state.ts';
+import type { StoredRow } from '../values/value.ts';
 import { type Effort, lookupWork, queryMemoryBytesMax, type Steps } from './effort.ts';
+import type { Joins } from './joins.ts';
 import { comparisonsIn } from './matcher.ts';
 import type { Plan } from './query-types.ts';
 import { type Access, type Order, type Route, routesFor, type Wanted } from './routes.ts';
@@ -24,6 +26,20 @@ export interface Source {
   /** The primary key first. */
   readonly accesses: readonly Access[];
   readonly effort: Effort;
+  /** Supplies the cells of the columns that paths have added to the table. */
+  readonly joins?: Joins;
+}
+
+/** The row with a key that a search has offered. It is valid until the next call. */
+export function fetchRow({ table, effort, joins }: Source, key: string): StoredRow {
+  const row = table.rows.get(key);
+  assert(row !== undefined, 'a selected row is in its table');
+  effort.work += lookupWork;
+  if (joins === undefined) return row;
+  const whole = joins.widen(row);
+  effort.examined += effort.relatedRows;
+  effort.relatedRows = 0;
+  return whole;
 }
 
 export interface Search<S extends Sink> extends Wanted {
@@ -92,9 +108,9 @@ class Candidate<S extends Sink> {
 
   /** Returns true once the sink has everything it needs. */
   *follow(costMax?: number): Steps<boolean> {
-    const { table, effort } = this.source;
+    const { table, effort, joins } = this.source;
     const sink = this.attempt?.sink ?? this.wanted.sinkFor(this.route);
-    this.attempt ??= { sink, scan: new Scan(table, this.route, sink, effort) };
+    this.attempt ??= { sink, scan: new Scan(table, this.route, joins?.around(sink) ?? sink, effort) };
     const { scan } = this.attempt;
     yield* run(scan, effort, costMax);
     return scan.isDone && !scan.isOverLimit;
@@ -131,15 +147,30 @@ function* choose<S extends Sink>(candidates: readonly Candidate<S>[], effort: Ef
 /** Text that counts as one row against the limits of an op's queries. */
 const bytesPerRow = charactersExaminedMax / rowsExaminedMax;
 
-function tooExpensive({ table, accesses }: Source, wanted: Search<Sink>, { attempt }: Candidate<Sink>): KernelError {
+function tooExpensive(
+  { table, accesses, joins }: Source,
+  wanted: Search<Sink>,
+  { attempt }: Candidate<Sink>,
+): KernelError {
   const bound: QueryBound =
     (attempt?.scan.examined ?? 0) > rowsExaminedMax
       ? { bound: 'rowsExaminedMax', limit: rowsExaminedMax }
       : { bound: 'charactersExaminedMax', limit: charactersExaminedMax };
+  const order = wanted.askedOrder.some(({ place }) => joins?.isAdded(place)) ? [] : wanted.askedOrder;
   // Each is the same list of columns, or empty if that access already has them.
-  const lists = accesses.map((access) => suggestIndex({ access }, wanted.predicate, table.columns, wanted.askedOrder));
+  const lists = accesses.map((access) => suggestIndex({ access }, wanted.predicate, table.columns, order));
   const suggested = least(lists, ({ length }) => length) ?? [];
   return queryTooExpensive(table, bound, suggested);
+}
+
+function countExamined(candidates: readonly Candidate<Sink>[], effort: Effort): void {
+  const counted = candidates.reduce((sum, { route, keys }) => sum + (route.score > 0 ? keys.examined : 0), 0);
+  if (effort.isInLog) effort.chargePlanning(Math.floor(counted / entriesPerWork));
+  for (const { attempt } of candidates) {
+    effort.bytesRead += attempt?.scan.bytesRead ?? 0;
+    const textRows = effort.isInLog ? Math.floor((attempt?.scan.bytesRead ?? 0) / bytesPerRow) : 0;
+    effort.examined += Math.max(attempt?.scan.examined ?? 0, textRows);
+  }
 }
 
 /** Offers the matching rows to a sink. Errors: QueryTooExpensive. */
@@ -147,19 +178,19 @@ export function* search<S extends Sink>(source: Source, wanted: Search<S>): Step
   const { table, effort } = source;
   const candidates = plan(source, wanted).map((route) => new Candidate(source, wanted, route));
   const primary = candidates[0] as Candidate<S>;
-  let chosen = (candidates.length > 1 ? yield* choose(candidates, effort) : undefined) ?? primary;
-  let isComplete = yield* chosen.follow();
-  if (!isComplete && !effort.isOverMemory) {
-    // An index must not make a query fail that the primary key alone can answer.
-    chosen = primary;
-    isComplete = yield* primary.follow();
-  }
-  const counted = candidates.reduce((sum, { route, keys }) => sum + (route.score > 0 ? keys.examined : 0), 0);
-  if (effort.isInLog) effort.chargePlanning(Math.floor(counted / entriesPerWork));
-  for (const { attempt } of candidates) {
-    effort.bytesRead += attempt?.scan.bytesRead ?? 0;
-    const textRows = effort.isInLog ? Math.floor((attempt?.scan.bytesRead ?? 0) / bytesPerRow) : 0;
-    effort.examined += Math.max(attempt?.scan.examined ?? 0, textRows);
+  let chosen: Candidate<S>;
+  let isComplete: boolean;
+  try {
+    chosen = (candidates.length > 1 ? yield* choose(candidates, effort) : undefined) ?? primary;
+    isComplete = yield* chosen.follow();
+    if (!isComplete && !effort.isOverMemory) {
+      // An index must not make a query fail that the primary key alone can answer.
+      chosen = primary;
+      isComplete = yield* primary.follow();
+    }
+  } finally {
+    // A search that is abandoned for a faster one counts too.
+    countExamined(candidates, effort);
   }
   if (effort.isOverMemory) return err(queryTooLarge(table, queryMemoryBytesMax));
   if (!isComplete || chosen.attempt === null) return err(tooExpensive(source, wanted, chosen));

@@ -1,6 +1,7 @@
 import { nestingMax } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import type { Where } from './query-types.ts';
+import { isRelationCondition } from './relation-condition.ts';
 
 // SQL's three-valued logic, expressed in conditions in which null is the lowest value. A row matches only if the whole
 // condition is true, so "unknown" acts as false, and under an odd number of `not` as true.
@@ -44,6 +45,10 @@ function rewrite(where: unknown, unknownIs: boolean, depth: number): unknown {
     else if (name === 'and' || name === 'or') {
       if (!Array.isArray(member) || member.length === 0) return where;
       result[name] = member.map((item) => rewrite(item, unknownIs, depth + 2));
+    } else if (isRelationCondition(member)) {
+      // As with EXISTS, the result is never unknown, so a `not` around it does not reach the conditions inside.
+      const quantified = Object.entries(member).map(([key, inner]) => [key, rewrite(inner, false, depth + 2)]);
+      result[name] = Object.fromEntries(quantified);
     } else {
       const [own, extra] = rewriteColumn(name, member, unknownIs);
       if (extra === undefined || !('or' in extra)) result[name] = own;

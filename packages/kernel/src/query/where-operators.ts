@@ -1,5 +1,7 @@
 import { err, ok, protocolVersion, type Result } from '@kimberlite/base';
 import type { KernelError } from '../error.ts';
+import { relationsVersion } from '../limits.ts';
+import { relationNotAllowed } from '../rejections/reject-path.ts';
 import { wrongJsonOperator, wrongOperator, wrongPrefixType } from '../rejections/reject-query.ts';
 import { wrongValueType } from '../rejections/reject-row.ts';
 import { columnNotFound } from '../rejections/reject-schema.ts';
@@ -9,10 +11,12 @@ import { kindOf, toCell } from '../values/cell.ts';
 import { columnNames } from '../values/columns.ts';
 import { keyPart, keyPrefix } from '../values/key.ts';
 import type { Cell, Column, JsonValue, Value } from '../values/value.ts';
-import { type Comparable, comparableOf } from './comparable.ts';
+import { type Comparable, comparableOf, compareValues } from './comparable.ts';
 import { type DecodedTest, foldCase, operandsOf } from './decoded-test.ts';
 import { parsePath, type Step } from './json-path.ts';
 import type { Where } from './query-types.ts';
+import type { RelatedTest } from './related-test.ts';
+import { isRelationCondition } from './relation-condition.ts';
 import { columnRules } from '../values/column-rules.ts';
 
 // Compiles `where` against a table: names become places, and values become key parts for the planner and comparable
@@ -24,6 +28,7 @@ export interface Readable {
   readonly name: string;
   readonly columns: readonly Column[];
   readonly places: ReadonlyMap<string, number>;
+  readonly references?: readonly { readonly name: string }[];
 }
 
 /** One column, one operator. */
@@ -42,6 +47,8 @@ export interface OneOf {
   /** Ascending and distinct. */
   readonly operands: readonly string[];
   readonly values: readonly Comparable[];
+  /** Whether the values ascend, so that the matcher can bisect them. */
+  readonly isSorted?: boolean;
 }
 
 export interface Group {
@@ -49,9 +56,18 @@ export interface Group {
   readonly parts: readonly Predicate[];
 }
 
-export type Predicate = Test | OneOf | DecodedTest | Group;
+export type Predicate = Test | OneOf | DecodedTest | RelatedTest | Group;
 
 type Compiled = Result<Predicate, KernelError>;
+
+/** Compiles a member of a `where` that follows relations, and returns undefined for any other. */
+type CompileRelated = (name: string, given: unknown) => Compiled | undefined;
+
+/** Up to this many values of an `in` are compared one by one. */
+const shortListMax = 8;
+
+/** Earlier versions compare every list that way, and the work of a query in the log is replicated behaviour. */
+const isSearched = (length: number, version: number): boolean => length > shortListMax && version >= relationsVersion;
 
 /** A column, or a path into one, with the condition's options. */
 interface Target {
@@ -66,8 +82,10 @@ interface Target {
 const not = (part: Predicate): Predicate => ({ kind: 'not', parts: [part] });
 
 /** The places that a predicate reads, possibly repeated. */
-export const placesIn = (predicate: Predicate): readonly number[] =>
-  'place' in predicate ? [predicate.place] : predicate.parts.flatMap(placesIn);
+export function placesIn(predicate: Predicate): readonly number[] {
+  if (predicate.kind === 'related') return predicate.places;
+  return 'place' in predicate ? [predicate.place] : predicate.parts.flatMap(placesIn);
+}
 
 export const decodesCells = (predicate: Predicate): boolean =>
   'place' in predicate ? predicate.kind === 'decoded' : predicate.parts.some(decodesCells);
@@ -92,6 +110,18 @@ function compilePrefix({ table, place, column }: Target, value: Value): Compiled
   return ok({ kind: 'test', place, operator: 'prefix', operand, value: comparableOf(column.type, cell) });
 }
 
+/** A test for the values of a map from operands. */
+export function oneOf(
+  place: number,
+  listed: ReadonlyMap<string, Comparable>,
+  version: number = protocolVersion,
+): OneOf {
+  const isSorted = isSearched(listed.size, version);
+  const values = [...listed.values()];
+  if (isSorted) values.sort(compareValues);
+  return { kind: 'in', place, operands: [...listed.keys()].sort(), values, isSorted };
+}
+
 function compileIn(target: Target, given: readonly Value[]): Compiled {
   const { table, place, column } = target;
   const values = new Map<string, Comparable>();
@@ -103,7 +133,7 @@ function compileIn(target: Target, given: readonly Value[]): Compiled {
     // Null matches nothing in a column that is never null, but its empty operand would be the range of all keys.
     if (operand !== '' || column.type === 'json') values.set(operand, comparableOf(column.type, cell));
   }
-  return ok({ kind: 'in', place, operands: [...values.keys()].sort(), values: [...values.values()] });
+  return ok(oneOf(place, values, target.version));
 }
 
 function compileComparison(target: Target, operator: Test['operator'], value: Value): Compiled {
@@ -159,7 +189,7 @@ function compileDecoded(target: Target, operator: Operator, given: unknown): Com
     steps,
     operator: positive,
     ignoreCase,
-    ...operandsOf(positive, operands),
+    ...operandsOf(positive, operands, isSearched(operands.length, target.version)),
   };
   return ok(operator === 'ne' ? not(test) : test);
 }
@@ -173,10 +203,16 @@ function compileOperator(target: Target, operator: Operator, value: unknown): Co
   return compileComparison(target, operator, value as Value);
 }
 
+function unknownName(table: Readable, name: string): KernelError {
+  const isPath = table.references?.some((reference) => name.startsWith(`${reference.name}.`));
+  return isPath ? relationNotAllowed(table, name) : columnNotFound(table, name, columnNames(table));
+}
+
 function compileColumn(table: Readable, name: string, given: unknown, version: number, parts: Compiled[]): void {
+  if (isRelationCondition(given)) return void parts.push(err(relationNotAllowed(table, name)));
   const own = table.places.get(name);
   const path = own !== undefined ? { place: own, steps: [] } : version > 1 ? parsePath(table, name) : undefined;
-  if (path === undefined) return void parts.push(err(columnNotFound(table, name, columnNames(table))));
+  if (path === undefined) return void parts.push(err(unknownName(table, name)));
   const { place, steps } = path;
   // Validation accepts an object here only if it consists of operators.
   const operators = isRecord(given) ? given : { eq: given };
@@ -205,15 +241,34 @@ function groupOf(kind: Group['kind'], compiled: readonly Compiled[]): Compiled {
   return ok(kind === 'and' && parts.length === 1 ? (parts[0] as Predicate) : { kind, parts });
 }
 
-/** Compiles a validated `where` by the rules of a protocol version. Validation has bounded its depth and size. */
-export function compileWhere(table: Readable, where: Where, version: number = protocolVersion): Compiled {
-  const nested = (item: Where): Compiled => compileWhere(table, item, version);
+/** Compiles a validated condition on one column, or on a path into it. */
+export function compileCondition(table: Readable, name: string, given: unknown): Compiled {
+  const parts: Compiled[] = [];
+  compileColumn(table, name, given, protocolVersion, parts);
+  return groupOf('and', parts);
+}
+
+/**
+ * Compiles a validated `where` by the rules of a protocol version. Validation has bounded its depth and size. Without
+ * `related`, it can test only the table's own columns.
+ */
+export function compileWhere(
+  table: Readable,
+  where: Where,
+  version: number = protocolVersion,
+  related?: CompileRelated,
+): Compiled {
+  const nested = (item: Where): Compiled => compileWhere(table, item, version, related);
   const parts: Compiled[] = [];
   for (const name of Object.keys(where)) {
     const member = where[name];
     if (name === 'and' || name === 'or') parts.push(groupOf(name, withoutRepeatedEmpty(member as Where[]).map(nested)));
     else if (name === 'not') parts.push(groupOf(name, [nested(member as Where)]));
-    else compileColumn(table, name, member, version, parts);
+    else {
+      const test = related?.(name, member);
+      if (test === undefined) compileColumn(table, name, member, version, parts);
+      else parts.push(test);
+    }
   }
   return groupOf('and', parts);
 }

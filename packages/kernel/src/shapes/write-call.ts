@@ -207,7 +207,8 @@ export class CallWriter {
   }
 
   private each(from: Step, items: unknown, write: (step: Step, item: unknown) => Step | null): Step | null {
-    if (!Array.isArray(items)) return null;
+    // Each length is a shape of its own, so long lists would only crowd out the others.
+    if (!Array.isArray(items) || items.length > conditionsMax) return null;
     let step: Step | null = from.to(openList);
     for (let i = 0; i < items.length && step !== null; i++) step = --this.stepsLeft < 0 ? null : write(step, items[i]);
     return step?.to(close) ?? null;

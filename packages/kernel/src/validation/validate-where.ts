@@ -1,7 +1,8 @@
 import { err, isWellFormed, nestingMax, ok, protocolVersion, type Result } from '@kimberlite/base';
 import type { KernelError } from '../error.ts';
-import { conditionsMax } from '../limits.ts';
+import { conditionsMax, inConditionsMax, inValuesMax, relationsVersion } from '../limits.ts';
 import type { Where } from '../query/query-types.ts';
+import { isRelationCondition } from '../query/relation-condition.ts';
 import { withSqlNulls } from '../query/sql-nulls.ts';
 import { invalidField } from '../rejections/invalid-input.ts';
 import { isRecord } from '../values/canonical-json.ts';
@@ -39,7 +40,23 @@ function ignoreCaseProblem({ ignoreCase, ...operators }: Unknowns, path: string)
   return invalidField(path, ['rule', 'needs eq, ne, in, prefix or contains, and does not apply to lt, lte, gt or gte']);
 }
 
+function relationProblem(value: object, path: string, depth: number, allowance: Allowance): KernelError | undefined {
+  for (const [quantifier, where] of Object.entries(value)) {
+    const problem =
+      quantifier === 'some' || quantifier === 'none'
+        ? whereProblem(where, `${path}.${quantifier}`, allowance, depth + 2)
+        : invalidField(path, [
+            'rule',
+            'mixes some or none with other members; put conditions on related rows inside them',
+          ]);
+    if (problem !== undefined) return problem;
+  }
+  return undefined;
+}
+
 function checkCondition(value: unknown, path: string, depth: number, allowance: Allowance): KernelError | undefined {
+  const hasRelations = allowance.version >= relationsVersion;
+  if (hasRelations && isRelationCondition(value)) return relationProblem(value, path, depth, allowance);
   if (!isRecord(value)) {
     const problem = valueProblem(value, depth);
     return problem === undefined ? undefined : invalidField(path, problem);
@@ -62,11 +79,10 @@ function checkCondition(value: unknown, path: string, depth: number, allowance: 
       if (problem !== undefined) return invalidField(`${path}.${operator}`, problem);
       continue;
     }
-    if (!Array.isArray(operand) || operand.length > conditionsMax) {
-      return invalidField(`${path}.in`, ['inList', conditionsMax]);
-    }
+    const valuesMax = hasRelations ? inValuesMax : conditionsMax;
+    if (!Array.isArray(operand) || operand.length > valuesMax) return invalidField(`${path}.in`, ['inList', valuesMax]);
     // The first value was counted with the condition.
-    allowance.left -= Math.max(operand.length - 1, 0);
+    allowance.left -= Math.max(Math.min(operand.length, hasRelations ? inConditionsMax : valuesMax) - 1, 0);
     for (let i = 0; i < operand.length; i++) {
       const problem = valueProblem(operand[i], depth);
       if (problem !== undefined) return invalidField(`${path}.in[${i}]`, problem);
@@ -99,7 +115,10 @@ export function whereProblem(value: unknown, path: string, allowance: Allowance,
           : invalidField(path, ['whereColumn', name]);
     if (problem !== undefined) return problem;
   }
-  return allowance.left < 0 ? invalidField(path, ['valueCount', conditionsMax]) : undefined;
+  if (allowance.left >= 0) return undefined;
+  if (allowance.version < relationsVersion) return invalidField(path, ['valueCount', conditionsMax]);
+  const rule = `exceeds the limit of ${conditionsMax} conditions in total; use fewer (an in counts as its values, up to ${inConditionsMax})`;
+  return invalidField(path, ['rule', rule]);
 }
 
 /** Validates conditions on one table. If `nulls` is `'sql'`, the result is rewritten so that it needs no such option. */

@@ -38,7 +38,7 @@ function typesOf(state: QueryState, asked: Query): Readonly<Record<string, Colum
   const key = namedKey(asked.tenantId, asked.table);
   const table = state.tables.get(key) ?? state.projections.get(key)?.view;
   const types: Record<string, ColumnType> = { $version: 'int', $expiresAt: 'timestamp' };
-  const columns = table === undefined ? [] : answerColumns(table, asked);
+  const columns = table === undefined ? [] : answerColumns(table, asked, state);
   for (const { name, type } of columns) if (name !== '') types[name] = type;
   return types;
 }

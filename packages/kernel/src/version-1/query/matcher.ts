@@ -40,7 +40,7 @@ function operandLengths(predicate: Predicate, columnCount: number): readonly num
     if (part.kind === 'test') lengths[part.place] = Math.max(lengths[part.place] as number, part.operand.length);
     else if (part.kind === 'in') {
       for (const { length } of part.operands) lengths[part.place] = Math.max(lengths[part.place] as number, length);
-    } else if (part.kind !== 'decoded') pending.push(...part.parts);
+    } else if ('parts' in part) pending.push(...part.parts);
   }
   return lengths;
 }
@@ -102,6 +102,7 @@ export class Matcher {
       case 'in':
         return predicate.operands.includes(this.form(predicate.place, row));
       case 'decoded':
+      case 'related':
         assert(false, 'protocol version 1 has no condition on a decoded value');
         return false;
       case 'and':

@@ -1,0 +1,25 @@
+import { ok, type Result } from '@kimberlite/base';
+import type { KernelError } from '../error.ts';
+import { withJoins } from './joins.ts';
+import { type Prepared, prepare } from './prepare-query.ts';
+import type { Query } from './query-types.ts';
+import type { RelatedTables } from './related-tables.ts';
+import { compileRelated } from './related-where.ts';
+import type { Source } from './search.ts';
+
+export interface PreparedRows {
+  /** It has a column for each path in `select` and `orderBy`. */
+  readonly source: Source;
+  readonly prepared: Prepared;
+}
+
+/** Resolves a query without groups against its source, with its paths and its conditions on relations. */
+export function prepareRows(related: RelatedTables, own: Source, asked: Query): Result<PreparedRows, KernelError> {
+  const source = withJoins(related, own, asked);
+  if (!source.ok) return source;
+  const { table } = source.value;
+  const prepared = prepare(related.state, table, asked, asked.where, (where) =>
+    compileRelated(related, own.table, where),
+  );
+  return prepared.ok ? ok({ source: source.value, prepared: prepared.value }) : prepared;
+}

@@ -1,0 +1,104 @@
+import { err, ok, type Result } from '@kimberlite/base';
+import type { Relation } from '../constraints/relations.ts';
+import type { KernelError } from '../error.ts';
+import type { QueryTable } from '../state/state.ts';
+import { Matcher } from './matcher.ts';
+import { hasRelations } from './query-tables.ts';
+import type { RelationCondition, Where } from './query-types.ts';
+import { endRelation, followPath, pathProblem, type ReferencePath } from './reference-path.ts';
+import type { RelatedTables } from './related-tables.ts';
+import { RelatedTest } from './related-test.ts';
+import { isRelationCondition } from './relation-condition.ts';
+import { compileCondition, compileWhere, type Predicate } from './where-operators.ts';
+
+// Compiles paths, `some` and `none` into tests of related rows.
+
+type Compiled = Result<Predicate, KernelError>;
+
+/** A test of the row at the end of the steps, as a test of the row at their start. */
+function through(
+  tables: RelatedTables,
+  from: QueryTable,
+  steps: readonly Relation[],
+  predicate: Predicate,
+  ifMissing: boolean,
+): Predicate {
+  return steps.reduceRight(
+    (inner, step, i) => new RelatedTest(tables, steps[i - 1]?.table ?? from, step, inner, ifMissing),
+    predicate,
+  );
+}
+
+/** Whether a valid condition accepts null, which even a column that is never null has behind a missing link. */
+function acceptsNull({ table, rest }: ReferencePath, given: unknown): boolean {
+  const columns = table.columns.map(({ name, type }) => ({ name, type, nullable: true }));
+  const nulls = { ...table, columns, defaults: columns.map(() => null) };
+  const predicate = compileCondition(nulls, rest, given);
+  return predicate.ok && new Matcher(predicate.value, nulls).matches({ version: 0, cells: [] });
+}
+
+function compilePath(tables: RelatedTables, table: QueryTable, name: string, given: unknown): Compiled | undefined {
+  const path = followPath(tables.state, table, name, 'column');
+  const problem = pathProblem(tables.state, path, 'column');
+  if (problem !== undefined) return err(problem);
+  if (path.steps.length === 0) return undefined;
+  const predicate = compileCondition(path.table, path.rest, given);
+  return predicate.ok ? ok(through(tables, table, path.steps, predicate.value, acceptsNull(path, given))) : predicate;
+}
+
+function compileRelation(tables: RelatedTables, table: QueryTable, name: string, given: RelationCondition): Compiled {
+  const path = followPath(tables.state, table, name, 'relation');
+  const relation = endRelation(tables.state, path);
+  if (!relation.ok) return relation;
+  const parts: Predicate[] = [];
+  for (const quantifier of ['some', 'none'] as const) {
+    const where = given[quantifier];
+    if (where === undefined) continue;
+    const predicate = compileRelated(tables, relation.value.table, where);
+    if (!predicate.ok) return predicate;
+    const some = through(tables, table, [...path.steps, relation.value], predicate.value, false);
+    parts.push(quantifier === 'some' ? some : { kind: 'not', parts: [some] });
+  }
+  return ok({ kind: 'and', parts });
+}
+
+const isOfParent = (part: Predicate): part is RelatedTest => part.kind === 'related' && !part.relation.isMany;
+
+/** Combines the tests of each parent into one. It then takes one lookup, and can use an index on several columns. */
+function merged(predicate: Predicate): Predicate {
+  if ('place' in predicate) return predicate;
+  const { kind } = predicate;
+  const given = predicate.parts
+    .map(merged)
+    .flatMap((part) => (kind !== 'not' && part.kind === kind ? part.parts : part));
+  const own: Predicate[] = [];
+  const related: Predicate[] = [];
+  for (const part of given) {
+    if (part.kind !== 'related' || part.relation.isMany) {
+      (part.kind === 'related' ? related : own).push(part);
+      continue;
+    }
+    const same = given.filter(isOfParent).filter(({ relation }) => relation.reference === part.relation.reference);
+    if (same[0] !== part) continue;
+    const inner = merged({ kind, parts: same.map((test) => test.predicate) });
+    const ifMissing = kind === 'or' ? same.some((test) => test.ifMissing) : same.every((test) => test.ifMissing);
+    related.push(new RelatedTest(part.tables, part.from, part.relation, inner, ifMissing !== (kind === 'not')));
+  }
+  // A row's own columns are cheaper to test, and often decide.
+  const parts = [...own, ...related];
+  return parts.length === 1 && (kind !== 'not' || isOfParent(given[0] as Predicate))
+    ? (parts[0] as Predicate)
+    : { kind, parts };
+}
+
+/** Compiles a validated `where` that may follow relations. */
+export function compileRelated(tables: RelatedTables, table: QueryTable, where: Where): Compiled {
+  let isRelated = false;
+  const predicate = compileWhere(table, where, tables.state.version, (name, given) => {
+    const isRelation = isRelationCondition(given);
+    if (!isRelation && (table.places.has(name) || !hasRelations(table))) return undefined;
+    isRelated = true;
+    return isRelation ? compileRelation(tables, table, name, given) : compilePath(tables, table, name, given);
+  });
+  return predicate.ok && isRelated ? ok(merged(predicate.value)) : predicate;
+}
