@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { encode } from '../src/index.ts';
+import { encode, validateInVersion } from '../src/index.ts';
 import { pack } from '../src/codec/packed.ts';
 import { Kernel } from './kernel.ts';
 

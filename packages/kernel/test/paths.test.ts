@@ -170,7 +170,7 @@ test("a row's related rows are read in slices, and count towards the limit in th
     const { work } = run;
     answered = run.advance();
     expect(run.work - work).toBeLessThan(10_000);
-    kernel.do('Update', 'orders', { key: { id: 60_002 - id }, set: { total: -1 } });
+    kernel.do('Update', 'orders', { key: { id: 60_002 - id }, set: { total: 0 } });
   }
   expect(answered).toMatchObject({ value: { rows: [{ id: 1 }] } });
   expect(kernel.askInLog(asked, 3)).toMatchObject({ error: { code: 'QueryTooExpensive', table: 'agents' } });
