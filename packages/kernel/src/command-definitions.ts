@@ -131,7 +131,7 @@ export const commandDefinitions = {
   // A read is limited by the rows that it may examine instead of by a rate.
   Query: {
     ...unremembered,
-    members: { 1: ['type', 'query', ...version1QueryMembers], 2: ['nulls'] },
+    members: { 1: ['type', 'query', ...version1QueryMembers], 2: ['nulls'], 3: ['having', 'with'] },
     access: 'custom',
   },
   Checkpoint: { ...clusterAdmin, members: { 1: ofCluster }, addsData: false },

@@ -89,7 +89,12 @@ export type KernelError =
   | (Rejection<'QueryTooExpensive'> &
       InTable & {
         /** Name of the bound that was reached. */
-        readonly bound: 'rowsExaminedMax' | 'charactersExaminedMax' | 'queryMemoryBytesMax' | 'queryRunMsMax';
+        readonly bound:
+          | 'rowsExaminedMax'
+          | 'charactersExaminedMax'
+          | 'queryMemoryBytesMax'
+          | 'queryReplyBytesMax'
+          | 'queryRunMsMax';
         readonly limit: number;
         /** Columns of an index that would help; empty when none would. */
         readonly suggestedIndex: readonly string[];

@@ -66,6 +66,9 @@ export const transactionReadsMax = 4_096;
 export const queryLimitDefault = 1_000;
 /** Maximum rows in one page. */
 export const queryLimitMax = 10_000;
+/** Levels of `with` in one query, and its relations at all levels. */
+export const withDepthMax = 8;
+export const withRelationsMax = 32;
 /** Maximum rows that a query examines. Bounds how long it blocks the event loop. */
 export const rowsExaminedMax = 50_000;
 /** Characters and bytes of text that one query may compare or sort by: rows are up to 256 KiB each. */

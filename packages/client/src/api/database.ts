@@ -121,7 +121,8 @@ export class Database implements Executor {
     const askOnce = (): Promise<CallResult> => this.driver.query(packed, level, options, isBarrier);
     const { answer, staleForUs } = answerOf(await (isOfTime ? awaitTimestamp(askOnce) : askOnce()));
     const { cursor, position, timestamp, plan } = answer;
-    const rows = this.ints === 'bigint' ? answer.rows.map((row) => withBigints(row, answer.types)) : answer.rows;
+    const rows =
+      this.ints === 'bigint' ? answer.rows.map((row) => withBigints(row, answer.types, answer.related)) : answer.rows;
     const found: { -readonly [K in keyof QueryResult]: QueryResult[K] } = { rows, position, timestamp };
     if (cursor !== undefined) found.cursor = cursor;
     if (plan !== undefined) found.plan = plan;

@@ -1,4 +1,4 @@
-import type { Query, QueryInput, Read } from '@kimberlite/kernel';
+import { mayFollowRelations, type Query, type QueryInput, type Read } from '@kimberlite/kernel';
 import { validateQuery } from '@kimberlite/wire/client';
 import type { QueryResult } from '../calls/call-types.ts';
 import { convertInput, untyped } from '../calls/convert-input.ts';
@@ -47,10 +47,11 @@ export class ReadSet {
       const mayBeDerived = after > 0 && !hasPast;
       if (mayBeDerived && writes.length === 0) await this.checkSource(query, after);
       this.beforeWrites.push({ query, digest });
-      if (mayBeDerived || writes.length > 0) this.amongWrites.push({ query, digest, after });
-      const { types, ...result } = answer;
+      if (mayBeDerived || writes.length > 0 || this.mayReachWrites(query, after))
+        this.amongWrites.push({ query, digest, after });
+      const { types, related, ...result } = answer;
       if (this.client.ints !== 'bigint') return result;
-      return { ...result, rows: result.rows.map((row) => withBigints(row, types)) };
+      return { ...result, rows: result.rows.map((row) => withBigints(row, types, related)) };
     } finally {
       this.pending--;
     }
@@ -80,6 +81,13 @@ export class ReadSet {
   private writesTo(table: unknown, after: number): readonly object[] {
     const { commands, targets } = this.recording;
     return commands.filter((_, i) => i < after && targets[i] !== undefined && targets[i].name === table);
+  }
+
+  /** Whether writes to other tables could change the result: through the query's relations, or by a cascade. */
+  private mayReachWrites(query: Query, after: number): boolean {
+    if (after === 0) return false;
+    const isDelete = (command: object): boolean => 'type' in command && String(command.type).startsWith('Delete');
+    return mayFollowRelations(query) || this.recording.commands.slice(0, after).some(isDelete);
   }
 
   /** Refuses a read of a projection whose table has been written. */

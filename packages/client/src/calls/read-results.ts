@@ -28,13 +28,18 @@ export function answerOf(result: CallResult): Extract<CallResult, { type: 'answe
   return settled;
 }
 
-/** Converts every int column to a bigint. */
-export function withBigints(row: Row, types: TypedAnswer['types']): Row {
+/** Converts every int column to a bigint, also in related rows. */
+export function withBigints(row: Row, types: TypedAnswer['types'], related?: TypedAnswer['related']): Row {
   const changed: Record<string, Value> = { ...row };
   for (const name of Object.keys(row)) {
     const value = row[name];
     // `$version` is a position, and positions are always numbers.
     if (name !== '$version' && types[name] === 'int' && typeof value === 'number') changed[name] = BigInt(value);
+  }
+  for (const [name, level] of related ?? []) {
+    const convert = (nested: unknown): Row => withBigints(nested as Row, level.types, level.related);
+    const value = row[name];
+    if (value !== null) changed[name] = (Array.isArray(value) ? value.map(convert) : convert(value)) as Value;
   }
   return changed;
 }

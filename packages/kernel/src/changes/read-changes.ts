@@ -12,6 +12,7 @@ import { changesExaminedMax, changesReadBytesMax } from '../limits.ts';
 import { Matcher } from '../query/matcher.ts';
 import { compileWhere, type Predicate, type Readable } from '../query/where-operators.ts';
 import type { Where } from '../query/query-types.ts';
+import { digestOf } from '../query/result-digest.ts';
 import { invalidCommand } from '../rejections/invalid-input.ts';
 import { messagesTable } from '../state/internal-tables.ts';
 import type { KernelState, TableState } from '../state/state.ts';
@@ -20,6 +21,14 @@ import { isSystemTable, validateQuery } from '../validation/validate-query.ts';
 import type { Column, Row, StoredRow } from '../values/value.ts';
 import type { ChangeView } from './change-chunk.ts';
 import { anyTable, type Channel, channelOf, trimmedThrough } from './trimmed-channels.ts';
+
+const hashesOfReferences = new WeakMap<TableState['references'], number>();
+
+function referencesHash(references: TableState['references']): number {
+  const hash = hashesOfReferences.get(references) ?? digestOf(references.map((reference) => ({ ...reference })));
+  hashesOfReferences.set(references, hash);
+  return hash;
+}
 
 /** Selects the changes of a tenant that a watch receives. */
 export interface ChangeFilter {
@@ -205,11 +214,12 @@ export class ChangeReading {
     return compileWhere({ tenantId: this.tenantId, name: this.table ?? '', columns, places }, this.where ?? {});
   }
 
-  /** A number that changes with the watched table's columns and projections. It is 0 if there is no such table. */
+  /** A number that changes with the watched table's columns, references and projections. It is 0 if there is no such table. */
   schemaVersion(state: KernelState): number {
     const table = this.tableIn(state);
     if (table === undefined) return 0;
     let version = columnsHash(table.columns).a;
+    if (table.references.length > 0) version = (version + referencesHash(table.references)) % 2 ** 32;
     for (const key of table.projections)
       version = (31 * version + (state.projections.get(key)?.created ?? 0)) % 2 ** 32;
     return version;

@@ -24,6 +24,11 @@ export class Recording implements Reader {
     this.tenantId = tenantId;
   }
 
+  /** The `$version` that the rows which it writes have on the fork. */
+  get position(): number {
+    return this.draft.position;
+  }
+
   isTable(name: string): boolean {
     return this.draft.table(this.tenantId, name) !== undefined;
   }

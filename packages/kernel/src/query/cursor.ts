@@ -25,13 +25,13 @@ interface Scope {
   readonly restored: Restored | null;
 }
 
-/** Hashes the query that a cursor belongs to, without `limit`, `select` and `explain`. */
+/** Hashes the query that a cursor belongs to, without `limit`, `select`, `with` and `explain`. */
 function shapeOf({ query, restored }: Scope): string {
-  const { tenantId, table, where, groupBy, aggregates, orderBy, at } = query;
+  const { tenantId, table, where, groupBy, aggregates, having, orderBy, at } = query;
   const out = new Digest();
   scratch.reset();
   // A query is plain data, although its interfaces do not declare it.
-  scratch.plain({ tenantId, table, where, groupBy, aggregates, orderBy, at } as unknown as Plain);
+  scratch.plain({ tenantId, table, where, groupBy, aggregates, having, orderBy, at } as unknown as Plain);
   if (restored !== null) scratch.plain(restored.cluster);
   scratch.hash(out, zeroDigest);
   return out.hex();

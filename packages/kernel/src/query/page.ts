@@ -10,8 +10,10 @@ const cellBytes = (cell: Cell): number =>
 
 /** The rows of one answer, up to its limits on rows and bytes. */
 export class Page {
-  readonly rows: Row[] = [];
+  rows: Row[] = [];
   bytes = 0;
+  /** For each row, the bytes up to its end. */
+  ends: number[] = [];
   private readonly prepared: Pick<Prepared, 'table' | 'shown' | 'limit'>;
 
   constructor(prepared: Pick<Prepared, 'table' | 'shown' | 'limit'>) {
@@ -42,6 +44,14 @@ export class Page {
     }
     if (this.isFull) return false;
     this.rows.push(shape);
+    this.ends.push(this.bytes);
     return true;
+  }
+
+  /** Starts another page. The lists of this one stay as they are. */
+  restart(): void {
+    this.rows = [];
+    this.ends = [];
+    this.bytes = 0;
   }
 }

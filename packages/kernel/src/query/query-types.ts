@@ -59,7 +59,9 @@ export type OrderBy = string | { readonly column: string; readonly direction?: '
 
 /** Groups a timestamp column by the start of its hour, day, month or year. Needs protocol version 3. */
 export interface TimeGroup {
+  /** A timestamp column, or a path to one. */
   readonly column: string;
+  /** The length of the periods. The result holds the time at which each begins. */
   readonly unit: 'hour' | 'day' | 'month' | 'year';
   /** The name in the result. @default the column's name */
   readonly as?: string;
@@ -69,11 +71,15 @@ export interface TimeGroup {
 
 /** Which rows of a relation to return with each row. */
 export interface RelatedQuery {
+  /** Conditions on the related rows. A referenced row that fails them shows as null. */
   readonly where?: Where;
+  /** The columns to return. @default all columns */
   readonly select?: readonly string[];
+  /** The order of a list. @default primary key order */
   readonly orderBy?: readonly OrderBy[];
   /** Maximum related rows for each row. Without it, all are returned. */
   readonly limit?: number;
+  /** The relations of the related rows. */
   readonly with?: With;
 }
 
@@ -89,14 +95,21 @@ export interface Query {
   readonly tenantId: number;
   readonly table: string;
   readonly where?: Where;
-  /** How `where` treats null. @default 'lowest' */
+  /** How conditions treat null, also those of `having` and `with`. @default 'lowest' */
   readonly nulls?: Nulls;
   /**
    * Returns one row per distinct combination of these columns. Without it, `aggregates` covers all rows. A grouped
    * result has these columns and one per aggregate, and `select` and `orderBy` refer to those.
    */
-  readonly groupBy?: readonly string[];
+  readonly groupBy?: readonly (string | TimeGroup)[];
   readonly aggregates?: Aggregates;
+  /** Conditions on the columns of a grouped result. Needs protocol version 3. */
+  readonly having?: Where;
+  /**
+   * Adds a member to each row for each of these relations: a row or null for a reference, and a list for its inverse. Needs
+   * protocol version 3.
+   */
+  readonly with?: With;
   /** The columns to return, which may include `*` for all, `$version` and `$expiresAt`. @default all columns */
   readonly select?: readonly string[];
   /** The sort order. The primary key breaks ties. @default primary key order */
@@ -139,6 +152,8 @@ export interface Plan {
   readonly sorted: boolean;
   /** The number of rows examined. */
   readonly examined: number;
+  /** The tables that the query reads through relations, if any. */
+  readonly related?: readonly string[];
 }
 
 export interface QueryAnswer {

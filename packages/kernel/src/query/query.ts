@@ -1,19 +1,18 @@
 import { err, ok, type Result } from '@kimberlite/base';
-import { compileGrouping, type Grouping } from '../derived/aggregate.ts';
 import { groupTable } from '../derived/projection.ts';
 import type { KernelError } from '../error.ts';
-import { queryTooLarge } from '../rejections/reject-query.ts';
+import { queryTooExpensive, queryTooLarge } from '../rejections/reject-query.ts';
 import type { QueryTable } from '../state/state.ts';
 import { isSystemTable } from '../validation/validate-query.ts';
 import type { Column, StoredRow } from '../values/value.ts';
 import { aggregateDirectly } from './aggregate-shortcuts.ts';
-import { Cells } from './cells.ts';
 import { cursorAfter } from './cursor.ts';
-import { Effort, finish, lookupWork, queryMemoryBytesMax, type Steps } from './effort.ts';
-import { Groups } from './groups.ts';
+import { bytesPerWork, Effort, finish, lookupWork, queryMemoryBytesMax, type Steps } from './effort.ts';
+import type { Groups } from './groups.ts';
 import { historicalTable } from './historical-table.ts';
 import { joinedTable } from './joined-table.ts';
 import { withJoins } from './joins.ts';
+import { Matcher } from './matcher.ts';
 import { accessesOf, findTable, isGrouped, type Prepared, prepare, type QueryState } from './prepare-query.ts';
 import { prepareRows } from './prepare-rows.ts';
 import type { Plan, Query, QueryAnswer } from './query-types.ts';
@@ -24,27 +23,30 @@ import { compileRelated } from './related-where.ts';
 import type { Route } from './routes.ts';
 import { describeRoute, fetchRow, type Source } from './search.ts';
 import { afterOf, heapWork, Selection, totalOrder } from './selection.ts';
+import { groupingOf, groupsFor, type QueryGrouping } from './time-groups.ts';
 import { version1Query } from '../version-1/query/query.ts';
 import type { Predicate } from './where-operators.ts';
+import { WithRows } from './with-rows.ts';
 
 export type Answered = Result<QueryAnswer, KernelError>;
 
-/** The page of a selection, once it has been offered all rows. */
-function* answerFrom(
+/** The answer with the page of a finished selection. */
+function answerFrom(
   state: QueryState,
+  { names }: RelatedTables,
   prepared: Prepared,
   selection: Selection,
   fetch: (key: string) => StoredRow,
   plan: Plan,
-): Steps<Answered> {
-  yield* selection.finish(fetch);
-  const { page, hasMore, lastKey } = selection;
+): Answered {
+  const { page, hasMore, keys } = selection;
+  const lastKey = keys.at(-1);
   return ok({
     rows: page.rows,
     ...(hasMore && lastKey !== undefined && { cursor: cursorAfter(prepared, state.restored, fetch(lastKey)) }),
     position: state.position,
     timestamp: state.timestamp,
-    ...(prepared.query.explain === true && { plan }),
+    ...(prepared.query.explain === true && { plan: names.length === 0 ? plan : { ...plan, related: names } }),
   });
 }
 
@@ -53,6 +55,8 @@ function* answerRows(state: QueryState, related: RelatedTables, own: Source, ask
   const resolved = prepareRows(related, own, asked);
   if (!resolved.ok) return resolved;
   const { source, prepared } = resolved.value;
+  const withRows = asked.with && WithRows.prepare(related, own.table, asked.with);
+  if (withRows?.ok === false) return withRows;
   const order = totalOrder(prepared);
   const found = yield* searchRelated(source, {
     predicate: prepared.predicate,
@@ -64,11 +68,15 @@ function* answerRows(state: QueryState, related: RelatedTables, own: Source, ask
   });
   if (!found.ok) return found;
   const { sink, route } = found.value;
+  const fetch = (key: string): StoredRow => fetchRow(source, key);
+  yield* sink.finish(fetch);
+  const problem = withRows && (yield* withRows.value.addTo(sink));
+  if (problem !== undefined) return err(problem);
   const plan = Object.assign(describeRoute(route), {
     sorted: route.orderedColumns < order.length,
     examined: effort.examined,
   });
-  return yield* answerFrom(state, prepared, sink, (key) => fetchRow(source, key), plan);
+  return answerFrom(state, related, prepared, sink, fetch, plan);
 }
 
 interface Aggregated {
@@ -80,20 +88,17 @@ interface Aggregated {
 function* aggregate(
   source: Source,
   predicate: Predicate,
-  grouping: Grouping,
+  grouping: QueryGrouping,
   version: number,
 ): Steps<Result<Aggregated, KernelError>> {
   const direct = yield* aggregateDirectly(source, predicate, grouping);
   if (direct !== null) return ok({ size: 1, row: () => ({ version, cells: direct.cells }), route: direct.route });
-  const sinkFor = (): Groups => new Groups(grouping, source.effort);
+  const sinkFor = (): Groups => groupsFor(grouping, source.effort);
   const found = yield* searchRelated(source, { predicate, order: [], askedOrder: [], sortWork: 0, sinkFor });
   if (!found.ok) return found;
   const { sink, route } = found.value;
   return ok({ size: sink.size, row: (group) => sink.row(group, version), route });
 }
-
-const groupingOf = (table: QueryTable, { groupBy = [], aggregates = {} }: Query): Result<Grouping, KernelError> =>
-  compileGrouping(table, groupBy, aggregates);
 
 function* answerGroups(state: QueryState, related: RelatedTables, own: Source, asked: Query): Steps<Answered> {
   const joined = withJoins(related, own, asked);
@@ -104,18 +109,29 @@ function* answerGroups(state: QueryState, related: RelatedTables, own: Source, a
   if (!grouping.ok) return grouping;
   const predicate = compileRelated(related, own.table, asked.where ?? {});
   if (!predicate.ok) return predicate;
-  const prepared = prepare(state, groupTable(grouping.value, table), asked, undefined);
+  const prepared = prepare(state, groupTable(grouping.value, table), asked, asked.having);
   if (!prepared.ok) return prepared;
   const aggregated = yield* aggregate(source, predicate.value, grouping.value, state.position);
   if (!aggregated.ok) return aggregated;
   const { size, row, route } = aggregated.value;
   const selection = new Selection(prepared.value, 0, effort);
-  const cells = new Cells(prepared.value.table, selection.places);
+  const having = new Matcher(prepared.value.predicate, prepared.value.table, selection.places);
+  const { cells } = having;
+  let testedBytes = 0;
   let group = 0;
   const offer = { cells, key: () => String(group), row: () => row(group) };
   for (; group < size; group++) {
     cells.load(row(group));
-    selection.take(offer);
+    const { bytesRead } = cells;
+    const matches = asked.having === undefined || having.matchesLoaded();
+    if (asked.having !== undefined) {
+      testedBytes += cells.bytesRead - bytesRead;
+      effort.work += having.extraWork + Math.floor((cells.bytesRead - bytesRead) / bytesPerWork);
+      if (testedBytes > effort.bytesMax) {
+        return err(queryTooExpensive(table, { bound: 'charactersExaminedMax', limit: effort.bytesMax }, []));
+      }
+    }
+    if (matches) selection.take(offer);
     if (effort.isOverMemory) return err(queryTooLarge(table, queryMemoryBytesMax));
     if (effort.isDue) yield;
   }
@@ -123,7 +139,9 @@ function* answerGroups(state: QueryState, related: RelatedTables, own: Source, a
     sorted: asked.orderBy !== undefined,
     examined: effort.examined + size,
   });
-  return yield* answerFrom(state, prepared.value, selection, (key) => row(Number(key)), plan);
+  const fetch = (key: string): StoredRow => row(Number(key));
+  yield* selection.finish(fetch);
+  return answerFrom(state, related, prepared.value, selection, fetch, plan);
 }
 
 /** With `latestUs` null, the query's `at` is ignored. */

@@ -1,4 +1,5 @@
 import { type Plain, scratch } from '../codec/packed.ts';
+import { withDepthMax } from '../limits.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
 import type { QueryAnswer } from './query-types.ts';
 
@@ -18,5 +19,8 @@ export function digestOf(value: Plain): number {
 }
 
 /** The digest of a query's result, from its rows as the cluster returns them. */
-export const answerDigest = ({ rows, cursor }: Pick<QueryAnswer, 'rows' | 'cursor'>): number =>
-  digestOf([rows as Plain, cursor !== undefined]);
+export function answerDigest({ rows, cursor }: Pick<QueryAnswer, 'rows' | 'cursor'>): number {
+  // Each level of `with` puts a list and a row around values that may be nested as deeply as any.
+  scratch.reset().plain([rows as Plain, cursor !== undefined], -2 * withDepthMax);
+  return scratchDigest();
+}

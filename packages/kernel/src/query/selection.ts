@@ -45,9 +45,9 @@ export class Selection implements Sink {
   readonly places: readonly number[];
   readonly isSatisfied: (() => boolean) | null;
   readonly page: Page;
-  /** Whether rows may follow the page, and the key of its last row. */
+  /** Whether rows may follow the page, and the keys of its rows. */
   hasMore = false;
-  lastKey: string | undefined;
+  keys: string[] = [];
   private readonly prepared: Prepared;
   private readonly order: readonly Order[];
   private readonly effort: Effort;
@@ -55,6 +55,8 @@ export class Selection implements Sink {
   /** Set by a matching row only. Other rows need not be in order, because the filter may fix a column of the order. */
   private hasPassedHeap = false;
   private after: After | undefined;
+  /** The memory of the entries that `finish` has taken from the heap. */
+  private sortedBytes = 0;
   /** The row that sorts last is first. Null if the rows arrive in order. */
   private readonly heap: Entry[] | null;
 
@@ -95,7 +97,9 @@ export class Selection implements Sink {
     if (heap === null) return;
     const keys: string[] = [];
     for (let last = heap.pop(); last !== undefined; last = heap.pop()) {
-      keys.push((heap[0] ?? last).key);
+      const { key, bytes } = heap[0] ?? last;
+      keys.push(key);
+      this.sortedBytes += bytes;
       if (heap.length > 0) this.sink(heap, last);
       effort.work += heapWork;
       if (effort.isDue) yield;
@@ -106,12 +110,22 @@ export class Selection implements Sink {
     }
   }
 
+  /** Starts an empty page, after `finish`. */
+  restart(): void {
+    this.page.restart();
+    this.keys = [];
+    this.hasMore = false;
+    this.hasPassedHeap = false;
+    this.effort.memoryBytes -= this.sortedBytes;
+    this.sortedBytes = 0;
+  }
+
   private show(key: string, row: StoredRow): boolean {
     const { page } = this;
     const { bytes } = page;
     const fits = page.add(row);
     this.effort.work += rowWork + Math.floor((page.bytes - bytes) / answerBytesPerWork);
-    if (fits) this.lastKey = key;
+    if (fits) this.keys.push(key);
     else this.hasMore = true;
     return fits;
   }

@@ -32,6 +32,15 @@ export const notSummable = defineInTable('notSummable', (at: TableName, column: 
   ),
 );
 
+export const notATimestamp = defineInTable('notATimestamp', (at: TableName, column: string, type: ColumnType) =>
+  typeMismatch(
+    at,
+    column,
+    { expected: 'a timestamp column', got: type },
+    `has type ${type}, so it cannot be grouped by a unit of time; name a timestamp column, or list it without a unit`,
+  ),
+);
+
 export const wrongOperator = defineInTable(
   'wrongOperator',
   (at: TableName, column: string, type: ColumnType, operator: string) =>
@@ -94,7 +103,7 @@ export const tooFarBack = defineInTable('tooFarBack', (at: TableName, { bound, l
 
 const overLimit = (
   { tenantId, name }: TableName,
-  bound: 'queryMemoryBytesMax' | 'queryRunMsMax',
+  bound: 'queryMemoryBytesMax' | 'queryReplyBytesMax' | 'queryRunMsMax',
   limit: number,
   problem: string,
 ): KernelError => ({
@@ -115,6 +124,32 @@ export const queryTooLarge = defineInTable('queryTooLarge', (at: TableName, limi
     limitBytes,
     `needs more than ${limitBytes / 1_048_576} MiB (queryMemoryBytesMax) for its groups, distinct values, sort keys, or rows written since the state that it reads; narrow it with where, lower its limit, use a later "at", or create a projection`,
   ),
+);
+
+export const relationIsColumn = defineInTable('relationIsColumn', (at: TableName, name: string) =>
+  invalidCommand(
+    'with',
+    `"${name}" is a column of table "${at.name}"; list it in select, or give the reference to that table another inverse name`,
+  ),
+);
+
+export const relatedRowsTooLarge = defineInTable(
+  'relatedRowsTooLarge',
+  (at: TableName, relation: string, limit: number) =>
+    overLimit(
+      at,
+      'queryReplyBytesMax',
+      limit,
+      `has a row that exceeds ${limit} bytes with its related rows (queryReplyBytesMax); give "${relation}" a limit, select fewer columns, or page through that table with a query of its own`,
+    ),
+);
+
+export const relatedRowsTooMany = defineInTable(
+  'relatedRowsTooMany',
+  (at: TableName, { bound, limit }: QueryBound) => ({
+    ...queryTooExpensive(at, { bound, limit }, []),
+    message: `the query on table "${at.name}" would examine more than ${limit} ${bound === 'rowsExaminedMax' ? 'rows' : 'characters of text'} (${bound}) with its related rows; lower its limit, or narrow its relations with an indexed where or orderBy and a limit`,
+  }),
 );
 
 /** Never stored: a query in the log has no time limit. */

@@ -1,9 +1,10 @@
 import { ok, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import type { KernelError } from '../error.ts';
-import { aggregatesMax, keyColumnsMax } from '../limits.ts';
-import type { Aggregate, Aggregates } from '../query/query-types.ts';
-import { checkName, checkNames, invalid } from './validate-value.ts';
+import { aggregatesMax, keyColumnsMax, relationsVersion } from '../limits.ts';
+import type { Aggregate, Aggregates, TimeGroup } from '../query/query-types.ts';
+import { checkColumnPath } from './validate-column-path.ts';
+import { checkMembers, checkName, checkNames, checkWhole, invalid, type Unknowns } from './validate-value.ts';
 
 const version1Kinds = ['sum', 'avg', 'min', 'max'] as const;
 export const aggregateKinds = [...version1Kinds, 'count', 'countDistinct'] as const;
@@ -16,7 +17,7 @@ function checkAggregate(value: unknown, path: string, version: number): Result<A
   if (!isRecord(value) || known === undefined || others.length > 0) {
     return invalid(path, ['aggregate', kinds.join(', ')]);
   }
-  const column = checkName(value[known], `${path}.${known}`);
+  const column = checkColumnPath(value[known], `${path}.${known}`, version);
   return column.ok ? ok({ [known]: column.value } as unknown as Aggregate) : column;
 }
 
@@ -46,4 +47,54 @@ export function checkAggregates(
 export function checkGroupBy(value: unknown): Result<readonly string[], KernelError> {
   if (value === undefined || (Array.isArray(value) && value.length === 0)) return ok([]);
   return checkNames(value, 'groupBy', keyColumnsMax);
+}
+
+const timeUnits: readonly TimeGroup['unit'][] = ['hour', 'day', 'month', 'year'];
+/** The range of ISO 8601 offsets that time libraries accept: 18 hours. */
+const offsetMinutesMax = 1_080;
+
+/** The name of a `groupBy` item in the result. */
+export const groupName = (by: string | TimeGroup): string => (typeof by === 'string' ? by : (by.as ?? by.column));
+
+function checkTimeGroup(value: Unknowns, path: string, version: number): Result<TimeGroup, KernelError> {
+  const members = checkMembers(value, path, ['column', 'unit', 'as', 'utcOffsetMinutes']);
+  if (!members.ok) return members;
+  const column = checkColumnPath(value['column'], `${path}.column`, version);
+  if (!column.ok) return column;
+  const unit = timeUnits.find((each) => each === value['unit']);
+  if (unit === undefined) return invalid(`${path}.unit`, ['rule', 'must be "hour", "day", "month" or "year"']);
+  const name = value['as'] === undefined ? ok(undefined) : checkName(value['as'], `${path}.as`);
+  if (!name.ok) return name;
+  const { utcOffsetMinutes = 0 } = value;
+  const offset = checkWhole(utcOffsetMinutes, `${path}.utcOffsetMinutes`, -offsetMinutesMax, offsetMinutesMax);
+  if (!offset.ok) return offset;
+  return ok({
+    column: column.value,
+    unit,
+    ...(name.value !== undefined && { as: name.value }),
+    ...(offset.value !== 0 && { utcOffsetMinutes: offset.value }),
+  });
+}
+
+/** Unlike a projection, a query can also group by paths and by periods of time. */
+export function checkQueryGroupBy(
+  value: unknown,
+  version: number,
+): Result<readonly (string | TimeGroup)[], KernelError> {
+  if (version < relationsVersion || !Array.isArray(value) || value.length > keyColumnsMax) {
+    return checkGroupBy(value);
+  }
+  const groupBy: (string | TimeGroup)[] = [];
+  for (let i = 0; i < value.length; i++) {
+    const item: unknown = value[i];
+    const path = `groupBy[${i}]`;
+    const by = isRecord(item) ? checkTimeGroup(item, path, version) : checkColumnPath(item, path, version);
+    if (!by.ok) return by;
+    const name = groupName(by.value);
+    const same = groupBy.find((other) => groupName(other) === name);
+    if (typeof same === 'string' && typeof by.value === 'string') return invalid(path, ['duplicateName', name]);
+    if (same !== undefined) return invalid(path, ['rule', `"${name}" names two groups; rename one with "as"`]);
+    groupBy.push(by.value);
+  }
+  return ok(groupBy);
 }

@@ -1,12 +1,21 @@
-import { isNatural, ok, protocolVersion, type Result } from '@kimberlite/base';
+import { err, isNatural, ok, protocolVersion, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import type { KernelError } from '../error.ts';
-import { columnsMax, keyColumnsMax, queryLimitMax } from '../limits.ts';
-import type { Moment, OrderBy, Query } from '../query/query-types.ts';
+import {
+  columnsMax,
+  keyColumnsMax,
+  queryLimitMax,
+  relationsVersion,
+  withDepthMax,
+  withRelationsMax,
+} from '../limits.ts';
+import type { Moment, OrderBy, Query, RelatedQuery, With } from '../query/query-types.ts';
+import { invalidField } from '../rejections/invalid-input.ts';
 import { parseIsoTimestamp } from '../values/text-forms.ts';
-import { checkAggregates, checkGroupBy } from './validate-aggregates.ts';
+import { checkAggregates, checkQueryGroupBy, groupName } from './validate-aggregates.ts';
+import { checkColumnPath } from './validate-column-path.ts';
 import { revocationProtocolVersion } from './validate-revocation.ts';
-import { checkMembers, checkName, checkTenantId, checkWhole, invalid } from './validate-value.ts';
+import { checkMembers, checkName, checkTenantId, checkWhole, invalid, type Unknowns } from './validate-value.ts';
 import { checkWhere } from './validate-where.ts';
 
 export const systemTables = [
@@ -29,7 +38,7 @@ export function checkSelect(value: unknown, version: number, path = 'select'): R
   for (let i = 0; i < value.length; i++) {
     const item: unknown = value[i];
     const isSpecial = item === '$version' || item === '$expiresAt' || (item === '*' && version > 1);
-    const name = isSpecial ? ok(item) : checkName(item, `${path}[${i}]`);
+    const name = isSpecial ? ok(item) : checkColumnPath(item, `${path}[${i}]`, version);
     if (!name.ok) return name;
     if (select.includes(name.value)) return invalid(`${path}[${i}]`, ['duplicateName', name.value]);
     select.push(name.value);
@@ -37,23 +46,24 @@ export function checkSelect(value: unknown, version: number, path = 'select'): R
   return ok(select);
 }
 
-export function checkOrderBy(value: unknown): Result<readonly OrderBy[], KernelError> {
+/** Without a version, it takes no path that is longer than a name. */
+export function checkOrderBy(value: unknown, version = 1, list = 'orderBy'): Result<readonly OrderBy[], KernelError> {
   if (!Array.isArray(value) || value.length === 0 || value.length > keyColumnsMax) {
-    return invalid('orderBy', ['orderBy', keyColumnsMax]);
+    return invalid(list, ['orderBy', keyColumnsMax]);
   }
   const order: OrderBy[] = [];
   for (let i = 0; i < value.length; i++) {
     const item: unknown = value[i];
-    const path = `orderBy[${i}]`;
+    const path = `${list}[${i}]`;
     if (!isRecord(item)) {
-      const name = checkName(item, path);
+      const name = checkColumnPath(item, path, version);
       if (!name.ok) return name;
       order.push(name.value);
       continue;
     }
     const members = checkMembers(item, path, ['column', 'direction']);
     if (!members.ok) return members;
-    const name = checkName(item['column'], `${path}.column`);
+    const name = checkColumnPath(item['column'], `${path}.column`, version);
     if (!name.ok) return name;
     const direction = item['direction'];
     if (direction !== undefined && direction !== 'asc' && direction !== 'desc') {
@@ -79,6 +89,91 @@ function checkMoment(value: unknown): Result<Moment, KernelError> {
   return isNatural(timestamp) ? ok({ timestamp }) : invalid('at', ['moment', value]);
 }
 
+/** What the levels of one `with` share. */
+interface WithScope {
+  readonly version: number;
+  readonly nulls: unknown;
+  relationsLeft: number;
+}
+
+type Mutable<T> = { -readonly [K in keyof T]: T[K] };
+
+/** Checks the members that a query has in common with a level of `with`, apart from `where`, and copies them to `into`. */
+function rowChoiceProblem(
+  value: Unknowns,
+  prefix: string,
+  scope: WithScope,
+  level: number,
+  into: Mutable<RelatedQuery>,
+): KernelError | undefined {
+  const { select, orderBy, limit, with: related } = value;
+  if (select !== undefined) {
+    const checked = checkSelect(select, scope.version, `${prefix}select`);
+    if (!checked.ok) return checked.error;
+    into.select = checked.value;
+  }
+  if (orderBy !== undefined) {
+    const checked = checkOrderBy(orderBy, scope.version, `${prefix}orderBy`);
+    if (!checked.ok) return checked.error;
+    into.orderBy = checked.value;
+  }
+  if (limit !== undefined) {
+    const checked = checkWhole(limit, `${prefix}limit`, 1, queryLimitMax);
+    if (!checked.ok) return checked.error;
+    into.limit = checked.value;
+  }
+  if (related !== undefined) {
+    const checked = checkWith(related, `${prefix}with`, scope, level + 1);
+    if (!checked.ok) return checked.error;
+    if (Object.keys(checked.value).length > 0) into.with = checked.value;
+  }
+  return undefined;
+}
+
+function checkRelated(
+  value: unknown,
+  path: string,
+  scope: WithScope,
+  level: number,
+): Result<RelatedQuery, KernelError> {
+  if (!isRecord(value)) {
+    return invalid(path, ['rule', 'must be true, or an object with where, select, orderBy, limit or with']);
+  }
+  const members = checkMembers(value, path, ['where', 'select', 'orderBy', 'limit', 'with']);
+  if (!members.ok) return members;
+  const related: Mutable<RelatedQuery> = {};
+  if (value['where'] !== undefined) {
+    // The levels above count towards its depth, because a command is hashed as a whole.
+    const where = checkWhere(value['where'], scope.version, scope.nulls, `${path}.where`, 2 * level);
+    if (!where.ok) return where;
+    related.where = where.value;
+  }
+  const problem = rowChoiceProblem(value, `${path}.`, scope, level, related);
+  return problem === undefined ? ok(related) : err(problem);
+}
+
+/** `level` is 1 for the query's own `with`. An undefined member is left out. */
+function checkWith(value: unknown, path: string, scope: WithScope, level: number): Result<With, KernelError> {
+  if (!isRecord(value)) return invalid(path, ['rule', 'must be an object of relations, such as { "customer": true }']);
+  const relations: Record<string, With[string]> = {};
+  for (const [given, member] of Object.entries(value)) {
+    if (member === undefined) continue;
+    if (level > withDepthMax) return invalid(path, ['whereDepth', withDepthMax]);
+    if (--scope.relationsLeft < 0) {
+      return invalid(path, [
+        'rule',
+        `exceeds the limit of ${withRelationsMax} relations in total; use several queries`,
+      ]);
+    }
+    const name = checkName(given, path);
+    if (!name.ok) return name;
+    const related = member === true ? ok(true as const) : checkRelated(member, `${path}.${name.value}`, scope, level);
+    if (!related.ok) return related;
+    relations[name.value] = related.value;
+  }
+  return ok(relations);
+}
+
 export const version1QueryMembers = [
   'tenantId',
   'table',
@@ -92,11 +187,35 @@ export const version1QueryMembers = [
   'explain',
   'at',
 ] as const;
-const queryMembers: readonly string[] = [...version1QueryMembers, 'nulls'];
+const version2QueryMembers: readonly string[] = [...version1QueryMembers, 'nulls'];
+const queryMembers: readonly string[] = [...version2QueryMembers, 'having', 'with'];
+
+const membersIn = (version: number): readonly string[] =>
+  version >= relationsVersion ? queryMembers : version > 1 ? version2QueryMembers : version1QueryMembers;
+
+/** Checks `groupBy`, `aggregates` and `having`, and copies them to `into`. */
+function groupingProblem(value: Unknowns, version: number, into: Mutable<Query>): KernelError | undefined {
+  const groupBy = checkQueryGroupBy(value['groupBy'], version);
+  if (!groupBy.ok) return groupBy.error;
+  if (groupBy.value.length > 0) into.groupBy = groupBy.value;
+  if (value['aggregates'] !== undefined) {
+    const aggregates = checkAggregates(value['aggregates'], groupBy.value.map(groupName), version);
+    if (!aggregates.ok) return aggregates.error;
+    into.aggregates = aggregates.value;
+  }
+  if (value['having'] === undefined) return undefined;
+  if (into.groupBy === undefined && into.aggregates === undefined) {
+    return invalidField('having', ['rule', 'needs groupBy or aggregates; use where to filter rows']);
+  }
+  const having = checkWhere(value['having'], version, value['nulls'], 'having');
+  if (!having.ok) return having.error;
+  into.having = having.value;
+  return undefined;
+}
 
 export function checkQuery(value: unknown, version: number): Result<Query, KernelError> {
   if (!isRecord(value)) return invalid('', ['query', value]);
-  const members = checkMembers(value, '', version > 1 ? queryMembers : version1QueryMembers);
+  const members = checkMembers(value, '', membersIn(version));
   if (!members.ok) return members;
   const { table, tenantId: givenTenant, where, cursor, explain } = value;
   const isSystem =
@@ -112,17 +231,14 @@ export function checkQuery(value: unknown, version: number): Result<Query, Kerne
   if (!name.ok) return name;
   const conditions = checkWhere(where === undefined ? {} : where, version, value['nulls']);
   if (!conditions.ok) return conditions;
-  const groupBy = checkGroupBy(value['groupBy']);
-  if (!groupBy.ok) return groupBy;
-  const given = value['aggregates'];
-  const aggregates = given === undefined ? ok(undefined) : checkAggregates(given, groupBy.value, version);
-  if (!aggregates.ok) return aggregates;
-  const select = value['select'] === undefined ? ok(undefined) : checkSelect(value['select'], version);
-  if (!select.ok) return select;
-  const orderBy = value['orderBy'] === undefined ? ok(undefined) : checkOrderBy(value['orderBy']);
-  if (!orderBy.ok) return orderBy;
-  const limit = value['limit'] === undefined ? ok(undefined) : checkWhole(value['limit'], 'limit', 1, queryLimitMax);
-  if (!limit.ok) return limit;
+  const query: Mutable<Query> = { tenantId: tenantId.value, table: name.value };
+  if (where !== undefined) query.where = conditions.value;
+  const scope = { version, nulls: value['nulls'], relationsLeft: withRelationsMax };
+  const problem = groupingProblem(value, version, query) ?? rowChoiceProblem(value, '', scope, 0, query);
+  if (problem !== undefined) return err(problem);
+  if (query.with !== undefined && (query.groupBy !== undefined || query.aggregates !== undefined)) {
+    return invalid('with', ['rule', 'cannot be combined with groupBy or aggregates; group by a path instead']);
+  }
   if (cursor !== undefined && (typeof cursor !== 'string' || cursor.length > cursorLengthMax)) {
     return invalid('cursor', ['cursor']);
   }
@@ -130,13 +246,6 @@ export function checkQuery(value: unknown, version: number): Result<Query, Kerne
   const at = value['at'] === undefined ? ok(undefined) : checkMoment(value['at']);
   if (!at.ok) return at;
   if (at.value !== undefined && isSystem) return invalid('at', ['systemHistory']);
-  const query: { -readonly [K in keyof Query]: Query[K] } = { tenantId: tenantId.value, table: name.value };
-  if (where !== undefined) query.where = conditions.value;
-  if (groupBy.value.length > 0) query.groupBy = groupBy.value;
-  if (aggregates.value !== undefined) query.aggregates = aggregates.value;
-  if (select.value !== undefined) query.select = select.value;
-  if (orderBy.value !== undefined) query.orderBy = orderBy.value;
-  if (limit.value !== undefined) query.limit = limit.value;
   if (cursor !== undefined) query.cursor = cursor;
   if (explain === true) query.explain = explain;
   if (at.value !== undefined) query.at = at.value;

@@ -121,16 +121,23 @@ export function whereProblem(value: unknown, path: string, allowance: Allowance,
   return invalidField(path, ['rule', rule]);
 }
 
-/** Validates conditions on one table. If `nulls` is `'sql'`, the result is rewritten so that it needs no such option. */
+/**
+ * Validates conditions on one table. If `nulls` is `'sql'`, the result is rewritten so that it needs no such option. `depth` is
+ * the nesting that its container has already used.
+ */
 export function checkWhere(
   value: unknown,
   version: number = protocolVersion,
   nulls?: unknown,
+  path = 'where',
+  depth = 0,
 ): Result<Where, KernelError> {
   if (nulls !== undefined && nulls !== 'sql' && nulls !== 'lowest') {
     return invalid('nulls', ['rule', 'must be "sql" or "lowest"']);
   }
-  const problem = whereProblem(value, 'where', { left: conditionsMax, version });
+  const problem = whereProblem(value, path, { left: conditionsMax, version }, depth);
   if (problem !== undefined) return err(problem);
-  return nulls === 'sql' ? checkWhere(withSqlNulls(value as Where), version) : ok(value as Where);
+  return nulls === 'sql'
+    ? checkWhere(withSqlNulls(value as Where), version, undefined, path, depth)
+    : ok(value as Where);
 }

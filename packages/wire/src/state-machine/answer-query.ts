@@ -1,10 +1,8 @@
 import { err, replyBytesMax } from '@kimberlite/base';
 import {
-  answerColumns,
-  type ColumnType,
+  answerTypes,
   type KernelError,
   type KernelState,
-  namedKey,
   type Query,
   QueryRun,
   type QueryState,
@@ -12,7 +10,7 @@ import {
   validateQuery,
 } from '@kimberlite/kernel';
 import type { Present, RunningQuery } from '@kimberlite/vsr';
-import { encodeQueryAnswer, packAnswer } from '../client/answers.ts';
+import { encodeQueryAnswer, packAnswer, tooLarge } from '../client/answers.ts';
 import { decodeQuery } from '../client/commands.ts';
 import { readCompactGet } from '../compact/key-query.ts';
 import { isShaped } from '../compact/shaped-calls.ts';
@@ -32,16 +30,6 @@ const laterCommandsMax = 65_536;
 const getEntries = 2;
 /** Entries that planning a query counts for. */
 const planEntries = 20;
-
-/** Types of the columns of a user's table or projection. Those of a system table are not sent. */
-function typesOf(state: QueryState, asked: Query): Readonly<Record<string, ColumnType>> {
-  const key = namedKey(asked.tenantId, asked.table);
-  const table = state.tables.get(key) ?? state.projections.get(key)?.view;
-  const types: Record<string, ColumnType> = { $version: 'int', $expiresAt: 'timestamp' };
-  const columns = table === undefined ? [] : answerColumns(table, asked, state);
-  for (const { name, type } of columns) if (name !== '') types[name] = type;
-  return types;
-}
 
 class TableQuery implements RunningQuery {
   readonly group: number;
@@ -71,11 +59,11 @@ class TableQuery implements RunningQuery {
     this.examined?.(planEntries + Math.floor((this.run.work - work) / workPerEntry));
     if (answered === undefined) return null;
     if (!answered.ok) return encodeQueryAnswer(answered);
-    const types = typesOf(this.state, this.asked);
-    const bytes = packAnswer(answered.value, types);
+    const { types, related } = answerTypes(this.state, this.asked);
+    const bytes = packAnswer(answered.value, types, related);
     if (bytes.length <= replyBytesMax) return new Uint8Array(bytes);
     const limit = answered.value.rows.length >> 1;
-    if (limit === 0) return encodeQueryAnswer(answered, types);
+    if (limit === 0) return encodeQueryAnswer(err(tooLarge(bytes.length)));
     // JSON can encode to more bytes than the kernel counts.
     this.run = new QueryRun(this.state, { ...this.asked, limit }, this.latestUs);
     return null;

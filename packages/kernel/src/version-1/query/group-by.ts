@@ -37,7 +37,8 @@ interface Grouped {
 
 /** The groups that a query asks for, as a table of their own. */
 export function groupRows(state: QueryState, table: QueryTable, asked: Query): Result<Grouped, KernelError> {
-  const compiled = compileGrouping(table, asked.groupBy ?? [], asked.aggregates ?? {});
+  // This version's validation accepts only names.
+  const compiled = compileGrouping(table, (asked.groupBy ?? []) as readonly string[], asked.aggregates ?? {});
   if (!compiled.ok) return compiled;
   const grouping = compiled.value;
   const prepared = prepare(state, table, { tenantId: asked.tenantId, table: asked.table }, asked.where);

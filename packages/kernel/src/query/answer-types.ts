@@ -1,0 +1,38 @@
+import { findRelation } from '../constraints/relations.ts';
+import type { QueryTable } from '../state/state.ts';
+import { namedKey } from '../values/key.ts';
+import type { ColumnType } from '../values/value.ts';
+import type { QueryState } from './prepare-query.ts';
+import { answerColumns } from './query.ts';
+import type { Query } from './query-types.ts';
+
+/** The types in the rows of an answer. */
+export interface AnswerTypes {
+  /** By column. */
+  readonly types: Readonly<Record<string, ColumnType>>;
+  /** Undefined without `with`. */
+  readonly related?: RelatedTypes | undefined;
+}
+
+/** The types in the related rows of an answer, by relation. */
+export type RelatedTypes = ReadonlyMap<string, AnswerTypes>;
+
+function typesIn(state: QueryState, table: QueryTable | undefined, asked: Query): AnswerTypes {
+  const types: Record<string, ColumnType> = { $version: 'int', $expiresAt: 'timestamp' };
+  if (table === undefined) return { types };
+  for (const { name, type } of answerColumns(table, asked, state)) if (name !== '') types[name] = type;
+  if (asked.with === undefined) return { types };
+  const related = new Map<string, AnswerTypes>();
+  for (const [name, member] of Object.entries(asked.with)) {
+    const found = findRelation(state, table, name);
+    const other = found.ok ? found.value?.table : undefined;
+    related.set(name, typesIn(state, other, { tenantId: asked.tenantId, table: name, ...(member !== true && member) }));
+  }
+  return { types, related };
+}
+
+/** The types in the answer to a query on a user's table or projection. Those of a system table are left out. */
+export function answerTypes(state: QueryState, asked: Query): AnswerTypes {
+  const key = namedKey(asked.tenantId, asked.table);
+  return typesIn(state, state.tables.get(key) ?? state.projections.get(key)?.view, asked);
+}
