@@ -31,7 +31,7 @@ export function addQuery(program: Command, context: Context): void {
     )
     .argument(
       '<json>',
-      'run { tenantId, table, where?, groupBy?, aggregates?, select?, orderBy?, limit?, cursor?, at?, explain? }; - reads stdin',
+      'run { tenantId, table, where?, groupBy?, aggregates?, having?, with?, select?, orderBy?, limit?, cursor?, at?, explain? }; - reads stdin',
     )
     .addOption(
       new Option(
@@ -60,6 +60,10 @@ export function addQuery(program: Command, context: Context): void {
       `kimberlite query '{"tenantId":1,"table":"patients","where":{"name":{"gte":"A"}},"orderBy":["name"],"limit":10}'`,
     ],
     ["include each row's version", `kimberlite query '{"tenantId":1,"table":"patients","select":["id","$version"]}'`],
+    [
+      'include related rows',
+      `kimberlite query '{"tenantId":1,"table":"orders","with":{"customer":true,"lines":{"limit":5}}}'`,
+    ],
     ['read the table as of position 4711', `kimberlite query '{"tenantId":1,"table":"patients","at":4711}'`],
     [
       'show which index the query uses',

@@ -1,4 +1,4 @@
-import type { ColumnType } from '@kimberlite/kernel';
+import type { ColumnType, Query } from '@kimberlite/kernel';
 import { isAccessCode, reportOf } from '../failure.ts';
 import { ask, type Reader } from './ask.ts';
 
@@ -78,7 +78,10 @@ export const hasHistory = async (reader: Reader, tenantId: number, table: string
 function groupedTypes(types: ColumnTypes, { groupBy, aggregates }: Row): ColumnTypes {
   if (groupBy === undefined && aggregates === undefined) return types;
   const grouped = new Map<string, ColumnType>();
-  for (const name of (groupBy ?? []) as readonly string[]) grouped.set(name, types.get(name) ?? 'text');
+  for (const by of (groupBy ?? []) as NonNullable<Query['groupBy']>) {
+    if (typeof by === 'string') grouped.set(by, types.get(by) ?? 'text');
+    else grouped.set(by.as ?? by.column, 'timestamp');
+  }
   for (const [name, aggregate] of Object.entries(aggregates ?? {})) {
     const [fold, column] = Object.entries(aggregate as object)[0] ?? [];
     const source = types.get(String(column));
@@ -98,11 +101,37 @@ export async function tableTypes(reader: Reader, tenantId: number, table: string
   return groupedTypes(await tableTypes(reader, tenantId, String(projection['table'])), projection);
 }
 
-/** The column types of the answer to a valid query. The SDK's answers do not carry them. */
+/** The type of the column at the end of a path through references. */
+async function pathType(
+  reader: Reader,
+  tenantId: number,
+  table: string,
+  path: string,
+): Promise<ColumnType | undefined> {
+  const row = await catalogueRow(reader, tenantId, 'table', table);
+  if (row === undefined) return undefined;
+  const references = Object.entries((row['references'] ?? {}) as Readonly<Record<string, { readonly table: string }>>);
+  let type = typesOf(schemaOf(row)).get(path);
+  for (const [name, reference] of references.sort(([a], [b]) => b.length - a.length)) {
+    if (path.startsWith(`${name}.`))
+      type ??= await pathType(reader, tenantId, reference.table, path.slice(name.length + 1));
+  }
+  return type;
+}
+
+/** The column types of the answer to a valid query. The SDK's answers do not carry them. A relation counts as json. */
 export async function answerTypes(reader: Reader, query: Row): Promise<ColumnTypes> {
-  const all = groupedTypes(await tableTypes(reader, Number(query['tenantId']), String(query['table'])), query);
-  const { select } = query;
-  if (!Array.isArray(select)) return all;
-  const names = select.flatMap((name) => (name === '*' ? [...all.keys()] : [String(name)]));
-  return new Map(names.map((name) => [name, name === '$expiresAt' ? 'timestamp' : (all.get(name) ?? 'text')]));
+  const { tenantId, table, select = ['*'], groupBy, aggregates, with: related = {} } = query as unknown as Query;
+  const own = await tableTypes(reader, tenantId, table);
+  const known = new Map(own);
+  const folded = Object.values(aggregates ?? {}).flatMap((fold) => (fold === 'count' ? [] : Object.values(fold)));
+  for (const name of [...select, ...(groupBy ?? []), ...folded]) {
+    if (typeof name !== 'string' || known.has(name) || !name.includes('.')) continue;
+    known.set(name, (await pathType(reader, tenantId, table, name)) ?? 'text');
+  }
+  const all = groupedTypes(known, query);
+  const names = select.flatMap((name) => (name === '*' ? [...(all === known ? own : all).keys()] : [name]));
+  const types = new Map(names.map((name) => [name, name === '$expiresAt' ? 'timestamp' : (all.get(name) ?? 'text')]));
+  for (const name of Object.keys(related)) types.set(name, 'json');
+  return types;
 }
