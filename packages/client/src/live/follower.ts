@@ -1,4 +1,5 @@
 import { livePauseMs } from '@kimberlite/base';
+import { ownConditions, type Where } from '@kimberlite/kernel';
 import type { QueryResult } from '../calls/call-types.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { sleep } from '../transport/timers.ts';
@@ -21,7 +22,9 @@ const limitDefault = 1_000;
 interface Schema {
   /** The source table of a projection; null for a table. */
   readonly base: string | null;
-  /** Changes when the columns change, or when the table or projection is dropped. */
+  /** The names of the table's columns. */
+  readonly columns: readonly string[];
+  /** Changes when the table or projection is dropped, and when the columns or references that it may read change. */
   readonly identity: string;
   readonly position: number;
 }
@@ -41,7 +44,7 @@ export async function follow<R, Query extends LiveQueryInput>(
   await restarting((attempt) => new Attempt(source, query, publish, attempt).run(), signal);
 }
 
-/** One first read and the watch that follows it. */
+/** One first read and the watches that follow it. */
 class Attempt<R, Query extends LiveQueryInput> {
   private readonly source: LiveSource<R, Query>;
   private readonly query: Query;
@@ -49,7 +52,11 @@ class Attempt<R, Query extends LiveQueryInput> {
   private readonly signal: AbortSignal;
   /** The position of the latest read. It includes every change up to here. */
   private position = 0;
-  /** Whether the watch has reported a possible `AlterTable` or `DropProjection` since the last schema check. */
+  /** The tables that the query reads through relations, as the latest read reported them. Compared by identity. */
+  private related: readonly string[] = [];
+  /** The read that the watches wait for. */
+  private reading: Promise<void> | undefined;
+  /** Whether a watch has reported a possible `AlterTable` or `DropProjection` since the last schema check. */
   private mayBeAltered = false;
   private wakeSchemaCheck = (): void => {};
   /** When the latest read ended, and when the next may start. */
@@ -72,15 +79,18 @@ class Attempt<R, Query extends LiveQueryInput> {
 
   /** Resolves when a new attempt is needed. */
   async run(): Promise<void> {
-    const described = this.describe();
+    const described = this.describe([]);
     // If both fail, report the error of the caller's own query.
     described.catch(() => {});
     await this.read();
-    const schema = await described;
+    const { related } = this;
+    const schema = await (related.length === 0 ? described : this.describe(related));
     // A resent query can overtake, and a schema change between the two would go unnoticed.
     if (schema.position > this.position) await this.read(schema.position);
+    if (this.related !== related) return;
     try {
-      await Promise.race([this.followChanges(this.watch(schema)), this.followSchema(schema)]);
+      const followed = this.watch(schema, related).map((watch) => this.followChanges(watch, related));
+      await Promise.race([...followed, this.followSchema(schema, related)]);
     } catch (error) {
       if (schema.base === null || !(error instanceof KimberliteError) || error.code !== 'PermissionDenied') throw error;
       // A token may list a projection without its table.
@@ -93,9 +103,14 @@ class Attempt<R, Query extends LiveQueryInput> {
     const { signal, query } = this;
     const startedMs = performance.now();
     const consistency = atLeast === undefined ? 'linearizable' : { atLeast };
-    const result = await this.source.query(query, { signal, consistency, timeoutMs: readTimeoutMs });
+    const result = await this.source.query(
+      { ...query, explain: true },
+      { signal, consistency, timeoutMs: readTimeoutMs },
+    );
     if (result.cursor !== undefined && result.rows.length < (query.limit ?? limitDefault)) throw incomplete(result);
     this.position = result.position;
+    const related = result.plan?.related ?? [];
+    if (related.join() !== this.related.join()) this.related = related;
     this.readMs = performance.now();
     const tookMs = this.readMs - startedMs;
     // The shorter of two reads counts, because a single slow one may only have waited for a failover.
@@ -104,29 +119,42 @@ class Attempt<R, Query extends LiveQueryInput> {
     if (!signal.aborted) this.publish(result);
   }
 
-  private watch({ base }: Schema): Changes {
-    const { database, tenantId, watch } = this.source;
-    const { where } = this.query;
+  /** One watch per table, so that a token needs no others. */
+  private watch({ base, columns }: Schema, related: readonly string[]): readonly Changes[] {
+    const { database, tenantId, name, watch } = this.source;
     const altered = (): void => {
       this.mayBeAltered = true;
       this.wakeSchemaCheck();
     };
     const options = { from: this.position, signal: this.signal, [onAltered]: altered };
-    if (base !== null) return database.watch({ tenantId, table: base }, options);
-    return watch(where === undefined || where === null ? options : { where, ...options });
+    const whole = (base === null ? related : [base]).map((table) => database.watch({ tenantId, table }, options));
+    if (base !== null || related.includes(name)) return whole;
+    const given = this.query.where ?? undefined;
+    const isOwn = given === undefined || related.length === 0;
+    const where = isOwn ? given : ownConditions(given as Where, (column) => columns.includes(column));
+    return [watch(where === undefined ? options : { where, ...options }), ...whole];
   }
 
-  private async followChanges(watch: Changes): Promise<void> {
+  private async followChanges(watch: Changes, related: readonly string[]): Promise<void> {
     for await (const { position, changes } of watch.batches()) {
       if (changes.some(({ change }) => change === 'drop')) return;
       if (position < this.position && performance.now() - this.readMs > catchUpMs) return;
-      if ((changes.at(-1)?.position ?? 0) <= this.position) continue;
-      await sleep(this.nextReadMs - performance.now(), this.signal);
-      await this.read(position);
+      // A read that another watch has started may be older than this batch.
+      while ((changes.at(-1)?.position ?? 0) > this.position) {
+        this.reading ??= this.readAfterPause(position);
+        await this.reading;
+      }
+      if (this.related !== related) return;
     }
   }
 
-  private async followSchema(schema: Schema): Promise<void> {
+  private async readAfterPause(atLeast: number): Promise<void> {
+    await sleep(this.nextReadMs - performance.now(), this.signal);
+    await this.read(atLeast);
+    this.reading = undefined;
+  }
+
+  private async followSchema(schema: Schema, related: readonly string[]): Promise<void> {
     while (await sleep(schemaCheckMs, this.signal)) {
       if (!this.mayBeAltered) {
         await new Promise<void>((resolve) => {
@@ -134,25 +162,31 @@ class Attempt<R, Query extends LiveQueryInput> {
         });
       }
       this.mayBeAltered = false;
-      if ((await this.describe()).identity !== schema.identity) return;
+      if ((await this.describe(related)).identity !== schema.identity) return;
     }
   }
 
-  private async describe(): Promise<Schema> {
+  private async describe(related: readonly string[]): Promise<Schema> {
     const { database, tenantId, name } = this.source;
     const options = { signal: this.signal };
-    const [tables, projections] = await Promise.all([
-      database.query({ tenantId, table: '$tables', where: { table: name }, select: ['created', 'columns'] }, options),
+    // A cluster without relations has no `references`.
+    const select = related.length === 0 ? ['created', 'columns'] : ['created', 'columns', 'references'];
+    const [projections, ...tables] = await Promise.all([
       database.query(
         { tenantId, table: '$projections', where: { projection: name }, select: ['created', 'table'] },
         options,
       ),
+      ...[name, ...related].map((table) =>
+        database.query({ tenantId, table: '$tables', where: { table }, select }, options),
+      ),
     ]);
+    const columns = (tables[0]?.rows[0]?.['columns'] ?? []) as readonly { readonly name: string }[];
     const base = projections.rows[0]?.['table'];
     return {
       base: typeof base === 'string' ? base : null,
-      identity: fingerprint([tables.rows, projections.rows]),
-      position: Math.max(tables.position, projections.position),
+      columns: columns.map((column) => column.name),
+      identity: fingerprint([tables.map(({ rows }) => rows), projections.rows]),
+      position: Math.max(projections.position, ...tables.map(({ position }) => position)),
     };
   }
 }

@@ -14,13 +14,13 @@ const loading = { status: 'loading', rows: [] } as const;
  * The current result of a query and each later one, across reconnects and failovers. Iterate with `for await`, or pass
  * {@link subscribe} and {@link getSnapshot} to React's `useSyncExternalStore`.
  *
- * All iterators and subscribers share one watch. Without any, a live query holds nothing open.
+ * All iterators and subscribers share one watch per table that it reads. Without any, a live query holds nothing open.
  */
 export class LiveQuery<R = Row> implements AsyncIterable<LiveResult<R>> {
   private readonly store: LiveStore<QueryResult<R>, LiveSnapshot<R>>;
 
-  constructor(follow: Follow<QueryResult<R>>, signal: AbortSignal | undefined) {
-    const stable = new StableRows<R>();
+  constructor(follow: Follow<QueryResult<R>>, signal: AbortSignal | undefined, query?: object) {
+    const stable = new StableRows<R>(query);
     this.store = new LiveStore<QueryResult<R>, LiveSnapshot<R>>({
       follow,
       signal,
@@ -67,7 +67,7 @@ export function liveQuery<R, Query extends LiveQueryInput>(
 ): LiveQuery<R> {
   const problem = problemOf(source.name, query, options);
   if (problem !== null) throw new KimberliteError(invalidOption(problem));
-  return new LiveQuery<R>((publish, signal) => follow(source, query, publish, signal), options.signal);
+  return new LiveQuery<R>((publish, signal) => follow(source, query, publish, signal), options.signal, query);
 }
 
 const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>

@@ -14,7 +14,7 @@ export interface LiveOptions {
 export interface LiveResult<R = Row> {
   /** Distinguishes a result from the other states of a {@link LiveSnapshot}. */
   readonly status: 'ready';
-  /** The matching rows. An unchanged row is the same object as in the previous result, so do not modify it. */
+  /** The matching rows. An unchanged row, related row or list of them is the same object as in the previous result, so do not modify it. */
   readonly rows: readonly R[];
   /** True if the result was cut off at `limit`, which defaults to 1,000. */
   readonly more: boolean;
@@ -37,7 +37,7 @@ export interface LiveQueryInput {
 
 /** The table or projection that a live query reads. */
 export interface LiveSource<R, Query extends LiveQueryInput> {
-  /** Reads the schema, and watches the source table of a projection. */
+  /** Reads the schema, and watches related tables and the source table of a projection. */
   readonly database: Pick<Executor, 'query' | 'watch'>;
   readonly tenantId: number;
   readonly name: string;

@@ -1,4 +1,12 @@
-import { type ChangeFilter, type KernelState, namedKey, type Row, type Source, type Where } from '@kimberlite/kernel';
+import {
+  type ChangeFilter,
+  type KernelState,
+  namedKey,
+  relatedTablesOf,
+  type Row,
+  type Source,
+  type Where,
+} from '@kimberlite/kernel';
 import { conditionBytes } from '@kimberlite/wire';
 import { PageRanges } from './live-pages.ts';
 
@@ -88,7 +96,12 @@ export function dependenciesOf(
       const parts = onRows(where, projection.groupBy);
       const all = projection.where === undefined ? parts : [...parts, projection.where.value() as Where];
       readsOf(projection.table).conditions.push(all.length === 0 ? {} : { and: all });
-    } else if (!name.startsWith('$')) readsOf(name).conditions.push(pages.conditionOf(source.query));
+    } else if (!name.startsWith('$')) {
+      const table = state.tables.get(namedKey(tenantId, name));
+      const related = table === undefined ? [] : relatedTablesOf(state, table, source.query);
+      for (const other of related) readsOf(other.name).conditions.push({});
+      readsOf(name).conditions.push(pages.conditionOf(source.query, related.length > 0));
+    }
   }
   return { names: [...names], filters: filtersWithin(tenantId, byTable, bytesMax) };
 }

@@ -1,4 +1,12 @@
-import { type KernelState, namedKey, type Query, QueryRun, type Row, type Where } from '@kimberlite/kernel';
+import {
+  type KernelState,
+  namedKey,
+  ownConditions,
+  type Query,
+  QueryRun,
+  type Row,
+  type Where,
+} from '@kimberlite/kernel';
 
 /** Slices of about a millisecond that one run may spend on finding where its pages end. Other queries keep their whole range. */
 const slicesMax = 8;
@@ -31,12 +39,16 @@ export class PageRanges {
     this.state = state;
   }
 
-  /** The rows on which a query of a table depends: its page, and the next row, which decides whether it has a cursor. */
-  conditionOf(query: Query): Where {
-    const { where = {}, limit = limitMax } = query;
+  /** The rows of its own table on which a query depends: its page, and the next row, which decides whether it has a cursor. */
+  conditionOf({ with: _related, ...query }: Query, followsRelations: boolean): Where {
+    const { where: given = {}, limit = limitMax } = query;
+    const places = this.state.tables.get(namedKey(query.tenantId, query.table))?.places;
+    const isColumn = (name: string): boolean => places?.has(name) === true;
+    const where = followsRelations ? ownConditions(given, isColumn) : given;
     const isGrouped = query.groupBy !== undefined || query.aggregates !== undefined;
     if (isGrouped || limit >= limitMax || this.slices >= slicesMax) return where;
     const order = this.orderOf(query);
+    if (!order.every(({ column }) => isColumn(column))) return where;
     const run = new QueryRun(this.state, { ...query, limit: limit + 1, select: order.map(({ column }) => column) });
     let answer: ReturnType<QueryRun['advance']>;
     while (answer === undefined && this.slices++ < slicesMax) answer = run.advance();

@@ -6,6 +6,7 @@ import {
   type KernelError,
   type Reader,
   type Recording,
+  type RelatedQuery,
   type Row,
   type TransactionPart,
   transactionPartsMax,
@@ -77,6 +78,19 @@ export class Session {
   /** Whether this run has written to the table. */
   hasWritten(table: string): boolean {
     return this.recording?.commands.some((part) => 'table' in part && part.table === table) === true;
+  }
+
+  /** Whether a result has the `$version` of a row that this run has written, perhaps by a cascade. */
+  showsOwnVersion(rows: readonly Row[], asked: true | RelatedQuery): boolean {
+    const { recording } = this;
+    if (recording === null || recording.commands.length === 0) return false;
+    if (rows.some((row) => row['$version'] === recording.position)) return true;
+    return Object.entries(asked === true ? {} : (asked.with ?? {})).some(([name, related]) =>
+      this.showsOwnVersion(
+        rows.flatMap((row) => (row[name] ?? []) as unknown as readonly Row[]),
+        related,
+      ),
+    );
   }
 
   /** Validates and applies a write. */

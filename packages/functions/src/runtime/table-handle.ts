@@ -67,6 +67,7 @@ export class TableHandle {
     if (query.select?.includes('$version') === true && session.hasWritten(this.#name)) throw unknownVersion();
     session.countRead();
     const { rows: found, cursor } = session.take(session.reader.query(query));
+    if (session.showsOwnVersion(found, query)) throw unknownVersion();
     const rows = found.map(this.#mapping.output(query.aggregates));
     return cursor === undefined ? { rows } : { rows, cursor };
   }
