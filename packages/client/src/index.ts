@@ -30,6 +30,7 @@ export {
   type TableDefinition,
 } from './schema/define-table.ts';
 export type { MigrateOptions, Migration, Schema } from './api/migrate.ts';
+export type { BackfillValue, MigrationStep } from './schema/migration-steps.ts';
 export type { WhereOf } from './schema/query-types.ts';
 export type { InsertOf, KeyOf, RowOf, UpdateOf } from './schema/row-types.ts';
 export type { TypedReadingTable, TypedTable, TypedTransactionTable } from './schema/typed-table.ts';

@@ -10,7 +10,7 @@ export { commandOptions, type Draft, finishCommand, moveOptions } from './calls/
 export type * from './calls/write-types.ts';
 export { bytesOfBase64, decodeValue, encodeValue } from './functions/values.ts';
 export { checkDefinition, defineTable, type TableDefinition } from './schema/define-table.ts';
-export { wantedTables } from './schema/plan-migration.ts';
+export { creationCommands } from './schema/plan-migration.ts';
 export type * from './schema/query-types.ts';
 export type * from './schema/row-types.ts';
 export { schemaMapping } from './schema/schema-mapping.ts';

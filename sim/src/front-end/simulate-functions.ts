@@ -1,5 +1,5 @@
 import { randomU32, seedRandom } from '@kimberlite/base';
-import { checkDefinition, type TableDefinition, wantedTables } from '@kimberlite/client/internal';
+import { checkDefinition, creationCommands, type TableDefinition } from '@kimberlite/client/internal';
 import type { Functions } from '@kimberlite/functions';
 import { vmSandbox } from '@kimberlite/functions/runtime';
 import { type CommandInput, isRecord } from '@kimberlite/kernel';
@@ -53,8 +53,7 @@ function tablesOf(tables: unknown): { definitions: readonly TableDefinition[]; s
   if (typeof tables !== 'object' || tables === null) throw invalid('The module exports no `tables`', example);
   try {
     const definitions = Object.values(tables).map((each) => checkDefinition(each, 'tables'));
-    const schema = wantedTables(applicationTenant, definitions).flatMap(({ create, indexes }) => [create, ...indexes]);
-    return { definitions, schema: schema as CommandInput[] };
+    return { definitions, schema: creationCommands(applicationTenant, definitions) };
   } catch (error) {
     throw invalid(`\`tables\` is invalid: ${(error as Error).message.replace(/\.$/, '')}`, example);
   }

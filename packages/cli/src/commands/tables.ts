@@ -1,3 +1,4 @@
+import { escapeControls } from '@kimberlite/base';
 import { timestampText } from '@kimberlite/import-export/text';
 import {
   ask,
@@ -11,6 +12,7 @@ import {
   scopedReader,
   withClient,
 } from '@kimberlite/tooling';
+import type { Reference } from '@kimberlite/kernel';
 import type { Command } from 'commander';
 import {
   type ClusterOptions,
@@ -52,7 +54,7 @@ export function addTables(program: Command, context: Context): void {
 
 export function addDescribe(program: Command, context: Context): void {
   const command = withCluster(program.command('describe'))
-    .summary("show a table's columns, primary key, indexes and projections")
+    .summary("show a table's columns, constraints, indexes and projections")
     .description("Show a table's schema. Without --tenant, all tenants are searched.")
     .argument('<table>', 'describe this table')
     .option('--tenant <n>', 'search only this tenant', tenantNumber)
@@ -124,18 +126,43 @@ function columnsOf(row: Row): readonly ColumnShape[] {
   return Array.isArray(columns) ? (columns as readonly ColumnShape[]) : [];
 }
 
-/** A table on one line, with its columns in the REPL's syntax. */
-export function shortTable(row: Row): Row {
+/** The references or checks of a row of `$tables`. Nodes before protocol version 3 list none. */
+const named = <T>(constraints: unknown): [string, T][] => Object.entries(constraints ?? {});
+
+/** A table on one line, with its columns in the REPL's syntax. Constraints and an alteration appear only if it has them. */
+export function shortTable({ references, checks, alteringSince, lastFailure: _lastFailure, ...row }: Row): Row {
+  const parents = named<Reference>(references).map(([name, { table }]) => `${name}:${table}`);
+  const checkNames = named(checks).map(([name]) => name);
   const columns = columnsOf(row).map(({ name, type }) => `${name}:${type}`);
   const { primaryKey } = row;
   const key = Array.isArray(primaryKey) ? primaryKey.join(', ') : primaryKey;
-  return { ...row, columns: columns.join(' '), primaryKey: key };
+  return {
+    ...row,
+    columns: columns.join(' '),
+    primaryKey: key,
+    ...(parents.length > 0 && { references: parents.join(' ') }),
+    ...(checkNames.length > 0 && { checks: checkNames.join(' ') }),
+    ...(alteringSince != null && { alteringSince }),
+  };
 }
 
 function defaultText({ type, default: value, generated }: ColumnShape): string {
-  if (generated !== undefined) return generated === 'id' ? 'generated id' : 'commit time';
+  if (generated !== undefined) return generated === 'now' ? 'commit time' : `generated ${generated}`;
   if (value === undefined) return '';
   return type.startsWith('timestamp') && value !== null ? timestampText(String(value)) : JSON.stringify(value);
+}
+
+/** The alteration that is checking rows, and the last one that failed in the background. */
+function alterationLines({ alteringSince, lastFailure }: Row): string[] {
+  const failure = lastFailure as { readonly position: number; readonly code: string; readonly problem: string } | null;
+  return [
+    ...(alteringSince == null
+      ? []
+      : [`being altered since position ${String(alteringSince)}: the new schema applies once all rows are checked`]),
+    ...(failure == null
+      ? []
+      : [`the alteration at position ${failure.position} failed with ${failure.code}: ${failure.problem}`]),
+  ];
 }
 
 export function printDescription(context: Context, { tenantId, table, indexes, projections }: Description): void {
@@ -143,17 +170,26 @@ export function printDescription(context: Context, { tenantId, table, indexes, p
   const { primaryKey } = table;
   line(terminal.out, `${terminal.colors.bold(nameOf(table) ?? '')} of tenant ${tenantId}`);
   line(terminal.out, `primary key: ${Array.isArray(primaryKey) ? primaryKey.join(', ') : String(primaryKey)}`);
+  for (const text of alterationLines(table)) line(terminal.out, escapeControls(text));
   const columns = columnsOf(table).map((column) => ({
     column: column.name,
     type: column.type.replace('?', ''),
     nullable: column.type.endsWith('?') ? 'yes' : 'no',
     default: defaultText(column),
+    ...(column.values && { values: column.values.map((value) => JSON.stringify(value)).join(', ') }),
   }));
   line(terminal.out, rowsTable(terminal, columns));
-  for (const derived of [indexes, projections]) {
-    if (derived.length === 0) continue;
+  const references = named<Reference>(table['references']).map(([reference, { columns, table: to, ...others }]) => ({
+    reference,
+    columns: columns.join(', '),
+    to,
+    ...others,
+  }));
+  const checks = named(table['checks']).map(([check, condition]) => ({ check, condition }));
+  const derived = [indexes, projections].map((rows) => rows.map(({ table: _table, ...rest }) => rest));
+  for (const rows of [references, checks, ...derived]) {
+    if (rows.length === 0) continue;
     line(terminal.out);
-    const rows = derived.map(({ table: _table, ...rest }) => rest);
     line(terminal.out, rowsTable(terminal, rows));
   }
 }

@@ -1,16 +1,26 @@
-import type { Row } from '@kimberlite/kernel';
-import { untilBuilt } from '../calls/await-build.ts';
+import type { ClientCommand, Row } from '@kimberlite/kernel';
+import { needsVersion, newestFeature } from '@kimberlite/wire/client';
+import { deadlineOf, untilBuilt } from '../calls/await-build.ts';
 import type { Executor } from '../calls/executor.ts';
+import { internals } from '../calls/internals.ts';
 import { type CallOptions, invalidOption } from '../driver/call-options.ts';
 import { checkDefinition, type TableDefinition } from '../schema/define-table.ts';
-import { type Catalogue, planMigration, wantedTables } from '../schema/plan-migration.ts';
+import { type Entry, entryColumns, findEntry, fingerprintOf, logTable } from '../schema/migration-log.ts';
+import { checkSteps, type MigrationStep } from '../schema/migration-steps.ts';
+import { type Goal, planMigration } from '../schema/plan-migration.ts';
+import type { Catalogue, Plan, Stage, Work } from '../schema/plan-types.ts';
+import { wantedTables } from '../schema/wanted-tables.ts';
 import { type ErrorCode, KimberliteError } from '../session/failure.ts';
+import { versionInForce } from '../status/ask-version.ts';
+import { untilAltered } from './alter-table.ts';
+import type { Migrating } from './backfill.ts';
+import { readEntry, StageRunner, toEntry } from './run-stage.ts';
 import { Table } from './table.ts';
 
 /** One table definition, a list of them, or an object of them, such as a module that exports only definitions. */
 export type Schema = TableDefinition | readonly TableDefinition[] | Readonly<Record<string, TableDefinition>>;
 
-/** Options for `Tenant.migrate`. `timeoutMs` applies to each call, and to each wait for an index. */
+/** Options for `Tenant.migrate`. `timeoutMs` applies to each call, and to each wait for an index or an alteration. */
 export interface MigrateOptions extends CallOptions {
   /**
    * Returns the plan, including what would be refused, and changes nothing.
@@ -18,42 +28,77 @@ export interface MigrateOptions extends CallOptions {
    */
   readonly dryRun?: boolean;
   /**
-   * What to do if a table has a column that its definition lacks. `'keep'` lets an older version of an application
-   * start after a newer one has added columns.
+   * What to do if a table has a column that its definition lacks, or other signs of a newer version of the application: a
+   * step that `steps` lacks, or a setting that has replaced the definition's. `'keep'` leaves them, so that an older
+   * version can start after a newer one.
    * @default 'refuse'
    */
   readonly extraColumns?: 'refuse' | 'keep';
+  /** The changes that a definition cannot express, oldest first. Each runs once, and none on a table that this call creates. */
+  readonly steps?: readonly MigrationStep[];
+  /**
+   * A positive integer that you raise with each change of the schema. A table that a higher version has migrated is left
+   * as it is, and a higher version may change a setting back.
+   */
+  readonly version?: number;
 }
 
 /** The result of `Tenant.migrate`. The texts are for people, and their wording can change. */
 export interface Migration {
   /** The changes that this call made, or in a dry run would make. */
   readonly changes: readonly string[];
-  /** The changes that are not additive, each with its remedy. Empty except in a dry run. */
+  /** The changes that `migrate` does not make, each with its remedy. Empty except in a dry run. */
   readonly refused: readonly string[];
+  /** The changes that were left out because they would undo those of a newer version. Absent if there are none. */
+  readonly kept?: readonly string[];
 }
 
-/** Another client made the change first, perhaps differently. */
-const overtaken: readonly ErrorCode[] = ['TableAlreadyExists', 'ColumnAlreadyExists', 'IndexAlreadyExists'];
+/** Another client made the change first, perhaps differently, or is still making one. */
+const overtaken: readonly ErrorCode[] = [
+  'TableAlreadyExists',
+  'ColumnAlreadyExists',
+  'IndexAlreadyExists',
+  'ConstraintAlreadyExists',
+  'TableBusy',
+  'PreconditionFailed',
+  'RowNotFound',
+];
 
-/** Each lost race removes a step from the plan. More rounds than that are needed only if another client drops things. */
-const spareRoundsMax = 8;
+/** A lost race usually removes its stage from the plan. More attempts are needed only if another client undoes things. */
+const attemptsPerStageMax = 16;
 
-async function readCatalogue(database: Executor, tenantId: number, call: CallOptions): Promise<Catalogue> {
-  const read = async (table: string): Promise<Row[]> => {
-    const rows: Row[] = [];
-    for await (const row of new Table(database, tenantId, table).scan({}, { ...call, snapshot: false })) rows.push(row);
-    return rows;
-  };
-  const [tables, indexes, projections] = await Promise.all([read('$tables'), read('$indexes'), read('$projections')]);
-  return { tables, indexes, projections };
+async function readAll({ database, tenantId, call }: Migrating, table: string, select?: string[]): Promise<Row[]> {
+  const rows: Row[] = [];
+  const found = new Table(database, tenantId, table).scan(select ? { select } : {}, { ...call, snapshot: false });
+  for await (const row of found) rows.push(row as Row);
+  return rows;
 }
+
+/** The log is read before and after the system tables, because a plan needs both from the same stage of a migration. */
+async function readCatalogue(migrating: Migrating): Promise<Catalogue> {
+  const read = (table: string): Promise<Row[]> => readAll(migrating, table);
+  const stageOf = (log: readonly Entry[]): string =>
+    fingerprintOf(log.map(({ name, state, claim }) => [name, state, claim]));
+  for (let before: string | undefined; ; ) {
+    const [tables, indexes, projections] = await Promise.all([read('$tables'), read('$indexes'), read('$projections')]);
+    if (!tables.some(({ table }) => table === logTable)) return { tables, indexes, projections, log: [] };
+    const log = (await readAll(migrating, logTable, entryColumns)).map(toEntry);
+    if (stageOf(log) === before) return { tables, indexes, projections, log };
+    before = stageOf(log);
+  }
+}
+
+const summaryOf = ({ stages, refused, kept }: Plan): Migration => ({
+  changes: stages.flatMap(({ texts }) => texts),
+  refused,
+  ...(kept.length > 0 && { kept }),
+});
 
 function refusal({ changes, refused }: Migration): KimberliteError {
   const list = (title: string, lines: readonly string[]): string =>
     lines.length === 0 ? '' : [`\n${title}:`, ...lines].join('\n  - ');
   const plan = list('Refused', refused) + list('Not applied', changes);
-  const message = `migrate: the schema needs changes that are not additive.${plan}`;
+  const message = `migrate: the schema needs changes that migrate does not make.${plan}`;
   return new KimberliteError({ ...invalidOption(message), details: { changes, refused } });
 }
 
@@ -65,16 +110,92 @@ function definitionsOf(schema: Schema): readonly TableDefinition[] {
   );
 }
 
-function checkOptions({ dryRun = false, extraColumns = 'refuse', signal, timeoutMs, ...others }: MigrateOptions): void {
+function checkOptions(options: MigrateOptions): void {
+  const { dryRun = false, extraColumns = 'refuse', version = 1, steps, signal, timeoutMs, ...others } = options;
   const isValid = typeof dryRun === 'boolean' && (extraColumns === 'refuse' || extraColumns === 'keep');
-  if (isValid && Object.keys(others).length === 0) return;
-  const rule = "the options are dryRun (true or false), extraColumns ('refuse' or 'keep'), timeoutMs and signal";
+  if (isValid && Number.isSafeInteger(version) && version > 0 && Object.keys(others).length === 0) return;
+  const rule =
+    "the options are dryRun (true or false), extraColumns ('refuse' or 'keep'), steps, version (a positive integer), timeoutMs and signal";
   throw new KimberliteError(invalidOption(`migrate: ${rule}`));
 }
 
+const constraintsVersion = 3;
+
+const needsConstraints = (work: Work): boolean =>
+  work.kind === 'require' ||
+  (work.kind === 'command' && newestFeature(work.command as ClientCommand)?.version === constraintsVersion);
+
+/** Refuses the stages that the cluster is too old for, so that a migration does not stop halfway. */
+async function withinVersion(database: Executor, plan: Plan): Promise<Plan> {
+  const newer = plan.stages.filter(({ works }) => works.some(needsConstraints));
+  const driver = newer.length === 0 ? undefined : internals.get(database)?.driver;
+  const endpoint = driver?.look().connectedTo;
+  const version = driver && endpoint ? await versionInForce(driver.access, endpoint) : null;
+  if (version === null || version >= constraintsVersion) return plan;
+  const refused = newer.map(({ texts }) => `${texts.join(', ')}: ${needsVersion('it', constraintsVersion).message}`);
+  const stages = plan.stages.filter((stage) => !newer.includes(stage));
+  return { stages, refused: [...plan.refused, ...refused], kept: plan.kept };
+}
+
+/** Waits for the alterations of the wanted tables, whose outcome decides the plan. Returns whether there were any. */
+async function awaitAlterations(
+  { database, call }: Migrating,
+  { wanted }: Goal,
+  { tables }: Catalogue,
+): Promise<boolean> {
+  const busy = wanted.flatMap(({ create }) => {
+    const since = tables.find(({ table }) => table === create.table)?.['alteringSince'] ?? null;
+    return since === null ? [] : { create, position: Number(since) };
+  });
+  for (const { create, position } of busy) await untilAltered(database, create, position, call);
+  return busy.length > 0;
+}
+
+/** Applies the plans of one call, and collects what it has changed. */
+class Migrator {
+  readonly changes: string[] = [];
+  private readonly migrating: Migrating;
+  private readonly runner: StageRunner;
+  private readonly attempts = new Map<string, number>();
+
+  constructor(migrating: Migrating) {
+    this.migrating = migrating;
+    this.runner = new StageRunner(migrating);
+  }
+
+  /** Returns false if the rest must be planned again: after a lost race, and after each stage with an entry. */
+  async apply({ stages }: Plan, { log }: Catalogue): Promise<boolean> {
+    for (const stage of stages) {
+      const id = fingerprintOf(stage.entry ?? stage.works);
+      const attempts = (this.attempts.get(id) ?? 0) + 1;
+      this.attempts.set(id, attempts);
+      if (attempts > attemptsPerStageMax) {
+        const message = `migrate: another client keeps undoing this change: ${stage.texts.join(', ')}; give all instances a version`;
+        throw new KimberliteError({ ...invalidOption(message), code: 'Conflict' });
+      }
+      try {
+        if (await this.runner.run(stage, stage.entry && findEntry(log, stage.entry))) this.changes.push(...stage.texts);
+      } catch (error) {
+        if (attempts === attemptsPerStageMax || !(await this.hasLostRace(stage, error))) throw error;
+        return false;
+      }
+      if (stage.entry !== undefined) return false;
+    }
+    return true;
+  }
+
+  /** A client that works on a step which another has finished can fail in any way, because later steps change the table. */
+  private async hasLostRace({ entry }: Stage, error: unknown): Promise<boolean> {
+    if (error instanceof KimberliteError && (overtaken.includes(error.code) || this.runner.mayBeReplay)) return true;
+    if (entry === undefined || (error instanceof KimberliteError && error.code === 'Timeout')) return false;
+    const found = await readEntry(this.migrating, entry).catch(() => undefined);
+    return found?.state === 'done';
+  }
+}
+
 /**
- * Needs no lock: each step is one atomic command that fails if its target exists. A client that loses a race plans
- * again, and so compares the winner's change with its own definition.
+ * Needs no lock: a command that creates something fails if its target exists, and other work is claimed in the log. A client
+ * that loses a race plans again, and so compares the winner's change with its own definition.
  */
 export async function migrate(
   database: Executor,
@@ -83,32 +204,27 @@ export async function migrate(
   options: MigrateOptions,
 ): Promise<Migration> {
   checkOptions(options);
-  const { dryRun, extraColumns, ...call } = options;
+  const { dryRun, extraColumns, steps: given = [], version, ...call } = options;
   const wanted = wantedTables(tenantId, definitionsOf(schema));
-  const changes: string[] = [];
-  const ready = new Set<unknown>();
-  let roundsMax: number | undefined;
-  for (let round = 0; ; round++) {
-    const catalogue = await readCatalogue(database, tenantId, call);
-    const { steps, refused } = planMigration(wanted, catalogue, extraColumns === 'keep');
-    const planned = { changes: steps.map(({ text }) => text), refused };
-    if (dryRun === true) return planned;
-    if (refused.length > 0) throw refusal(planned);
-    for (const { index, state } of catalogue.indexes) if (state === 'ready') ready.add(index);
-    roundsMax ??= steps.length + spareRoundsMax;
-    try {
-      for (const { text, command } of steps) {
-        await database.exec(command, call);
-        changes.push(text);
-      }
-      break;
-    } catch (error) {
-      if (!(error instanceof KimberliteError && overtaken.includes(error.code)) || round >= roundsMax) throw error;
-    }
+  const steps = checkSteps(
+    given,
+    wanted.map(({ create }) => create.table),
+  );
+  const goal = { tenantId, wanted, steps, version, keepsNewer: extraColumns === 'keep' };
+  const migrating = { database, tenantId, call };
+  const migrator = new Migrator(migrating);
+  for (;;) {
+    const catalogue = await readCatalogue(migrating);
+    if (dryRun !== true && (await awaitAlterations(migrating, goal, catalogue))) continue;
+    const plan = await withinVersion(database, planMigration(goal, catalogue));
+    if (dryRun === true) return summaryOf(plan);
+    if (plan.refused.length > 0) throw refusal(summaryOf(plan));
+    if (!(await migrator.apply(plan, catalogue))) continue;
+    // An index may still be building, whichever client created it.
+    const ready = new Set(catalogue.indexes.filter(({ state }) => state === 'ready').map(({ index }) => index));
+    const builds = wanted.flatMap(({ indexes }) => indexes).filter(({ index }) => !ready.has(index));
+    for (const { index } of builds)
+      await untilBuilt(database, { tenantId, kind: 'index', name: index }, call, deadlineOf(call));
+    return { ...summaryOf(plan), changes: migrator.changes };
   }
-  // An index may still be building, whichever client created it.
-  const untilMs = (): number => performance.now() + (call.timeoutMs ?? Number.POSITIVE_INFINITY);
-  const builds = wanted.flatMap(({ indexes }) => indexes).filter(({ index }) => !ready.has(index));
-  for (const { index } of builds) await untilBuilt(database, { tenantId, kind: 'index', name: index }, call, untilMs());
-  return { changes, refused: [] };
 }

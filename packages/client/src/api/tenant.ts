@@ -1,5 +1,14 @@
-import type { Aggregates, ColumnInput, CommandInput, JsonValue, Row } from '@kimberlite/kernel';
-import { type Derived, isBuilding, untilBuilt } from '../calls/await-build.ts';
+import type {
+  Aggregates,
+  AlterTable,
+  ColumnChange,
+  ColumnInput,
+  CommandInput,
+  JsonValue,
+  Reference,
+  Row,
+} from '@kimberlite/kernel';
+import { deadlineOf, type Derived, isBuilding, untilBuilt } from '../calls/await-build.ts';
 import type { ReadOptions, TransactionResult, WriteOptions, WriteResult } from '../calls/call-types.ts';
 import type { Executor } from '../calls/executor.ts';
 import { type Internals, internals } from '../calls/internals.ts';
@@ -21,6 +30,7 @@ import { scheduleCall } from '../functions/schedule-call.ts';
 import type { ColumnDefinition, TableDefinition } from '../schema/define-table.ts';
 import type { TypedTable } from '../schema/typed-table.ts';
 import type { Subscription, Watch, WatchOptions } from '../watch/watch.ts';
+import { alterTable } from './alter-table.ts';
 import { acquireLock, type Lock, type LockOptions } from './lock.ts';
 import { type MigrateOptions, type Migration, migrate, type Schema } from './migrate.ts';
 import type { ReadingTransaction } from './reading-transaction.ts';
@@ -41,19 +51,22 @@ export class Tenant {
   }
 
   /**
-   * Creates the tables, columns and indexes that the definitions have and the tenant lacks, and waits for the indexes to
-   * be built. Several clients may call it at once. Other tables and indexes are left alone.
-   * @throws `InvalidCommand` with the plan, instead of applying it, if it needs a change that is not additive.
+   * Brings the tenant's tables to their definitions. It runs the steps that have not run yet, makes the changes that lose no
+   * data, and waits for all of it. Several clients may call it at once. Other tables, indexes and constraints are left alone.
+   * @throws `InvalidCommand` with the plan, instead of applying it, if it refuses a change.
+   * @throws `NotNullViolation`, `CheckViolation` or `ReferenceViolation` if an existing row does not fit a definition.
    * @example
-   * await clinic.migrate([patients, visits]);
+   * await clinic.migrate([patients, visits], {
+   *   steps: [{ name: 'ward-to-unit', table: patients, rename: { ward: 'unit' } }],
+   * });
    */
   migrate(schema: Schema, options: MigrateOptions = {}): Promise<Migration> {
     return migrate(this.database, this.tenantId, schema, options);
   }
 
   /**
-   * Creates a table. Column types are `int`, `float`, `text`, `bool`, `bytes`, `timestamp` and `json`. A trailing `?`
-   * makes a column nullable.
+   * Creates a table. Column types are `int`, `float`, `decimal`, `text`, `uuid`, `bool`, `bytes`, `timestamp` and
+   * `json`. A trailing `?` makes a column nullable.
    * @throws `TableAlreadyExists` if a table or projection has that name.
    * @example
    * await clinic.createTable('patients', { columns: { id: 'int', name: 'text', ward: 'int?' }, primaryKey: ['id'] });
@@ -63,6 +76,10 @@ export class Tenant {
     schema: {
       readonly columns: Readonly<Record<string, ColumnInput | ColumnDefinition>>;
       readonly primaryKey: readonly string[];
+      /** References by name, each to an existing table or to this one. */
+      readonly references?: Readonly<Record<string, Reference>>;
+      /** Conditions by name, which every row must satisfy. */
+      readonly checks?: Readonly<Record<string, WhereInput>>;
     },
     options?: CreateOptions,
   ): Promise<SchemaResult> {
@@ -75,8 +92,14 @@ export class Tenant {
   }
 
   /**
-   * Adds, renames and drops columns atomically, without rewriting rows. A column that an index or projection uses
-   * cannot be renamed or dropped.
+   * Changes a table's schema atomically. `add`, `rename` and `drop` take effect at once. `change`, `addReferences` and
+   * `addChecks` cannot be combined with those three. They check the existing rows while the table stays in use, and the call
+   * waits for that as {@link createIndex} does.
+   * @throws `NotNullViolation`, `CheckViolation` or `ReferenceViolation` if a row does not fit. `details.key` is its primary
+   * key, and the schema is unchanged.
+   * @throws `TableBusy` while an earlier alteration is checking rows.
+   * @example
+   * await clinic.alterTable('patients', { change: { ward: { nullable: false } } });
    */
   alterTable(
     table: string,
@@ -85,15 +108,25 @@ export class Tenant {
       readonly add?: Readonly<Record<string, ColumnInput | ColumnDefinition>>;
       /** Maps current column names to new ones. */
       readonly rename?: Readonly<Record<string, string>>;
-      /** The columns to remove. */
+      /** The columns to remove. No index, projection, reference or check may use them. */
       readonly drop?: readonly string[];
+      /** New settings by column. Those that are omitted stay, and null removes a default or the allowed values. */
+      readonly change?: Readonly<
+        Record<string, Omit<ColumnChange, 'default'> & { readonly default?: ColumnChange['default'] | Date }>
+      >;
+      /** New references by name. To replace one, drop it in the same call. */
+      readonly addReferences?: Readonly<Record<string, Reference>>;
+      /** The references to remove. */
+      readonly dropReferences?: readonly string[];
+      /** New checks by name. To replace one, drop it in the same call. */
+      readonly addChecks?: Readonly<Record<string, WhereInput>>;
+      /** The checks to remove. */
+      readonly dropChecks?: readonly string[];
     },
     options?: WriteOptions,
   ): Promise<WriteResult> {
-    return this.database.exec(
-      { type: 'AlterTable', tenantId: this.tenantId, table, ...changes } as CommandInput,
-      options,
-    );
+    const command = { type: 'AlterTable', tenantId: this.tenantId, table, ...changes } as unknown as AlterTable;
+    return alterTable(this.database, command, options);
   }
 
   /**
@@ -167,7 +200,10 @@ export class Tenant {
     return execSchemaCommand(this.database, { type: 'DropProjection', tenantId: this.tenantId, projection }, options);
   }
 
-  /** Lists the tenant's tables with their columns, as rows of the system table `$tables`. */
+  /**
+   * Lists the tenant's tables as rows of the system table `$tables`, with their `columns`, `references` and `checks`.
+   * `alteringSince` is the position of an alteration that is still checking rows, or null.
+   */
   async tables(options?: ReadOptions): Promise<readonly Row[]> {
     return (await this.database.query({ tenantId: this.tenantId, table: '$tables' }, options)).rows;
   }
@@ -362,7 +398,7 @@ export class Tenant {
 
   /** Also waits for a build that `ifNotExists` found in progress. */
   private async build(command: CommandInput, derived: Derived, options?: CreateOptions): Promise<SchemaResult> {
-    const untilMs = performance.now() + (options?.timeoutMs ?? Number.POSITIVE_INFINITY);
+    const untilMs = deadlineOf(options);
     const done = await execSchemaCommand(this.database, command, options);
     if (isBuilding(done.result) || done.skipped === true) await untilBuilt(this.database, derived, options, untilMs);
     return done;

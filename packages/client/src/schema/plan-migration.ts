@@ -1,157 +1,211 @@
-import {
-  type Column,
-  type CommandInput,
-  type CreateIndex,
-  type CreateTable,
-  type Row,
-  toJson,
-  type Value,
-} from '@kimberlite/kernel';
-import { validate } from '@kimberlite/wire/client';
-import { convertInput, untyped } from '../calls/convert-input.ts';
+import type { CommandInput, CreateTable, Row } from '@kimberlite/kernel';
 import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
-import { rejection } from '../session/rejection.ts';
 import type { TableDefinition } from './define-table.ts';
+import {
+  createLog,
+  type Entry,
+  type EntryKey,
+  findEntry,
+  fingerprintOf,
+  keyOf,
+  logTable,
+  writeEntry,
+} from './migration-log.ts';
+import type { Step } from './migration-steps.ts';
+import { planStep } from './plan-steps.ts';
+import { type Comparison, olderVersionFix, planColumns, planConstraints, planIndex } from './plan-table.ts';
+import { type Catalogue, commandStage, type Plan, type Stage } from './plan-types.ts';
+import { type ColumnShapes, columnShapes, describeColumn, type TableShape, tableShape } from './table-shape.ts';
+import { type WantedTable, wantedTables } from './wanted-tables.ts';
 
-// Compares table definitions with a tenant's system tables, without any I/O.
+// Compares table definitions and steps with a tenant's catalogue, without any I/O.
 
-/** A definition as the commands that would create it, validated and normalised. */
-export interface WantedTable {
-  readonly create: CreateTable;
-  readonly indexes: readonly CreateIndex[];
+/** What a call of `migrate` asks for. */
+export interface Goal {
+  readonly tenantId: number;
+  readonly wanted: readonly WantedTable[];
+  readonly steps: readonly Step[];
+  readonly version: number | undefined;
+  /** Whether to leave what a newer version of the application may have changed, instead of refusing. */
+  readonly keepsNewer: boolean;
 }
 
-/** The rows of `$tables`, `$indexes` and `$projections`. */
-export interface Catalogue {
-  readonly tables: readonly Row[];
-  readonly indexes: readonly Row[];
-  readonly projections: readonly Row[];
+interface Planning extends Goal {
+  readonly log: readonly Entry[];
+  readonly indexes: Map<string, Row>;
+  readonly plan: Plan;
+  /** The tables that exist at this point of the plan. */
+  readonly present: Set<string>;
 }
 
-export interface Plan {
-  readonly steps: { readonly text: string; readonly command: CommandInput }[];
-  readonly refused: string[];
+/** Why the caller is older than the application that last migrated a table. */
+interface Outdated {
+  readonly reason: string;
+  readonly isCertain: boolean;
 }
 
-function validated<C>(command: object, table: string): C {
-  const valid = validate(convertInput(command, untyped));
-  if (valid.ok) return valid.value as C;
-  throw new KimberliteError({ ...rejection(valid.error), message: `table "${table}": ${valid.error.message}` });
+interface PlannedTable {
+  readonly wanted: WantedTable;
+  readonly comparison: Comparison;
+  readonly isNew: boolean;
+  readonly pending: readonly Step[];
+  /** If set, `comparison` has a plan of its own, which is not applied. */
+  readonly outdated: Outdated | null;
 }
 
-/** Validates the whole schema, so that a mistake in one table is reported before another is changed. */
-export function wantedTables(tenantId: number, definitions: readonly TableDefinition[]): readonly WantedTable[] {
-  const seen = new Set<string>();
-  const claim = (what: string): void => {
-    if (seen.has(what)) throw new KimberliteError(invalidOption(`${what} is defined twice; rename one of them`));
-    seen.add(what);
-  };
-  return definitions.map(({ name: table, columns, primaryKey, indexes }) => {
-    claim(`table "${table}"`);
-    return {
-      create: validated<CreateTable>({ type: 'CreateTable', tenantId, table, columns, primaryKey }, table),
-      indexes: Object.entries(indexes).map(([index, settings]) => {
-        claim(`index "${index}"`);
-        const command = validated<CreateIndex>({ ...settings, type: 'CreateIndex', tenantId, table, index }, table);
-        const unknown = command.columns.find((column) => !Object.hasOwn(columns, column));
-        if (unknown === undefined) return command;
-        throw new KimberliteError(invalidOption(`index "${index}": table "${table}" has no column "${unknown}"`));
-      }),
-    };
+const emptyPlan = (): Plan => ({ stages: [], refused: [], kept: [] });
+const stepKey = ({ table, name }: Step): EntryKey => ({ table, kind: 'step', name });
+
+const columnsFingerprint = (columns: ColumnShapes): string =>
+  fingerprintOf([...columns.values()].map((column) => [column.name, describeColumn(column)]));
+
+function record({ plan, tenantId }: Planning, ...entry: [EntryKey, Parameters<typeof writeEntry>[2], number?]): void {
+  plan.stages.push(commandStage(null, writeEntry(tenantId, ...entry)));
+}
+
+/** The steps that an existing table still needs. It finishes the record of a client that died after creating the table. */
+function pendingSteps(planning: Planning, shape: TableShape, steps: readonly Step[]): readonly Step[] {
+  return steps.filter((step) => {
+    const entry = findEntry(planning.log, stepKey(step));
+    if (entry?.state !== 'creating') return entry?.state !== 'done';
+    // The verdict is recorded at once, because steps can lead an older table to the same columns.
+    const isFinal = entry.$version < shape.created && entry.claim === columnsFingerprint(shape.columns);
+    record(planning, entry, { state: isFinal ? 'done' : 'pending' }, entry.$version);
+    return !isFinal;
   });
 }
 
-/** A column as `$tables` lists it. */
-interface ListedColumn {
-  readonly name: string;
-  readonly type: string;
-  readonly default?: Value;
-  readonly generated?: string;
+/** The recorded steps of a table that the caller does not list. */
+const unknownSteps = ({ log }: Planning, table: string, steps: readonly Step[]): Entry[] =>
+  log.filter(
+    (entry) =>
+      entry.table === table &&
+      entry.kind === 'step' &&
+      entry.state !== 'creating' &&
+      !steps.some(({ name }) => name === entry.name),
+  );
+
+const recordedVersion = ({ log }: Planning, table: string): number =>
+  log.reduce((max, entry) => (entry.table === table && entry.kind === 'version' ? Math.max(max, +entry.name) : max), 0);
+
+function whyOutdated(planning: Planning, table: string, steps: readonly Step[], hasNewSteps: boolean): Outdated | null {
+  const { version } = planning;
+  const recorded = recordedVersion(planning, table);
+  if (recorded > (version ?? 0)) {
+    return { reason: `version ${recorded} has migrated ${table}`, isCertain: version !== undefined };
+  }
+  const [unknown] = version !== undefined || hasNewSteps ? [] : unknownSteps(planning, table, steps);
+  return unknown
+    ? { reason: `${table} has had step "${unknown.name}", which is not in steps`, isCertain: false }
+    : null;
 }
 
-/** `$tables` lists large ints, bytes and nested JSON as text. This gives one form for those and for a definition's. */
-function defaultText(value: Value, type: string): string {
-  try {
-    if (type.startsWith('json') && typeof value === 'string' && /^[[{]/.test(value)) {
-      return JSON.stringify(JSON.parse(value));
-    }
-  } catch {
-    // The default is a string that only starts like nested JSON.
-  }
-  return JSON.stringify(toJson(value));
+function beginTable(planning: Planning, wanted: WantedTable, row: Row | undefined): PlannedTable {
+  const { create } = wanted;
+  const { table, primaryKey } = create;
+  const { log, version, keepsNewer } = planning;
+  const steps = planning.steps.filter((step) => step.table === table);
+  const shape = tableShape(row ?? ({ created: 0, primaryKey, columns: create.columns } as unknown as Row));
+  const pending = row === undefined ? [] : pendingSteps(planning, shape, steps);
+  const outdated = row === undefined ? null : whyOutdated(planning, table, steps, pending.length > 0);
+  const name = String(version);
+  if ((version ?? 0) > recordedVersion(planning, table))
+    record(planning, { table, kind: 'version', name }, { state: 'done' });
+  const { plan, indexes } = outdated === null ? planning : { plan: emptyPlan(), indexes: new Map(planning.indexes) };
+  const comparison = { create, shape, indexes, log, plan, steps, keepsNewer, version };
+  return { wanted, comparison, isNew: row === undefined, pending, outdated };
 }
 
-/** Two columns are the same if their descriptions are. A default of null equals no default. */
-function describeColumn({ type, default: given = null, generated }: ListedColumn): string {
-  const fallback = given === null ? '' : ` default ${defaultText(given, type)}`;
-  return `${type}${fallback}${generated === undefined ? '' : ` generated ${generated}`}`;
+/** The command without the references that close a cycle. `planConstraints` adds those when all tables exist. */
+function creatable({ present }: Planning, { references = {}, ...create }: CreateTable): CreateTable {
+  const possible = Object.entries(references).filter(([, { table }]) => present.has(table) || table === create.table);
+  return possible.length === 0 ? create : { ...create, references: Object.fromEntries(possible) };
 }
 
-const describeWanted = (column: Column): string =>
-  describeColumn({ ...column, type: column.nullable ? `${column.type}?` : column.type });
-
-const describeNames = (names: unknown): string => `(${(names as readonly string[]).join(', ')})`;
-
-const describeIndex = ({ table, columns, unique }: Row | CreateIndex): string =>
-  `${unique === true ? 'unique ' : ''}on ${String(table)} ${describeNames(columns)}`;
-
-function planColumns(plan: Plan, create: CreateTable, existing: Row, keepsExtraColumns: boolean): void {
-  const { tenantId, table } = create;
-  const [key, wantedKey] = [describeNames(existing['primaryKey']), describeNames(create.primaryKey)];
-  if (key !== wantedKey) {
-    plan.refused.push(`change the primary key of ${table} from ${key} to ${wantedKey}: copy the rows to a new table`);
+/**
+ * A new table needs none of its steps. They are recorded before it is created, so that they never run on it after a crash, but
+ * as done only afterwards, because an older version may create the table first.
+ */
+function planCreation(planning: Planning, comparison: Comparison): void {
+  const { tenantId, log, plan } = planning;
+  const { shape, steps } = comparison;
+  const create = creatable(planning, comparison.create);
+  // They were applied to a table that has been dropped.
+  for (const entry of unknownSteps(planning, create.table, steps)) {
+    const key = keyOf(entry);
+    plan.stages.push(commandStage(null, { type: 'Delete', tenantId, table: logTable, key, ifVersion: entry.$version }));
   }
-  const listed = existing['columns'] as unknown as readonly ListedColumn[];
-  for (const column of create.columns) {
-    const name = `column ${table}.${column.name}`;
-    const wanted = describeWanted(column);
-    const found = listed.find((each) => each.name === column.name);
-    if (found !== undefined) {
-      const current = describeColumn(found);
-      if (current !== wanted)
-        plan.refused.push(`change ${name} from ${current} to ${wanted}: add a new column instead`);
-      continue;
-    }
-    const command = { type: 'AlterTable', tenantId, table, add: [column] } as const;
-    if (validate(command).ok) plan.steps.push({ text: `add ${name} ${wanted}`, command });
-    else plan.refused.push(`add ${name} ${wanted}: existing rows have no value; make it nullable or give it a default`);
+  const claim = columnsFingerprint(columnShapes(create.columns));
+  const unrecorded = steps.map(stepKey).filter((key) => findEntry(log, key)?.state !== 'done');
+  for (const key of unrecorded) {
+    const entry = findEntry(log, key);
+    if (entry?.claim !== claim) record(planning, key, { state: 'creating', claim }, entry?.$version ?? 0);
   }
-  if (keepsExtraColumns) return;
-  for (const { name } of listed) {
-    if (create.columns.some((column) => column.name === name)) continue;
-    const fixes = "define it, drop or rename it with alterTable, or pass extraColumns: 'keep'";
-    plan.refused.push(`drop column ${table}.${name}: its data would be lost; ${fixes}`);
-  }
+  plan.stages.push(commandStage(`create table ${create.table}`, create));
+  for (const key of unrecorded) record(planning, key, { state: 'done' });
+  for (const [name, reference] of Object.entries(create.references ?? {})) shape.references.set(name, reference);
+  for (const [name, where] of Object.entries(create.checks ?? {})) shape.checks.set(name, where);
+  planning.present.add(create.table);
 }
 
-function planIndex(plan: Plan, command: CreateIndex, existing: Row | undefined): void {
-  const name = `index ${command.index}`;
-  const wanted = describeIndex(command);
-  if (existing === undefined) plan.steps.push({ text: `create ${name} ${wanted}`, command });
-  else if (describeIndex(existing) !== wanted) {
-    plan.refused.push(
-      `change ${name} from ${describeIndex(existing)} to ${wanted}: use a new name, or dropIndex first`,
-    );
-  } else if (existing['state'] === 'failed') {
-    plan.refused.push(`rebuild ${name}, which failed (${String(existing['problem'])}): fix the rows, then dropIndex`);
+function refuseMissingParents({ present }: Planning, { create, plan }: Comparison): void {
+  for (const [name, { table }] of Object.entries(create.references ?? {})) {
+    if (present.has(table)) continue;
+    plan.refused.push(`add reference ${create.table}.${name}: there is no table ${table}; add it to the schema`);
   }
 }
 
-/** Lists the additive steps from the catalogue to the wanted tables, and every difference that is not additive. */
-export function planMigration(wanted: readonly WantedTable[], catalogue: Catalogue, keepsExtraColumns: boolean): Plan {
-  const plan: Plan = { steps: [], refused: [] };
-  for (const { create, indexes } of wanted) {
-    const { table } = create;
-    const existing = catalogue.tables.find((row) => row['table'] === table);
-    if (existing !== undefined) planColumns(plan, create, existing, keepsExtraColumns);
-    else if (catalogue.projections.some((row) => row['projection'] === table)) {
-      plan.refused.push(`replace projection ${table} with a table: leave its definition out of the migration`);
-    } else plan.steps.push({ text: `create table ${table}`, command: create });
-    for (const command of indexes) {
-      const existingIndex = catalogue.indexes.find((row) => row['index'] === command.index);
-      planIndex(plan, command, existingIndex);
-    }
+/** An older version changes nothing in a table that a newer one has migrated. */
+function reportOutdated({ plan, keepsNewer }: Planning, { reason, isCertain }: Outdated, own: Plan): void {
+  const texts = [...own.stages.flatMap((stage) => stage.texts), ...own.refused.map(withoutRemedy), ...own.kept];
+  if (isCertain || keepsNewer) plan.kept.push(...texts);
+  else plan.refused.push(...texts.map((text) => `${text}: ${reason}; ${olderVersionFix}`));
+}
+
+const withoutRemedy = (refusal: string): string => /^(step ".*?": )?.*?(?=: )/.exec(refusal)?.[0] ?? refusal;
+
+const usesLog = ({ entry, works }: Stage): boolean =>
+  entry !== undefined || works.some((work) => work.kind === 'command' && work.command.type === 'Upsert');
+
+/** Lists the work from the catalogue to the goal in order: steps, then tables, columns and indexes, then constraints. */
+export function planMigration(goal: Goal, catalogue: Catalogue): Plan {
+  const rows = new Map(catalogue.tables.map((row) => [String(row['table']), row]));
+  const indexes = new Map(catalogue.indexes.map((row) => [String(row['index']), row]));
+  const plan = emptyPlan();
+  const planning = { ...goal, log: catalogue.log, indexes, plan, present: new Set(rows.keys()) };
+  const tables = goal.wanted.map((wanted) => beginTable(planning, wanted, rows.get(wanted.create.table)));
+  for (const step of goal.steps) {
+    const table = tables.find(({ pending }) => pending.includes(step));
+    if (table !== undefined) planStep(table.comparison, step);
   }
+  for (const table of tables) {
+    const name = table.wanted.create.table;
+    if (!table.isNew) planColumns(table.comparison);
+    else if (!catalogue.projections.some((row) => row['projection'] === name)) planCreation(planning, table.comparison);
+    else plan.refused.push(`replace projection ${name} with a table: leave its definition out of the migration`);
+    for (const index of table.wanted.indexes) planIndex(table.comparison, index);
+  }
+  for (const { comparison, outdated } of tables) {
+    refuseMissingParents(planning, comparison);
+    planConstraints(comparison);
+    if (outdated !== null) reportOutdated(planning, outdated, comparison.plan);
+  }
+  if (!rows.has(logTable) && plan.stages.some(usesLog))
+    plan.stages.unshift(commandStage(null, createLog(goal.tenantId)));
   return plan;
+}
+
+/** The commands that create a schema in an empty tenant, in order. */
+export function creationCommands(tenantId: number, definitions: readonly TableDefinition[]): CommandInput[] {
+  const goal = {
+    tenantId,
+    wanted: wantedTables(tenantId, definitions),
+    steps: [],
+    version: undefined,
+    keepsNewer: false,
+  };
+  const { stages, refused } = planMigration(goal, { tables: [], indexes: [], projections: [], log: [] });
+  if (refused.length > 0) throw new KimberliteError(invalidOption(`cannot ${refused[0]}`));
+  return stages.flatMap(({ works }) => works.flatMap((work) => (work.kind === 'command' ? work.command : [])));
 }

@@ -11,6 +11,7 @@ export interface ColumnShape {
   readonly default?: unknown;
   readonly generated?: string;
   readonly lastId?: number;
+  readonly values?: readonly string[];
 }
 
 export interface TableColumn {

@@ -1,0 +1,97 @@
+import type { AlterTable, Row, Where } from '@kimberlite/kernel';
+import { encodeValue } from '../functions/values.ts';
+import type { Work } from '../schema/plan-types.ts';
+import { KimberliteError } from '../session/failure.ts';
+import { sleep } from '../transport/timers.ts';
+import type { Watch } from '../watch/watch.ts';
+import { alterTable, untilAltered } from './alter-table.ts';
+import { Backfill, type Migrating } from './backfill.ts';
+import { type Key, keyFields, keyIn } from './key-windows.ts';
+
+// Makes a backfilled column required while older instances of the application still write rows without it. The cluster rejects
+// new nulls from the start of the alteration, which fails if its scan finds one. A watch fills those written just before.
+
+type Requirement = Extract<Work, { kind: 'require' }>;
+type FillRow = (key: Key) => Promise<void>;
+
+/** For how long alterations may lose the race against such writes, unless the call has a timeout, and the pause after each. */
+const racingMsDefault = 30_000;
+const pauseMs = 10;
+/** Rows from the watch that are filled at a time. */
+const inFlightMax = 256;
+
+async function fillWatched(
+  watch: Watch,
+  { table, column }: Requirement,
+  fillRow: FillRow,
+  isOver: () => boolean,
+): Promise<void> {
+  for await (const { changes } of watch.batches()) {
+    // A row that was null before has been seen already. A function that returns null would otherwise run without end.
+    const keys = changes.flatMap(({ before, after }) =>
+      after?.[column] === null && before?.[column] !== null ? [keyIn(table.primaryKey, after)] : [],
+    );
+    const distinct = [...new Map(keys.map((key) => [encodeValue(key), key])).values()];
+    for (let i = 0; i < distinct.length && !isOver(); i += inFlightMax) {
+      await Promise.all(distinct.slice(i, i + inFlightMax).map(fillRow));
+    }
+  }
+}
+
+/** Returns a rejection that another attempt may overcome, or undefined once the column is required. */
+async function attempt({ database, call }: Migrating, command: AlterTable): Promise<KimberliteError | undefined> {
+  try {
+    await alterTable(database, command, call);
+    return undefined;
+  } catch (error) {
+    if (!(error instanceof KimberliteError)) throw error;
+    if (error.code === 'TableBusy') await untilAltered(database, command, Number(error.details['position']), call);
+    else if (error.code !== 'NotNullViolation') throw error;
+    return error;
+  }
+}
+
+function outpaced({ code, details }: KimberliteError, table: string, column: string): KimberliteError {
+  const problem = `other clients keep writing rows of table "${table}" without column "${column}"`;
+  const message = `${problem}; stop or upgrade them, or give the column a default, and migrate again`;
+  return new KimberliteError({ code, message, details, retryable: true, outcome: 'not-applied' });
+}
+
+export async function requireColumn(migrating: Migrating, requirement: Requirement): Promise<void> {
+  const { database, tenantId, call } = migrating;
+  const { column, fills } = requirement;
+  const { name: table, primaryKey } = requirement.table;
+  const command = { type: 'AlterTable', tenantId, table, change: { [column]: { nullable: false } } } as const;
+  const backfills = fills.map((fill) => new Backfill(migrating, requirement.table, fill));
+  const fillRow: FillRow = async (key) => {
+    for (const backfill of backfills) await backfill.fillRow(key);
+  };
+  const isNull = { [column]: null };
+  const staysNull = async (key: Key): Promise<boolean> => {
+    await fillRow(key);
+    const where = { ...keyFields(primaryKey, key), ...isNull } as Where;
+    return (await database.query({ tenantId, table, where, select: primaryKey }, call)).rows.length > 0;
+  };
+  const { position: from } = await database.query({ tenantId, table, select: primaryKey, limit: 1 }, call);
+  const watch = database.watch({ tenantId, table, where: isNull }, { from });
+  let isOver = false;
+  // If the watch fails, the alteration still names each row that it would have filled.
+  const watching = fillWatched(watch, requirement, fillRow, () => isOver).catch(() => undefined);
+  try {
+    for (const backfill of backfills) await backfill.fillTable();
+    let untilMs: number | undefined;
+    for (;;) {
+      const error = await attempt(migrating, command);
+      if (error === undefined) return;
+      const key = error.details['key'] as Row | undefined;
+      if (key !== undefined && (await staysNull(keyIn(primaryKey, key)))) throw error;
+      untilMs ??= performance.now() + (call.timeoutMs ?? racingMsDefault);
+      if (performance.now() >= untilMs) throw key === undefined ? error : outpaced(error, table, column);
+      await sleep(pauseMs, call.signal);
+    }
+  } finally {
+    isOver = true;
+    watch.close();
+    await watching;
+  }
+}

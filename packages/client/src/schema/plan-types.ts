@@ -1,0 +1,64 @@
+import type { CommandInput, CreateTable, Row } from '@kimberlite/kernel';
+import type { Entry, EntryKey } from './migration-log.ts';
+import type { Step } from './migration-steps.ts';
+import type { ColumnShapes, TableShape } from './table-shape.ts';
+
+/** The rows of `$tables`, `$indexes`, `$projections` and the migration log. */
+export interface Catalogue {
+  readonly tables: readonly Row[];
+  readonly indexes: readonly Row[];
+  readonly projections: readonly Row[];
+  readonly log: readonly Entry[];
+}
+
+/** A table as it is when a step runs. */
+export interface StepTable {
+  readonly name: string;
+  readonly columns: ColumnShapes;
+  readonly primaryKey: readonly string[];
+}
+
+/** The values that a step writes. */
+export interface Fill extends Pick<Step, 'name' | 'where' | 'overwrite'> {
+  readonly backfill: NonNullable<Step['backfill']>;
+  /** Whether the values are those of a command instead of a typed table, as a validated default is. */
+  readonly isStoredForm?: true;
+}
+
+export type Work =
+  | { readonly kind: 'command'; readonly command: CommandInput }
+  | { readonly kind: 'backfill'; readonly table: StepTable; readonly fill: Fill }
+  /** `fills` give values to the nulls that remain or appear. */
+  | { readonly kind: 'require'; readonly table: StepTable; readonly column: string; readonly fills: readonly Fill[] };
+
+/** Work that is reported together. */
+export interface Stage {
+  readonly texts: string[];
+  readonly works: Work[];
+  /** The log entry that is started before the work and finished after it. */
+  readonly entry?: EntryKey;
+}
+
+export interface Plan {
+  readonly stages: Stage[];
+  readonly refused: string[];
+  /** Differences that are left as they are, because a newer version of the application made them. */
+  readonly kept: string[];
+}
+
+/** An existing table while its changes are planned. */
+export interface TablePlanning {
+  readonly create: CreateTable;
+  readonly shape: TableShape;
+  /** The rows of `$indexes` by name, which all tables share. */
+  readonly indexes: Map<string, Row>;
+  readonly log: readonly Entry[];
+  /** All steps of the table, including those that are done. */
+  readonly steps: readonly Step[];
+  readonly plan: Plan;
+}
+
+export const commandStage = (text: string | null, command: CommandInput): Stage => ({
+  texts: text === null ? [] : [text],
+  works: [{ kind: 'command', command }],
+});

@@ -1,0 +1,173 @@
+import {
+  type Column,
+  type ColumnType,
+  columnRules,
+  type CreateIndex,
+  isRecord,
+  type Reference,
+  type Row,
+  toJson,
+  type Value,
+  type Where,
+} from '@kimberlite/kernel';
+
+// One form for what a definition asks for and what `$tables` lists. Two things are the same if their descriptions are.
+
+export interface ColumnShape {
+  readonly name: string;
+  readonly type: ColumnType;
+  readonly nullable: boolean;
+  /** As JSON text. Null if there is none. */
+  readonly default: string | null;
+  readonly generated: string | null;
+  /** Sorted, because their order has no meaning. */
+  readonly values: readonly string[] | null;
+}
+
+export type ColumnShapes = ReadonlyMap<string, ColumnShape>;
+
+/** A table of the cluster. A plan changes it as its commands will. */
+export interface TableShape {
+  /** The position of its CreateTable. */
+  readonly created: number;
+  primaryKey: readonly string[];
+  readonly columns: Map<string, ColumnShape>;
+  readonly references: Map<string, Reference>;
+  readonly checks: Map<string, Where>;
+}
+
+/** A column as `$tables` lists it. */
+interface ListedColumn {
+  readonly name: string;
+  readonly type: string;
+  readonly default?: Value;
+  readonly generated?: string;
+  readonly values?: readonly string[];
+}
+
+/** `$tables` lists large ints, bytes and nested JSON as text. This gives one form for those and for a definition's. */
+function defaultText(value: Value, type: ColumnType): string {
+  try {
+    if (type === 'json' && typeof value === 'string' && /^[[{]/.test(value)) return JSON.stringify(JSON.parse(value));
+  } catch {
+    // The default is a string that only starts like nested JSON.
+  }
+  return JSON.stringify(toJson(value));
+}
+
+/** A default of null equals no default. */
+export function columnShape(column: Column | ListedColumn): ColumnShape {
+  const { name, default: given = null, generated = null, values } = column;
+  const type = column.type.replace('?', '') as ColumnType;
+  return {
+    name,
+    type,
+    nullable: 'nullable' in column ? column.nullable : type !== column.type,
+    default: given === null ? null : defaultText(given, type),
+    generated,
+    values: values === undefined ? null : [...values].sort(),
+  };
+}
+
+export const columnShapes = (columns: readonly (Column | ListedColumn)[]): Map<string, ColumnShape> =>
+  new Map(columns.map((column) => [column.name, columnShape(column)]));
+
+/** Reads a row of `$tables`. Nodes of protocol versions 1 and 2 list no constraints. */
+export function tableShape(row: Row): TableShape {
+  const named = <T>(column: string): Map<string, T> => new Map(Object.entries(row[column] ?? {}));
+  return {
+    created: Number(row['created']),
+    primaryKey: row['primaryKey'] as readonly string[],
+    columns: columnShapes(row['columns'] as unknown as readonly ListedColumn[]),
+    references: named<Reference>('references'),
+    checks: named<Where>('checks'),
+  };
+}
+
+export const describeNames = (names: unknown): string => `(${(names as readonly string[]).join(', ')})`;
+
+export function describeColumn({ type, nullable, default: fallback, generated, values }: ColumnShape): string {
+  const parts = [
+    nullable ? `${type}?` : type,
+    values !== null && `in ${describeNames(values.map((value) => JSON.stringify(value)))}`,
+    fallback !== null && `default ${fallback}`,
+    generated !== null && `generated ${generated}`,
+  ];
+  return parts.filter(Boolean).join(' ');
+}
+
+export function describeIndex(index: Row | CreateIndex): string {
+  const { table, columns, unique, ignoreCase } = index as Row;
+  const text = `${unique === true ? 'unique ' : ''}on ${String(table)} ${describeNames(columns)}`;
+  return ignoreCase === true ? `${text} ignoring case` : text;
+}
+
+export const describeReference = ({ columns, table, onDelete = 'restrict', inverse }: Reference): string =>
+  `${describeNames(columns)} to ${table} on delete ${onDelete}${inverse === undefined ? '' : ` inverse ${inverse}`}`;
+
+/** The column that a name in a condition reads: the name itself, or the longest json column that starts a path. */
+export function columnOfName(columns: ColumnShapes, name: string): string | undefined {
+  if (columns.has(name)) return name;
+  const starts = [...columns.values()].filter(
+    (column) =>
+      column.type === 'json' && name.startsWith(column.name) && '.['.includes(name.charAt(column.name.length)),
+  );
+  return starts.map((column) => column.name).sort((a, b) => b.length - a.length)[0];
+}
+
+/** Replaces each name and its condition, at every level of a valid `where`. */
+function mapConditions(where: Where, convert: (name: string, condition: unknown) => [string, unknown]): Where {
+  const members = Object.entries(where).map(([name, member]) => {
+    if (name === 'not') return [name, mapConditions(member as Where, convert)];
+    if (name !== 'and' && name !== 'or') return convert(name, member);
+    return [name, (member as readonly Where[]).map((each) => mapConditions(each, convert))];
+  });
+  return Object.fromEntries(members) as Where;
+}
+
+/** The columns and paths that a `where` names. */
+export function namesIn(where: Where): readonly string[] {
+  const names: string[] = [];
+  mapConditions(where, (name, condition) => {
+    names.push(name);
+    return [name, condition];
+  });
+  return names;
+}
+
+const sortedMembers = (_name: string, value: unknown): unknown =>
+  isRecord(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value;
+
+/** Does not depend on the order of members, the spelling of a value or of a path, or whether `eq` is written out. */
+export function describeCheck(columns: ColumnShapes, where: Where): string {
+  const normal = mapConditions(where, (name, condition) => {
+    const { type = 'json' } = columns.get(name) ?? {};
+    const stored = (operand: unknown): unknown =>
+      type === 'json' || operand === null ? operand : (columnRules[type].toCell(operand as Value) ?? operand);
+    const operators = Object.entries(isRecord(condition) ? condition : { eq: condition }).map(([operator, operand]) => [
+      operator,
+      operator === 'in' && Array.isArray(operand) ? operand.map(stored) : stored(operand),
+    ]);
+    return [name.replace(/\["([^"\\.[\]]+)"\]/g, '.$1'), Object.fromEntries(operators)];
+  });
+  return JSON.stringify(toJson(normal), sortedMembers);
+}
+
+/** Renames a column wherever the table names it, as AlterTable does. */
+export function renameColumn(shape: TableShape, from: string, to: string): void {
+  const { columns, references, checks } = shape;
+  const renamed = (names: readonly string[]): string[] => names.map((name) => (name === from ? to : name));
+  shape.primaryKey = renamed(shape.primaryKey);
+  for (const [name, reference] of references)
+    references.set(name, { ...reference, columns: renamed(reference.columns) });
+  const respelled = (name: string): string =>
+    columnOfName(columns, name) === from ? to + name.slice(from.length) : name;
+  for (const [check, where] of checks) {
+    checks.set(
+      check,
+      mapConditions(where, (name, condition) => [respelled(name), condition]),
+    );
+  }
+  columns.set(to, { ...(columns.get(from) as ColumnShape), name: to });
+  columns.delete(from);
+}
