@@ -26,6 +26,17 @@ it('reads a key by the types of its columns, and names a value that does not fit
   expect(keyCondition(key, ['1'])).toMatchObject({ error: expect.stringContaining('a value for each of') });
 });
 
+it('reads decimals and uuids in any of their spellings', () => {
+  const key = ['decimal', 'uuid'].map((type) => ({ name: type, type }));
+  const uuid = '0199f1c2-7b3e-7a41-9c55-3f0d2e8b6a17';
+  expect(keyCondition(key, [' 9007199254740993.10', uuid.toUpperCase()])).toEqual({
+    ok: true,
+    value: { decimal: { eq: '9007199254740993.1' }, uuid: { eq: uuid } },
+  });
+  expect(keyCondition(key, ['1,5', uuid])).toMatchObject({ error: expect.stringContaining('up to 38 digits') });
+  expect(keyCondition(key, ['1', '1'])).toMatchObject({ error: expect.stringContaining('must be a UUID') });
+});
+
 it('a link keeps any key', () => {
   const place = { tenantId: 7, table: 'a.b', key: ['', 'a&key=b #%?+', '😀?'], at: 0 };
   expect(placeOf(linkTo(place))).toEqual(place);

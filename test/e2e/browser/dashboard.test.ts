@@ -175,6 +175,29 @@ test('sums the runs of each function over the nodes, and warns of differing modu
   expect(cells).toEqual(['mutation', '30', '9', '6', '3', '0.5 ms', '15 ms']);
 });
 
+test('shows references, checks and allowed values, and finds a row by a decimal', async () => {
+  await db.exec({
+    type: 'CreateTable',
+    tenantId: 1,
+    table: 'fees',
+    columns: { amount: 'decimal', patientId: 'int?', kind: { type: 'text?', values: ['visit', markup] } },
+    primaryKey: ['amount'],
+    references: { patient: { columns: ['patientId'], table: 'patients', onDelete: 'cascade' } },
+    checks: { named: { kind: { ne: markup } } },
+  });
+  await db.tenant(1).table('fees').insert({ amount: '19.9', kind: 'visit' });
+  const page = await visit('#data?tenant=1&table=fees', '.rows');
+  await page.setViewportSize({ width: 375, height: 700 });
+  expect(await card(page, 'Schema').textContent()).toContain(`kindtext, nullable, one of "visit", "${markup}"`);
+  expect(await card(page, 'References').locator('td').allTextContents()).toEqual(['patientId', 'patients', 'cascade']);
+  expect(await card(page, 'References').getByRole('link').getAttribute('href')).toBe('#data?tenant=1&table=patients');
+  expect(await card(page, 'Checks').textContent()).toContain(`named{"kind":{"ne":"${markup}"}}`);
+  expect([await overflowPx(page), await page.locator('img').count()]).toEqual([0, 0]);
+  await pressByKeyboard(page, 'textbox', 'amount', '19.90');
+  await page.locator('#row', { hasText: 'visit' }).waitFor();
+  await page.locator('#history > li', { hasText: 'Inserted' }).waitFor();
+});
+
 test('browses to a row and its history by keyboard, on a phone, without a write', async () => {
   const state = async () => {
     const { rows, position } = await db.query({ tenantId: 0, table: '$sessions', select: ['client', 'requestNumber'] });

@@ -1,4 +1,5 @@
 import type { Row, Value } from '@kimberlite/client';
+import type { Reference } from '@kimberlite/kernel';
 import type { Reader } from './reader.ts';
 import type { Column } from './values.ts';
 
@@ -6,6 +7,8 @@ export interface SchemaColumn extends Column {
   readonly isNullable: boolean;
   /** Its default, or how it is generated. */
   readonly note: string;
+  /** The only values that it accepts, if it lists them. */
+  readonly values: readonly string[] | undefined;
 }
 
 export interface TableSchema {
@@ -16,6 +19,9 @@ export interface TableSchema {
   readonly rowBytes: number;
   /** Rows of `$indexes`. */
   readonly indexes: readonly Row[];
+  readonly references: Readonly<Record<string, Reference>>;
+  /** Conditions by name. */
+  readonly checks: Row;
 }
 
 export interface ProjectionSchema {
@@ -31,17 +37,21 @@ interface ColumnEntry {
   readonly type: string;
   readonly default?: Value;
   readonly generated?: string;
+  readonly values?: readonly string[];
 }
 
-function columnOf({ name, type, default: given, generated }: ColumnEntry): SchemaColumn {
+function columnOf({ name, type, default: given, generated, values }: ColumnEntry): SchemaColumn {
   const note = generated ? `generated: ${generated}` : given === undefined ? '' : `default: ${JSON.stringify(given)}`;
-  return { name, type: type.replace('?', ''), isNullable: type.endsWith('?'), note };
+  return { name, type: type.replace('?', ''), isNullable: type.endsWith('?'), note, values };
 }
 
 function tableSchema(row: Row, indexes: readonly Row[]): TableSchema {
   const columns = (row['columns'] as unknown as readonly ColumnEntry[]).map(columnOf);
   const key = (row['primaryKey'] as readonly string[]).flatMap((name) => columns.filter((each) => each.name === name));
-  return { type: 'table', columns, key, rows: Number(row['rows']), rowBytes: Number(row['rowBytes']), indexes };
+  // Nodes of earlier releases have neither.
+  const { references = {}, checks = {} } = row as Partial<Pick<TableSchema, 'references' | 'checks'>>;
+  const [rows, rowBytes] = [Number(row['rows']), Number(row['rowBytes'])];
+  return { type: 'table', columns, key, rows, rowBytes, indexes, references, checks };
 }
 
 function projectionSchema(row: Row): ProjectionSchema {

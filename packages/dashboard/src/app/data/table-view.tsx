@@ -4,10 +4,11 @@ import { formatBytes, formatCount, plural } from '../format.ts';
 import { linkTo } from '../route.ts';
 import { Card, Table } from '../widgets.tsx';
 import { names } from './catalogue.tsx';
+import { Constraints } from './constraints-view.tsx';
 import { KeyForm } from './key-form.tsx';
 import { Paged } from './loading.tsx';
 import type { ProjectionSchema, TableSchema } from './schema.ts';
-import { BriefValue } from './value-view.tsx';
+import { BriefValue, FullValue } from './value-view.tsx';
 import { type Column, textOf } from './values.ts';
 
 export interface TablePlace {
@@ -54,12 +55,19 @@ function Rows({ place, columns, keyColumns }: RowsProps): VNode {
 const Columns = ({ schema: { columns, key } }: { readonly schema: TableSchema }): VNode => (
   <Card title="Schema" aside={`Primary key: ${key.map(({ name }) => name).join(', ')}`}>
     <Table label="Schema" columns={['Column', 'Type', 'Value if omitted']}>
-      {columns.map(({ name, type, isNullable, note }) => (
+      {columns.map(({ name, type, isNullable, note, values }) => (
         <tr>
           <th scope="row" class="wraps">
             {name}
           </th>
-          <td>{isNullable ? `${type}, nullable` : type}</td>
+          <td class={values && 'wraps'}>
+            {isNullable ? `${type}, nullable` : type}
+            {values && (
+              <>
+                , one of <FullValue value={values.map((value) => JSON.stringify(value)).join(', ')} type="text" />
+              </>
+            )}
+          </td>
           <td>{note !== '' && <BriefValue value={note} type="text" />}</td>
         </tr>
       ))}
@@ -101,6 +109,7 @@ export const TableView = ({ place, schema }: { readonly place: TablePlace; reado
       <Columns schema={schema} />
       <Indexes indexes={schema.indexes} />
     </div>
+    <Constraints tenantId={place.tenantId} schema={schema} />
   </div>
 );
 
