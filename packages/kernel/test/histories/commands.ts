@@ -11,7 +11,17 @@ export type AnyCommand = CommandInput | InternalCommand;
 /** `constructor` is also a member of Object.prototype. */
 const columnNames = ['c0', 'c1', 'c2', 'c3', 'c4', 'c5', 'c6', 'constructor'];
 const keyColumnNames = ['id', 'k2'];
-const keyTypes: readonly ColumnType[] = ['int', 'int', 'text', 'bytes', 'float', 'bool', 'timestamp'];
+const keyTypes: readonly ColumnType[] = [
+  'int',
+  'int',
+  'text',
+  'bytes',
+  'float',
+  'bool',
+  'timestamp',
+  'decimal',
+  'uuid',
+];
 const indexNames = ['i', 'j', 'k', 'l', 'm'];
 const projectionNames = ['v', 'w', 'x'];
 
@@ -20,7 +30,8 @@ function someColumn(draw: Draw, added: boolean): ColumnInput {
   const type = draw.oneOf(columnTypes);
   const nullable = draw.chance(0.5);
   const hasDefault = (added && !nullable) || draw.chance(0.4);
-  return { type, nullable, ...(hasDefault ? { default: oddValue(draw, type) } : {}) };
+  const generated = type === 'uuid' && draw.chance(0.5) ? ({ generated: type } as const) : {};
+  return { type, nullable, ...generated, ...(hasDefault ? { default: oddValue(draw, type) } : {}) };
 }
 
 function createTable(draw: Draw, table: string): CommandInput {

@@ -1,4 +1,5 @@
 import type { Aggregate, Aggregates, Column, Condition, OrderBy, Value, Where } from '../../src/index.ts';
+import { columnRules } from '../../src/values/column-rules.ts';
 import type { Draw } from './draw.ts';
 import { withOrder } from './tables.ts';
 import { oddValue, valueFor } from './values.ts';
@@ -53,7 +54,7 @@ export function someAggregates(draw: Draw, columns: readonly Column[]): Aggregat
   const ofColumn = (): Aggregate => {
     const { name, type } = draw.oneOf(withOrder(columns));
     const ofAny: readonly Aggregate[] = [{ min: name }, { max: name }];
-    return draw.oneOf(type === 'int' || type === 'float' ? [...ofAny, { sum: name }, { avg: name }] : ofAny);
+    return draw.oneOf(columnRules[type].isSummable ? [...ofAny, { sum: name }, { avg: name }] : ofAny);
   };
   const made = Array.from({ length: 1 + draw.below(3) }, (_, i) => [`made${i}`, ofColumn()] as const);
   return { rows: 'count', ...Object.fromEntries(made) };

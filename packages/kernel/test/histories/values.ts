@@ -19,6 +19,8 @@ const oddValues: Readonly<Record<ColumnType, readonly Value[]>> = {
   bool: [true, false],
   timestamp: [0, -1, '2026-11-23T07:05:09Z', '12', 5],
   json: [{ a: 1, '10': [null], '9': 'x' }, [], 'x', 5, false, { b: { c: 'é' } }],
+  decimal: [0, '-0.0', 9, '10', '10.00', '10.05', 0.1, '-9', -10.5, '1e-38', '9'.repeat(38), '-999999999999.99'],
+  uuid: [...'09aAf'].map((digit) => 'xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx'.replaceAll('x', digit)),
 };
 
 export const columnTypes = Object.keys(oddValues) as readonly ColumnType[];
