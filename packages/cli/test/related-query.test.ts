@@ -11,6 +11,7 @@ it('query prints related rows as JSON, and the timestamps of paths and periods a
     { id: '9007199254740993', up: 1, at: 0, data: 'AAE=' },
   ];
   await exec(
+    { type: 'CreateTenant', name: 'one' },
     { type: 'CreateTable', table: 't', columns, primaryKey: ['id'], references },
     { type: 'InsertMany', table: 't', rows },
   );
