@@ -100,3 +100,60 @@ test.each([
   expect(effectOf(primaryWith(rows), reads, upsert(other))).toEqual({ isMatched: false, isChanged: false });
   expect(effectOf(primaryWith(rows), reads, upsert(other), 0)).toEqual({ isMatched: true, isChanged: false });
 });
+
+const put = (table, given) => ({ type: 'Upsert', tenantId: 1, table, row: given });
+
+/** Games 0 to 3 of the teams 0 to 3, which form a cycle of rivals, and players 1 and 2 in each game. */
+function primaryWithRelations() {
+  const ids = [0, 1, 2, 3];
+  const primary = primaryWith(ids.flatMap((game) => [1, 2].map((player) => ({ game, player, points: player }))));
+  const to = (table, name) => ({ columns: [name], table });
+  const create = (table, columns, references) => ({
+    type: 'CreateTable',
+    tenantId: 1,
+    table,
+    columns,
+    primaryKey: ['id'],
+    references,
+  });
+  primary.send([
+    create('teams', { id: 'int', rivalId: 'int?', n: 'int?' }, { rival: to('teams', 'rivalId') }),
+    create('games', { id: 'int', teamId: 'int?' }, { team: to('teams', 'teamId') }),
+    { type: 'InsertMany', tenantId: 1, table: 'teams', rows: ids.map((id) => ({ id, rivalId: (id + 1) % 4 })) },
+    ...ids.map((id) => put('games', { id, teamId: id })),
+    { type: 'AlterTable', tenantId: 1, table: 'scores', addReferences: { match: to('games', 'game') } },
+  ]);
+  return primary;
+}
+
+test('the filters match every write that changes related rows', () => {
+  const level = fc.constantFrom(
+    { scores: { limit: 1, orderBy: ['points'] } },
+    { team: { with: { rival: true, teams: true } } },
+    { team: { select: ['rival.n'] } },
+    { scores: { where: { 'match.team.n': 1 } } },
+    { team: { with: { games: { where: { scores: { none: { points: 0 } } } } } } },
+  );
+  const where = fc.oneof(
+    small.map((id) => ({ id })),
+    small.map((n) => ({ id: { gt: 0 }, 'team.n': { ne: n } })),
+  );
+  const related = fc.record({ table: fc.constant('games'), where, limit: fc.constant(1), with: level });
+  const change = fc.oneof(
+    write,
+    fc.record({ id: small, teamId: fc.option(small) }).map((game) => put('games', game)),
+    fc.record({ id: small, rivalId: fc.option(small), n: small }).map((team) => put('teams', team)),
+  );
+  const primary = primaryWithRelations();
+  for (const [asked, command] of fc.sample(fc.tuple(related, change), { seed: 38, numRuns: 150 }))
+    expect(effectOf(primary, [asked], command)).not.toEqual({ isMatched: false, isChanged: true });
+});
+
+test('the filters ignore the related rows of other rows', () => {
+  const primary = primaryWithRelations();
+  const reads = [{ table: 'games', where: { id: 1 }, with: { scores: true, team: true } }];
+  for (const command of [upsert(other), put('teams', { id: 2, n: 1 })])
+    expect(effectOf(primary, reads, command)).toEqual({ isMatched: false, isChanged: false });
+  for (const command of [upsert({ ...other, game: 1 }), put('teams', { id: 1, n: 1 })])
+    expect(effectOf(primary, reads, command)).toEqual({ isMatched: true, isChanged: true });
+});

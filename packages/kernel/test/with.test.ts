@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   answerDigest,
+  namedKey,
   queryReplyBytesMax,
   QueryRun,
   type Row,
@@ -139,6 +140,15 @@ test('an index on the reference and the order reads only the rows within the lim
   kernel.do('CreateIndex', 'lines', { index: 'dearest', columns: ['orderId', 'price'] });
   expect(plan()?.examined).toBeLessThan(20);
   expect(plan()?.related).toEqual(['lines']);
+});
+
+test('a list is complete without the index of its reference', () => {
+  const kernel = shop();
+  const query = { with: { orders: { orderBy: [{ column: 'id', direction: 'desc' }], with: { lines: true } } } };
+  const expected = kernel.all('users', query);
+  // A read of the past gives up its indexes when they take too much memory.
+  Object.assign(kernel.state.tables.get(namedKey(1, 'orders')) as object, { indexes: [] });
+  expect(kernel.all('users', query)).toEqual(expected);
 });
 
 test('a list has no default limit', () => {

@@ -2,6 +2,7 @@ import {
   type ChangeFilter,
   type KernelState,
   namedKey,
+  type Query,
   relatedTablesOf,
   type Row,
   type Source,
@@ -84,6 +85,13 @@ export function dependenciesOf(
     names.add(table);
     return reads;
   };
+  // Paths and conditions on relations can reach any row of their tables.
+  const followPaths = ({ with: _levels, ...query }: Query): boolean => {
+    const table = state.tables.get(namedKey(tenantId, query.table));
+    const related = table === undefined ? [] : relatedTablesOf(state, table, query);
+    for (const { name } of related) readsOf(name).conditions.push({});
+    return related.length > 0;
+  };
   for (const source of sources) {
     if ('key' in source) {
       readsOf(source.table).keys.push(source.key);
@@ -97,10 +105,13 @@ export function dependenciesOf(
       const all = projection.where === undefined ? parts : [...parts, projection.where.value() as Where];
       readsOf(projection.table).conditions.push(all.length === 0 ? {} : { and: all });
     } else if (!name.startsWith('$')) {
-      const table = state.tables.get(namedKey(tenantId, name));
-      const related = table === undefined ? [] : relatedTablesOf(state, table, source.query);
-      for (const other of related) readsOf(other.name).conditions.push({});
-      readsOf(name).conditions.push(pages.conditionOf(source.query, related.length > 0));
+      const hasPaths = followPaths(source.query);
+      readsOf(name).conditions.push(pages.conditionOf(source.query, hasPaths));
+      for (const { query, links } of source.followed ?? []) {
+        followPaths(query);
+        const { conditions } = readsOf(query.table);
+        if (links.size > 0) conditions.push(keysCondition([...links.values()]));
+      }
     }
   }
   return { names: [...names], filters: filtersWithin(tenantId, byTable, bytesMax) };

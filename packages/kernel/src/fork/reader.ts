@@ -3,7 +3,7 @@ import { checkedKey } from '../commands/apply-row.ts';
 import type { KernelError } from '../error.ts';
 import { Effort } from '../query/effort.ts';
 import { queryPresent } from '../query/query.ts';
-import type { Query, QueryAnswer } from '../query/query-types.ts';
+import type { FollowedRelation, Query, QueryAnswer } from '../query/query-types.ts';
 import { tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
 import { findTenant, type KernelState } from '../state/state.ts';
 import { showRow } from '../values/cell.ts';
@@ -21,8 +21,10 @@ export interface Reader {
   query(query: Query): Result<QueryAnswer, KernelError>;
 }
 
-/** One read: a row by its key, or a query. */
-export type Source = { readonly table: string; readonly key: Row } | { readonly query: Query };
+/** One read: a row by its key, or a query with the levels of its `with`. */
+export type Source =
+  | { readonly table: string; readonly key: Row }
+  | { readonly query: Query; readonly followed?: readonly FollowedRelation[] };
 
 /**
  * Prepares an earlier state for a `StateReader`, until the next write. Reading such a state builds overlays that other readers
@@ -69,7 +71,9 @@ export class StateReader implements Reader {
   }
 
   query(query: Query): Result<QueryAnswer, KernelError> {
-    this.sources.push({ query });
-    return queryPresent(new Effort(false), this.state, query);
+    const effort = new Effort(false);
+    if (query.with !== undefined) effort.followed = [];
+    this.sources.push(effort.followed === undefined ? { query } : { query, followed: effort.followed });
+    return queryPresent(effort, this.state, query);
   }
 }

@@ -1,5 +1,6 @@
 import { charactersExaminedMax, rowsExaminedMax } from '../limits.ts';
 import { RecordMap } from '../pages/record-map.ts';
+import type { FollowedRelation } from './query-types.ts';
 
 /**
  * A computation that pauses after each slice of work. Writes may happen during a pause, so no cursor over pages, row view
@@ -42,6 +43,8 @@ export class Effort {
   relatedRows = 0;
   /** Set if the current row's test has paused among its related rows. Its scan must offer that row again. */
   isWaiting = false;
+  /** If the caller sets it, it receives the levels of the query's `with`. */
+  followed: FollowedRelation[] | undefined;
   /** Limits on each attempt to find the rows. Only a query in the log has them, because it cannot pause. */
   readonly rowsMax: number;
   readonly bytesMax: number;

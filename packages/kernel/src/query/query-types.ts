@@ -86,6 +86,14 @@ export interface RelatedQuery {
 /** Maps the names of relations to the rows that are wanted of them. `true` stands for `{}`. */
 export type With = Readonly<Record<string, true | RelatedQuery>>;
 
+/** One level of a `with` as it was run. @internal */
+export interface FollowedRelation {
+  /** The level as a query of its table. */
+  readonly query: Query;
+  /** The values that it has looked for in the columns of the link, by their key parts. */
+  readonly links: ReadonlyMap<string, Row>;
+}
+
 /** A point in history: after a position, or after the last op at or before a time in microseconds since 1970. */
 export type Moment = { readonly position: number } | { readonly timestamp: number };
 

@@ -20,7 +20,7 @@ import {
 import type { QueryTable } from '../state/state.ts';
 import { showCell } from '../values/cell.ts';
 import { cellAt } from '../values/columns.ts';
-import type { Column, Row, StoredRow } from '../values/value.ts';
+import type { Column, Row, StoredRow, Value } from '../values/value.ts';
 import { type Effort, lookupWork, queryMemoryBytesMax, type Steps } from './effort.ts';
 import type { Prepared } from './prepare-query.ts';
 import { type PreparedRows, prepareRows } from './prepare-rows.ts';
@@ -51,6 +51,11 @@ class Level {
   readonly source: Source;
   private readonly prepared: Prepared;
   private readonly from: QueryTable;
+  /** The places of the link's columns in the related table, and in `from`. */
+  private readonly linked: readonly number[];
+  private readonly linking: readonly number[];
+  /** Undefined unless the caller wants to know the links. */
+  private readonly links: Map<string, Row> | undefined;
   /** Undefined if the reference's index is not available, as can happen in the past. */
   private readonly planned: { route: LinkRoute; selection: Selection; scan: Scan } | undefined;
 
@@ -63,21 +68,26 @@ class Level {
     this.nested = nested;
     this.source = source;
     this.prepared = { ...rows.prepared, limit: rows.prepared.query.limit ?? unlimited };
-    const route = linkRoute(source, this.prepared, relation.isMany ? relation.reference.places : table.keyPlaces);
+    this.linked = relation.isMany ? relation.reference.places : table.keyPlaces;
+    this.linking = relation.isMany ? from.keyPlaces : relation.reference.places;
+    if (effort.followed !== undefined) {
+      this.links = new Map();
+      effort.followed.push({ query: rows.prepared.query, links: this.links });
+    }
+    const route = linkRoute(source, this.prepared, this.linked);
     if (route === undefined) return;
     const selection = new Selection(this.prepared, route.orderedColumns, effort);
     this.planned = { route, selection, scan: new Scan(table, route, joins?.around(selection) ?? selection, effort) };
   }
 
   linkOf(row: StoredRow): Link {
-    const { from, relation } = this;
-    if (!relation.isMany) return parentKeyOf(from, relation.reference, row);
-    if (this.planned !== undefined) return childPrefix(relation.table, relation.reference, keyPartsOf(from, row));
-    const equalities = relation.reference.places.map((place, i) => {
-      const { name, type } = relation.table.columns[place] as Column;
-      return [name, { eq: showCell(type, cellAt(from, row, from.keyPlaces[i] as number)) }];
-    });
-    const predicate = compileWhere(relation.table, Object.fromEntries(equalities));
+    const { from, links } = this;
+    const { isMany, table, reference } = this.relation;
+    const prefix = isMany ? childPrefix(table, reference, keyPartsOf(from, row)) : parentKeyOf(from, reference, row);
+    if (prefix !== null && links?.has(prefix) === false) links.set(prefix, this.valuesOf(row));
+    if (prefix === null || this.planned !== undefined) return prefix;
+    // No key holds JSON, so each value stands for an equality.
+    const predicate = compileWhere(table, this.valuesOf(row));
     assert(predicate.ok, "a reference's columns have the types of the parent's key");
     return predicate.value;
   }
@@ -111,6 +121,16 @@ class Level {
     }
     yield* selection.finish(this.fetch);
     return ok(selection);
+  }
+
+  /** The values that a row's related rows have in the columns of the link. */
+  private valuesOf(row: StoredRow): Row {
+    const values: Record<string, Value> = {};
+    for (const [i, place] of this.linked.entries()) {
+      const { name, type } = this.relation.table.columns[place] as Column;
+      values[name] = showCell(type, cellAt(this.from, row, this.linking[i] as number));
+    }
+    return values;
   }
 
   private readonly fetch = (key: string): StoredRow => fetchRow(this.source, key);
