@@ -87,13 +87,14 @@ export const commandDefinitions = {
       1: [...ofTable, 'add', 'rename', 'drop'],
       3: ['change', 'addReferences', 'dropReferences', 'addChecks', 'dropChecks'],
     },
+    access: 'custom',
     addsData: true,
   },
   DropTable: { ...tableAdmin, members: { 1: ofTable, 2: ['ifExists'] }, addsData: false },
   // Index names belong to the tenant, and a drop does not say which table it affects.
   CreateIndex: {
     ...tenantAdmin,
-    members: { 1: [...ofTable, 'index', 'columns', 'unique'], 2: ['ifNotExists'] },
+    members: { 1: [...ofTable, 'index', 'columns', 'unique'], 2: ['ifNotExists'], 3: ['ignoreCase'] },
     addsData: true,
   },
   CreateProjection: {
@@ -117,7 +118,7 @@ export const commandDefinitions = {
   },
   Upsert: {
     ...rowWrite,
-    members: { 1: [...ofTable, 'row', 'ifVersion', ...expiring], 2: ['returning'] },
+    members: { 1: [...ofTable, 'row', 'ifVersion', ...expiring], 2: ['returning'], 3: ['merge'] },
     addsData: true,
   },
   Delete: { ...rowWrite, members: { 1: [...ofTable, 'key', 'ifVersion'], 2: ['returning'] }, addsData: false },

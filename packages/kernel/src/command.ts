@@ -140,6 +140,8 @@ export interface CreateIndex extends Creating {
   readonly columns: readonly string[];
   /** Whether to reject duplicates. Rows with a null in an indexed column are exempt. */
   readonly unique: boolean;
+  /** Treats text that differs only in case as equal, as `ignoreCase` in a condition does. Needs protocol version 3. */
+  readonly ignoreCase?: boolean;
 }
 
 export interface DropIndex extends Dropping {
@@ -199,18 +201,20 @@ export interface Update<F = Row> extends Idempotent, Expiring, Returning {
   readonly table: string;
   /** Every primary key column, and nothing else. */
   readonly key: F;
-  /** Columns outside the primary key. */
+  /** From protocol version 3, it may include key columns with their present values. */
   readonly set: F;
   /** Requires the row's `$version` to equal this. */
   readonly ifVersion?: number;
 }
 
-/** Inserts the row, or replaces all of it. */
+/** Inserts the row, or replaces all of it, or with `merge` the given columns. */
 export interface Upsert<F = Row> extends Idempotent, Expiring, Returning {
   readonly type: 'Upsert';
   readonly tenantId: number;
   readonly table: string;
   readonly row: F;
+  /** Keeps the columns and the expiry that the command does not name, if the row exists. Needs protocol version 3. */
+  readonly merge?: boolean;
   /** Requires the row's `$version` to equal this. 0 requires that the row does not exist. */
   readonly ifVersion?: number;
 }

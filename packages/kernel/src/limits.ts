@@ -18,6 +18,8 @@ export const columnPlacesMax = 256;
 export const schemaBytesMax = requestBodyBytesMax;
 /** Indexes of one table; each is updated by every write. */
 export const indexesPerTableMax = 16;
+/** The first protocol version with references and checks, and in which an update may repeat its row's key. */
+export const constraintsVersion = 3;
 /** References of one table, and checks of one table; each is tested by every write. */
 export const constraintsPerTableMax = 32;
 /** Allowed values of one column, and the characters of each. */

@@ -185,7 +185,9 @@ function readTableConstraints(into: PartialState, key: string, value: Plain): bo
 
 function readIndex(into: PartialState, key: string, value: Plain): boolean {
   const progress = readProgress(value);
-  const index = members(value, ['tenantId', 'name', 'table', 'places', 'unique', 'created', ...Object.keys(progress)]);
+  const ignoreCase = isRecord(value) && value['ignoreCase'] === true;
+  const given = [...Object.keys(progress), ...(ignoreCase ? ['ignoreCase'] : [])];
+  const index = members(value, ['tenantId', 'name', 'table', 'places', 'unique', 'created', ...given]);
   if (index === undefined) return false;
   const { tenantId, name, table: tableName, unique, created } = index;
   if (!isWhole(tenantId) || typeof name !== 'string' || !isName(tableName)) return false;
@@ -207,6 +209,7 @@ function readIndex(into: PartialState, key: string, value: Plain): boolean {
     table: tableName,
     places,
     unique,
+    ignoreCase,
     created,
     filled: progress.filled ?? null,
     problem: progress.problem ?? null,

@@ -15,9 +15,10 @@ import { Digest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { digestEntity, indexPlain, part } from '../state/entry-digest.ts';
 import type { KernelError } from '../error.ts';
-import { entryProblem, indexPartsKey } from '../derived/index-entry.ts';
+import { entryParts, entryProblem } from '../derived/index-entry.ts';
 import { namedKey } from '../values/key.ts';
 import { indexesPerTableMax, overheads } from '../limits.ts';
+import { noTextToFold } from '../rejections/reject-constraint.ts';
 import { tooManyIndexes } from '../rejections/reject-quota.ts';
 import {
   columnNotFound,
@@ -61,7 +62,7 @@ export function addToIndex(
   key: string,
   row: StoredRow,
 ): Failure {
-  const parts = indexPartsKey(table, index.places, row);
+  const parts = entryParts(table, index, row);
   const problem = entryProblem(table, index, parts, key, row);
   if (problem !== undefined) return problem;
   index.entries = addEntry(index.entries, parts + key, key, edit);
@@ -70,7 +71,7 @@ export function addToIndex(
 }
 
 export function applyCreateIndex(draft: Draft, command: CreateIndex): Failure {
-  const { tenantId, index: name, unique } = command;
+  const { tenantId, index: name, unique, ignoreCase = false } = command;
   const table = draft.table(tenantId, command.table);
   if (table === undefined) return draft.missingTable(tenantId, command.table);
   if (draft.indexes.has(namedKey(tenantId, name))) return indexAlreadyExists(tenantId, name);
@@ -79,7 +80,8 @@ export function applyCreateIndex(draft: Draft, command: CreateIndex): Failure {
   }
   const places = indexPlaces(table, command.columns);
   if (!isPlaces(places)) return places;
-  const index = rekeyingProblem(table) ?? addIndex(draft, table, { name, places, unique });
+  if (ignoreCase && !places.some((place) => table.columns[place]?.type === 'text')) return noTextToFold(table, name);
+  const index = rekeyingProblem(table) ?? addIndex(draft, table, { name, places, unique, ignoreCase });
   if ('code' in index) return index;
   draft.result = { indexedRows: index.entries.size, state: index.filled === null ? 'ready' : 'building' };
   return undefined;
@@ -89,7 +91,7 @@ export function applyCreateIndex(draft: Draft, command: CreateIndex): Failure {
 export function addIndex(
   draft: Draft,
   table: TableState,
-  { name, places, unique }: Pick<IndexState, 'name' | 'places' | 'unique'>,
+  { name, places, unique, ignoreCase }: Pick<IndexState, 'name' | 'places' | 'unique' | 'ignoreCase'>,
 ): IndexState | KernelError {
   const { tenantId } = table;
   const key = namedKey(tenantId, name);
@@ -102,6 +104,7 @@ export function addIndex(
     table: table.name,
     places,
     unique,
+    ignoreCase,
     created: draft.position,
     ...newlyDerived,
     entries: emptyEntries(),

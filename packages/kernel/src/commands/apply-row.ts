@@ -1,10 +1,10 @@
 import { assert } from '@kimberlite/base';
 import type { Delete, Expiring, Increment, Insert, InsertMany, RowCommand, Update, Upsert } from '../command.ts';
 import { Cascade } from '../constraints/cascade.ts';
-import { rowKey } from '../derived/index-entry.ts';
+import { keyPartAt, rowKey } from '../derived/index-entry.ts';
 import type { KernelError } from '../error.ts';
-import { keyBytesMax } from '../limits.ts';
-import { duplicateKey, preconditionFailed, rowNotFound, rowTooLarge } from '../rejections/reject-row.ts';
+import { constraintsVersion, keyBytesMax } from '../limits.ts';
+import { duplicateKey, keyColumnSet, preconditionFailed, rowNotFound, rowTooLarge } from '../rejections/reject-row.ts';
 import type { Draft } from '../state/draft.ts';
 import { expiryOf } from '../state/expiry.ts';
 import type { TableState } from '../state/state.ts';
@@ -48,6 +48,30 @@ function writeAndReturn(
   return returned?.add(draft, table, record.view()) ?? writeRow(draft, table, key, old);
 }
 
+/** The stored row with the key of this one. If the key is invalid or incomplete, inserting the row reports that. */
+function findMerged(table: TableState, row: Fields): Existing | undefined {
+  const key = keyCells.keyOf(table, row, true);
+  const old = typeof key === 'string' && key.length <= keyBytesMax ? table.rows.get(key) : undefined;
+  return old && { key: key as string, old };
+}
+
+function mergeRow(
+  draft: Draft,
+  table: TableState,
+  { key, old }: Existing,
+  command: Upsert<Fields>,
+  returned: Returned,
+): Failure {
+  const invalid = newCells.fillSet(table, command.row, true);
+  if (invalid !== undefined) return invalid;
+  const { ifVersion = old.version } = command;
+  if (ifVersion !== old.version) return preconditionFailed(table, shownKeyOf(table, old), ifVersion, old.version);
+  newCells.write(record.begin(draft.position, expiryOf(draft, command, old.expiresAt)), table, old);
+  const failure = writeAndReturn(draft, table, key, old, returned);
+  if (failure === undefined) draft.result = replaced;
+  return failure;
+}
+
 /** Writes a whole row. Only an Upsert may replace one, and sets the result. */
 export function insertRow(
   draft: Draft,
@@ -56,6 +80,8 @@ export function insertRow(
   command: Insert<Fields> | Upsert<Fields> | InsertMany<Fields>,
   returned: Returned,
 ): Failure {
+  const merged = command.type === 'Upsert' && command.merge === true ? findMerged(table, fields) : undefined;
+  if (merged !== undefined) return mergeRow(draft, table, merged, command as Upsert<Fields>, returned);
   const invalid = idProblem(table, fields) ?? newCells.fillRow(table, fields, draft);
   if (invalid !== undefined) return invalid;
   newCells.write(record.begin(draft.position, expiryOf(draft, command)), table, null);
@@ -66,7 +92,9 @@ export function insertRow(
   const old = table.rows.get(key) ?? null;
   const version = old?.version ?? 0;
   const isUpsert = command.type === 'Upsert';
-  if (!isUpsert && old !== null) return duplicateKey(table, shownKeyOf(table, row), version);
+  // A row that `findMerged` has missed has a generated key.
+  if (old !== null && (!isUpsert || command.merge === true))
+    return duplicateKey(table, shownKeyOf(table, row), version);
   if (isUpsert && command.ifVersion !== undefined && command.ifVersion !== version) {
     return preconditionFailed(table, shownKeyOf(table, row), command.ifVersion, version);
   }
@@ -94,7 +122,13 @@ export function updateRow(
   const overflow = assignments.applyTo(table, old);
   if (overflow !== undefined) return overflow;
   assignments.cells.write(record.begin(draft.position, expiryOf(draft, expiring, old.expiresAt)), table, old);
-  return writeAndReturn(draft, table, key, old, returned);
+  const moved = assignments.cells.hasKeyColumn ? changedKeyProblem(table, old, record.view()) : undefined;
+  return moved ?? writeAndReturn(draft, table, key, old, returned);
+}
+
+function changedKeyProblem(table: TableState, old: RowView, row: RowView): Failure {
+  const changed = table.keyPlaces.findIndex((place) => keyPartAt(table, old, place) !== keyPartAt(table, row, place));
+  return changed < 0 ? undefined : keyColumnSet(keyNames(table)[changed] as string);
 }
 
 /** `cascade` is null if no reference leads to the table. */
@@ -143,7 +177,7 @@ function applyToExisting(
   }
   const where = command.type === 'Increment' ? command.where : undefined;
   return (
-    assignments.check(table, command) ??
+    assignments.check(table, command, draft.version >= constraintsVersion) ??
     (where && guardFailure(draft, table, old, where)) ??
     updateRow(draft, table, { key, old }, command, returned)
   );

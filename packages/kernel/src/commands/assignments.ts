@@ -34,10 +34,10 @@ export class CheckedAssignments {
   private count = 0;
 
   /** Finds every mistake that does not depend on a row, so that a command is rejected even if no row matches. */
-  check(table: TableState, { set, add, min, max }: Assignments<Fields>): Failure {
+  check(table: TableState, { set, add, min, max }: Assignments<Fields>, takesKey = false): Failure {
     this.count = 0;
     return (
-      this.cells.fillSet(table, set) ??
+      this.cells.fillSet(table, set, takesKey) ??
       (add && this.checkOperations(table, 'add', add)) ??
       (min && this.checkOperations(table, 'min', min)) ??
       (max && this.checkOperations(table, 'max', max))

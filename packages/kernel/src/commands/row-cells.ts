@@ -104,6 +104,8 @@ export class RowCells {
   /** Undefined where there is no cell, or it is still packed. */
   private readonly cells = new Array<Cell | undefined>(columnPlacesMax).fill(undefined);
   private packed: PackedFields | null = null;
+  /** Whether the latest `set` names a column of the primary key. */
+  hasKeyColumn = false;
 
   /** Returns the index of the first unknown field, or -1. */
   private open(table: TableState, fields: Fields): number {
@@ -156,21 +158,26 @@ export class RowCells {
     return unknown < 0 ? undefined : given.unknownColumn(table, unknown);
   }
 
-  /** Checks an update's `set`. */
-  fillSet(table: TableState, set: Fields = noRow): Failure {
+  /** Checks an update's `set`. With `takesKey`, the caller must see to it that the row's key stays as it is. */
+  fillSet(table: TableState, set: Fields = noRow, takesKey = false): Failure {
     this.open(table, set);
+    this.hasKeyColumn = false;
     const { names, places } = given;
     for (let i = 0; i < names.length; i++) {
       const place = places[i] as number;
       if (place < 0) return given.unknownColumn(table, i);
-      const failure = table.inKey[place] ? keyColumnSet(names[i] as string) : this.take(table, place, i);
+      if (table.inKey[place]) {
+        if (!takesKey) return keyColumnSet(names[i] as string);
+        this.hasKeyColumn = true;
+      }
+      const failure = this.take(table, place, i);
       if (failure !== undefined) return failure;
     }
     return undefined;
   }
 
-  /** The key that the fields name, which must be exactly the primary key's columns. */
-  keyOf(table: TableState, fields: Fields): string | KernelError {
+  /** The key that the fields name. They must be exactly the primary key's columns, unless they are a row. */
+  keyOf(table: TableState, fields: Fields, isRow = false): string | KernelError {
     this.open(table, fields);
     const { keyPlaces, columns } = table;
     let key = '';
@@ -178,7 +185,13 @@ export class RowCells {
       const place = keyPlaces[i] as number;
       const column = columns[place] as Column;
       const index = indexes[place] as number;
-      const failure = index < 0 ? keyColumnMissing(column.name) : this.take(table, place, index);
+      if (index < 0 && isRow && column.generated === undefined) this.cells[place] = table.omitted[place];
+      const isMissing = index < 0 && this.cells[place] === undefined;
+      const failure = isMissing
+        ? keyColumnMissing(column.name)
+        : index < 0
+          ? undefined
+          : this.take(table, place, index);
       if (failure !== undefined) return failure;
       const at = this.offsets[place] as number;
       key +=
@@ -186,7 +199,7 @@ export class RowCells {
           ? keyPart(column.type, false, this.cells[place] as Cell)
           : packedKeyPart(column, this.packed as PackedFields, at);
     }
-    return given.names.length === keyPlaces.length ? key : surplusInKey(table);
+    return isRow || given.names.length === keyPlaces.length ? key : surplusInKey(table);
   }
 
   set(place: number, cell: Cell): void {

@@ -3,7 +3,7 @@ import { recordChange } from '../changes/record-change.ts';
 import { constraintProblem, isConstrained } from '../constraints/enforce.ts';
 import { changeCopies, isCopied } from '../constraints/rewrite.ts';
 import { includes } from '../derived/background-build.ts';
-import { entryProblem, indexEntryKey, indexPartsKey } from '../derived/index-entry.ts';
+import { entryParts, entryProblem, indexEntryKey } from '../derived/index-entry.ts';
 import { moveInProjections, projectionsGrowth } from '../derived/projection.ts';
 import type { KernelError } from '../error.ts';
 import { overheads, rowBytesMax } from '../limits.ts';
@@ -49,7 +49,7 @@ function newEntries(draft: Draft, table: TableState, key: string, row: RowView):
       entries.push(null);
       continue;
     }
-    const parts = indexPartsKey(table, index.places, row);
+    const parts = entryParts(table, index, row);
     const failure = entryProblem(table, index, parts, key, row);
     if (failure !== undefined) return failure;
     entries.push(parts + key);

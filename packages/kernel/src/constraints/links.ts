@@ -48,7 +48,7 @@ export function relink(draft: Draft, before: TableState): KernelError | undefine
   }
   for (const [name, places] of wanted) {
     if (draft.indexes.has(namedKey(before.tenantId, name))) continue;
-    const added = addIndex(draft, linkedTable(draft, key), { name, places, unique: false });
+    const added = addIndex(draft, linkedTable(draft, key), { name, places, unique: false, ignoreCase: false });
     if ('code' in added) return added;
   }
   return undefined;

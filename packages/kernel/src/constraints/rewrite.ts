@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
 import { cellEnd, type PackedWriter } from '../codec/packed.ts';
-import { entryProblem, indexPartsKey } from '../derived/index-entry.ts';
+import { entryParts, entryProblem } from '../derived/index-entry.ts';
 import type { KernelError } from '../error.ts';
 import { overheads, rowBytesMax } from '../limits.ts';
 import { addEntry, emptyEntries } from '../pages/entry-map.ts';
@@ -137,7 +137,7 @@ export function copyProblem(
   if (indexes.size === 0) return undefined;
   const altered = testedRow(table, alteration, key, row);
   for (const index of indexes.values()) {
-    const problem = entryProblem(target, index, indexPartsKey(target, index.places, altered), key, altered);
+    const problem = entryProblem(target, index, entryParts(target, index, altered), key, altered);
     if (problem !== undefined) return problem;
   }
   return undefined;
@@ -158,7 +158,7 @@ export function changeCopies(into: Editing, own: TableState, key: string, row: R
   const altered = testedRow(own, alteration, key, row);
   let bytes = 0;
   for (const index of alteration.indexes.values()) {
-    const entry = indexPartsKey(target, index.places, altered) + key;
+    const entry = entryParts(target, index, altered) + key;
     index.entries = by > 0 ? addEntry(index.entries, entry, key, edit) : index.entries.delete(entry, edit);
     index.entryBytes += by * (entry.length + overheads[accounting].entryBytes);
     bytes += by * (entry.length + overheads[accounting].entryBytes);

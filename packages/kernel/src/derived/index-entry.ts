@@ -4,6 +4,7 @@ import { cellAt, type Layout } from '../values/columns.ts';
 import type { KernelError } from '../error.ts';
 import { keyPart } from '../values/key.ts';
 import { keyBytesMax } from '../limits.ts';
+import { foldCase } from '../query/decoded-test.ts';
 import { rowTooLarge, uniqueViolation } from '../rejections/reject-row.ts';
 import type { IndexState, TableState } from '../state/state.ts';
 import type { Column, StoredRow, Value } from '../values/value.ts';
@@ -31,10 +32,22 @@ export function indexPartsKey(table: Layout, places: readonly number[], row: Sto
   return key;
 }
 
+/** The key parts of a row's columns in an index. */
+export function entryParts(table: Layout, { places, ignoreCase }: IndexState, row: StoredRow): string {
+  if (!ignoreCase) return indexPartsKey(table, places, row);
+  let key = '';
+  for (const place of places) {
+    const { type, nullable } = table.columns[place] as Column;
+    const text = type === 'text' ? cellAt(table, row, place) : null;
+    key += text === null ? keyPartAt(table, row, place) : keyPart(type, nullable, foldCase(text as string));
+  }
+  return key;
+}
+
 /** The key of a stored row's entry in an index: the indexed columns, then the row's key. */
 export function indexEntryKey(table: TableState, index: IndexState, key: string, row: StoredRow): string {
   assert(index.table === table.name && index.tenantId === table.tenantId, 'an index belongs to its table');
-  return indexPartsKey(table, index.places, row) + key;
+  return entryParts(table, index, row) + key;
 }
 
 /** Why a row whose indexed columns encode to `parts` cannot be indexed: the key is too long, or violates uniqueness. */

@@ -70,7 +70,8 @@ export function usefulIndexes(
   relating: Query | undefined,
   effort: Effort,
 ): readonly Access[] {
-  return accesses.slice(1).filter(({ places: [first] }) => {
+  return accesses.slice(1).filter(({ places: [first], folded }) => {
+    if (folded !== undefined) return false;
     const name = columns[first as number]?.name ?? '';
     if (relating === undefined)
       return !effort.isInLog && mentions([where, orderBy, aggregates], (text) => text === name);

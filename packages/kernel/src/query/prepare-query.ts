@@ -131,6 +131,11 @@ export function accessesOf(state: QueryState, table: QueryTable): readonly Acces
     const index = state.indexes.get(key);
     assert(index !== undefined, 'an index named by its table exists');
     if (index.filled !== null) continue;
+    if (index.ignoreCase) {
+      const folded = { places: index.places, columns: table.columns };
+      accesses.push({ kind: 'index', name: index.name, places: [], unique: 0, entries: index.entries, folded });
+      continue;
+    }
     const places = [...index.places, ...keyPlaces];
     const unique = index.unique ? index.places.length : places.length;
     const name = isReferenceIndex(index) ? referenceAccessName(table, index.places) : index.name;

@@ -1,5 +1,6 @@
 import type { RecordMap } from '../pages/record-map.ts';
 import { afterPrefix } from '../values/key.ts';
+import { type Folded, impliedByFolding } from './folded-index.ts';
 import { conjunctsOf, constantOf, type KeyRange, narrow } from './key-ranges.ts';
 import type { Predicate } from './where-operators.ts';
 
@@ -14,6 +15,8 @@ export interface Access {
   /** No two rows have this many leading columns in common, unless one is null. */
   readonly unique: number;
   readonly entries: RecordMap<string> | undefined;
+  /** Set for an index that ignores case. Its keys are in the order of no columns, so it has no `places`. */
+  readonly folded?: Folded;
 }
 
 export interface Order {
@@ -57,6 +60,10 @@ function seek({ low, high }: KeyRange, prefix: string, descending: boolean): Key
 }
 
 function routeThrough(access: Access, { predicate, order, after }: Wanted): Route {
+  if (access.folded !== undefined) {
+    const { ranges, score } = narrow(impliedByFolding(predicate, access.folded), access.folded.places);
+    return { legs: [{ access, ranges, filter: predicate }], score, orderedColumns: 0, descending: false };
+  }
   const { ranges, score, isExact } = narrow(predicate, access.places);
   // A column that is equal in all matching rows, or that came earlier in the key, does not affect their order.
   const known = new Map<number, string>();

@@ -16,7 +16,7 @@ import type { IndexState, KernelState, QueryTable, TableState, TenantState } fro
 import type { SystemTable } from '../validation/validate-query.ts';
 import { toBase64 } from '../values/text-forms.ts';
 import type { Cell, Column, ColumnType, StoredRow, Value } from '../values/value.ts';
-import { idempotencyAgeMaxUs } from '../limits.ts';
+import { constraintsVersion, idempotencyAgeMaxUs } from '../limits.ts';
 import { oldestOutcome } from '../state/idempotency-window.ts';
 
 // System tables such as `$tenants` and `$tables` are built on demand and then queried like any other table. Their sizes
@@ -169,13 +169,22 @@ const showReferences = (table: TableState): JsonValue =>
 const showChecks = ({ checks }: TableState): JsonValue =>
   Object.fromEntries(checks.map(({ name, where }) => [name, toJson(where.value())]));
 
-/** A Query in a log of protocol version 1 or 2 lacks these columns of `$tables`. */
 const constraintColumns: readonly Column[] = [
   column('references', 'json'),
   column('checks', 'json'),
   column('alteringSince', 'int', true),
   column('lastFailure', 'json', true),
 ];
+
+/** The columns that a later protocol version added to each table. */
+const newerColumns: Readonly<
+  Record<Exclude<Catalogued, '$timers'>, readonly [since: number, columns: readonly Column[]]>
+> = {
+  $tenants: [2, coverageColumns],
+  $tables: [constraintsVersion, constraintColumns],
+  $indexes: [constraintsVersion, [column('ignoreCase', 'bool')]],
+  $projections: [1, []],
+};
 
 function constraintCells(table: TableState): Cell[] {
   const { alteration, lastFailure } = table;
@@ -240,6 +249,7 @@ function indexCells(table: TableState, index: IndexState): Cell[] {
     index.entries.size,
     index.entryBytes,
     index.created,
+    index.ignoreCase,
   ];
 }
 
@@ -321,9 +331,8 @@ export function systemTable(state: Catalogue, name: Catalogued, tenantId: number
   assert(tenantId !== 0 || name === '$tenants', 'only $tenants is about all tenants');
   if (name === timersTable) return visibleTimers(state, tenantId);
   const { version = protocolVersion } = state;
-  const newer =
-    name === '$tenants' && version > 1 ? coverageColumns : name === '$tables' && version > 2 ? constraintColumns : [];
-  const columns = [...schemas[name], ...newer];
+  const [since, newer] = newerColumns[name];
+  const columns = [...schemas[name], ...(version >= since ? newer : [])];
   return fill({ tenantId, name, columns, keyPlaces: [0], created: 0 }, rowsOf(state, name, tenantId));
 }
 

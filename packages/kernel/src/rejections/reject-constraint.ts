@@ -91,6 +91,10 @@ export const ambiguousRelation = defineInTable('ambiguousRelation', (at: TableNa
   ),
 );
 
+export const noTextToFold = defineInTable('noTextToFold', (at: TableName, index: string) =>
+  stateTransitionFailed(`index "${index}" of table "${at.name}" has ignoreCase, but no text column; remove the option`),
+);
+
 type Kind = 'reference' | 'check';
 
 export const constraintNotFound = defineInTable('constraintNotFound', (at: TableName, kind: Kind, name: string) => ({

@@ -67,6 +67,7 @@ export const commandMembers: Members = new Map(
     returning: constant,
     orderBy: constant,
     exists: constant,
+    merge: constant,
     ifNotExists: constant,
     key: fields,
     row: fields,

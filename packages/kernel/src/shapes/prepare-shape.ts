@@ -28,6 +28,7 @@ export interface PreparedShape {
   readonly returning: unknown;
   readonly orderBy: unknown;
   readonly exists: unknown;
+  readonly merge: unknown;
   readonly ifNotExists: unknown;
   readonly failure: unknown;
   /** A query's members, with placeholders for its values. */
@@ -65,7 +66,7 @@ export function prepareShape(text: Uint8Array): PreparedShape | null {
   const { template, normal, positions, conditions, useBytes } = shape;
   const { type } = template;
   const query = type === 'Query' ? normal : undefined;
-  const { table, returning, orderBy, exists, ifNotExists, failure } = normal;
+  const { table, returning, orderBy, exists, merge, ifNotExists, failure } = normal;
   if (positions === 0) return null;
   const slots: Slot[] = [];
   for (const [name, value] of Object.entries(template)) {
@@ -84,6 +85,7 @@ export function prepareShape(text: Uint8Array): PreparedShape | null {
     returning,
     orderBy,
     exists,
+    merge,
     ifNotExists,
     failure,
     query,

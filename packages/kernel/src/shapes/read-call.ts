@@ -45,6 +45,7 @@ function blank(shape: PreparedShape, tenantId: number): Item {
     table,
     returning: shape.returning,
     orderBy: shape.orderBy,
+    merge: shape.merge,
     key: undefined,
     row: undefined,
     rows: undefined,

@@ -106,6 +106,7 @@ export const indexPlain = (index: IndexState): Plain => ({
   table: index.table,
   places: index.places,
   unique: index.unique,
+  ignoreCase: index.ignoreCase || undefined,
   created: index.created,
   ...progressPlain(index),
 });

@@ -61,6 +61,7 @@ export const copyIndex = (index: IndexState, edit: Edit): IndexState => ({
   table: index.table,
   places: index.places,
   unique: index.unique,
+  ignoreCase: index.ignoreCase,
   created: index.created,
   filled: index.filled,
   problem: index.problem,

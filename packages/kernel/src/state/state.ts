@@ -116,6 +116,8 @@ export interface IndexState extends Derived {
   readonly name: string;
   readonly places: readonly number[];
   readonly unique: boolean;
+  /** Whether its text is folded by `foldCase`. Its order is then of no use to a query. */
+  readonly ignoreCase: boolean;
   /** Key parts of the indexed columns followed by the primary key, to the primary key. Derived from the rows. */
   entries: EntryMap;
   /** Derived: bytes of its entries. */

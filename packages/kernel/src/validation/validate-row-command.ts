@@ -82,7 +82,11 @@ export function checkUpsert(value: Unknowns, given: Given): Result<RowCommand, K
   if (!row.ok) return row;
   const version = checkIfVersion(value, 0);
   if (!version.ok) return version;
-  const command: Upsert = { type: 'Upsert', tenantId, table, row: row.value };
+  const { merge = false } = value;
+  if (typeof merge !== 'boolean') return invalid('merge', ['flag', merge]);
+  const command: Upsert = merge
+    ? { type: 'Upsert', tenantId, table, row: row.value, merge }
+    : { type: 'Upsert', tenantId, table, row: row.value };
   addGiven(command, version.value, given);
   const expiry = checkExpiry(command, value);
   return expiry.ok ? ok(command) : expiry;

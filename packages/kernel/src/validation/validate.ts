@@ -80,7 +80,10 @@ function checkCreateIndex(value: Unknowns, base: Base): Checked {
   if (!columns.ok) return columns;
   const unique = value['unique'] ?? false;
   if (typeof unique !== 'boolean') return invalid('unique', ['unique', unique]);
-  return ok({ type: 'CreateIndex', ...at.value, index: index.value, columns: columns.value, unique, ...base });
+  const { ignoreCase = false } = value;
+  if (typeof ignoreCase !== 'boolean') return invalid('ignoreCase', ['flag', ignoreCase]);
+  const settings = { unique, ...(ignoreCase && { ignoreCase }) };
+  return ok({ type: 'CreateIndex', ...at.value, index: index.value, columns: columns.value, ...settings, ...base });
 }
 
 function checkCreateProjection(value: Unknowns, base: Base, version: number): Checked {
