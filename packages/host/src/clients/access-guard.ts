@@ -96,7 +96,7 @@ export class AccessGuard<State> {
   authorize(connection: ConnectionId, message: ClientMessage): Denial | null {
     const caller = this.callers.get(connection);
     if (caller === undefined) return null;
-    const verdict = this.policy.authorize(caller, message);
+    const verdict = this.policy.authorize(caller, message, this.state() ?? undefined);
     if (!verdict.allowed) {
       this.audit.denial(caller, verdict.message);
       return verdict;

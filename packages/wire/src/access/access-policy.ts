@@ -4,6 +4,7 @@ import type { ClientMessage } from '../client/client-message.ts';
 import { decodeQuery, readCommands } from '../client/commands.ts';
 import { readQueryCall } from '../client/query-call.ts';
 import type { AdmittedCommands } from '../state-machine/admitted-commands.ts';
+import { relatedCommandDenial, relatedQueryDenial } from './related-tables.ts';
 import { callDenial, commandDenial, needsAdmin, queryDenial, watchDenial } from './rules.ts';
 
 export interface Denial {
@@ -20,8 +21,8 @@ export type Verdict = Denial | { readonly allowed: true; readonly audit: readonl
 
 /** The part of access control that must understand a state machine's commands and state. */
 export interface AccessPolicy<State> {
-  /** A request must have passed `admit`, with its checksum verified. */
-  readonly authorize: (grant: Grant, message: ClientMessage) => Verdict;
+  /** A request must have passed `admit`, with its checksum verified. A replica without a state serves nothing. */
+  readonly authorize: (grant: Grant, message: ClientMessage, state?: State) => Verdict;
   readonly isRevoked: (state: State, caller: Caller) => boolean;
   /** Changes whenever `isRevoked` may have become true for a caller. */
   readonly revocationsVersion: (state: State) => number;
@@ -35,11 +36,13 @@ const auditedFields =
 const auditEntry = (command: ClientCommand): AuditEntry =>
   Object.fromEntries(Object.entries(command).filter(([name]) => auditedFields.test(name)));
 
-function authorizeCommands(grant: Grant, commands: readonly ClientCommand[]): Verdict {
+function authorizeCommands(grant: Grant, commands: readonly ClientCommand[], state: KernelState | undefined): Verdict {
+  const denialOf = (command: ClientCommand): string | null =>
+    commandDenial(grant, command) ?? (state === undefined ? null : relatedCommandDenial(grant, command, state));
   for (const command of commands) {
-    const message = commandDenial(grant, command);
+    const message = denialOf(command);
     if (message === null) continue;
-    const denied = commands.flatMap((other, index) => (commandDenial(grant, other) === message ? index : []));
+    const denied = commands.flatMap((other, index) => (denialOf(other) === message ? index : []));
     return { allowed: false, message, commands: denied };
   }
   return grant.role === 'admin' ? { allowed: true, audit: commands.filter(needsAdmin).map(auditEntry) } : allowed;
@@ -57,18 +60,21 @@ function readDenial(grant: Grant, body: Uint8Array, otherwise: typeof queryDenia
 }
 
 export function kernelAccessPolicy(admitted: AdmittedCommands): AccessPolicy<KernelState> {
-  const authorize = (grant: Grant, message: ClientMessage): Verdict => {
+  const authorize = (grant: Grant, message: ClientMessage, state?: KernelState): Verdict => {
     switch (message.type) {
       case 'request': {
         const { number, checksum, body } = message.request;
         if (number === 0) return verdictOf(body.length === 0 ? null : 'a registration must not carry commands');
         const cached = admitted.peek(checksum);
-        if (cached !== undefined) return authorizeCommands(grant, cached);
+        if (cached !== undefined) return authorizeCommands(grant, cached, state);
         const read = readCommands(body);
-        return read.ok ? authorizeCommands(grant, read.value.commands) : verdictOf(read.error.message);
+        return read.ok ? authorizeCommands(grant, read.value.commands, state) : verdictOf(read.error.message);
       }
-      case 'query':
-        return verdictOf(readDenial(grant, message.query.body, queryDenial));
+      case 'query': {
+        const denialOf = (_: Grant, query: unknown): string | null =>
+          queryDenial(grant, query) ?? (state === undefined ? null : relatedQueryDenial(grant, query, state));
+        return verdictOf(readDenial(grant, message.query.body, denialOf));
+      }
       case 'watch':
         return verdictOf(readDenial(grant, message.body, watchDenial));
       // These concern only the caller's own connection. Every client needs the member list that `status` carries.

@@ -31,6 +31,10 @@ function need(grant: Grant, what: string, role: Role, tenantId: unknown, table: 
   return `${what} needs a token for ${wanted}, but this one is limited to other tables`;
 }
 
+/** For a table of the token's own tenant. */
+export const tableDenial = (grant: Grant, what: string, role: Role, table: string): string | null =>
+  need(grant, what, role, grant.tenantId, table);
+
 /** Status, membership and the like. */
 export const clusterDenial = (grant: Grant, what: string, role: Role): string | null =>
   need(grant, what, role, all, all);
@@ -47,11 +51,18 @@ function accessDenial(grant: Grant, command: ClientCommand, { role, on }: Access
 }
 
 /** The SDK creates exactly this table on a tenant's first lock, which a writer may take. */
-const isLockTable = ({ table, columns, primaryKey }: CreateTable): boolean =>
+const isLockTable = ({ table, columns, primaryKey, references, checks }: CreateTable): boolean =>
   table === '_locks' &&
+  (references ?? checks) === undefined &&
   primaryKey.join() === 'name' &&
   columns.map(({ name }) => name).join() === 'name,holder' &&
-  columns.every((column) => column.type === 'text' && !column.nullable && column.default === undefined);
+  columns.every(
+    (column) => column.type === 'text' && !column.nullable && (column.default ?? column.values) === undefined,
+  );
+
+/** A reference restricts what can be done to its parent. */
+const parentsDenial = (grant: Grant, references: CreateTable['references'] = {}): string | null =>
+  firstDenial(Object.values(references), ({ table }) => tableDenial(grant, 'a reference', 'admin', table));
 
 type CustomType = CommandWith<{ access: 'custom' }>['type'];
 
@@ -90,7 +101,10 @@ const customRules: { readonly [Type in CustomType]: Rule<CommandOf<Type>> } = {
           all,
         )) ?? firstDenial(commands, (part) => commandDenial(grant, part)),
   CreateTable: (grant, command) =>
-    need(grant, command.type, isLockTable(command) ? 'write' : 'admin', command.tenantId, command.table),
+    need(grant, command.type, isLockTable(command) ? 'write' : 'admin', command.tenantId, command.table) ??
+    parentsDenial(grant, command.references),
+  AlterTable: (grant, { type, tenantId, table, addReferences }) =>
+    need(grant, type, 'admin', tenantId, table) ?? parentsDenial(grant, addReferences),
   CreateProjection: (grant, { type, tenantId, table, projection }) =>
     need(grant, type, 'admin', tenantId, table) ?? need(grant, type, 'admin', tenantId, projection),
   // Any writer of a tenant can take its idempotency keys.
@@ -100,7 +114,7 @@ const customRules: { readonly [Type in CustomType]: Rule<CommandOf<Type>> } = {
       : need({ ...grant, tables: null }, type, 'write', tenantId, all),
 };
 
-function firstDenial<T>(parts: readonly T[], check: (part: T) => string | null): string | null {
+export function firstDenial<T>(parts: readonly T[], check: (part: T) => string | null): string | null {
   for (const part of parts) {
     const denial = check(part);
     if (denial !== null) return denial;

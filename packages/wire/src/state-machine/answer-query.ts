@@ -1,4 +1,4 @@
-import { err, replyBytesMax } from '@kimberlite/base';
+import { err, ok, replyBytesMax } from '@kimberlite/base';
 import {
   answerTypes,
   type KernelError,
@@ -10,6 +10,7 @@ import {
   validateQuery,
 } from '@kimberlite/kernel';
 import type { Present, RunningQuery } from '@kimberlite/vsr';
+import { relatedQueryDenial } from '../access/related-tables.ts';
 import { encodeQueryAnswer, packAnswer, tooLarge } from '../client/answers.ts';
 import { decodeQuery } from '../client/commands.ts';
 import { readCompactGet } from '../compact/key-query.ts';
@@ -93,9 +94,13 @@ export function startQuery(
     const message = `The query cannot be read: ${decoded.error.message}.`;
     return encodeQueryAnswer(err<KernelError>({ code: 'InvalidCommand', message, retryable: false, path: '' }));
   }
-  if (isShaped(body)) return new TableQuery(state, decoded.value as Query, present);
-  const valid = validateQuery(decoded.value);
-  return valid.ok ? new TableQuery(state, valid.value, present) : encodeQueryAnswer(valid);
+  const valid = isShaped(body) ? ok(decoded.value as Query) : validateQuery(decoded.value);
+  if (!valid.ok) return encodeQueryAnswer(valid);
+  // The schema may have gained a reference since the query was admitted.
+  const message = present?.caller === undefined ? null : relatedQueryDenial(present.caller, valid.value, state);
+  if (message === null) return new TableQuery(state, valid.value, present);
+  const { tenantId } = valid.value;
+  return encodeQueryAnswer(err<KernelError>({ code: 'PermissionDenied', message, retryable: false, tenantId }));
 }
 
 /** Answers a query without pausing. */
