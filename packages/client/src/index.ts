@@ -107,3 +107,4 @@ export type {
 export { WatchSession } from './session/watch-session.ts';
 /** @internal */
 export type { WatchInput, WatchOutput, WatchSessionOptions } from './session/watch-types.ts';
+export type { Loaded, LoadOptions } from './calls/load.ts';

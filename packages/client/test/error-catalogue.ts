@@ -24,6 +24,23 @@ export interface Provoked {
   readonly by: readonly CommandInput[] | { readonly query: Query };
 }
 
+const patients = { tenantId: 1, table: 'patients' };
+const named: CommandInput = { type: 'AlterTable', ...patients, addChecks: { named: { name: { ne: '' } } } };
+const visits: CommandInput = {
+  type: 'CreateTable',
+  tenantId: 1,
+  table: 'visits',
+  columns: { id: 'int', patientId: 'int' },
+  primaryKey: ['id'],
+  references: { patient: { columns: ['patientId'], table: 'patients', onDelete: 'cascade' } },
+};
+const manyVisits = (first: number, length: number): CommandInput => ({
+  type: 'InsertMany',
+  tenantId: 1,
+  table: 'visits',
+  rows: Array.from({ length }, (_, i) => ({ id: first + i, patientId: 1 })),
+});
+
 /** What the primary logs for a call that has no result. */
 const ended = (failure: string, result: string) =>
   ({ type: 'Transaction', tenantId: 1, failure, result }) as CommandInput;
@@ -123,6 +140,32 @@ export const rejections: { readonly [Code in Exclude<KernelErrorCode, ClientErro
   PositionUnavailable: {
     when: 'The requested position is no longer retained, was lost in a restore, or is in the future.',
     by: { query: { tenantId: 1, table: 'patients', at: { position: 99 } } },
+  },
+  ReferenceViolation: {
+    when: 'A row refers to a row that does not exist, or other rows still refer to a deleted one.',
+    by: [visits, { type: 'Insert', tenantId: 1, table: 'visits', row: { id: 1, patientId: 9 } }],
+  },
+  CascadeTooLarge: {
+    when: 'Deleting one row would delete or change too many others.',
+    by: [visits, manyVisits(0, 10_000), manyVisits(10_000, 1), { type: 'Delete', ...patients, key: { id: 1 } }],
+  },
+  CheckViolation: {
+    when: 'A row fails a check, or has a value that its column does not allow.',
+    by: [named, { type: 'Insert', ...patients, row: { id: 2, name: '' } }],
+  },
+  ConstraintAlreadyExists: { when: 'The table has a reference or a check of that name.', by: [named, named] },
+  ConstraintNotFound: {
+    when: 'The reference or check to drop does not exist.',
+    by: [{ type: 'AlterTable', ...patients, dropChecks: ['named'] }],
+  },
+  TableBusy: {
+    when: 'An earlier `AlterTable` is still checking or rewriting the rows.',
+    by: [
+      visits,
+      manyVisits(0, 2_000),
+      { type: 'AlterTable', tenantId: 1, table: 'visits', addChecks: { numbered: { id: { gte: 0 } } } },
+      { type: 'AlterTable', tenantId: 1, table: 'visits', add: { note: 'text?' } },
+    ],
   },
   Conflict: {
     when: 'What a transaction read has changed since. `transact` and mutations run again, and fail with it only at their timeout.',

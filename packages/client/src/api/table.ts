@@ -11,6 +11,7 @@ import type {
 import type { Executor } from '../calls/executor.ts';
 import { internals } from '../calls/internals.ts';
 import { readByKey } from '../calls/key-reads.ts';
+import { type Loaded, type LoadOptions, loadRows } from '../calls/load.ts';
 import type { RowMapping } from '../calls/row-mapping.ts';
 import { scanRows } from '../calls/scan.ts';
 import type { Dated, Default, Fields, Found, Only, Returned, RowInput, WhereInput } from '../calls/typed-rows.ts';
@@ -24,6 +25,7 @@ import type {
   IfVersion,
   InsertSettings,
   Matched,
+  MergeSettings,
   ReturningInput,
   RowSettings,
   UpdateWhereSettings,
@@ -89,9 +91,21 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
   }
 
   /**
+   * Inserts any number of rows, in order, in batches that fit a request. **It is not atomic.** If a batch fails, the earlier
+   * ones stay, and the error's `details.loaded` is their number of rows.
+   * @example
+   * const { count } = await patients.load(readPatients());
+   */
+  load(rows: Iterable<New | Dated<New>> | AsyncIterable<New | Dated<New>>, options?: LoadOptions): Promise<Loaded> {
+    const insert = (batch: readonly object[], each: WriteOptions): Promise<WriteResult> =>
+      this.write({ type: 'InsertMany', rows: batch }, each);
+    return loadRows(insert, rows, options);
+  }
+
+  /**
    * Changes some columns of an existing row. The row keeps its expiry unless the options set one.
    * @param key Every column of the primary key.
-   * @param set The new values. Primary key columns cannot change.
+   * @param set The new values. It may repeat the key, which cannot change.
    * @throws `RowNotFound` if the row does not exist, or `PreconditionFailed` if `ifVersion` does not match.
    * @example
    * await patients.update({ id: 1 }, { ward: 2 }, { ifVersion: position });
@@ -154,15 +168,19 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
 
   /**
    * Inserts a row, or replaces the entire row with that primary key, including its expiry. An omitted column
-   * takes its default, not its old value; use {@link update} to change some columns.
+   * takes its default, not its old value, unless you pass `merge: true`.
    * @throws `PreconditionFailed` if `ifVersion` does not match.
    */
+  upsert<const Names extends ReturningInput = never>(
+    row: Fields<R>,
+    options: WriteOptions & MergeSettings<Names>,
+  ): Promise<WriteResult & WithRow<Returned<R, Names>>>;
   upsert<const Names extends ReturningInput = never>(
     row: New | Dated<New>,
     options?: WriteOptions & RowSettings<Names>,
   ): Promise<WriteResult & WithRow<Returned<R, Names>>>;
   upsert(row: New | Dated<New>, options?: WriteOptions & RowSettings<never>): Promise<WriteResult>;
-  upsert(row: New | Dated<New>, options?: WriteOptions & RowSettings<ReturningInput>): Promise<WriteResult> {
+  upsert(row: object, options?: WriteOptions & RowSettings<ReturningInput>): Promise<WriteResult> {
     return this.writeRow({ type: 'Upsert', tenantId: this.tenantId, table: this.name, row }, options);
   }
 
@@ -298,7 +316,8 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
     command: Draft,
     options: (WriteOptions & IfVersion & Expiry<number | Date>) | undefined,
   ): Promise<Result> {
-    if (this.mapping !== undefined || (options != null && 'returning' in options)) return this.write(command, options);
+    if (this.mapping !== undefined || (options != null && ('returning' in options || 'merge' in options)))
+      return this.write(command, options);
     if (options?.ifVersion !== undefined && command.type !== 'Insert') command['ifVersion'] = options.ifVersion;
     if (options?.expiresAt !== undefined && command.type !== 'Delete') command['expiresAt'] = options.expiresAt;
     if (options?.ttlMs !== undefined && command.type !== 'Delete') command['ttlMs'] = options.ttlMs;

@@ -149,7 +149,7 @@ export class Tenant {
   createIndex(
     table: string,
     index: string,
-    of: { readonly columns: readonly string[]; readonly unique?: boolean },
+    of: { readonly columns: readonly string[]; readonly unique?: boolean; readonly ignoreCase?: boolean },
     options?: CreateOptions,
   ): Promise<SchemaResult> {
     const { tenantId } = this;

@@ -21,6 +21,7 @@ import type {
   GuardedSettings,
   InsertSettings,
   Matched,
+  MergeSettings,
   Pending,
   ReturningInput,
   RowSettings,
@@ -158,11 +159,16 @@ export class TransactionTable<R extends object = Row> {
     return this.note({ type: 'UpdateWhere', where, set }, options);
   }
 
-  /** Inserts a row, or replaces the entire row. `ifVersion: 0` requires that the row does not exist. */
+  /** Inserts a row, or replaces the entire row, or with `merge` what it names. `ifVersion: 0` requires that the row does not exist. */
+  upsert<const Names extends ReturningInput = never>(
+    row: Fields<R>,
+    options: MergeSettings<Names>,
+  ): Chained<TransactionTable<R>, Returned<R, Names>, this>;
   upsert<const Names extends ReturningInput = never>(
     row: RowInput<R> | Dated<R>,
     options?: RowSettings<Names>,
-  ): Chained<TransactionTable<R>, Returned<R, Names>, this> {
+  ): Chained<TransactionTable<R>, Returned<R, Names>, this>;
+  upsert(row: object, options?: RowSettings<ReturningInput>): unknown {
     return this.note({ type: 'Upsert', row }, options);
   }
 

@@ -24,6 +24,12 @@ export interface IfVersion {
   readonly ifVersion?: number;
 }
 
+/** Makes an upsert change only what it names. */
+export interface Merge {
+  /** If the row exists, it keeps the columns and the expiry that the call does not name. */
+  readonly merge: boolean;
+}
+
 /** What a write returns: `true` for all columns, or a list that may include `$version` and `$expiresAt`. */
 export type ReturningInput<Name = string> = true | readonly Name[];
 
@@ -69,6 +75,7 @@ export interface FirstRows<Order = OrderBy> {
 
 export type InsertSettings<Names> = Expiry<number | Date> & Returning<Names>;
 export type RowSettings<Names> = InsertSettings<Names> & IfVersion;
+export type MergeSettings<Names> = RowSettings<Names> & Merge;
 export type DeleteSettings<Names> = IfVersion & Returning<Names>;
 export type DeleteWhereSettings<Names> = FirstRows & Returning<Names>;
 export type UpdateWhereSettings<R, Names> = FirstRows & InsertSettings<Names> & Omit<Assignments<Fields<R>>, 'set'>;
