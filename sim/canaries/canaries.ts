@@ -1,6 +1,7 @@
 import { availability } from './availability.ts';
 import type { Canary } from './canary.ts';
 import { checkers } from './checkers.ts';
+import { constraints } from './constraints.ts';
 import { data } from './data.ts';
 import { divergence } from './divergence.ts';
 import { execution } from './execution.ts';
@@ -22,6 +23,7 @@ export const canaries: readonly Canary[] = [
   ...execution,
   ...checkers,
   ...data,
+  ...constraints,
   ...inFunctions,
   ...availability,
   ...model,

@@ -83,6 +83,8 @@ const deliveriesRate = 0.25;
 const stockRunsRate = 0.35;
 /** The share of runs in which clients also call functions and run transactions that read. */
 const programRunsRate = 0.3;
+/** The share of runs in which clients also write and alter tables with references and checks. */
+const orderRunsRate = 0.25;
 /** The share of runs with clients that watch all changes. */
 const watchersRate = 0.3;
 /** The share of runs with projections. */
@@ -132,8 +134,9 @@ export function planRun(random: RandomState, options: RunOptions): RunPlan {
   const deliveries = isFree && randomChance(random, deliveriesRate) ? { deliveryRate: 0.25 } : {};
   const stock = isFree && randomChance(random, stockRunsRate) ? { stockRate: 0.4 } : {};
   const programs = isFree && randomChance(random, programRunsRate) ? { programRate: 0.4 } : {};
+  const orders = isFree && randomChance(random, orderRunsRate) ? { orderRate: 0.4 } : {};
   const extras = { ...transfers, ...leases, ...projections, ...chores, ...jobs, ...deliveries, ...stock, ...programs };
-  const workload = { ...drawn.workload, ...extras };
+  const workload = { ...drawn.workload, ...extras, ...orders };
   // If the plan was shrunk to fewer nodes, the weak replicas must still be a minority.
   const inside = drawn.weak.filter((replica) => replica < nodes).slice(0, weak.length);
   return {

@@ -58,6 +58,8 @@ const checkerNames = [
   'writes',
   'queries',
   'at-least',
+  'references',
+  'checks',
   'serializability',
 ] as const;
 export type CheckerName = (typeof checkerNames)[number];

@@ -54,7 +54,8 @@ export function expiry(ledger: Ledger, fail: Fail): Checker {
   };
 
   const onTimer = ({ request: { op, timestamp }, effects }: LedgerEntry): void => {
-    const gone = new Set(effects.filter(isExpired).map(({ before }) => Number(before?.cells[0])));
+    const expired = effects.filter(isExpired).filter(({ table }) => table === leaseTable);
+    const gone = new Set(expired.map(({ before }) => Number(before?.cells[0])));
     for (const id of gone) {
       const lease = leases.get(id);
       if (lease === undefined) fail('expiry', `lease ${id} expires at op ${op} although it has no holder`);

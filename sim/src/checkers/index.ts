@@ -3,6 +3,7 @@ import { calls, trackPositions } from './calls.ts';
 import type { Checker, Fail, World } from './checker.ts';
 import { linearizability } from './client-checkers.ts';
 import { Commits } from './commits.ts';
+import { constraints } from './constraints.ts';
 import { divergence } from './divergence.ts';
 import { effects } from './effects.ts';
 import { epochs } from './epochs.ts';
@@ -87,6 +88,7 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
     linearizability(operations, fail),
     watches(ledger, simTenant, fail),
     projections(world, simTenant, fail),
+    constraints(world, simTenant, fail),
     jobs(ledger, fail),
     stock(ledger, fail),
     serializability(ledger, fail),

@@ -58,6 +58,7 @@ const workloadShape: Shape<WorkloadOptions> = objectOf<WorkloadOptions>({
   jobRate: optional(number),
   deliveryRate: optional(number),
   stockRate: optional(number),
+  orderRate: optional(number),
   programRate: optional(number),
   transferRate: optional(number),
   choresRate: optional(number),

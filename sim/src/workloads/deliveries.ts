@@ -1,6 +1,7 @@
 import { type RandomState, randomChance, randomInt, randomPick } from '@kimberlite/base';
 import { type CommandInput, type KernelState, query, type TransactionPartInput } from '@kimberlite/kernel';
 import type { ClusterClient } from '../clients/cluster-client.ts';
+import { onlyPostponed, orderTables } from './orders.ts';
 
 /** The topic that the run's subscribers read. */
 export const followedTopic = 'news';
@@ -8,13 +9,14 @@ export const followedTopic = 'news';
 /** Short enough that every timer has finished by the time the cluster must be idle. */
 const delayMsMax = 300;
 
-/** Whether a row has yet to expire or a timer to run. Finished timers stay for longer than a run lasts. */
+/** Whether a row has yet to expire or a timer to run. Finished timers, and rows that a reference keeps, stay for longer than a run lasts. */
 export function awaitsTimer(state: KernelState, tenantIds: readonly number[]): boolean {
   const tables = tenantIds.flatMap((tenantId) => {
     const answer = query(state, { tenantId, table: '$timers' });
     return answer.ok && answer.value.rows.length > 0 ? [answer.value.rows] : [];
   });
-  return state.timers.size > tables.length || tables.flat().some((row) => row['state'] === 'pending');
+  const kept = tenantIds.flatMap((tenantId) => orderTables.filter((table) => onlyPostponed(state, tenantId, table)));
+  return state.timers.size > tables.length + kept.length || tables.flat().some((row) => row['state'] === 'pending');
 }
 
 /**

@@ -6,6 +6,7 @@ import { Deliveries } from './deliveries.ts';
 import { createAndErase } from './erasures.ts';
 import { Jobs } from './jobs.ts';
 import { Leases, leaseTable } from './leases.ts';
+import { Orders } from './orders.ts';
 import { type ProgramCall, ProgramCalls } from './program-calls.ts';
 import { createProjections } from './projections.ts';
 import type { Scheduler } from '../environment/scheduler.ts';
@@ -39,6 +40,8 @@ export interface WorkloadOptions {
   readonly stockRate?: number;
   /** The share of steps that call a function or run a transaction that reads. If set, the nodes have functions. */
   readonly programRate?: number;
+  /** The share of a writing client's steps that write or alter tables with references and checks. @default 0 */
+  readonly orderRate?: number;
   /** The number of leases that the clients also compete for. @default 0 */
   readonly leases?: number;
   /** Whether one of the tables has projections. @default false */
@@ -114,6 +117,7 @@ export class Workload {
   private readonly transfers: Transfers;
   private readonly jobs: Jobs;
   private readonly deliveries: Deliveries;
+  private readonly orders: Orders;
   private readonly stock: Stock | null;
   private readonly setup: readonly CommandInput[];
   private readonly leases: Leases | null;
@@ -144,6 +148,7 @@ export class Workload {
     this.transfers = new Transfers({ tenantId: simTenant, random: scheduler.random('transfers'), fail });
     this.jobs = new Jobs({ tenantId: simTenant, random: scheduler.random('jobs') });
     this.deliveries = new Deliveries({ tenantId: simTenant, random: scheduler.random('deliveries') });
+    this.orders = new Orders(simTenant, scheduler.random('orders'));
     this.stock = options.stock === undefined ? null : this.createStock(options.stock);
     this.programs = options.programEnded === undefined ? null : this.createPrograms(options.programEnded, fail);
     const { leases: count = 0, transferRate, projections = false } = this.options;
@@ -257,12 +262,15 @@ export class Workload {
     const client = this.clients[index];
     if (client === undefined) return;
     const { random } = this;
-    const { transferRate, jobRate, deliveryRate, stockRate, programRate, choresRate = 0 } = this.options;
+    const { transferRate, jobRate, deliveryRate, stockRate, programRate, orderRate, choresRate = 0 } = this.options;
     if (choresRate > 0 && randomChance(random, choresRate)) {
       if (this.options.erasures === true && randomChance(random, erasureRate)) {
         return createAndErase(client, ++this.lastTenant, () => this.continueLane(index, epoch));
       }
       return client.submit(randomPick(random, chores), () => this.continueLane(index, epoch));
+    }
+    if (orderRate !== undefined && !onlyReads(index) && randomChance(random, orderRate) && this.orders.takesStep()) {
+      return this.orders.step(client, () => this.continueLane(index, epoch));
     }
     if (programRate !== undefined && randomChance(random, programRate) && this.programs?.takesStep() === true) {
       return this.programs.step(client, onlyReads(index), () => this.continueLane(index, epoch));
