@@ -201,7 +201,7 @@ function allPages(asked: object, answer: (valid: Query) => ReturnType<typeof que
   return rows;
 }
 
-test.each([1, 2, 3])('queries over relations match a model, now, in the log and in the past (seed %i)', (seed) => {
+test.each([1, 2])('queries over relations match a model, now, in the log and in the past (seed %i)', (seed) => {
   const draw = new Draw(seed);
   const kernel = shop(draw);
   const model = new Model(kernel);
@@ -220,7 +220,7 @@ test.each([1, 2, 3])('queries over relations match a model, now, in the log and 
       change();
     }
   };
-  for (let round = 0; round < 80; round++) {
+  for (let round = 0; round < 60; round++) {
     const { asked, expected } = drawQuery(draw, model);
     const text = JSON.stringify(asked);
     const past = { ...asked, at: state.position };

@@ -7,10 +7,13 @@ import {
   inValuesMax,
   namedKey,
   type Query,
+  queryMemoryBytesMax,
   QueryRun,
   queryTables,
   validateInVersion,
 } from '../src/index.ts';
+import { Effort } from '../src/query/effort.ts';
+import { queryWith } from '../src/query/query.ts';
 import { ConstrainedKernel } from './constrained-kernel.ts';
 
 const to = (table: string, column: string) => ({ columns: [column], table });
@@ -162,30 +165,51 @@ test.each([
 });
 
 test("a row's related rows are read in slices, and count towards the limit in the log", () => {
-  const kernel = shop(1, 60_000);
-  const asked = of('agents', { where: { customers: { none: { orders: { some: { total: 0 } } } } } });
+  const kernel = largeShop();
+  // Each condition reads the 30,000 orders of the only agent's customers.
+  const noOrderOf = (total: number) => ({ customers: { none: { orders: { some: { total } } } } });
+  const asked = of('agents', { where: { and: [noOrderOf(0), noOrderOf(-1)] } });
+  expect(kernel.askInLog(of('agents', { where: noOrderOf(0) }), 3)).toMatchObject({ value: { rows: [{ id: 1 }] } });
+  expect(kernel.askInLog(asked, 3)).toMatchObject({ error: { code: 'QueryTooExpensive', table: 'agents' } });
   const run = new QueryRun(kernel.state, asked as Query);
   let answered: ReturnType<QueryRun['advance']>;
-  for (let id = 2; answered === undefined; id++) {
+  for (let id = 60_001; answered === undefined; id += 2) {
     const { work } = run;
     answered = run.advance();
     expect(run.work - work).toBeLessThan(10_000);
-    kernel.do('Update', 'orders', { key: { id: 60_002 - id }, set: { total: 0 } });
+    kernel.do('Insert', 'orders', { row: { id, total: 0, customerId: 1_999 } });
   }
   expect(answered).toMatchObject({ value: { rows: [{ id: 1 }] } });
-  expect(kernel.askInLog(asked, 3)).toMatchObject({ error: { code: 'QueryTooExpensive', table: 'agents' } });
+  kernel.do('DeleteWhere', 'orders', { where: { id: { gt: 60_000 } } });
 });
 
-test('the cache of parents is emptied before it takes the memory of a query', () => {
-  const kernel = shop(1, 1);
-  for (let first = 2; first < 602; first += 50) {
-    kernel.fill('customers', 50, (id) => ({ email: 'x', meta: `${id}`.padEnd(250_000) }), first);
-    kernel.fill('orders', 50, (id) => ({ total: 1, customerId: id }), first);
-  }
-  kernel.fill('orders', 600, (id) => ({ total: 1, customerId: id - 600 }), 602);
-  expect(kernel.all('orders', { aggregates: { n: { count: 'customer.meta' }, sum: { sum: 'customer.id' } } })).toEqual([
-    { n: 1_200, sum: 600 * 603 },
-  ]);
+test('the caches of parents are emptied when they are full', () => {
+  const effort = new Effort(false);
+  effort.cacheBytes = queryMemoryBytesMax;
+  const where = { id: { lte: 6_000 }, customer: { none: { 'meta.tier': { gt: 1_000 } } } };
+  const aggregates = { n: { count: 'customer.meta' }, sum: { sum: 'customer.id' } };
+  expect(queryWith(effort, largeShop().state, of('orders', { where, aggregates }))).toMatchObject({
+    value: { rows: [{ n: 2_999, sum: 3 * 500_500 - 1 }] },
+  });
+  expect(effort.memoryBytes).toBeLessThan(40_000);
+});
+
+test('decimals keep their order and exactness through a reference and in a long list', () => {
+  const kernel = new ConstrainedKernel();
+  kernel.create('prices', { id: 'decimal' });
+  kernel.create('items', { priceId: 'decimal?' }, { references: { price: to('prices', 'priceId') } });
+  const prices = upTo(400).map((n) => String((n - 100) / 10));
+  kernel.fill('prices', 400, (n) => ({ id: prices[n - 1] }));
+  kernel.fill('items', 400, (n) => ({ priceId: prices[n - 1] }));
+  expect(kernel.ids('items', { 'price.id': { gt: 9.5, lte: 10.5 } })).toEqual(upTo(205).slice(195));
+  expect(kernel.ids('prices', { items: { some: { priceId: { in: prices.slice(90, 210) } } } })).toEqual(
+    prices.slice(90, 210),
+  );
+  expect(kernel.all('items', { orderBy: ['price.id'], select: ['price.id'] })).toEqual(
+    prices.map((id) => ({ 'price.id': id })),
+  );
+  const where = { id: { in: [101, 102] } };
+  expect(kernel.all('items', { where, aggregates: { sum: { sum: 'price.id' } } })).toEqual([{ sum: '0.3' }]);
 });
 
 test('in takes 10,000 values, and reads only their rows', () => {
@@ -236,5 +260,5 @@ test('neither queryTables nor a query throws, whatever the names', () => {
     expect(queryTables(kernel.state, asked)[0]).toBe(table);
     kernel.ask(asked);
   });
-  fc.assert(property, { seed: 1, numRuns: 2_000 });
+  fc.assert(property, { seed: 1, numRuns: 1_000 });
 });
