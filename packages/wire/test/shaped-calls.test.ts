@@ -148,14 +148,11 @@ describe('shaped calls', () => {
   });
 
   it('share the limit on conditions among the preconditions of a transaction', () => {
-    const condition = { table: 't', key: { id: 1 }, where: { n: { in: Array(conditionsMax / 2).fill(null) } } };
+    const list = (value) => ({ in: Array(conditionsMax / 4).fill(value) });
+    const condition = { table: 't', key: { id: 1 }, where: { n: list(null), id: list(null) } };
     const call = (count) => encodeShapedCommand({ ...transaction(cancel), if: Array(count).fill(condition) });
     expect([call(2) === null, call(3) === null]).toEqual([false, true]);
-    const shapes = [
-      { ...envelope, if: [] },
-      cancel,
-      { ...condition, where: { n: { in: Array(conditionsMax / 2).fill(1) } } },
-    ];
+    const shapes = [{ ...envelope, if: [] }, cancel, { ...condition, where: { n: list(1), id: list(1) } }];
     const item = [2, ...zero, ...Array(conditionsMax / 2).fill(0)];
     const read = (count) =>
       readCommands(bodyOf(shapes, [0, 0, 1, 1, ...timer, 0, count, ...Array(count).fill(item).flat()]));

@@ -197,6 +197,8 @@ export class CallWriter {
       if (!hasOwnProperty.call(operators, name)) continue;
       const value = operators[name];
       const { length } = this.values;
+      // Each length is a shape of its own, so long lists would only crowd out the others.
+      if (name === 'in' && Array.isArray(value) && value.length > conditionsMax) return null;
       step = step.to(name);
       if (name === 'ignoreCase') step = typeof value === 'boolean' ? step.to(value) : null;
       else if (name === 'in') step = this.each(step, value, (at, item) => this.operand(at, item));
@@ -207,8 +209,7 @@ export class CallWriter {
   }
 
   private each(from: Step, items: unknown, write: (step: Step, item: unknown) => Step | null): Step | null {
-    // Each length is a shape of its own, so long lists would only crowd out the others.
-    if (!Array.isArray(items) || items.length > conditionsMax) return null;
+    if (!Array.isArray(items)) return null;
     let step: Step | null = from.to(openList);
     for (let i = 0; i < items.length && step !== null; i++) step = --this.stepsLeft < 0 ? null : write(step, items[i]);
     return step?.to(close) ?? null;
