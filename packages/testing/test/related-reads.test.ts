@@ -248,3 +248,26 @@ test('a live call runs again when a related table changes, also by a cascade', a
   await users.delete({ id: 1 });
   await shows([{ id: 1, user: null }]);
 });
+
+test('a watch rejects conditions on related rows', async () => {
+  const { orders } = await shop();
+  for (const where of [{ 'user.name': 'Ada' }, { lines: { none: {} } }]) {
+    await expect(orders.watch({ where }).batches()[Symbol.asyncIterator]().next()).rejects.toThrow('use a live query');
+  }
+});
+
+test('lists of 10,000 values work in every call with conditions', async () => {
+  const { tenant, users, orders, lines } = await shop();
+  const list = { in: Array.from({ length: 10_000 }, (_, i) => 10_001 - i) };
+  const asked = { where: { id: list }, select: ['id'] };
+  const names = { in: [...list.in.map(String), 'BOB'].slice(1), ignoreCase: true };
+  const until = follow(users.live(asked));
+  await until([{ id: 2 }]);
+  expect((await orders.query({ ...asked, where: { 'user.name': names }, nulls: 'sql' })).rows).toEqual([{ id: 2 }]);
+  expect(await tenant.functions().read({ table: 'users', query: asked })).toEqual([{ id: 2 }]);
+  expect((await tenant.transact((tx) => tx.table('users').query(asked))).rows).toEqual([{ id: 2 }]);
+  expect(await orders.updateWhere({ 'user.id': list }, { note: 'listed' })).toMatchObject({ count: 1 });
+  expect(await lines.deleteWhere({ id: list, order: { some: { userId: 1 } } })).toMatchObject({ count: 1 });
+  await users.insert({ id: 10_001, name: 'Cy' });
+  await until([{ id: 2 }, { id: 10_001 }]);
+});

@@ -49,10 +49,13 @@ async function refuseProjection(ask: Ask, tenantId: number, projection: string):
   throw new KimberliteError(invalidOption(`table: ${rule}`));
 }
 
-/** Reports a condition on a missing column, which would never match. */
+/** Reports a condition on a missing column or on related rows, which would never match. */
 async function checkWhere(ask: Ask, query: Query): Promise<void> {
   try {
-    await ask(query);
+    const { plan } = await ask({ ...query, explain: true });
+    if (plan?.related === undefined) return;
+    const rule = "a watch tests only its table's own columns; to follow relations, use a live query";
+    throw new KimberliteError(invalidOption(`where: ${rule}`));
   } catch (error) {
     // A query that is only too expensive still has a valid condition.
     if (!(error instanceof KimberliteError) || error.code !== 'QueryTooExpensive') throw error;
