@@ -142,6 +142,34 @@ test('a mutation sees its own writes through relations, and the log repeats its 
   expect(kernel.run(transaction as never).ok).toBe(true);
 });
 
+test('the past can hold rows without a parent, and be read without the index of a reference', () => {
+  const kernel = new ConstrainedKernel();
+  kernel.create('users', {});
+  kernel.create('orders', { userId: 'int' });
+  kernel.fill('users', 300, () => ({}));
+  kernel.fill('orders', 301, (userId) => ({ userId }), 2);
+  const at = { position: kernel.state.position };
+  kernel.do('UpdateWhere', 'orders', { where: { userId: { gt: 299 } }, set: { userId: 1 } });
+  kernel.do('AlterTable', 'orders', { addReferences: { user: to('users', 'userId') } });
+  expect(kernel.all('orders', { where: { 'user.id': null }, select: ['id'], at })).toEqual([{ id: 301 }, { id: 302 }]);
+  // A query that is short of memory gives up the past of indexes.
+  const effort = new Effort(false);
+  effort.memoryBytes = queryMemoryBytesMax / 2;
+  const asked = of('users', { where: { orders: { none: {} } }, at });
+  expect(queryWith(effort, kernel.state, asked)).toMatchObject({ value: { rows: [{ id: 1 }] } });
+  expect(effort.examined).toBeGreaterThan(40_000);
+});
+
+test('the paths of a query follow at most 32 references', () => {
+  const kernel = new ConstrainedKernel();
+  const names = ['a', 'b', 'c', 'd', 'e', 'f'];
+  kernel.create('t', {}, { references: Object.fromEntries(names.map((name) => [name, to('t', 'id')])) });
+  kernel.fill('t', 1, () => ({}));
+  const paths = names.flatMap((first) => names.map((second) => `${first}.${second}.id`));
+  expect(Object.values(kernel.all('t', { select: paths.slice(0, 27) })[0] ?? {})).toEqual(new Array(27).fill(1));
+  expect(kernel.ask(of('t', { select: paths.slice(0, 28) }))).toMatchObject({ error: { code: 'InvalidCommand' } });
+});
+
 let large: ConstrainedKernel | undefined;
 /** More orders than a query in the log may examine. */
 const largeShop = () => (large ??= shop(2_000, 60_000));
