@@ -196,6 +196,23 @@ test('a decimal can be a primary key, a reference and the subject of a check', (
   expect(kernel.refuse('Delete', 'rates', { key: { id: 7.5 } }).code).toBe('ReferenceViolation');
 });
 
+test('paths, related rows, long lists and having compare decimals by value', () => {
+  const kernel = new ConstrainedKernel();
+  kernel.create('rates', { id: 'decimal', fee: 'decimal' });
+  kernel.create('t', { v: 'decimal' }, { references: { rate: { columns: ['v'], table: 'rates' } } });
+  kernel.do('InsertMany', 'rates', { rows: [-1, 9, 10].map((id) => ({ id, fee: `${id}.10` })) });
+  kernel.fill('t', 4, (id) => ({ v: [10, 9, -1, 9][id] }), 0);
+  expect(valuesOf(kernel, { where: { 'rate.fee': { gt: 2 } }, orderBy: ['rate.fee'] })).toEqual(['9', '9', '10']);
+  expect(kernel.ids('t', { v: { in: [100, '10.0', 8, 7, 6, 0.5, -10, -9, '-1.0', -2] } })).toEqual([0, 2]);
+  expect(kernel.ids('rates', { t: { some: { id: { lt: 2 } } } })).toEqual(['9', '10']);
+  expect(kernel.all('t', { with: { rate: true } })[2].rate).toEqual({ id: '-1', fee: '-1.1' });
+  const totals = { groupBy: ['v'], aggregates: { total: { sum: 'rate.fee' } }, having: { total: { gt: 9 } } };
+  expect(kernel.all('t', totals)).toEqual([
+    { v: '9', total: '18.2' },
+    { v: '10', total: '10.1' },
+  ]);
+});
+
 test.each([
   ['int', 'decimal', [10, 2n ** 62n, 9], ['9', '10', '4611686018427387904']],
   ['float', 'decimal', [10, 0.1, -1e-7], ['-0.0000001', '0.1', '10']],
