@@ -221,7 +221,10 @@ test.each([
 ])('a column of type %s becomes %s, and its index takes the new order', (from, type, values, expected) => {
   const kernel = prices(values, `${from}?`);
   kernel.do('CreateIndex', 't', { index: 'by_v', columns: ['v'], unique: true });
+  const paged = { tenantId: 1, table: 't', orderBy: ['v'], limit: 1 };
+  const { cursor } = kernel.ask(paged).value;
   kernel.do('AlterTable', 't', { change: { v: { type } } });
+  expect(kernel.ask({ ...paged, cursor })).toMatchObject({ error: { path: 'cursor' } });
   expect(valuesOf(kernel, { orderBy: ['v'] })).toEqual(expected);
   kernel.restart();
 });

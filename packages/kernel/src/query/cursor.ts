@@ -1,7 +1,9 @@
 import { assert } from '@kimberlite/base';
 import { keyPartAt } from '../derived/index-entry.ts';
 import type { QueryTable } from '../state/state.ts';
-import type { StoredRow } from '../values/value.ts';
+import { relationsVersion } from '../limits.ts';
+import { columnRules } from '../values/column-rules.ts';
+import type { Column, StoredRow } from '../values/value.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
 import { type Plain, pack, scratch, unpack } from '../codec/packed.ts';
 import type { Query } from './query-types.ts';
@@ -20,19 +22,21 @@ export interface Place {
 }
 
 /** A cursor is valid for one query, and not across a restore: its earlier pages may have shown rows that were lost. */
-interface Scope {
-  readonly query: Query;
+interface Scope extends Paged {
   readonly restored: Restored | null;
 }
 
 /** Hashes the query that a cursor belongs to, without `limit`, `select`, `with` and `explain`. */
-function shapeOf({ query, restored }: Scope): string {
+function shapeOf({ query, restored, table: { columns }, order }: Scope): string {
   const { tenantId, table, where, groupBy, aggregates, having, orderBy, at } = query;
   const out = new Digest();
   scratch.reset();
   // A query is plain data, although its interfaces do not declare it.
   scratch.plain({ tenantId, table, where, groupBy, aggregates, having, orderBy, at } as unknown as Plain);
   if (restored !== null) scratch.plain(restored.cluster);
+  // Sort values mean nothing after their column has changed its type. Cursors of the older types keep their released form.
+  const types = order.map(({ place }) => (columns[place] as Column).type);
+  if (types.some((type) => columnRules[type].since >= relationsVersion)) scratch.plain(types);
   scratch.hash(out, zeroDigest);
   return out.hex();
 }
@@ -55,7 +59,7 @@ export function cursorAfter({ query, table, order }: Paged, restored: Restored |
   assert(table.keyPlaces.length > 0, 'a cursor includes the primary key');
   const part = (place: number): Uint8Array => byteString(keyPartAt(table, last, place));
   const parts = [order.map(({ place }) => part(place)), table.keyPlaces.map(part)];
-  return toBase64(pack([shapeOf({ query, restored }), ...parts]));
+  return toBase64(pack([shapeOf({ query, table, order, restored }), ...parts]));
 }
 
 function byteStrings(value: Plain | undefined, count: number): readonly string[] | undefined {
@@ -71,12 +75,12 @@ function byteStrings(value: Plain | undefined, count: number): readonly string[]
 }
 
 /** Undefined if the cursor is malformed or belongs to another query. */
-export function decodeCursor(scope: Scope, text: string, orderCount: number, keyCount: number): Place | undefined {
+export function decodeCursor(scope: Scope, text: string): Place | undefined {
   const bytes = parseBase64(text);
   const plain = bytes === undefined ? undefined : unpack(bytes);
   if (plain?.ok !== true || !Array.isArray(plain.value)) return undefined;
   const [shape, givenOrder, givenKey] = plain.value as readonly Plain[];
-  const order = byteStrings(givenOrder, orderCount);
-  const key = byteStrings(givenKey, keyCount);
+  const order = byteStrings(givenOrder, scope.order.length);
+  const key = byteStrings(givenKey, scope.table.keyPlaces.length);
   return shape === shapeOf(scope) && order !== undefined && key !== undefined ? { order, key } : undefined;
 }

@@ -159,7 +159,7 @@ export function prepare(
   const predicate = compile(where ?? {});
   if (!predicate.ok) return predicate;
   const decode = (asked: Query, text: string): Place | undefined =>
-    decodeCursor({ query: asked, restored: state.restored }, text, order.value.length, table.keyPlaces.length);
+    decodeCursor({ query: asked, table, order: order.value, restored: state.restored }, text);
   let after = query.cursor === undefined ? undefined : decode(query, query.cursor);
   // Paging through a snapshot starts in the present, and continues at the position of its first page.
   if (query.cursor !== undefined && state.version !== 1) {
