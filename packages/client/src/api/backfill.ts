@@ -93,7 +93,7 @@ export class Backfill {
     return database.query({ tenantId, table, orderBy: primaryKey, nulls: 'lowest', ...query }, call);
   }
 
-  /** A conflict halves the batch, and a success doubles it. */
+  /** After a conflict, a batch is tried with narrow guards. Each further conflict halves it, and a success doubles it. */
   private async fillRange(range: Where, start: Key | null, last: Key, progress?: Progress): Promise<void> {
     const { primaryKey } = this.table;
     let passed = start;
@@ -102,7 +102,7 @@ export class Backfill {
       const { rows, cursor } = await this.read({ where, select: ['*', '$version'], limit: this.batchRows });
       const end = cursor === undefined ? last : keyIn(primaryKey, rows.at(-1) as Row);
       try {
-        await this.write(rows, progress, end);
+        await this.write(rows, progress, end, conflicts > 0);
       } catch (error) {
         await this.recover(error, rows, ++conflicts);
         continue;
@@ -113,7 +113,12 @@ export class Backfill {
     }
   }
 
-  private async write(rows: readonly Row[], progress: Progress | undefined, end: Key): Promise<void> {
+  private async write(
+    rows: readonly Row[],
+    progress: Progress | undefined,
+    end: Key,
+    isContended: boolean,
+  ): Promise<void> {
     const { database, tenantId, call } = this.migrating;
     const { name: table, primaryKey } = this.table;
     const commands: object[] = [];
@@ -122,8 +127,8 @@ export class Backfill {
     for (const { $version, ...row } of rows) {
       const key = keyFields(primaryKey, keyIn(primaryKey, row));
       const used = new Set(Object.keys(this.fill.backfill));
-      const set = await this.valuesOf(key, rows.length === 1 ? noting(show(row), used) : show(row));
-      const where = rows.length === 1 ? this.guardOf(row, used) : null;
+      const set = await this.valuesOf(key, isContended ? noting(show(row), used) : show(row));
+      const where = isContended ? this.guardOf(row, used) : null;
       if (where !== null) guards.push({ table, key, where, nulls: 'lowest' });
       commands.push({ type: 'Update', table, key, set, ...(where === null && { ifVersion: Number($version) }) });
     }
@@ -178,6 +183,7 @@ export class Backfill {
       const at = /^commands\[(\d+)\]/.exec(String(details['at']));
       throw at === null ? error : this.failure(error, rows[Number(at[1])]);
     }
+    if (isConflict && conflicts === 1) return;
     this.batchRows = Math.max(1, rows.length >> 1);
     const pauseMs = Number(details['retryAfterMs'] ?? (rows.length === 1 ? Math.random() * pauseMsMax : 0));
     await sleep(pauseMs, this.migrating.call.signal);

@@ -1,5 +1,4 @@
 import type { AlterTable, Row, Where } from '@kimberlite/kernel';
-import { encodeValue } from '../functions/values.ts';
 import type { Work } from '../schema/plan-types.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { sleep } from '../transport/timers.ts';
@@ -20,21 +19,30 @@ const pauseMs = 10;
 /** Rows from the watch that are filled at a time. */
 const inFlightMax = 256;
 
+/**
+ * Changes arrive faster than one row is filled, so rows are filled concurrently. Errors are ignored: the alteration names each
+ * row that remains, and filling it then reports the error.
+ */
 async function fillWatched(
   watch: Watch,
   { table, column }: Requirement,
   fillRow: FillRow,
   isOver: () => boolean,
 ): Promise<void> {
-  for await (const { changes } of watch.batches()) {
-    // A row that was null before has been seen already. A function that returns null would otherwise run without end.
-    const keys = changes.flatMap(({ before, after }) =>
-      after?.[column] === null && before?.[column] !== null ? [keyIn(table.primaryKey, after)] : [],
-    );
-    const distinct = [...new Map(keys.map((key) => [encodeValue(key), key])).values()];
-    for (let i = 0; i < distinct.length && !isOver(); i += inFlightMax) {
-      await Promise.all(distinct.slice(i, i + inFlightMax).map(fillRow));
+  const inFlight = new Set<Promise<unknown>>();
+  try {
+    for await (const { before, after } of watch) {
+      if (isOver()) break;
+      // A row that was null before has been seen already. A function that returns null would otherwise run without end.
+      if (after?.[column] !== null || before?.[column] === null) continue;
+      const filled: Promise<unknown> = fillRow(keyIn(table.primaryKey, after))
+        .catch(() => undefined)
+        .then(() => inFlight.delete(filled));
+      inFlight.add(filled);
+      if (inFlight.size >= inFlightMax) await inFlight.values().next().value;
     }
+  } finally {
+    await Promise.all(inFlight);
   }
 }
 
@@ -75,7 +83,6 @@ export async function requireColumn(migrating: Migrating, requirement: Requireme
   const { position: from } = await database.query({ tenantId, table, select: primaryKey, limit: 1 }, call);
   const watch = database.watch({ tenantId, table, where: isNull }, { from });
   let isOver = false;
-  // If the watch fails, the alteration still names each row that it would have filled.
   const watching = fillWatched(watch, requirement, fillRow, () => isOver).catch(() => undefined);
   try {
     for (const backfill of backfills) await backfill.fillTable();
