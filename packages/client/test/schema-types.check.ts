@@ -135,7 +135,7 @@ export function wrongValues(): void {
   // @ts-expect-error: text cannot be incremented
   visits.increment(key, { patient: 1 });
   // @ts-expect-error: the primary key cannot change
-  visits.update(key, { id: 2 });
+  visits.updateWhere(key, { id: 2 });
   // @ts-expect-error: a required column is missing
   visits.insert({ clinic: 'a' });
 }

@@ -12,9 +12,9 @@ export interface Fixture {
 }
 
 /** Starts a server with one empty tenant. Everything is closed when the test ends. */
-export async function startTenant(options: Partial<ConnectOptions> = {}): Promise<Fixture> {
+export async function startTenant(options: Partial<ConnectOptions> = {}, version = 2): Promise<Fixture> {
   const server = await OneNodeServer.start(await freePort());
-  server.version = 2;
+  server.version = version;
   onTestFinished(() => server.stop());
   const open = async (settings: Partial<ConnectOptions> = {}): Promise<Database> => {
     const client = await connect({ endpoints: [server.endpoint], ...settings });

@@ -1,5 +1,6 @@
 // `kimberlite/functions`: what a module of functions imports.
-export { defineTable } from '@kimberlite/client/internal';
+export { defineSchema, defineTable, json } from '@kimberlite/client/internal';
+export type { JsonColumn, LinkedSchema, LinkedTable, TableDefinition } from '@kimberlite/client/internal';
 /** [zod](https://zod.dev), for the schemas of inputs. */
 export { z } from 'zod';
 export type * from './context.ts';

@@ -2,18 +2,21 @@ import type {
   AggregatesOf,
   AmountsOf,
   BoundsOf,
+  ChangesOf,
   Counted,
   Default,
   DeleteSettings,
   DeleteWhereSettings,
   Fields,
   Found,
+  Grouping,
   GuardedSettings,
   IfVersion,
   InsertOf,
   InsertSettings,
   KeyOf,
   Matched,
+  None,
   Only,
   OrderNames,
   Picked,
@@ -26,17 +29,18 @@ import type {
   RowSettings,
   Selectable,
   SelectNames,
-  Sortable,
   TableDefinition,
   TableQueryInput,
   Typed,
   TypedQuery,
   UpdateOf,
   UpdateWhereSettings,
+  UpsertOf,
   WhereInput,
   WhereOf,
   WithRow,
   WithRows,
+  Writing,
 } from '@kimberlite/client/internal';
 
 // The tables of a handler. Their methods take what the SDK's take, and return their results at once.
@@ -59,39 +63,40 @@ export interface QueryTable<D extends TableDefinition> {
 
   /** Returns one page of matching rows, up to 1,000 by default. */
   query<
-    G extends Sortable<D> = never,
-    const A extends AggregatesOf<D> = Typed.NoAggregates,
+    const G extends Grouping<D> = never,
+    const A extends AggregatesOf<D> = None,
     S extends SelectNames<D, G, A> | '*' = '*',
     O extends OrderNames<D, G, A> = never,
+    const W = None,
   >(
-    query?: TypedQuery<D, G, A, S, O> & { readonly cursor?: string | undefined },
-  ): Page<Picked<ResultOf<D, G, A, number>, S>>;
+    query?: TypedQuery<D, G, A, S, O, W> & { readonly cursor?: string | undefined },
+  ): Page<ResultOf<D, G, A, S, W, number>>;
 }
 
 /** Reads and writes a defined table. */
 export interface MutationTable<D extends TableDefinition> extends QueryTable<D> {
-  /** Inserts a row. If the table generates ids, the result's `row` has the primary key. */
-  insert<const Columns extends Typed.Returnable<D> = never>(
-    row: InsertOf<D>,
+  /** Inserts a row. If the table generates keys, the result's `row` has the primary key. */
+  insert<const Columns extends Typed.Returnable<D> = never, Given = unknown>(
+    row: Writing<InsertOf<D>, Given>,
     options?: Typed.InsertSettings<Columns>,
   ): WithRow<Typed.Inserted<D, Columns, number>>;
 
   /** Inserts up to 10,000 rows as one write. */
-  insertMany<const Columns extends Typed.Returnable<D> = never>(
-    rows: readonly InsertOf<D>[],
+  insertMany<const Columns extends Typed.Returnable<D> = never, Given = unknown>(
+    rows: readonly Writing<InsertOf<D>, Given>[],
     options?: Typed.InsertSettings<Columns>,
   ): Counted & WithRows<Typed.Inserted<D, Columns, number>>;
 
-  /** Inserts a row, or replaces the entire row with that primary key. */
-  upsert<const Columns extends Typed.Returnable<D> = never>(
-    row: InsertOf<D>,
-    options?: Typed.RowSettings<Columns>,
+  /** Inserts a row, or replaces the entire row with that primary key, or with `merge` what it names. */
+  upsert<const Columns extends Typed.Returnable<D> = never, Given = unknown, Merge extends boolean = false>(
+    row: Writing<UpsertOf<D, Merge>, Given>,
+    options?: Typed.RowSettings<Columns> & Typed.Merging<Merge>,
   ): WithRow<Typed.Inserted<D, Columns, number>>;
 
   /** Changes some columns of an existing row. */
-  update<const Columns extends Typed.Returnable<D> = never>(
+  update<const Columns extends Typed.Returnable<D> = never, Given = unknown>(
     key: KeyOf<D>,
-    set: UpdateOf<D>,
+    set: Writing<ChangesOf<D>, Given>,
     options?: Typed.RowSettings<Columns>,
   ): WithRow<Typed.Returned<D, Columns, number>>;
 
@@ -117,9 +122,9 @@ export interface MutationTable<D extends TableDefinition> extends QueryTable<D> 
   ): WithRow<Typed.Returned<D, Columns, number>>;
 
   /** Updates up to `limit` matching rows. */
-  updateWhere<const Columns extends Typed.Returnable<D> = never>(
+  updateWhere<const Columns extends Typed.Returnable<D> = never, Given = unknown>(
     where: WhereOf<D>,
-    set: UpdateOf<D>,
+    set: Writing<UpdateOf<D>, Given>,
     options?: Typed.UpdateWhereSettings<D, Columns>,
   ): Matched & WithRows<Typed.Returned<D, Columns, number>>;
 
@@ -164,10 +169,10 @@ export interface UntypedMutationTable<R extends object> extends UntypedQueryTabl
     options?: InsertSettings<Names>,
   ): Counted & WithRows<Returned<R, Names>>;
 
-  /** Inserts a row, or replaces the entire row with that primary key. */
+  /** Inserts a row, or replaces the entire row with that primary key, or with `merge` what it names. */
   upsert<const Names extends ReturningInput = never>(
     row: RowInput<R> | Fields<R>,
-    options?: RowSettings<Names>,
+    options?: RowSettings<Names> & Typed.Merging<boolean>,
   ): WithRow<Returned<R, Names>>;
 
   /** Changes some columns of an existing row. */

@@ -2,6 +2,7 @@ import { isNatural } from '@kimberlite/base';
 import type { ChangeFilter, Query } from '@kimberlite/kernel';
 import { encodeChangeFilter, validateChangeFilter } from '@kimberlite/wire/client';
 import type { QueryResult } from '../calls/call-types.ts';
+import type { TableNow } from '../calls/row-mapping.ts';
 import { invalidOption } from '../driver/call-options.ts';
 import type { Driver } from '../driver/driver.ts';
 import { KimberliteError } from '../session/failure.ts';
@@ -9,7 +10,7 @@ import { rejection } from '../session/rejection.ts';
 import { resync } from '../session/watch-session.ts';
 import type { WatchStart } from '../watch/watch.ts';
 
-type Ask = (query: Query, isBarrier?: boolean) => Promise<QueryResult>;
+export type Ask = (query: Query, isBarrier?: boolean) => Promise<QueryResult>;
 
 /**
  * Finds a watch's start position with a query, which also reports a missing tenant or table at once. The query is
@@ -38,6 +39,13 @@ export async function beginWatch(
     throw new KimberliteError(resync(`position ${from} is ahead of the cluster, which is at ${position}`, position));
   }
   return { driver: driver.watches(), body: encodeChangeFilter(valid.value), after: from ?? position };
+}
+
+/** Reads a table's current columns, which old changes may lack. */
+export async function tableNow(ask: Ask, { tenantId, table }: ChangeFilter): Promise<TableNow> {
+  const { rows, position } = await ask({ tenantId, table: '$tables', where: { table }, select: ['columns'] });
+  const columns = (rows[0]?.['columns'] ?? []) as readonly { readonly name: string }[];
+  return { position, columns: new Set(columns.map(({ name }) => name)) };
 }
 
 /** A projection has no changes of its own, so its watch would stay silent. */

@@ -28,7 +28,7 @@ import {
   Watch,
   type WatchOptions,
 } from '../watch/watch.ts';
-import { beginWatch } from './begin-watch.ts';
+import { type Ask, beginWatch, tableNow } from './begin-watch.ts';
 import { Tenant } from './tenant.ts';
 
 /**
@@ -142,11 +142,14 @@ export class Database implements Executor {
     filter: () => ChangeFilter,
     { from, signal, [onAltered]: altered }: InternalWatchOptions,
     show: (change: WatchedChange) => Item,
+    prepare?: (ask: Ask) => Promise<void>,
   ): Watch<R, Item> {
     const ask = (query: Query, isBarrier = false): Promise<QueryResult> =>
       this.ask(query, { signal, timeoutMs: isBarrier ? barrierMs : beginMs }, isBarrier, untyped);
+    const begun = beginWatch(this.driver, ask, filter, from);
+    const start = prepare === undefined ? begun : begun.then((ready) => prepare(ask).then(() => ready));
     // An invalid signal is an error of the first query.
-    return new Watch(beginWatch(this.driver, ask, filter, from), show, isSignal(signal) ? signal : undefined, altered);
+    return new Watch(start, show, isSignal(signal) ? signal : undefined, altered);
   }
 
   private subscribe<M>(filter: ChangeFilter, options: WatchOptions = {}): Subscription<M> {
@@ -157,15 +160,25 @@ export class Database implements Executor {
     );
   }
 
-  private openWatch(filter: ChangeFilter, options: WatchOptions, mapping?: RowMapping): Watch {
+  private openWatch(filter: ChangeFilter, options: InternalWatchOptions, mapping?: RowMapping): Watch {
     const converted = (): ChangeFilter => withNulls(convertInput(mapping?.input(filter) ?? filter, this.conversion));
-    const output = mapping?.output();
+    // A live query ignores the rows of its watch, and may select only columns that still exist.
+    const typed = options[onAltered] === undefined ? mapping : undefined;
+    let output = typed?.changes(undefined);
+    const prepare = async (ask: Ask): Promise<void> => {
+      output = typed?.changes(await tableNow(ask, filter));
+    };
     const show = ({ types, before, after, ...change }: WatchedChange): RowChange => {
       const row = (given: Row | null): Row | null =>
-        given && (output?.(given) ?? (this.ints === 'bigint' ? withBigints(given, types) : given));
+        given && (output?.(given, change.position) ?? (this.ints === 'bigint' ? withBigints(given, types) : given));
       return { ...change, before: row(before), after: row(after) };
     };
-    return this.follow(converted, options, show);
+    return this.follow(
+      converted,
+      options,
+      show,
+      typed !== undefined && options.from !== undefined ? prepare : undefined,
+    );
   }
 
   /**

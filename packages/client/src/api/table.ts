@@ -302,13 +302,13 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
     const { mapping } = this;
     const query = { ...(cursor === undefined ? rest : { ...rest, cursor }), ...this.names() } as QueryInput;
     const found = await this.database.query(mapping?.input(query) ?? query, options);
-    const shown = mapping === undefined ? found : { ...found, rows: found.rows.map(mapping.output(query.aggregates)) };
+    const shown = mapping === undefined ? found : { ...found, rows: found.rows.map(mapping.output(query)) };
     return shown as QueryResult<Found>;
   }
 
   private async getMapped(mapping: RowMapping, key: unknown, options?: GetOptions): Promise<Row | null> {
     const row = await readByKey(this.database, this, mapping.input({ key }).key, options);
-    return row && mapping.output()(row);
+    return row && mapping.output({ select: options?.select })(row);
   }
 
   /** The common writes add their options in place, because copying costs more than encoding the command. */
@@ -329,9 +329,10 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
     draft['tenantId'] = tenantId;
     draft['table'] = name;
     const others = moveOptions(draft, options, commandOptions);
-    const done = await database.exec(finishCommand(draft, mapping) as unknown as CommandInput, others);
+    const command = finishCommand(draft, mapping);
+    const done = await database.exec(command as unknown as CommandInput, others);
     if (done.result === undefined) return done as Result;
-    const result = await convertResult({ database, tenantId, name, mapping }, done.result, options);
+    const result = await convertResult({ database, tenantId, name, mapping }, command, done.result, options);
     return Object.assign({}, result, done, { result }) as Result;
   }
 }

@@ -348,14 +348,15 @@ export function withResults(
 
 async function convertResults(
   given: Done['results'],
-  { targets }: Recording,
+  { targets, commands }: Recording,
   options: WriteOptions | undefined,
 ): Promise<Done['results']> {
   const results = [...given];
   const known = new Map<unknown, Convert>();
   for (const [i, target] of targets.entries()) {
     const result = results[i];
-    if (target !== undefined && result != null) results[i] = await convertResult(target, result, options, known);
+    if (target !== undefined && result != null)
+      results[i] = await convertResult(target, commands[i], result, options, known);
   }
   return results;
 }

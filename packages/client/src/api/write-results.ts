@@ -1,8 +1,9 @@
 import type { ColumnType, Row } from '@kimberlite/kernel';
 import { internals } from '../calls/internals.ts';
 import { withBigints } from '../calls/read-results.ts';
+import { returnedShape } from '../calls/row-mapping.ts';
 import type { CallOptions } from '../driver/call-options.ts';
-import { KimberliteError } from '../session/failure.ts';
+import { type CallFailure, KimberliteError } from '../session/failure.ts';
 import type { Target } from './target.ts';
 
 // Converts the rows that a write returns, as the rows of a query are converted.
@@ -22,18 +23,17 @@ export function hasRows(result: object | null): boolean {
   return row !== undefined || rows !== undefined || erased !== undefined;
 }
 
-const committed = (error: Pick<KimberliteError, 'code' | 'message'>, result: unknown): KimberliteError =>
+const committed = (error: Pick<CallFailure, 'code' | 'message' | 'details'>, result: unknown): KimberliteError =>
   new KimberliteError({
     code: error.code,
     message: `the write took effect, but its rows cannot be returned: ${error.message}`,
     retryable: false,
     outcome: 'unknown',
-    details: { result },
+    details: { ...error.details, result },
   });
 
 /** A write's result names no column types, so an untyped table reads them to tell ints from floats and timestamps. */
-async function conversionOf({ database, tenantId, name, mapping }: Target, options: CallOptions): Promise<Convert> {
-  if (mapping !== undefined) return mapping.output();
+async function conversionOf({ database, tenantId, name }: Target, options: CallOptions): Promise<Convert> {
   if (internals.get(database)?.ints !== 'bigint') return (row) => row;
   const query = { tenantId, table: '$tables', where: { table: name }, select: ['columns'] };
   const [found] = (await database.query(query, options)).rows;
@@ -44,10 +44,11 @@ async function conversionOf({ database, tenantId, name, mapping }: Target, optio
 
 /**
  * Returns a command's result with its `row` or `rows` converted.
- * @param known The conversions by table, shared by the commands of one transaction.
+ * @param known The conversions of untyped tables by name, shared by the commands of one transaction.
  */
 export async function convertResult<T>(
   target: Target,
+  command: object | undefined,
   result: T,
   { signal, timeoutMs }: CallOptions = {},
   known = new Map<unknown, Convert>(),
@@ -55,12 +56,16 @@ export async function convertResult<T>(
   const { row, rows, erased } = (result ?? {}) as Returned;
   if (erased) throw committed({ code: 'TenantNotFound', message: 'the tenant has been deleted' }, result);
   if (row === undefined && rows === undefined) return result;
-  const id = target.mapping ?? target.name;
-  const convert =
-    known.get(id) ??
-    (await conversionOf(target, { signal, timeoutMs }).catch((error: unknown) => {
-      throw error instanceof KimberliteError ? committed(error, result) : error;
-    }));
-  known.set(id, convert);
-  return row === undefined ? { ...result, rows: rows?.map(convert) } : { ...result, row: convert(row) };
+  try {
+    const { mapping, name } = target;
+    const { returning } = command as { readonly returning?: unknown };
+    const convert =
+      mapping?.output(returnedShape(returning)) ??
+      known.get(name) ??
+      (await conversionOf(target, { signal, timeoutMs }));
+    if (mapping === undefined) known.set(name, convert);
+    return row === undefined ? { ...result, rows: rows?.map(convert) } : { ...result, row: convert(row) };
+  } catch (error) {
+    throw error instanceof KimberliteError ? committed(error, result) : error;
+  }
 }

@@ -7,11 +7,13 @@ import type {
   MomentInput,
   Nulls,
   Row,
+  TimeGroup,
   Where,
+  With,
 } from '@kimberlite/kernel';
 import type { CallOptions } from '../driver/call-options.ts';
 import type { KimberliteError } from '../session/failure.ts';
-import type { WhereInput } from './typed-rows.ts';
+import type { WhereInput, WithInput } from './typed-rows.ts';
 
 /** Options for any write. Unknown options are rejected. */
 export interface WriteOptions extends CallOptions {
@@ -123,7 +125,8 @@ export interface QueryResult<R = Row> {
 export interface TableQuery {
   /**
    * Conditions that must all hold: `eq` (or a bare value), `ne`, `lt`, `lte`, `gt`, `gte`, `in`, `prefix` and
-   * `contains`. Combine them with `and`, `or` and `not`. `in` takes up to 256 values.
+   * `contains`. Combine them with `and`, `or` and `not`. `in` takes up to 10,000 values. A name may be a path through
+   * references, such as `'customer.name'`, and a relation takes `some` or `none`.
    * @example { ward: 2, name: { prefix: 'A' } }
    */
   readonly where?: Where;
@@ -140,6 +143,16 @@ export interface TableQuery {
    * @example { n: 'count', total: { sum: 'amount' } }
    */
   readonly aggregates?: Aggregates;
+  /**
+   * Conditions on the groups. They name the result's columns.
+   * @example { n: { gte: 10 } }
+   */
+  readonly having?: Where;
+  /**
+   * Adds related rows to each row: a row or null for a reference, and a list for its inverse. A grouped query cannot have it.
+   * @example { customer: true, lines: { orderBy: ['position'], limit: 5 } }
+   */
+  readonly with?: With;
   /**
    * The columns to return. May include `*`, `$version` and `$expiresAt`.
    * @default all columns of the table
@@ -169,10 +182,19 @@ export interface TableQuery {
   readonly at?: MomentInput;
 }
 
-/** The argument of `Table.query`: every field of a {@link TableQuery}, with Dates allowed. */
-export interface TableQueryInput extends Omit<TableQuery, 'where' | 'at'> {
+/** The argument of `Table.query`: every field of a {@link TableQuery}, with Dates and time groups allowed. */
+export interface TableQueryInput extends Omit<TableQuery, 'where' | 'groupBy' | 'having' | 'with' | 'at'> {
   /** Conditions that must all hold. {@link TableQuery} lists the operators. */
   readonly where?: WhereInput;
+  /**
+   * Returns one row for each combination of these columns' values, or of their hours, days, months or years.
+   * @example ['ward', { column: 'admitted', unit: 'month' }]
+   */
+  readonly groupBy?: readonly (string | TimeGroup)[];
+  /** Conditions on the groups. They name the result's columns. */
+  readonly having?: WhereInput;
+  /** Adds related rows to each row: a row or null for a reference, and a list for its inverse. */
+  readonly with?: WithInput;
   /** Reads the rows as of a past position or time. A number is a position. */
   readonly at?: MomentInput | Date;
 }

@@ -8,12 +8,21 @@ import { toIsoTime, toMicros } from './dates.ts';
 // Rewrites what callers may pass into what the cluster accepts. The input is not yet validated: anything malformed
 // passes through unchanged, so that validation words the error. The caller's objects are never modified.
 
+/** How the conditions on one table, or on its groups, are converted. */
+export interface Conditions {
+  /** Converts the members of a `where`, but not the conditions nested in it. */
+  readonly level: (level: unknown) => unknown;
+  /** The conversion for the table that a relation, or a path to one, leads to. */
+  readonly related: (path: string) => Conditions;
+  /** The conversion for the `having` of this query. */
+  readonly grouped: (query: object) => Conditions;
+}
+
 /** How the values and conditions of one table are converted. */
 export interface Conversion {
   /** Converts a column's value in a row or a key. */
   readonly value: (value: unknown, column: string) => unknown;
-  /** Converts a whole `where`. */
-  readonly where: (where: unknown) => unknown;
+  readonly conditions: Conditions;
   /** Whether to give SQL's null rules to a `where` that has no `nulls` beside it. */
   readonly isSql: boolean;
   /** Whether an `undefined` field of a row counts as absent. In a key it never does. */
@@ -48,18 +57,34 @@ const mapList = (list: unknown, convert: (item: unknown) => unknown): unknown =>
 /** Well above the conditions that validation accepts. It ends the walk of a `where` that contains itself. */
 const visitedConditionsMax = 2_048;
 
-/** Applies `convert` to a `where` and to each one nested in it, innermost first. */
-export function mapWhere(where: unknown, convert: (level: unknown) => unknown): unknown {
+/** Converts a `where` and each one nested in it, innermost first. */
+export function mapWhere(where: unknown, outermost: Conditions): unknown {
   let left = visitedConditionsMax;
-  const visit = (level: unknown, depth: number): unknown =>
-    convert(
+  const visit = (level: unknown, conditions: Conditions, depth: number): unknown =>
+    conditions.level(
       mapRecord(level, (member, name) => {
         if (--left < 0 || depth > nestingMax) return member;
-        if (name === 'not') return visit(member, depth + 1);
-        return name === 'and' || name === 'or' ? mapList(member, (item) => visit(item, depth + 1)) : member;
+        if (name === 'not') return visit(member, conditions, depth + 1);
+        if (name === 'and' || name === 'or') return mapList(member, (item) => visit(item, conditions, depth + 1));
+        if (!isRecord(member) || !('some' in member || 'none' in member)) return member;
+        return mapRecord(member, (tested) => visit(tested, conditions.related(name), depth + 1));
       }),
     );
-  return visit(where, 0);
+  return visit(where, outermost, 0);
+}
+
+/** Converts the conditions at every level of a `with`. */
+function mapWith(wanted: unknown, outermost: Conditions): unknown {
+  let left = visitedConditionsMax;
+  const visit = (level: unknown, conditions: Conditions, depth: number): unknown =>
+    mapRecord(level, (query, relation) =>
+      mapRecord(query, (member, name) => {
+        if (--left < 0 || depth > nestingMax) return member;
+        if (name === 'where') return mapWhere(member, conditions.related(relation));
+        return name === 'with' ? visit(member, conditions.related(relation), depth + 1) : member;
+      }),
+    );
+  return visit(wanted, outermost, 0);
 }
 
 /** Applies `convert` to a bare value, or to every operand of a condition. */
@@ -73,15 +98,19 @@ function mapOperands(condition: unknown, convert: (operand: unknown) => unknown)
 const isoValue = (value: unknown, column: string): unknown =>
   value instanceof Date ? toIsoTime(value, column) : value;
 
-const isoConditions = (level: unknown): unknown =>
-  mapRecord(level, (condition, column) =>
-    column === 'not' ? condition : mapOperands(condition, (operand) => isoValue(operand, column)),
-  );
+const isoConditions: Conditions = {
+  level: (level) =>
+    mapRecord(level, (condition, column) =>
+      column === 'not' ? condition : mapOperands(condition, (operand) => isoValue(operand, column)),
+    ),
+  related: () => isoConditions,
+  grouped: () => isoConditions,
+};
 
 /** The conversion for tables whose column types the SDK does not know. */
 export const untyped: Conversion = {
   value: isoValue,
-  where: (where) => mapWhere(where, isoConditions),
+  conditions: isoConditions,
   isSql: false,
   omitsUndefined: false,
 };
@@ -116,13 +145,16 @@ function ignoresNullRule(where: unknown): boolean {
 
 function convertMembers<T>(input: T, conversion: Conversion, depth: number): T {
   if (!isRecord(input)) return input;
-  const { value, isSql, omitsUndefined } = conversion;
+  const { value, conditions, omitsUndefined } = conversion;
+  const isSql = conversion.isSql && input['nulls'] === undefined;
+  // Validation applies the null rule of a query to all of its conditions.
+  const hasLevels = input['with'] !== undefined || input['having'] !== undefined;
   const row = (fields: unknown): unknown =>
     mapRecord(fields, (field, column) => (field === undefined && omitsUndefined ? omitted : value(field, column)));
   // The deepest valid part is a write in a Schedule in a Transaction.
   const nested = (part: unknown): unknown =>
     depth > (input['type'] === 'Schedule' ? 1 : 0) ? part : convertMembers(part, conversion, depth + 1);
-  return mapRecord(input, (member, name) => {
+  return mapRecord(isSql && hasLevels ? { ...input, nulls: 'sql' } : input, (member, name) => {
     switch (name) {
       case 'row':
       case 'set':
@@ -136,10 +168,19 @@ function convertMembers<T>(input: T, conversion: Conversion, depth: number): T {
       case 'key':
         return mapRecord(member, value);
       case 'where': {
-        const where = conversion.where(member);
-        return isSql && input['nulls'] === undefined && !ignoresNullRule(where) ? applyNulls(where, 'sql') : where;
+        const where = mapWhere(member, conditions);
+        return isSql && !hasLevels && !ignoresNullRule(where) ? applyNulls(where, 'sql') : where;
       }
+      case 'with':
+        return mapWith(member, conditions);
+      case 'having':
+        return mapWhere(member, conditions.grouped(input));
+      // A check always follows SQL's null rules, and must not be rewritten.
+      case 'checks':
+      case 'addChecks':
+        return mapRecord(member, (check) => mapWhere(check, conditions));
       case 'columns':
+      case 'change':
         return convertColumns(member);
       case 'expiresAt':
         return member instanceof Date ? toMicros(member, name) : member;

@@ -1,4 +1,4 @@
-import type { Condition, Row, Value } from '@kimberlite/kernel';
+import type { Condition, RelatedQuery, Row, Value } from '@kimberlite/kernel';
 
 // The row types of `tenant.table<Patient>('patients')`. The cluster validates writes, but nothing checks that the table
 // has the columns that the type names. Without a type, a row maps column names to values.
@@ -34,6 +34,17 @@ export type WhereInput = {
   readonly [columnOrKeyword: string]: DatedCondition | Value | Date | readonly WhereInput[] | WhereInput;
 };
 
+/** A {@link RelatedQuery} that may hold Dates. */
+export interface RelatedQueryInput extends Omit<RelatedQuery, 'where' | 'with'> {
+  /** Conditions on the related rows. They do not filter the rows that these are added to. */
+  readonly where?: WhereInput;
+  /** Adds related rows to these in turn. */
+  readonly with?: WithInput;
+}
+
+/** Maps the names of relations to `true`, or to what is wanted of their rows. */
+export type WithInput = Readonly<Record<string, true | RelatedQueryInput>>;
+
 type Selected<R, Name> = {
   [K in (Name extends '*' ? keyof R : Name) & string]: K extends '$version'
     ? number
@@ -66,10 +77,14 @@ type Choosing<Query> = {
 }[keyof Query & ('select' | 'groupBy' | 'aggregates')];
 
 /**
- * The row type that a query returns: `R`, narrowed by `select`. It is an untyped `Row` for aggregates, or if the
- * columns are not known at compile time.
+ * The row type that a query returns: `R`, narrowed by `select` and extended by `with`. It is an untyped `Row` for
+ * aggregates, or if the columns are not known at compile time.
  */
-export type Found<R, Query> =
+export type Found<R, Query> = [Query] extends [{ readonly with: infer Wanted }]
+  ? OwnColumns<R, Query> & { readonly [Name in keyof Wanted]: Row | readonly Row[] | null }
+  : OwnColumns<R, Query>;
+
+type OwnColumns<R, Query> =
   IsOpen<R> extends true
     ? Row
     : [Choosing<Query>] extends [never]

@@ -1,35 +1,10 @@
-import type { ColumnType, JsonValue } from '@kimberlite/kernel';
+import type { Reference, Where } from '@kimberlite/kernel';
+import { mapRecord, mapWhere } from '../calls/convert-input.ts';
+import { type Checked, type ColumnDefinitions, type None, type OrderedNames, typeOf, type Written } from './columns.ts';
+import type { ConditionsOn } from './conditions.ts';
+import { timeConditions } from './time-conditions.ts';
 
-/** What each column type accepts in a typed table. */
-export interface WrittenValues {
-  readonly int: number | bigint;
-  readonly float: number;
-  readonly text: string;
-  readonly bool: boolean;
-  readonly bytes: Uint8Array;
-  readonly timestamp: Date;
-  readonly json: NonNullable<JsonValue>;
-  readonly decimal: string;
-  readonly uuid: string;
-}
-
-/** A column of a {@link TableDefinition}: a type, with `?` if it is nullable, or an object with more settings. */
-export type ColumnDefinition =
-  | ColumnType
-  | `${ColumnType}?`
-  | {
-      readonly [T in ColumnType]: {
-        readonly type: T | `${T}?`;
-        readonly nullable?: boolean;
-        /** The value of the column in a row that omits it. */
-        readonly default?: WrittenValues[T] | null;
-        /** Fills the column in a row that omits it: `'id'` with a new int, `'now'` with the commit timestamp. */
-        readonly generated?: T extends 'int' ? 'id' : T extends 'timestamp' ? 'now' : never;
-      };
-    }[ColumnType];
-
-/** Maps column names to their definitions. */
-export type ColumnDefinitions = Readonly<Record<string, ColumnDefinition>>;
+export type { ColumnDefinition } from './columns.ts';
 
 /** An index of a {@link TableDefinition}. */
 export interface IndexDefinition<Name extends string = string> {
@@ -40,10 +15,33 @@ export interface IndexDefinition<Name extends string = string> {
    * @default false
    */
   readonly unique?: boolean;
+  /**
+   * Whether texts that differ only in case count as equal.
+   * @default false
+   */
+  readonly ignoreCase?: boolean;
 }
 
-/** A table's name and schema, returned by {@link defineTable}. It is plain data, and belongs to no tenant. */
-export interface TableDefinition<C extends ColumnDefinitions = ColumnDefinitions, K extends string = string> {
+/** A reference of a {@link TableDefinition}: its columns hold the primary key of a row in `table`, unless one is null. */
+export interface ReferenceDefinition<Name extends string = string> extends Reference {
+  /** In the order of the other table's primary key, and with the same types. */
+  readonly columns: readonly Name[];
+}
+
+/** Maps the names of references to their definitions. */
+export type ReferenceDefinitions<Name extends string = string> = Readonly<Record<string, ReferenceDefinition<Name>>>;
+
+/**
+ * A table's name and schema, returned by {@link defineTable}. It is plain data, and belongs to no tenant.
+ * @typeParam _Name The table's name, for `defineSchema`. Definitions that differ only in it are assignable to each other.
+ */
+export interface TableDefinition<
+  C extends ColumnDefinitions = ColumnDefinitions,
+  K extends string = string,
+  // oxlint-disable-next-line no-unused-vars -- Only inference reads it.
+  _Name extends string = string,
+  R extends ReferenceDefinitions = ReferenceDefinitions,
+> {
   /** The name of the table. */
   readonly name: string;
   /** Maps column names to their definitions. */
@@ -52,67 +50,77 @@ export interface TableDefinition<C extends ColumnDefinitions = ColumnDefinitions
   readonly primaryKey: readonly K[];
   /** Maps index names to their definitions. */
   readonly indexes: Readonly<Record<string, IndexDefinition>>;
+  /** Maps the names of references to their definitions. */
+  readonly references?: R;
+  /** Maps names to the conditions that every row must satisfy. Times in them are in microseconds since 1970. */
+  readonly checks?: Readonly<Record<string, Where>>;
 }
 
-/** The type name of a column definition, without its `?`. */
-export type TypeOf<Column> = Column extends { readonly type: infer T }
-  ? TypeOf<T>
-  : { [T in ColumnType]: Column extends T | `${T}?` ? T : never }[ColumnType];
+type Setting = 'type' | 'nullable' | 'default' | 'generated' | 'values' | 'valueType';
 
-/** `null` if the column is nullable, otherwise `never`. */
-export type NullOf<Column> = Column extends
-  | `${ColumnType}?`
-  | { readonly type: `${ColumnType}?` }
-  | { readonly nullable: true }
-  ? null
-  : never;
-
-/** Makes editors and compiler errors show the members of a union instead of its derivation. */
-export type Listed<T> = [T] extends [infer Members] ? Members : never;
-
-/** The names of the columns that have one of these types. */
-export type NamesOfType<C, T extends ColumnType> = Listed<
-  { [N in keyof C & string]: TypeOf<C[N]> extends T ? N : never }[keyof C & string]
->;
-
-/** The names of the columns that can be sorted, grouped and indexed. */
-export type OrderedNames<C> = string extends keyof C ? string : NamesOfType<C, Exclude<ColumnType, 'json'>>;
-
-type Setting = 'type' | 'nullable' | 'default' | 'generated';
-
-/** Rejects misspelled settings, which inference alone would accept. */
+/** Rejects misspelled settings, and a default that `values` lacks, which inference alone would accept. */
 type KnownSettings<C> = string extends keyof C
   ? unknown
   : {
       readonly [N in keyof C]: C[N] extends string
         ? unknown
-        : { readonly [S in keyof C[N]]: S extends Setting ? unknown : never };
+        : C[N] extends { readonly values: unknown; readonly default: infer Default extends string }
+          ? Default extends Written<C[N]>
+            ? KnownNames<C[N]>
+            : `the default '${Default}' must be one of the values`
+          : KnownNames<C[N]>;
     };
+
+type KnownNames<Column> = { readonly [S in keyof Column]: S extends Setting ? unknown : never };
 
 /**
  * Describes a table. Pass the result to `Tenant.migrate` to create the table, and to `Tenant.table` for a handle whose
- * types follow from it. Index names must be unique within a tenant.
+ * types follow from it. Index names must be unique within a tenant. To query through references, link the tables with
+ * `defineSchema`.
  * @example
  * const patients = defineTable('patients', {
- *   columns: { id: { type: 'int', generated: 'id' }, name: 'text', ward: 'int?' },
+ *   columns: { id: { type: 'int', generated: 'id' }, name: 'text', wardId: 'int?', age: 'int' },
  *   primaryKey: ['id'],
- *   indexes: { patients_by_ward: { columns: ['ward'] } },
+ *   indexes: { patients_by_name: { columns: ['name'] } },
+ *   references: { ward: { columns: ['wardId'], table: 'wards' } },
+ *   checks: { born: { age: { gte: 0 } } },
  * });
  */
-export function defineTable<const C extends ColumnDefinitions, K extends OrderedNames<C> & string = never>(
-  name: string,
+export function defineTable<
+  const C extends ColumnDefinitions,
+  const K extends OrderedNames<C> & string = never,
+  const Name extends string = string,
+  const R extends ReferenceDefinitions = None,
+>(
+  name: Name,
   schema: {
     readonly columns: C & KnownSettings<C>;
     readonly primaryKey: readonly K[];
     readonly indexes?: Readonly<Record<string, IndexDefinition<OrderedNames<C> & string>>>;
+    readonly references?: Checked<R, ReferenceDefinitions<OrderedNames<C> & string>>;
+    readonly checks?: Readonly<Record<string, NoInfer<ConditionsOn<C>>>>;
   },
-): TableDefinition<C, K> {
-  const { columns, primaryKey, indexes = {}, ...others } = schema;
+): TableDefinition<C, K, Name, R> {
+  const { columns, primaryKey, indexes = {}, references, checks, ...others } = schema;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined) {
-    throw new TypeError(`defineTable: ${unknown} is not a setting; use columns, primaryKey and indexes.`);
+    const settings = 'columns, primaryKey, indexes, references and checks';
+    throw new TypeError(`defineTable: ${unknown} is not a setting; use ${settings}.`);
   }
-  return checkDefinition({ name, columns, primaryKey, indexes }, 'defineTable');
+  const definition = {
+    name,
+    columns,
+    primaryKey,
+    indexes,
+    ...(references === undefined ? {} : { references }),
+    ...(checks === undefined ? {} : { checks: convertChecks(checks, columns) }),
+  };
+  return checkDefinition(definition as TableDefinition<C, K, Name, R>, 'defineTable');
+}
+
+function convertChecks(checks: unknown, columns: ColumnDefinitions | undefined): unknown {
+  const conditions = timeConditions((name) => (columns?.[name] === undefined ? undefined : typeOf(columns[name])));
+  return mapRecord(checks, (check) => mapWhere(check, conditions));
 }
 
 const isObject = (value: unknown): value is object =>
@@ -120,8 +128,15 @@ const isObject = (value: unknown): value is object =>
 
 /** Checks the outline of a definition from plain JavaScript. Migration validates its names and types. */
 export function checkDefinition<D extends TableDefinition>(definition: D, caller: string): D {
-  const { name, columns, primaryKey, indexes } = (definition as Partial<D> | undefined) ?? {};
-  if (typeof name === 'string' && isObject(columns) && Array.isArray(primaryKey) && isObject(indexes)) {
+  const {
+    name,
+    columns,
+    primaryKey,
+    indexes,
+    references = {},
+    checks = {},
+  } = (definition as Partial<D> | undefined) ?? {};
+  if (typeof name === 'string' && Array.isArray(primaryKey) && [columns, indexes, references, checks].every(isObject)) {
     return definition;
   }
   const example = "defineTable('users', { columns: { id: 'int' }, primaryKey: ['id'] })";

@@ -1,103 +1,99 @@
-import type { JsonValue, Nulls } from '@kimberlite/kernel';
-import type { NamesOfType, NullOf, OrderedNames, TableDefinition, TypeOf } from './define-table.ts';
-import type { Flat, Names, Read, RowOf, Selectable, Written } from './row-types.ts';
+import type { Nulls, TimeGroup } from '@kimberlite/kernel';
+import type {
+  Checked,
+  Flat,
+  NamesOfType,
+  None,
+  Nullable,
+  Ordered,
+  OrderedNames,
+  Read,
+  TypeName,
+  TypeOf,
+} from './columns.ts';
+import type { ConditionOf, ConditionsOn, JsonPath, JsonPathCondition } from './conditions.ts';
+import type { TableDefinition } from './define-table.ts';
+import type { ColumnAt, KindOf, Paths, RelationNames, RelationPaths, TableAt } from './path-types.ts';
+import type { Names, Picked, RowOf, Selectable } from './row-types.ts';
 
-// The conditions, orders and aggregates that follow from a definition.
+// The queries that follow from a definition, and their results.
 
-/** Operators for any column. `eq: null` and `ne: null` test for null. */
-export interface Equality<V> {
-  /** Equals this value. A bare value means the same. */
-  readonly eq?: V;
-  /** Differs from this value. */
-  readonly ne?: V;
-  /** Equals one of up to 256 values. */
-  readonly in?: readonly V[];
+/** Tests the rows of a relation. `{}` matches any row. */
+export interface RelationTest<D extends TableDefinition> {
+  /** At least one related row matches. */
+  readonly some?: WhereOf<D>;
+  /** No related row matches. */
+  readonly none?: WhereOf<D>;
 }
 
-/** Operators for a column whose values have an order. */
-export interface Comparison<V, Null = never> extends Equality<V | Null> {
-  /** Less than. */
-  readonly lt?: V;
-  /** Less than or equal. */
-  readonly lte?: V;
-  /** Greater than. */
-  readonly gt?: V;
-  /** Greater than or equal. */
-  readonly gte?: V;
-}
+type OwnNames<D extends TableDefinition> =
+  | Names<D>
+  | JsonPath<NamesOfType<D['columns'], 'json'>>
+  | 'and'
+  | 'or'
+  | 'not';
 
-/** Operators for a text column. */
-export interface TextComparison<V = string, Null = never> extends Comparison<V, Null> {
-  /** Starts with this text. */
-  readonly prefix?: string;
-  /** Contains this text. */
-  readonly contains?: string;
-  /** Makes `eq`, `ne`, `in`, `prefix` and `contains` ignore case. */
-  readonly ignoreCase?: boolean;
-}
-
-/** Operators for a bytes column. */
-export interface BytesComparison<Null = never> extends Comparison<Uint8Array, Null> {
-  /** Starts with these bytes. */
-  readonly prefix?: Uint8Array;
-  /** Contains these bytes. */
-  readonly contains?: Uint8Array;
-}
-
-/** Operators for a json column. */
-export interface JsonComparison extends Equality<JsonValue> {
-  /** Is a list that has this item. */
-  readonly contains?: JsonValue;
-}
-
-/** Operators for a path into a json column. */
-export interface PathComparison extends JsonComparison, Omit<TextComparison<Scalar>, keyof JsonComparison> {}
-
-type Scalar = string | number | boolean;
-
-/** A bare object is read as operators, so a json column is compared with an object through `eq`. */
-type ConditionOf<Column> =
-  | NullOf<Column>
-  | (TypeOf<Column> extends 'json'
-      ? Scalar | readonly JsonValue[] | JsonComparison
-      :
-          | Written<Column>
-          | (TypeOf<Column> extends 'text'
-              ? TextComparison<string, NullOf<Column>>
-              : TypeOf<Column> extends 'bytes'
-                ? BytesComparison<NullOf<Column>>
-                : Comparison<Written<Column>, NullOf<Column>>));
-
-type JsonPath<D extends TableDefinition> = `${NamesOfType<D['columns'], 'json'> & string}${'.' | '['}${string}`;
+type PathCondition<D, N> =
+  N extends RelationPaths<D>
+    ? RelationTest<TableAt<D, N>>
+    : N extends Paths<D, TypeName>
+      ? ConditionOf<ColumnAt<D, N>>
+      : JsonPathCondition;
 
 /**
  * Conditions on a typed table, all of which must hold. Each column takes a bare value or the operators of its type:
  * {@link Comparison}, {@link TextComparison}, {@link BytesComparison} or {@link JsonComparison}. Combine conditions with
- * `and`, `or` and `not`. A path such as `'meta.tags[0]'` reads inside a json column.
+ * `and`, `or` and `not`. A path such as `'meta.tags[0]'` reads inside a json column. For a table from `defineSchema`,
+ * a path such as `'customer.name'` follows references, and a relation takes a {@link RelationTest}.
  */
 export type WhereOf<D extends TableDefinition> = {
-  readonly [N in Names<D> | JsonPath<D> | 'and' | 'or' | 'not']?: N extends Names<D>
+  readonly [N in OwnNames<D> | Paths<D, TypeName> | JsonPath<Paths<D, 'json'>> | RelationPaths<D>]?: N extends Names<D>
     ? ConditionOf<D['columns'][N]>
     : N extends 'and' | 'or'
       ? readonly WhereOf<D>[]
       : N extends 'not'
         ? WhereOf<D>
-        : Scalar | null | readonly JsonValue[] | PathComparison;
+        : PathCondition<D, N>;
+};
+
+/** A {@link WhereOf} on the row's own columns, for guards and watches. */
+// It repeats the form of `WhereOf`, so that the compiler can assign that to it even if `D` is a type parameter.
+export type GuardOf<D extends TableDefinition> = {
+  readonly [N in OwnNames<D>]?: N extends Names<D>
+    ? ConditionOf<D['columns'][N]>
+    : N extends 'and' | 'or'
+      ? readonly GuardOf<D>[]
+      : N extends 'not'
+        ? GuardOf<D>
+        : PathCondition<D, N>;
 };
 
 /** A column in ascending order, or with a direction. */
 export type Ordering<Name> = Name | { readonly column: Name; readonly direction?: 'asc' | 'desc' };
 
-type Numeric<D extends TableDefinition> = NamesOfType<D['columns'], 'int' | 'float'>;
-export type Sortable<D extends TableDefinition> = OrderedNames<D['columns']>;
+/** The columns and paths that have one of these types. */
+type OfType<D extends TableDefinition, T extends TypeName> = NamesOfType<D['columns'], T> | Paths<D, T>;
+type Numeric<D extends TableDefinition> = OfType<D, 'int' | 'float' | 'decimal'>;
+export type Sortable<D extends TableDefinition> = OrderedNames<D['columns']> | Paths<D, Ordered>;
+
+/** Groups a timestamp by the start of its hour, day, month or year. */
+export interface TimeGroupOf<Name> extends Omit<TimeGroup, 'column'> {
+  /** A timestamp column, or a path to one. */
+  readonly column: Name;
+}
+
+/** What `groupBy` may list. */
+export type Grouping<D extends TableDefinition> =
+  | Sortable<D>
+  | TimeGroupOf<string extends Names<D> ? string : OfType<D, 'timestamp'>>;
 
 /** Maps result column names to aggregates of a typed table. */
 export type AggregatesOf<D extends TableDefinition> = Readonly<
   Record<
     string,
     | 'count'
-    | { readonly count: Names<D> }
-    | { readonly countDistinct: Names<D> }
+    | { readonly count: Names<D> | Paths<D, TypeName> }
+    | { readonly countDistinct: Names<D> | Paths<D, TypeName> }
     | { readonly sum: Numeric<D> }
     | { readonly avg: Numeric<D> }
     | { readonly min: Sortable<D> }
@@ -106,39 +102,110 @@ export type AggregatesOf<D extends TableDefinition> = Readonly<
 >;
 
 /** Every aggregate but a count is null if it has no value to work on. */
-type AggregateValue<D extends TableDefinition, A, Int> = A extends { readonly avg: string }
-  ? number | null
+type AggregateColumn<D, A> = A extends { readonly avg: infer N }
+  ? TypeOf<ColumnAt<D, N>> extends 'decimal'
+    ? 'decimal?'
+    : 'float?'
   : A extends { readonly sum: infer N } | { readonly min: infer N } | { readonly max: infer N }
-    ? Read<D['columns'][N & Names<D>], Int> | null
-    : Int;
+    ? Nullable<ColumnAt<D, N>>
+    : 'int';
 
-/** A row of a query's result before `select`: a group if the query has `groupBy` or `aggregates`. */
-export type ResultOf<D extends TableDefinition, G, A, Int> = [G | keyof A] extends [never]
-  ? RowOf<D, Int>
-  : Flat<
-      { [N in G & Names<D>]: Read<D['columns'][N], Int> } & { -readonly [N in keyof A]: AggregateValue<D, A[N], Int> }
-    >;
+type GroupedColumn<G> = G extends { readonly column: infer Name } ? Name : G;
+type GroupName<G> = (G extends { readonly as: infer Name } ? Name : GroupedColumn<G>) & string;
+
+/** The definitions of a grouped result's columns. */
+type GroupColumns<D, G, A> = { [Each in G as GroupName<Each>]: ColumnAt<D, GroupedColumn<Each>> } & {
+  -readonly [N in keyof A]: AggregateColumn<D, A[N]>;
+};
+
+type Values<C, Int> = Flat<{ [N in keyof C]: Read<C[N], Int> }>;
 
 /** What `orderBy` may name. */
 export type OrderNames<D extends TableDefinition, G, A> = [G | keyof A] extends [never]
   ? Sortable<D>
-  : G | (keyof A & string);
+  : GroupName<G> | (keyof A & string);
 
 /** What `select` may name besides `*`. */
-export type SelectNames<D extends TableDefinition, G, A> = [G | keyof A] extends [never]
-  ? Selectable<D>
-  : G | (keyof A & string);
+export type SelectNames<D extends TableDefinition, G = never, A = None> = [G | keyof A] extends [never]
+  ? Selectable<D> | Paths<D, TypeName>
+  : GroupName<G> | (keyof A & string);
+
+/** What to return of the row that a reference leads to. */
+export interface RelatedRowQuery<D extends TableDefinition> {
+  /** Conditions on the related rows. They do not filter the rows that these are added to. */
+  readonly where?: WhereOf<D>;
+  /**
+   * The columns to return.
+   * @default all columns of the table
+   */
+  readonly select?: readonly (SelectNames<D> | '*')[];
+  /** Adds related rows to these in turn. */
+  readonly with?: WithOf<D>;
+}
+
+/** What to return of the rows that refer to a row. */
+export interface RelatedRowsQuery<D extends TableDefinition> extends RelatedRowQuery<D> {
+  /** The sort order. The primary key breaks ties. */
+  readonly orderBy?: readonly Ordering<Sortable<D>>[];
+  /**
+   * The maximum number of related rows for each row.
+   * @default all of them
+   */
+  readonly limit?: number;
+}
+
+/** Maps the relations of a table from `defineSchema` to `true`, or to what is wanted of their rows. */
+export type WithOf<D extends TableDefinition> = [RelationNames<D>] extends [never]
+  ? 'this table has no relations; declare references, and use the tables that defineSchema returns'
+  : {
+      readonly [N in RelationNames<D>]?:
+        | true
+        | (KindOf<D, N> extends 'many' ? RelatedRowsQuery<TableAt<D, N>> : RelatedRowQuery<TableAt<D, N>>);
+    };
+
+/** The columns and paths that `S` names. */
+export type Selected<D extends TableDefinition, S, Int> = [Extract<S, `${string}.${string}`>] extends [never]
+  ? Picked<RowOf<D, Int>, S>
+  : Flat<Picked<RowOf<D, Int>, S> & { [P in Extract<S, `${string}.${string}`>]: Read<ColumnAt<D, P>, Int> }>;
+
+type SelectOf<Q> = 'select' extends keyof Q ? (NonNullable<Q['select']> extends readonly (infer S)[] ? S : never) : '*';
+type NestedOf<Q> = 'with' extends keyof Q ? NonNullable<Q['with']> : None;
+
+/** A reference leads to no row if one of its columns is null, or if `where` excludes the row. */
+type Related<D extends TableDefinition, Kind, Q, Int> = Q extends undefined
+  ? undefined
+  : Kind extends 'many'
+    ? readonly Extended<D, SelectOf<Q>, NestedOf<Q>, Int>[]
+    :
+        | Extended<D, SelectOf<Q>, NestedOf<Q>, Int>
+        | (Kind extends 'optional' ? null : 'where' extends keyof Q ? null : never);
+
+/** The selected columns, and a member for each relation of `W`. */
+type Extended<D extends TableDefinition, S, W, Int> = [keyof W] extends [never]
+  ? Selected<D, S, Int>
+  : Flat<
+      Omit<Selected<D, S, Int>, keyof W> & { -readonly [N in keyof W]: Related<TableAt<D, N>, KindOf<D, N>, W[N], Int> }
+    >;
+
+/** A row of a query's result: a group if the query has `groupBy` or `aggregates`. */
+export type ResultOf<D extends TableDefinition, G, A, S, W, Int> = [G | keyof A] extends [never]
+  ? Extended<D, S, W, Int>
+  : Picked<Values<GroupColumns<D, G, A>, Int>, S>;
 
 /** The part of a typed query that `query`, `scan` and `live` share. */
-export interface TypedQuery<D extends TableDefinition, G = never, A = never, S = never, O = never> {
+export interface TypedQuery<D extends TableDefinition, G = never, A = never, S = never, O = never, W = None> {
   /** Conditions that must all hold. */
   readonly where?: WhereOf<D>;
-  /** Returns one row for each combination of these columns' values. */
-  readonly groupBy?: readonly G[];
+  /** Returns one row for each combination of these columns' values, or of their hours, days, months or years. */
+  readonly groupBy?: Checked<G, readonly Grouping<D>[], readonly G[]>;
   /** Values to compute for each group, by result column; see {@link AggregatesOf}. */
   readonly aggregates?: A;
+  /** Conditions on the groups. They name the result's columns. */
+  readonly having?: NoInfer<[G | keyof A] extends [never] ? never : ConditionsOn<GroupColumns<D, G, A>>>;
+  /** Adds related rows to each row; see {@link WithOf}. A grouped query cannot have it. */
+  readonly with?: Checked<W, NoInfer<[G | keyof A] extends [never] ? WithOf<D> : never>>;
   /**
-   * The columns to return. May include `*`, `$version` and `$expiresAt`.
+   * The columns to return. May include `*`, `$version`, `$expiresAt` and paths through references.
    * @default all columns of the table
    */
   readonly select?: readonly S[];

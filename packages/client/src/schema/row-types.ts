@@ -1,19 +1,10 @@
-import type { ColumnType } from '@kimberlite/kernel';
-import type { Listed, NamesOfType, NullOf, TableDefinition, TypeOf, WrittenValues } from './define-table.ts';
+import type { Flat, Listed, NamesOfType, NullOf, Ordered, Read, TypeName, Written } from './columns.ts';
+import type { TableDefinition } from './define-table.ts';
 
 // The row types that follow from a definition. `Int` is how the client returns ints: number, or bigint.
 
-/** Makes editors and compiler errors show the members of a type instead of its derivation. */
-export type Flat<T> = { [K in keyof T]: T[K] } & {};
-
-/** A column's value as it is written, without null. See {@link WrittenValues}. */
-export type Written<Column> = WrittenValues[TypeOf<Column>];
-
-/** A column's value as it is read. */
-export type Read<Column, Int> = Listed<(TypeOf<Column> extends 'int' ? Int : Written<Column>) | NullOf<Column>>;
-
 export type Names<D extends TableDefinition> = keyof D['columns'] & string;
-type KeyNames<D extends TableDefinition> = D['primaryKey'][number] & Names<D>;
+export type KeyNames<D extends TableDefinition> = D['primaryKey'][number] & Names<D>;
 
 /** The columns that an insert may omit. */
 type OptionalNames<D extends TableDefinition> = {
@@ -51,20 +42,28 @@ export type UpdateOf<D extends TableDefinition> = Flat<{
   [N in Exclude<Names<D>, KeyNames<D>>]?: Optional<D['columns'][N]>;
 }>;
 
+/** What `update` accepts: new values, and key columns that keep theirs. */
+export type ChangesOf<D extends TableDefinition> = UpdateOf<D> | Flat<{ [N in Names<D>]?: Optional<D['columns'][N]> }>;
+
+/** A row to upsert. With `merge: true` it needs only its key. */
+export type UpsertOf<D extends TableDefinition, Merge> = [Merge] extends [true]
+  ? Flat<Pick<InsertOf<D>, KeyNames<D> & keyof InsertOf<D>> & UpdateOf<D>>
+  : InsertOf<D>;
+
 /** Non-null operands for the columns outside the primary key that have one of these types. */
-type OperandsOf<D extends TableDefinition, T extends ColumnType> = Flat<{
+type OperandsOf<D extends TableDefinition, T extends TypeName> = Flat<{
   [N in Exclude<NamesOfType<D['columns'], T> & Names<D>, KeyNames<D>>]?: Written<D['columns'][N]> | undefined;
 }>;
 
 /** What `increment` may add to. */
-export type AmountsOf<D extends TableDefinition> = OperandsOf<D, 'int' | 'float'>;
+export type AmountsOf<D extends TableDefinition> = OperandsOf<D, 'int' | 'float' | 'decimal'>;
 
 /** What `min` and `max` may compare with. */
-export type BoundsOf<D extends TableDefinition> = OperandsOf<D, Exclude<ColumnType, 'json'>>;
+export type BoundsOf<D extends TableDefinition> = OperandsOf<D, Ordered>;
 
 /** What `select` and `returning` may name besides `*`. */
 export type Selectable<D extends TableDefinition> = Listed<
-  NamesOfType<D['columns'], ColumnType> | '$version' | '$expiresAt'
+  NamesOfType<D['columns'], TypeName> | '$version' | '$expiresAt'
 >;
 
 /** The members of `R` that `S` names. */

@@ -18,9 +18,13 @@ import type {
 import type { LiveQuery } from '../live/live-query.ts';
 import type { LiveOptions } from '../live/live-types.ts';
 import type { Watch, WatchOptions } from '../watch/watch.ts';
+import type { None } from './columns.ts';
 import type { TableDefinition } from './define-table.ts';
+import type { Writing } from './json-column.ts';
 import type {
   AggregatesOf,
+  Grouping,
+  GuardOf,
   Ordering,
   OrderNames,
   ResultOf,
@@ -29,7 +33,19 @@ import type {
   TypedQuery,
   WhereOf,
 } from './query-types.ts';
-import type { AmountsOf, BoundsOf, InsertOf, KeyOf, Picked, RowOf, Selectable, UpdateOf } from './row-types.ts';
+import type {
+  AmountsOf,
+  BoundsOf,
+  ChangesOf,
+  InsertOf,
+  KeyNames,
+  KeyOf,
+  Picked,
+  RowOf,
+  Selectable,
+  UpdateOf,
+  UpsertOf,
+} from './row-types.ts';
 
 // The handles of defined tables. At run time they are a `Table` and a `TransactionTable` with a schema mapping. Each
 // method has one signature, because the compiler's errors for overloads are hard to read.
@@ -43,7 +59,7 @@ export type Returned<D extends TableDefinition, Columns, Int> = Columns extends 
 
 /** Without `returning`, an insert returns the primary key if the cluster can generate it. */
 export type Inserted<D extends TableDefinition, Columns, Int> = [Columns] extends [never]
-  ? [Extract<D['columns'][keyof D['columns']], { readonly generated: 'id' }>] extends [never]
+  ? [Extract<D['columns'][KeyNames<D>], { readonly generated: 'id' | 'uuid' }>] extends [never]
     ? never
     : Picked<RowOf<D, Int>, D['primaryKey'][number]>
   : Returned<D, Columns, Int>;
@@ -53,7 +69,7 @@ export type RowSettings<Columns> = InsertSettings<Columns> & IfVersion;
 type Changes<D extends TableDefinition> = Assignments<UpdateOf<D>, AmountsOf<D>, BoundsOf<D>>;
 
 export type GuardedSettings<D extends TableDefinition, Columns, Own extends string> = RowSettings<Columns> &
-  Guard<WhereOf<D>> &
+  Guard<GuardOf<D>> &
   Omit<Changes<D>, Own>;
 
 export type DeleteWhereSettings<D extends TableDefinition, Columns> = FirstRows<Ordering<Sortable<D>>> &
@@ -63,7 +79,17 @@ export type UpdateWhereSettings<D extends TableDefinition, Columns> = DeleteWher
   Expiry<Date> &
   Omit<Changes<D>, 'set'>;
 
-export type NoAggregates = Record<never, never>;
+/** The option that makes an upsert change only what it names. */
+export interface Merging<Merge> {
+  /** If the row exists, it keeps the columns and the expiry that the call does not name. The row needs only its key. */
+  readonly merge?: Merge;
+}
+
+/** Which changes a watch yields. */
+interface WatchFilter<D extends TableDefinition> extends Pick<TypedQuery<D>, 'nulls'> {
+  /** Conditions that must all hold. */
+  readonly where?: GuardOf<D>;
+}
 
 /** The member that `query` and `scan` add to a {@link TypedQuery}. */
 interface Past {
@@ -91,38 +117,38 @@ export interface TypedTable<D extends TableDefinition, Int = number> {
   readonly name: string;
 
   /**
-   * Inserts a row. If the table generates ids, the result's `row` has the primary key.
+   * Inserts a row. If the table generates keys, the result's `row` has the primary key.
    * @throws `DuplicateKey` if a row has that primary key.
    * @example
    * const { row } = await patients.insert({ name: 'Ada' }, { returning: true });
    */
-  insert<const Columns extends Returnable<D> = never>(
-    row: InsertOf<D>,
+  insert<const Columns extends Returnable<D> = never, Given = unknown>(
+    row: Writing<InsertOf<D>, Given>,
     options?: WriteOptions & InsertSettings<Columns>,
   ): Promise<WriteResult & WithRow<Inserted<D, Columns, Int>>>;
 
   /** Inserts up to 10,000 rows: all of them or none. */
-  insertMany<const Columns extends Returnable<D> = never>(
-    rows: readonly InsertOf<D>[],
+  insertMany<const Columns extends Returnable<D> = never, Given = unknown>(
+    rows: readonly Writing<InsertOf<D>, Given>[],
     options?: WriteOptions & InsertSettings<Columns>,
   ): Promise<WriteResult & Counted & WithRows<Inserted<D, Columns, Int>>>;
 
   /**
    * Inserts a row, or replaces the entire row with that primary key, including its expiry. An omitted column takes its
-   * default, not its old value; use {@link update} to change some columns.
+   * default, not its old value, unless you pass `merge: true`.
    */
-  upsert<const Columns extends Returnable<D> = never>(
-    row: InsertOf<D>,
-    options?: WriteOptions & RowSettings<Columns>,
+  upsert<const Columns extends Returnable<D> = never, Given = unknown, Merge extends boolean = false>(
+    row: Writing<UpsertOf<D, Merge>, Given>,
+    options?: WriteOptions & RowSettings<Columns> & Merging<Merge>,
   ): Promise<WriteResult & WithRow<Inserted<D, Columns, Int>>>;
 
   /**
-   * Changes some columns of an existing row.
+   * Changes some columns of an existing row. `set` may repeat the key, which cannot change.
    * @throws `RowNotFound` if the row does not exist.
    */
-  update<const Columns extends Returnable<D> = never>(
+  update<const Columns extends Returnable<D> = never, Given = unknown>(
     key: KeyOf<D>,
-    set: UpdateOf<D>,
+    set: Writing<ChangesOf<D>, Given>,
     options?: WriteOptions & RowSettings<Columns>,
   ): Promise<WriteResult & WithRow<Returned<D, Columns, Int>>>;
 
@@ -158,9 +184,9 @@ export interface TypedTable<D extends TableDefinition, Int = number> {
    * @example
    * const { rows } = await jobs.updateWhere({ worker: null }, { worker: 'a' }, { limit: 1, returning: true });
    */
-  updateWhere<const Columns extends Returnable<D> = never>(
+  updateWhere<const Columns extends Returnable<D> = never, Given = unknown>(
     where: WhereOf<D>,
-    set: UpdateOf<D>,
+    set: Writing<UpdateOf<D>, Given>,
     options?: WriteOptions & UpdateWhereSettings<D, Columns>,
   ): Promise<WriteResult & Matched & WithRows<Returned<D, Columns, Int>>>;
 
@@ -194,36 +220,39 @@ export interface TypedTable<D extends TableDefinition, Int = number> {
    * const { rows } = await patients.query({ groupBy: ['ward'], aggregates: { n: 'count' }, orderBy: ['n'] });
    */
   query<
-    G extends Sortable<D> = never,
-    const A extends AggregatesOf<D> = NoAggregates,
+    const G extends Grouping<D> = never,
+    const A extends AggregatesOf<D> = None,
     S extends SelectNames<D, G, A> | '*' = '*',
     O extends OrderNames<D, G, A> = never,
+    const W = None,
   >(
-    query?: TypedQuery<D, G, A, S, O> & Page,
+    query?: TypedQuery<D, G, A, S, O, W> & Page,
     options?: ReadOptions,
-  ): Promise<QueryResult<Picked<ResultOf<D, G, A, Int>, S>>>;
+  ): Promise<QueryResult<ResultOf<D, G, A, S, W, Int>>>;
 
   /** Yields every matching row from one snapshot, reading a page at a time. `limit` caps the total. */
   scan<
-    G extends Sortable<D> = never,
-    const A extends AggregatesOf<D> = NoAggregates,
+    const G extends Grouping<D> = never,
+    const A extends AggregatesOf<D> = None,
     S extends SelectNames<D, G, A> | '*' = '*',
     O extends OrderNames<D, G, A> = never,
+    const W = None,
   >(
-    query?: TypedQuery<D, G, A, S, O> & Past,
+    query?: TypedQuery<D, G, A, S, O, W> & Past,
     options?: ScanOptions,
-  ): AsyncGenerator<Picked<ResultOf<D, G, A, Int>, S>, undefined>;
+  ): AsyncGenerator<ResultOf<D, G, A, S, W, Int>, undefined>;
 
   /** Returns the current result of a query and each later one. See {@link LiveQuery}. */
   live<
-    G extends Sortable<D> = never,
-    const A extends AggregatesOf<D> = NoAggregates,
+    const G extends Grouping<D> = never,
+    const A extends AggregatesOf<D> = None,
     S extends SelectNames<D, G, A> | '*' = '*',
     O extends OrderNames<D, G, A> = never,
-  >(query?: TypedQuery<D, G, A, S, O>, options?: LiveOptions): LiveQuery<Picked<ResultOf<D, G, A, Int>, S>>;
+    const W = None,
+  >(query?: TypedQuery<D, G, A, S, O, W>, options?: LiveOptions): LiveQuery<ResultOf<D, G, A, S, W, Int>>;
 
   /** Watches the committed changes of rows that match `where` before or after the change. See {@link Watch}. */
-  watch(options?: WatchOptions & Pick<TypedQuery<D>, 'where' | 'nulls'>): Watch<RowOf<D, Int>>;
+  watch(options?: WatchOptions & WatchFilter<D>): Watch<RowOf<D, Int>>;
 }
 
 /**
@@ -234,31 +263,31 @@ export interface TypedTransactionTable<D extends TableDefinition, Int = number> 
   /** Requires that a row exists before the transaction, or that it satisfies `exists: false`, `version` or `where`. */
   require(
     key: KeyOf<D>,
-    condition?: { readonly exists?: boolean; readonly version?: number; readonly where?: WhereOf<D> },
+    condition?: { readonly exists?: boolean; readonly version?: number; readonly where?: GuardOf<D> },
   ): TypedTransactionTable<D, Int>;
 
   /** Inserts a row. The transaction fails if a row has that primary key. */
-  insert<const Columns extends Returnable<D> = never>(
-    row: InsertOf<D>,
+  insert<const Columns extends Returnable<D> = never, Given = unknown>(
+    row: Writing<InsertOf<D>, Given>,
     options?: InsertSettings<Columns>,
   ): Chained<TypedTransactionTable<D, Int>, Inserted<D, Columns, Int>>;
 
   /** Inserts several rows, as one of the transaction's commands. */
-  insertMany<const Columns extends Returnable<D> = never>(
-    rows: readonly InsertOf<D>[],
+  insertMany<const Columns extends Returnable<D> = never, Given = unknown>(
+    rows: readonly Writing<InsertOf<D>, Given>[],
     options?: InsertSettings<Columns>,
   ): TypedTransactionTable<D, Int> & Pending<Counted & WithRows<Inserted<D, Columns, Int>>>;
 
-  /** Inserts a row, or replaces the entire row. `ifVersion: 0` requires that the row does not exist. */
-  upsert<const Columns extends Returnable<D> = never>(
-    row: InsertOf<D>,
-    options?: RowSettings<Columns>,
+  /** Inserts a row, or replaces the entire row, or with `merge` what it names. `ifVersion: 0` requires that the row does not exist. */
+  upsert<const Columns extends Returnable<D> = never, Given = unknown, Merge extends boolean = false>(
+    row: Writing<UpsertOf<D, Merge>, Given>,
+    options?: RowSettings<Columns> & Merging<Merge>,
   ): Chained<TypedTransactionTable<D, Int>, Inserted<D, Columns, Int>>;
 
   /** Changes columns outside the primary key. The transaction fails if the row does not exist. */
-  update<const Columns extends Returnable<D> = never>(
+  update<const Columns extends Returnable<D> = never, Given = unknown>(
     key: KeyOf<D>,
-    set: UpdateOf<D>,
+    set: Writing<ChangesOf<D>, Given>,
     options?: RowSettings<Columns>,
   ): Chained<TypedTransactionTable<D, Int>, Returned<D, Columns, Int>>;
 
@@ -284,9 +313,9 @@ export interface TypedTransactionTable<D extends TableDefinition, Int = number> 
   ): Chained<TypedTransactionTable<D, Int>, Returned<D, Columns, Int>>;
 
   /** Updates up to `limit` matching rows, if there are any. */
-  updateWhere<const Columns extends Returnable<D> = never>(
+  updateWhere<const Columns extends Returnable<D> = never, Given = unknown>(
     where: WhereOf<D>,
-    set: UpdateOf<D>,
+    set: Writing<UpdateOf<D>, Given>,
     options?: UpdateWhereSettings<D, Columns>,
   ): TypedTransactionTable<D, Int> & Pending<Matched & WithRows<Returned<D, Columns, Int>>>;
 
@@ -313,20 +342,22 @@ export interface TypedReadingTable<D extends TableDefinition, Int = number> exte
 
   /** Returns one page of matching rows, up to 1,000 by default. */
   query<
-    G extends Sortable<D> = never,
-    const A extends AggregatesOf<D> = NoAggregates,
+    const G extends Grouping<D> = never,
+    const A extends AggregatesOf<D> = None,
     S extends SelectNames<D, G, A> | '*' = '*',
     O extends OrderNames<D, G, A> = never,
-  >(query?: TypedQuery<D, G, A, S, O> & Omit<Page, 'at'>): Promise<QueryResult<Picked<ResultOf<D, G, A, Int>, S>>>;
+    const W = None,
+  >(query?: TypedQuery<D, G, A, S, O, W> & Omit<Page, 'at'>): Promise<QueryResult<ResultOf<D, G, A, S, W, Int>>>;
 
   /** Yields every matching row, reading a page at a time. The loop may write to the table; the scan does not see that. */
   scan<
-    G extends Sortable<D> = never,
-    const A extends AggregatesOf<D> = NoAggregates,
+    const G extends Grouping<D> = never,
+    const A extends AggregatesOf<D> = None,
     S extends SelectNames<D, G, A> | '*' = '*',
     O extends OrderNames<D, G, A> = never,
+    const W = None,
   >(
-    query?: TypedQuery<D, G, A, S, O>,
+    query?: TypedQuery<D, G, A, S, O, W>,
     options?: Pick<ScanOptions, 'pageSize'>,
-  ): AsyncGenerator<Picked<ResultOf<D, G, A, Int>, S>, undefined>;
+  ): AsyncGenerator<ResultOf<D, G, A, S, W, Int>, undefined>;
 }

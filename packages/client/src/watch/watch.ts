@@ -176,15 +176,27 @@ export class Watch<R = Row, Item = RowChange<R>> implements AsyncIterable<Item> 
   private begin({ driver, body, after }: WatchStart): void {
     if (this.end !== null) return;
     const listener: WatchListener = {
-      changes: (changes, position) => {
-        this.ready.push({ position, changes: changes.map(this.show) });
-        this.wake();
-      },
+      changes: (changes, position) => this.receive(changes, position),
       altered: this.altered ?? (this.consumed === 'changes' ? ignore : undefined),
       failed: (why) => this.finish({ failure: why }),
       closed: () => this.finish({ failure: null }),
     };
     this.opened = { driver, id: driver.open(body, after, listener) };
+  }
+
+  /** A change that cannot be shown ends the watch, after the changes of earlier positions. */
+  private receive(changes: readonly WatchedChange[], position: number): void {
+    const shown: Item[] = [];
+    try {
+      for (const change of changes) shown.push(this.show(change));
+      this.ready.push({ position, changes: shown });
+      this.wake();
+    } catch (error) {
+      const failedAt = changes[shown.length]?.position ?? position;
+      const earlier = shown.filter((_, i) => changes[i]?.position !== failedAt);
+      if (earlier.length > 0) this.ready.push({ position: failedAt - 1, changes: earlier });
+      this.finish({ failure: failureOf(error) });
+    }
   }
 
   private finish(end: End): void {

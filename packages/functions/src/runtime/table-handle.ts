@@ -5,6 +5,7 @@ import {
   finishCommand,
   moveOptions,
   type RowMapping,
+  returnedShape,
   untyped,
 } from '@kimberlite/client/internal';
 import { checkRow, type Query, type Row, validateQuery } from '@kimberlite/kernel';
@@ -18,6 +19,7 @@ type Options = object | undefined;
 export const untypedMapping: RowMapping = {
   input: (input) => convertInput(input, untyped),
   output: () => (row) => row,
+  changes: () => (row) => row,
   generatedKey: undefined,
 };
 
@@ -68,7 +70,7 @@ export class TableHandle {
     session.countRead();
     const { rows: found, cursor } = session.take(session.reader.query(query));
     if (session.showsOwnVersion(found, query)) throw unknownVersion();
-    const rows = found.map(this.#mapping.output(query.aggregates));
+    const rows = found.map(this.#mapping.output(query));
     return cursor === undefined ? { rows } : { rows, cursor };
   }
 
@@ -120,10 +122,12 @@ export class TableHandle {
         if (others[name] !== undefined)
           throw new TypeError(`${name}: is not an option of this write in a mutation; remove it`);
       }
-      const result = this.#session.write(finishCommand(draft, this.#mapping));
+      const command = finishCommand(draft, this.#mapping);
+      const result = this.#session.write(command);
       if (result === undefined) return noResult;
-      if ('row' in result) return { row: this.#mapping.output()(result.row) };
-      return 'rows' in result ? { ...result, rows: result.rows.map(this.#mapping.output()) } : result;
+      const convert = this.#mapping.output(returnedShape(command['returning']));
+      if ('row' in result) return { row: convert(result.row) };
+      return 'rows' in result ? { ...result, rows: result.rows.map(convert) } : result;
     });
   }
 }

@@ -1,0 +1,92 @@
+import type { Row } from '@kimberlite/kernel';
+import { toDate } from '../calls/dates.ts';
+import type { ConvertRow, ResultShape } from '../calls/row-mapping.ts';
+import { KimberliteError } from '../session/failure.ts';
+import type { TableLayout } from './table-layout.ts';
+
+// Converts the rows that the cluster returns into those of a typed table.
+
+/** A member of a row, and the conversion of its value. */
+type Step = readonly [name: string, convert: (value: unknown) => unknown];
+
+const isNumeric = (value: unknown): value is number | bigint => typeof value === 'number' || typeof value === 'bigint';
+const asDate = (value: unknown): unknown => (isNumeric(value) ? toDate(value) : value);
+const asBigint = (value: unknown): unknown => (typeof value === 'number' ? BigInt(value) : value);
+
+export function applySteps(steps: readonly Step[], row: Row): Row {
+  let copy: Record<string, unknown> | undefined;
+  for (const [name, convert] of steps) {
+    const value = convert(row[name]);
+    if (value !== row[name]) (copy ??= { ...row })[name] = value;
+  }
+  return (copy ?? row) as Row;
+}
+
+export const columnNotFound = (table: string, column: string, message: string): KimberliteError =>
+  new KimberliteError({
+    code: 'ColumnNotFound',
+    message,
+    retryable: false,
+    outcome: 'not-applied',
+    details: { table, column },
+  });
+
+export function missingColumn(table: string, column: string): KimberliteError {
+  const fix = 'if it was dropped or renamed, update the definition, and if it is new, run migrate';
+  return columnNotFound(table, column, `table "${table}" has no column "${column}", which its definition has; ${fix}`);
+}
+
+/** The conversions of one table's results, for a client that returns ints as numbers or as bigints. */
+export class Output {
+  /** The steps for the table's own columns. */
+  readonly own: readonly Step[];
+  private readonly layout: TableLayout;
+  private readonly isBigint: boolean;
+
+  constructor(layout: TableLayout, isBigint: boolean) {
+    this.layout = layout;
+    this.isBigint = isBigint;
+    this.own = this.stepsOf(layout.types);
+  }
+
+  /** Returns the conversion for the rows of one result. They all have the same columns, so it checks only the first. */
+  of(shape: ResultShape): ConvertRow {
+    const { layout } = this;
+    const { select, groupBy = [], aggregates } = shape;
+    const isGrouped = groupBy.length > 0 || aggregates !== undefined;
+    const steps = isGrouped ? this.stepsOf(layout.groupTypes(shape)) : this.rowSteps(shape);
+    // The cluster checks the columns that a query names.
+    let isChecked = isGrouped || (select !== undefined && !select.includes('*'));
+    return (row) => {
+      if (!isChecked) {
+        for (const name of layout.names)
+          if (!Object.hasOwn(row, name)) throw missingColumn(layout.definition.name, name);
+        isChecked = true;
+      }
+      return applySteps(steps, row);
+    };
+  }
+
+  private rowSteps({ select, with: wanted }: ResultShape): readonly Step[] {
+    if (select === undefined && wanted === undefined) return this.own;
+    const { layout } = this;
+    const paths = (select ?? []).filter((name) => !layout.types.has(name));
+    const steps = [...this.own, ...this.stepsOf(paths.map((path) => [path, layout.typeAt(path)]))];
+    for (const [name, query] of Object.entries(wanted ?? {})) {
+      const related = layout.related(name);
+      if (related === undefined || query === undefined) continue;
+      const convert = new Output(related, this.isBigint).of(query === true ? {} : query);
+      steps.push([name, (value) => (Array.isArray(value) ? value.map(convert) : value && convert(value as Row))]);
+    }
+    return steps;
+  }
+
+  private stepsOf(types: Iterable<readonly [string, string | undefined]>): Step[] {
+    const steps: Step[] = [];
+    for (const [name, type] of types) {
+      if (type === 'timestamp') steps.push([name, asDate]);
+      else if (type === 'int' && this.isBigint) steps.push([name, asBigint]);
+    }
+    return steps;
+  }
+}

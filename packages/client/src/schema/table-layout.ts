@@ -1,0 +1,75 @@
+import { isRecord } from '@kimberlite/kernel';
+import type { Conditions } from '../calls/convert-input.ts';
+import type { ResultShape } from '../calls/row-mapping.ts';
+import { typeOf } from './columns.ts';
+import { relationOf } from './define-schema.ts';
+import type { TableDefinition } from './define-table.ts';
+import { timeConditions } from './time-conditions.ts';
+
+const layouts = new WeakMap<TableDefinition, TableLayout>();
+
+export function layoutOf(definition: TableDefinition): TableLayout {
+  let layout = layouts.get(definition);
+  if (layout === undefined) layouts.set(definition, (layout = new TableLayout(definition)));
+  return layout;
+}
+
+/** Finds the type of each name in a query on a defined table. The query may not have been validated yet. */
+export class TableLayout {
+  readonly definition: TableDefinition;
+  /** The names of the defined columns. */
+  readonly names: readonly string[];
+  /** The types of those columns, and of `$expiresAt`. */
+  readonly types = new Map([['$expiresAt', 'timestamp']]);
+  readonly conditions: Conditions;
+
+  constructor(definition: TableDefinition) {
+    this.definition = definition;
+    this.names = Object.keys(definition.columns);
+    for (const [name, column] of Object.entries(definition.columns)) this.types.set(name, typeOf(column));
+    const own = timeConditions((name) => this.typeAt(name));
+    this.conditions = {
+      level: own.level,
+      related: (path) => this.related(path)?.conditions ?? own.related(path),
+      grouped: (query) => {
+        const types = this.groupTypes(query);
+        return timeConditions((name) => types.get(name));
+      },
+    };
+  }
+
+  /** The table that a relation, or a path to one, leads to. */
+  related(path: string): TableLayout | undefined {
+    let { definition } = this;
+    for (const name of path.split('.')) {
+      const relation = relationOf(definition, name);
+      if (relation === undefined) return undefined;
+      definition = relation.table;
+    }
+    return layoutOf(definition);
+  }
+
+  /** The type of a column, or of the one at the end of a path through references. */
+  typeAt(path: unknown): string | undefined {
+    if (typeof path !== 'string') return undefined;
+    const own = this.types.get(path);
+    const dot = own === undefined ? path.indexOf('.') : -1;
+    if (dot < 0) return own;
+    const first = path.slice(0, dot);
+    return this.types.get(first) === 'json' ? undefined : this.related(first)?.typeAt(path.slice(dot + 1));
+  }
+
+  /** The types of a grouped result's columns. That of a mean is left open, because no mean needs a conversion. */
+  groupTypes({ groupBy, aggregates }: ResultShape): ReadonlyMap<string, string | undefined> {
+    const types = new Map<string, string | undefined>();
+    for (const group of Array.isArray(groupBy) ? (groupBy as unknown[]) : []) {
+      if (isRecord(group)) types.set(String(group['as'] ?? group['column']), 'timestamp');
+      else types.set(String(group), this.typeAt(group));
+    }
+    for (const [name, aggregate] of Object.entries(aggregates ?? {})) {
+      const [kind = '', column] = (isRecord(aggregate) ? Object.entries(aggregate)[0] : undefined) ?? ['count'];
+      types.set(name, kind === 'avg' ? undefined : kind.startsWith('count') ? 'int' : this.typeAt(column));
+    }
+    return types;
+  }
+}

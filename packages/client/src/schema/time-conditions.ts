@@ -1,0 +1,55 @@
+import { isRecord } from '@kimberlite/kernel';
+import { type Conditions, mapRecord, omitted, untyped } from '../calls/convert-input.ts';
+import { toMicros } from '../calls/dates.ts';
+import { invalidOption } from '../driver/call-options.ts';
+import { KimberliteError } from '../session/failure.ts';
+
+// Converts the Dates of a typed table to timestamps.
+
+/** A number is refused because `Date.now()` would be stored as a time in 1970. */
+export function timestampOf(value: unknown, column: string, restUs?: number): unknown {
+  if (value instanceof Date) return toMicros(value, column, restUs);
+  if (typeof value !== 'number' && typeof value !== 'bigint') return value;
+  throw new KimberliteError(invalidOption(`${column}: is a timestamp and got the number ${value}; pass a Date`));
+}
+
+const lastUs = 999;
+/** Each range counts towards the conditions of a `where`, so a longer list of Dates is compared by the microsecond. */
+const rangesMax = 254;
+
+/**
+ * A Date stands for its whole millisecond, so that a condition agrees with comparing the Dates of the rows. Equality
+ * becomes a range, which is added to `extra`.
+ */
+function timeCondition(column: string, given: unknown, extra: unknown[]): unknown {
+  const during = (operand: unknown): object => ({
+    [column]:
+      operand instanceof Date
+        ? { gte: toMicros(operand, column, 0), lte: toMicros(operand, column, lastUs) }
+        : { eq: timestampOf(operand, column) },
+  });
+  const kept: Record<string, unknown> = {};
+  const entries = Object.entries(isRecord(given) ? given : { eq: given });
+  for (const [operator, operand] of entries) {
+    const list: readonly unknown[] = operator === 'in' && Array.isArray(operand) ? operand : [];
+    if (list.length > rangesMax) kept[operator] = list.map((each) => timestampOf(each, column));
+    else if (list.length > 0) extra.push({ or: list.map(during) });
+    else if (operator === 'ne' && operand instanceof Date) extra.push({ not: during(operand) });
+    else if (operator === 'eq' && operand instanceof Date) extra.push(during(operand));
+    else kept[operator] = timestampOf(operand, column, operator === 'gt' || operator === 'lte' ? lastUs : 0);
+  }
+  return entries.length > 0 && Object.keys(kept).length === 0 ? omitted : kept;
+}
+
+/** The conversion of conditions on columns of these types, whose relations are not known. */
+export function timeConditions(typeAt: (name: string) => string | undefined): Conditions {
+  const level = (where: unknown): unknown => {
+    const extra: unknown[] = [];
+    const own = mapRecord(where, (condition, column) =>
+      typeAt(column) === 'timestamp' ? timeCondition(column, condition, extra) : condition,
+    );
+    if (extra.length === 0 || !isRecord(own)) return own;
+    return { ...own, and: 'and' in own ? [{ and: own['and'] }, ...extra] : extra };
+  };
+  return { ...untyped.conditions, level };
+}

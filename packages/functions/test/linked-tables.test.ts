@@ -1,0 +1,47 @@
+import { expect, test } from 'vitest';
+import { defineFunctions, defineSchema, defineTable, mutation, query, z } from '../src/index.ts';
+import { call, Primary } from './primary.ts';
+
+const schema = defineSchema({
+  posts: defineTable('posts', {
+    columns: { id: 'int', at: 'timestamp', parentId: 'int?', title: 'text?' },
+    primaryKey: ['id'],
+    references: { parent: { columns: ['parentId'], table: 'posts', inverse: 'replies' } },
+  }),
+});
+const at = new Date('2026-01-02T12:00:00Z');
+
+const app = defineFunctions({
+  post: mutation(
+    z.int(),
+    ({ tx }, id) => tx.table(schema.posts).insert({ id, at, parentId: 1 }, { returning: true }).row,
+  ),
+  get: query(z.int(), ({ tx }, id) => tx.table(schema.posts).get({ id })),
+  thread: query(z.date(), ({ tx }, since) => {
+    const replies = { where: { at: { gte: since } }, select: ['at', 'parent.at'] } as const;
+    return tx.table(schema.posts).query({ where: { replies: { some: { at } } }, with: { replies } }).rows;
+  }),
+});
+
+function start(): Primary {
+  const primary = new Primary(app, []);
+  const { name: table, columns, primaryKey, references } = schema.posts;
+  primary.send([{ type: 'CreateTable', tenantId: 1, table, columns, primaryKey, references }]);
+  primary.send([call('post', 1)]);
+  return primary;
+}
+
+test('a handler reads related rows with Dates', () => {
+  expect(start().ask('thread', at)).toEqual([
+    { id: 1, at, parentId: 1, title: null, replies: [{ at, 'parent.at': at }] },
+  ]);
+});
+
+test('a call that reads a dropped column fails and writes nothing', () => {
+  const primary = start();
+  primary.send([{ type: 'AlterTable', tenantId: 1, table: 'posts', drop: ['title'] }]);
+  const failure = { code: 'FunctionFailed', message: expect.stringContaining('has no column "title"') };
+  const results = [primary.ask('get', 1), primary.ask('thread', at), ...primary.send([call('post', 2)])];
+  expect(results).toMatchObject([failure, failure, failure]);
+  expect(primary.rows('posts')).toHaveLength(1);
+});
