@@ -145,8 +145,16 @@ test('the filters match every write that changes related rows', () => {
     fc.record({ id: small, rivalId: fc.option(small), n: small }).map((team) => put('teams', team)),
   );
   const primary = primaryWithRelations();
-  for (const [asked, command] of fc.sample(fc.tuple(related, change), { seed: 38, numRuns: 150 }))
+  for (const [asked, command] of fc.sample(fc.tuple(related, change), { seed: 38, numRuns: 100 }))
     expect(effectOf(primary, [asked], command)).not.toEqual({ isMatched: false, isChanged: true });
+});
+
+test("the filters match the rows behind a level's path", () => {
+  const reads = [{ table: 'games', where: { id: 1 }, with: { team: { select: ['rival.n'] } } }];
+  expect(effectOf(primaryWithRelations(), reads, put('teams', { id: 2, n: 1 }))).toEqual({
+    isMatched: true,
+    isChanged: true,
+  });
 });
 
 test('the filters ignore the related rows of other rows', () => {

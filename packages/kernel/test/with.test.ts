@@ -67,6 +67,11 @@ test("a level's where follows the query's null rule, and keeps the rows above", 
   expect(first('sql')).toEqual({ id: 1, userId: 1, user: null, lines: [{ n: 1 }] });
 });
 
+test('a level leaves out the keys between its ranges', () => {
+  const lines = { where: { n: { in: [1, 3] } }, select: ['n'] };
+  expect(shop().all('orders', { limit: 1, with: { lines } })[0]?.['lines']).toEqual([{ n: 1 }, { n: 3 }]);
+});
+
 test('a level takes paths and conditions on relations', () => {
   const orders = {
     where: { lines: { some: {} }, 'user.name': 'u1' },

@@ -214,6 +214,7 @@ test("transact refuses a read that misses its own write to a related table, or t
   const { tenant, lines } = await shop();
   const attempt = (write, table, asked) =>
     tenant.transact(async (tx) => {
+      await tx.table('users').get({ id: 1 });
       write(tx);
       await tx.table(table).query(asked);
     });
