@@ -252,16 +252,19 @@ describe('a backfill', () => {
     ]);
   });
 
-  test('passes a row whose other columns change before every commit', async () => {
-    const definition = table('t', { n: 'int', copy: 'int?', hits: 'int?' });
-    const tenant = await tenantWith(definition, numbered(5));
-    const racing = node.intercepted(tenant, async (_, send) => {
-      await tenant.table('t').increment({ id: 2 }, { hits: 1 });
-      return send();
-    });
-    await racing.migrate(definition, { steps: copying });
-    expect((await rowsOf(tenant, 't')).map(({ copy }) => copy)).toEqual(range(5));
-  });
+  test.each([{}, { where: { n: { gte: 0 } } }])(
+    'passes a row whose other columns change before every commit, with %j',
+    async (more) => {
+      const definition = table('t', { n: 'int', copy: 'int?', hits: 'int?' });
+      const tenant = await tenantWith(definition, numbered(300));
+      const racing = node.intercepted(tenant, async (_, send) => {
+        await tenant.table('t').increment({ id: 200 }, { hits: 1 });
+        return send();
+      });
+      await racing.migrate(definition, { steps: copying.map((step) => ({ ...step, ...more })) });
+      expect((await rowsOf(tenant, 't')).map(({ copy }) => copy)).toEqual(range(300));
+    },
+  );
 
   test('splits a batch whose values exceed a request', async () => {
     const tenant = await tenantWith(plain, numbered(12));

@@ -1,5 +1,7 @@
 import {
   type CommandInput,
+  conditionsMax,
+  isRecord,
   type QueryInput,
   type Row,
   toJson,
@@ -53,13 +55,23 @@ function mappingOf(database: Executor, { name, columns, primaryKey }: StepTable)
   return schemaMapping(definition, { ints: internals.get(database)?.ints ?? 'auto' });
 }
 
+/** At least the number of conditions that validation counts. A `contains` counts as four. */
+function conditionsIn(where: unknown): number {
+  if (!isRecord(where) && !Array.isArray(where)) return 0;
+  return Object.entries(where).reduce(
+    (sum, [name, each]) => sum + (name === 'contains' ? 4 : 1) + conditionsIn(each),
+    0,
+  );
+}
+
 /** One step's values for one table. */
 export class Backfill {
   private readonly migrating: Migrating;
   private readonly table: StepTable;
   private readonly fill: Fill;
   private readonly mapping: RowMapping;
-  /** The rows that need a value. */
+  /** The step's `where`, and those of its rows that need a value. */
+  private readonly where: Where;
   private readonly selection: Where;
   private batchRows = batchRowsMax;
 
@@ -70,6 +82,7 @@ export class Backfill {
     this.mapping = mappingOf(migrating.database, table);
     const { where } = this.mapping.input({ where: (fill.where ?? {}) as Where });
     const hasNull = { or: Object.keys(fill.backfill).map((column) => ({ [column]: null })) };
+    this.where = where;
     this.selection = fill.overwrite === true ? where : { and: [hasNull, where] };
   }
 
@@ -124,11 +137,15 @@ export class Backfill {
     const commands: object[] = [];
     const guards: object[] = [];
     const show = this.mapping.output();
+    // The guards of a transaction share one limit.
+    let conditionsLeft = isContended ? conditionsMax : 0;
     for (const { $version, ...row } of rows) {
       const key = keyFields(primaryKey, keyIn(primaryKey, row));
       const used = new Set(Object.keys(this.fill.backfill));
-      const set = await this.valuesOf(key, isContended ? noting(show(row), used) : show(row));
-      const where = isContended ? this.guardOf(row, used) : null;
+      const set = await this.valuesOf(key, conditionsLeft > 0 ? noting(show(row), used) : show(row));
+      const guard = conditionsLeft > 0 ? this.guardOf(row, used) : null;
+      conditionsLeft -= conditionsIn(guard);
+      const where = conditionsLeft < 0 ? null : guard;
       if (where !== null) guards.push({ table, key, where, nulls: 'lowest' });
       commands.push({ type: 'Update', table, key, set, ...(where === null && { ifVersion: Number($version) }) });
     }
@@ -161,8 +178,9 @@ export class Backfill {
     const { columns } = this.table;
     const names = [...used].filter((name) => columns.has(name));
     if (names.some((name) => columns.get(name)?.type === 'json' && row[name] !== null)) return null;
-    if (namesIn(this.selection).some((name) => columnOfName(columns, name) === undefined)) return null;
-    return { and: [this.selection, Object.fromEntries(names.map((name) => [name, row[name]])) as Where] };
+    if (namesIn(this.where).some((name) => columnOfName(columns, name) === undefined)) return null;
+    const unchanged = Object.fromEntries(names.map((name) => [name, row[name]])) as Where;
+    return this.fill.where === undefined ? unchanged : { and: [this.where, unchanged] };
   }
 
   /** Prepares another attempt at a batch that changed nothing, or throws. */
