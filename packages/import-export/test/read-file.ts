@@ -17,11 +17,17 @@ export async function read(
   content: string | Uint8Array,
   typed = '',
   chunkBytes = content.length > 2_000 ? 65_536 : 17,
+  versionInForce = 2,
 ) {
   // The CLI's own parser, so that a test can pass the very flag that an error suggests.
   const flags = parseRowFlags(`--table t --create ${typed}`);
   const { source } = await openRecords(inputOf(content, chunkBytes), flags, []);
-  const plan = await planImport(source, { tenantId: 1, table: 't', hasTenant: false, schema: null }, flags);
+  const plan = await planImport(
+    source,
+    { tenantId: 1, table: 't', hasTenant: false, schema: null },
+    flags,
+    async () => versionInForce,
+  );
   const rows = [];
   for await (const records of source.read()) rows.push(...records.map((each) => convertRow(each, plan.columns, flags)));
   return { ...plan, rows, types: Object.fromEntries(plan.columns.map(({ name, reading }) => [name, reading.type])) };

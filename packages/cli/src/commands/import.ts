@@ -28,6 +28,7 @@ export function addImport(program: Command, context: Context): void {
         'The import stops at the first rejected line and reports it. Later lines may already be applied; --resume skips them.\n' +
         'Existing tenants, tables and indexes are left unchanged, including tenant quotas and retention.\n' +
         'The import fails if one of them conflicts with the file, such as a table with another primary key.\n' +
+        'It waits until added references and checks hold, and reports a row that violates one.\n' +
         'A line may hold an array of commands, which is not atomic.\n' +
         'After an interruption, some lines may be sent again. A repeated Upsert succeeds; a repeated Insert is rejected.',
     )
@@ -54,8 +55,14 @@ async function runCommands(context: Context, file: ImportFile, flags: Flags): Pr
   const { terminal } = context;
   const source = openCommandFile(file, flags);
   const options = { endpoints: endpointsOf(context, flags), flags, reporter: terminalReporter(terminal) };
-  const { lines, commands, alreadyThere } = await importCommands(source, options);
-  if (flags.json === true) return printJson(context, { ok: true, lines, alreadyThere });
+  const { lines, commands, alreadyThere, referencesLeftOut } = await importCommands(source, options);
+  if (flags.json === true)
+    return printJson(context, {
+      ok: true,
+      lines,
+      alreadyThere,
+      ...(referencesLeftOut.length > 0 && { referencesLeftOut }),
+    });
   line(terminal.err, `${counted(commands, 'command')} imported${existing(alreadyThere)}`);
 }
 
@@ -69,7 +76,7 @@ async function runRows(context: Context, file: ImportFile, flags: Flags & RowFla
     flags,
     reporter: terminalReporter(terminal),
     onChecked: (summary) => {
-      if (flags.json !== true) printSummary(terminal, summary, flags.dryRun === true);
+      if (flags.json !== true) printSummary(terminal, summary, flags);
     },
   });
   if (flags.json === true) printJson(context, documentOf(result));
@@ -77,8 +84,9 @@ async function runRows(context: Context, file: ImportFile, flags: Flags & RowFla
 }
 
 /** Prints the columns if any is new or has another name than its header, and then the notes. */
-function printSummary(terminal: Terminal, { columns, primaryKey, notes }: ImportSummary, isDryRun: boolean): void {
-  if (isDryRun || columns.some(({ isNew, name, header }) => isNew || name !== header)) {
+function printSummary(terminal: Terminal, summary: ImportSummary, flags: RowFlags): void {
+  const { columns, primaryKey, notes } = summary;
+  if (flags.dryRun === true || columns.some(({ isNew, name, header }) => isNew || name !== header)) {
     const rows = columns.map(({ name, type, header, isNew }) => ({
       column: name,
       type,
@@ -88,6 +96,12 @@ function printSummary(terminal: Terminal, { columns, primaryKey, notes }: Import
     line(terminal.out, rowsTable(terminal, rows));
   }
   for (const note of notes) line(terminal.err, escapeControls(note));
+  const float = columns.find(({ name, isNew }) => isNew && summary.types.get(name) === 'float');
+  if (float === undefined || flags.types?.some(([, type]) => type === 'float' || type === 'decimal')) return;
+  line(
+    terminal.err,
+    `Sums of floats are rounded. For exact amounts such as money, pass --types ${float.name}=decimal.`,
+  );
 }
 
 function documentOf(result: RowsResult): object {

@@ -18,6 +18,8 @@ export interface CommandProgress {
   readonly building: readonly Derived[];
   /** Hashes of commands after those lines that are applied too: they were in flight, or are part of an unfinished array. */
   readonly ahead: readonly string[];
+  /** The tables that those lines define, by tenant and name, and whether each already existed. */
+  readonly tables: Readonly<Record<string, boolean>>;
 }
 
 /** A file of commands, with its progress file. */
@@ -29,7 +31,7 @@ export interface CommandFile {
   readonly finish: () => void;
 }
 
-const beginning: CommandProgress = { lines: 0, tenantsThere: [], building: [], ahead: [] };
+const beginning: CommandProgress = { lines: 0, tenantsThere: [], building: [], ahead: [], tables: {} };
 
 export function openCommandFile(
   given: ImportFile,

@@ -2,7 +2,6 @@ import { createHash } from 'node:crypto';
 import { type Database, type Derived, isBuilding, untilBuilt } from '@kimberlite/client';
 import {
   CliFailure,
-  commandsIn,
   type Endpoints,
   type ExecRow,
   executeOne,
@@ -18,18 +17,27 @@ import {
 import { parseJson } from '@kimberlite/wire';
 import { isCommand, isObject } from '../files/json-source.ts';
 import { notText, textOf } from '../files/text.ts';
+import { WaitingRows } from '../references/waiting-rows.ts';
 import { Tally } from '../rows/value-failure.ts';
 import type { TimeFlags } from '../values/timestamps.ts';
+import { alterTable, checksRows } from './alter-table.ts';
 import type { CommandFile } from './command-file.ts';
+import { commandCount, derivedOf, isOfType, type Item, itemsOf, setsOnlyExpiry, tenantOf } from './command-items.ts';
 import { CommandTimestamps } from './command-timestamps.ts';
 import { definitionConflict } from './definition-conflict.ts';
+import { FileTables } from './file-tables.ts';
 
 /** Commands in flight. They still take effect in order. */
 const inFlightMax = 1_024;
 /** Lines between two updates of the progress file. */
 const keepEvery = 8_192;
 /** Rejections that an import accepts: an existing object stays as it is. */
-const alreadyThere: ReadonlySet<string> = new Set(['TenantAlreadyExists', 'TableAlreadyExists', 'IndexAlreadyExists']);
+const alreadyThere: ReadonlySet<string> = new Set([
+  'TenantAlreadyExists',
+  'TableAlreadyExists',
+  'IndexAlreadyExists',
+  'ConstraintAlreadyExists',
+]);
 const definitions = ['CreateTable', 'CreateIndex', 'CreateProjection'];
 const rowsFix = 'If the file holds plain rows, such as CSV, name their table with --table.';
 
@@ -42,12 +50,21 @@ export interface ImportCommandsOptions {
   readonly reporter: Reporter;
 }
 
+export interface LeftOut {
+  readonly tenantId: number;
+  readonly table: string;
+  readonly reference: string;
+  readonly parent: string;
+}
+
 export interface CommandsResult {
   /** Both counts include what an earlier run applied. */
   readonly lines: number;
   readonly commands: number;
-  /** Commands of this run that were skipped because their tenant, table or index existed. */
+  /** Commands of this run that were skipped because their tenant, table, index or constraints existed. */
   readonly alreadyThere: number;
+  /** References that this run did not add, because the table that they refer to does not exist. */
+  readonly referencesLeftOut: readonly LeftOut[];
 }
 
 /** Submits the commands of a file in order. */
@@ -57,7 +74,7 @@ export async function importCommands(
 ): Promise<CommandsResult> {
   const abort = new AbortController();
   const release = onInterrupt(() => abort.abort());
-  const running = new Import(source, (lines) => reporter.progress(() => `${lines} lines`));
+  const running = new Import(source, reporter);
   try {
     await withClient(endpoints, async (client) => {
       await running.run(client, flags, abort.signal);
@@ -77,19 +94,12 @@ export async function importCommands(
     const { rounded } = running;
     if (rounded.first !== null) reporter.note(`Rounded ${rounded.describe('time', 'to microseconds')}.`);
   }
-  return { lines: running.done, commands: running.commands, alreadyThere: running.there };
-}
-
-/** A line, or one command of a line that holds an array. */
-interface Item {
-  readonly line: number;
-  /** Its place in the array, from 1, or null if the line is not an array. */
-  readonly place: number | null;
-  readonly endsLine: boolean;
-  /** Identifies it when the import resumes. */
-  readonly bytes: Uint8Array;
-  /** Undefined if the line has nothing to send. */
-  readonly command: unknown;
+  return {
+    lines: running.done,
+    commands: running.commands,
+    alreadyThere: running.there,
+    referencesLeftOut: running.referencesLeftOut,
+  };
 }
 
 /** An item whose command is in flight. */
@@ -98,27 +108,6 @@ interface Waiting {
   readonly row: Promise<ExecRow>;
   /** The id of the tenant that it creates, if any. */
   readonly makes: unknown;
-}
-
-function itemsOf(line: number, bytes: Uint8Array, value: unknown): readonly Item[] {
-  if (!Array.isArray(value)) return [{ line, place: null, endsLine: true, bytes, command: value }];
-  const commands = commandsIn(value);
-  if (commands.length === 0) return itemsOf(line, bytes, undefined);
-  return commands.map((command, i) => ({
-    line,
-    place: i + 1,
-    endsLine: i === commands.length - 1,
-    bytes: Buffer.from(JSON.stringify(command)),
-    command,
-  }));
-}
-
-/** The number of commands on a line. Only an array needs parsing. */
-function commandCount(bytes: Uint8Array): number {
-  if (bytes[0] === '{'.charCodeAt(0)) return 1;
-  const value = parseJson(textOf(bytes) ?? '');
-  if (!value.ok) return 0;
-  return Array.isArray(value.value) ? value.value.length : 1;
 }
 
 /** Submits a command that creates something. A name that is taken by something incompatible is a failure of its own. */
@@ -148,19 +137,13 @@ async function createTenant(
   );
 }
 
-/** The command's tenant, or undefined unless the command has one of these types. */
-function tenantOf(command: unknown, types: readonly string[]): unknown {
-  if (typeof command !== 'object' || command === null || !('type' in command && 'tenantId' in command))
-    return undefined;
-  return types.some((type) => type === command.type) ? command.tenantId : undefined;
-}
-
-/** The index or projection that a command creates, if any. */
-function derivedOf(command: unknown): Derived | null {
-  const { type, tenantId, index, projection } = (command ?? {}) as Readonly<Record<string, unknown>>;
-  if (type === 'CreateIndex') return { tenantId: Number(tenantId), kind: 'index', name: String(index) };
-  if (type === 'CreateProjection') return { tenantId: Number(tenantId), kind: 'projection', name: String(projection) };
-  return null;
+/** The connection of an import, and the rows that wait for their parents. */
+interface Session {
+  readonly client: Database;
+  readonly signal: AbortSignal;
+  /** Aborts shortly after `signal`. */
+  readonly options: { readonly signal: AbortSignal };
+  readonly orphans: WaitingRows;
 }
 
 function explainFailedBuild(error: unknown): never {
@@ -178,28 +161,39 @@ class Import {
   hasCommands: boolean;
   readonly building: Derived[];
   readonly rounded = new Tally();
+  readonly referencesLeftOut: LeftOut[] = [];
   private readonly source: CommandFile;
-  private readonly progressed: (lines: number) => void;
+  private readonly reporter: Reporter;
+  private readonly tables: FileTables;
   private readonly tenantsThere: Set<unknown>;
   private readonly ahead: string[];
   private readonly waiting: Waiting[] = [];
   /** Hashes of the applied commands of the line after `done`. */
   private partOfLine: string[] = [];
   private keptAt = 0;
+  /** The last line whose commands have results. `done` stays behind it while rows wait for their parents. */
+  private settled = 0;
+  /** Whether a row that may have to wait was submitted since the waiting rows were last written. */
+  private mayHaveOrphans = false;
+  private orphans: WaitingRows | null = null;
 
-  constructor(source: CommandFile, progressed: (lines: number) => void) {
+  constructor(source: CommandFile, reporter: Reporter) {
     this.source = source;
     this.done = source.from.lines;
     this.hasCommands = this.done > 0;
     this.tenantsThere = new Set(source.from.tenantsThere);
     this.ahead = [...source.from.ahead];
     this.building = [...source.from.building];
-    this.progressed = progressed;
+    this.tables = new FileTables(source.from.tables);
+    this.reporter = reporter;
   }
 
   async run(client: Database, flags: TimeFlags, signal: AbortSignal): Promise<void> {
     const options = { signal: graceAfter(signal) };
     const timestamps = new CommandTimestamps({ query: (query) => client.query(query, options) }, flags, this.rounded);
+    const orphans = new WaitingRows({ client, linksOf: (...table) => this.tables.linksOf(...table), ...options });
+    const session = { client, signal, options, orphans };
+    this.orphans = orphans;
     try {
       for await (const { number, bytes } of this.source.lines()) {
         this.commands += commandCount(bytes);
@@ -212,12 +206,13 @@ class Import {
             await this.settle(0);
             throw this.interrupted();
           }
-          await this.submit(client, { ...item, command: await timestamps.rewrite(item.command, number) }, options);
+          await this.submit(session, { ...item, command: await timestamps.rewrite(item.command, number) });
         }
       }
+      await this.writeOrphans(session);
     } finally {
       // Also after an unreadable line: a resume must know which of the commands before it were applied.
-      await this.settle(0);
+      await this.settle(0).finally(() => orphans.close());
     }
   }
 
@@ -228,9 +223,16 @@ class Import {
     throw new CliFailure({ code: 'InvalidCommand', message, line, ...(place !== null && { command: place }) }, rowsFix);
   }
 
-  private async submit(client: Database, item: Item, options: { readonly signal: AbortSignal }): Promise<void> {
+  private async submit(session: Session, item: Item): Promise<void> {
+    const { client, options } = session;
     const nothing = this.isAhead(item.bytes) ? sentBefore : leftOut;
     const command = nothing === sentBefore ? undefined : item.command;
+    if (this.tables.needsLoading(command)) await this.tables.load({ query: (query) => client.query(query, options) });
+    // Other commands may depend on the rows before them.
+    if (this.mayHaveOrphans && command !== undefined && !isOfType(command, ['Upsert', ...definitions]))
+      await this.writeOrphans(session);
+    this.mayHaveOrphans ||= this.tables.mayWait(command);
+    if (checksRows(command)) return this.alter(session, item, command);
     const isLeftOut = command === undefined || (await this.isOfTenantThere(command));
     const isDefinition = tenantOf(command, definitions) !== undefined;
     const makes = tenantOf(command, ['CreateTenant']);
@@ -239,6 +241,47 @@ class Import {
     this.waiting.push({ item, row, makes });
     // Rows must not reach a table before it is known to be the right one.
     await this.settle(isDefinition ? 0 : inFlightMax - 1);
+  }
+
+  /** Later lines may rely on the new schema, so they wait until the cluster has checked the rows. */
+  private async alter(
+    { client, options }: Session,
+    item: Item,
+    command: Readonly<Record<string, unknown>>,
+  ): Promise<void> {
+    await this.settle(0);
+    const [tenantId, table] = [Number(command['tenantId']), String(command['table'])];
+    const onWait = (): void => this.reporter.progress(() => `${this.done} lines; checking the rows of ${table}`);
+    // An export of some tables names parents that it does not hold.
+    const leavesOut = (references: readonly string[], parent: string): boolean => {
+      if (!this.tables.defines(command)) return false;
+      for (const reference of references) {
+        this.referencesLeftOut.push({ tenantId, table, reference, parent });
+        this.reporter.note(
+          `Warning: table "${table}" does not get its reference "${reference}", because tenant ${tenantId} has no table "${parent}". To add it, import that table and then this file again.`,
+        );
+      }
+      return true;
+    };
+    this.waiting.push({ item, row: alterTable(client, command, { onWait, leavesOut, ...options }), makes: undefined });
+    await this.settle(0);
+  }
+
+  private async writeOrphans({ orphans, signal }: Session): Promise<void> {
+    await this.settle(0);
+    this.mayHaveOrphans = false;
+    if (orphans.size === 0) return;
+    await orphans.write(
+      (line, error) => {
+        if (error.code === 'Aborted') throw this.interrupted();
+        throw rejected({ line, place: null, command: undefined }, { ok: false, error }, this.keep(), this.done);
+      },
+      (left) => {
+        if (signal.aborted) throw this.interrupted();
+        this.reporter.progress(() => `${this.settled} lines; ${left} rows that came before their parents are left`);
+      },
+    );
+    this.done = Math.max(this.done, this.settled);
   }
 
   private interrupted(): CliFailure {
@@ -253,6 +296,7 @@ class Import {
       tenantsThere: [...this.tenantsThere],
       building: this.building,
       ahead: [...this.partOfLine, ...this.ahead],
+      tables: this.tables.saved(),
     });
     return isKept ? 'continue with --resume' : `import the lines after line ${this.done}`;
   }
@@ -294,13 +338,19 @@ class Import {
       const next = this.waiting.shift();
       if (next === undefined) return;
       const row = await next.row;
-      if (!row.ok && !alreadyThere.has(row.error.code)) {
+      const { command, line } = next.item;
+      if (this.mayHaveOrphans && this.tables.mayWait(command)) {
+        if (row.ok) this.orphans?.drop(command);
+        else if (row.error.code === 'ReferenceViolation') this.orphans?.add(line, command);
+      }
+      if (!row.ok && !this.accepts(command, row.error.code)) {
         await this.lookAhead();
         // Only an interrupt aborts a call.
         if (row.error.code === 'Aborted') throw this.interrupted();
-        throw rejected(next.item, row, this.keep());
+        throw rejected(next.item, row, this.keep(), this.orphans?.size ? this.done : null);
       }
-      if (!row.ok) this.there += 1;
+      if (!row.ok && alreadyThere.has(row.error.code)) this.there += 1;
+      if (row !== sentBefore) this.tables.noteCreated(command, !row.ok);
       this.noteBuilding(next.item, row);
       if (row.ok) this.tenantsThere.delete(next.makes);
       else if (next.makes !== undefined) this.tenantsThere.add(next.makes);
@@ -309,11 +359,20 @@ class Import {
     }
   }
 
+  /** Whether the import goes on after this rejection. */
+  private accepts(command: unknown, code: string): boolean {
+    if (code === 'ReferenceViolation') return this.tables.mayWait(command);
+    // The row has been deleted with a parent that expired.
+    if (code === 'RowNotFound') return setsOnlyExpiry(command) && this.tables.defines(command);
+    return alreadyThere.has(code);
+  }
+
   private finishLine(number: number): void {
-    this.done = number;
+    this.settled = number;
+    if (!this.orphans?.size) this.done = number;
     this.partOfLine = [];
-    if (number - this.keptAt >= keepEvery) this.keep();
-    this.progressed(number);
+    if (this.done - this.keptAt >= keepEvery) this.keep();
+    this.reporter.progress(() => `${number} lines`);
   }
 
   private noteBuilding({ command }: Item, row: ExecRow): void {
@@ -337,10 +396,12 @@ class Import {
 const leftOut: ExecRow = { ok: true, position: 0, op: 0, timestamp: 0, isReplay: false };
 const sentBefore: ExecRow = { ...leftOut, isReplay: true };
 
+/** `doneUpTo` is null unless earlier rows still wait for their parents. */
 function rejected(
-  { line: number, place, command }: Item,
+  { line: number, place, command }: Pick<Item, 'line' | 'place' | 'command'>,
   { error }: Extract<ExecRow, { ok: false }>,
   howToContinue: string,
+  doneUpTo: number | null,
 ): CliFailure {
   const message = `Line ${number}${place === null ? '' : `, command ${place}`}: ${error.message}`;
   // A cluster without a majority, a full disk: there is nothing wrong with the line.
@@ -352,5 +413,6 @@ function rejected(
   const report = { ...error, message, line: number, ...(place !== null && { command: place }) };
   const hint = isObject(command) && !isCommand(command) && !('tenantId' in command) ? `\n${rowsFix}` : '';
   const others = place === null ? '' : ' Other commands on this line may also have been applied.';
-  return new CliFailure(report, `All earlier lines were imported.${others} ${first} ${howToContinue}.${hint}`);
+  const imported = doneUpTo === null ? 'All earlier lines' : `The lines up to line ${doneUpTo}`;
+  return new CliFailure(report, `${imported} were imported.${others} ${first} ${howToContinue}.${hint}`);
 }

@@ -27,6 +27,8 @@ function cell(value: unknown, type: ColumnType | undefined): string {
   if (value === null || value === undefined) return '';
   if (type === 'json' || typeof value === 'object') return textCell(stringifyExact(value));
   if (type === 'timestamp') return protectText(timestampText(value as number | string));
+  // A decimal is a number to a spreadsheet, so its sign needs no protection.
+  if (type === 'decimal' && /^-?[\d.]+$/.test(String(value))) return String(value);
   if (typeof value === 'string' && type !== 'int') return textCell(value);
   const text = String(value);
   // The point keeps the column a float when the file is imported with --create.

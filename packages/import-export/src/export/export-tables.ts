@@ -1,3 +1,4 @@
+import { StringDecoder } from 'node:string_decoder';
 import { escapeControls } from '@kimberlite/base';
 import {
   ask,
@@ -18,13 +19,15 @@ import {
 } from '@kimberlite/tooling';
 import { byteOrderMark, csvHeader, csvRows } from './csv-output.ts';
 import { type ExportedTable, readStableSchema } from './schema-commands.ts';
-import type { ExportProgress, Sink } from './sink.ts';
+import type { ExportProgress, Held, Sink } from './sink.ts';
 import { snapshotPage } from './snapshot.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 
 /** Rows per query. */
 const pageRows = 1_000;
+/** Bytes of held commands that are copied at once. */
+const copiedBytes = 262_144;
 
 export interface ExportFlags {
   readonly tenant?: number;
@@ -60,6 +63,7 @@ export async function exportTables(
       const reader: Reader = { query: (query, options) => client.query(query, { ...options, signal: deadline }) };
       const from =
         sink.progress ?? (await untilInterrupted(begin(scopedReader(reader, grant), tables, flags, sink), 0));
+      if (from.isCsv !== true) noteMissingParents(from.tables, reporter);
       return exportRows(reader, from, { sink, reporter, signal: abort.signal });
     });
     reporter.endProgress();
@@ -67,6 +71,16 @@ export async function exportTables(
     return done;
   } finally {
     release();
+  }
+}
+
+function noteMissingParents(tables: readonly ExportedTable[], reporter: Reporter): void {
+  for (const { table, missingParents = [] } of tables) {
+    for (const parent of missingParents) {
+      reporter.note(
+        `Table "${table}" refers to table "${parent}", which is not exported. An import adds that reference only where "${parent}" exists.`,
+      );
+    }
   }
 }
 
@@ -115,7 +129,7 @@ async function exportRows(
       if (mayLeaveSnapshot !== true || reportOf(error).code !== 'SnapshotLost') throw error;
       reporter.note(`Warning: the snapshot at position ${at} has left the retained history. ${snapshotLeft}`);
       // The cursor belongs to the snapshot. Rows are written as upserts, so the table can start over.
-      return { ...rest, cursor: null };
+      return { ...rest, cursor: null, ...(rest.held && { held: { ...rest.held, to: rest.held.table } }) };
     });
     sink.keep(now);
     await sink.drained();
@@ -150,12 +164,43 @@ const snapshotLeft =
 
 function pageText(rows: readonly Row[], source: ExportedTable, isLast: boolean, { isCsv }: ExportProgress): string {
   if (isCsv === true) return csvRows(rows, columnNames(source), typesOf(schemaOf(source.create)));
-  const { tenantId, table, behind } = source;
+  const { tenantId, table, behind, holdsExpiries } = source;
   const lines = rows.map(({ $expiresAt: expiresAt, ...row }) => {
     const line = { type: 'Upsert', tenantId, table, row };
-    return expiresAt === null ? line : { ...line, expiresAt };
+    return expiresAt === null || holdsExpiries ? line : { ...line, expiresAt };
   });
   return jsonLines(isLast ? [...lines, ...behind] : lines);
+}
+
+function expiryCommands(rows: readonly Row[], { tenantId, table, create }: ExportedTable): readonly Row[] {
+  const { primaryKey } = schemaOf(create);
+  return rows
+    .filter((row) => row['$expiresAt'] !== null)
+    .map((row) => {
+      const key = Object.fromEntries(primaryKey.map((name) => [name, row[name]]));
+      // An Update must set a column, and the key's own values change nothing.
+      return { type: 'Update', tenantId, table, key, set: key, expiresAt: row['$expiresAt'] };
+    });
+}
+
+/** Writes a page, and after a tenant's last page all that was held for it. */
+async function writePage(
+  rows: readonly Row[],
+  { source, isLast }: { readonly source: ExportedTable; readonly isLast: boolean },
+  now: ExportProgress,
+  sink: Sink,
+): Promise<{ readonly bytes: number; readonly held?: Held }> {
+  const bytes = sink.write(pageText(rows, source, isLast, now));
+  if (now.isCsv === true) return { bytes };
+  const { from, table, to: before } = now.held ?? { from: 0, table: 0, to: 0 };
+  const to = source.holdsExpiries ? sink.spool.write(jsonLines(expiryCommands(rows, source)), before) : before;
+  if (!isLast || source.closing === undefined) return { bytes, held: { from, table: isLast ? to : table, to } };
+  const decoder = new StringDecoder();
+  for (let at = from; at < to && !sink.isClosed(); at += copiedBytes) {
+    sink.write(decoder.write(sink.spool.read(at, Math.min(to, at + copiedBytes))));
+    await sink.drained();
+  }
+  return { bytes: sink.write(jsonLines(source.closing)), held: { from: to, table: to, to } };
 }
 
 async function exportPage(
@@ -179,7 +224,7 @@ async function exportPage(
     ...now,
     table: cursor === undefined ? now.table + 1 : now.table,
     cursor: cursor ?? null,
-    bytes: sink.write(pageText(rows, source, cursor === undefined, now)),
+    ...(await writePage(rows, { source, isLast: cursor === undefined }, now, sink)),
     rows: now.rows + rows.length,
     expiring: (now.expiring ?? 0) + expiring,
     from: now.from === 0 ? position : now.from,

@@ -1,5 +1,7 @@
 import { askWhole, fail, listTables, listTenants, type Reader } from '@kimberlite/tooling';
 import { parseJson } from '@kimberlite/wire';
+import { parentsFirst } from '../references/parents-first.ts';
+import { referencesOf } from '../references/table-links.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -10,9 +12,18 @@ export interface ExportedTable {
   readonly create: Row;
   /**
    * The commands after the rows. Indexes and projections come there because building one once is cheaper than updating it.
-   * A tenant's quotas follow its last table, because its rows may exceed them.
+   * A tenant's references follow its last table, so that its rows can be in any order.
    */
   readonly behind: readonly Row[];
+  /**
+   * Present if an exported table refers to this one. Its expiry times then follow the references, because a row that expired
+   * before them would leave its children behind.
+   */
+  readonly holdsExpiries?: true;
+  /** Present for a tenant's last table: the commands after those expiry times. They set the quotas, which the rows may exceed. */
+  readonly closing?: readonly Row[];
+  /** The tables that it refers to and that the export leaves out, if any. */
+  readonly missingParents?: readonly string[];
 }
 
 /** The row's non-null values under these names. */
@@ -28,13 +39,53 @@ function setting(type: 'SetQuota' | 'SetRetention', tenant: Row, names: readonly
   return Object.keys(set).length === 0 ? [] : [{ type, tenantId: tenant['tenantId'], ...set }];
 }
 
-const createTable = ({ tenantId, table, columns, primaryKey }: Row): Row => ({
+const createTable = ({ tenantId, table, columns, primaryKey, checks }: Row): Row => ({
   type: 'CreateTable',
   tenantId,
   table,
   columns: Array.isArray(columns) ? columns.map(withDefault) : columns,
   primaryKey,
+  ...(Object.keys(checks ?? {}).length > 0 && { checks }),
 });
+
+function addReferences(row: Row): readonly Row[] {
+  const { tenantId, table } = row;
+  const references = referencesOf(row);
+  return Object.keys(references).length === 0
+    ? []
+    : [{ type: 'AlterTable', tenantId, table, addReferences: references }];
+}
+
+const parentsOf = (row: Row): readonly string[] => [
+  ...new Set(Object.values(referencesOf(row)).map(({ table }) => table)),
+];
+
+/** One tenant's tables, parents first. That is the order in which tables that already have their references accept rows. */
+function exportedTables(
+  rows: readonly Row[],
+  derived: readonly Row[],
+  closing: readonly Row[],
+): readonly ExportedTable[] {
+  const places = new Map(rows.map((row, place) => [row['table'], place]));
+  const parentPlaces = (place: number): readonly number[] =>
+    parentsOf(rows[place] as Row).flatMap((parent) => places.get(parent) ?? []);
+  const ordered = [...parentsFirst(rows.length, parentPlaces)].flat().map((place) => rows[place] as Row);
+  const referenced = new Set(rows.flatMap(parentsOf));
+  return ordered.map((row) => {
+    const table = String(row['table']);
+    const isLast = row === ordered.at(-1);
+    const missingParents = parentsOf(row).filter((parent) => !places.has(parent));
+    return {
+      tenantId: Number(row['tenantId']),
+      table,
+      create: createTable(row),
+      behind: [...derived.filter((each) => each['table'] === table), ...(isLast ? ordered.flatMap(addReferences) : [])],
+      ...(referenced.has(table) && { holdsExpiries: true }),
+      ...(isLast && { closing }),
+      ...(missingParents.length > 0 && { missingParents }),
+    };
+  });
+}
 
 /** The catalogue shows a nested default as text. A default that does not parse as JSON is plain text. */
 function withDefault(column: Row): Row {
@@ -86,10 +137,13 @@ async function readSchema(client: Reader, { tenantId, tables }: Wanted): Promise
   );
   const listed = await listTables(client, tenantId);
   const found = listed.rows.filter((row) => tables.length === 0 || tables.includes(String(row['table'])));
-  const lastTables = new Map(found.map((row) => [row['tenantId'], row]));
-  const owners = [...lastTables.keys()];
-  const derived = (await Promise.all(owners.map((owner) => readDerived(client, Number(owner))))).flat();
+  const owners = new Set(found.map((row) => row['tenantId']));
   const quotasOf = (tenant: Row): readonly Row[] => setting('SetQuota', tenant, quotas);
+  const exported = [...owners].map(async (owner) => {
+    const isOwn = (row: Row): boolean => row['tenantId'] === owner;
+    const derived = await readDerived(client, Number(owner));
+    return exportedTables(found.filter(isOwn), derived, tenants.filter(isOwn).flatMap(quotasOf));
+  });
   return {
     position: listed.position,
     // A token for some tables sees only its tenant's id, which is not enough to create it.
@@ -98,17 +152,9 @@ async function readSchema(client: Reader, { tenantId, tables }: Wanted): Promise
       .flatMap((tenant) => [
         { type: 'CreateTenant', tenantId: tenant['tenantId'], name: tenant['name'] },
         ...setting('SetRetention', tenant, retention),
-        ...(lastTables.has(tenant['tenantId']) ? [] : quotasOf(tenant)),
+        ...(owners.has(tenant['tenantId']) ? [] : quotasOf(tenant)),
       ]),
-    tables: found.map((row) => ({
-      tenantId: Number(row['tenantId']),
-      table: String(row['table']),
-      create: createTable(row),
-      behind: [
-        ...derived.filter(({ tenantId, table }) => tenantId === row['tenantId'] && table === row['table']),
-        ...tenants.filter(({ tenantId }) => lastTables.get(tenantId) === row).flatMap(quotasOf),
-      ],
-    })),
+    tables: (await Promise.all(exported)).flat(),
   };
 }
 
@@ -117,13 +163,14 @@ async function readDerived(client: Reader, tenantId: number): Promise<readonly R
   const indexes = await askWhole(client, { tenantId, table: '$indexes' });
   const projections = await askWhole(client, { tenantId, table: '$projections' });
   return [
-    ...indexes.rows.map(({ index, table, columns, unique }) => ({
+    ...indexes.rows.map(({ index, table, columns, unique, ignoreCase }) => ({
       type: 'CreateIndex',
       tenantId,
       table,
       index,
       columns,
       unique,
+      ...(ignoreCase === true && { ignoreCase }),
     })),
     ...projections.rows.map(({ projection, table, where, groupBy, aggregates }) => ({
       type: 'CreateProjection',

@@ -1,7 +1,15 @@
 import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, rmSync, statSync, writeSync } from 'node:fs';
 import { fail } from '@kimberlite/tooling';
-import { readProgress, removeProgress, writeProgress } from '../progress-file.ts';
+import { progressFileOf, readProgress, removeProgress, writeProgress } from '../progress-file.ts';
+import { Spool } from '../spool.ts';
 import type { ExportedTable } from './schema-commands.ts';
+
+/** The part of a sink's spool that is yet to be written out, in bytes. The current table's share starts at `table`. */
+export interface Held {
+  readonly from: number;
+  readonly table: number;
+  readonly to: number;
+}
 
 /** How far an export has come. The file is complete up to `bytes`, and `tables[table]` continues at `cursor`. */
 export interface ExportProgress {
@@ -13,6 +21,8 @@ export interface ExportProgress {
   /** The position of the snapshot. Absent if the export reads none. */
   readonly at?: number;
   readonly isCsv?: boolean;
+  /** The commands that set expiry times once the tenant's references exist. */
+  readonly held?: Held;
   /** Rows whose expiry time was left out, because CSV has no place for it. */
   readonly expiring?: number;
   /** Whether to continue without the snapshot if it is lost. Released scripts expect an export to finish under any load. */
@@ -38,6 +48,8 @@ export interface Sink extends Output {
   readonly progress: ExportProgress | null;
   /** Returns the length of the file so far, in bytes. */
   readonly write: (text: string) => number;
+  /** Holds commands that belong further down. */
+  readonly spool: Spool;
   /** Saves the point from which an interrupted export resumes. */
   readonly keep: (progress: ExportProgress) => void;
   readonly finish: () => void;
@@ -51,7 +63,14 @@ export function streamSink(output: Output): Sink {
     output.write(text);
     return 0;
   };
-  return { ...output, progress: null, write, keep: nothing, finish: nothing, close: nothing };
+  const spool = new Spool();
+  return { ...output, progress: null, write, spool, keep: nothing, finish: nothing, close: () => spool.close() };
+}
+
+function checkLength(file: string, bytes: number): void {
+  if ((statSync(file, { throwIfNoEntry: false })?.size ?? 0) >= bytes) return;
+  const fix = 'Export to another file without --resume.';
+  throw fail('NothingToResume', `${file} is shorter than when the export stopped.`, fix);
 }
 
 export function fileSink(file: string, resume: boolean): Sink {
@@ -63,12 +82,10 @@ export function fileSink(file: string, resume: boolean): Sink {
       : 'Omit --resume to start from the beginning.';
     throw fail('NothingToResume', `No interrupted export to ${file} was found.`, fix);
   }
-  if (progress !== null && statSync(file).size < progress.bytes) {
-    throw fail(
-      'NothingToResume',
-      `${file} is shorter than when the export stopped.`,
-      'Export to another file without --resume.',
-    );
+  const spoolFile = `${progressFileOf(file)}.expiries`;
+  if (progress !== null) {
+    checkLength(file, progress.bytes);
+    checkLength(spoolFile, progress.held?.to ?? 0);
   }
   if (!resume && existsSync(file)) {
     const fix = left === null ? 'Choose another file.' : 'Continue that export with --resume, or choose another file.';
@@ -77,6 +94,7 @@ export function fileSink(file: string, resume: boolean): Sink {
   // The progress of an earlier file of this name must not be resumed.
   if (!resume) removeProgress(file);
   const handle = openSync(file, resume ? 'r+' : 'wx');
+  const spool = new Spool(spoolFile);
   let bytes = progress?.bytes ?? 0;
   let isWorthKeeping = resume;
   // Drop the rest of a partly written page.
@@ -89,8 +107,10 @@ export function fileSink(file: string, resume: boolean): Sink {
       bytes += text.length;
       return bytes;
     },
+    spool,
     keep: (now) => {
       fsyncSync(handle);
+      spool.sync();
       writeProgress(file, now);
       isWorthKeeping = true;
     },
@@ -98,12 +118,15 @@ export function fileSink(file: string, resume: boolean): Sink {
     isClosed: () => false,
     finish: () => {
       removeProgress(file);
+      spool.close();
+      rmSync(spoolFile, { force: true });
       isWorthKeeping = true;
     },
     close: () => {
       closeSync(handle);
+      spool.close();
       // Without a progress file it cannot be resumed, and it would block the next attempt.
-      if (!isWorthKeeping) rmSync(file, { force: true });
+      if (!isWorthKeeping) for (const each of [file, spoolFile]) rmSync(each, { force: true });
     },
   };
 }

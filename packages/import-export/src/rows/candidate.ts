@@ -2,7 +2,7 @@ import type { ColumnType, Value } from '@kimberlite/kernel';
 import { Bare, type Field, Numeral, trimmedText } from '../files/field.ts';
 import { fitsFloat, isNegativeZero, looksLikeCode, wholeNumberOf } from '../values/numbers.ts';
 import { Problem } from '../values/problem.ts';
-import { numberText, type Reading, readValue, scalarText, type ValueFlags } from '../values/read-value.ts';
+import { decimalOf, numberText, type Reading, readValue, scalarText, type ValueFlags } from '../values/read-value.ts';
 import { isBareMidnight, isRoundedTime, mayBeOtherThanDate, readDate } from '../values/timestamps.ts';
 import { Collisions } from './collisions.ts';
 import { namesVersion } from './column-names.ts';
@@ -28,6 +28,8 @@ export class Candidate {
   unsettled: Objection | null = null;
   /** The first number that an int column cannot hold. */
   fraction: Sample | null = null;
+  /** The first number that a decimal column cannot hold. */
+  beyondDecimal: Sample | null = null;
   /** Whether a number is written like a float, as `12.0` is. */
   hasFloatForm = false;
   readonly numberForms: NumberForms;
@@ -35,6 +37,7 @@ export class Candidate {
   private readonly rounded = new Tally();
   private readonly jsonChanges = new JsonChanges();
   private readonly truthSpellings = new Collisions();
+  private hasPoint = false;
   private negativeZero: Sample | null = null;
   /** The first midnight without a zone, which is read as a date, and the first date such as `2024.01.31`. */
   private midnight: Sample | null = null;
@@ -98,6 +101,9 @@ export class Candidate {
     if (this.fraction === null && wholeNumberOf(text) === null) this.fraction = { line, field };
     if (text.includes('.') || text.includes('e') || text.includes('E')) this.hasFloatForm = true;
     if (!fitsFloat(text)) this.rounded.add(field, line);
+    const mayBeLong = text.length > 15 || text.includes('e') || text.includes('E');
+    if (mayBeLong && this.beyondDecimal === null && decimalOf(text) === null) this.beyondDecimal = { line, field };
+    this.hasPoint ||= text.includes('.');
     const spelled = field instanceof Numeral ? field.text : text;
     if (isNegativeZero(spelled)) this.negativeZero ??= { line, field };
     this.numberForms.observe(spelled, field, line);
@@ -116,10 +122,20 @@ export class Candidate {
     return this.fraction === null && !this.hasFloatForm;
   }
 
-  /** Why a new column must not have this type although all its values fit, or null. */
-  doubt(header: string, file: FileNotation): Doubt | null {
+  /**
+   * A number that a float would round, if a decimal holds all of them. Whole numbers alone prove nothing: beyond 64 bits
+   * they are usually identifiers.
+   */
+  proofOfDecimal(): Sample | null {
+    return this.reading.type === 'float' && this.hasPoint && this.beyondDecimal === null && !this.isWhole()
+      ? this.rounded.first
+      : null;
+  }
+
+  /** Why a new column must not have this type although all its values fit, or null. `isExact` stores numbers as decimals. */
+  doubt(header: string, file: FileNotation, isExact: boolean): Doubt | null {
     const { reading, flags, negativeZero, dotted } = this;
-    const rounded = reading.type === 'float' && this.isWhole() ? null : this.rounded.first;
+    const rounded = isExact || (reading.type === 'float' && this.isWhole()) ? null : this.rounded.first;
     if (rounded !== null) return { reason: `a ${reading.type} would round ${cite(rounded)}` };
     if (negativeZero !== null) return { reason: `a number would lose the sign of ${cite(negativeZero)}` };
     if (dotted !== null && namesVersion(header) && flags.dateOrder === undefined)
@@ -129,12 +145,13 @@ export class Candidate {
     return reading.type === 'float' ? this.numberForms.doubt(header, file, flags.decimal !== undefined) : null;
   }
 
-  /** What a column of `type` changes about the values. An int column holds every digit. */
+  /** What a column of `type` changes about the values. An int or decimal column holds every digit. */
   notes(header: string, type: ColumnType): readonly string[] {
     const { rounded, midnight, negativeZero, reading, flags } = this;
     const limit = type === 'float' ? 'the precision of a float' : 'the precision of a timestamp';
     const notes = [...this.jsonChanges.notes(reading.isTypeGiven)];
-    if (type !== 'int' && rounded.first !== null) notes.push(`rounds ${rounded.describe('value', `to ${limit}`)}`);
+    if (type !== 'int' && type !== 'decimal' && rounded.first !== null)
+      notes.push(`rounds ${rounded.describe('value', `to ${limit}`)}`);
     if (negativeZero !== null) notes.push(`stores ${cite(negativeZero)} as 0`);
     if (midnight !== null)
       notes.push(`reads ${cite(midnight)} as a date, which is midnight UTC; --timezone can change that`);

@@ -1,12 +1,12 @@
 import { assert } from '@kimberlite/base';
 import type { ColumnType } from '@kimberlite/kernel';
 import { unwrapped } from '../files/extended-json.ts';
-import { type Field, isNested, Numeral, quoted, trimmedText } from '../files/field.ts';
+import { Bare, type Field, isNested, Numeral, quoted, trimmedText } from '../files/field.ts';
 import { isJsonNumber } from '../files/json-numbers.ts';
 import { isTotalsLabel } from '../files/totals.ts';
 import { plainNumber } from '../values/numbers.ts';
 import { Problem } from '../values/problem.ts';
-import { isMissing, isNullWord, notWhole, type Reading, type ValueFlags } from '../values/read-value.ts';
+import { isMissing, isNullWord, notDecimal, notWhole, type Reading, type ValueFlags } from '../values/read-value.ts';
 import { twoDates } from '../values/timestamps.ts';
 import { Candidate } from './candidate.ts';
 import { Collisions } from './collisions.ts';
@@ -48,7 +48,11 @@ class Family {
 }
 
 /** Types in which words such as `n/a` mean null. */
-const hasNullWords = (type: ColumnType): boolean => type === 'float' || type === 'timestamp' || type === 'bool';
+const hasNullWords = (type: ColumnType): boolean =>
+  type === 'float' || type === 'timestamp' || type === 'bool' || type === 'uuid';
+
+/** The form in which a uuid column returns its values. */
+const canonicalUuid = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/;
 
 const twoNumbers = new Problem(
   'could have a decimal mark or a thousands separator',
@@ -85,6 +89,8 @@ export class ColumnSurvey {
   private safer: (Doubt & { readonly family: Family }) | null = null;
   private readonly isCsv: boolean;
   private hasNested = false;
+  /** Whether a uuid column would return every value exactly as a text column does. */
+  private isUuid = true;
   /** Whether the file states the type of a value, as Extended JSON does. No hint is needed then. */
   private isWrapped = false;
   private last = -1;
@@ -100,7 +106,9 @@ export class ColumnSurvey {
   constructor(header: string, declared: ColumnType | null, origin: Origin, flags: ValueFlags) {
     const guesses = origin.isCsv ? (['json', 'text'] as const) : (['text', 'json'] as const);
     const types: readonly ColumnType[] =
-      declared === null ? ['bool', 'float', 'timestamp', ...guesses] : [declared === 'int' ? 'float' : declared];
+      declared === null
+        ? ['bool', 'float', 'timestamp', ...guesses]
+        : [declared === 'int' || declared === 'decimal' ? 'float' : declared];
     this.header = header;
     this.declared = declared;
     this.families = types.map((type) => new Family(type, declared === null, origin, flags));
@@ -118,6 +126,7 @@ export class ColumnSurvey {
     const text = trimmedText(field);
     if (this.isAscending) this.noteOrder(typeof field === 'number' ? String(field) : text);
     if (isNested(field)) this.hasNested = true;
+    this.isUuid &&= text !== null && canonicalUuid.test(field instanceof Bare ? text : String(field));
     const isNull = text !== null && isNullWord(text);
     if (isNull) this.nullWords.observe(text, field, line);
     const isJsonGuess = !this.isCsv && this.declared === null;
@@ -150,23 +159,44 @@ export class ColumnSurvey {
     return this.chosen().type === 'timestamp' && /^\d\d?\.\d\d?\.\d\d/.test(trimmedText(this.first?.field) ?? '');
   }
 
+  /** Whether a new column may become a decimal or a uuid, on a cluster that has those types. */
+  suggestsNewType(): boolean {
+    if (this.declared !== null || this.count === 0) return false;
+    return (
+      this.isUuid ||
+      this.chosen()
+        .fitting()
+        .some((candidate) => candidate.proofOfDecimal() !== null)
+    );
+  }
+
   /** Decides how to read the column. The rest of the file may settle what this column leaves open. */
-  resolve(file: FileNotation): Reading {
-    if (this.declared === null) this.avoidLoss(file);
+  resolve(file: FileNotation, hasNewTypes: boolean): Reading {
+    const infersNewType = hasNewTypes && this.suggestsNewType();
+    if (this.declared === null) this.avoidLoss(file, infersNewType);
     const candidate = this.settle(this.chosen(), file);
-    const { reading, unsettled, fraction } = candidate;
+    const { reading, unsettled, fraction, beyondDecimal } = candidate;
     if (unsettled !== null) throw this.failure(unsettled, unsettled.problem);
     if (this.declared === 'int' && fraction !== null) throw this.failure(fraction, notWhole);
-    const type = this.declared ?? (reading.type === 'float' && candidate.isWhole() ? 'int' : reading.type);
+    if (this.declared === 'decimal' && beyondDecimal !== null) throw this.failure(beyondDecimal, notDecimal);
+    const type = this.declared ?? this.inferredType(candidate, infersNewType);
     this.resolved = { candidate, type };
     return { ...reading, type };
   }
 
+  private inferredType(candidate: Candidate, infersNewType: boolean): ColumnType {
+    if (infersNewType && this.isUuid) return 'uuid';
+    if (infersNewType && candidate.proofOfDecimal() !== null) return 'decimal';
+    return candidate.reading.type === 'float' && candidate.isWhole() ? 'int' : candidate.reading.type;
+  }
+
   /** Gives a new column a type that keeps its values, if the first type that fits would change or merge them. */
-  private avoidLoss(file: FileNotation): void {
+  private avoidLoss(file: FileNotation, infersNewType: boolean): void {
     const family = this.chosen();
     if (hasNullWords(family.type)) {
-      const doubt = this.settle(family, file).doubt(this.header, file) ?? this.nullWords.doubt();
+      const candidate = this.settle(family, file);
+      const isExact = infersNewType && candidate.proofOfDecimal() !== null;
+      const doubt = candidate.doubt(this.header, file, isExact) ?? this.nullWords.doubt();
       if (doubt === null) return;
       this.safer = { family: this.fallback, ...doubt };
       this.borrowed = null;
@@ -194,7 +224,9 @@ export class ColumnSurvey {
   notes(wordsReadAsNull: ReadonlySet<string>): readonly string[] {
     assert(this.resolved !== null, 'the column is resolved');
     const { candidate, type } = this.resolved;
+    const proof = this.declared === null && type === 'decimal' ? candidate.proofOfDecimal() : null;
     return [
+      ...(proof === null ? [] : [`is decimal because a float would round ${cite(proof)}; --types can change that`]),
       ...(this.borrowed === null ? [] : [this.borrowed]),
       ...this.typeNotes(),
       ...candidate.notes(this.header, type),

@@ -1,6 +1,6 @@
 import type { JsonValue } from '@kimberlite/kernel';
 import { unwrapped } from '../files/extended-json.ts';
-import type { FileRecord } from '../files/field.ts';
+import { type FileRecord, quoted } from '../files/field.ts';
 import { Problem } from '../values/problem.ts';
 import { isMissing, isNullIn, type Reading, readValue, type ValueFlags } from '../values/read-value.ts';
 import { valueFailure } from './value-failure.ts';
@@ -17,10 +17,21 @@ export interface ColumnPlan {
   readonly nullable: boolean;
   readonly hasDefault: boolean;
   readonly isKey: boolean;
+  /** The allowed values, if the column lists them. */
+  readonly values?: ReadonlySet<unknown>;
 }
 
 const required = new Problem('is missing, and the column cannot be null', 'Fill it in, or remove the row.');
 const requiredInKey = new Problem('is missing, and the column is part of the primary key', required.fix);
+
+/** Allowed values that an error lists. */
+const shownValuesMax = 20;
+
+function notAllowed(values: ReadonlySet<unknown>): Problem {
+  const shown = [...values].slice(0, shownValuesMax).map((value) => quoted(String(value)));
+  const list = shown.join(', ') + (values.size > shown.length ? ', …' : '');
+  return new Problem('is not an allowed value', `Use one of: ${list}.`);
+}
 
 /** Undefined omits the column, so that its default applies. */
 function emptyValue(column: ColumnPlan, { line, fields }: FileRecord): JsonValue | undefined {
@@ -42,6 +53,8 @@ export function convertRow(record: FileRecord, columns: readonly ColumnPlan[], f
     const isEmpty = isMissing(field, flags) || isNullIn(reading.type, field);
     const value = isEmpty ? emptyValue(column, record) : readValue(field, reading, flags);
     if (value instanceof Problem) throw valueFailure(column.header || name, { line: record.line, field }, value);
+    if (column.values !== undefined && typeof value === 'string' && !column.values.has(value))
+      throw valueFailure(column.header || name, { line: record.line, field }, notAllowed(column.values));
     if (value !== undefined) row[name] = typeof value === 'bigint' ? String(value) : (value as JsonValue);
   }
   return row;

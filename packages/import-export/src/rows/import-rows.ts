@@ -2,6 +2,7 @@ import type { Database } from '@kimberlite/client';
 import {
   CliFailure,
   type Endpoints,
+  type ErrorReport,
   fail,
   graceAfter,
   grantOf,
@@ -16,6 +17,7 @@ import type { RecordSource } from '../files/field.ts';
 import { type ImportFile, type Input, openInput } from '../files/input.ts';
 import { openRecords } from '../files/open-records.ts';
 import { noteProgress, refuseUnfinishedExport, removeProgress } from '../progress-file.ts';
+import { checkParents } from './check-parents.ts';
 import type { JsonRow } from './convert-row.ts';
 import { createMissing } from './create-missing.ts';
 import type { RowFlags } from './flags.ts';
@@ -59,11 +61,13 @@ export async function importRows(file: ImportFile, options: ImportRowsOptions): 
   try {
     if (input.path !== null) refuseUnfinishedExport(input.path, file.name);
     return await withClient(endpoints, async (client) => {
-      const target = await findTarget(scopedReader(client, grantOf(endpoints)), flags);
+      const catalogue = scopedReader(client, grantOf(endpoints));
+      const target = await findTarget(catalogue, flags);
       const { source, description } = await openRecords(input, flags, target.schema?.columns.map((c) => c.name) ?? []);
       reporter.note(`Reading ${description}.`);
       const showCheck = (): void => reporter.progress(() => `checking the file: ${Math.floor(input.share() * 100)}%`);
-      const plan = await planImport(observed(source, showCheck), target, flags);
+      const plan = await planImport(observed(source, showCheck), target, flags, () => versionInForce(client));
+      await checkParents(catalogue, { source, target, plan, flags });
       const from = await resumePoint(client, { path: input.path, target, plan, flags });
       reporter.endProgress();
       const summary = summaryOf(plan, target);
@@ -77,6 +81,12 @@ export async function importRows(file: ImportFile, options: ImportRowsOptions): 
     reporter.endProgress();
     await input.close();
   }
+}
+
+/** It never falls, so the highest that a replica reports is in force. */
+async function versionInForce(client: Database): Promise<number> {
+  const { replicas } = await client.status();
+  return Math.max(0, ...replicas.map((replica) => (replica.reachable ? replica.versionInForce : 0)));
 }
 
 /** Calls `onGroup` before each group of records. */
@@ -104,23 +114,29 @@ async function write(client: Database, checked: Checked, reporter: Reporter): Pr
       noteProgress(input.path, { ...from, created, records: stored.records, checksum: stored.checksum })
     );
   };
-  const onStored = (now: Stored): void => {
-    stored = now;
-    if (now.records - noted.records >= noteEveryRows) note();
+  const onSettled = (now: Stored, isStored: boolean): void => {
+    if (isStored) stored = now;
+    if (stored.records - noted.records >= noteEveryRows) note();
     reporter.progress(() => `${now.records} of ${plan.rows} rows, ${Math.floor((now.records / plan.rows) * 100)}%`);
   };
-  const source = observed(checked.source, () => {
+  const stopIfAborted = (): void => {
     if (abort.signal.aborted) throw fail('Aborted', 'Interrupted.');
-  });
+  };
+  const source = observed(checked.source, stopIfAborted);
   const release = onInterrupt(() => abort.abort());
   try {
     note();
-    await loadRows({ source, plan, flags, firstKey: from.firstKey, from, onStored }, writer);
+    await loadRows({ source, plan, flags, firstKey: from.firstKey, seed: from.seed ?? '', from, onSettled }, writer);
+    await writer.writeOrphans((left) => {
+      stopIfAborted();
+      reporter.progress(() => `${left} rows that came before their parents are left`);
+    });
   } catch (error) {
     const isNoted = note();
-    throw stopped(error, stored, plan.rows, isNoted || flags.append !== true);
+    throw stopped(error, stored, plan.rows, isNoted || (flags.append !== true && plan.uuidKeys.length === 0));
   } finally {
     release();
+    writer.close();
   }
   if (input.path !== null) removeProgress(input.path);
   return writer;
@@ -134,13 +150,17 @@ function stopped(error: unknown, { records }: Stored, total: number, canResume: 
     records === 0 ? 'Other rows may have been imported.' : `At least ${records} of ${total} rows are in the table.`;
   const resume = canResume ? 'repeat the command with --resume' : 'delete the appended rows and start again';
   if (report.code === 'Aborted') return fail('Interrupted', `Stopped. ${state}`, `To finish, ${resume}.`);
-  const remedy =
-    report.code === 'DuplicateKey'
-      ? 'Correct the line, or pass --on-duplicate skip or --on-duplicate replace, and'
-      : isAccessCode(report.code)
-        ? 'With a token that allows it,'
-        : report.retryable === true || report.outcome === 'unknown'
-          ? 'Once the cluster accepts writes,'
-          : 'Correct it, and';
-  return new CliFailure(report, `${state} ${remedy} ${resume}.`);
+  return new CliFailure(report, `${state} ${remedyFor(report)} ${resume}.`);
+}
+
+/** The start of a sentence that ends with how to resume. */
+function remedyFor({ code, retryable, outcome, parent, child }: ErrorReport): string {
+  if (code === 'DuplicateKey') return 'Correct the line, or pass --on-duplicate skip or --on-duplicate replace, and';
+  if (code === 'ReferenceViolation' && parent !== undefined) {
+    const load =
+      parent === child ? 'Add the missing row to the end of the file' : `Import table "${String(parent)}" first`;
+    return `${load}, or correct the line, and`;
+  }
+  if (isAccessCode(code)) return 'With a token that allows it,';
+  return retryable === true || outcome === 'unknown' ? 'Once the cluster accepts writes,' : 'Correct it, and';
 }

@@ -4,6 +4,7 @@ import { fail } from '@kimberlite/tooling';
 import type { RecordSource } from '../files/field.ts';
 import { convertRow, type JsonRow } from './convert-row.ts';
 import type { RowFlags } from './flags.ts';
+import { uuidOfRow } from './generated-keys.ts';
 import type { ImportPlan } from './plan-import.ts';
 import type { RowWriter } from './row-writer.ts';
 
@@ -23,8 +24,11 @@ export interface Load {
   readonly flags: RowFlags;
   /** The number of the first row, if the plan numbers them. */
   readonly firstKey: number;
+  /** The source of the uuids that the plan generates. */
+  readonly seed: string;
   readonly from: Stored;
-  readonly onStored: (stored: Stored) => void;
+  /** `isStored` is false if some of those rows still wait for their parents. */
+  readonly onSettled: (rows: Stored, isStored: boolean) => void;
 }
 
 export const changedSinceInterruption = (): Error =>
@@ -36,7 +40,7 @@ export const changedSinceInterruption = (): Error =>
 
 /** Converts the rows of a file, and writes those after `from`. */
 export async function loadRows(
-  { source, plan, flags, firstKey, from, onStored }: Load,
+  { source, plan, flags, firstKey, seed, from, onSettled }: Load,
   writer: RowWriter,
 ): Promise<void> {
   let [records, checksum, length] = [0, 0, 0];
@@ -44,13 +48,14 @@ export async function loadRows(
   let lines: number[] = [];
   const send = async (): Promise<void> => {
     const stored = { records, checksum };
-    await writer.write({ rows, lines, onStored: () => onStored(stored) });
+    await writer.write({ rows, lines, onSettled: (isStored) => onSettled(stored, isStored) });
     [rows, lines, length] = [[], [], 0];
   };
   for await (const group of source.read()) {
     for (const record of group) {
       const row = convertRow(record, plan.columns, flags);
       if (plan.numberedKey !== null) row[plan.numberedKey] = firstKey + records;
+      for (const name of plan.uuidKeys) row[name] ??= uuidOfRow(seed, name, records);
       const text = JSON.stringify(row);
       checksum = crc32(text, checksum);
       records += 1;

@@ -1,4 +1,4 @@
-import { keyColumnsMax } from '@kimberlite/kernel';
+import { columnRules, keyColumnsMax } from '@kimberlite/kernel';
 import { CliFailure, fail, type TableSchema, UsageFailure } from '@kimberlite/tooling';
 import { quoted, type RecordSource } from '../files/field.ts';
 import { freeName, selects } from './column-names.ts';
@@ -14,6 +14,8 @@ export interface ImportPlan {
   readonly primaryKey: readonly string[];
   /** The key column that holds row numbers, if the file has no key. */
   readonly numberedKey: string | null;
+  /** The key columns with generated uuids that some rows leave empty. */
+  readonly uuidKeys: readonly string[];
   readonly rows: number;
   /** Decisions that the user should see. */
   readonly notes: readonly string[];
@@ -36,17 +38,27 @@ interface Key extends Pick<ImportPlan, 'primaryKey' | 'numberedKey'> {
 }
 
 function planColumn({ header, place, name, reading, existing }: Resolved, isKey: boolean): ColumnPlan {
-  // New columns are nullable even if this file fills them, because AlterTable cannot make them so later.
+  // New columns are nullable even if this file fills them, because the next file may not.
   const { nullable, hasDefault } = existing ?? { nullable: !isKey, hasDefault: false };
-  return { header, place, name, reading, nullable, hasDefault, isKey };
+  const values = existing?.values && new Set(existing.values);
+  return { header, place, name, reading, nullable, hasDefault, isKey, ...(values && { values }) };
 }
 
-async function duplicateIn({ source, rows, flags }: File, key: readonly Resolved[]): Promise<Duplicate | null> {
+/** A row that leaves one of `uuidKeys` empty is never a duplicate. */
+async function duplicateIn(
+  { source, rows, flags }: File,
+  key: readonly Resolved[],
+  uuidKeys: readonly string[] = [],
+): Promise<Duplicate | null> {
   if (key.some(({ survey, reading }) => survey.isAscending && survey.count === rows && reading.type !== 'timestamp')) {
     return null;
   }
   const columns = key.map((column) => planColumn(column, true));
-  return findDuplicate(source, rows, (record) => JSON.stringify(convertRow(record, columns, flags)));
+  let fresh = 0;
+  return findDuplicate(source, rows, (record) => {
+    const row = convertRow(record, columns, flags);
+    return uuidKeys.some((name) => row[name] === undefined) ? `new ${fresh++}` : JSON.stringify(row);
+  });
 }
 
 function givenKey({ source, columns }: File, names: readonly string[]): readonly string[] {
@@ -101,20 +113,28 @@ function existingKey(file: File, table: string, { columns, primaryKey }: TableSc
     : { ...key, note: `Not in the file, and left null or default: ${others.join(', ')}.` };
 }
 
-/** Finds the first missing value of a column that needs one. The survey only counted them. */
-async function checkRequired(file: File, plans: readonly ColumnPlan[]): Promise<void> {
-  const gaps = plans.filter(
-    (plan, i) => !plan.nullable && !plan.hasDefault && (file.columns[i]?.survey.filled() ?? 0) < file.rows,
+/** Finds the first value that is missing although it is needed, or that is not allowed. The survey only counted values. */
+async function checkValues(file: File, plans: readonly ColumnPlan[]): Promise<void> {
+  const suspects = plans.filter(
+    (plan, i) =>
+      plan.values !== undefined ||
+      (!plan.nullable && !plan.hasDefault && (file.columns[i]?.survey.filled() ?? 0) < file.rows),
   );
-  if (gaps.length === 0) return;
-  for await (const records of file.source.read()) for (const record of records) convertRow(record, gaps, file.flags);
+  if (suspects.length === 0) return;
+  for await (const records of file.source.read())
+    for (const record of records) convertRow(record, suspects, file.flags);
 }
 
-async function checkUnique(file: File, { primaryKey, numberedKey, isChecked }: Key): Promise<void> {
+async function checkUnique(
+  file: File,
+  { primaryKey, numberedKey, isChecked }: Key,
+  uuidKeys: readonly string[],
+): Promise<void> {
   if (numberedKey !== null || isChecked === true || (file.flags.onDuplicate ?? 'stop') !== 'stop') return;
   const duplicate = await duplicateIn(
     file,
     file.columns.filter(({ name }) => primaryKey.includes(name)),
+    uuidKeys,
   );
   if (duplicate === null) return;
   const { key, firstLine, line } = duplicate;
@@ -124,8 +144,23 @@ async function checkUnique(file: File, { primaryKey, numberedKey, isChecked }: K
   );
 }
 
-/** Checks the whole file against the table, and decides types and key. Writes nothing. */
-export async function planImport(source: RecordSource, target: Target, flags: RowFlags): Promise<ImportPlan> {
+function uuidKeysOf({ columns, rows }: File, schema: TableSchema | null): readonly string[] {
+  const filled = (key: string): number => columns.find(({ name }) => name === key)?.survey.filled() ?? 0;
+  return (schema?.columns ?? [])
+    .filter(({ name, generated }) => generated === 'uuid' && schema?.primaryKey.includes(name) && filled(name) < rows)
+    .map(({ name }) => name);
+}
+
+/**
+ * Checks the whole file against the table, and decides types and key. Writes nothing.
+ * @param versionInForce Called only if the file suggests a type that an older cluster lacks.
+ */
+export async function planImport(
+  source: RecordSource,
+  target: Target,
+  flags: RowFlags,
+  versionInForce: () => Promise<number>,
+): Promise<ImportPlan> {
   const { columns: surveyed, rows, notes: fileNotes } = await surveyFile(source, target, flags);
   const { table, schema } = target;
   if (schema === null && (surveyed.length === 0 || (rows === 0 && flags.types === undefined))) {
@@ -137,8 +172,10 @@ export async function planImport(source: RecordSource, target: Target, flags: Ro
   }
   const evidence = surveyed.flatMap(({ survey }) => survey.evidence() ?? []);
   const hasDottedDates = surveyed.some(({ survey }) => survey.hasDottedDates());
+  const hasNewTypes =
+    surveyed.some(({ survey }) => survey.suggestsNewType()) && (await versionInForce()) >= columnRules.decimal.since;
   const resolved = surveyed.map((column) => ({
-    reading: column.survey.resolve({ evidence, delimiter: source.delimiter, hasDottedDates }),
+    reading: column.survey.resolve({ evidence, delimiter: source.delimiter, hasDottedDates }, hasNewTypes),
     ...column,
   }));
   const file = { source, columns: resolved, rows, flags };
@@ -147,12 +184,13 @@ export async function planImport(source: RecordSource, target: Target, flags: Ro
   const added = resolved.filter(({ existing }) => existing === null).length;
   checkCount(added + (schema?.columns.length ?? (numberedKey === null ? 0 : 1)));
   const columns = resolved.map((column) => planColumn(column, primaryKey.includes(column.name)));
-  await checkRequired(file, columns);
-  await checkUnique(file, key);
+  await checkValues(file, columns);
+  const uuidKeys = uuidKeysOf(file, schema);
+  await checkUnique(file, key, uuidKeys);
   const nullWords = new Set(resolved.flatMap(({ survey }) => survey.wordsReadAsNull()));
   const notes = [
     ...fileNotes,
     ...resolved.flatMap(({ name, survey }) => survey.notes(nullWords).map((text) => `Column ${quoted(name)} ${text}.`)),
   ];
-  return { columns, primaryKey, numberedKey, rows, notes: note === undefined ? notes : [...notes, note] };
+  return { columns, primaryKey, numberedKey, uuidKeys, rows, notes: note === undefined ? notes : [...notes, note] };
 }

@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto';
 import { ask, fail, type Reader, UsageFailure } from '@kimberlite/tooling';
 import { progressFileOf, readProgress } from '../progress-file.ts';
 import type { RowFlags } from './flags.ts';
@@ -14,6 +15,24 @@ export interface ResumePoint extends Stored {
   /** The number of the first row, and the rows of the file. Together they fix each row's number. */
   readonly firstKey: number;
   readonly total: number;
+  /** Present if the import generates uuids for the key. It fixes each row's uuid. */
+  readonly seed?: string;
+}
+
+/** Rows without a key cannot be told from those of an earlier import. */
+function checkUuidKey({ table, schema }: Target, [key]: readonly string[], { append, resume }: RowFlags): void {
+  if (key === undefined || (schema?.rows ?? 0) === 0) return;
+  if (resume === true) {
+    throw new UsageFailure(
+      `Rows without "${key}" can resume only from a progress file, and there is none for this input.`,
+    );
+  }
+  if (append === true) return;
+  throw fail(
+    'KeyMissing',
+    `The file leaves "${key}" to be generated, and table "${table}" already has rows, so repeated rows could not be recognized.`,
+    'Pass --append to add the rows with new keys.',
+  );
 }
 
 async function firstKeyOf(reader: Reader, target: Target, key: string | null, flags: RowFlags): Promise<number> {
@@ -57,17 +76,20 @@ export async function resumePoint(
   // Saved progress does not apply to another table, or to one that was dropped since.
   const applies =
     noted?.tenantId === tenantId && noted.table === table && schema !== null && noted.created === schema.created;
+  const makesKeys = plan.numberedKey !== null || plan.uuidKeys.length > 0;
+  const seed = plan.uuidKeys.length === 0 ? {} : { seed: randomUUID() };
   if (applies && flags.resume === true) {
-    if (plan.numberedKey !== null && noted.total !== plan.rows) throw changedSinceInterruption();
-    return noted;
+    if (makesKeys && noted.total !== plan.rows) throw changedSinceInterruption();
+    return { ...seed, ...noted };
   }
-  if (plan.numberedKey !== null && applies) {
+  if (makesKeys && applies) {
     const fix = `Finish it with --resume. To add every row again, remove ${progressFileOf(path ?? '')} and pass --append.`;
     throw fail('ImportUnfinished', 'An earlier import of this file was interrupted.', fix);
   }
   if (plan.numberedKey !== null && flags.append === true && flags.resume === true && (schema?.rows ?? 0) > 0) {
     throw new UsageFailure('--append can resume only from a progress file, and there is none for this input.');
   }
+  checkUuidKey(target, plan.uuidKeys, flags);
   const firstKey = await firstKeyOf(reader, target, plan.numberedKey, flags);
-  return { tenantId, table, firstKey, total: plan.rows, records: 0, checksum: 0 };
+  return { tenantId, table, firstKey, total: plan.rows, records: 0, checksum: 0, ...seed };
 }

@@ -2,7 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { Database, ExecResult } from '@kimberlite/client';
 import type { CommandInput } from '@kimberlite/kernel';
-import { ask, CliFailure, reportOf } from '@kimberlite/tooling';
+import { ask, CliFailure, type ErrorReport, reportOf } from '@kimberlite/tooling';
+import type { TableLinks } from '../references/table-links.ts';
+import { type RowCommand, WaitingRows } from '../references/waiting-rows.ts';
 import type { JsonRow } from './convert-row.ts';
 import type { RowFlags } from './flags.ts';
 
@@ -13,14 +15,15 @@ const batchesInFlightMax = 4;
 export interface Batch {
   readonly rows: readonly JsonRow[];
   readonly lines: readonly number[];
-  /** Called once this batch and all before it are stored. */
-  readonly onStored: () => void;
+  /** Called once this batch and all before it have results. `isStored` is false while rows wait for their parents. */
+  readonly onSettled: (isStored: boolean) => void;
 }
 
 export interface Destination {
   readonly tenantId: number;
   readonly table: string;
   readonly primaryKey: readonly string[];
+  readonly links?: TableLinks;
 }
 
 /** The wait that a rate quota asks for, or null if the result is something else. */
@@ -29,7 +32,19 @@ function retryAfterMs(result: ExecResult): number | null {
   return typeof wait === 'number' ? wait : null;
 }
 
-/** Writes batches of rows in order, with several in flight. */
+function rejection(line: number | undefined, report: ErrorReport): CliFailure {
+  // The cluster's advice is meant for programs.
+  const problem = report.message.replace(
+    report.code === 'DuplicateKey' ? /; use Update.*$/s : /; insert that row first[^;]*$/,
+    '',
+  );
+  return new CliFailure({ ...report, message: `Line ${line}: ${problem}`, line });
+}
+
+/** What an Insert that met a stored row means: the row counts as there, lacks references that were to follow, or conflicts. */
+type Duplicate = 'there' | 'unlinked' | 'conflict';
+
+/** Writes batches of rows in order, with several in flight. A row that comes before its parent is written at the end. */
 export class RowWriter {
   imported = 0;
   /** Rows that were not written because their key exists. */
@@ -37,6 +52,7 @@ export class RowWriter {
   private readonly inFlight: { readonly batch: Batch; readonly results: Promise<readonly ExecResult[]> }[] = [];
   /** Set when a rate quota rejected a row, until the batches in flight are settled. */
   private isThrottled = false;
+  private readonly orphans: WaitingRows;
   private readonly client: Database;
   private readonly to: Destination;
   private readonly flags: RowFlags;
@@ -47,6 +63,8 @@ export class RowWriter {
     this.to = to;
     this.flags = flags;
     this.signal = signal;
+    const links = to.links ?? { primaryKey: to.primaryKey, links: [], defaults: new Map() };
+    this.orphans = new WaitingRows({ client, linksOf: () => links, signal });
   }
 
   async write(batch: Batch): Promise<void> {
@@ -60,33 +78,59 @@ export class RowWriter {
     this.isThrottled = false;
   }
 
-  private send(rows: readonly JsonRow[]): Promise<readonly ExecResult[]> {
+  /** Writes the rows that waited for their parents. Call it after the last `flush`. `onProgress` may throw to stop. */
+  async writeOrphans(onProgress: (rowsLeft: number) => void): Promise<void> {
+    await this.orphans.write((line, error) => {
+      throw rejection(line, error);
+    }, onProgress);
+  }
+
+  close(): void {
+    this.orphans.close();
+  }
+
+  private commandOf(row: JsonRow): RowCommand {
     const { tenantId, table } = this.to;
-    const type = this.flags.onDuplicate === 'replace' ? 'Upsert' : 'Insert';
-    const commands = rows.map((row): CommandInput => ({ type, tenantId, table, row }));
+    return { type: this.flags.onDuplicate === 'replace' ? 'Upsert' : 'Insert', tenantId, table, row };
+  }
+
+  private send(rows: readonly JsonRow[]): Promise<readonly ExecResult[]> {
+    const commands = rows.map((row) => this.commandOf(row) as CommandInput);
     return this.client.exec(commands, { signal: this.signal });
   }
 
   private async settleOldest(): Promise<void> {
     const next = this.inFlight.shift();
     if (next === undefined) return;
-    const { rows, lines, onStored } = next.batch;
+    const { rows, lines, onSettled } = next.batch;
     const results = await this.withinRate(rows, await next.results);
-    const failed = results.flatMap((result, i) => (result.ok ? [] : [{ error: result.error, i }]));
-    const accepted = await Promise.all(
-      failed.map(({ error, i }) => error.code === 'DuplicateKey' && this.acceptsDuplicate(rows[i] ?? {})),
+    const failed = results.flatMap((result, i) => (result.ok || result.error.code !== 'DuplicateKey' ? [] : [i]));
+    const duplicates = new Map(
+      await Promise.all(failed.map(async (i) => [i, await this.duplicateOf(rows[i] ?? {})] as const)),
     );
-    const rejected = failed[accepted.indexOf(false)];
-    if (rejected !== undefined) {
-      const report = reportOf(rejected.error);
-      const line = lines[rejected.i];
-      // The cluster's advice to use Upsert is meant for programs.
-      const problem = report.code === 'DuplicateKey' ? report.message.replace(/; use Update.*$/s, '') : report.message;
-      throw new CliFailure({ ...report, message: `Line ${line}: ${problem}`, line });
+    for (const [i, result] of results.entries()) {
+      if (result.ok && this.orphans.size === 0) this.imported += 1;
+      else this.settleRow(this.commandOf(rows[i] ?? {}), lines[i] ?? 0, result, duplicates.get(i));
     }
-    this.imported += rows.length - failed.length;
-    this.alreadyThere += failed.length;
-    onStored();
+    onSettled(this.orphans.size === 0);
+  }
+
+  /** Counts a row, lets it wait for its parent, or throws its rejection. */
+  private settleRow(command: RowCommand, line: number, result: ExecResult, duplicate: Duplicate | undefined): void {
+    const { orphans, flags } = this;
+    const report = result.ok ? null : reportOf(result.error);
+    const isOrphan = report?.code === 'ReferenceViolation' && report['parent'] === this.to.table;
+    if (report !== null && !isOrphan && (duplicate ?? 'conflict') === 'conflict') throw rejection(line, report);
+    // An earlier row of the file with the same key wins, although it is not stored yet.
+    const isSkipped = duplicate === 'there' || (flags.onDuplicate === 'skip' && orphans.has(command));
+    if (isSkipped) {
+      if (result.ok) orphans.overrule(command);
+      this.alreadyThere += 1;
+      return;
+    }
+    this.imported += 1;
+    if (result.ok) orphans.drop(command);
+    else orphans.add(line, isOrphan ? command : { ...command, type: 'Upsert' });
   }
 
   /** Resends, one at a time, the rows that a rate quota rejected. */
@@ -107,10 +151,11 @@ export class RowWriter {
   }
 
   /** After an interruption, a stored row with the same values is one that the earlier run wrote. */
-  private async acceptsDuplicate(row: JsonRow): Promise<boolean> {
-    if (this.flags.onDuplicate === 'skip') return true;
-    if (this.flags.resume !== true) return false;
-    const { tenantId, table, primaryKey } = this.to;
+  private async duplicateOf(row: JsonRow): Promise<Duplicate> {
+    const { tenantId, table, primaryKey, links } = this.to;
+    const optional = links?.links.flatMap((link) => (link.table === table ? (link.nullable ?? []) : [])) ?? [];
+    const otherwise = this.flags.onDuplicate === 'skip' ? 'there' : 'conflict';
+    if (this.flags.resume !== true || (otherwise === 'there' && optional.length === 0)) return otherwise;
     const where = Object.fromEntries(
       primaryKey.flatMap((name) => (Object.hasOwn(row, name) ? [[name, row[name]]] : [])),
     );
@@ -118,6 +163,10 @@ export class RowWriter {
       query: (query: Parameters<Database['query']>[0]) => this.client.query(query, { signal: this.signal }),
     };
     const { rows } = await ask(reader, { tenantId, table, where, select: Object.keys(row), limit: 1 });
-    return isDeepStrictEqual(rows[0], row);
+    const [stored] = rows;
+    if (isDeepStrictEqual(stored, row)) return 'there';
+    // The rows of a long cycle are first written without their references.
+    const nulls = optional.filter((name) => stored?.[name] === null).map((name) => [name, null]);
+    return isDeepStrictEqual(stored, { ...row, ...Object.fromEntries(nulls) }) ? 'unlinked' : otherwise;
   }
 }

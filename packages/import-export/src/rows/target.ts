@@ -8,6 +8,7 @@ import {
   type TableSchema,
   UsageFailure,
 } from '@kimberlite/tooling';
+import { linksOf, type TableLinks } from '../references/table-links.ts';
 
 /** The table that an import writes to. */
 export interface Target {
@@ -16,6 +17,8 @@ export interface Target {
   readonly hasTenant: boolean;
   /** Null if the table does not exist yet. */
   readonly schema: TableSchema | null;
+  /** Absent if the table does not exist yet. */
+  readonly links?: TableLinks;
 }
 
 async function tenantOfTable(reader: Reader, table: string): Promise<number> {
@@ -43,5 +46,6 @@ export async function findTarget(
     if (found === null) throw fail('TenantNotFound', `There is no tenant ${tenantId}.`, fix);
     throw fail('TableNotFound', `There is no table "${table}" in tenant ${tenantId}.`, fix);
   }
-  return { tenantId, table, hasTenant: found !== null, schema: row === undefined ? null : schemaOf(row) };
+  if (row === undefined) return { tenantId, table, hasTenant: found !== null, schema: null };
+  return { tenantId, table, hasTenant: true, schema: schemaOf(row), links: linksOf(row) };
 }

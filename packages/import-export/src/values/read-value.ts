@@ -1,5 +1,5 @@
 import { isWellFormed, nestingMax, unreachable } from '@kimberlite/base';
-import { type ColumnType, type JsonValue, rowBytesMax, type Value } from '@kimberlite/kernel';
+import { columnRules, type ColumnType, type JsonValue, rowBytesMax, type Value } from '@kimberlite/kernel';
 import { Bare, type Field, isNested, Numeral, trimmedText } from '../files/field.ts';
 import { parseExact } from '../files/json-numbers.ts';
 import { type DecimalMark, fitsFloat, plainNumber, wholeNumberOf } from './numbers.ts';
@@ -26,6 +26,11 @@ export interface Reading {
 const correctOrNull = 'Correct it, or pass --null with that text if it stands for a missing value.';
 const notNumber = new Problem('is not a number', correctOrNull);
 export const notWhole = new Problem('is not a whole number of at most 64 bits', 'Correct it, or use a float column.');
+export const notDecimal = new Problem(
+  'has more digits than a decimal holds',
+  'Round it to 38 digits, or use a float or text column.',
+);
+const notUuid = new Problem('is not a UUID', correctOrNull);
 const notBool = new Problem('is not true or false', correctOrNull);
 const notText = new Problem('is not text', 'Correct it, or use a json column.');
 const notUnicode = new Problem('contains half of a surrogate pair', 'Correct it.');
@@ -71,6 +76,23 @@ function readFloat(field: Field, mark: DecimalMark): Value | Problem {
 function readInt(field: Field, mark: DecimalMark): Value | Problem {
   const text = numberText(field, mark);
   return text === null ? notNumber : (wholeNumberOf(text) ?? notWhole);
+}
+
+/** The canonical form of a result of `numberText`, or null if it has too many digits. */
+export const decimalOf = (text: string): string | null =>
+  (columnRules.decimal.toCell(text) as string | undefined) ?? null;
+
+function readDecimal(field: Field, mark: DecimalMark): Value | Problem {
+  const text = numberText(field, mark);
+  return text === null ? notNumber : (decimalOf(text) ?? notDecimal);
+}
+
+const uuidForms = /^(?:urn:uuid:)?(\{?)([\da-f]{8})(-?)([\da-f]{4})\3([\da-f]{4})\3([\da-f]{4})\3([\da-f]{12})(\}?)$/;
+
+function readUuid(field: Field): Value | Problem {
+  const [, open, first, , ...rest] = uuidForms.exec(trimmedText(field)?.toLowerCase() ?? '') ?? [];
+  const close = rest.pop();
+  return first === undefined || open?.length !== close?.length ? notUuid : [first, ...rest].join('-');
 }
 
 export const scalarText = (field: Field): string =>
@@ -137,9 +159,10 @@ export function readValue(field: Field, reading: Reading, flags: ValueFlags): Va
     case 'timestamp':
       return readTimestamp(scalarText(field), reading.dateOrder, flags);
     case 'decimal':
-      return numberText(field, reading.decimal) ?? notNumber;
-    case 'text':
+      return readDecimal(field, reading.decimal);
     case 'uuid':
+      return readUuid(field);
+    case 'text':
       return readText(field);
     case 'bytes':
       return readBytes(field);

@@ -21,6 +21,9 @@ export interface TableColumn {
   readonly hasDefault: boolean;
   /** The highest id that a generated id column has held. 0 for other columns. */
   readonly lastId: number;
+  readonly generated?: string;
+  /** The allowed values, if the column lists them. */
+  readonly values?: readonly string[];
 }
 
 export interface TableSchema {
@@ -44,6 +47,8 @@ export function schemaOf(row: Row): TableSchema {
       nullable: column.type.endsWith('?'),
       hasDefault: 'default' in column || column.generated === 'now' || column.generated === 'uuid',
       lastId: column.lastId ?? 0,
+      ...(column.generated !== undefined && { generated: column.generated }),
+      ...(column.values !== undefined && { values: column.values }),
     })),
     primaryKey: row['primaryKey'] as readonly string[],
     rows: Number(row['rows'] ?? 0),

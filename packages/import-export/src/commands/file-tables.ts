@@ -1,0 +1,73 @@
+import { assert } from '@kimberlite/base';
+import { askWhole, type Reader } from '@kimberlite/tooling';
+import { isObject } from '../files/json-source.ts';
+import { linksOf, type TableLinks } from '../references/table-links.ts';
+import type { RowCommand } from '../references/waiting-rows.ts';
+
+const keyOf = (tenantId: unknown, table: unknown): string => `${String(tenantId)}/${String(table)}`;
+
+/**
+ * The tables that a file of commands defines. An export adds references after the rows, but a table that existed before the
+ * import may enforce them already. Its rows must then be allowed to wait for their parents.
+ */
+export class FileTables {
+  /** By tenant and name, whether the table existed. */
+  private readonly existed = new Map<string, boolean>();
+  /** All tables of the tenants that have such a table. */
+  private readonly links = new Map<string, TableLinks>();
+  private readonly unread = new Set<number>();
+
+  constructor(saved: Readonly<Record<string, boolean>>) {
+    for (const [key, existed] of Object.entries(saved)) this.note(key, existed);
+  }
+
+  /** The form in which a progress file stores them. */
+  saved(): Readonly<Record<string, boolean>> {
+    return Object.fromEntries(this.existed);
+  }
+
+  /** Records the result of a command, if it is a CreateTable. */
+  noteCreated(command: unknown, existed: boolean): void {
+    if (isObject(command) && command['type'] === 'CreateTable')
+      this.note(keyOf(command['tenantId'], command['table']), existed);
+  }
+
+  private note(key: string, existed: boolean): void {
+    this.existed.set(key, existed);
+    if (existed) this.unread.add(Number.parseInt(key, 10));
+  }
+
+  /** Whether the command is about one of the tables. */
+  defines(command: unknown): boolean {
+    return isObject(command) && this.existed.has(keyOf(command['tenantId'], command['table']));
+  }
+
+  /** Whether `load` has work to do before this command. */
+  needsLoading(command: unknown): boolean {
+    return this.unread.size > 0 && isObject(command) && command['type'] === 'Upsert';
+  }
+
+  /** Reads the references of the tables that existed. */
+  async load(reader: Reader): Promise<void> {
+    for (const tenantId of this.unread) {
+      const { rows } = await askWhole(reader, { tenantId, table: '$tables' });
+      for (const row of rows) this.links.set(keyOf(tenantId, row['table']), linksOf(row));
+      this.unread.delete(tenantId);
+    }
+  }
+
+  /** Whether the command writes a whole row of a table that existed with references. */
+  mayWait(command: unknown): command is RowCommand {
+    if (this.links.size === 0 || !isObject(command) || command['type'] !== 'Upsert') return false;
+    const key = keyOf(command['tenantId'], command['table']);
+    const isPlain =
+      isObject(command['row']) && !['merge', 'ifVersion', 'idempotencyId'].some((name) => name in command);
+    return isPlain && this.existed.get(key) === true && (this.links.get(key)?.links.length ?? 0) > 0;
+  }
+
+  linksOf(tenantId: number, table: string): TableLinks {
+    const links = this.links.get(keyOf(tenantId, table));
+    assert(links !== undefined, 'only a row of a known table waits');
+    return links;
+  }
+}
