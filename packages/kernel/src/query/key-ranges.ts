@@ -1,6 +1,6 @@
 import { keyBytesMax } from '../limits.ts';
 import { afterPrefix } from '../values/key.ts';
-import type { OneOf, Predicate, Test } from './where-operators.ts';
+import type { Group, Predicate, Test } from './where-operators.ts';
 
 // Derives from a condition the ranges of an index, or of the primary key, that hold every matching row.
 
@@ -93,29 +93,39 @@ function intervalsOf(operator: Test['operator'], operand: string): Interval[] {
   }
 }
 
-/** Planning asks for a column's values several times. */
-const longLists = new WeakMap<OneOf, Values>();
+/** By place, the values that follow from long lists. Planning asks for them many times. */
+const longValues = new WeakMap<Predicate, Map<number, Values>>();
 
-function listedValues(list: OneOf): Values {
-  const known = list.isSorted ? longLists.get(list) : undefined;
-  if (known !== undefined) return known;
-  const values = { intervals: union(list.operands.map((operand) => point(clip(operand)))), isExact: true };
-  if (list.isSorted) longLists.set(list, values);
+function remembered(predicate: Predicate, place: number, values: Values, inputs: number): Values {
+  if (inputs > rangesMax) longValues.set(predicate, (longValues.get(predicate) ?? new Map()).set(place, values));
   return values;
 }
 
+function groupValues(kind: Group['kind'], lists: (readonly Interval[])[], isExact: boolean): Values {
+  if (kind === 'or') return { intervals: union(lists.flat()), isExact };
+  if (kind === 'not') return isExact ? { intervals: complement(lists.flat()), isExact } : anything;
+  // Long lists go last, so that each is passed only once.
+  lists.sort((a, b) => Number(a.length > rangesMax) - Number(b.length > rangesMax));
+  return { intervals: lists.reduce(intersection, anything.intervals), isExact };
+}
+
 function valuesOf(predicate: Predicate, place: number): Values {
-  if ('place' in predicate) {
-    if (predicate.place !== place || predicate.kind === 'decoded' || predicate.kind === 'related') return anything;
-    if (predicate.kind === 'in') return listedValues(predicate);
+  if (predicate.kind === 'decoded' || predicate.kind === 'related') return anything;
+  if ('place' in predicate && predicate.place !== place) return anything;
+  if (predicate.kind === 'test') {
     return { intervals: intervalsOf(predicate.operator, clip(predicate.operand)), isExact: true };
+  }
+  const known = longValues.get(predicate)?.get(place);
+  if (known !== undefined) return known;
+  if (predicate.kind === 'in') {
+    const intervals = union(predicate.operands.map((operand) => point(clip(operand))));
+    return remembered(predicate, place, { intervals, isExact: true }, intervals.length);
   }
   const parts = predicate.parts.map((part) => valuesOf(part, place));
   const isExact = parts.every((part) => part.isExact);
   const lists = parts.map((part) => part.intervals);
-  if (predicate.kind === 'and') return { intervals: lists.reduce(intersection, anything.intervals), isExact };
-  if (predicate.kind === 'or') return { intervals: union(lists.flat()), isExact };
-  return isExact ? { intervals: complement(lists.flat()), isExact } : anything;
+  const inputs = lists.reduce((sum, { length }) => sum + length, 0);
+  return remembered(predicate, place, groupValues(predicate.kind, lists, isExact), inputs);
 }
 
 /** The conditions that must all hold. */
@@ -124,8 +134,8 @@ export const conjunctsOf = (predicate: Predicate): readonly Predicate[] =>
 
 /** The key part that a column has in every matching row, if there is one. */
 export function constantOf(predicate: Predicate, place: number): string | undefined {
-  const [only, ...others] = valuesOf(predicate, place).intervals;
-  return only?.isPoint === true && others.length === 0 ? only.low : undefined;
+  const [only, other] = valuesOf(predicate, place).intervals;
+  return only?.isPoint === true && other === undefined ? only.low : undefined;
 }
 
 export interface Narrowing {

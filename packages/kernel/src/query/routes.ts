@@ -1,3 +1,4 @@
+import { inValuesMax } from '../limits.ts';
 import type { RecordMap } from '../pages/record-map.ts';
 import { afterPrefix } from '../values/key.ts';
 import { type Folded, impliedByFolding } from './folded-index.ts';
@@ -128,11 +129,19 @@ function unionRoute(accesses: readonly Access[], predicate: Predicate): Route | 
   return undefined;
 }
 
+/** Ranges after which no further index is considered, because planning cannot pause. Only long lists reach this. */
+const plannedRangesMax = 4 * inValuesMax;
+
 /** The route through the primary key, then every other that narrows the search or saves sorting. */
 export function routesFor(accesses: readonly Access[], wanted: Wanted): readonly Route[] {
-  const routes = accesses
-    .map((access) => routeThrough(access, wanted))
-    .filter((route, i) => i === 0 || route.score > 0 || route.orderedColumns > 0);
+  const routes: Route[] = [];
+  let ranges = 0;
+  for (const access of accesses) {
+    const route = routeThrough(access, wanted);
+    if (routes.length === 0 || route.score > 0 || route.orderedColumns > 0) routes.push(route);
+    ranges += route.legs[0]?.ranges.length ?? 0;
+    if (ranges > plannedRangesMax) break;
+  }
   const union = accesses.length > 1 ? unionRoute(accesses, wanted.predicate) : undefined;
   return union === undefined ? routes : [...routes, union];
 }
