@@ -211,12 +211,6 @@ export function addsData(command: LoggedCommand): boolean {
   return command.type === 'Transaction' ? command.commands.some(addsData) : commandDefinitions[command.type].addsData;
 }
 
-/** Whether no protocol version after `version` added this type of command or a member of it, or of one of its parts. */
-export function isUnchangedSince(version: number, command: LoggedCommand): boolean {
-  if (Object.keys(commandDefinitions[command.type].members).some((since) => Number(since) > version)) return false;
-  return !('commands' in command) || command.commands.every((part) => isUnchangedSince(version, part));
-}
-
 /** The members that each type of command may have. */
 export type MemberLists<Type> = ReadonlyMap<Type, readonly string[]>;
 

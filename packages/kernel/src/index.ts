@@ -25,7 +25,6 @@ export {
   commandDefinitions,
   commandTypes,
   type CommandWith,
-  isUnchangedSince,
 } from './command-definitions.ts';
 export type * from './effect.ts';
 export type * from './error.ts';

@@ -62,3 +62,22 @@ test.each([
 test('tools read a chained command like any other', () => {
   expect(decodeCommands(joinCommands([chained]))).toEqual({ ok: true, value: [create] });
 });
+
+const inTable = { tenantId: 1, table: 't' };
+const long = { id: { in: Array.from({ length: 300 }, (_, i) => i) } };
+
+test.each([
+  { type: 'DeleteWhere', ...inTable, where: long },
+  { type: 'UpdateWhere', ...inTable, where: { t: { some: {} } }, set: { n: 1 } },
+  { type: 'Increment', ...inTable, key: { id: 1 }, add: { n: 1 }, where: long },
+  { type: 'CreateProjection', ...inTable, projection: 'p', where: long, aggregates: { n: 'count' } },
+  { type: 'AlterTable', ...inTable, add: { price: 'decimal?' } },
+])('a primary and a backup agree on newer syntax inside a $type under protocol version 2', (command) => {
+  const table = { type: 'CreateTable', ...inTable, columns: { id: 'int', n: 'int' }, primaryKey: ['id'] };
+  for (const commands of [[command], [create, table, command]]) {
+    const packed = commands.map((each) => encodeCommand(each as CommandInput));
+    const primary = apply(packed, 2, true);
+    expect(primary.replicated).toEqual(apply(packed, 2, false).replicated);
+    expect(primary.verdicts && primary.verdicts.at(-1)).toContain('which is not in force');
+  }
+});

@@ -3,6 +3,7 @@ import {
   type Checksum,
   type DecodeText,
   ok,
+  protocolVersion,
   replyBytesMax,
   type Result,
   type SessionNumber,
@@ -73,7 +74,7 @@ import { pack } from '../encoding/msgpack.ts';
 import { cutOutcome } from '../client/outcomes.ts';
 import { encodeVersion1Outcomes } from '../version-1/outcomes.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
-import { explainedReply, isAllInForce, isPremature, needsUpgrade } from './premature-commands.ts';
+import { explainedReply, isPremature, needsUpgrade } from './premature-commands.ts';
 import { isInvoke, requestLoad } from './request-load.ts';
 import type { WireError } from '../wire-error.ts';
 import { encodeReply, eraseReply, restoreReply } from './stored-reply.ts';
@@ -236,8 +237,8 @@ function apply(
   const isCompactRequest = isCompact(request.body) && isInForce('compact-requests', version);
   // A request with calls keeps its checksum, but the log has their transactions.
   const isExpanded = isInForce('expanded-requests', version) && admitted?.commands.some(isInvoke) === true;
-  const isUsable =
-    admitted !== undefined && !isExpanded && isAllInForce(admitted, version) && !isPremature(request.body, version);
+  // Admission validates by the newest version, which may accept more than the one in force.
+  const isUsable = admitted !== undefined && !isExpanded && version >= protocolVersion;
   const logged: Result<Logged, WireError> = isUsable
     ? ok({ commands: admitted.commands.map(ok), chained: admitted.chained })
     : readLogged(request, version, isCompactRequest);

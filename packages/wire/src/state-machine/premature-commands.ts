@@ -1,7 +1,6 @@
-import { protocolVersion, type Result } from '@kimberlite/base';
+import type { Result } from '@kimberlite/base';
 import {
   type ClientCommand,
-  isUnchangedSince,
   type KernelError,
   type Outcome,
   validate,
@@ -9,7 +8,7 @@ import {
   withVersion1Wording,
 } from '@kimberlite/kernel';
 import { firstVersion, isInForce } from '@kimberlite/vsr';
-import { type Body, decodeCommands } from '../client/commands.ts';
+import { decodeCommands } from '../client/commands.ts';
 import { explainRejection, newestFeature } from '../client/missing-feature.ts';
 import { encodeOutcomes } from '../client/outcomes.ts';
 import { isShaped } from '../compact/shaped-calls.ts';
@@ -17,19 +16,6 @@ import { isCompact } from '../compact/shapes.ts';
 
 // Every replica rejects a command of a protocol version that is not in force, and stores the error of a release that does
 // not know it. Only the reply that the primary sends gives the real reason.
-
-/** Any version may add column types, which the members of a command do not show. */
-const definesColumns = ({ type }: ClientCommand): boolean => type === 'CreateTable' || type === 'AlterTable';
-
-/**
- * Whether the version in force reads a body as admission did, which validates by the newest version. Admission also
- * removes options that version 1 rejects, so under that version the body must always be read again.
- */
-export function isAllInForce({ commands, chained }: Body<ClientCommand>, version: number): boolean {
-  if (version >= protocolVersion) return true;
-  if (version === firstVersion || (chained !== undefined && !isInForce('chained-commands', version))) return false;
-  return commands.every((command) => !definesColumns(command) && isUnchangedSince(version, command));
-}
 
 /** Whether the version in force cannot read the form of this body. */
 export const isPremature = (body: Uint8Array, version: number): boolean =>
