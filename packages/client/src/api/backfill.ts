@@ -106,7 +106,7 @@ export class Backfill {
     return database.query({ tenantId, table, orderBy: primaryKey, nulls: 'lowest', ...query }, call);
   }
 
-  /** After a conflict, a batch is tried with narrow guards. Each further conflict halves it, and a success doubles it. */
+  /** A conflict halves the batch and narrows its guards. A success doubles it. */
   private async fillRange(range: Where, start: Key | null, last: Key, progress?: Progress): Promise<void> {
     const { primaryKey } = this.table;
     let passed = start;
@@ -201,7 +201,6 @@ export class Backfill {
       const at = /^commands\[(\d+)\]/.exec(String(details['at']));
       throw at === null ? error : this.failure(error, rows[Number(at[1])]);
     }
-    if (isConflict && conflicts === 1) return;
     this.batchRows = Math.max(1, rows.length >> 1);
     const pauseMs = Number(details['retryAfterMs'] ?? (rows.length === 1 ? Math.random() * pauseMsMax : 0));
     await sleep(pauseMs, this.migrating.call.signal);

@@ -1,4 +1,4 @@
-import type { ClientCommand, Row } from '@kimberlite/kernel';
+import { type ClientCommand, constraintsVersion, type Row } from '@kimberlite/kernel';
 import { needsVersion, newestFeature } from '@kimberlite/wire/client';
 import { deadlineOf, untilBuilt } from '../calls/await-build.ts';
 import type { Executor } from '../calls/executor.ts';
@@ -118,8 +118,6 @@ function checkOptions(options: MigrateOptions): void {
     "the options are dryRun (true or false), extraColumns ('refuse' or 'keep'), steps, version (a positive integer), timeoutMs and signal";
   throw new KimberliteError(invalidOption(`migrate: ${rule}`));
 }
-
-const constraintsVersion = 3;
 
 const needsConstraints = (work: Work): boolean =>
   work.kind === 'require' ||

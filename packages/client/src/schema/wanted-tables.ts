@@ -61,8 +61,7 @@ export function wantedTables(tenantId: number, definitions: readonly TableDefini
     seen.add(what);
   };
   const wanted = definitions.map((definition): WantedTable => {
-    const { name: table, columns, primaryKey, indexes } = definition;
-    const { references, checks } = definition as { references?: object; checks?: object };
+    const { name: table, columns, primaryKey, indexes, references, checks } = definition;
     claim(`table "${table}"`);
     // Nodes of protocol versions 1 and 2 reject these members even if they are empty.
     const constraints = Object.entries({ references, checks }).filter(
