@@ -76,6 +76,22 @@ test('a sound module passes under faults, and every function runs, also a timer 
   for (const name of ['hold', 'cancel', 'expire', 'mine']) expect(report.functions[name].succeeded).toBeGreaterThan(0);
 });
 
+test('tables may refer to each other in any order and in a cycle', async () => {
+  const linked = `export const tables = [
+    { ...holds, references: { item: { columns: ['sku'], table: 'stock' } } },
+    { ...stock, columns: { ...stock.columns, lastHold: 'text?' }, references: { last: { columns: ['lastHold'], table: 'holds' } } },
+  ];`;
+  const report = await simulate(
+    'sim',
+    '--functions',
+    app('export const tables = [stock, holds];', linked),
+    '--seed',
+    '1',
+  );
+  expect(report).toMatchObject({ code: 0, failure: null });
+  expect(report.functions.hold.succeeded).toBeGreaterThan(0);
+});
+
 test('a broken invariant is reported with its calls, and its seed reproduces them despite randomness', async () => {
   const path = app('increment({ sku }, { count })', 'increment({ sku }, { count: 1 })');
   const found = await simulate('sim', '--functions', path, '--seed', '1', '--runs', '5');
