@@ -1,3 +1,4 @@
+import { sha256Hasher } from '@kimberlite/base';
 import { expect, it } from 'vitest';
 import { decodeChanges, encodeChanges } from '../src/client/changes.ts';
 import {
@@ -65,5 +66,7 @@ it('compact answers and changes name only types that released clients know', () 
 
 it('an admitted table with the new types is rejected while protocol version 2 is in force', () => {
   const body = new Uint8Array(encodeCommands([create]));
-  expect(codesOf(applyBody(withTables(), body, 2))).toEqual(['InvalidCommand']);
+  const state = withTables();
+  expect(machine.admit(body, sha256Hasher(body)).ok).toBe(true);
+  expect(codesOf(applyBody(state, body, 2))).toEqual(['InvalidCommand']);
 });
