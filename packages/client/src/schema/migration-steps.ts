@@ -4,26 +4,18 @@ import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
 import type { ColumnDefinition, TableDefinition } from './define-table.ts';
 
-/** A method, so that its parameter may be annotated with the columns that it reads. */
-interface Computing {
-  compute(row: Readonly<Record<string, unknown>>): unknown;
-}
-
 /**
  * A column's value in a backfill: a constant, or a function of the row, which may be async. Values have the types of a
- * typed table. The function can run more than once for a row, but only one of its results is stored.
+ * typed table. Annotate the parameter to type the columns that it reads. The function can run more than once for a row, but only one of its results is stored.
  */
 export type BackfillValue =
-  | Computing['compute']
+  | ((row: Readonly<Record<string, unknown>>) => unknown)
   | string
   | number
   | bigint
   | boolean
-  | null
-  | Date
-  | Uint8Array
-  | readonly unknown[]
-  | Readonly<Record<string, unknown>>;
+  | object
+  | null;
 
 /**
  * A change that `Tenant.migrate` makes once. It has a `name`, a `table` and exactly one action. It names columns as they
