@@ -130,6 +130,25 @@ test.each([
   expect(kernel.refuse('AlterTable', 't', { change }).message).toContain(text);
 });
 
+test.each([{ type: 'float' }, { type: 'text' }, { nullable: true }])(
+  '%j ends the cursors that sort by the column',
+  (change) => {
+    const references = { self: { columns: ['id'], table: 't' } };
+    const kernel = table(3, { n: 'int' }, (n) => ({ n }), { references });
+    const queries = [
+      { orderBy: ['id'] },
+      { orderBy: ['n'] },
+      { orderBy: ['self.n'] },
+      { groupBy: ['n'] },
+      { groupBy: ['id'], aggregates: { top: { max: 'n' } }, orderBy: ['top'] },
+    ].map((query) => ({ tenantId: 1, table: 't', limit: 1, ...query }));
+    const continued = queries.map((query) => ({ ...query, cursor: kernel.ask(query).value.cursor }));
+    kernel.do('AlterTable', 't', { change: { n: change } });
+    kernel.restart();
+    expect(continued.map((query) => kernel.ask(query).error?.path)).toEqual([undefined, ...Array(4).fill('cursor')]);
+  },
+);
+
 test('a rewrite that exceeds the quota fails and frees its copy', () => {
   const kernel = plain(4 * large);
   const { usedBytes } = kernel.all('$tenants')[0] as { usedBytes: number };

@@ -51,7 +51,7 @@ test.each([
   ['is in the primary key and cannot be dropped', { type: 'AlterTable', drop: ['id'] }],
   ['would have two rows with note=same', { type: 'CreateIndex', index: 'i', columns: ['note'], unique: true }],
   ['was created at position 2, after the requested point', { type: 'Query', at: 1 }],
-  ['is not numeric; use sum on an int or float column', { type: 'Query', aggregates: { n: { sum: 'name' } } }],
+  ['is not numeric; use sum on an int, float or decimal column', { type: 'Query', aggregates: { n: { sum: 'name' } } }],
   ['cursor: is malformed or belongs to another query', { type: 'Query', cursor: '!' }],
   ['to match a JSON object, use { "eq": object }', { type: 'Query', where: { doc: { a: 1 } } }],
   ['must be a non-empty list', { type: 'Query', where: { or: [] } }],

@@ -1,3 +1,4 @@
+import { isNatural } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import { dropped } from '../values/columns.ts';
 import { columnPlacesMax } from '../limits.ts';
@@ -23,11 +24,12 @@ export function readColumns(value: Plain | undefined): readonly Column[] | undef
 
 /** A stored column without the members that only AlterTable gives it. */
 const asDefined = (item: unknown): unknown =>
-  isRecord(item) ? { ...item, required: undefined, original: undefined } : item;
+  isRecord(item) ? { ...item, required: undefined, original: undefined, rekeyed: undefined } : item;
 
-function withHistory(column: Column, { required, original }: Nameless): Column | undefined {
+function withHistory(column: Column, { required, original, rekeyed }: Nameless): Column | undefined {
   if (required !== undefined && (required !== true || !column.nullable || column.default === null)) return undefined;
-  const full: Column = required === undefined ? column : { ...column, required };
+  if (rekeyed !== undefined && !isNatural(rekeyed)) return undefined;
+  const full: Column = { ...column, ...(required && { required }), ...(rekeyed !== undefined && { rekeyed }) };
   if (original === undefined) return full;
   const kept = checkColumns([{ name: column.name, type: column.type, nullable: column.nullable, default: original }]);
   return kept.ok ? { ...full, original: kept.value[0]?.default ?? null } : undefined;

@@ -49,6 +49,7 @@ export function changedColumn(table: TableState, place: number, change: ColumnCh
     return err(invalidChange(table, name, ['default']));
   }
   const nullable = column.nullable || takesNull;
+  const rekeyed = (column.rekeyed ?? 0) + (type !== column.type || nullable !== column.nullable ? 1 : 0);
   const unstored = table.defaults[place];
   // A change of type gives every present row a cell, so only history misses a value that cannot be converted.
   const shown = unstored === undefined ? undefined : convertCell(column.type, type, unstored);
@@ -61,6 +62,7 @@ export function changedColumn(table: TableState, place: number, change: ColumnCh
     ...(generated !== undefined && { generated }),
     ...(values !== null && { values }),
     ...(nullable && !takesNull && { required: true }),
+    ...(rekeyed > 0 && { rekeyed }),
     ...(!keepsShown && { original: keptValue(type, shown) }),
   });
 }

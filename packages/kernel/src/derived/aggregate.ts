@@ -1,5 +1,5 @@
 import { assert, err, ok, type Result } from '@kimberlite/base';
-import { columnNames } from '../values/columns.ts';
+import { columnNames, derivedColumn } from '../values/columns.ts';
 import type { KernelError } from '../error.ts';
 import type { Readable } from '../query/where-operators.ts';
 import type { Aggregate, Aggregates } from '../query/query-types.ts';
@@ -75,14 +75,15 @@ export function compileGrouping(
     if (!found.ok) return found;
     const [place, { type, nullable }] = found.value;
     by.push(place);
-    columns.push({ name, type, nullable });
+    columns.push(derivedColumn(table.columns[place], { name, type, nullable }));
   }
   const folds: Fold[] = [];
   for (const [name, aggregate] of Object.entries(aggregates)) {
     const fold = compileFold(table, aggregate);
     if (!fold.ok) return fold;
     folds.push(fold.value);
-    columns.push({ name, type: resultType(fold.value), nullable: !isCount(fold.value) });
+    const column = { name, type: resultType(fold.value), nullable: !isCount(fold.value) };
+    columns.push(derivedColumn(table.columns[fold.value.place], column));
   }
   const read = new Set([...by, ...folds.map(({ place }) => place).filter((place) => place >= 0)]);
   return ok({ by, folds, places: [...read].sort((a, b) => a - b), columns });

@@ -1,9 +1,7 @@
 import { assert } from '@kimberlite/base';
 import { keyPartAt } from '../derived/index-entry.ts';
 import type { QueryTable } from '../state/state.ts';
-import { relationsVersion } from '../limits.ts';
-import { columnRules } from '../values/column-rules.ts';
-import type { Column, StoredRow } from '../values/value.ts';
+import type { StoredRow } from '../values/value.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
 import { type Plain, pack, scratch, unpack } from '../codec/packed.ts';
 import type { Query } from './query-types.ts';
@@ -27,16 +25,16 @@ interface Scope extends Paged {
 }
 
 /** Hashes the query that a cursor belongs to, without `limit`, `select`, `with` and `explain`. */
-function shapeOf({ query, restored, table: { columns }, order }: Scope): string {
+function shapeOf({ query, restored, table: { columns, keyPlaces }, order }: Scope): string {
   const { tenantId, table, where, groupBy, aggregates, having, orderBy, at } = query;
   const out = new Digest();
   scratch.reset();
   // A query is plain data, although its interfaces do not declare it.
   scratch.plain({ tenantId, table, where, groupBy, aggregates, having, orderBy, at } as unknown as Plain);
   if (restored !== null) scratch.plain(restored.cluster);
-  // Sort values mean nothing after their column has changed its type. Cursors of the older types keep their released form.
-  const types = order.map(({ place }) => (columns[place] as Column).type);
-  if (types.some((type) => columnRules[type].since >= relationsVersion)) scratch.plain(types);
+  // Sort values mean nothing once their column has another form.
+  const forms = [...order.map(({ place }) => place), ...keyPlaces].map((place) => columns[place]?.rekeyed ?? 0);
+  if (forms.some((form) => form > 0)) scratch.plain(forms);
   scratch.hash(out, zeroDigest);
   return out.hex();
 }

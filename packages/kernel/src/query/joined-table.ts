@@ -5,6 +5,7 @@ import type { KernelError } from '../error.ts';
 import { joinsMax } from '../limits.ts';
 import { tooManyJoins } from '../rejections/reject-path.ts';
 import type { QueryTable } from '../state/state.ts';
+import { derivedColumn } from '../values/columns.ts';
 import type { Column } from '../values/value.ts';
 import { hasRelations } from './query-tables.ts';
 import type { Query } from './query-types.ts';
@@ -56,7 +57,8 @@ export function joinedTable(state: Tables, table: QueryTable, query: Columns): R
     const from = endColumn(state, path);
     if (!from.ok) return from;
     joined.push({ place: table.columns.length + added.length, steps: path.steps, from: from.value });
-    added.push({ name, type: (path.table.columns[from.value] as Column).type, nullable: true });
+    const source = path.table.columns[from.value] as Column;
+    added.push(derivedColumn(source, { name, type: source.type, nullable: true }));
     let join = '';
     for (const { reference } of path.steps) {
       join += `/${reference.name}`;

@@ -28,7 +28,7 @@ export const notSummable = defineInTable('notSummable', (at: TableName, column: 
     at,
     column,
     { expected: 'an int or float column', got: aggregate },
-    `is not numeric; use ${aggregate} on an int or float column`,
+    `is not numeric; use ${aggregate} on an int, float or decimal column`,
   ),
 );
 

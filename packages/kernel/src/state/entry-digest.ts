@@ -63,6 +63,7 @@ const columnPlain = (column: Column): Plain => ({
   values: column.values,
   required: column.required,
   original: column.original,
+  rekeyed: column.rekeyed,
 });
 
 export const tablePlain = (table: TableState, columns = columnsPlain(table.columns)): Plain => ({

@@ -42,3 +42,7 @@ export function cellsAt(table: Layout, row: StoredRow, places: readonly number[]
   for (const place of places) cells[place] = cellAt(table, row, place);
   return cells;
 }
+
+/** A column of a query's result that takes its values from a table's column. */
+export const derivedColumn = (source: Column | undefined, own: Column): Column =>
+  source?.rekeyed === undefined ? own : { ...own, rekeyed: source.rekeyed };

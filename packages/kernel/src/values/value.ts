@@ -55,6 +55,8 @@ export interface Column {
   readonly required?: true;
   /** Only in a stored table: the value in rows that are older than the column, if its default has changed since. */
   readonly original?: Value;
+  /** Only in a stored table: how often the form of its key parts has changed, if it has. */
+  readonly rekeyed?: number;
 }
 
 /** The input form of a column: `"int"`, `"text?"` (nullable), or an object. */
@@ -62,5 +64,5 @@ export type ColumnInput =
   | ColumnType
   | `${ColumnType}?`
   | ({ readonly type: ColumnType | `${ColumnType}?` } & Partial<
-      Omit<Column, 'name' | 'type' | 'required' | 'original'>
+      Omit<Column, 'name' | 'type' | 'required' | 'original' | 'rekeyed'>
     >);
