@@ -27,8 +27,8 @@ interface Entry {
   readonly to: number;
 }
 
-/** Rows that may wait at once. Each takes about 300 bytes of memory. */
-const waitingRowsMax = 4_000_000;
+/** Rows that may wait at once. Ordering them takes about 420 bytes of memory for each. */
+const waitingRowsMax = 2_000_000;
 /** Bytes of JSON in one transaction, and in the commands in flight. The margin covers values that grow when packed. */
 const sentBytesMax = requestBodyBytesMax / 2;
 
