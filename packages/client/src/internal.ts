@@ -12,7 +12,7 @@ export { bytesOfBase64, decodeValue, encodeValue } from './functions/values.ts';
 export type { None } from './schema/columns.ts';
 export { defineSchema, type LinkedSchema, type LinkedTable } from './schema/define-schema.ts';
 export { checkDefinition, defineTable, type TableDefinition } from './schema/define-table.ts';
-export { json, type JsonColumn, type Writing } from './schema/json-column.ts';
+export { json, type JsonColumn, type Writing, type WritingAll } from './schema/json-column.ts';
 export { creationCommands } from './schema/plan-migration.ts';
 export type * from './schema/query-types.ts';
 export type * from './schema/row-types.ts';

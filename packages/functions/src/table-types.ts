@@ -19,15 +19,13 @@ import type {
   None,
   Only,
   OrderNames,
-  Picked,
   ResultOf,
   Returned,
   Returning,
   ReturningInput,
   RowInput,
-  RowOf,
   RowSettings,
-  Selectable,
+  Selected,
   SelectNames,
   TableDefinition,
   TableQueryInput,
@@ -41,6 +39,7 @@ import type {
   WithRow,
   WithRows,
   Writing,
+  WritingAll,
 } from '@kimberlite/client/internal';
 
 // The tables of a handler. Their methods take what the SDK's take, and return their results at once.
@@ -56,10 +55,10 @@ export interface Page<R> {
 /** Reads a defined table. Timestamps are Dates, and conditions follow SQL's null rules. */
 export interface QueryTable<D extends TableDefinition> {
   /** Returns the row with this primary key, or null if there is none. */
-  get<S extends Selectable<D> | '*' = '*'>(
+  get<S extends SelectNames<D> | '*' = '*'>(
     key: KeyOf<D>,
     options?: { readonly select?: readonly S[] },
-  ): Picked<RowOf<D>, S> | null;
+  ): Selected<D, S, number> | null;
 
   /** Returns one page of matching rows, up to 1,000 by default. */
   query<
@@ -83,7 +82,7 @@ export interface MutationTable<D extends TableDefinition> extends QueryTable<D> 
 
   /** Inserts up to 10,000 rows as one write. */
   insertMany<const Columns extends Typed.Returnable<D> = never, Given = unknown>(
-    rows: readonly Writing<InsertOf<D>, Given>[],
+    rows: WritingAll<InsertOf<D>, Given>,
     options?: Typed.InsertSettings<Columns>,
   ): Counted & WithRows<Typed.Inserted<D, Columns, number>>;
 

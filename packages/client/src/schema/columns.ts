@@ -75,8 +75,10 @@ export type None = Record<never, never>;
 /** A column's value as it is written, without null. See {@link WrittenValues}. */
 export type Written<Column> = Column extends { readonly values: readonly (infer Allowed)[] }
   ? Allowed
-  : 'valueType' extends keyof Column
-    ? NonNullable<Column['valueType']>
+  : Column extends { readonly valueType?: infer T }
+    ? unknown extends T
+      ? WrittenValues[TypeOf<Column>]
+      : NonNullable<T>
     : WrittenValues[TypeOf<Column>];
 
 /** A column's value as it is read. */

@@ -1,6 +1,6 @@
 import type { Reference, Where } from '@kimberlite/kernel';
 import { mapRecord, mapWhere } from '../calls/convert-input.ts';
-import { type Checked, type ColumnDefinitions, type None, type OrderedNames, typeOf, type Written } from './columns.ts';
+import { type Checked, type ColumnDefinitions, type OrderedNames, typeOf, type Written } from './columns.ts';
 import type { ConditionsOn } from './conditions.ts';
 import { timeConditions } from './time-conditions.ts';
 
@@ -90,7 +90,7 @@ export function defineTable<
   const C extends ColumnDefinitions,
   const K extends OrderedNames<C> & string = never,
   const Name extends string = string,
-  const R extends ReferenceDefinitions = None,
+  const R extends ReferenceDefinitions = Record<never, never>,
 >(
   name: Name,
   schema: {

@@ -63,7 +63,7 @@ type Unusual<Shape, Given> = {
       : never;
 }[keyof Shape & keyof Given];
 
-type WithInterfaces<Shape, Given, Names extends keyof Given> = [Names] extends [never]
+type WithInterfaces<Shape, Given, Names extends keyof Given = Unusual<Shape, Given>> = [Names] extends [never]
   ? never
   : { [N in keyof Shape]: Shape[N] | (N extends Names ? AsJson<NonNullable<Given[N]>> : never) };
 
@@ -71,6 +71,13 @@ type WithInterfaces<Shape, Given, Names extends keyof Given> = [Names] extends [
  * A `Shape`, whose plain json columns also accept an interface that holds only JSON values. No single type says that, so
  * `Given` is inferred from the argument.
  */
-export type Writing<Shape, Given> =
-  | Shape
-  | ([Given] extends [unknown] ? WithInterfaces<Shape, Given, Unusual<Shape, Given>> : Given & Shape);
+export type Writing<Shape, Given> = Shape | ([Given] extends [unknown] ? WithInterfaces<Shape, Given> : Given & Shape);
+
+type EachWithInterfaces<Shape, Given> = Given extends unknown ? WithInterfaces<Shape, Given> : never;
+
+/** A list of {@link Writing} rows, which may differ in the columns that they name. */
+export type WritingAll<Shape, Given> =
+  | readonly Shape[]
+  | ([Given] extends [unknown]
+      ? readonly (Shape | EachWithInterfaces<Shape, Given>)[]
+      : readonly Given[] & readonly Shape[]);

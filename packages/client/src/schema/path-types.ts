@@ -26,23 +26,27 @@ type Steps<D> = {
       : N;
 }[RelationNames<D>];
 
+// Each of these types is a conditional one, so that the compiler computes it once for a table.
+
 /** The paths that end at a column of one of these types. */
-export type Paths<D, T extends TypeName, Left = StepsMax, N = Steps<D>> = Left extends keyof Fewer
-  ? N extends string
-    ? `${N}.${(NamesOfType<ColumnsOf<Target<D, N>>, T> | Paths<Target<D, N>, T, Fewer[Left]>) & string}`
-    : never
+export type Paths<D, T extends TypeName, Left = StepsMax> = Left extends keyof Fewer
+  ? Prefixed<D, Steps<D>, T, Fewer[Left]>
   : never;
 
-type PathsToRelations<D, Left, N = Steps<D>> = Left extends keyof Fewer
-  ? N extends string
-    ? `${N}.${RelationPaths<Target<D, N>, Fewer[Left]> & string}`
-    : never
+type Prefixed<D, N, T extends TypeName, Left> = N extends string
+  ? `${N}.${ColumnsAndPaths<Target<D, N>, T, Left>}`
+  : never;
+
+type ColumnsAndPaths<D, T extends TypeName, Left> = D extends unknown
+  ? (NamesOfType<ColumnsOf<D>, T> & string) | Paths<D, T, Left>
   : never;
 
 /** The relations of a table, and the paths that end at a relation. A column of the same name wins. */
-export type RelationPaths<D, Left = Fewer[StepsMax]> =
-  | Exclude<RelationNames<D>, keyof ColumnsOf<D>>
-  | PathsToRelations<D, Left>;
+export type RelationPaths<D, Left = Fewer[StepsMax]> = Left extends keyof Fewer
+  ? Exclude<RelationNames<D>, keyof ColumnsOf<D>> | PrefixedRelations<D, Steps<D>, Fewer[Left]>
+  : Exclude<RelationNames<D>, keyof ColumnsOf<D>>;
+
+type PrefixedRelations<D, N, Left> = N extends string ? `${N}.${RelationPaths<Target<D, N>, Left>}` : never;
 
 /** The table that a relation, or a path to one, leads to. */
 export type TableAt<D, P> = P extends `${infer N}.${infer Rest}` ? TableAt<Target<D, N>, Rest> : Target<D, P>;

@@ -1,4 +1,5 @@
 import type { Nulls, TimeGroup } from '@kimberlite/kernel';
+import type { WhereInput } from '../calls/typed-rows.ts';
 import type {
   Checked,
   Flat,
@@ -33,6 +34,9 @@ type OwnNames<D extends TableDefinition> =
   | 'or'
   | 'not';
 
+/** The compiler compares each of these patterns with every other path, so they follow only one reference. */
+type RelatedJsonPath<D> = JsonPath<Paths<D, 'json', 1>>;
+
 type PathCondition<D, N> =
   N extends RelationPaths<D>
     ? RelationTest<TableAt<D, N>>
@@ -47,7 +51,7 @@ type PathCondition<D, N> =
  * a path such as `'customer.name'` follows references, and a relation takes a {@link RelationTest}.
  */
 export type WhereOf<D extends TableDefinition> = {
-  readonly [N in OwnNames<D> | Paths<D, TypeName> | JsonPath<Paths<D, 'json'>> | RelationPaths<D>]?: N extends Names<D>
+  readonly [N in OwnNames<D> | Paths<D, TypeName> | RelatedJsonPath<D> | RelationPaths<D>]?: N extends Names<D>
     ? ConditionOf<D['columns'][N]>
     : N extends 'and' | 'or'
       ? readonly WhereOf<D>[]
@@ -117,6 +121,15 @@ type GroupName<G> = (G extends { readonly as: infer Name } ? Name : GroupedColum
 type GroupColumns<D, G, A> = { [Each in G as GroupName<Each>]: ColumnAt<D, GroupedColumn<Each>> } & {
   -readonly [N in keyof A]: AggregateColumn<D, A[N]>;
 };
+
+/** The first test also keeps the compiler from expanding every possible aggregate while it infers `A`. */
+type HavingOf<D, G, A> = A extends unknown
+  ? string extends keyof A
+    ? WhereInput
+    : [G | keyof A] extends [never]
+      ? never
+      : ConditionsOn<GroupColumns<D, G, A>>
+  : never;
 
 type Values<C, Int> = Flat<{ [N in keyof C]: Read<C[N], Int> }>;
 
@@ -201,7 +214,7 @@ export interface TypedQuery<D extends TableDefinition, G = never, A = never, S =
   /** Values to compute for each group, by result column; see {@link AggregatesOf}. */
   readonly aggregates?: A;
   /** Conditions on the groups. They name the result's columns. */
-  readonly having?: NoInfer<[G | keyof A] extends [never] ? never : ConditionsOn<GroupColumns<D, G, A>>>;
+  readonly having?: NoInfer<HavingOf<D, G, A>>;
   /** Adds related rows to each row; see {@link WithOf}. A grouped query cannot have it. */
   readonly with?: Checked<W, NoInfer<[G | keyof A] extends [never] ? WithOf<D> : never>>;
   /**

@@ -1,5 +1,6 @@
 import type { MomentInput } from '@kimberlite/kernel';
 import type { QueryResult, ReadOptions, ScanOptions, WriteOptions, WriteResult } from '../calls/call-types.ts';
+import type { Loaded, LoadOptions } from '../calls/load.ts';
 import type {
   Assignments,
   Chained,
@@ -20,7 +21,7 @@ import type { LiveOptions } from '../live/live-types.ts';
 import type { Watch, WatchOptions } from '../watch/watch.ts';
 import type { None } from './columns.ts';
 import type { TableDefinition } from './define-table.ts';
-import type { Writing } from './json-column.ts';
+import type { Writing, WritingAll } from './json-column.ts';
 import type {
   AggregatesOf,
   Grouping,
@@ -28,6 +29,7 @@ import type {
   Ordering,
   OrderNames,
   ResultOf,
+  Selected,
   SelectNames,
   Sortable,
   TypedQuery,
@@ -129,9 +131,21 @@ export interface TypedTable<D extends TableDefinition, Int = number> {
 
   /** Inserts up to 10,000 rows: all of them or none. */
   insertMany<const Columns extends Returnable<D> = never, Given = unknown>(
-    rows: readonly Writing<InsertOf<D>, Given>[],
+    rows: WritingAll<InsertOf<D>, Given>,
     options?: WriteOptions & InsertSettings<Columns>,
   ): Promise<WriteResult & Counted & WithRows<Inserted<D, Columns, Int>>>;
+
+  /**
+   * Inserts any number of rows, in order, in batches that fit a request. **It is not atomic.** If a batch fails, the earlier
+   * ones stay, and the error's `details.loaded` is their number of rows.
+   */
+  load<Given = unknown>(
+    rows:
+      | WritingAll<InsertOf<D>, Given>
+      | Iterable<Writing<InsertOf<D>, Given>>
+      | AsyncIterable<Writing<InsertOf<D>, Given>>,
+    options?: LoadOptions & Expiry<Date>,
+  ): Promise<Loaded>;
 
   /**
    * Inserts a row, or replaces the entire row with that primary key, including its expiry. An omitted column takes its
@@ -209,10 +223,10 @@ export interface TypedTable<D extends TableDefinition, Int = number> {
   ): Promise<WriteResult & Matched & WithRows<Returned<D, Columns, Int>>>;
 
   /** Returns the row with this primary key, or null if there is none. */
-  get<S extends Selectable<D> | '*' = '*'>(
+  get<S extends SelectNames<D> | '*' = '*'>(
     key: KeyOf<D>,
     options?: ReadOptions & { readonly select?: readonly S[] },
-  ): Promise<Picked<RowOf<D, Int>, S> | null>;
+  ): Promise<Selected<D, S, Int> | null>;
 
   /**
    * Returns one page of matching rows, up to 1,000 by default.
@@ -274,7 +288,7 @@ export interface TypedTransactionTable<D extends TableDefinition, Int = number> 
 
   /** Inserts several rows, as one of the transaction's commands. */
   insertMany<const Columns extends Returnable<D> = never, Given = unknown>(
-    rows: readonly Writing<InsertOf<D>, Given>[],
+    rows: WritingAll<InsertOf<D>, Given>,
     options?: InsertSettings<Columns>,
   ): TypedTransactionTable<D, Int> & Pending<Counted & WithRows<Inserted<D, Columns, Int>>>;
 
@@ -335,10 +349,10 @@ export interface TypedTransactionTable<D extends TableDefinition, Int = number> 
 /** A defined table in `Tenant.transact`. It reads the transaction's snapshot, and records writes. */
 export interface TypedReadingTable<D extends TableDefinition, Int = number> extends TypedTransactionTable<D, Int> {
   /** Returns the row with this primary key, or null. With `select`, changes to other columns cause no conflict. */
-  get<S extends Selectable<D> | '*' = '*'>(
+  get<S extends SelectNames<D> | '*' = '*'>(
     key: KeyOf<D>,
     options?: { readonly select?: readonly S[] },
-  ): Promise<Picked<RowOf<D, Int>, S> | null>;
+  ): Promise<Selected<D, S, Int> | null>;
 
   /** Returns one page of matching rows, up to 1,000 by default. */
   query<
