@@ -17,6 +17,7 @@ const app = defineFunctions({
     ({ tx }, id) => tx.table(schema.posts).insert({ id, at, parentId: 1 }, { returning: true }).row,
   ),
   get: query(z.int(), ({ tx }, id) => tx.table(schema.posts).get({ id })),
+  parentAt: query(z.int(), ({ tx }, id) => tx.table(schema.posts).get({ id }, { select: ['parent.at'] })),
   thread: query(z.date(), ({ tx }, since) => {
     const replies = { where: { at: { gte: since } }, select: ['at', 'parent.at'] } as const;
     return tx.table(schema.posts).query({ where: { replies: { some: { at } } }, with: { replies } }).rows;
@@ -32,7 +33,9 @@ function start(): Primary {
 }
 
 test('a handler reads related rows with Dates', () => {
-  expect(start().ask('thread', at)).toEqual([
+  const primary = start();
+  expect(primary.ask('parentAt', 1)).toEqual({ 'parent.at': at });
+  expect(primary.ask('thread', at)).toEqual([
     { id: 1, at, parentId: 1, title: null, replies: [{ at, 'parent.at': at }] },
   ]);
 });
