@@ -19,16 +19,19 @@ export type Random = ReturnType<typeof randomSource>;
 
 export interface TestColumn {
   name: string;
-  type: 'int' | 'float' | 'text' | 'bool' | 'bytes' | 'timestamp' | 'json';
+  type: 'int' | 'float' | 'text' | 'bool' | 'bytes' | 'timestamp' | 'json' | 'decimal' | 'uuid';
   nullable: boolean;
+  /** The values to draw from, in place of the usual ones of the type. Required for decimal and uuid. */
+  pool?: readonly unknown[];
 }
 
 const texts = ['', 'a', 'A', 'ab', 'aB', 'abc', 'b', 'Ba', 'zebra', 'é', '€uro', '😀', '\uffff', "it's"];
 const byteLists = [[], [0], [0, 0], [0, 255], [1], [255], [255, 255], [97, 0, 98]];
 const jsonLeaves = [null, 0, 1, 2.5, -3, 'a', 'A', 'ab', true, false];
 
-export function randomValue(random: Random, { type, nullable }: TestColumn): unknown {
+export function randomValue(random: Random, { type, nullable, pool }: TestColumn): unknown {
   if (nullable && random.oneIn(5)) return null;
+  if (pool !== undefined) return random.pick(pool);
   switch (type) {
     case 'int':
       if (random.oneIn(60)) return random.pick([2n ** 53n + 1n, -(2n ** 53n) - 1n, 2 ** 32, -(2 ** 32)]);
@@ -77,10 +80,10 @@ export function randomSchema(random: Random) {
 
 const comparisons = ['eq', 'eq', 'ne', 'lt', 'lte', 'gt', 'gte'];
 
-function randomCondition(random: Random, column: TestColumn): Record<string, unknown> {
+export function randomCondition(random: Random, column: TestColumn): Record<string, unknown> {
   const { name, type } = column;
   if (type === 'json') {
-    const path = random.pick(['doc.a', 'doc.a.b', 'doc.list[0]', 'doc[0]', 'doc.missing']);
+    const path = name + random.pick(['.a', '.a.b', '.list[0]', '[0]', '.missing']);
     return { [path]: { [random.pick(comparisons)]: random.pick(jsonLeaves) } };
   }
   const operand = () => {
@@ -99,17 +102,25 @@ function randomCondition(random: Random, column: TestColumn): Record<string, unk
   return { [name]: random.oneIn(4) ? operand() : Object.fromEntries(entries) };
 }
 
-function randomWhere(random: Random, columns: readonly TestColumn[], depth: number): Record<string, unknown> {
-  const nested = () => randomWhere(random, columns, depth - 1);
+/** Combines the conditions that `leaf` returns with `and`, `or` and `not`. */
+export function randomLogic(
+  random: Random,
+  leaf: () => Record<string, unknown>,
+  depth: number,
+): Record<string, unknown> {
+  const nested = () => randomLogic(random, leaf, depth - 1);
   const part = () => {
     const kind = depth === 0 ? 'column' : random.pick(['column', 'column', 'or', 'or', 'and', 'not']);
-    if (kind === 'column') return randomCondition(random, random.pick(columns));
+    if (kind === 'column') return leaf();
     return { [kind]: kind === 'not' ? nested() : random.times(1 + random.below(3), nested) };
   };
   return random.oneIn(4) ? { ...part(), ...part() } : part();
 }
 
-function randomAggregates(random: Random, columns: readonly TestColumn[]) {
+export const randomWhere = (random: Random, columns: readonly TestColumn[], depth: number) =>
+  randomLogic(random, () => randomCondition(random, random.pick(columns)), depth);
+
+export function randomAggregates(random: Random, columns: readonly TestColumn[]) {
   const aggregate = () => {
     const { name, type } = random.pick(columns);
     const kinds = [
@@ -117,7 +128,7 @@ function randomAggregates(random: Random, columns: readonly TestColumn[]) {
       'countDistinct',
       'min',
       'max',
-      ...(type === 'int' || type === 'float' ? ['sum', 'avg'] : []),
+      ...(['int', 'float', 'decimal'].includes(type) ? ['sum', 'avg'] : []),
     ];
     return random.oneIn(5) ? 'count' : { [random.pick(kinds)]: name };
   };
