@@ -13,7 +13,16 @@ function textTable(valueBytes) {
   return { columns: { id: 'int', text: 'text' }, rowOf: (id) => ({ id, text }), rowBytes: valueBytes + 100 };
 }
 
-function filledState(rows, { columns, indexes = [], rowOf, rowBytes }) {
+function* tableCommands(rows, { columns, indexes = [], rowOf, rowBytes }) {
+  yield { type: 'CreateTenant', tenantId: 1, name: 'one' };
+  yield { type: 'SetBudget', budgetBytes: 2 * rows * rowBytes + 134_217_728 };
+  yield { type: 'CreateTable', tenantId: 1, table: 't', columns, primaryKey: ['id'] };
+  for (const name of indexes)
+    yield { type: 'CreateIndex', tenantId: 1, table: 't', index: `by_${name}`, columns: [name] };
+  for (let id = 0; id < rows; id++) yield { type: 'Insert', tenantId: 1, table: 't', row: rowOf(id) };
+}
+
+function filledState(inputs) {
   let state = initialState();
   const apply = (commands) => {
     const first = state.position + 1;
@@ -24,17 +33,9 @@ function filledState(rows, { columns, indexes = [], rowOf, rowBytes }) {
     if (outcomes.some(({ ok }) => !ok)) throw new Error('a row of the benchmark was refused');
     state = next;
   };
-  const setUp = [
-    { type: 'CreateTenant', tenantId: 1, name: 'one' },
-    { type: 'SetBudget', budgetBytes: 2 * rows * rowBytes + 134_217_728 },
-    { type: 'CreateTable', tenantId: 1, table: 't', columns, primaryKey: ['id'] },
-    ...indexes.map((name) => ({ type: 'CreateIndex', tenantId: 1, table: 't', index: `by_${name}`, columns: [name] })),
-  ];
-  apply(setUp.map((input) => validate(input).value));
-  const insert = (id) => validate({ type: 'Insert', tenantId: 1, table: 't', row: rowOf(id) }).value;
-  for (let from = 0; from < rows; from += batchSize) {
-    apply(Array.from({ length: Math.min(batchSize, rows - from) }, (_, i) => insert(from + i)));
-  }
+  const batch = [];
+  for (const input of inputs) if (batch.push(validate(input).value) === batchSize) apply(batch.splice(0));
+  if (batch.length > 0) apply(batch);
   return state;
 }
 
@@ -43,10 +44,14 @@ function filledState(rows, { columns, indexes = [], rowOf, rowBytes }) {
  * is much faster than writing them through a client. Returns the budget that the rows use, and the checkpoint's size.
  * `shape` is the bytes of a text column, or a table as `textTable` describes one.
  */
-export async function formatWithRows(configFiles, rows, shape) {
+export const formatWithRows = (configFiles, rows, shape) =>
+  formatWithCommands(configFiles, tableCommands(rows, typeof shape === 'number' ? textTable(shape) : shape));
+
+/** Like `formatWithRows`, with the state that these commands produce. */
+export async function formatWithCommands(configFiles, commands) {
   const configs = configFiles.map((file) => loadConfig({ file }).value.config);
   const [{ clusterId }] = configs;
-  const state = filledState(rows, typeof shape === 'number' ? textTable(shape) : shape);
+  const state = filledState(commands);
   const stateMachine = { ...createKernelStateMachine(), initial: () => state };
   const foundation = createReplay({ cluster: clusterId, hasher: nodeHasher, stateMachine }).foundation(
     clusterId,

@@ -6,8 +6,6 @@
 // linearizable query through the SDK. SQLite's is the time for its shell to answer, less that for `select 1`. `ratio` is
 // Kimberlite's time, less its round trip (a `get`), divided by SQLite's; it is left out below 0.1 ms of SQLite time.
 import { deepStrictEqual } from 'node:assert';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,6 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '@kimberlite/client';
 import { ProcessCluster } from '@kimberlite/drill';
 import { readArguments, shipped } from '../e2e/fuzz/processes.mjs';
+import { median, round, startSqlite, timeBoth, timed } from './beside-sqlite.mjs';
 import { formatWithRows } from './filled-node.mjs';
 
 const options = readArguments({ rows: '200000,2000000', repeats: 9, json: false });
@@ -74,49 +73,11 @@ const queries = {
   'distinct count': [{ aggregates: { n: { countDistinct: 'delay' } } }, 'select count(distinct delay) n from t'],
 };
 
-const round = (value) => Number(value.toPrecision(3));
-const median = (values) => values.toSorted((a, b) => a - b)[values.length >> 1];
 const comparable = (rows) => rows.map((row) => ('mean' in row ? { ...row, mean: row.mean.toFixed(6) } : row));
-
-async function timed(work) {
-  const beganMs = performance.now();
-  await work();
-  return performance.now() - beganMs;
-}
-
-function startSqlite() {
-  const child = spawn('sqlite3', ['-json', '-bail', ':memory:'], { stdio: ['pipe', 'pipe', 'inherit'] });
-  const ended = once(child, 'close').then(() => Promise.reject(new Error('sqlite3 ended')));
-  ended.catch(() => {});
-  child.stdout.setEncoding('utf8');
-  const ask = (sql) => {
-    const answered = new Promise((resolve) => {
-      let text = '';
-      child.stdout.on('data', (part) => {
-        text += part;
-        if (!text.endsWith('end\n')) return;
-        child.stdout.removeAllListeners('data');
-        resolve(text.slice(0, -4));
-      });
-    });
-    child.stdin.write(`${sql};\n.print end\n`);
-    return Promise.race([answered, ended]);
-  };
-  return { ask, close: () => child.stdin.end() };
-}
 
 async function compare(kimberlite, sqlite, [query, sql]) {
   deepStrictEqual(comparable((await kimberlite.query(query)).rows), comparable(JSON.parse(await sqlite.ask(sql))));
-  const works = [
-    () => kimberlite.query(query),
-    () => kimberlite.get({ id: 1 }),
-    () => sqlite.ask(sql),
-    () => sqlite.ask('select 1'),
-  ];
-  const times = works.map(() => []);
-  for (let i = 0; i < options.repeats; i++) for (const [j, work] of works.entries()) times[j].push(await timed(work));
-  const [ownMs, roundTripMs, shellMs, pipeMs] = times.map(median);
-  const sqliteMs = shellMs - pipeMs;
+  const { ownMs, roundTripMs, sqliteMs } = await timeBoth(kimberlite, query, sqlite, sql, options.repeats);
   const ratio = sqliteMs < 0.1 ? null : round(Math.max(0, ownMs - roundTripMs) / sqliteMs);
   return { ms: round(ownMs), roundTripMs: round(roundTripMs), sqliteMs: round(sqliteMs), ratio };
 }
