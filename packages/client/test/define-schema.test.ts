@@ -30,6 +30,7 @@ it.each([
   ['"posts" is ambiguous in table "users"', [table('users'), table('posts', { a: to('users'), b: to('users') })]],
   ['it names another relation', [table('user', { team: to('team') }), table('team', { lead: to('user') })]],
   ['it names a column', [table('users', {}, { posts: 'int' }), table('posts', { author: to('users') })]],
+  ['has the name of a column', [table('users', { id: to('users') })]],
   ['table "users" is defined twice', [table('users'), table('users')]],
   ['must be an object such as', [table('posts', { author: 'users' })]],
   ['defineSchema: 0: expected a table definition', [{ name: 'users' }]],

@@ -99,6 +99,8 @@ function link(child: Linking, name: string, reference: ReferenceDefinition, all:
   if (typeof reference?.table !== 'string' || !Array.isArray(reference.columns)) {
     throw refusal(`${subject} must be an object such as { columns: ['userId'], table: 'users' }`);
   }
+  if (Object.hasOwn(child.table.columns, name))
+    throw refusal(`${subject} has the name of a column; rename one of them`);
   const parent = all.get(reference.table);
   if (parent === undefined) {
     const known = [...all.keys()].join(', ');

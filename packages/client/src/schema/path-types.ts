@@ -17,14 +17,8 @@ export type RelationNames<D> = keyof RelationsOf<D> & string;
 /** `'one'`, `'optional'` or `'many'`. */
 export type KindOf<D, N> = RelationOf<D, N> extends { readonly kind: infer Kind } ? Kind : never;
 
-/** The references that a path can follow. A path into a json column of the same name wins. */
-type Steps<D> = {
-  [N in RelationNames<D>]: KindOf<D, N> extends 'many'
-    ? never
-    : N extends NamesOfType<ColumnsOf<D>, 'json'>
-      ? never
-      : N;
-}[RelationNames<D>];
+/** The references that a path can follow. */
+type Steps<D> = { [N in RelationNames<D>]: KindOf<D, N> extends 'many' ? never : N }[RelationNames<D>];
 
 // Each of these types is a conditional one, so that the compiler computes it once for a table.
 
@@ -41,10 +35,10 @@ type ColumnsAndPaths<D, T extends TypeName, Left> = D extends unknown
   ? (NamesOfType<ColumnsOf<D>, T> & string) | Paths<D, T, Left>
   : never;
 
-/** The relations of a table, and the paths that end at a relation. A column of the same name wins. */
+/** The relations of a table, and the paths that end at a relation. */
 export type RelationPaths<D, Left = Fewer[StepsMax]> = Left extends keyof Fewer
-  ? Exclude<RelationNames<D>, keyof ColumnsOf<D>> | PrefixedRelations<D, Steps<D>, Fewer[Left]>
-  : Exclude<RelationNames<D>, keyof ColumnsOf<D>>;
+  ? RelationNames<D> | PrefixedRelations<D, Steps<D>, Fewer[Left]>
+  : RelationNames<D>;
 
 type PrefixedRelations<D, N, Left> = N extends string ? `${N}.${RelationPaths<Target<D, N>, Left>}` : never;
 

@@ -54,9 +54,7 @@ export class TableLayout {
     if (typeof path !== 'string') return undefined;
     const own = this.types.get(path);
     const dot = own === undefined ? path.indexOf('.') : -1;
-    if (dot < 0) return own;
-    const first = path.slice(0, dot);
-    return this.types.get(first) === 'json' ? undefined : this.related(first)?.typeAt(path.slice(dot + 1));
+    return dot < 0 ? own : this.related(path.slice(0, dot))?.typeAt(path.slice(dot + 1));
   }
 
   /** The types of a grouped result's columns. That of a mean is left open, because no mean needs a conversion. */
