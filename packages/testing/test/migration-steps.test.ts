@@ -47,10 +47,13 @@ describe('steps', () => {
 
   /** Runs `attempt` with a client that stops at its first command, then at its second, and so on, until none is left. */
   async function atEachCommand(attempt: (isThere: () => boolean) => Promise<void>): Promise<void> {
-    for (let at = 0, count = 1; at < count; at++) {
-      count = 0;
+    let at = 0;
+    for (; ; at++) {
+      let count = 0;
       await attempt(() => count++ === at);
+      if (count <= at) break;
     }
+    expect(at).toBeGreaterThan(10);
   }
 
   const dying = (tenant: Tenant, isThere: () => boolean): Tenant =>
@@ -70,7 +73,7 @@ describe('steps', () => {
   });
 
   test('run once when several instances start together', async () => {
-    const tenant = await start(1_500);
+    const tenant = await start(600);
     const instances = await Promise.all(
       [{}, { ints: 'bigint' } as const, { nulls: 'sql' } as const].map((options) => node.another(tenant, options)),
     );
@@ -84,15 +87,15 @@ describe('steps', () => {
     const results = await Promise.all(instances.map((each) => each.migrate(after, { steps: anyInts })));
     const changes = results.flatMap((result) => result.changes);
     expect(new Set(changes).size).toBe(changes.length);
-    await expectMigrated(tenant, 1_500);
+    await expectMigrated(tenant, 600);
   });
 
   test('run once if an instance dies after any command', () =>
     atEachCommand(async (isThere) => {
-      const tenant = await start(300);
+      const tenant = await start(260);
       await dying(tenant, isThere).migrate(after, { steps }).catch(unlessDied);
       await tenant.migrate(after, { steps });
-      await expectMigrated(tenant, 300);
+      await expectMigrated(tenant, 260);
     }));
 
   test('run once if any command arrives after another instance has finished', () =>

@@ -6,7 +6,8 @@ import type { ColumnDefinition, TableDefinition } from './define-table.ts';
 
 /**
  * A column's value in a backfill: a constant, or a function of the row, which may be async. Values have the types of a
- * typed table. Annotate the parameter to type the columns that it reads. The function can run more than once for a row, but only one of its results is stored.
+ * typed table. Annotate the parameter to type the columns that it reads. The function can run more than once for a row,
+ * but only one of its results is stored.
  */
 export type BackfillValue =
   | ((row: Readonly<Record<string, unknown>>) => unknown)
