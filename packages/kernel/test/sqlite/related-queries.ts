@@ -3,10 +3,19 @@ import {
   randomAggregates,
   randomCondition,
   randomLogic,
+  randomValue,
   randomWhere,
   type TestColumn,
 } from './random-queries.ts';
-import { type Members, type Model, type ModelTable, nthValue, type Relation, relationsOf } from './related-schema.ts';
+import {
+  columnOf,
+  type Members,
+  type Model,
+  type ModelTable,
+  nthValue,
+  type Relation,
+  relationsOf,
+} from './related-schema.ts';
 import type { TestRelated, TestRelatedQuery } from './related-sql.ts';
 
 const isOrdered = ({ type }: TestColumn): boolean => type !== 'json';
@@ -111,9 +120,12 @@ export class RelatedQueries {
     return { ...query, with: Object.fromEntries(members) };
   }
 
-  private related({ table, isMany }: Relation, withDepth: number): true | TestRelated {
+  private related(relation: Relation, withDepth: number): true | TestRelated {
     const { random, features } = this;
+    const { table, isMany } = relation;
     features.add(`with ${isMany ? 'many' : 'one'}`);
+    const along = isMany && random.oneIn(2) ? this.alongIndex(relation) : undefined;
+    if (along !== undefined) return along;
     if (random.oneIn(4)) return true;
     const query = this.rows(table, withDepth, random.oneIn(3), isMany && random.oneIn(2));
     if (isMany && random.oneIn(2)) query.limit = 1 + random.below(3);
@@ -121,10 +133,30 @@ export class RelatedQueries {
     return query;
   }
 
+  /** Narrows and sorts by the columns that follow the link in an index, which is where order and ranges interact. */
+  private alongIndex({ table, pairs }: Relation): TestRelated | undefined {
+    const { random } = this;
+    const indexed = [table.primaryKey, ...Object.values(table.indexes).map(({ columns }) => columns)].find(
+      (names) => names.length > pairs.length && pairs.every(([, related], i) => names[i] === related),
+    );
+    if (indexed === undefined) return undefined;
+    this.features.add('with along an index');
+    const rest = indexed.slice(pairs.length).map((name) => columnOf(table, name));
+    const next = rest[0] as TestColumn;
+    const list = { [next.name]: { in: random.times(4, () => randomValue(random, next)) } };
+    return {
+      where: random.pick([{}, list, list, randomCondition(random, next)]),
+      orderBy: this.directed(rest),
+      limit: random.pick([1, 2, 10]),
+    };
+  }
+
   private grouped(table: ModelTable): TestRelatedQuery {
     const { random, features } = this;
     const sources = this.columns(table, 'aggregates').filter(isOrdered);
     const aggregates = randomAggregates(random, sources);
+    const decimals = sources.filter(({ type }) => type === 'decimal');
+    if (decimals.length > 0) aggregates['exact'] = { [random.pick(['sum', 'avg'])]: random.pick(decimals).name };
     if (Object.values(aggregates).every((each) => each === 'count')) features.delete('path in aggregates');
     const { groupBy, columns } = this.groups(table);
     const results = [

@@ -111,6 +111,7 @@ const pools: Record<string, readonly unknown[]> = {
     '10',
     '19.99',
     '-100',
+    '1234567890.12345',
     '9007199254.740993',
     '-9007199254.740995',
   ],
@@ -159,7 +160,10 @@ export function randomCheck(random: Random, table: ModelTable): Members {
 
 export function randomIndex(random: Random, table: ModelTable): ModelIndex {
   const names = table.columns.filter(({ type }) => type !== 'json').map(({ name }) => name);
-  if (random.oneIn(2)) return { columns: random.some(names, 2), unique: false };
+  if (random.oneIn(2)) {
+    const linking = table.references.length > 0 && !random.oneIn(3) ? random.pick(table.references).columns : [];
+    return { columns: [...new Set([...linking, ...random.some(names, 2)])], unique: false };
+  }
   const others = names.filter((name) => name !== 'name' && !isLinking(table, name));
   const columns = random.pick([['name'], ['name'], [random.pick(others), 'name']]);
   return { columns, unique: true, ...(!random.oneIn(3) && { ignoreCase: true }) };

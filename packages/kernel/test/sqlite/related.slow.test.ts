@@ -89,9 +89,12 @@ test('random queries of related tables give the answers of SQLite', () => {
     ...pairs(['where', 'select', 'orderBy', 'limit', 'with'], ' in ', ['with']),
     ...pairs(['group by'], ' ', ['hour', 'day', 'month', 'year']),
     ...pairs(['condition on', 'min of', 'max of'], ' ', ['decimal', 'uuid']),
+    'with along an index',
     ...['condition on json', 'sum of decimal', 'avg of decimal'],
   ];
-  onRandomTables({ schemas: 30, size: 10, reaching }, (tables) => tables.ask(30));
+  onRandomTables({ schemas: 24, size: 10, reaching }, (tables) => tables.ask(30));
+  // At this size the planner starts from the related rows, if few of them match.
+  onRandomTables({ schemas: 5, size: 80, reaching: relational }, (tables) => tables.ask(40));
 });
 
 test('queries of large related tables give the answers of SQLite while writes continue', () => {

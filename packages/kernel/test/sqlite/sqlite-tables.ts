@@ -128,7 +128,7 @@ export class SqliteTables {
         verdict.at = `commands[${i}]`;
         verdict.counts.push(this.write(write, (row) => (verdict.at = `commands[${i}].rows[${row}]`)));
       }
-      this.db.exec('commit');
+      this.commit();
     } catch (error) {
       verdict.problem = problemOf(error);
       this.db.exec('rollback');
@@ -148,8 +148,7 @@ export class SqliteTables {
     try {
       this.db.exec(`create table copy as select * from ${name}; drop table ${name}; ${createSql(model, altered)};
         insert into ${name} (${old.columns.map(({ name }) => name)}) select ${converted} from copy; drop table copy`);
-      if (this.isDangling()) throw new Error('FOREIGN KEY constraint failed');
-      this.db.exec('commit');
+      this.commit();
       this.model = model;
       return undefined;
     } catch (error) {
@@ -181,6 +180,12 @@ export class SqliteTables {
       }
       return row;
     });
+  }
+
+  /** A commit only consults a count of violations, which can miss one in a table that refers to itself. */
+  private commit(): void {
+    if (this.isDangling()) throw new Error('FOREIGN KEY constraint failed');
+    this.db.exec('commit');
   }
 
   private isDangling(): boolean {
