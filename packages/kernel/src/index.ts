@@ -54,7 +54,7 @@ export { shapesVersion } from './shapes/version.ts';
 export { type PreparedShape, prepareShape } from './shapes/prepare-shape.ts';
 export { CallReader, plainCommand } from './shapes/read-call.ts';
 export { CallWriter } from './shapes/write-call.ts';
-export { cascadeTables } from './constraints/relations.ts';
+export { cascadeTables, connectedTables } from './constraints/relations.ts';
 export { conversions } from './values/conversions.ts';
 export { namedKey } from './values/key.ts';
 export * from './limits.ts';

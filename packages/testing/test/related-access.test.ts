@@ -90,6 +90,19 @@ test('a reference needs the admin role for both of its tables', async () => {
   await expect(client.exec(alter as never)).rejects.toMatchObject(denied);
 });
 
+test('a new reference cannot open a way to a table that the token does not list', async () => {
+  const client = await db.connectAs({ subject: 'ada', role: 'admin', tenantId: 1, tables: ['own', 'users'] });
+  await client.exec(create('own'));
+  const denied = { code: 'PermissionDenied', message: expect.stringContaining('"orders"') };
+  for (const [table, parent] of [
+    ['users', 'own'],
+    ['own', 'users'],
+  ] as const) {
+    const alter = { type: 'AlterTable', tenantId: 1, table, addReferences: to(parent, 'cascade') };
+    await expect(client.exec(alter as never)).rejects.toMatchObject(denied);
+  }
+});
+
 test('a read that waits for a position cannot follow a reference that is added meanwhile', async () => {
   const { position } = await db.exec(create('late'));
   const client = await db.connectAs({ subject: 'ada', role: 'read', tenantId: 1, tables: ['late'] });

@@ -130,3 +130,15 @@ export function cascadeTables(state: Tables, tenantId: number, name: string): re
   }
   return [...touched];
 }
+
+/** The names of the tables that references connect to these, in either direction and over any number of steps. It includes them. */
+export function connectedTables(state: Tables, tenantId: number, names: readonly string[]): readonly string[] {
+  const connected = new Set(names);
+  for (const name of connected) {
+    const table = state.tables.get(namedKey(tenantId, name));
+    if (table === undefined) continue;
+    for (const { table: parent } of [...table.references, ...(table.alteration?.added ?? [])]) connected.add(parent);
+    for (const key of table.referrers) connected.add(linkedTable(state, key).name);
+  }
+  return [...connected];
+}

@@ -1,5 +1,5 @@
 import type { Grant } from '@kimberlite/base';
-import { cascadeTables, type ClientCommand, type KernelState, queryTables } from '@kimberlite/kernel';
+import { cascadeTables, type ClientCommand, connectedTables, type KernelState, queryTables } from '@kimberlite/kernel';
 import { firstDenial, tableDenial } from './rules.ts';
 
 // A token that lists its tables must also list those that a command or query reaches through references. Unlike the other rules,
@@ -31,6 +31,14 @@ export function relatedCommandDenial(grant: Grant, command: ClientCommand, state
   }
   if (!('table' in command)) return null;
   const { type, tenantId, table } = command;
+  if (type === 'CreateTable' || type === 'AlterTable') {
+    const added = Object.values((type === 'CreateTable' ? command.references : command.addReferences) ?? {});
+    // Commands that were admitted before the reference existed, and expiries that are set already, could follow it.
+    const ends = added.length === 0 ? [] : [table, ...added.map((reference) => reference.table)];
+    return firstDenial(connectedTables(state, tenantId, ends), (reached) =>
+      tableDenial(grant, 'the reference connects further tables, and', 'admin', reached),
+    );
+  }
   if (type === 'UpdateWhere' || type === 'DeleteWhere') {
     const { where, orderBy } = command;
     const denial = relatedQueryDenial(grant, { tenantId, table, where, orderBy }, state);
