@@ -34,6 +34,27 @@ test('checks and allowed values hold for every write, and a null passes both', (
   kernel.restart();
 });
 
+test('the work of checks is bounded, and an UpdateWhere leaves the rest for later', () => {
+  const kind = (name: string) => ({ [`doc.${name}`]: { ne: 'bad' } });
+  const checks = Object.fromEntries(['a', 'b', 'c', 'd'].map((name) => [name, kind(name)]));
+  const doc = { body: 'x'.repeat(100_000) };
+  const kernel = table(9, { doc: 'json', n: 'int?' }, () => ({ doc }), { checks });
+  for (const first of [10, 19, 28, 37]) kernel.fill('t', 9, () => ({ doc }), first);
+  const update = () => kernel.do('UpdateWhere', 't', { where: { n: null }, set: { n: 1 } });
+  expect([update(), update()]).toEqual([
+    { count: 32, more: true },
+    { count: 13, more: false },
+  ]);
+  const commands = kernel
+    .all('t', { select: ['id'] })
+    .map(({ id }) => ({ type: 'Update', table: 't', key: { id }, set: { n: 2 } }));
+  expect(kernel.error({ type: 'Transaction', tenantId: 1, commands }).message).toContain('write fewer rows at once');
+  const many = { and: Array.from({ length: 100 }, (_, i) => ({ n: { ne: -i } })) };
+  kernel.do('AlterTable', 't', { addChecks: { e: many, f: many } });
+  kernel.finishWork();
+  expect(kernel.refuse('AlterTable', 't', { addChecks: { g: many } }).message).toContain('256 conditions together');
+});
+
 test('a new default changes no existing row, not even one that is older than the column', () => {
   const kernel = table(1, {}, () => ({}));
   kernel.do('AlterTable', 't', {

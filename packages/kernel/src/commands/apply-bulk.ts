@@ -1,6 +1,7 @@
 import { assert, err, ok, type Result } from '@kimberlite/base';
 import type { BulkCommand, DeleteWhere, InsertMany, UpdateWhere } from '../command.ts';
 import { Cascade } from '../constraints/cascade.ts';
+import { hasCostlyChecks } from '../constraints/enforce.ts';
 import type { KernelError } from '../error.ts';
 import { bulkBytesMax, bulkRowsMax, bulkWork, fairSharesVersion, rowsExaminedMax, searchSurcharge } from '../limits.ts';
 import { Effort } from '../query/effort.ts';
@@ -15,7 +16,7 @@ import type { Row } from '../values/value.ts';
 import { assignments, checkedKey, deleteRow, insertRow, updateRow } from './apply-row.ts';
 import { lacksId } from './generated-columns.ts';
 import { type ReturnedRows, returnedRows } from './returning.ts';
-import { rowsWork, spend, surcharge, workProblem } from './write-limits.ts';
+import { isCommandSpent, rowsWork, spend, surcharge, workProblem } from './write-limits.ts';
 import { isError } from './write-row.ts';
 
 // InsertMany, UpdateWhere and DeleteWhere. They can be rejected after they have written rows, so they run under a savepoint.
@@ -104,6 +105,7 @@ function changeMatches(draft: Draft, table: TableState, command: UpdateWhere<Fie
   let bytes = 0;
   let next = 0;
   for (; next < countMax && bytes <= bulkBytesMax && cascade?.isFull !== true; next++) {
+    if (count > 0 && hasCostlyChecks(table) && isCommandSpent(draft)) break;
     const key = checkedKey(table, keys[next] as Row);
     const old = typeof key === 'string' ? table.rows.get(key) : undefined;
     // The cascade from an earlier row has deleted it.

@@ -62,9 +62,13 @@ export function beginTenant(draft: Draft, tenantId: number): void {
     : { ...spent, tenantId };
 }
 
+const constraintsWork = ({ references, rules, alteration }: TableState): number =>
+  bulkWork.reference * references.length + (rules?.work ?? 0) + (alteration?.target.rules?.work ?? 0);
+
 /** The work of writing or deleting rows of a table that have this many bytes together. */
 export const rowsWork = (table: TableState, rows: number, bytes: number): number =>
-  rows * (bulkWork.row + bulkWork.derived * (table.indexes.length + table.projections.length)) +
+  rows *
+    (bulkWork.row + bulkWork.derived * (table.indexes.length + table.projections.length) + constraintsWork(table)) +
   Math.ceil(bytes * bulkWork.byte);
 
 /** Counts work that only the op has a limit for, so that it never decides whether a transaction can succeed. */
@@ -93,6 +97,8 @@ export function spend(draft: Draft, work: number, returnedBytes = 0): void {
   };
   setWrites(draft, writes);
 }
+
+export const isCommandSpent = (draft: Draft): boolean => spentNow(draft).commandWork > bulkWorkMax;
 
 /** Why a command for several rows, or a costly guard, cannot start. Small ones have a reserve that large ones cannot use. */
 export function workProblem(draft: Draft, size: 'small' | 'large' = 'large'): KernelError | undefined {

@@ -2,13 +2,19 @@ import { err, ok, type Result } from '@kimberlite/base';
 import { type Plain, Prepacked } from '../codec/packed.ts';
 import type { AlterTable, Reference } from '../command.ts';
 import type { KernelError } from '../error.ts';
-import { constraintsPerTableMax } from '../limits.ts';
+import { conditionsMax, constraintsPerTableMax, constraintsVersion } from '../limits.ts';
 import { parsePath, withPinnedPaths } from '../query/json-path.ts';
 import type { Where } from '../query/query-types.ts';
-import { constraintNotFound, invalidConstraint, tooManyConstraints } from '../rejections/reject-constraint.ts';
+import {
+  constraintNotFound,
+  invalidConstraint,
+  tooManyConditions,
+  tooManyConstraints,
+} from '../rejections/reject-constraint.ts';
 import { columnNotFound } from '../rejections/reject-schema.ts';
 import type { Draft } from '../state/draft.ts';
 import type { TableState } from '../state/state.ts';
+import { whereProblem } from '../validation/validate-where.ts';
 import { columnNames, isNullable, keyNames } from '../values/columns.ts';
 import type { Column } from '../values/value.ts';
 import { inverseRelations } from './relations.ts';
@@ -107,11 +113,17 @@ export const alteredReferences = (draft: Draft, table: TableState, command: Alte
     (name, given) => storeReference(draft, table, name, given),
   );
 
-export const alteredChecks = (table: TableState, { addChecks, dropChecks }: AlterTable): Altered<StoredCheck> =>
+/** A table's checks share one limit on conditions, which bounds the work for a row. */
+export function alteredChecks(table: TableState, { addChecks, dropChecks }: AlterTable): Altered<StoredCheck> {
   // Conditions are plain data, although their interfaces do not declare it.
-  alteredList(table, 'check', table.checks, { add: addChecks, drop: dropChecks }, (name, where) =>
+  const checks = alteredList(table, 'check', table.checks, { add: addChecks, drop: dropChecks }, (name, where) =>
     ok({ name, where: new Prepacked(where as Plain) }),
   );
+  if (!checks.ok || addChecks === undefined) return checks;
+  const allowance = { left: conditionsMax, version: constraintsVersion };
+  const isOver = checks.value.some(({ where }) => whereProblem(where.value(), '', allowance) !== undefined);
+  return isOver ? err(tooManyConditions(table, conditionsMax)) : checks;
+}
 
 function respell(table: TableState, columns: readonly Column[], where: Where): Where {
   const entries = Object.entries(where).map(([name, member]) => {

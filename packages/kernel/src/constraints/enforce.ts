@@ -1,8 +1,8 @@
-import { spend, workProblem } from '../commands/write-limits.ts';
+import { isCommandSpent, spend, workProblem } from '../commands/write-limits.ts';
 import type { KernelError } from '../error.ts';
 import { bulkWork } from '../limits.ts';
 import type { Violation } from '../rejections/build-problem.ts';
-import { constraintViolation } from '../rejections/reject-constraint.ts';
+import { checksTooExpensive, constraintViolation } from '../rejections/reject-constraint.ts';
 import { showKey } from '../rejections/shown-values.ts';
 import type { Draft } from '../state/draft.ts';
 import type { TableState } from '../state/state.ts';
@@ -83,6 +83,10 @@ function valuesProblem(table: TableState, key: string, row: RowView, old: RowVie
 export const isConstrained = ({ rules, references, alteration }: TableState): boolean =>
   rules !== null || references.length > 0 || alteration !== null;
 
+/** Whether the work of its checks depends on the size of a row. */
+export const hasCostlyChecks = ({ rules, alteration }: TableState): boolean =>
+  (rules?.passes.size ?? 0) + (alteration?.target.rules?.passes.size ?? 0) > 0;
+
 /** Under a savepoint, a missing parent is looked for again at its end, so that rows can be written in any order. */
 export function constraintProblem(
   draft: Draft,
@@ -91,7 +95,8 @@ export function constraintProblem(
   row: RowView,
   old: RowView | null,
 ): Failure {
-  const isCostly = table.rules?.isCostly === true || table.alteration?.target.rules?.isCostly === true;
+  const isCostly = hasCostlyChecks(table);
+  if (isCostly && isCommandSpent(draft)) return checksTooExpensive(table);
   const tested = { bytes: 0 };
   const problem = (isCostly ? workProblem(draft, 'small') : undefined) ?? valuesProblem(table, key, row, old, tested);
   if (isCostly) spend(draft, Math.ceil(tested.bytes * bulkWork.decodedByte));

@@ -1,15 +1,17 @@
 import { ok, type Result } from '@kimberlite/base';
+import { cellEnd } from '../codec/packed.ts';
 import type { KernelError } from '../error.ts';
 import { allowedValueLengthMax } from '../limits.ts';
 import { Matcher } from '../query/matcher.ts';
 import type { Where } from '../query/query-types.ts';
 import { withSqlNulls } from '../query/sql-nulls.ts';
-import { compileWhere, decodesCells, placesIn } from '../query/where-operators.ts';
+import { compileWhere, placesIn, type Predicate } from '../query/where-operators.ts';
 import type { Violation } from '../rejections/build-problem.ts';
 import { clip } from '../rejections/shown-values.ts';
 import type { TableState } from '../state/state.ts';
 import { cellAt } from '../values/columns.ts';
-import type { Column, StoredRow } from '../values/value.ts';
+import type { RowView } from '../values/row-view.ts';
+import type { Column } from '../values/value.ts';
 
 // The constraints that one row can be tested for by itself: required columns, allowed values and checks.
 
@@ -17,15 +19,29 @@ interface CompiledCheck {
   readonly name: string;
   readonly places: readonly number[];
   /** Matches the rows that violate it. */
-  readonly opposite: Matcher;
+  readonly opposite: Predicate;
 }
 
 export interface ValueRules {
   readonly required: readonly number[];
   readonly listed: readonly { readonly place: number; readonly values: ReadonlySet<string> }[];
   readonly checks: readonly CompiledCheck[];
-  /** Whether a check decodes whole values, so that its work must be counted. */
-  readonly isCostly: boolean;
+  /** Matches the rows that violate any check. One matcher decodes each value once. */
+  readonly opposite: Matcher;
+  /** The work of testing a row, apart from values that are read whole. */
+  readonly work: number;
+  /** By place, how often such a value is read: once to decode it, and once for each search in it. */
+  readonly passes: ReadonlyMap<number, number>;
+}
+
+function countPasses(predicate: Predicate, passes: Map<number, number>): Map<number, number> {
+  if (!('place' in predicate)) for (const part of predicate.parts) countPasses(part, passes);
+  else if (predicate.kind === 'decoded') {
+    const { place, operator, ignoreCase, composites, steps } = predicate;
+    const isLookup = steps.length > 0 && operator === 'eq' && !ignoreCase && composites.length === 0;
+    passes.set(place, (passes.get(place) ?? 1) + (isLookup ? 0 : 1));
+  }
+  return passes;
 }
 
 /** Null if the table has no such constraints. As in SQL, a check holds unless it is false: a null makes it unknown. */
@@ -34,27 +50,35 @@ export function compileRules(table: TableState): Result<ValueRules | null, Kerne
   const required = columns.flatMap((column, place) => (column.required ? place : []));
   const listed = columns.flatMap(({ values }, place) => (values ? { place, values: new Set(values) } : []));
   const checks: CompiledCheck[] = [];
-  let isCostly = false;
   for (const { name, where } of table.checks) {
     const predicate = compileWhere(table, withSqlNulls({ not: where.value() as Where }));
     if (!predicate.ok) return predicate;
-    isCostly ||= decodesCells(predicate.value);
-    // Not the table itself, which would keep its rows alive.
-    const opposite = new Matcher(predicate.value, { columns, defaults });
-    checks.push({ name, places: placesIn(predicate.value), opposite });
+    checks.push({ name, places: placesIn(predicate.value), opposite: predicate.value });
   }
-  return ok(required.length + listed.length + checks.length === 0 ? null : { required, listed, checks, isCostly });
+  if (required.length + listed.length + checks.length === 0) return ok(null);
+  const any: Predicate = { kind: 'or', parts: checks.map(({ opposite }) => opposite) };
+  // Not the table itself, which would keep its rows alive.
+  const opposite = new Matcher(any, { columns, defaults });
+  const work = opposite.extraWork + ((required.length + listed.length) >> 1);
+  return ok({ required, listed, checks, opposite, work, passes: countPasses(any, new Map()) });
 }
 
-/** Bytes that checks have decoded or compared. */
+/** Bytes that checks have read in whole values. */
 export interface Tested {
   bytes: number;
+}
+
+function cellBytes({ defaults }: TableState, row: RowView, place: number): number {
+  const at = row.locate(place);
+  if (at >= 0) return cellEnd(row.memory.data, at) - at;
+  const unstored = defaults[place];
+  return typeof unstored === 'string' || unstored instanceof Uint8Array ? unstored.length : 0;
 }
 
 const nameAt = ({ columns }: TableState, place: number): string => (columns[place] as Column).name;
 
 /** The first rule that the row breaks. */
-export function valueViolation(table: TableState, row: StoredRow, tested: Tested): Violation | undefined {
+export function valueViolation(table: TableState, row: RowView, tested: Tested): Violation | undefined {
   const { rules } = table;
   if (rules === null) return undefined;
   for (const place of rules.required) {
@@ -65,12 +89,10 @@ export function valueViolation(table: TableState, row: StoredRow, tested: Tested
     if (value === null || values.has(value)) continue;
     return { kind: 'values', name: nameAt(table, place), value: clip(value), allowed: clip([...values].join(', ')) };
   }
-  for (const { name, opposite } of rules.checks) {
-    opposite.cells.bytesRead = 0;
-    const isBroken = opposite.matches(row);
-    tested.bytes += opposite.cells.bytesRead;
-    opposite.cells.unload();
-    if (isBroken) return { kind: 'check', name };
-  }
-  return undefined;
+  if (rules.checks.length === 0) return undefined;
+  for (const [place, passes] of rules.passes) tested.bytes += passes * cellBytes(table, row, place);
+  const isBroken = rules.opposite.matches(row);
+  rules.opposite.cells.unload();
+  const broken = isBroken ? rules.checks.find(({ opposite }) => new Matcher(opposite, table).matches(row)) : undefined;
+  return broken && { kind: 'check', name: broken.name };
 }

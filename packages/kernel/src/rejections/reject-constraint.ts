@@ -91,6 +91,12 @@ export const ambiguousRelation = defineInTable('ambiguousRelation', (at: TableNa
   ),
 );
 
+export const checksTooExpensive = defineInTable('checksTooExpensive', (at: TableName) =>
+  stateTransitionFailed(
+    `the command reached its limit on work before the checks of table "${at.name}" had read all rows; write fewer rows at once`,
+  ),
+);
+
 export const noTextToFold = defineInTable('noTextToFold', (at: TableName, index: string) =>
   stateTransitionFailed(`index "${index}" of table "${at.name}" has ignoreCase, but no text column; remove the option`),
 );
@@ -108,6 +114,12 @@ export const constraintNotFound = defineInTable('constraintNotFound', (at: Table
 
 export const tooManyConstraints = defineInTable('tooManyConstraints', (at: TableName, kind: Kind, limit: number) =>
   stateTransitionFailed(`table "${at.name}" would exceed the limit of ${limit} ${kind}s; drop one first`),
+);
+
+export const tooManyConditions = defineInTable('tooManyConditions', (at: TableName, limit: number) =>
+  stateTransitionFailed(
+    `the checks of table "${at.name}" would have over ${limit} conditions together; simplify or drop some`,
+  ),
 );
 
 type ConstraintProblem =
