@@ -337,3 +337,31 @@ describe('a backfill', () => {
     expect((await rowsOf(tenant, 't')).map(({ copy }) => copy)).toEqual([0, 1, 2]);
   });
 });
+
+test('a backfill sees the types of its place in the list, also if a release was skipped', async () => {
+  const start = () => tenantWith(table('t', { net: 'int', tax: 'int' }), [{ id: 1, net: 100, tax: 25 }]);
+  const newest = table('t', { net: 'decimal', tax: 'decimal', gross: 'decimal' });
+  const sum = {
+    name: 'sum',
+    table: 't',
+    backfill: { gross: (row: { net: number; tax: number }) => row.net + row.tax },
+  };
+  const convert = { name: 'exact', table: 't', convert: { net: 'decimal', tax: 'decimal' } } as const;
+  const [skipping, stepping] = [await start(), await start()];
+  await expect(skipping.migrate(newest, { steps: [sum] })).rejects.toThrow('add a convert step');
+  await stepping.migrate(table('t', { net: 'int', tax: 'int', gross: 'int' }), { steps: [sum] });
+  for (const tenant of [skipping, stepping]) {
+    await tenant.migrate(newest, { steps: [sum, convert] });
+    expect(await rowsOf(tenant, 't')).toEqual([{ id: 1, net: '100', tax: '25', gross: '125' }]);
+    expect(await tenant.migrate(newest, { steps: [sum, convert] })).toEqual(nothing);
+  }
+});
+
+test('a backfill takes smaller batches if the checks of its rows are costly', async () => {
+  const checks = { clean: { and: range(30).map((i) => ({ not: { text: { contains: `bad${i}` } } })) } };
+  const tenant = await tenantWith(table('t', { text: 'text' }, { checks }), [{ id: 0, text: '' }]);
+  for (const id of range(12)) await tenant.table('t').upsert({ id, text: 'x'.repeat(20_000) });
+  const steps = [{ name: 'n', table: 't', backfill: { n: 1 } }];
+  await tenant.migrate(table('t', { text: 'text', n: 'int' }, { checks }), { steps });
+  expect((await rowsOf(tenant, 't')).map(({ n }) => n)).toEqual(Array(12).fill(1));
+});

@@ -188,7 +188,8 @@ export class Backfill {
     if (!(error instanceof KimberliteError) || error.outcome !== 'not-applied' || isOvertaken(error)) throw error;
     const { code, details } = error;
     const isConflict = code === 'PreconditionFailed' || code === 'RowNotFound';
-    const isTooLarge = code === 'RequestTooLarge' && rows.length > 1;
+    // The checks of large rows can be too much work for one transaction.
+    const isTooLarge = (code === 'RequestTooLarge' || code === 'StateTransitionFailed') && rows.length > 1;
     const isThrottled = code === 'QuotaExceeded' && error.retryable;
     if (isConflict && conflicts >= conflictsMax) {
       const message = `other clients changed it during each of ${conflicts} attempts; migrate again when it is written less often`;

@@ -1,4 +1,4 @@
-import { isRecord } from '@kimberlite/kernel';
+import { type ColumnType, isRecord } from '@kimberlite/kernel';
 import type { WhereInput } from '../calls/typed-rows.ts';
 import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
@@ -40,6 +40,8 @@ export interface MigrationStep {
   readonly overwrite?: boolean;
   /** The columns to make required. Without such a step, that follows a column's last backfill if its definition asks for it. */
   readonly require?: readonly string[];
+  /** Maps columns to their new types. It says whether the backfills of the list see the old or the new values. */
+  readonly convert?: Readonly<Record<string, ColumnType>>;
   /** The columns to remove, with their data. */
   readonly drop?: readonly string[];
   /** Columns that only later steps use, and that the definition no longer has. Each must be nullable or have a default. */
@@ -58,7 +60,7 @@ export interface Step extends MigrationStep {
 }
 
 const nameLengthMax = 128;
-const mapActions = ['rename', 'backfill', 'add'] as const;
+const mapActions = ['rename', 'backfill', 'convert', 'add'] as const;
 const listActions = ['require', 'drop', 'dropIndexes', 'dropReferences', 'dropChecks'] as const;
 const actions = [...mapActions, ...listActions];
 const members: readonly string[] = ['name', 'table', 'where', 'overwrite', ...actions];

@@ -1,4 +1,11 @@
-import type { AlterTable, Column, CommandInput, Where } from '@kimberlite/kernel';
+import {
+  type AlterTable,
+  type Column,
+  type ColumnType,
+  type CommandInput,
+  conversions,
+  type Where,
+} from '@kimberlite/kernel';
 import { validated } from './wanted-tables.ts';
 import { findEntry } from './migration-log.ts';
 import { filledBy, nameAfter, nameBefore, type Step } from './migration-steps.ts';
@@ -40,6 +47,30 @@ const isLeftToLater = ({ later }: StepPlanning, name: string, columnsOf: (step: 
 
 const completedBy = ({ backfill = {}, require = [] }: Step): string[] => [...Object.keys(backfill), ...require];
 
+const convertedBy = ({ convert = {} }: Step): string[] => Object.keys(convert);
+
+// A database that skips a release gets an old backfill and a later change of type in one call, with no sign of their order.
+const readsRows = ({ backfill = {} }: Step): boolean =>
+  Object.values(backfill).some((each) => typeof each === 'function');
+const isNumber = (type: ColumnType): boolean => type === 'int' || type === 'float';
+const isString = (type: ColumnType): boolean => type === 'decimal' || type === 'text';
+
+function planConvert(planning: StepPlanning, types: Readonly<Record<string, ColumnType>>): void {
+  const { columns, primaryKey } = planning.shape;
+  for (const [name, type] of Object.entries(types)) {
+    const current = columns.get(name);
+    const defined = definitionOf(planning, name);
+    if (current === undefined || current.type === type || current.type === defined?.type) continue;
+    const text = `convert column ${qualified(planning, name)} from ${current.type} to ${type}`;
+    if (current.generated !== null || primaryKey.includes(name) || !conversions[current.type].includes(type)) {
+      refuse(planning, `${text}: add a new column instead, and fill it with a backfill step`);
+      continue;
+    }
+    alter(planning, text, { change: { [name]: { type } } });
+    columns.set(name, { ...current, type });
+  }
+}
+
 function addColumn(planning: StepPlanning, column: Column): void {
   const added = columnShape(column);
   alter(planning, `add column ${qualified(planning, column.name)} ${describeColumn(added)}`, { add: [column] });
@@ -74,7 +105,14 @@ function prepareColumns(planning: StepPlanning, targets: readonly string[]): boo
       else if (targets.includes(name)) addColumn(planning, { ...bare, nullable: true });
     }
     const current = shape.columns.get(name);
-    if (current !== undefined) loosenColumn(planning, current, column);
+    if (current === undefined || (current.type !== column.type && isLeftToLater(planning, name, convertedBy))) continue;
+    if (readsRows(step) && isNumber(current.type) && isString(column.type)) {
+      const fix = 'add a convert step before or after it';
+      refuse(
+        planning,
+        `backfill ${step.table}: ${name} becomes ${column.type}, so its function may expect either type; ${fix}`,
+      );
+    } else if (targets.includes(name)) loosenColumn(planning, current, column);
   }
   const missing = targets.filter((name) => !shape.columns.has(name));
   for (const name of missing) {
@@ -195,9 +233,10 @@ export function planStep(table: TablePlanning, step: Step): void {
   const at = steps.indexOf(step);
   const stage: Stage = { texts: [], works: [], entry: { table: step.table, kind: 'step', name: step.name } };
   const planning = { ...table, step, earlier: steps.slice(0, at), later: steps.slice(at + 1), stage };
-  const { rename, backfill, require, add } = step;
+  const { rename, backfill, convert, require, add } = step;
   if (rename !== undefined) planRename(planning, rename);
   else if (backfill !== undefined) planBackfill(planning, backfill);
+  else if (convert !== undefined) planConvert(planning, convert);
   else if (require !== undefined) {
     if (prepareColumns(planning, require)) for (const name of require) requireColumn(planning, name);
   } else if (add !== undefined) {

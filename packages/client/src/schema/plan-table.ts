@@ -99,12 +99,12 @@ export const tableNow = ({ create, shape }: TablePlanning): StepTable => ({
 
 /**
  * What fills a column's remaining nulls before it is required: its backfills among these steps, and then its default. A
- * backfill that precedes a rename or a drop may read columns that are gone, so it is left out.
+ * backfill that precedes a rename, a drop or a conversion may read columns that are gone or changed, so it is left out.
  */
 export function fillsOf(steps: readonly Step[], column: string, definition: Column | undefined): readonly Fill[] {
   const fills: Fill[] = [];
   for (const step of steps) {
-    if (step.rename !== undefined || step.drop !== undefined) fills.length = 0;
+    if ((step.rename ?? step.drop ?? step.convert) !== undefined) fills.length = 0;
     if (filledBy(step).includes(column))
       fills.push({ ...step, backfill: { [column]: step.backfill?.[column] ?? null } });
   }
