@@ -57,7 +57,12 @@ export const checkers: readonly Canary[] = [
     name: 'the state hash still includes overwritten rows',
     // Disables the background audit, which recomputes the hash.
     sharedPatches: [kernel('if (!isSameHash(sum, state.digest))', 'if (false)')],
-    patches: [kernel('own.digest.add(record.hash);', 'own.digest.add(record.hash); draft.digest.add(beforeHash);')],
+    patches: [
+      kernel(
+        'zeroDigest : subtractHash(draft, own, old);',
+        'zeroDigest : subtractHash(draft, own, old); draft.digest.add(beforeHash);',
+      ),
+    ],
     // All replicas have the same wrong hash, so only recomputing it reveals the bug.
     caughtBy: { kind: 'replay' },
     world: withWorkload({}),

@@ -28,7 +28,9 @@ export const halfTransactions: readonly Patch[] = [
 ];
 
 /** An insert overwrites an existing row instead of being rejected (pitfall 38). */
-export const insertsOverRows: readonly Patch[] = [kernel('if (!isUpsert && old !== null)', 'if (false)')];
+export const insertsOverRows: readonly Patch[] = [
+  kernel('if (old !== null && (!isUpsert || command.merge === true))', 'if (false)'),
+];
 
 /** Shrinks the session table, so that runs fill it. */
 const fewSessions: readonly Patch[] = [base('sessionsMax = 1024', 'sessionsMax = 6')];

@@ -36,7 +36,7 @@ const lease = (type: string, ttlMs?: number) => ({
   ttlMs,
 });
 const timer = { type: 'TimerFired' };
-const expire = { change: 'expire', before: { cells: [1, 'c0'] } };
+const expire = { change: 'expire', table: leaseTable, before: { cells: [1, 'c0'] } };
 
 /** The checker's failures for commands executed one per op, at these times in milliseconds. */
 function judge(...log: readonly { atMs: number; command: object; ok?: boolean; effects?: readonly unknown[] }[]) {

@@ -71,9 +71,9 @@ describe('the kernel over bytes', () => {
       checksum: sha256Hasher(Uint8Array.of(i)),
     }));
     for (const { checksum } of requests) expect(own.admit(body, checksum).ok).toBe(true);
-    // A cached request is applied without reading its body.
+    // Under the newest version, a cached request is applied without reading its body.
     const remembered = requests.map((each) => {
-      const [outcome] = outcomesOf(own.apply(own.initial(), { ...each, body: new Uint8Array(), version: 2 }).reply);
+      const [outcome] = outcomesOf(own.apply(own.initial(), { ...each, body: new Uint8Array(), version: 3 }).reply);
       return outcome?.ok === false && outcome.error.code === 'TenantNotFound';
     });
     expect(remembered).toEqual(requests.map((_, i) => i >= 4));
