@@ -7,11 +7,13 @@ import {
   executeOne,
   fail,
   graceAfter,
+  grantOf,
   isAccessCode,
   onInterrupt,
   type Reader,
   type Reporter,
   reportOf,
+  scopedReader,
   withClient,
 } from '@kimberlite/tooling';
 import { parseJson } from '@kimberlite/wire';
@@ -77,7 +79,7 @@ export async function importCommands(
   const running = new Import(source, reporter);
   try {
     await withClient(endpoints, async (client) => {
-      await running.run(client, flags, abort.signal);
+      await running.run(client, { endpoints, flags }, abort.signal);
       for (const derived of running.building) {
         reporter.progress(() => `all lines imported; building the ${derived.kind} ${derived.name}`);
         await untilBuilt(client, derived, { signal: abort.signal }).catch(explainFailedBuild);
@@ -140,6 +142,8 @@ async function createTenant(
 /** The connection of an import, and the rows that wait for their parents. */
 interface Session {
   readonly client: Database;
+  /** Lists only the tables that the token covers. */
+  readonly catalogue: Reader;
   readonly signal: AbortSignal;
   /** Aborts shortly after `signal`. */
   readonly options: { readonly signal: AbortSignal };
@@ -188,11 +192,16 @@ class Import {
     this.reporter = reporter;
   }
 
-  async run(client: Database, flags: TimeFlags, signal: AbortSignal): Promise<void> {
+  async run(
+    client: Database,
+    { endpoints, flags }: Omit<ImportCommandsOptions, 'reporter'>,
+    signal: AbortSignal,
+  ): Promise<void> {
     const options = { signal: graceAfter(signal) };
-    const timestamps = new CommandTimestamps({ query: (query) => client.query(query, options) }, flags, this.rounded);
+    const reader: Reader = { query: (query) => client.query(query, options) };
+    const timestamps = new CommandTimestamps(reader, flags, this.rounded);
     const orphans = new WaitingRows({ client, linksOf: (...table) => this.tables.linksOf(...table), ...options });
-    const session = { client, signal, options, orphans };
+    const session = { client, catalogue: scopedReader(reader, grantOf(endpoints)), signal, options, orphans };
     this.orphans = orphans;
     try {
       for await (const { number, bytes } of this.source.lines()) {
@@ -227,7 +236,7 @@ class Import {
     const { client, options } = session;
     const nothing = this.isAhead(item.bytes) ? sentBefore : leftOut;
     const command = nothing === sentBefore ? undefined : item.command;
-    if (this.tables.needsLoading(command)) await this.tables.load({ query: (query) => client.query(query, options) });
+    if (this.tables.needsLoading(command)) await this.tables.load(session.catalogue);
     // Other commands may depend on the rows before them.
     if (this.mayHaveOrphans && command !== undefined && !isOfType(command, ['Upsert', ...definitions]))
       await this.writeOrphans(session);
