@@ -9,4 +9,5 @@ export * from './host.ts';
 export type * from './ports.ts';
 export { toleratedLosses } from './monitors/tolerated-losses.ts';
 export { scrubSecondsDefault } from './monitors/scrub-schedule.ts';
+export { upgradeWaitUs } from './clients/premature-requests.ts';
 export { type Credentials, revokedMessage } from './clients/access-guard.ts';

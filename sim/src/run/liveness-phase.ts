@@ -1,4 +1,5 @@
 import { defaultTiming } from '@kimberlite/client';
+import { upgradeWaitUs } from '@kimberlite/host';
 import { membersOf } from '@kimberlite/vsr';
 import { rudeClientNumber } from '../clients/misbehaving-clients.ts';
 import { endpointOf } from '../clients/session-links.ts';
@@ -65,7 +66,7 @@ function recover(harness: Harness, health: ClusterHealth): void {
   workload.running = false;
   const ended = (): boolean => harness.clients.every((client) => client.inFlight === 0);
   if (!harness.within(patienceSeconds, ended)) return reportStall(harness, `${workload.open} calls never complete`);
-  expectAnswers(harness, settledUs);
+  expectAnswers(harness, health, settledUs);
   for (const client of harness.clients) client.stop();
   harness.within(rudeSecondsMax, () => !cluster.links.isConnected(rudeClientNumber));
   // The clients have stopped, and their leases and timers are much shorter than the timeout.
@@ -83,12 +84,19 @@ function recover(harness: Harness, health: ClusterHealth): void {
     reportStall(harness, 'a restored replica does not catch up');
 }
 
+/** While a broken member prevents an upgrade, a command of the orders workload waits for it, and so do its client's later calls. */
+function heldUs({ plan }: Harness, { healthy }: ClusterHealth): number {
+  const isPending = healthy.some(({ versions }) => versions.inForce < versions.range.newest);
+  return isPending && plan.broken.length > 0 && plan.workload.orderRate !== undefined ? upgradeWaitUs : 0;
+}
+
 /** Fails the run if a call timed out although the cluster had recovered in time to answer it. */
-function expectAnswers(harness: Harness, settledUs: number): void {
+function expectAnswers(harness: Harness, health: ClusterHealth, settledUs: number): void {
   const { cluster, workload, plan } = harness;
   // A session flood may evict a session, which ends its calls.
   if (harness.nemesis.fired.has('session-flood')) return;
-  const inTime = settledUs + reconnectUs + plan.broken.length * brokenPrimaryUs - plan.giveUpUs;
+  const inTime =
+    settledUs + reconnectUs + plan.broken.length * brokenPrimaryUs + heldUs(harness, health) - plan.giveUpUs;
   // A call that ended sooner than its timeout did so because an older call timed out and ended the session.
   const hasTimedOut = (invokedUs: number, returnedUs: number): boolean =>
     invokedUs >= inTime && returnedUs >= settledUs && returnedUs - invokedUs >= plan.giveUpUs;

@@ -4,7 +4,7 @@ import type { HostOptions } from '../host-options.ts';
 /**
  * How long a command waits for a new cluster's members to connect and upgrade. It is then rejected with an explanation.
  */
-const upgradeWaitUs = 10_000_000;
+export const upgradeWaitUs = 10_000_000;
 
 /** Finds the requests that the client must send again, because they need a protocol version that is not in force yet. */
 export class PrematureRequests<State> {
