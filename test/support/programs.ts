@@ -40,6 +40,17 @@ export function findProgram({ names, variable, install }: WantedProgram, env = p
   };
 }
 
+const fromCondaForge = (name: string): string => `micromamba install -c conda-forge ${name}`;
+
+/** SeaweedFS, an S3-compatible server. */
+export const weed = findProgram({ names: ['weed'], variable: 'KIMBERLITE_WEED', install: fromCondaForge('seaweedfs') });
+export const helm = findProgram({
+  names: ['helm'],
+  variable: 'KIMBERLITE_HELM',
+  install: fromCondaForge('kubernetes-helm'),
+});
+export const age = findProgram({ names: ['age'], variable: 'KIMBERLITE_AGE', install: 'apt-get install age' });
+
 function candidates(name: string, env: NodeJS.ProcessEnv): string[] {
   if (/[\\/]/.test(name)) return [resolve(name)];
   const directories = [...(env.PATH ?? '').split(delimiter).filter(Boolean), ...serverDirectories];
