@@ -12,10 +12,13 @@ import type { Context } from './context.ts';
 /** Configuration keys that were given as flags, and the --config file. */
 export type NodeFlags = Readonly<Record<string, unknown>> & { readonly config?: string };
 
-export function configFrom(context: Context, flags: NodeFlags): LoadedConfig {
+export function readConfig(context: Context, flags: NodeFlags): ReturnType<typeof loadConfig> {
   const { config: given, json: _json, ...keys } = flags;
-  const file = given ?? context.env['KIMBERLITE_CONFIG'];
-  const loaded = loadConfig({ file, env: context.env, flags: keys });
+  return loadConfig({ file: given ?? context.env['KIMBERLITE_CONFIG'], env: context.env, flags: keys });
+}
+
+export function configFrom(context: Context, flags: NodeFlags): LoadedConfig {
+  const loaded = readConfig(context, flags);
   if (loaded.ok) return loaded.value;
   throw new CliFailure({
     code: 'ConfigInvalid',

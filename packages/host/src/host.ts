@@ -14,6 +14,7 @@ import {
   replicaStatus,
   step,
   wantedIds,
+  type Timing,
 } from '@kimberlite/vsr';
 import type { ReplicaHealth, StatusRow, StatusWarning } from '@kimberlite/wire';
 import { AccessGuard } from './clients/access-guard.ts';
@@ -53,6 +54,7 @@ export class Host<State> {
   private readonly scrub: ScrubSchedule;
   private replica: Replica<State> | undefined;
   private log: Log | undefined;
+  private timing: Partial<Timing>;
   private readonly queue: Event[] = [];
   private draining = false;
   private readonly divergence: DivergenceLog;
@@ -73,6 +75,7 @@ export class Host<State> {
   constructor(options: HostOptions<State>) {
     this.options = options;
     this.ports = options.ports;
+    this.timing = options.timing ?? {};
     this.divergence = new DivergenceLog(options.ports);
     this.erasure = new ErasureMonitor(options.ports);
     this.quorumHealth = new QuorumHealth(options);
@@ -167,6 +170,12 @@ export class Host<State> {
     if ('view' in message.value) this.ports.network.heard?.(from, incarnation, message.value.view);
     if (!this.diskSpace.accepts(message.value.type)) return;
     this.post({ type: 'message', message: message.value, incarnation });
+  }
+
+  /** Replaces the protocol's timeouts. A timer that is already set keeps its delay. */
+  setTiming(timing: Timing): void {
+    this.timing = timing;
+    if (this.replica !== undefined) Object.assign(this.replica.timing, timing);
   }
 
   /** Reports that a peer's process appears to have ended. A false report costs at most one vote for a view change. */
@@ -323,7 +332,7 @@ export class Host<State> {
   private boot(opened: OpenedLog): void {
     const durable = decodeDurableState(opened.superblock);
     if (!durable.ok) return this.fail(new Error(`the superblock's payload cannot be read: ${durable.error}`));
-    const { cluster, replica, replicaCount, hasher, codec, seed, nonce, stateMachine, timing } = this.options;
+    const { cluster, replica, replicaCount, hasher, codec, seed, nonce, stateMachine } = this.options;
     this.log = opened.log;
     let recovered: RecoveredLog;
     try {
@@ -345,7 +354,7 @@ export class Host<State> {
         versions: codec.versions,
         sessionLimits: this.options.sessionLimits,
         stateMarks: this.options.stateMarks,
-        ...(timing === undefined ? {} : { timing }),
+        timing: this.timing,
         ...(this.ports.mark === undefined ? {} : { mark: this.ports.mark }),
       });
       this.ports.journal.write('info', 'log recovered', {

@@ -2,6 +2,7 @@ import { inspect } from 'node:util';
 import type { Logger } from '@kimberlite/host';
 import { explainProblems, type ConfigProblem } from './config/config-problem.ts';
 import type { NodeConfig } from './config/config.ts';
+import type { RereadConfig } from './config/live-settings.ts';
 import type { Pages } from './admin/admin-http.ts';
 import { catchApplicationErrors } from './modules/application-code.ts';
 import { descriptorProblems } from './network/descriptor-limit.ts';
@@ -13,6 +14,8 @@ import { type RunningNode, startNode } from './start-node.ts';
 /** Options for {@link runNode}. */
 export interface RunOptions {
   readonly config: NodeConfig;
+  /** Lets SIGHUP apply changed settings. */
+  readonly rereadConfig?: RereadConfig;
   readonly warnings?: readonly ConfigProblem[];
   readonly pages?: Pages;
   /** Prints a status line, such as the readiness line, usually to stdout. */
@@ -34,11 +37,11 @@ const stopSignals = ['SIGINT', 'SIGTERM'] as const;
 
 /**
  * Runs a node as this process's main task, until a stop signal, the parent's exit, removal from the cluster or a fatal
- * error. SIGHUP reloads certificates, keys and functions.
+ * error. SIGHUP reloads settings, certificates, keys and functions.
  * @returns The exit code: 0 after a clean stop, 1 after a failure.
  */
 export async function runNode(options: RunOptions): Promise<number> {
-  const { config, say, complain } = options;
+  const { config, rereadConfig, pages, say, complain } = options;
   tuneV8();
   const warnings = [...(options.warnings ?? []), ...descriptorProblems(config.clientsMax)];
   if (warnings.length > 0) complain(explainProblems(warnings));
@@ -48,7 +51,7 @@ export async function runNode(options: RunOptions): Promise<number> {
   const { requested, release: releaseStop } = watchForStop();
   let node: RunningNode | undefined;
   if (config.functions !== undefined) endOnOwnErrors(() => node, complain);
-  const starting = startNode({ config, ...(options.pages === undefined ? {} : { pages: options.pages }) });
+  const starting = startNode({ config, rereadConfig, ...(pages === undefined ? {} : { pages }) });
   const releaseReload = reloadOnHangup(starting);
   const release = (): void => {
     releaseStop();
@@ -96,7 +99,7 @@ function announce(node: RunningNode, config: NodeConfig, say: (line: string) => 
 /** A signal during the start reloads after it. Returns a function that removes the handler. */
 function reloadOnHangup(starting: Promise<RunningNode>): () => void {
   const reload = (node: RunningNode): Promise<void> => {
-    node.journal.write('info', 'SIGHUP: reloading certificates, keys and functions; other settings need a restart', {});
+    node.journal.write('info', 'SIGHUP: reloading certificates, keys and functions, and the settings', {});
     return node.reload();
   };
   // `runNode` reports a failed start.

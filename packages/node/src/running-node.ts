@@ -3,6 +3,7 @@ import type { Functions } from '@kimberlite/functions/runtime';
 import type { Clock, Logger } from '@kimberlite/host';
 import type { Pages } from './admin/admin-http.ts';
 import type { NodeConfig } from './config/config.ts';
+import type { RereadConfig } from './config/live-settings.ts';
 import type { LoadedMachine } from './machine/load-machine.ts';
 import type { Address } from './network/address.ts';
 
@@ -11,6 +12,8 @@ import type { Address } from './network/address.ts';
 /** Options for `startNode`. */
 export interface StartOptions {
   readonly config: NodeConfig;
+  /** Lets `reload` apply changed settings. */
+  readonly rereadConfig?: RereadConfig | undefined;
   /** The application's functions, from `defineFunctions`, in place of the module that `config.functions` names. */
   readonly functions?: Functions | undefined;
   /**
@@ -77,7 +80,7 @@ export interface RunningNode {
   readonly left: Promise<void>;
   /** Resolves with the error if the replica cannot continue. The process should then exit. */
   readonly failed: Promise<Error>;
-  /** Rereads the certificates, token keys and functions, and fetches the identity provider's keys. It logs the result and never rejects. */
+  /** Rereads the settings, certificates, token keys and functions, and fetches the identity provider's keys. It logs the result and never rejects. */
   readonly reload: () => Promise<void>;
   /** Reloads only the module that the `functions` key names. Resolves with null if there is none, and never rejects. */
   readonly reloadFunctions: () => Promise<Reloaded | null>;

@@ -17,13 +17,15 @@ import { backupRoutes } from './backup/routes.ts';
 import { ClientNetwork } from './network/client/client-network.ts';
 import { createClock } from './platform/clock.ts';
 import { allowsClientPortActions, type NodeConfig } from './config/config.ts';
+import { failureTiming } from './config/failure-timing.ts';
+import { LiveSettings } from './config/live-settings.ts';
 import { authModeOf } from './config/security-config.ts';
 import { type DataDirectory, openDataDirectory } from './storage/data-directory.ts';
 import { type DescriptorPlan, planDescriptors } from './network/descriptor-limit.ts';
 import { formatInMemory } from './format-node.ts';
 import { type FunctionSource, functionSourceOf, NodeFunctions } from './functions/node-functions.ts';
 import { HttpApi } from './http-api/http-api.ts';
-import { createLogger } from './logging/logger.ts';
+import { createLogger, NodeLogger } from './logging/logger.ts';
 import { chooseStateMachine } from './machine/choose-state-machine.ts';
 import { type LoadedMachine, loadMachine } from './machine/load-machine.ts';
 import { claimForMachine } from './machine/machine-marker.ts';
@@ -81,7 +83,9 @@ const closeMaxMs = 2000;
 class Node {
   /** Null for tables, and for data in memory. */
   readonly replayGuard: ReplayGuard | null;
+  /** The configuration at the start. `settings` has the current values of the keys that reload. */
   private readonly config: NodeConfig;
+  private readonly settings: LiveSettings;
   private readonly directory: DataDirectory;
   private readonly logger: Logger;
   private readonly metrics: NodeMetrics;
@@ -119,6 +123,7 @@ class Node {
     const { config, pages, journal: logger, inMemory = false, processMetrics = true } = options;
     this.metrics = new NodeMetrics({ defaults: processMetrics });
     this.config = config;
+    this.settings = new LiveSettings(config, options.rereadConfig);
     this.directory = directory;
     this.bound = { client: config.client, peer: config.peer, admin: config.admin };
     this.logger =
@@ -144,7 +149,7 @@ class Node {
     });
     this.guard = adminGuard(this.security.authenticator, () => this.host);
     this.peers = this.makePeers(random);
-    const access = originCheckOf(config, () => this.members());
+    const access = originCheckOf(this.settings, () => this.members());
     const handshakingMax = this.security.authenticator.isRequired ? unauthenticatedMax : undefined;
     const budget = new SocketBudget('client', this.descriptors.sockets.client, this.logger, handshakingMax);
     this.api = this.makeApi(access, budget);
@@ -173,6 +178,8 @@ class Node {
     const { peers, clients, heap, metrics } = this;
     const parts: NodeParts = {
       config,
+      settings: this.settings,
+      security: this.security,
       machineName: machine?.name,
       directory,
       host,
@@ -186,6 +193,10 @@ class Node {
       closed: this.closing.signal,
     };
     watchNode(parts);
+    this.settings.onChange(({ logLevel, failureTimeoutMs }) => {
+      if (this.logger instanceof NodeLogger) this.logger.setLevel(logLevel);
+      host.setTiming(failureTiming(failureTimeoutMs));
+    });
     this.admin = new AdminHttp({
       access,
       tls: this.security.tls,
@@ -250,7 +261,10 @@ class Node {
       checkDue: () => this.host.checkDue(),
       left: this.left,
       failed: this.failed,
-      reload: async () => void (await Promise.all([this.security.reload(), this.functions.reload()])),
+      reload: async () => {
+        this.settings.reload(this.logger);
+        await Promise.all([this.security.reload(), this.functions.reload()]);
+      },
       reloadFunctions: () => this.functions.reload(),
       reportUncaught: (error) => this.functions.failures.uncaught(error),
       stop: () => (this.stopping ??= this.stop()),
@@ -262,7 +276,7 @@ class Node {
     this.clients.refuseNew();
     this.api.refuseNew();
     const handedOver = new Promise<'done'>((resolve) => this.host.stop(() => resolve('done')));
-    const late = await Promise.race([handedOver, this.failed, expire(this.config.stopGraceMs)]);
+    const late = await Promise.race([handedOver, this.failed, expire(this.settings.current.stopGraceMs)]);
     if (late === 'late')
       this.logger.write('warn', 'the handover did not finish within stopGraceMs; stopping anyway', {});
     await this.api.stop();
@@ -371,7 +385,7 @@ class Node {
       request: (request, response) => this.api.serve(request, response),
       forwarding: this.peers.forwarding,
       isPrimary: () => this.host.status()?.role === 'primary',
-      allowsActions: allowsClientPortActions(this.config),
+      allowsActions: () => allowsClientPortActions(this.settings.current),
       act: (route, meant) => runAction(this.actions, route, { meant, own: clusterId }),
       queueBytesMax: clientQueueBytes,
       queueBytesTotalMax: clientQueueBytesTotal,
@@ -386,7 +400,7 @@ class Node {
   }
 
   private makeHostOptions(program: Program | null, inMemory: boolean, clock: Clock): HostOptions<unknown> {
-    const { clusterId, replica, scrubSeconds, clientQueueBytes } = this.config;
+    const { clusterId, replica, scrubSeconds, clientQueueBytes, failureTimeoutMs } = this.config;
     const effects = createAppliedEffects(this.logger, this.metrics);
     return {
       cluster: clusterId,
@@ -405,6 +419,7 @@ class Node {
         if (!inMemory) claimForMachine(this.directory.path, program?.machine.name ?? null, isEmpty);
       },
       scrubSeconds,
+      timing: failureTiming(failureTimeoutMs),
       // Refuse a client's queries as overloaded well before its unread replies would disconnect it.
       answerBytesMax: clientQueueBytes / 4,
       // Random, so that no two replicas time out together (pitfall 30: identical jitter seeds).
@@ -430,7 +445,7 @@ class Node {
       },
       members: () => this.members(),
       connections: () => this.connections(),
-      warnings: () => [...this.security.warnings(), ...this.functions.warnings()],
+      warnings: () => [...this.settings.warnings(), ...this.security.warnings(), ...this.functions.warnings()],
       describe: () => ({
         ...this.urls(),
         ...this.functions.describe(),

@@ -39,7 +39,7 @@ async function server(bounds: Bounds = {}) {
     budget: new SocketBudget('client', (bounds.connectionsMax ?? 10) + idleConnectionsMax, logger),
     forwarding: { open: () => err('there are no peers') },
     isPrimary: () => true,
-    allowsActions: false,
+    allowsActions: () => false,
     act: async () => null,
     request: (request, response) => request.pipe(response),
     queueBytesMax: 1_000_000,

@@ -18,13 +18,13 @@ function defaultColumn(key: ConfigKeyName): string {
 }
 
 function row(key: ConfigKeyName): string {
-  const { help, details } = keyDefinitions[key];
+  const { help, details, reloads } = keyDefinitions[key];
   const meaning = help.replace(/ \(default.*\)$/, '').replaceAll('*', '\\*');
-  return `| \`${key}\` | ${defaultColumn(key)} | ${details === undefined ? meaning : `${meaning}; ${details}`} |\n`;
+  return `| \`${key}\` | ${defaultColumn(key)} | ${reloads ? 'SIGHUP' : 'Restart'} | ${details === undefined ? meaning : `${meaning}; ${details}`} |\n`;
 }
 
 const table = (keys: readonly ConfigKeyName[]): string =>
-  `| Key | Default | Meaning |\n| --- | --- | --- |\n${keys.map(row).join('')}`;
+  `| Key | Default | A change needs | Meaning |\n| --- | --- | --- | --- |\n${keys.map(row).join('')}`;
 
 it('the configuration reference matches the key definitions (UPDATE_CONFIG=1 regenerates it)', () => {
   const isSecurity = (key: string): boolean => /^(tls|auth)/.test(key);

@@ -76,6 +76,9 @@ describe('sources', () => {
       clientsMax: ['1', '2', '3'],
       checkpointInterval: ['16', '17', '18'],
       scrubSeconds: ['1', '2', '3'],
+      zone: ['a', 'b', 'c'],
+      primaryZones: ['a,b', 'b', 'c'],
+      failureTimeoutMs: ['200', '300', '400'],
       stopGraceMs: ['1', '2', '3'],
       ...security,
     };

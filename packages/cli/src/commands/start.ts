@@ -2,7 +2,7 @@ import { dashboardPage, replayPage } from '@kimberlite/dashboard';
 import { configKeys, flagOf, runNode, variableOf } from '@kimberlite/node';
 import type { Command } from 'commander';
 import { type Context, examples } from '../context.ts';
-import { configFrom, type NodeFlags } from '../node-process.ts';
+import { configFrom, type NodeFlags, readConfig } from '../node-process.ts';
 import { line } from '../terminal.ts';
 
 /** Adds a flag for each configuration key, with the key's help text. */
@@ -23,12 +23,13 @@ export function addStart(program: Command, context: Context): void {
   const command = withConfigFlags(program.command('start'))
     .summary('run one node')
     .description(
-      'Run one node until Ctrl-C or SIGTERM. A primary hands over before it stops. SIGHUP reloads certificates, keys and functions.',
+      'Run one node until Ctrl-C or SIGTERM. A primary hands over before it stops. SIGHUP reloads settings, certificates, keys and functions.',
     )
     .action(async (flags: NodeFlags) => {
       const { config, warnings } = configFrom(context, flags);
       process.exitCode = await runNode({
         config,
+        rereadConfig: () => readConfig(context, flags),
         warnings,
         pages: { '/': dashboardPage, '/replay': replayPage() },
         say: (text) => line(context.terminal.out, text),

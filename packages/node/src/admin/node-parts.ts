@@ -1,15 +1,20 @@
 import type { Host, Logger } from '@kimberlite/host';
 import type { NodeConfig } from '../config/config.ts';
+import type { LiveSettings } from '../config/live-settings.ts';
 import type { NodeFunctions } from '../functions/node-functions.ts';
 import type { ClientNetwork } from '../network/client/client-network.ts';
 import type { PeerNetwork } from '../network/peer/peer-network.ts';
 import type { ProcessHeap } from '../platform/process-heap.ts';
+import type { NodeSecurity } from '../security/node-security.ts';
 import type { DataDirectory } from '../storage/data-directory.ts';
 import type { NodeMetrics } from './metrics.ts';
 
 /** The parts of a node that its admin port reports on. */
 export interface NodeParts {
+  /** The configuration at the start. `settings` has the current values of the keys that reload. */
   readonly config: NodeConfig;
+  readonly settings: LiveSettings;
+  readonly security: NodeSecurity;
   /** The name of the application's machine. Undefined for tables. */
   readonly machineName: string | undefined;
   readonly directory: DataDirectory;

@@ -1,6 +1,7 @@
 import { frameBytesMax } from '@kimberlite/base';
 import { scrubSecondsDefault } from '@kimberlite/host';
 import { type Address, formatAddress } from '../network/address.ts';
+import { failureTimeoutMsDefault } from './failure-timing.ts';
 import { defaulted, type KeyDefinition, nullable, optional, required } from './key-definition.ts';
 import * as type from './value-types.ts';
 
@@ -38,7 +39,20 @@ const definitions = {
   }),
   replicas: required(type.list(type.address, '"host:port" addresses'), {
     help: 'peer addresses "host:port" of all replicas, in the same order on all nodes',
+    reloads: true,
     report: (all) => all.map(formatAddress),
+  }),
+  zone: optional(type.zoneName, {
+    help: 'zone of this node, such as an availability zone or a rack',
+    details: 'see [Zones](../operations/zones.md)',
+    reloads: true,
+    report: asIs,
+  }),
+  primaryZones: optional(type.list(type.zoneName, 'zones'), {
+    help: 'zones that should hold the primary, best first; the same on all nodes',
+    defaultText: 'Any zone',
+    reloads: true,
+    report: asIs,
   }),
   machine: optional(type.modulePath, {
     help: 'module of a custom state machine to run instead of tables, on all nodes',
@@ -85,17 +99,20 @@ const definitions = {
     help: "origins of web pages that may connect (default: the cluster's dashboards)",
     details: 'if you set it, include the dashboards',
     defaultText: "The cluster's dashboards",
+    reloads: true,
     report: (all) => all.map(originOnly),
   }),
   allowedHosts: defaulted(type.list(type.hostName, 'host names'), {
     help: 'additional host names accepted in the Host header',
     default: [],
+    reloads: true,
     report: asIs,
   }),
   clientPortActions: optional(type.oneOf(['allow', 'deny']), {
     help: 'allow or deny operator actions on the client port (default allow; without required tokens, deny if only `admin` is on loopback)',
     details: 'these are `transfer`, `member` and `recover`',
     defaultText: '`allow`; `deny` if tokens are not required, `admin` is on loopback and `client` is not',
+    reloads: true,
     report: asIs,
   }),
   peerSecret: nullable(type.secret, {
@@ -207,6 +224,7 @@ const definitions = {
   logLevel: defaulted(type.oneOf(['debug', 'info', 'warn', 'error']), {
     help: 'debug, info, warn or error (default info)',
     default: 'info',
+    reloads: true,
     report: asIs,
   }),
   peerQueueBytes: defaulted(queueBytes, {
@@ -244,9 +262,17 @@ const definitions = {
     default: scrubSecondsDefault,
     report: asIs,
   }),
+  failureTimeoutMs: defaulted(type.integer('milliseconds', failureTimeoutMsDefault, 10_000), {
+    help: 'milliseconds without a heartbeat before the primary is replaced; the same on all nodes (default 200)',
+    details: 'at most 10,000; see [Slow or distant hosts](../operations/deployment.md#slow-or-distant-hosts)',
+    default: failureTimeoutMsDefault,
+    reloads: true,
+    report: asIs,
+  }),
   stopGraceMs: defaulted(type.integer('milliseconds', 0, 60_000), {
     help: 'milliseconds that a stopping primary has to hand over (default 5000)',
     default: 5000,
+    reloads: true,
     report: asIs,
   }),
 };

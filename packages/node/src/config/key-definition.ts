@@ -9,6 +9,8 @@ interface KeyOptions<T> {
   readonly details?: string;
   /** The reference's Default column, where the `default` value does not explain it. */
   readonly defaultText?: string;
+  /** Set if SIGHUP applies a new value. Code must read such a key from `LiveSettings`. */
+  readonly reloads?: true;
   /** How the value appears in a bug report, which must contain no secrets. */
   readonly report: (value: T) => unknown;
 }

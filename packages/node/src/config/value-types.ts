@@ -134,6 +134,16 @@ export const hostName = parsedText<string>((value, refuse) => {
   return refuse(`is not a plain host name (${quote(value)})`, 'Use the host name without a scheme or port.');
 });
 
+/** The syntax of a Kubernetes label value, which every cloud's zone names follow. */
+export const zoneName = parsedText<string>((value, refuse) =>
+  /^[a-z0-9]([\w.-]{0,61}[a-z0-9])?$/i.test(value)
+    ? value
+    : refuse(
+        `is not a zone name (${quote(value)})`,
+        'Use up to 63 letters, digits, dots, dashes and underscores, such as "eu-west-1a".',
+      ),
+);
+
 const secretLengthMin = 16;
 export const secret = parsedText<string>((value, refuse) =>
   value.length >= secretLengthMin

@@ -22,6 +22,10 @@ export class NodeLogger implements Logger {
     this.pino = createPino(options);
   }
 
+  setLevel(level: LogLevel): void {
+    this.pino.level = level;
+  }
+
   readonly write: Logger['write'] = (level, message, fields) => {
     this.pino[level](fields, message);
     if (level !== 'debug') this.onLine();

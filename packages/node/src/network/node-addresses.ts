@@ -5,6 +5,7 @@ import type { MemberAddress, PeerHello } from '@kimberlite/wire';
 import { OriginCheck } from './origin-check.ts';
 import { type Address, formatAddress, isWildcard, reachable } from './address.ts';
 import type { NodeConfig } from '../config/config.ts';
+import type { LiveSettings } from '../config/live-settings.ts';
 import { tlsModeOf } from '../config/security-config.ts';
 
 /** Where the node listens, after the system has chosen any port that was 0. */
@@ -45,17 +46,24 @@ export function memberAddresses(
     });
 }
 
-/** The host names and web origins that the client and admin ports accept. */
-export function originCheckOf(config: NodeConfig, members: () => readonly MemberAddress[]): OriginCheck {
-  const { allowedOrigins, allowedHosts, client, peer, admin, replicas, advertisedClient, advertisedAdmin } = config;
+function hostNamesOf(config: NodeConfig): readonly string[] {
+  const { allowedHosts, client, peer, admin, replicas, advertisedClient, advertisedAdmin } = config;
   const advertised = [advertisedClient, advertisedAdmin].flatMap((url) =>
     url === null ? [] : [new URL(url).hostname],
   );
   const named = [client, peer, admin, ...replicas].map(({ host }) => host).filter((host) => !isWildcard(host));
-  return new OriginCheck({
-    hosts: [...named, ...advertised, ...allowedHosts, hostname()],
+  return [...named, ...advertised, ...allowedHosts, hostname()];
+}
+
+/** The host names and web origins that the client and admin ports accept. */
+export function originCheckOf(settings: LiveSettings, members: () => readonly MemberAddress[]): OriginCheck {
+  const check = new OriginCheck({
+    hosts: hostNamesOf(settings.current),
     // A member that is migrating to TLS advertises http://, but also serves its dashboard over https://.
     origins: () =>
-      allowedOrigins ?? members().flatMap(({ adminUrl }) => (adminUrl === null ? [] : [adminUrl, withTls(adminUrl)])),
+      settings.current.allowedOrigins ??
+      members().flatMap(({ adminUrl }) => (adminUrl === null ? [] : [adminUrl, withTls(adminUrl)])),
   });
+  settings.onChange((config) => check.setHosts(hostNamesOf(config)));
+  return check;
 }

@@ -37,12 +37,16 @@ function canonicalOrigin(origin: string): string {
 }
 
 export class OriginCheck {
-  private readonly hosts: ReadonlySet<string>;
+  private hosts: ReadonlySet<string> = new Set();
   private readonly origins: () => readonly string[];
 
   constructor(options: OriginCheckOptions) {
-    this.hosts = new Set(options.hosts.map(canonicalHost));
+    this.setHosts(options.hosts);
     this.origins = options.origins;
+  }
+
+  setHosts(hosts: readonly string[]): void {
+    this.hosts = new Set(hosts.map(canonicalHost));
   }
 
   /** Why the client port refuses a request with these headers, or null. */

@@ -47,7 +47,7 @@ export interface ClientNetworkOptions {
   readonly budget: SocketBudget;
   readonly forwarding: Pick<PeerForwarding, 'open'>;
   readonly isPrimary: () => boolean;
-  readonly allowsActions: boolean;
+  readonly allowsActions: () => boolean;
   readonly act: Act;
   /** Answers the HTTP requests that are not WebSocket upgrades. */
   readonly request: RequestListener;
@@ -207,7 +207,7 @@ export class ClientNetwork implements Clients {
     // HTTP requests that are still running need local connections to reach the next primary.
     if (this.stopped && !isLocal(upgrade.socket))
       this.refuse(upgrade, 503, 'stopping', 'this node is stopping; use another one');
-    else if (isActionUpgrade(upgrade) && !this.options.allowsActions) {
+    else if (isActionUpgrade(upgrade) && !this.options.allowsActions()) {
       const why = 'operator actions are denied on the client port; use the admin port or set clientPortActions: allow';
       this.refuse(upgrade, 403, 'action-denied', why);
     } else if (full !== null) this.refuse(upgrade, 503, 'too-many', full);
