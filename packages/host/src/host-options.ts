@@ -1,6 +1,14 @@
 import type { Checksum, ClusterId, Crc32, Hasher, ReplicaId, Result } from '@kimberlite/base';
 import type { Effect, ReplicaState, StateMachine, StateMark, SessionLimits, Timing } from '@kimberlite/vsr';
-import type { AccessPolicy, ChangeFeed, Codec, HeapModel, MemberAddress, StatusWarning } from '@kimberlite/wire';
+import type {
+  AccessPolicy,
+  ChangeFeed,
+  Codec,
+  HeapModel,
+  MemberAddress,
+  StatusRow,
+  StatusWarning,
+} from '@kimberlite/wire';
 import type { Ports } from './ports.ts';
 import type { DamageStatus } from './monitors/scrub-schedule.ts';
 
@@ -60,7 +68,7 @@ export interface Admission {
 }
 
 /** The process-level fields of a replica's status. */
-export interface ShellStatus {
+export interface ShellStatus extends Pick<StatusRow, 'zone' | 'primaryZones' | 'primaryHoldSeconds' | 'memberZones'> {
   readonly endpoint: string | null;
   readonly adminUrl: string | null;
   readonly dataDir: string;

@@ -7,6 +7,8 @@ export { heapPerBudgetByte } from './memory/heap-meter.ts';
 export type * from './host-options.ts';
 export * from './host.ts';
 export type * from './ports.ts';
+export { isFitForPrimary } from './placement/fitness.ts';
+export { placementTickMs, PrimaryPlacement } from './placement/primary-placement.ts';
 export { toleratedLosses } from './monitors/tolerated-losses.ts';
 export { scrubSecondsDefault } from './monitors/scrub-schedule.ts';
 export { upgradeWaitUs } from './clients/premature-requests.ts';

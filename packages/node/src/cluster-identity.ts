@@ -126,7 +126,7 @@ export class ClusterIdentity {
   }
 
   /** Null until the directory has been read. */
-  hello(urls: NodeUrls): PeerHello | null {
+  hello(addresses: NodeUrls & Pick<PeerHello, 'peerAddress'>): PeerHello | null {
     const { clusterId, replica } = this.config;
     const own = this.host.inspect();
     if (own === undefined) return null;
@@ -148,7 +148,7 @@ export class ClusterIdentity {
       checkpointInterval: this.checkpointInterval(),
       ...this.wipedPeerCheck.origin(),
       ...(this.machine && { machine: this.machine }),
-      ...urls,
+      ...addresses,
     };
   }
 }

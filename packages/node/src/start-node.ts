@@ -52,6 +52,7 @@ import {
 import { type AdminGuard, adminGuard } from './admin/admin-access.ts';
 import { unauthenticatedMax } from './network/socket-limits.ts';
 import { loadSecurityFiles, NodeSecurity, type SecurityFiles } from './security/node-security.ts';
+import { ZoneKeeper } from './zones/zone-keeper.ts';
 import { expire } from './platform/expire.ts';
 
 export type { RunningNode, StartOptions };
@@ -97,6 +98,7 @@ class Node {
   private readonly timers: NodeTimers;
   private readonly descriptors: DescriptorPlan;
   private readonly identity: ClusterIdentity;
+  private readonly zones: ZoneKeeper;
   private readonly actions: AdminActions;
   private readonly security: NodeSecurity;
   private readonly guard: AdminGuard;
@@ -174,7 +176,8 @@ class Node {
       logger: this.logger,
       fail: this.onFatal,
     });
-    this.actions = new NodeActions(host, this.logger, () => this.identity.checkpointInterval());
+    this.zones = new ZoneKeeper({ settings: this.settings, host, peers: this.peers, logger: this.logger });
+    this.actions = this.makeActions();
     const { peers, clients, heap, metrics } = this;
     const parts: NodeParts = {
       config,
@@ -243,6 +246,7 @@ class Node {
         if (this.fatal !== null) return;
         // Dial only now, because the handshake must report what the data directory holds.
         this.peers.dial();
+        this.zones.start();
         this.security.opened();
         resolve();
       }),
@@ -273,6 +277,7 @@ class Node {
 
   private async stop(): Promise<void> {
     this.logger.write('info', 'stopping: handing over', {});
+    this.zones.stop();
     this.clients.refuseNew();
     this.api.refuseNew();
     const handedOver = new Promise<'done'>((resolve) => this.host.stop(() => resolve('done')));
@@ -321,12 +326,27 @@ class Node {
     };
   }
 
+  private makeActions(): AdminActions {
+    const actions = new NodeActions(this.host, this.logger, () => this.identity.checkpointInterval());
+    return {
+      replace: (replica) => actions.replace(replica),
+      change: (change, dryRun) => actions.change(change, dryRun),
+      transfer: () => this.zones.transfer(),
+    };
+  }
+
   private makePeers(random: RandomState): PeerNetwork {
     const { replica, replicas, peerSecret, peerQueueBytes } = this.config;
     return new PeerNetwork({
       replica,
       addresses: replicas,
-      hello: () => this.identity.hello(this.urls()),
+      hello: () =>
+        this.identity.hello({ ...this.urls(), peerAddress: formatAddress(replicas[replica] ?? this.bound.peer) }),
+      zones: {
+        profile: () => this.zones.profile(),
+        received: (from, profile) => this.zones.received(from, profile),
+        disconnected: (peer) => this.zones.disconnected(peer),
+      },
       wipedPeerCheck: {
         problem: (other, their) => {
           this.identity.noteFences();
@@ -449,6 +469,7 @@ class Node {
       describe: () => ({
         ...this.urls(),
         ...this.functions.describe(),
+        ...this.zones.describe(),
         dataDir: this.directory.path,
         pid: process.pid,
         version,

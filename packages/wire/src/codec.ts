@@ -6,6 +6,7 @@ import { packFrameBody } from './encoding/msgpack.ts';
 import { frameHeaderBytes, type FrameKind, handshakeVersion, type Opened, openFrame, sealFrame } from './frame.ts';
 import { decodePeerBody, encodePeerBody, incarnationOfBody } from './peer/peer-codec.ts';
 import { decodePeerHelloBody, type PeerHello } from './peer/peer-hello.ts';
+import { decodePeerProfileBody, type PeerProfile } from './peer/peer-profile.ts';
 import { type WireError, wireError } from './wire-error.ts';
 
 /** Encodes and decodes the frames of both client and peer connections. */
@@ -17,6 +18,8 @@ export interface Codec extends ClientCodec, ServerCodec {
   readonly decodePeerMessage: (frame: Uint8Array) => Result<Message, WireError>;
   readonly encodePeerHello: (hello: PeerHello) => Uint8Array;
   readonly decodePeerHello: (frame: Uint8Array) => Result<PeerHello, WireError>;
+  readonly encodePeerProfile: (profile: PeerProfile) => Uint8Array;
+  readonly decodePeerProfile: (frame: Uint8Array) => Result<PeerProfile, WireError>;
 }
 
 export interface CodecOptions extends ClientCodecOptions {
@@ -46,6 +49,11 @@ export function createCodec(options: CodecOptions = {}): Codec {
     decodePeerHello: (frame) => {
       const opened = open('peer-hello', frame);
       return opened.ok ? decodePeerHelloBody(opened.value.body) : opened;
+    },
+    encodePeerProfile: (profile) => sealFrame('peer-profile', handshakeVersion, packFrameBody(profile), checksum),
+    decodePeerProfile: (frame) => {
+      const opened = open('peer-profile', frame);
+      return opened.ok ? decodePeerProfileBody(opened.value.body) : opened;
     },
   };
 }

@@ -9,12 +9,14 @@ export {
   type StateComparison,
 } from './client/state-agreement.ts';
 export { describeModuleDifference } from './client/module-agreement.ts';
+export { type VoterZones, zoneWarnings } from './client/zone-warnings.ts';
 export type { HeapModel, RequestGrowth } from './state-machine/heap-model.ts';
 export { describeDivergence } from './client/divergence-text.ts';
-export { frameHeaderBytes } from './frame.ts';
+export { frameHeaderBytes, isProfileFrame } from './frame.ts';
 export * from './limits.ts';
 export type * from './overview.ts';
 export type { PeerHello } from './peer/peer-hello.ts';
+export type * from './peer/peer-profile.ts';
 export type { WireError, WireErrorCode } from './wire-error.ts';
 export { decodeQueryAnswer, encodeQueryAnswer, type TypedAnswer } from './client/answers.ts';
 export * from './client/change-feed.ts';

@@ -24,6 +24,12 @@ export const watchCreditMax = 64;
 /** Characters of an address in a hello or a welcome. */
 export const addressLengthMax = 512;
 
+/** Characters of a zone's name, as in a Kubernetes label. */
+export const zoneLengthMax = 63;
+
+/** Entries of `primaryZones` that count: far more than a cluster has nodes. */
+export const zonesMax = 64;
+
 /** Maximum characters of a human-readable message. */
 export const messageTextLengthMax = 4096;
 

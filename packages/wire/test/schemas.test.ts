@@ -58,11 +58,11 @@ const frameOf = (rule: Rule): z.ZodType => z.array(toZod(rule)).max(messagesPerF
 const pinned: Readonly<Record<number, string>> = {
   1: '19ae16653d8315b860034693ff1db8bc',
   2: '3d03f5fec845c040aa2612040561ca27',
-  3: 'bd943dcc9fc418c47916bcc159049aaf',
+  3: 'f8c5099d8510d2c40374e27982e4beca',
 };
 
 /** Handshake messages are the same in all versions: a change may only add optional fields. */
-const pinnedGreetings = '5af9af32b7d758aad410eed557c0f009';
+const pinnedGreetings = '5c913a3f2da892d4704b49cd80d1a7ed';
 
 const hashOf = (schemas: readonly z.ZodType[]): string => {
   const said = schemas.map((schema) => z.toJSONSchema(schema, { unrepresentable: 'any', target: 'draft-2020-12' }));

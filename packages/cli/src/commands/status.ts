@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
 import { table } from '../rows-table.ts';
 import { line, type Terminal } from '../terminal.ts';
+import { describePlacement } from '../placement-text.ts';
 
 export function addStatus(program: Command, context: Context): void {
   const command = withCluster(program.command('status'))
@@ -76,6 +77,12 @@ function printBrokenLinks(terminal: Terminal, { replicas }: StatusDocument): voi
     const names = lost.map((other) => other.replica).join(' or ');
     line(terminal.out, terminal.colors.yellow(`Replica ${replica} has no contact with replica ${names}.`));
   }
+}
+
+function printZones({ out, colors }: Terminal, document: StatusDocument): void {
+  const placement = describePlacement(document);
+  if (placement !== null) line(out, placement);
+  for (const { message } of document.zoneWarnings ?? []) line(out, colors.yellow(message));
 }
 
 function stateShown({ colors }: Terminal, { replicas }: StateAgreement, row: ReachableRow): string {
@@ -151,11 +158,13 @@ export function printStatus(terminal: Terminal, document: StatusDocument): void 
   const { colors } = terminal;
   line(terminal.out, `cluster ${document.cluster}, ${formatView(document.view)}`);
   const hasFunctions = document.replicas.some((row) => row.reachable && row.functionsHash !== undefined);
+  const hasZones = document.replicas.some((row) => row.zone !== undefined);
+  const withZone = (all: readonly string[], zone: string): string[] => all.toSpliced(2, 0, ...(hasZones ? [zone] : []));
   const rows = document.replicas.map((row) => [
-    ...cells(terminal, row, document.states),
+    ...withZone(cells(terminal, row, document.states), row.zone ?? '–'),
     ...(hasFunctions ? [row.reachable ? (row.functionsHash ?? colors.yellow('none')) : ''] : []),
   ]);
-  line(terminal.out, table(terminal, hasFunctions ? [...head, 'functions'] : head, rows));
+  line(terminal.out, table(terminal, withZone(hasFunctions ? [...head, 'functions'] : head, 'zone'), rows));
   for (const row of document.replicas) {
     if (row.reachable) continue;
     const problem = row.code === undefined ? 'does not answer' : 'refused the token';
@@ -179,6 +188,7 @@ export function printStatus(terminal: Terminal, document: StatusDocument): void 
     line(terminal.out, 'Disk use, state hashes and warnings need a token for all tenants.');
   printAgreement(terminal, document);
   if (document.functionsWarning !== undefined) line(terminal.out, colors.yellow(document.functionsWarning));
+  printZones(terminal, document);
   printBrokenLinks(terminal, document);
   const pending = upgradeShown(document);
   if (pending !== null) line(terminal.out, colors.yellow(pending));

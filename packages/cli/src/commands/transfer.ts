@@ -1,4 +1,4 @@
-import { type Endpoints, fail, statusOf } from '@kimberlite/tooling';
+import { type Endpoints, fail, type StatusDocument, statusOf } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import {
   type ClusterOptions,
@@ -10,6 +10,7 @@ import {
   withCluster,
 } from '../context.ts';
 import { askPrimary, newestOf, pause } from '../operate.ts';
+import { describePlacement, holdSecondsOf } from '../placement-text.ts';
 import { line } from '../terminal.ts';
 
 /** Transfers before giving up. Each one makes only the next replica in order the primary. */
@@ -29,17 +30,22 @@ export function addTransfer(program: Command, context: Context): void {
     )
     .description(
       'Make another node the primary. The old primary becomes a backup, no acknowledged write is lost, and clients\n' +
-        'fail over automatically. The role rotates in a fixed order, so reaching a given node may take several view changes.',
+        'fail over automatically. The role rotates in a fixed order, so reaching a given node may take several view changes.\n' +
+        'With `primaryZones`, the role then stays out of the preferred zone for 10 minutes, or until it is transferred back.',
     )
     .action(async (options: ClusterOptions & { to?: number }) => {
       const endpoints = endpointsOf(context, options);
-      const { from, to } = await transfer(endpoints, options.to);
-      if (options.json === true) return printJson(context, { ok: true, from, to });
+      const { from, to, status } = await transfer(endpoints, options.to);
+      const holdSeconds = holdSecondsOf(status);
+      if (options.json === true)
+        return printJson(context, { ok: true, from, to, ...(holdSeconds !== null && { holdSeconds }) });
       const what =
         from === to
           ? `Replica ${to} is already the primary.`
           : `Replica ${to} is the primary now (previously replica ${from}).`;
       line(context.terminal.out, what);
+      const placement = describePlacement(status);
+      if (placement !== null) line(context.terminal.out, placement);
     });
   examples(command, [
     ["hand over before shutting down the primary's machine", 'kimberlite transfer'],
@@ -47,8 +53,16 @@ export function addTransfer(program: Command, context: Context): void {
   ]);
 }
 
-async function transfer(endpoints: Endpoints, wanted: number | undefined): Promise<{ from: number; to: number }> {
-  const { primary: from, replicas } = await statusOf(endpoints);
+interface Transferred {
+  readonly from: number;
+  readonly to: number;
+  /** The status that showed `to` as the primary. */
+  readonly status: StatusDocument;
+}
+
+async function transfer(endpoints: Endpoints, wanted: number | undefined): Promise<Transferred> {
+  let status = await statusOf(endpoints);
+  const { primary: from, replicas } = status;
   if (from === null)
     throw fail('NoPrimary', 'The cluster currently has no primary.', 'Wait for `kimberlite status` to show one.');
   if (wanted !== undefined && !replicas.some(({ replica }) => replica === wanted)) {
@@ -66,13 +80,13 @@ async function transfer(endpoints: Endpoints, wanted: number | undefined): Promi
       `Promote it first: \`kimberlite member promote ${wanted}\`.`,
     );
   }
-  let now = from;
   for (let step = 0; step < stepsMax; step++) {
-    if (wanted === undefined ? now !== from : now === wanted) return { from, to: now };
+    const now = status.primary ?? from;
+    if (wanted === undefined ? now !== from : now === wanted) return { from, to: now, status };
     const answer = await askPrimary(endpoints, '/transfer');
     if (answer['ok'] !== true && (voters.length === 1 || answer['again'] === false))
       throw fail('CannotTransfer', String(answer['reason']));
-    now = await nextPrimary(endpoints, now);
+    status = await nextPrimary(endpoints, status);
   }
   const fix = 'Run `kimberlite status` to check that the target node is running and has caught up.';
   throw fail(
@@ -83,11 +97,11 @@ async function transfer(endpoints: Endpoints, wanted: number | undefined): Promi
 }
 
 /** Waits for a new primary. Returns `before` on a timeout. */
-async function nextPrimary(endpoints: Endpoints, before: number): Promise<number> {
+async function nextPrimary(endpoints: Endpoints, before: StatusDocument): Promise<StatusDocument> {
   const until = Date.now() + waitMs;
   while (Date.now() < until) {
-    const { primary } = await statusOf(endpoints);
-    if (primary !== null && primary !== before) return primary;
+    const status = await statusOf(endpoints);
+    if (status.primary !== null && status.primary !== before.primary) return status;
     await pause(lookMs);
   }
   return before;

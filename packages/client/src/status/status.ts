@@ -17,7 +17,7 @@ interface Trouble {
  * report.
  */
 export type ReplicaStatus =
-  | (Omit<StatusRow, 'members'> & {
+  | (Omit<StatusRow, 'members' | 'memberZones'> & {
       readonly reachable: true;
       /** The endpoint through which it answered: its own, another node's or a balancer's. */
       readonly via?: string;
@@ -27,6 +27,8 @@ export type ReplicaStatus =
       readonly reachable: false;
       readonly endpoint: string | null;
       readonly adminUrl: string | null;
+      /** Present if a peer remembers it. */
+      readonly zone?: string;
       readonly role: null;
       readonly status: null;
     });
@@ -103,18 +105,20 @@ function summarise({ rows, troubles, unanswered }: Survey): ClusterStatus {
   for (const replica of members) {
     const row = rows.find((candidate) => candidate.replica === replica);
     if (row !== undefined) {
-      const { members: _members, ...rest } = row;
+      const { members: _members, memberZones: _memberZones, ...rest } = row;
       replicas.push({ ...rest, reachable: true });
       continue;
     }
     const member = rows.flatMap((other) => other.members).find((m) => m.replica === replica && m.endpoint !== null);
     const endpoint = member?.endpoint ?? null;
     const adminUrl = member?.adminUrl ?? null;
+    const zone = rows.flatMap((other) => other.memberZones ?? []).find((m) => m.replica === replica)?.zone;
     replicas.push({
       replica,
       reachable: false,
       endpoint,
       adminUrl,
+      ...(zone !== undefined && { zone }),
       role: null,
       status: null,
       ...troubleOf(troubles.get(replica) ?? 'its endpoint is unknown'),

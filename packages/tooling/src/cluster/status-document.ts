@@ -6,6 +6,8 @@ import {
   primaryRow,
   stateAgreement,
   type StateAgreement,
+  type StatusWarning,
+  zoneWarnings,
 } from '@kimberlite/wire';
 
 /** One replica in `status --json`. `lag` is in ops, and is null if the replica is unreachable. */
@@ -29,6 +31,8 @@ export interface StatusDocument {
   readonly states: StateAgreement;
   /** Present if the nodes that answered have different modules of functions, or only some have one. */
   readonly functionsWarning?: string;
+  /** Problems in how the voters are spread over zones. Absent if there are none. */
+  readonly zoneWarnings?: readonly StatusWarning[];
   readonly replicas: readonly ReplicaRow[];
 }
 
@@ -43,6 +47,8 @@ export function statusDocument(status: ClusterStatus): StatusDocument | null {
   const { canLose, hasQuorum, problem } = clusterHealth(answered);
   const primary = primaryRow(answered)?.replica ?? null;
   const functionsWarning = describeModuleDifference(answered);
+  const voters = answered.find((row) => row.view === view)?.voters ?? [];
+  const aboutZones = zoneWarnings(replicas.filter(({ replica }) => voters.includes(replica)));
   return {
     cluster,
     view,
@@ -55,6 +61,7 @@ export function statusDocument(status: ClusterStatus): StatusDocument | null {
     problem,
     states: stateAgreement(answered),
     ...(functionsWarning !== null && { functionsWarning }),
+    ...(aboutZones.length > 0 && { zoneWarnings: aboutZones }),
     replicas,
   };
 }

@@ -123,6 +123,14 @@ export interface StatusRow {
   readonly members: readonly MemberAddress[];
   /** The hash of the node's module of functions. Absent if it has none, and before protocol version 3. */
   readonly functionsHash?: string;
+  /** The node's `zone`. Like the other zone fields, it is absent if not set, and before protocol version 3. */
+  readonly zone?: string;
+  /** The node's `primaryZones`, best first. */
+  readonly primaryZones?: readonly string[];
+  /** How much longer an operator's transfer keeps the primary from moving to a preferred zone. */
+  readonly primaryHoldSeconds?: number;
+  /** The zones that the other members last reported. */
+  readonly memberZones?: readonly { readonly replica: number; readonly zone: string }[];
   /** Absent in protocol version 1, and until the replica has opened its log. */
   readonly health?: ReplicaHealth;
   /** Absent in protocol version 1. */

@@ -18,7 +18,7 @@ import {
   text,
   union,
 } from '../encoding/schema.ts';
-import { addressLengthMax, messageTextLengthMax } from '../limits.ts';
+import { addressLengthMax, messageTextLengthMax, zoneLengthMax, zonesMax } from '../limits.ts';
 import type { ConnectionErrorCode, MemberAddress, ServerMessage, StatusRow } from './client-message.ts';
 import { isBytes, natural, numbered } from './field-schemas.ts';
 import type { AnswerBatch } from './query-batches.ts';
@@ -29,6 +29,8 @@ const replica = <T extends number>(): Schema<T> => integer<T>(0, replicasMax - 1
 const bytes = custom<Uint8Array>('bytes', isBytes);
 const address = nullable(text(addressLengthMax));
 const messageText = text(messageTextLengthMax);
+
+const zone = text(zoneLengthMax);
 
 const member = object({
   replica: replica<MemberAddress['replica']>(),
@@ -86,6 +88,10 @@ const statusRow = object({
   damageRepaired: natural,
   members,
   functionsHash: optional(messageText),
+  zone: optional(zone),
+  primaryZones: optional(list(zone, zonesMax)),
+  primaryHoldSeconds: optional(natural),
+  memberZones: optional(list(object({ replica: replica<number>(), zone }), replicasMax)),
   health: optional(
     object({
       contacts: replicas,

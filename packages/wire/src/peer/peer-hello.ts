@@ -35,9 +35,11 @@ export interface PeerHello {
   /** The sender's client endpoint, `ws://host:port`, or null if it advertises none. */
   readonly endpoint: string | null;
   readonly adminUrl: string | null;
+  /** The sender's own entry in `replicas`. Absent in older releases, which also accept no profile. */
+  readonly peerAddress?: string | undefined;
 }
 
-const count = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
+export const count = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
 const replicaNumber = z
   .number()
   .int()
@@ -65,6 +67,7 @@ export const peerHelloSchema: z.ZodType<PeerHello> = z.object({
   machine: z.object({ name: z.string().regex(/^[\w-]{1,32}$/), version: count }).optional(),
   endpoint: address,
   adminUrl: address,
+  peerAddress: z.string().max(addressLengthMax).optional(),
 });
 
 export function decodePeerHelloBody(body: Uint8Array): Result<PeerHello, WireError> {

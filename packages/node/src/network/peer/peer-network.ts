@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { ownVersions, type RandomState, type ReplicaId, replicaId, replicasMax } from '@kimberlite/base';
 import type { Logger, Network } from '@kimberlite/host';
-import type { Codec, PeerHello } from '@kimberlite/wire';
+import { type Codec, isProfileFrame, type PeerHello, type PeerProfile } from '@kimberlite/wire';
 import { WebSocket, WebSocketServer } from 'ws';
 import type { WipedPeerCheck } from './wiped-peer-check.ts';
 import { type Address, formatAddress, parseAddress } from '../address.ts';
@@ -30,7 +30,7 @@ export interface PeerNetworkOptions {
   readonly wipedPeerCheck: Pick<WipedPeerCheck, 'problem' | 'record'>;
   readonly secret: string | null;
   readonly tls: NodeTls | undefined;
-  readonly codec: Pick<Codec, 'encodePeerHello' | 'decodePeerHello'>;
+  readonly codec: Pick<Codec, 'encodePeerHello' | 'decodePeerHello' | 'encodePeerProfile' | 'decodePeerProfile'>;
   readonly queueBytesMax: number;
   readonly budget: SocketBudget;
   /** Takes over a client connection that another node has forwarded. */
@@ -38,6 +38,13 @@ export interface PeerNetworkOptions {
   /** For the jitter of reconnect delays. */
   readonly random: RandomState;
   readonly receive: (from: ReplicaId, frame: Uint8Array) => void;
+  /** Without it the node exchanges no profiles. */
+  readonly zones?: {
+    readonly profile: () => PeerProfile;
+    readonly received: (from: ReplicaId, profile: PeerProfile) => void;
+    /** The connection that carried the peer's last profile has ended. */
+    readonly disconnected: (peer: ReplicaId) => void;
+  };
   /** A peer's process appears to have ended: its connection closed, and its port refuses new ones. */
   readonly exited?: (peer: ReplicaId) => void;
   /** A handshake showed that a node of this cluster lists different replicas. */
@@ -164,6 +171,20 @@ export class PeerNetwork implements Network {
     metrics.countPeer('peer_frames_sent_total', peer.name, 1);
     metrics.countPeer('peer_bytes_sent_total', peer.name, frame.length);
   };
+
+  /** Sends this node's current profile to each connected peer that accepts one. */
+  sendProfile(): void {
+    const { zones, codec } = this.options;
+    if (zones === undefined) return;
+    const frame = codec.encodePeerProfile(zones.profile());
+    for (const { hello, link } of this.peers) if (hello?.peerAddress !== undefined) link?.send(frame);
+  }
+
+  private onProfile(peer: Peer, frame: Uint8Array): void {
+    const profile = this.options.codec.decodePeerProfile(frame);
+    if (profile.ok) this.options.zones?.received(peer.replica, profile.value);
+    else this.options.metrics.count('peer_frames_bad_total', 1);
+  }
 
   readonly heard = (from: ReplicaId, incarnation: number, view: number): void =>
     this.options.wipedPeerCheck.record(from, { incarnation, view });
@@ -307,6 +328,7 @@ export class PeerNetwork implements Network {
           const from = known.peer;
           // Drop frames from a replaced connection, so that a sender's frames come from one connection at a time.
           if (from === null || from.link !== link) return;
+          if (isProfileFrame(frame)) return this.onProfile(from, frame);
           this.options.metrics.countPeer('peer_frames_received_total', from.name, 1);
           this.options.receive(from.replica, frame);
         },
@@ -334,6 +356,8 @@ export class PeerNetwork implements Network {
     this.forwarding.connected(peer.replica, { addresses: () => addressesOf(peer), version, key });
     const { endpoint } = hello;
     this.options.logger.write('info', 'connected to a replica', { peer: peer.replica, endpoint, version });
+    if (old !== null) this.options.zones?.disconnected(peer.replica);
+    this.sendProfile();
     // The newest connection wins, because only the other end can know that the old one is dead.
     old?.refuse({ code: 'replaced', message: 'replaced by a newer connection between the same replicas' });
   }
@@ -346,6 +370,7 @@ export class PeerNetwork implements Network {
     if (peer.link === link) {
       peer.link = null;
       this.forwarding.disconnected(peer.replica);
+      this.options.zones?.disconnected(peer.replica);
       if (!this.closed) {
         this.options.logger.write('info', 'lost the connection to a replica', { peer: peer.replica, reason });
         peer.probe.disconnected();

@@ -1,0 +1,176 @@
+import type { PrimaryHold, ZoneProfile } from '@kimberlite/wire';
+
+/** The interval between calls of `decide`, and between the profiles of a node that has `primaryZones`. */
+export const placementTickMs = 500;
+/** How long an operator's transfer suspends the preference: enough to remove a member or reboot a machine. */
+export const primaryHoldMs = 600_000;
+
+/** A fit voter whose profile is older than this has stalled or is cut off. A raised failure timeout adds to it. */
+const profileGapMs = 1300;
+const stabilityMsMin = 10_000;
+const stabilityFailureTimeouts = 10;
+/** The wait doubles with each hand-over to a voter, up to this many times. */
+const doublingsMax = 5;
+/** Stability periods without a hand-over after which the wait resets. It must exceed the longest wait. */
+const forgetPeriods = 60;
+
+/** This replica's situation at one tick. */
+export interface Situation {
+  readonly self: number;
+  /** In the order in which the primary role rotates. */
+  readonly voters: readonly number[];
+  readonly view: number;
+  /** Null during a view change. */
+  readonly primary: number | null;
+  /** False while writes cannot commit or a membership change is under way. */
+  readonly mayHandOver: boolean;
+  readonly own: Omit<ZoneProfile, 'hold'>;
+  /** The peers with an open connection, including those of older releases, which send no profile. */
+  readonly connected: readonly number[];
+  readonly failureTimeoutMs: number;
+}
+
+/** The primary should transfer its role, which reaches `target` in one or more view changes. */
+export interface HandOver {
+  readonly target: number;
+  readonly zone: string;
+}
+
+interface Voter {
+  /** Null until one arrives on the current connection. */
+  profile: Omit<ZoneProfile, 'hold'> | null;
+  profileMs: number;
+  isFit: boolean;
+  /** When `isFit` last changed, or the voter last held or was offered the role. */
+  sinceMs: number;
+  /** This replica's recent hand-overs towards it. Another one is needed only if that one failed or did not last. */
+  handOvers: number;
+  handOverMs: number;
+}
+
+const stabilityMs = ({ failureTimeoutMs }: Situation): number =>
+  Math.max(stabilityMsMin, stabilityFailureTimeouts * failureTimeoutMs);
+
+/**
+ * Decides when the primary hands its role to a voter in a better zone. Every replica watches its peers all the time, so
+ * that one that gets the role on its way to the target can pass it on at once. Times are monotonic.
+ */
+export class PrimaryPlacement {
+  private readonly known = new Map<number, Voter>();
+  private held: { readonly view: number; readonly untilMs: number } | null = null;
+
+  /** Call with each profile that a peer sends. */
+  received(peer: number, { hold, ...profile }: ZoneProfile, nowMs: number): void {
+    const voter = this.voter(peer, nowMs);
+    voter.profile = profile;
+    voter.profileMs = nowMs;
+    if (!profile.isFit) setFit(voter, false, nowMs);
+    if (hold !== null) this.extendHold(hold, nowMs);
+  }
+
+  /** Call when a peer's connection ends or is replaced. */
+  disconnected(peer: number, nowMs: number): void {
+    const voter = this.voter(peer, nowMs);
+    voter.profile = null;
+    setFit(voter, false, nowMs);
+  }
+
+  /** Call when an operator asks this replica to end `view`. */
+  transferred(view: number, nowMs: number): void {
+    this.extendHold({ view, remainingMs: primaryHoldMs }, nowMs);
+  }
+
+  /** The hold in force, or null. */
+  hold(nowMs: number): PrimaryHold | null {
+    if (this.held === null || nowMs >= this.held.untilMs) return null;
+    return { view: this.held.view, remainingMs: Math.ceil(this.held.untilMs - nowMs) };
+  }
+
+  /** Call every `placementTickMs` on every replica. It counts the hand-over that it returns as attempted. */
+  decide(now: Situation, nowMs: number): HandOver | null {
+    this.observe(now, nowMs);
+    if (now.primary !== now.self || !now.mayHandOver || this.hold(nowMs) !== null || !this.allAgree(now)) return null;
+    const target = this.choose(now, nowMs);
+    if (target === null) return null;
+    const voter = this.voter(target, nowMs);
+    voter.handOvers += 1;
+    voter.handOverMs = nowMs;
+    voter.sinceMs = nowMs;
+    return { target, zone: voter.profile?.zone ?? '' };
+  }
+
+  private voter(replica: number, nowMs: number): Voter {
+    const known = this.known.get(replica);
+    if (known !== undefined) return known;
+    const voter = { profile: null, profileMs: nowMs, isFit: false, sinceMs: nowMs, handOvers: 0, handOverMs: nowMs };
+    this.known.set(replica, voter);
+    return voter;
+  }
+
+  /** Nodes repeat each other's holds. Ignoring a small extension keeps the network's delay from prolonging one forever. */
+  private extendHold({ view, remainingMs }: PrimaryHold, nowMs: number): void {
+    const untilMs = nowMs + Math.min(remainingMs, primaryHoldMs);
+    const { held } = this;
+    if (held === null || view > held.view || (view === held.view && untilMs > held.untilMs + stabilityMsMin)) {
+      this.held = { view, untilMs };
+    }
+  }
+
+  private observe(now: Situation, nowMs: number): void {
+    Object.assign(this.voter(now.self, nowMs), { profile: now.own, profileMs: nowMs });
+    for (const replica of now.voters) this.voter(replica, nowMs);
+    for (const [replica, voter] of this.known) {
+      const isRecent = nowMs - voter.profileMs <= profileGapMs + now.failureTimeoutMs;
+      setFit(voter, isRecent && voter.profile?.isFit === true, nowMs);
+      // A voter that loses the role must prove itself again, even if it never noticed a fault.
+      if (replica === now.primary && replica !== now.self) voter.sinceMs = nowMs;
+      if (nowMs - voter.handOverMs >= forgetPeriods * stabilityMs(now)) voter.handOvers = 0;
+    }
+    // Once the role is in the best zone, the hold has no purpose, and would only delay the return after a failure. Its
+    // record stays, so that a peer's late copy does not bring it back.
+    if (this.held === null || now.primary === null || now.view <= this.held.view) return;
+    if (this.rank(now, now.primary) === 0) this.held = { view: now.view, untilMs: Number.NEGATIVE_INFINITY };
+  }
+
+  /** Lower is better. Zones that are not listed share the last rank. */
+  private rank({ own: { primaryZones } }: Situation, replica: number): number {
+    const index = primaryZones.indexOf(this.known.get(replica)?.profile?.zone ?? '');
+    return index < 0 ? Number.POSITIVE_INFINITY : index;
+  }
+
+  /** Voters with different lists could pass the role back and forth. */
+  private allAgree({ voters, connected, own }: Situation): boolean {
+    return connected.every(
+      (peer) =>
+        !voters.includes(peer) || this.known.get(peer)?.profile?.primaryZones.join() === own.primaryZones.join(),
+    );
+  }
+
+  /** The first stable voter of the best rank, if it is better than this replica and the way to it is clear. */
+  private choose(now: Situation, nowMs: number): number | null {
+    const { self, voters } = now;
+    const at = voters.indexOf(self);
+    const order = [...voters.slice(at + 1), ...voters.slice(0, at)];
+    const hasLasted = (replica: number, isFit: boolean): boolean => {
+      const voter = this.voter(replica, nowMs);
+      const periods = isFit ? 2 ** Math.min(voter.handOvers, doublingsMax) : 1;
+      return voter.isFit === isFit && nowMs - voter.sinceMs >= periods * stabilityMs(now);
+    };
+    const stable = order.filter((replica) => hasLasted(replica, true));
+    const best = Math.min(...stable.map((replica) => this.rank(now, replica)));
+    const target = stable.find((replica) => this.rank(now, replica) === best);
+    if (target === undefined || best === Number.POSITIVE_INFINITY) return null;
+    // An unfit primary also yields to its own zone, because the role may have reached it on the way there.
+    const own = this.rank(now, self);
+    if (best > own || (best === own && !hasLasted(self, false))) return null;
+    // The role visits each voter before the target. Wait for one that has just failed, or that would keep the role.
+    const letsPass = (replica: number): boolean =>
+      hasLasted(replica, false) || (this.voter(replica, nowMs).isFit && this.rank(now, replica) > best);
+    return order.slice(0, order.indexOf(target)).every(letsPass) ? target : null;
+  }
+}
+
+function setFit(voter: Voter, isFit: boolean, nowMs: number): void {
+  if (voter.isFit !== isFit) voter.sinceMs = nowMs;
+  voter.isFit = isFit;
+}

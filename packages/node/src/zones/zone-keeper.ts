@@ -1,0 +1,120 @@
+import {
+  type Host,
+  isFitForPrimary,
+  type Logger,
+  placementTickMs,
+  PrimaryPlacement,
+  type ShellStatus,
+} from '@kimberlite/host';
+import { membersOf } from '@kimberlite/vsr';
+import { type ZoneProfile, zonesMax } from '@kimberlite/wire';
+import type { TransferAnswer } from '../admin/admin-actions.ts';
+import type { LiveSettings } from '../config/live-settings.ts';
+import type { PeerNetwork } from '../network/peer/peer-network.ts';
+
+export interface ZoneKeeperOptions {
+  readonly settings: LiveSettings;
+  readonly host: Host<unknown>;
+  readonly peers: Pick<PeerNetwork, 'sendProfile' | 'isConnected'>;
+  readonly logger: Logger;
+}
+
+type ZoneStatus = Pick<ShellStatus, 'zone' | 'primaryZones' | 'memberZones' | 'primaryHoldSeconds'>;
+
+/** Keeps the primary role in a preferred zone: feeds `PrimaryPlacement`, and makes the transfers that it asks for. */
+export class ZoneKeeper {
+  private readonly options: ZoneKeeperOptions;
+  private readonly placement = new PrimaryPlacement();
+  /** Each peer's zone. It outlives the connection, so that `status` can show which zone is down. */
+  private readonly zones = new Map<number, string | null>();
+  private isFit = false;
+  private timer: NodeJS.Timeout | undefined;
+
+  constructor(options: ZoneKeeperOptions) {
+    this.options = options;
+    options.settings.onChange(() => this.start());
+  }
+
+  /** A node that prefers no zone runs no timer. */
+  start(): void {
+    clearInterval(this.timer);
+    if (this.options.host.phase !== 'running') return;
+    if (this.own().primaryZones.length > 0) this.timer = setInterval(() => this.tick(), placementTickMs).unref();
+    else this.isFit = false;
+    this.options.peers.sendProfile();
+  }
+
+  /** Call before the node hands over, so that no peer chooses it meanwhile. */
+  stop(): void {
+    clearInterval(this.timer);
+    this.isFit = false;
+    this.options.peers.sendProfile();
+  }
+
+  profile(): ZoneProfile {
+    return { ...this.own(), hold: this.placement.hold(performance.now()) };
+  }
+
+  received(peer: number, profile: ZoneProfile): void {
+    this.zones.set(peer, profile.zone);
+    this.placement.received(peer, profile, performance.now());
+  }
+
+  disconnected(peer: number): void {
+    this.placement.disconnected(peer, performance.now());
+  }
+
+  /** An operator's transfer. It holds the role wherever it lands. */
+  transfer(): TransferAnswer {
+    const { host, peers } = this.options;
+    const view = host.status()?.view ?? 0;
+    const answer = host.transfer();
+    if (!answer.ok) return answer;
+    this.placement.transferred(view, performance.now());
+    peers.sendProfile();
+    return answer;
+  }
+
+  /** The zone fields of the status row. A cluster without zones has none. */
+  describe(): ZoneStatus {
+    const { zone, primaryZones, hold } = this.profile();
+    const memberZones = membersOf(this.options.host.group()).flatMap((replica) => {
+      const known = this.zones.get(replica) ?? null;
+      return known === null ? [] : { replica, zone: known };
+    });
+    return {
+      ...(zone !== null && { zone }),
+      ...(memberZones.length > 0 && { memberZones }),
+      ...(primaryZones.length > 0 && { primaryZones }),
+      ...(primaryZones.length > 0 && hold !== null && { primaryHoldSeconds: Math.ceil(hold.remainingMs / 1000) }),
+    };
+  }
+
+  private own(): Omit<ZoneProfile, 'hold'> {
+    const { zone = null, primaryZones = [] } = this.options.settings.current;
+    return { zone, primaryZones: primaryZones.slice(0, zonesMax), isFit: this.isFit };
+  }
+
+  private tick(): void {
+    const { host, peers, settings, logger } = this.options;
+    const members = host.inspect()?.members;
+    if (host.phase !== 'running' || members === undefined) return this.stop();
+    const row = host.statusRow();
+    this.isFit = isFitForPrimary(row);
+    peers.sendProfile();
+    const situation = {
+      self: row.replica,
+      voters: row.voters,
+      view: row.view,
+      primary: row.status === 'normal' ? row.primary : null,
+      mayHandOver: row.health?.writes?.problem === null && members.changing === null && members.replacing === null,
+      own: this.own(),
+      connected: row.voters.filter((voter) => peers.isConnected(voter)),
+      failureTimeoutMs: settings.current.failureTimeoutMs,
+    };
+    const handOver = this.placement.decide(situation, performance.now());
+    if (handOver === null) return;
+    logger.write('info', 'handing the primary role to a preferred zone', { ...handOver });
+    host.transfer();
+  }
+}
