@@ -61,6 +61,8 @@ export * from './limits.ts';
 export * from './outcome.ts';
 export type { QueryState } from './query/prepare-query.ts';
 export { findPackedRow, type PackedRowRead } from './query/point-read.ts';
+export { HeldTimers, holdTimersQuery } from './query/held-timers.ts';
+export { unpack as unpackStored } from './codec/packed.ts';
 export { queryMemoryBytesMax } from './query/effort.ts';
 export { answerColumns, query, QueryRun } from './query/query.ts';
 export { type AnswerTypes, answerTypes, type RelatedTypes } from './query/answer-types.ts';

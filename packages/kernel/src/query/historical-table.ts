@@ -20,6 +20,7 @@ import {
   tooFarBack,
 } from '../rejections/reject-query.ts';
 import type { Moment, Query } from './query-types.ts';
+import { timersTable } from '../state/internal-tables.ts';
 import { findTenant, type QueryTable, type TableState } from '../state/state.ts';
 import { type UndoneChange, withPresentTypes } from './past-types.ts';
 import { hide, Overlay } from '../pages/overlay.ts';
@@ -127,6 +128,7 @@ export function* historicalTable(
   }
   const found = findTable(state, asked);
   if (!found.ok) return found;
+  if (asked.table === timersTable) return pastTimers(state, found.value, at);
   const table = state.tables.get(found.value.key);
   if (table === undefined) return err(projectionHasNoPast());
   const relating = outer ?? (relatedTablesOf(state, table, asked).length > 0 ? asked : undefined);
@@ -136,6 +138,15 @@ export function* historicalTable(
     effort,
   );
   return yield* undoChanges(state, table, indexes, asked, at, effort);
+}
+
+/** Timers have no history. Their past is known only if it is this state, or if the tenant has never had a timer. */
+function pastTimers(state: QueryState, table: QueryTable, at: Moment): Result<HistoricalTable, KernelError> {
+  const { position: newest, timestamp } = state;
+  if ('position' in at && at.position > newest) return err(positionUnavailable({ oldest: null, newest }));
+  const isKnown = 'position' in at && (at.position === newest || state.tables.get(table.key) === undefined);
+  if (!isKnown) return err(positionUnavailable({ oldest: newest, newest }));
+  return ok({ table, accesses: accessesOf(state, table), position: at.position, timestamp });
 }
 
 function* undoChanges(

@@ -1,4 +1,4 @@
-import { assert, err, ok, type Result } from '@kimberlite/base';
+import { assert, err, ok, protocolVersion, type Result } from '@kimberlite/base';
 import { isReferenceIndex } from '../constraints/relations.ts';
 import { columnNames } from '../values/columns.ts';
 import { decodeCursor, type Place } from './cursor.ts';
@@ -17,8 +17,9 @@ import {
   sessionsElsewhere,
 } from '../rejections/reject-query.ts';
 import { columnNotFound, jsonHasNoOrder, tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
+import { selectsTimerWork } from '../state/internal-tables.ts';
 import { findTenant, type KernelState, type QueryTable } from '../state/state.ts';
-import { revocationsTable, sessionsTable, systemTable } from './system-tables.ts';
+import { revocationsTable, sessionsTable, systemTable, visibleTimers } from './system-tables.ts';
 import { isSystemTable } from '../validation/validate-query.ts';
 
 // Resolves the names in a query to places in its table.
@@ -68,6 +69,7 @@ export function findTable(state: QueryState, query: Query): Result<QueryTable, K
   if (system === '$revocations') return ok(revocationsTable(state.revocations));
   const anyTenant = tenantId === 0 && name === '$tenants';
   if (!anyTenant && findTenant(state, tenantId) === undefined) return err(tenantNotFound(tenantId));
+  if (selectsTimerWork(query, state.version ?? protocolVersion)) return ok(visibleTimers(state, tenantId, true));
   if (system !== null) return ok(systemTable(state, system, tenantId));
   const key = namedKey(tenantId, name);
   const table = state.tables.get(key);

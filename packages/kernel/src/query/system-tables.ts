@@ -318,9 +318,10 @@ function* rowsOf(state: Catalogue, name: Catalogued, tenantId: number): Generato
   }
 }
 
-/** The stored timers without their last column, the packed transaction. */
-function visibleTimers({ tables }: Catalogue, tenantId: number): QueryTable {
-  const parts = { tenantId, name: timersTable, columns: timerColumns.slice(0, -1), keyPlaces: [0], created: 0 };
+/** The stored timers. Their last column, the packed transaction, is left out unless `withWork` is set. */
+export function visibleTimers({ tables }: Catalogue, tenantId: number, withWork = false): QueryTable {
+  const columns = withWork ? timerColumns : timerColumns.slice(0, -1);
+  const parts = { tenantId, name: timersTable, columns, keyPlaces: [0], created: 0 };
   const stored = tables.get(namedKey(tenantId, timersTable));
   const empty = fill(parts, []);
   return stored === undefined ? empty : { ...stored, edit: null, places: empty.places };

@@ -11,6 +11,7 @@ import {
 } from '../limits.ts';
 import type { Moment, OrderBy, Query, RelatedQuery, With } from '../query/query-types.ts';
 import { invalidField } from '../rejections/invalid-input.ts';
+import { selectsTimerWork } from '../state/internal-tables.ts';
 import { parseIsoTimestamp } from '../values/text-forms.ts';
 import { checkAggregates, checkQueryGroupBy, groupName } from './validate-aggregates.ts';
 import { checkColumnPath } from './validate-column-path.ts';
@@ -245,7 +246,7 @@ export function checkQuery(value: unknown, version: number): Result<Query, Kerne
   if (explain !== undefined && typeof explain !== 'boolean') return invalid('explain', ['flag', explain]);
   const at = value['at'] === undefined ? ok(undefined) : checkMoment(value['at']);
   if (!at.ok) return at;
-  if (at.value !== undefined && isSystem) return invalid('at', ['systemHistory']);
+  if (at.value !== undefined && isSystem && !selectsTimerWork(query, version)) return invalid('at', ['systemHistory']);
   if (cursor !== undefined) query.cursor = cursor;
   if (explain === true) query.explain = explain;
   if (at.value !== undefined) query.at = at.value;
