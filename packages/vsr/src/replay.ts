@@ -98,6 +98,8 @@ export interface Replay {
    * cluster may have issued.
    */
   readonly foundation: (cluster: ClusterId, positions: 'old' | 'new') => Foundation;
+  /** Answers a query from the state after the last op. */
+  readonly query: (body: Uint8Array) => Uint8Array;
   /** Applies the next op. If the prepare is not a valid successor, returns an error and changes nothing. */
   readonly apply: (prepare: Prepare) => Result<void, string>;
 }
@@ -181,6 +183,7 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
   };
   return {
     restore,
+    query: (body) => stateMachine.query(r.state, body),
     content,
     foundation,
     erasure: () => r.checkpointing.erasure.requested,
