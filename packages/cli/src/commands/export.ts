@@ -2,11 +2,13 @@ import { resolve } from 'node:path';
 import {
   type ExportFlags,
   type ExportProgress,
+  type ExportSource,
   exportTables,
   fileSink,
+  stateReader,
   streamSink,
 } from '@kimberlite/import-export/export';
-import { counted, UsageFailure } from '@kimberlite/tooling';
+import { counted, type Reporter, UsageFailure } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
 import {
   type ClusterOptions,
@@ -17,10 +19,12 @@ import {
   wholeNumber,
   withCluster,
 } from '../context.ts';
+import { parseMoment, type TargetFlags, targetOf } from '../target-flags.ts';
 import { terminalReporter } from '../terminal-reporter.ts';
 import { line, stdoutOf } from '../terminal.ts';
 
-interface Flags extends ClusterOptions, ExportFlags {
+interface Flags extends ClusterOptions, ExportFlags, TargetFlags {
+  readonly backup?: string;
   readonly out?: string;
   readonly resume?: boolean;
 }
@@ -29,11 +33,12 @@ export function addExport(program: Command, context: Context): void {
   const command = withCluster(program.command('export'))
     .summary('export tables as JSON lines or CSV')
     .description(
-      'Export tenants, tables, rows, indexes and projections as JSON lines. Each line is a command for `kimberlite import` or `exec`.\n' +
+      'Export tenants, tables, rows, indexes, projections and timers as JSON lines. Each line is a command for `kimberlite import` or `exec`.\n' +
         'With --format csv, export the rows of one table instead.\n' +
-        'All rows are read as of one position. If it leaves the retained history, JSON lines continue from the newest rows, with a warning.',
+        'Rows and timers are read as of one position. If it leaves the retained history, JSON lines continue from the newest rows, with a warning.\n' +
+        'With --backup, export from a backup, an archive or a data directory, without a running cluster.',
     )
-    .argument('[tables...]', 'export only these tables (default: all)')
+    .argument('[tables...]', 'export only these tables, and no timers (default: all)')
     .option('--tenant <n>', 'export only this tenant', wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER))
     .option('--out <file>', 'write to this file (default: stdout)')
     .addOption(new Option('--format <format>', 'write this format (default: jsonl)').choices(['jsonl', 'csv']))
@@ -41,6 +46,17 @@ export function addExport(program: Command, context: Context): void {
     .option('--snapshot', 'fail if the position leaves the retained history (default for CSV)')
     .option('--no-snapshot', 'read each page at the newest position, which needs no history')
     .option('--resume', 'continue an interrupted export')
+    .addOption(new Option('--backup <dir>', 'read this backup, archive or data directory').conflicts('endpoints'))
+    .option(
+      '--at <position|time>',
+      'read the backup after this position, or at this time (default: its latest)',
+      (text) => parseMoment(text),
+    )
+    .addOption(
+      new Option('--before <position>', 'read the backup just before the command at this position')
+        .argParser(wholeNumber('--before', 1, Number.MAX_SAFE_INTEGER))
+        .conflicts('at'),
+    )
     .action((tables: readonly string[], flags: Flags) => act(context, tables, flags));
   examples(command, [
     ['export all tenants', 'kimberlite export --out all.jsonl'],
@@ -48,6 +64,10 @@ export function addExport(program: Command, context: Context): void {
     [
       'export one table for a spreadsheet',
       'kimberlite export patients --tenant 1 --format csv --bom --out patients.csv',
+    ],
+    [
+      'export a tenant as it was before its deletion',
+      'kimberlite export --backup archive --before 4712 --tenant 7 --out tenant-7.jsonl',
     ],
     ['preview one table', 'kimberlite export patients --tenant 1 | head'],
   ]);
@@ -58,6 +78,9 @@ async function act(context: Context, tables: readonly string[], flags: Flags): P
   if (out === undefined && (resume === true || flags.json === true)) {
     throw new UsageFailure('--resume and --json need --out <file>: without it the rows go to stdout.');
   }
+  if (flags.backup === undefined && targetOf(flags) !== undefined) {
+    throw new UsageFailure('--at and --before need --backup <dir>.');
+  }
   if (flags.bom === true && flags.format !== 'csv') throw new UsageFailure('--bom needs --format csv.');
   if (flags.format === undefined && resume !== true && /\.csv$/i.test(out ?? '')) {
     line(context.terminal.err, 'Writing JSON lines. Pass --format csv to write CSV.');
@@ -66,16 +89,29 @@ async function act(context: Context, tables: readonly string[], flags: Flags): P
   const sink = file === null ? streamSink(stdoutOf(context.terminal)) : fileSink(file, resume === true);
   try {
     const reporter = terminalReporter(context.terminal);
-    const done = await exportTables(sink, { endpoints: endpointsOf(context, flags), tables, flags, reporter });
+    const done = await exportTables(sink, { ...(await sourceOf(context, flags, reporter)), tables, flags, reporter });
     if (!sink.isClosed()) printResult(context, flags, done);
   } finally {
     sink.close();
   }
 }
 
-function printResult(context: Context, flags: Flags, { rows, tables, from, to, expiring = 0 }: ExportProgress): void {
+async function sourceOf(context: Context, flags: Flags, reporter: Reporter): Promise<ExportSource> {
+  if (flags.backup === undefined) return { endpoints: endpointsOf(context, flags) };
+  // Loaded on demand, because it includes the whole replica.
+  const { replayBackup } = await import('@kimberlite/backup');
+  const replay = await replayBackup(resolve(context.directory, flags.backup), { until: targetOf(flags), reporter });
+  return { state: stateReader(replay.query) };
+}
+
+function printResult(context: Context, flags: Flags, done: ExportProgress): void {
+  const { rows, tables, from, to, expiring = 0, timers: { count: timers = 0, leftOut = 0 } = {} } = done;
   if (expiring > 0) line(context.terminal.err, `CSV leaves out the expiry time of ${counted(expiring, 'row')}.`);
-  if (flags.json === true) return printJson(context, { ok: true, rows, tables: tables.length, from, to });
+  if (flags.json === true) {
+    const ofTimers = timers + leftOut > 0 && { timers, timersLeftOut: leftOut };
+    return printJson(context, { ok: true, rows, tables: tables.length, from, to, ...ofTimers });
+  }
+  const andTimers = timers === 0 ? '' : ` and ${counted(timers, 'timer')}`;
   const when = from === to ? `as of position ${to}` : `read from position ${from} to ${to}`;
-  line(context.terminal.err, `${rows} rows of ${counted(tables.length, 'table')}, ${when}`);
+  line(context.terminal.err, `${rows} rows of ${counted(tables.length, 'table')}${andTimers}, ${when}`);
 }

@@ -29,6 +29,7 @@ export function addImport(program: Command, context: Context): void {
         'Existing tenants, tables and indexes are left unchanged, including tenant quotas and retention.\n' +
         'The import fails if one of them conflicts with the file, such as a table with another primary key.\n' +
         'It waits until added references and checks hold, and reports a row that violates one.\n' +
+        'The timers of an export start once its rows and indexes are in place. Those that are overdue then run at once.\n' +
         'A line may hold an array of commands, which is not atomic.\n' +
         'After an interruption, some lines may be sent again. A repeated Upsert succeeds; a repeated Insert is rejected.',
     )
@@ -55,15 +56,26 @@ async function runCommands(context: Context, file: ImportFile, flags: Flags): Pr
   const { terminal } = context;
   const source = openCommandFile(file, flags);
   const options = { endpoints: endpointsOf(context, flags), flags, reporter: terminalReporter(terminal) };
-  const { lines, commands, alreadyThere, referencesLeftOut } = await importCommands(source, options);
+  const done = await importCommands(source, options);
+  const { lines, commands, alreadyThere, referencesLeftOut, timers, timersSetBefore } = done;
+  if (timersSetBefore > 0 && flags.resume !== true) {
+    line(
+      terminal.err,
+      `Warning: an earlier import of this file set ${counted(timersSetBefore, 'timer')}, which this one left alone. It reset the rows to the file, including those that timers have changed. To start over, delete the tenant and import again.`,
+    );
+  }
   if (flags.json === true)
     return printJson(context, {
       ok: true,
       lines,
       alreadyThere,
       ...(referencesLeftOut.length > 0 && { referencesLeftOut }),
+      ...(timers + timersSetBefore > 0 && { timers, timersSetBefore }),
     });
-  line(terminal.err, `${counted(commands, 'command')} imported${existing(alreadyThere)}`);
+  line(
+    terminal.err,
+    `${counted(commands, 'command')} imported${existing(alreadyThere)}${timers === 0 ? '' : `; ${counted(timers, 'timer')} set`}`,
+  );
 }
 
 const existing = (count: number): string => (count === 0 ? '' : `; ${count} already existed`);

@@ -21,6 +21,7 @@ import { isCommand, isObject } from '../files/json-source.ts';
 import { notText, textOf } from '../files/text.ts';
 import { WaitingRows } from '../references/waiting-rows.ts';
 import { Tally } from '../rows/value-failure.ts';
+import { isTimerBatch, type TimerBatch } from '../timer-batch.ts';
 import type { TimeFlags } from '../values/timestamps.ts';
 import { alterTable, checksRows } from './alter-table.ts';
 import type { CommandFile } from './command-file.ts';
@@ -28,6 +29,7 @@ import { commandCount, derivedOf, isOfType, type Item, itemsOf, setsOnlyExpiry, 
 import { CommandTimestamps } from './command-timestamps.ts';
 import { definitionConflict } from './definition-conflict.ts';
 import { FileTables } from './file-tables.ts';
+import { TimerImport } from './import-timers.ts';
 
 /** Commands in flight. They still take effect in order. */
 const inFlightMax = 1_024;
@@ -67,6 +69,9 @@ export interface CommandsResult {
   readonly alreadyThere: number;
   /** References that this run did not add, because the table that they refer to does not exist. */
   readonly referencesLeftOut: readonly LeftOut[];
+  /** Timers that this run set, and those that it skipped because an earlier run had set them. */
+  readonly timers: number;
+  readonly timersSetBefore: number;
 }
 
 /** Submits the commands of a file in order. */
@@ -80,10 +85,7 @@ export async function importCommands(
   try {
     await withClient(endpoints, async (client) => {
       await running.run(client, { endpoints, flags }, abort.signal);
-      for (const derived of running.building) {
-        reporter.progress(() => `all lines imported; building the ${derived.kind} ${derived.name}`);
-        await untilBuilt(client, derived, { signal: abort.signal }).catch(explainFailedBuild);
-      }
+      await running.awaitBuilds(client, abort.signal, 'all lines');
     });
     source.finish();
   } catch (error) {
@@ -101,6 +103,8 @@ export async function importCommands(
     commands: running.commands,
     alreadyThere: running.there,
     referencesLeftOut: running.referencesLeftOut,
+    timers: running.timers?.set ?? 0,
+    timersSetBefore: running.timers?.setBefore ?? 0,
   };
 }
 
@@ -150,9 +154,10 @@ interface Session {
   readonly orphans: WaitingRows;
 }
 
-function explainFailedBuild(error: unknown): never {
+function explainFailedBuild(error: unknown, imported: string): never {
   const { message, ...report } = reportOf(error);
-  throw new CliFailure({ ...report, message: `All lines were imported, but ${message}.` });
+  const start = imported.charAt(0).toUpperCase() + imported.slice(1);
+  throw new CliFailure({ ...report, message: `${start} were imported, but ${message}.` });
 }
 
 /** Keeps a window of commands in flight, and counts the leading lines that are fully applied. */
@@ -166,6 +171,8 @@ class Import {
   readonly building: Derived[];
   readonly rounded = new Tally();
   readonly referencesLeftOut: LeftOut[] = [];
+  /** Null before the file's first timer. */
+  timers: TimerImport | null = null;
   private readonly source: CommandFile;
   private readonly reporter: Reporter;
   private readonly tables: FileTables;
@@ -175,11 +182,13 @@ class Import {
   /** Hashes of the applied commands of the line after `done`. */
   private partOfLine: string[] = [];
   private keptAt = 0;
-  /** The last line whose commands have results. `done` stays behind it while rows wait for their parents. */
+  /** The last line whose commands have results. `done` stays behind it while rows wait for their parents, or timers for later ones. */
   private settled = 0;
   /** Whether a row that may have to wait was submitted since the waiting rows were last written. */
   private mayHaveOrphans = false;
   private orphans: WaitingRows | null = null;
+  /** Whether the last command was a batch of timers. */
+  private isAmongTimers = false;
 
   constructor(source: CommandFile, reporter: Reporter) {
     this.source = source;
@@ -219,7 +228,9 @@ class Import {
         }
       }
       await this.writeOrphans(session);
+      await this.setDueTimers(session);
     } finally {
+      this.timers?.close();
       // Also after an unreadable line: a resume must know which of the commands before it were applied.
       await this.settle(0).finally(() => orphans.close());
     }
@@ -236,6 +247,8 @@ class Import {
     const { client, options } = session;
     const nothing = this.isAhead(item.bytes) ? sentBefore : leftOut;
     const command = nothing === sentBefore ? undefined : item.command;
+    if (isTimerBatch(command)) return this.setTimers(session, item, command);
+    if (this.isAmongTimers && command !== undefined) await this.setDueTimers(session);
     if (this.tables.needsLoading(command)) await this.tables.load(session.catalogue);
     // Other commands may depend on the rows before them.
     if (this.mayHaveOrphans && command !== undefined && !isOfType(command, ['Upsert', ...definitions]))
@@ -274,6 +287,49 @@ class Import {
     };
     this.waiting.push({ item, row: alterTable(client, command, { onWait, leavesOut, ...options }), makes: undefined });
     await this.settle(0);
+  }
+
+  /** Waits for the indexes and projections that are still building. `imported` names the lines that are done. */
+  async awaitBuilds(client: Database, signal: AbortSignal, imported: string): Promise<void> {
+    for (const derived of this.building) {
+      this.reporter.progress(() => `${imported} imported; building the ${derived.kind} ${derived.name}`);
+      await untilBuilt(client, derived, { signal }).catch((error: unknown) => explainFailedBuild(error, imported));
+    }
+  }
+
+  private async setTimers(session: Session, item: Item, batch: TimerBatch): Promise<void> {
+    const { client, options, signal } = session;
+    if (!this.isAmongTimers) {
+      // A timer may run at once. It needs all rows and indexes, and a resume must not write the rows over its changes.
+      await this.writeOrphans(session);
+      await this.awaitBuilds(client, signal, 'the lines before the timers');
+      this.keep();
+      this.isAmongTimers = true;
+    }
+    const timers = (this.timers ??= new TimerImport(client, options));
+    const row = await timers.add(item.line, batch);
+    if (row?.ok === true && timers.waiting > 0) this.ahead.push(hashOf(item.bytes));
+    this.waiting.push({ item, row: Promise.resolve(row ?? leftOut), makes: undefined });
+    await this.settle(0);
+    this.keep();
+  }
+
+  private async setDueTimers({ signal }: Session): Promise<void> {
+    this.isAmongTimers = false;
+    if (!this.timers?.waiting) return;
+    await this.settle(0);
+    for await (const { line, row } of this.timers.setWaiting()) {
+      if (!row.ok && row.error.code === 'Aborted') throw this.interrupted();
+      if (!row.ok) throw rejected({ line, place: null, command: undefined }, row, this.keep(), this.done);
+      this.done = this.timers.firstWaitingLine === undefined ? this.settled : this.timers.firstWaitingLine - 1;
+      this.keep();
+      if (signal.aborted) throw this.interrupted();
+    }
+  }
+
+  /** Whether commands of settled lines have yet to be sent. */
+  private get isHolding(): boolean {
+    return Boolean(this.orphans?.size || this.timers?.waiting);
   }
 
   private async writeOrphans({ orphans, signal }: Session): Promise<void> {
@@ -356,7 +412,7 @@ class Import {
         await this.lookAhead();
         // Only an interrupt aborts a call.
         if (row.error.code === 'Aborted') throw this.interrupted();
-        throw rejected(next.item, row, this.keep(), this.orphans?.size ? this.done : null);
+        throw rejected(next.item, row, this.keep(), this.isHolding ? this.done : null);
       }
       if (!row.ok && alreadyThere.has(row.error.code)) this.there += 1;
       if (row !== sentBefore) this.tables.noteCreated(command, !row.ok);
@@ -378,7 +434,7 @@ class Import {
 
   private finishLine(number: number): void {
     this.settled = number;
-    if (!this.orphans?.size) this.done = number;
+    if (!this.isHolding) this.done = number;
     this.partOfLine = [];
     if (this.done - this.keptAt >= keepEvery) this.keep();
     this.reporter.progress(() => `${number} lines`);

@@ -1,5 +1,5 @@
 import { StringDecoder } from 'node:string_decoder';
-import { escapeControls } from '@kimberlite/base';
+import type { Grant } from '@kimberlite/base';
 import {
   ask,
   type CliFailure,
@@ -18,6 +18,8 @@ import {
   withClient,
 } from '@kimberlite/tooling';
 import { byteOrderMark, csvHeader, csvRows } from './csv-output.ts';
+import { spoolTimers } from './export-timers.ts';
+import { jsonLines } from './json-lines.ts';
 import { type ExportedTable, readStableSchema } from './schema-commands.ts';
 import type { ExportProgress, Held, Sink } from './sink.ts';
 import { snapshotPage } from './snapshot.ts';
@@ -37,35 +39,36 @@ export interface ExportFlags {
   readonly snapshot?: boolean;
 }
 
-export interface ExportOptions {
-  readonly endpoints: Endpoints;
+/** A cluster, or the state that a backup holds. */
+export type ExportSource = { readonly endpoints: Endpoints } | { readonly state: Reader };
+
+export type ExportOptions = ExportSource & {
   /** The names of the tables to export. Empty selects all. */
   readonly tables: readonly string[];
   readonly flags: ExportFlags;
   readonly reporter: Reporter;
-}
+};
 
 /** Writes tables to a sink, or continues the sink's interrupted export. The caller closes the sink. */
-export async function exportTables(
-  sink: Sink,
-  { endpoints, tables, flags, reporter }: ExportOptions,
-): Promise<ExportProgress> {
+export async function exportTables(sink: Sink, options: ExportOptions): Promise<ExportProgress> {
+  const { reporter } = options;
   const abort = new AbortController();
   const deadline = graceAfter(abort.signal);
   const release = onInterrupt(() => abort.abort());
   try {
-    const grant = grantOf(endpoints);
+    const grant = 'endpoints' in options ? grantOf(options.endpoints) : null;
     if (grant !== null && grant.tenantId !== 'all') {
       const part = grant.tables === null ? '' : 'some tables of ';
       reporter.note(`The token limits the export to ${part}tenant ${grant.tenantId}.`);
     }
-    const done = await withClient(endpoints, async (client) => {
-      const reader: Reader = { query: (query, options) => client.query(query, { ...options, signal: deadline }) };
-      const from =
-        sink.progress ?? (await untilInterrupted(begin(scopedReader(reader, grant), tables, flags, sink), 0));
+    const exportFrom = async (client: Reader): Promise<ExportProgress> => {
+      const reader: Reader = { query: (query, given) => client.query(query, { ...given, signal: deadline }) };
+      const from = sink.progress ?? (await untilInterrupted(begin(reader, grant, options, sink), 0));
       if (from.isCsv !== true) noteMissingParents(from.tables, reporter);
       return exportRows(reader, from, { sink, reporter, signal: abort.signal });
-    });
+    };
+    const done = await ('endpoints' in options ? withClient(options.endpoints, exportFrom) : exportFrom(options.state));
+    await copySpool(sink, 0, done.timers?.bytes ?? 0);
     reporter.endProgress();
     sink.finish();
     return done;
@@ -84,9 +87,6 @@ function noteMissingParents(tables: readonly ExportedTable[], reporter: Reporter
   }
 }
 
-const jsonLines = (commands: readonly object[]): string =>
-  commands.map((each) => `${escapeControls(JSON.stringify(each))}\n`).join('');
-
 const columnNames = ({ create }: ExportedTable): string[] => schemaOf(create).columns.map(({ name }) => name);
 
 function csvStart(tables: readonly ExportedTable[], { bom }: ExportFlags): string {
@@ -99,22 +99,44 @@ function csvStart(tables: readonly ExportedTable[], { bom }: ExportFlags): strin
 }
 
 async function begin(
-  client: Reader,
-  names: readonly string[],
-  flags: ExportFlags,
+  reader: Reader,
+  grant: Grant | null,
+  { tables: names, flags, reporter }: ExportOptions,
   sink: Sink,
 ): Promise<ExportProgress> {
-  const { tenants, tables, position } = await readStableSchema(client, { tenantId: flags.tenant, tables: names });
-  const missing = names.find((name) => !tables.some(({ table }) => table === name));
+  const isCsv = flags.format === 'csv';
+  const mayLeaveSnapshot = !(flags.snapshot ?? isCsv);
+  const { position, withTimers, timers, notes, ...schema } = await readStableSchema(
+    scopedReader(reader, grant),
+    { tenantId: flags.tenant, tables: names },
+    (schema) =>
+      spoolTimers(reader, schema, sink.spool, {
+        // Timers belong to the whole tenant. One table that is imported again must not restart them.
+        extent: isCsv || (grant?.tables ?? null) !== null ? 'none' : names.length > 0 ? 'count' : 'all',
+        snapshot: flags.snapshot,
+      }),
+  );
+  const missing = names.find((name) => !schema.tables.some(({ table }) => table === name));
   if (missing !== undefined) {
     throw fail('TableNotFound', `There is no table "${missing}".`, 'Run `kimberlite tables` to list the tables.');
   }
-  const isCsv = flags.format === 'csv';
+  for (const note of notes) reporter.note(note);
+  // The quotas of a tenant with timers follow those.
+  const tenants = schema.tenants.filter(
+    ({ type, tenantId }) => type !== 'SetQuota' || !withTimers.has(Number(tenantId)),
+  );
+  const tables = schema.tables.map((each) =>
+    each.closing !== undefined && withTimers.has(each.tenantId) ? { ...each, closing: [] } : each,
+  );
   const bytes = sink.write(
     isCsv ? csvStart(tables, flags) : jsonLines([...tenants, ...tables.map(({ create }) => create)]),
   );
-  const start = { tables, table: 0, cursor: null, bytes, rows: 0, from: 0, to: 0, isCsv };
-  return flags.snapshot === false ? start : { ...start, at: position, mayLeaveSnapshot: !(flags.snapshot ?? isCsv) };
+  const held = { from: timers.bytes, table: timers.bytes, to: timers.bytes };
+  const start = { tables, table: 0, cursor: null, bytes, rows: 0, from: 0, to: 0, isCsv, timers, held };
+  const begun = flags.snapshot === false ? start : { ...start, at: position, mayLeaveSnapshot };
+  // Without tables nothing else would mark the file as unfinished.
+  if (tables.length === 0 && timers.count > 0) sink.keep(begun);
+  return tables.length === 0 && timers.count > 0 ? { ...begun, from: position, to: position } : begun;
 }
 
 async function exportRows(
@@ -128,6 +150,7 @@ async function exportRows(
     now = await untilInterrupted(exportPage(client, source, now, sink), now.rows).catch((error: unknown) => {
       if (mayLeaveSnapshot !== true || reportOf(error).code !== 'SnapshotLost') throw error;
       reporter.note(`Warning: the snapshot at position ${at} has left the retained history. ${snapshotLeft}`);
+      if ((now.timers?.count ?? 0) > 0) reporter.note(timersOlder);
       // The cursor belongs to the snapshot. Rows are written as upserts, so the table can start over.
       return { ...rest, cursor: null, ...(rest.held && { held: { ...rest.held, to: rest.held.table } }) };
     });
@@ -162,6 +185,9 @@ const snapshotFix =
 const snapshotLeft =
   'The export continues from the newest rows, so it is not consistent. Keep more history with SetRetention, or pass --snapshot to fail instead.';
 
+const timersOlder =
+  'Warning: the timers are from the snapshot, so an import repeats the runs that the newer rows already show.';
+
 function pageText(rows: readonly Row[], source: ExportedTable, isLast: boolean, { isCsv }: ExportProgress): string {
   if (isCsv === true) return csvRows(rows, columnNames(source), typesOf(schemaOf(source.create)));
   const { tenantId, table, behind, holdsExpiries } = source;
@@ -183,6 +209,14 @@ function expiryCommands(rows: readonly Row[], { tenantId, table, create }: Expor
     });
 }
 
+async function copySpool(sink: Sink, from: number, to: number): Promise<void> {
+  const decoder = new StringDecoder();
+  for (let at = from; at < to && !sink.isClosed(); at += copiedBytes) {
+    sink.write(decoder.write(sink.spool.read(at, Math.min(to, at + copiedBytes))));
+    await sink.drained();
+  }
+}
+
 /** Writes a page, and after a tenant's last page all that was held for it. */
 async function writePage(
   rows: readonly Row[],
@@ -195,11 +229,7 @@ async function writePage(
   const { from, table, to: before } = now.held ?? { from: 0, table: 0, to: 0 };
   const to = source.holdsExpiries ? sink.spool.write(jsonLines(expiryCommands(rows, source)), before) : before;
   if (!isLast || source.closing === undefined) return { bytes, held: { from, table: isLast ? to : table, to } };
-  const decoder = new StringDecoder();
-  for (let at = from; at < to && !sink.isClosed(); at += copiedBytes) {
-    sink.write(decoder.write(sink.spool.read(at, Math.min(to, at + copiedBytes))));
-    await sink.drained();
-  }
+  await copySpool(sink, from, to);
   return { bytes: sink.write(jsonLines(source.closing)), held: { from: to, table: to, to } };
 }
 

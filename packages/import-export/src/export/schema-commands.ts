@@ -100,7 +100,7 @@ interface Wanted {
   readonly tables: readonly string[];
 }
 
-interface Schema {
+export interface Schema {
   readonly tenants: readonly Row[];
   readonly tables: readonly ExportedTable[];
   readonly position: number;
@@ -117,14 +117,19 @@ const rereadsMax = 10;
 
 /**
  * The schema, and a position at which it was in force. Catalogues cannot be read at a past position, so the schema is read
- * until two readings agree.
+ * until two readings agree. `between` runs between them and chooses the position.
  */
-export async function readStableSchema(client: Reader, wanted: Wanted): Promise<Schema> {
+export async function readStableSchema<T extends { readonly position: number }>(
+  client: Reader,
+  wanted: Wanted,
+  between: (schema: Schema) => Promise<T>,
+): Promise<Schema & T> {
   let before = await readSchema(client, wanted);
   for (let i = 0; i < rereadsMax; i++) {
+    const chosen = await between(before);
     const after = await readSchema(client, wanted);
     // The later reading has the higher `lastId`, which covers every row up to the earlier position.
-    if (definitionsOf(after) === definitionsOf(before)) return { ...after, position: before.position };
+    if (definitionsOf(after) === definitionsOf(before)) return { ...after, ...chosen };
     before = after;
   }
   throw fail('SchemaChanging', 'The schema kept changing while the export read it.', 'Retry, or export fewer tables.');

@@ -11,6 +11,13 @@ export interface Held {
   readonly to: number;
 }
 
+export interface SpooledTimers {
+  readonly bytes: number;
+  readonly count: number;
+  /** Pending timers that the export could not include. */
+  readonly leftOut: number;
+}
+
 /** How far an export has come. The file is complete up to `bytes`, and `tables[table]` continues at `cursor`. */
 export interface ExportProgress {
   readonly tables: readonly ExportedTable[];
@@ -23,6 +30,8 @@ export interface ExportProgress {
   readonly isCsv?: boolean;
   /** The commands that set expiry times once the tenant's references exist. */
   readonly held?: Held;
+  /** The timers, which end the file. Their lines are the spool's first `bytes`. */
+  readonly timers?: SpooledTimers;
   /** Rows whose expiry time was left out, because CSV has no place for it. */
   readonly expiring?: number;
   /** Whether to continue without the snapshot if it is lost. Released scripts expect an export to finish under any load. */

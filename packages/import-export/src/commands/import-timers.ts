@@ -1,0 +1,130 @@
+import type { Database } from '@kimberlite/client';
+import { callFunction } from '@kimberlite/client/embedded';
+import { isRecord } from '@kimberlite/kernel';
+import { ask, type ExecRow, executeOne, fail, reportOf } from '@kimberlite/tooling';
+import { Spool } from '../spool.ts';
+import { mapVersions, noVersion, type TimerBatch } from '../timer-batch.ts';
+
+/** A batch with a timer that is due within this time is set after the others, because that timer may cancel or replace them. */
+const dueSoonMs = 600_000;
+/** Keys to try for one batch. Each earlier import that the cluster rejected has used one up. */
+const keysMax = 100;
+
+/** A batch with the row versions of this cluster. */
+interface Prepared extends TimerBatch {
+  readonly fingerprint?: string;
+}
+
+/** Sets the timers of an export. */
+export class TimerImport {
+  /** Timers that this import has set, and those that an earlier one had. */
+  set = 0;
+  setBefore = 0;
+  private readonly client: Database;
+  private readonly options: { readonly signal: AbortSignal };
+  private readonly spool = new Spool();
+  /** The batches that are due soon, with their places in the spool. */
+  private readonly due: { readonly line: number; readonly from: number; readonly to: number }[] = [];
+  private hasFunctions = false;
+
+  constructor(client: Database, options: { readonly signal: AbortSignal }) {
+    this.client = client;
+    this.options = options;
+  }
+
+  /** The number of batches that `setWaiting` has yet to set. */
+  get waiting(): number {
+    return this.due.length;
+  }
+
+  get firstWaitingLine(): number | undefined {
+    return this.due[0]?.line;
+  }
+
+  /** Sets a batch, or keeps it for `setWaiting` and returns null. */
+  async add(line: number, batch: TimerBatch): Promise<ExecRow | null> {
+    if (batch.commands.some((part) => 'call' in part)) await this.requireFunctions(line, batch.tenantId);
+    let prepared: Prepared;
+    try {
+      prepared = await this.withVersions(batch);
+    } catch (error) {
+      return { ok: false, error: reportOf(error) };
+    }
+    const soonUs = (Date.now() + dueSoonMs) * 1000;
+    if (batch.commands.every(({ at }) => Number(at) > soonUs)) return this.send(prepared);
+    const from = this.due.at(-1)?.to ?? 0;
+    this.due.push({ line, from, to: this.spool.write(JSON.stringify(prepared), from) });
+    return null;
+  }
+
+  /** Sets the waiting batches in order. One that is rejected keeps waiting, so the caller must stop there. */
+  async *setWaiting(): AsyncGenerator<{ readonly line: number; readonly row: ExecRow }> {
+    for (let next = this.due[0]; next !== undefined; next = this.due[0]) {
+      const row = await this.send(JSON.parse(this.spool.read(next.from, next.to).toString()) as Prepared);
+      if (row.ok) this.due.shift();
+      yield { line: next.line, row };
+    }
+  }
+
+  close(): void {
+    this.spool.close();
+  }
+
+  /** Without a module, a timer that calls a mutation would fail, and not be retried. */
+  private async requireFunctions(line: number, tenantId: number): Promise<void> {
+    if (this.hasFunctions) return;
+    // Nodes do not list the mutations that only timers may call. No query has this name, and the refusal says if there is no module.
+    const probe = { tenantId, name: '_schedule', input: null };
+    const report = await callFunction(this.client, probe, { consistency: 'local', ...this.options });
+    this.hasFunctions = report.ok || !report.error.message.includes('has no functions');
+    if (this.hasFunctions) return;
+    throw fail(
+      'FunctionNotFound',
+      `Line ${line}: a timer calls a mutation, but the cluster runs no functions.`,
+      "The rows were imported. Start the nodes with the application's --functions, and continue with --resume.",
+    );
+  }
+
+  private async withVersions(batch: TimerBatch): Promise<Prepared> {
+    const { tenantId, idempotencyId } = batch;
+    const reader: Pick<Database, 'query'> = { query: (query) => this.client.query(query, this.options) };
+    let isChanged = false;
+    const parts = batch.commands.map((schedule) =>
+      mapVersions(schedule, async (version, { table }) => {
+        if (!isRecord(version) || !isRecord(version['ofRow'])) return version;
+        isChanged = true;
+        const { rows } = await ask(reader, { tenantId, table, where: version['ofRow'], select: ['$version'] });
+        return rows[0]?.['$version'] ?? noVersion;
+      }),
+    );
+    const commands = await Promise.all(parts);
+    // The next import finds other versions, and the cluster must still recognise the batch.
+    return isChanged ? { ...batch, commands, fingerprint: idempotencyId } : batch;
+  }
+
+  /**
+   * The cluster also remembers a rejection under its key, and would repeat it after the cause is gone. So every import tries the
+   * same series of keys, until one has a success or is new.
+   */
+  private async send(batch: Prepared): Promise<ExecRow> {
+    const row = await this.sendWithKeys(batch).catch(
+      (error: unknown): ExecRow => ({ ok: false, error: reportOf(error) }),
+    );
+    if (row.ok && row.isReplay) this.setBefore += batch.commands.length;
+    else if (row.ok) this.set += batch.commands.length;
+    return row;
+  }
+
+  private async sendWithKeys(batch: Prepared): Promise<ExecRow> {
+    const { client, options } = this;
+    const before = await client.query({ tenantId: batch.tenantId, table: '$tables', where: { table: '' } }, options);
+    for (let used = 0; ; used++) {
+      const idempotencyId = used === 0 ? batch.idempotencyId : `${batch.idempotencyId}.${used}`;
+      const row = await executeOne(client, { ...batch, idempotencyId }, options);
+      if (row.ok || used === keysMax) return row;
+      const isOld = row.position !== undefined && row.position <= before.position;
+      // The second is a line that was corrected.
+      if (!isOld && row.error.code !== 'DuplicateIdempotencyId') return row;
+    }
+  }
+}

@@ -1,0 +1,254 @@
+import { createHash } from 'node:crypto';
+import { holdTimersQuery, isRecord, transactionPartsMax, unpackStored } from '@kimberlite/kernel';
+import { ask, counted, fail, type QueryDocument, type Reader, reportOf, schemaOf } from '@kimberlite/tooling';
+import { toJson } from '@kimberlite/wire';
+import type { Spool } from '../spool.ts';
+import { mapVersions, noVersion, timerKeyPrefix } from '../timer-batch.ts';
+import { jsonLines } from './json-lines.ts';
+import type { Schema } from './schema-commands.ts';
+import type { SpooledTimers } from './sink.ts';
+import { snapshotPage } from './snapshot.ts';
+
+// Timers end an export's file, but are read first: a node holds their snapshot only while it is being read.
+
+type Row = Readonly<Record<string, unknown>>;
+
+/** Timers per query. Each page sorts all of the tenant's timers, so pages are as large as they can be. */
+const pageTimers = 10_000;
+/** Characters of JSON after which a batch ends. With one more timer of any size, it still fits a request. */
+const batchLengthMax = 131_072;
+/** Snapshots to try. A failover loses one. */
+const attemptsMax = 3;
+/** Timers that a warning names. */
+const namedMax = 5;
+
+export interface TimerOptions {
+  /** `count` only reports how many timers the export leaves out. */
+  readonly extent: 'all' | 'count' | 'none';
+  readonly snapshot: boolean | undefined;
+}
+
+export interface ExportedTimers {
+  /** The position at which to read the rows. */
+  readonly position: number;
+  readonly timers: SpooledTimers;
+  /** The tenants whose quotas are in the spool, after the timers, which may exceed them. */
+  readonly withTimers: ReadonlySet<number>;
+  readonly notes: readonly string[];
+}
+
+const tenantIdsOf = ({ tenants }: Schema): readonly number[] =>
+  tenants.filter(({ type }) => type === 'CreateTenant').map(({ tenantId }) => Number(tenantId));
+
+const ofOlderRelease =
+  'the nodes run a release that cannot show what a timer does. Upgrade them, or take a backup and export from it with --backup';
+
+/** Writes the pending timers of the schema's tenants to the start of the spool. */
+export async function spoolTimers(
+  reader: Reader,
+  schema: Schema,
+  spool: Spool,
+  { extent, snapshot }: TimerOptions,
+): Promise<ExportedTimers> {
+  const [first] = tenantIdsOf(schema);
+  if (extent === 'none' || first === undefined) return withoutTimers(schema, 0, []);
+  if (extent === 'count') return leaveOut(reader, schema, 'only an export of all tables includes timers');
+  for (let attempt = 1; ; attempt++) {
+    try {
+      const { position } = await ask(reader, holdTimersQuery(first));
+      const isLost = attempt > attemptsMax;
+      const read = new TimerExport(reader, schema, spool, snapshot === false || isLost ? undefined : position);
+      if (isLost) read.notes.push(snapshotLeft);
+      return await read.run(position);
+    } catch (error) {
+      const { code } = reportOf(error);
+      if (code === 'ColumnNotFound' || code === 'InvalidCommand') return leaveOut(reader, schema, ofOlderRelease);
+      if (code !== 'SnapshotLost' || (attempt === attemptsMax && snapshot === true)) throw error;
+    }
+  }
+}
+
+const snapshotLeft =
+  'Warning: the cluster kept losing its snapshot of the timers. They are newer than the rows, so an import can miss runs. Pass --snapshot to fail instead.';
+const snapshotFix = 'Retry once the cluster has a stable primary, or take a backup and export from it with --backup.';
+
+const withoutTimers = ({ position }: Schema, leftOut: number, notes: readonly string[]): ExportedTimers => ({
+  position,
+  timers: { bytes: 0, count: 0, leftOut },
+  withTimers: new Set(),
+  notes,
+});
+
+async function leaveOut(reader: Reader, schema: Schema, reason: string): Promise<ExportedTimers> {
+  const counts = tenantIdsOf(schema).map((tenantId) =>
+    ask(reader, { tenantId, table: '$timers', where: { state: 'pending' }, aggregates: { timers: 'count' } }).then(
+      ({ rows }) => Number(rows[0]?.['timers'] ?? 0),
+      (error: unknown) => {
+        // The first release has no timers.
+        if (reportOf(error).code === 'InvalidCommand') return 0;
+        throw error;
+      },
+    ),
+  );
+  const total = (await Promise.all(counts)).reduce((sum, count) => sum + count, 0);
+  const notes = total === 0 ? [] : [`Warning: the export leaves out ${counted(total, 'pending timer')}: ${reason}.`];
+  return withoutTimers(schema, total, notes);
+}
+
+/** The timer as a part of a transaction. A cron schedule is in its call. */
+function scheduleOf({ timer, dueAt, everyMs, transaction }: Row): Row {
+  const stored = unpackStored(Buffer.from(String(transaction), 'base64'));
+  const work = stored.ok ? toJson(stored.value) : null;
+  if (!isRecord(work))
+    throw fail('TimerUnreadable', `The timer "${String(timer)}" is damaged.`, 'Cancel it, and retry.');
+  const { call, if: conditions, commands } = work as { call?: Row; if?: readonly Row[]; commands?: readonly Row[] };
+  return {
+    type: 'Schedule',
+    timer,
+    at: dueAt,
+    ...(everyMs !== null && { everyMs }),
+    ...(call && { call }),
+    ...(conditions?.length && { if: conditions }),
+    ...(commands && { commands: commands.map(({ tenantId: _, ...part }) => part) }),
+  };
+}
+
+const tablesOf = (schedule: Row): readonly unknown[] =>
+  [schedule['if'] ?? [], schedule['commands'] ?? []].flat().flatMap((part) => (part as Row)['table'] ?? []);
+
+/** Counts timers for a warning, and keeps the first names. */
+class Names {
+  count = 0;
+  private readonly first: string[] = [];
+
+  add(tenantId: number, timer: unknown): void {
+    if (this.count++ < namedMax) this.first.push(`${JSON.stringify(timer)} of tenant ${tenantId}`);
+  }
+
+  toString(): string {
+    return `${counted(this.count, 'timer')} (${this.first.join(', ')}${this.count > namedMax ? ', ...' : ''})`;
+  }
+}
+
+/** One reading of all timers. */
+class TimerExport {
+  readonly notes: string[] = [];
+  private readonly reader: Reader;
+  private readonly schema: Schema;
+  private readonly spool: Spool;
+  private readonly at: number | undefined;
+  /** By tenant and table. */
+  private readonly primaryKeys: ReadonlyMap<string, readonly string[]>;
+  private readonly withTimers = new Set<number>();
+  private readonly withoutTable = new Names();
+  private readonly withoutFunction = new Names();
+  private bytes = 0;
+  private count = 0;
+
+  constructor(reader: Reader, schema: Schema, spool: Spool, at: number | undefined) {
+    this.reader = reader;
+    this.schema = schema;
+    this.spool = spool;
+    this.at = at;
+    this.primaryKeys = new Map(
+      schema.tables.map(({ tenantId, table, create }) => [`${tenantId}/${table}`, schemaOf(create).primaryKey]),
+    );
+  }
+
+  async run(position: number): Promise<ExportedTimers> {
+    const { schema, notes, withTimers, withoutTable, withoutFunction } = this;
+    for (const tenantId of tenantIdsOf(schema)) await this.writeTenant(tenantId, position);
+    const settings = [...schema.tenants, ...schema.tables.flatMap(({ closing = [] }) => closing)];
+    this.write(settings.filter(({ type, tenantId }) => type === 'SetQuota' && withTimers.has(Number(tenantId))));
+    if (withoutTable.count > 0) {
+      notes.push(`Warning: the export leaves out ${withoutTable} that would fail, because a table has been dropped.`);
+    }
+    if (withoutFunction.count > 0) {
+      notes.push(
+        `Warning: ${withoutFunction} missed a run because the cluster lacks the function. If it is a fork, export from its backup with --backup instead.`,
+      );
+    }
+    return {
+      position,
+      timers: { bytes: this.bytes, count: this.count, leftOut: withoutTable.count },
+      withTimers,
+      notes,
+    };
+  }
+
+  private write(commands: readonly Row[]): void {
+    this.bytes = this.spool.write(jsonLines(commands), this.bytes);
+  }
+
+  private read(query: object): Promise<QueryDocument> {
+    return this.at === undefined ? ask(this.reader, query) : snapshotPage(this.reader, query, this.at, snapshotFix);
+  }
+
+  private async *schedules(tenantId: number): AsyncGenerator<readonly Row[]> {
+    const query = {
+      tenantId,
+      table: '$timers',
+      where: { or: [{ state: 'pending' }, { lastError: 'FunctionNotFound' }] },
+      select: ['timer', 'dueAt', 'everyMs', 'lastError', 'transaction'],
+      // Without a snapshot, a repeating timer would move through that order and be read again.
+      ...(this.at !== undefined && { orderBy: ['dueAt'] }),
+      limit: pageTimers,
+    };
+    let cursor: string | undefined;
+    do {
+      const page = await this.read({ ...query, cursor });
+      cursor = page.cursor;
+      const schedules: Promise<Row>[] = [];
+      for (const row of page.rows) {
+        if (row['lastError'] === 'FunctionNotFound') this.withoutFunction.add(tenantId, row['timer']);
+        if (row['transaction'] === null) continue;
+        const schedule = scheduleOf(row);
+        if (tablesOf(schedule).every((table) => this.primaryKeys.has(`${tenantId}/${String(table)}`))) {
+          schedules.push(mapVersions(schedule, (version, part) => this.portableVersion(tenantId, version, part)));
+        } else this.withoutTable.add(tenantId, row['timer']);
+      }
+      yield await Promise.all(schedules);
+    } while (cursor !== undefined);
+  }
+
+  /** A version that the row no longer has must not match by chance in another cluster. */
+  private async portableVersion(tenantId: number, version: unknown, { table, key, row }: Row): Promise<unknown> {
+    if (version === 0) return version;
+    const given = (key ?? row) as Row;
+    const names = this.primaryKeys.get(`${tenantId}/${String(table)}`) ?? [];
+    if (!names.every((name) => name in given)) return noVersion;
+    const ofRow = Object.fromEntries(names.map((name) => [name, given[name]]));
+    try {
+      const { rows } = await this.read({ tenantId, table, where: ofRow, select: ['$version'] });
+      return rows[0]?.['$version'] === version ? { ofRow } : noVersion;
+    } catch (error) {
+      // A timer's columns are checked only when it fires.
+      if (['TypeMismatch', 'InvalidCommand'].includes(reportOf(error).code)) return noVersion;
+      throw error;
+    }
+  }
+
+  private async writeTenant(tenantId: number, position: number): Promise<void> {
+    let commands: Row[] = [];
+    let length = 0;
+    const endBatch = (): void => {
+      if (commands.length === 0) return;
+      const hash = createHash('sha256')
+        .update(JSON.stringify([position, commands]))
+        .digest('hex')
+        .slice(0, 32);
+      this.write([{ type: 'Transaction', tenantId, idempotencyId: timerKeyPrefix + hash, commands }]);
+      this.count += commands.length;
+      this.withTimers.add(tenantId);
+      [commands, length] = [[], 0];
+    };
+    for await (const page of this.schedules(tenantId)) {
+      for (const schedule of page) {
+        commands.push(schedule);
+        length += JSON.stringify(schedule).length;
+        if (commands.length === transactionPartsMax || length > batchLengthMax) endBatch();
+      }
+    }
+    endBatch();
+  }
+}
