@@ -14,6 +14,8 @@ export interface CertificateOptions {
   readonly cluster: string;
   /** DNS names and IP addresses, without brackets. */
   readonly hosts: readonly string[];
+  /** URI names besides the cluster's. */
+  readonly uris?: readonly string[] | undefined;
   /** Counted from `notBefore` if that is given, otherwise from now. @default 730 */
   readonly days?: number | undefined;
   /** @default an hour ago */
@@ -92,12 +94,13 @@ async function signerOf(pem: string) {
 
 /** Issues a node certificate, valid on the client, admin and peer ports. */
 export async function issueCertificate(options: CertificateOptions): Promise<CertificatePair> {
-  const { authority, cluster, hosts, days = certificateDaysDefault, notBefore } = options;
+  const { authority, cluster, hosts, uris = [], days = certificateDaysDefault, notBefore } = options;
   const x509 = await loadX509();
   const issuer = new x509.X509Certificate(authority.cert);
   const issuerKeyId = issuer.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
   const keys = await generateKeys();
   const names = [...new Set(hosts)].map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }) as const);
+  const urls = [...new Set([clusterUri(cluster), ...uris])].map((value) => ({ type: 'url', value }) as const);
   const certificate = await x509.X509CertificateGenerator.create({
     subject: [{ CN: ['Kimberlite node'] }],
     issuer: issuer.subjectName,
@@ -108,7 +111,7 @@ export async function issueCertificate(options: CertificateOptions): Promise<Cer
       new x509.BasicConstraintsExtension(false, undefined, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
       new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth]),
-      new x509.SubjectAlternativeNameExtension([...names, { type: 'url', value: clusterUri(cluster) }]),
+      new x509.SubjectAlternativeNameExtension([...names, ...urls]),
       await x509.SubjectKeyIdentifierExtension.create(keys.publicKey),
       ...(issuerKeyId === undefined ? [] : [new x509.AuthorityKeyIdentifierExtension(issuerKeyId)]),
     ],

@@ -1,19 +1,22 @@
-import { createPublicKey, type KeyObject } from 'node:crypto';
+import { createHash, createPublicKey, type KeyObject } from 'node:crypto';
 import { err, ok, type Result } from '@kimberlite/base';
 import { z } from 'zod';
 import { algorithmsOf, supportedKeys } from './algorithms.ts';
 import { quote } from './quote.ts';
 
-const pems = new WeakMap<KeyObject, string>();
+const fingerprints = new WeakMap<KeyObject, string>();
 
-/** For comparing keys. `KeyObject.equals` on different key types makes Node 20 fail its next, unrelated OpenSSL call. */
-export function pemOf(key: KeyObject): string {
-  let pem = pems.get(key);
-  if (pem === undefined) {
-    pem = key.export({ type: 'spki', format: 'pem' }).toString();
-    pems.set(key, pem);
+/**
+ * The SHA-256 of a public key, in hex. Compare keys by it: `KeyObject.equals` on different key types makes Node 20 fail
+ * its next, unrelated OpenSSL call.
+ */
+export function fingerprintOf(key: KeyObject): string {
+  let fingerprint = fingerprints.get(key);
+  if (fingerprint === undefined) {
+    fingerprint = createHash('sha256').update(key.export({ type: 'spki', format: 'der' })).digest('hex');
+    fingerprints.set(key, fingerprint);
   }
-  return pem;
+  return fingerprint;
 }
 
 /** Parses a file of PEM public keys. The error completes a sentence that starts with the file's name. */

@@ -2,7 +2,7 @@ import type { KeyObject } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { backoffMs, err, ok, type Result } from '@kimberlite/base';
 import { supportedKeys } from './algorithms.ts';
-import { parseKeySet, pemOf, type ProviderKey } from './keys.ts';
+import { parseKeySet, fingerprintOf, type ProviderKey } from './keys.ts';
 import { inert } from './quote.ts';
 
 /** A key set as the provider sent it. */
@@ -114,7 +114,7 @@ export class ProviderKeys {
 
   /** False once the provider has withdrawn the key. An outage does not change it. */
   has(key: KeyObject): boolean {
-    return this.pems.has(pemOf(key));
+    return this.pems.has(fingerprintOf(key));
   }
 
   /**
@@ -203,7 +203,7 @@ export class ProviderKeys {
     const known = [...this.withdrawn, ...this.ids];
     this.withdrawn = known.filter((id) => !ids.has(id)).slice(-withdrawnMax);
     this.keys = keys;
-    this.pems = new Set(keys.map(({ key }) => pemOf(key)));
+    this.pems = new Set(keys.map(({ key }) => fingerprintOf(key)));
     this.fetchedAtMs = fetchedAtMs;
   }
 }

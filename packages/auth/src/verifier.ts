@@ -8,13 +8,15 @@ import { jwtVerify } from 'jose/jwt/verify';
 import { algorithms, algorithmsOf, supportedKeys } from './algorithms.ts';
 import { type ClaimMapping, GrantReader } from './claim-mapping.ts';
 import { findClaim, parseClaims } from './claims.ts';
-import { pemOf } from './keys.ts';
+import { KeyUsage } from './key-usage.ts';
+import { fingerprintOf } from './keys.ts';
 import type { ProviderKeys } from './provider-keys.ts';
 import { quote } from './quote.ts';
 
 export type { RoleRule, TenantRule } from './claim-mapping.ts';
 export { readUnverifiedHolder } from './claims.ts';
-export { parsePublicKeys } from './keys.ts';
+export type { TokenUse } from './key-usage.ts';
+export { fingerprintOf, parsePublicKeys } from './keys.ts';
 export { type FetchedKeys, ProviderKeys } from './provider-keys.ts';
 
 /** An identity provider. Its keys and its mapping apply to the tokens that name its issuer, and to no others. */
@@ -55,6 +57,9 @@ const clockToleranceSeconds = 60;
 /** A login waits this long for a token's issue time. Beyond that, the client retries. */
 const issueWaitMaxMs = 500;
 
+/** An open connection's token is checked for every frame, but counts as used only this often. */
+const useEveryMs = 500;
+
 const verifyOptions = { algorithms: [...algorithms], clockTolerance: clockToleranceSeconds };
 const untrusted = "the token is not signed by a key that this node trusts; create it with this cluster's signing key";
 const withdrawn = "the identity provider has withdrawn the token's signing key; get a new token";
@@ -73,6 +78,8 @@ interface Signer {
 
 /** Checks a token's signature, audience, lifetime and claims. */
 export class TokenVerifier {
+  /** Of `keys`, not of the provider's. A token is used at its login, and whenever `lapsed` finds it valid. */
+  readonly usage = new KeyUsage();
   private readonly options: VerifierOptions;
   private readonly ownSigner: Signer;
   private readonly providerSigner: Signer;
@@ -83,7 +90,7 @@ export class TokenVerifier {
     this.ownSigner = {
       grants: new GrantReader({}),
       audienceClaim: 'aud',
-      distrust: (key) => (keys().some((known) => pemOf(known) === pemOf(key)) ? null : untrusted),
+      distrust: (key) => (keys().some((known) => fingerprintOf(known) === fingerprintOf(key)) ? null : untrusted),
     };
     this.providerSigner = {
       grants: new GrantReader(provider ?? {}),
@@ -161,12 +168,23 @@ export class TokenVerifier {
       });
     }
     if (earlyMs > 0) await sleep(earlyMs);
-    const lapsed = (): string | null =>
-      Date.now() >= caller.expiresAtMs
-        ? `the token expired at ${timeOf(caller.expiresAtMs)}; get a new one`
-        : signer.distrust(key);
+    const lapsed = this.lapseCheck(caller, key, signer);
     const message = this.audienceProblem(payload, signer) ?? lapsed();
     return message === null ? ok({ caller, isMapped, lapsed }) : err({ code: 'unauthenticated', message, caller });
+  }
+
+  private lapseCheck({ subject, expiresAtMs }: Caller, key: KeyObject, signer: Signer): VerifiedToken['lapsed'] {
+    let usedAtMs = 0;
+    return () => {
+      const nowMs = Date.now();
+      if (nowMs >= expiresAtMs) return `the token expired at ${timeOf(expiresAtMs)}; get a new one`;
+      const problem = signer.distrust(key);
+      if (problem === null && signer === this.ownSigner && Math.abs(nowMs - usedAtMs) >= useEveryMs) {
+        usedAtMs = nowMs;
+        this.usage.note(key, subject, expiresAtMs);
+      }
+      return problem;
+    };
   }
 
   private audienceProblem(payload: unknown, signer: Signer): string | null {
@@ -179,6 +197,13 @@ export class TokenVerifier {
     return `the token is not meant for this cluster: ${found}; ${fix}`;
   }
 }
+
+/** Whether this key signed the token, which may have expired. */
+export const isSignedBy = (token: string, key: KeyObject): Promise<boolean> =>
+  signingKeyOf(token, [key]).then(
+    (found) => found !== null,
+    () => false,
+  );
 
 async function signingKeyOf(token: string, candidates: readonly KeyObject[]): Promise<KeyObject | null> {
   for (const key of candidates) {

@@ -33,6 +33,7 @@ export type { Reloaded } from './running-node.ts';
 export { version } from './version.ts';
 export { decodeTextFile } from './platform/text-file.ts';
 export { clusterUri } from '@kimberlite/base';
+export type { LoadedBundle, LoadedCertificate, LoadedCredentials } from './security/loaded-credentials.ts';
 export { checkSecurityFiles } from './security/node-security.ts';
 export { adoptMachine, type LoadedMachine, loadMachine } from './machine/load-machine.ts';
 export { catchApplicationErrors } from './modules/application-code.ts';

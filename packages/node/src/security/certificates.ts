@@ -4,6 +4,7 @@ import { createSecureContext, type SecureContext, type SecureContextOptions } fr
 import { clusterUri, err, ok } from '@kimberlite/base';
 import type { NodeConfig } from '../config/config.ts';
 import { advertisedUrls } from '../network/node-addresses.ts';
+import type { LoadedCertificate, LoadedTls } from './loaded-credentials.ts';
 import type { FileSource } from './reloading-files.ts';
 
 /** A node's validated certificates. */
@@ -17,6 +18,7 @@ export interface Certificates {
   readonly validity: Validity;
   /** The advertised host names that the server certificate is not valid for. */
   readonly uncoveredHosts: readonly string[];
+  readonly loaded: LoadedTls;
 }
 
 interface Validity {
@@ -115,6 +117,13 @@ function uncoveredHostsOf(leaf: X509Certificate, config: NodeConfig): readonly s
   return [...hosts].filter((host) => (isIP(host) === 0 ? leaf.checkHost(host) : leaf.checkIP(host)) === undefined);
 }
 
+function describeChain(role: LoadedCertificate['role'], file: PemFile, key: PemFile, ca: PemFile): LoadedCertificate {
+  const [leaf, ...intermediates] = parseCertificates(file);
+  const trusted = parseCertificates(ca);
+  const root = pathToRoot(leaf, [...trusted, ...intermediates], trusted)?.at(-1)?.fingerprint256 ?? null;
+  return { role, path: file.path, keyPath: key.path, pem: leaf.toString(), root };
+}
+
 /** The node's certificate files, or null without TLS. */
 export function certificateSource(config: NodeConfig): FileSource<Certificates> | null {
   const { tlsCert, tlsKey, tlsCa } = config;
@@ -132,7 +141,11 @@ export function certificateSource(config: NodeConfig): FileSource<Certificates> 
     createSecureContext(server);
     const validity = [leaf, ...peerPath].map(validityOf).reduce((a, b) => (a.toMs <= b.toMs ? a : b));
     const uncoveredHosts = uncoveredHostsOf(leaf, config);
-    return { server, peer, dialContext: createSecureContext(peer), validity, uncoveredHosts };
+    const certificates = [describeChain('node', file(tlsCert), file(tlsKey), file(tlsCa))];
+    if (tlsPeerCert !== tlsCert) certificates.push(describeChain('peer', file(tlsPeerCert), file(tlsPeerKey), file(tlsCa)));
+    const fingerprints = parseCertificates(file(tlsCa)).map(({ fingerprint256 }) => fingerprint256);
+    const loaded = { authorities: { path: tlsCa, fingerprints }, certificates };
+    return { server, peer, dialContext: createSecureContext(peer), validity, uncoveredHosts, loaded };
   };
 
   const parse: FileSource<Certificates>['parse'] = (texts, previous) => {

@@ -1,5 +1,5 @@
 import type { KeyObject } from 'node:crypto';
-import { parsePublicKeys, TokenVerifier } from '@kimberlite/auth/verifier';
+import { fingerprintOf, parsePublicKeys, TokenVerifier } from '@kimberlite/auth/verifier';
 import { err } from '@kimberlite/base';
 import type { Logger } from '@kimberlite/host';
 import type { StatusWarning } from '@kimberlite/wire';
@@ -10,6 +10,7 @@ import { StartError } from '../start-error.ts';
 import { Authenticator, type AuthenticatorOptions } from './authenticator.ts';
 import { type Certificates, certificateSource, peerNameOf } from './certificates.ts';
 import { IdentityProvider, type IdentityProviderOptions } from './identity-provider.ts';
+import type { LoadedCredentials } from './loaded-credentials.ts';
 import { NodeTls } from './node-tls.ts';
 import { type FileSource, ReloadingFiles } from './reloading-files.ts';
 
@@ -75,6 +76,7 @@ export class NodeSecurity {
   readonly tls: NodeTls | undefined;
   readonly authenticator: Authenticator;
   private readonly files: SecurityFiles;
+  private readonly verifier: TokenVerifier | null;
   private readonly identityProvider: IdentityProvider | null;
   private readonly logger: Logger;
   private readonly exposures: ReadonlyMap<string, ConfigProblem>;
@@ -94,6 +96,7 @@ export class NodeSecurity {
     const provider = this.identityProvider?.provider;
     const authMode = authModeOf(config);
     const verifier = authMode && new TokenVerifier({ cluster, audience, provider, keys: () => keys?.value ?? [] });
+    this.verifier = verifier;
     this.authenticator = new Authenticator({
       verifier,
       isRequired: authMode === 'require',
@@ -119,6 +122,25 @@ export class NodeSecurity {
     const problems = [...sources, providerKeys].flatMap((source) => source?.problem ?? []);
     if (problems.length > 0) this.logger.write('warn', `reload failed: ${problems.join('; ')}`, {});
     else this.logger.write('info', 'reload finished: certificates and keys are current', {});
+  }
+
+  /** When the first of the certificates and their CA expires, in milliseconds since 1970. Null without TLS. */
+  certificateExpiryMs(): number | null {
+    return this.files.certificates?.value.validity.toMs ?? null;
+  }
+
+  loaded(): Pick<LoadedCredentials, 'tls' | 'tokenKeys'> {
+    const { certificates, keys } = this.files;
+    const uses = (keys?.value ?? []).map((key) => [fingerprintOf(key), this.verifier?.usage.of(key) ?? []] as const);
+    return {
+      tls: certificates && { ...certificates.value.loaded, problem: certificates.problem },
+      tokenKeys: keys && {
+        path: keys.source.paths[0] ?? '',
+        fingerprints: keys.value.map(fingerprintOf),
+        uses: Object.fromEntries(uses),
+        problem: keys.problem,
+      },
+    };
   }
 
   warnings(): readonly StatusWarning[] {

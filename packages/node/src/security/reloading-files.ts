@@ -27,7 +27,7 @@ export class ReloadingFiles<T> {
   value: T;
   /** Why the files on disk are not in use; null if they are. */
   problem: string | null = null;
-  private readonly source: FileSource<T>;
+  readonly source: FileSource<T>;
   private texts: readonly string[];
   private reading: Promise<void> = Promise.resolve();
   private timer: NodeJS.Timeout | undefined;

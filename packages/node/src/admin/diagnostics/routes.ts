@@ -1,10 +1,11 @@
+import type { LoadedCredentials } from '../../security/loaded-credentials.ts';
 import { type AdminRoute, replyJson } from '../admin-route.ts';
 import type { NodeParts } from '../node-parts.ts';
 import { describeInstallation } from './installation.ts';
 import { describeSystem } from './system.ts';
 
-/** The route behind `kimberlite sysdump`. It needs the role `read`, because a lagging node admits no `admin`. */
-export function diagnosticRoutes({ settings, directory }: NodeParts): readonly AdminRoute[] {
+/** The routes behind `kimberlite sysdump` and `rotate`. They need the role `read`, because a lagging node admits no `admin`. */
+export function diagnosticRoutes({ config, settings, directory, security }: NodeParts): readonly AdminRoute[] {
   const serve: AdminRoute['serve'] = async (_, response) => {
     const installation = await describeInstallation(settings.current, directory.path);
     replyJson(response, 200, {
@@ -13,5 +14,12 @@ export function diagnosticRoutes({ settings, directory }: NodeParts): readonly A
       ...installation,
     });
   };
-  return [{ path: '/diagnostics', method: 'GET', role: 'read', serve }];
+  const serveCredentials: AdminRoute['serve'] = (_, response) => {
+    const { clusterId: cluster, replica } = config;
+    replyJson(response, 200, { cluster, replica, ...security.loaded() } satisfies LoadedCredentials);
+  };
+  return [
+    { path: '/diagnostics', method: 'GET', role: 'read', serve },
+    { path: '/credentials', method: 'GET', role: 'read', serve: serveCredentials },
+  ];
 }

@@ -1,0 +1,41 @@
+import type { TokenUse } from '@kimberlite/auth/verifier';
+
+/** A file of CAs or of public keys, as the node last accepted it. */
+export interface LoadedBundle {
+  readonly path: string;
+  readonly fingerprints: readonly string[];
+}
+
+export interface LoadedCertificate {
+  /** `node` is `tlsCert`. `peer` is `tlsPeerCert`, if that is another file. */
+  readonly role: 'node' | 'peer';
+  readonly path: string;
+  readonly keyPath: string;
+  /** Without intermediates. */
+  readonly pem: string;
+  /** The fingerprint of its root in `tlsCa`. Null if it has none there, as with a public certificate. */
+  readonly root: string | null;
+}
+
+export interface LoadedTls {
+  readonly authorities: LoadedBundle;
+  readonly certificates: readonly LoadedCertificate[];
+}
+
+interface Reloading {
+  /** Why the files on disk are not in use; null if they are. */
+  readonly problem: string | null;
+}
+
+interface LoadedKeys extends LoadedBundle {
+  /** By fingerprint, since the node started. */
+  readonly uses: Readonly<Record<string, readonly TokenUse[]>>;
+}
+
+/** The body of `GET /credentials`: the certificates and public keys that a node uses now. It holds no secrets. */
+export interface LoadedCredentials {
+  readonly cluster: string;
+  readonly replica: number;
+  readonly tls: (LoadedTls & Reloading) | null;
+  readonly tokenKeys: (LoadedKeys & Reloading) | null;
+}
