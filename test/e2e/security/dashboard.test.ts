@@ -57,6 +57,15 @@ test('the dashboard asks for a token and keeps it until the user signs out', asy
   expect(await stored()).toBe(0);
 });
 
+test('the Cluster page shows when the certificates expire, and how far the archive lags', async () => {
+  const { page, enter, shows } = await visit();
+  await enter(await cluster.token({ role: 'read' }), '3 of 3 are normal');
+  expect(await page.locator('td[data-label="Certificate"]').allInnerTexts()).toEqual(Array(3).fill('729 days left'));
+  expect(await page.getByText('Archive lag').count()).toBe(0);
+  await cluster.http('POST', '/backup/report?archiveAgeMs=9000000', await cluster.token(), 1);
+  await shows('≤ 3 hours');
+});
+
 test("a tenant's token shows only that tenant's data, until it is revoked", async () => {
   const { page, complaints, origin, shows, enter, stored } = await visit();
   const token = await cluster.token({ role: 'read', tenantId: 1, subject: 'ada' });

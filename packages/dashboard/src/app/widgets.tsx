@@ -21,6 +21,19 @@ export function Card({ title, aside, children }: CardProps): VNode {
   );
 }
 
+/** A figure, with the colour of its state and an explanation on hover. */
+export interface Reading {
+  readonly tone: '' | 'wait' | 'bad';
+  readonly text: string;
+  readonly title: string;
+}
+
+export const Figure = ({ tone, text, title }: Reading): VNode => (
+  <span class={tone} title={title}>
+    {text}
+  </span>
+);
+
 interface TableProps {
   readonly label: string;
   readonly columns: readonly ComponentChildren[];

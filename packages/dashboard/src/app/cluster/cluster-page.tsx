@@ -3,6 +3,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { formatRate, none, plural } from '../format.ts';
 import type { Survey } from '../session/cluster-survey.ts';
 import type { Observed } from '../session/use-survey.ts';
+import { Figure } from '../widgets.tsx';
 import { Capacity } from './capacity.tsx';
 import { EventList } from './event-list.tsx';
 import { FunctionsTable } from './functions-table.tsx';
@@ -10,6 +11,7 @@ import { LoadCharts } from './load-charts.tsx';
 import { loadSeries } from './load-series.ts';
 import { NodesTable } from './nodes-table.tsx';
 import { Reachability } from './reachability.tsx';
+import { archiveLag } from './upkeep.ts';
 import { verdictOf } from './verdict.ts';
 
 interface BannerProps {
@@ -28,11 +30,13 @@ function Banner({ survey, states, rate }: BannerProps): VNode {
   const voters = survey.source?.row?.voters ?? [];
   const rows = voters.map((voter) => survey.nodes.find(({ replica }) => replica === voter)?.row ?? null);
   const { tone, canCommit, canLose, text } = verdictOf(rows);
+  const lag = archiveLag(survey.nodes);
   const facts = {
     'Can commit': canCommit === null ? 'Unknown' : canCommit ? 'Yes' : 'No',
     'Can lose': canLose === null ? none : plural(canLose, 'node'),
     States: stateFacts[states.verdict],
     'Commands/s': rate === null ? none : formatRate(rate),
+    ...(lag !== null && { 'Archive lag': <Figure {...lag} /> }),
   };
   return (
     <section class={`card banner tone-${tone}`} aria-label="Verdict">

@@ -9,7 +9,8 @@ import {
 import type { ComponentChildren, VNode } from 'preact';
 import { formatCount, formatMs, none, plural } from '../format.ts';
 import type { NodeView, Survey } from '../session/cluster-survey.ts';
-import { Card, Table } from '../widgets.tsx';
+import { Card, Figure, Table } from '../widgets.tsx';
+import { certificateExpiry } from './upkeep.ts';
 import { conditionOf } from './verdict.ts';
 
 /** What a row is compared with. */
@@ -31,7 +32,9 @@ function stateOf({ replica }: StatusRow, { states }: Others): VNode {
   return <span class={tone}>{text}</span>;
 }
 
-const figures: Readonly<Record<string, (row: StatusRow, others: Others) => ComponentChildren>> = {
+type Figures = Readonly<Record<string, (row: StatusRow, others: Others, node: NodeView) => ComponentChildren>>;
+
+const commonFigures: Figures = {
   Epoch: ({ view }) => epochOf(view),
   View: ({ view }) => viewInEpoch(view),
   Op: ({ op }) => formatCount(op),
@@ -44,7 +47,22 @@ const figures: Readonly<Record<string, (row: StatusRow, others: Others) => Compo
   Version: ({ version }) => version,
 };
 
-function NodeRow({ node, others }: { readonly node: NodeView; readonly others: Others }): VNode {
+const zoneFigures: Figures = { Zone: ({ zone }) => zone ?? none };
+
+const tlsFigures: Figures = {
+  Certificate: (_row, _others, node) => {
+    const expiry = certificateExpiry(node);
+    return expiry === null ? none : <Figure {...expiry} />;
+  },
+};
+
+interface NodeRowProps {
+  readonly node: NodeView;
+  readonly figures: Figures;
+  readonly others: Others;
+}
+
+function NodeRow({ node, figures, others }: NodeRowProps): VNode {
   const { replica, endpoint, row, problem } = node;
   const [tone, condition] = row === null ? ['bad', problem] : conditionOf(row);
   return (
@@ -56,7 +74,8 @@ function NodeRow({ node, others }: { readonly node: NodeView; readonly others: O
       <td data-label="Status" colSpan={row === null ? Object.keys(figures).length + 1 : 1}>
         <span class={`dot ${tone}`}>{condition}</span>
       </td>
-      {row !== null && Object.entries(figures).map(([label, show]) => <td data-label={label}>{show(row, others)}</td>)}
+      {row !== null &&
+        Object.entries(figures).map(([label, show]) => <td data-label={label}>{show(row, others, node)}</td>)}
     </tr>
   );
 }
@@ -81,6 +100,11 @@ interface NodesTableProps {
 export function NodesTable({ survey: { cluster, nodes }, states }: NodesTableProps): VNode {
   const rows = nodes.flatMap(({ row }) => row ?? []);
   const head = Math.max(0, ...rows.map(({ commit }) => commit));
+  const figures = {
+    ...(rows.some(({ zone }) => zone !== undefined) && zoneFigures),
+    ...commonFigures,
+    ...(nodes.some((node) => certificateExpiry(node) !== null) && tlsFigures),
+  };
   const aside = (
     <>
       Cluster <code id="cluster">{cluster ?? none}</code>
@@ -95,7 +119,7 @@ export function NodesTable({ survey: { cluster, nodes }, states }: NodesTablePro
         columns={['Replica', 'Role', 'Status', ...Object.keys(figures)]}
       >
         {nodes.map((node) => (
-          <NodeRow key={node.replica} node={node} others={{ head, states }} />
+          <NodeRow key={node.replica} node={node} figures={figures} others={{ head, states }} />
         ))}
       </Table>
       {states.replicas.length > 1 && (

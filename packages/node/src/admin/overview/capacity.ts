@@ -6,10 +6,13 @@ import { stateSize } from '../state-size.ts';
 /** How long a report waits for the free space. A node with a hung disk must still appear on the dashboard. */
 const diskWaitMs = 200;
 
-/** The later of a single backup's and a continuous archive's last success. */
-async function lastBackupMs(registry: Registry): Promise<number | null> {
+/** The latest success of a single backup or of a continuous archive. Null if none was reported. */
+export async function lastSuccessMs(
+  registry: Registry,
+  kinds: readonly ('backup' | 'archive')[],
+): Promise<number | null> {
   const read = (kind: string) => registry.getSingleMetric(`kimberlite_${kind}_last_success_timestamp_seconds`)?.get();
-  const gauges = await Promise.all([read('backup'), read('archive')]);
+  const gauges = await Promise.all(kinds.map(read));
   const seconds = gauges.flatMap((gauge) => gauge?.values[0]?.value ?? []);
   return seconds.length === 0 ? null : Math.max(...seconds) * 1000;
 }
@@ -36,7 +39,7 @@ export function capacityReader(parts: NodeParts): () => Promise<NodeCapacity> {
       residentBytes: process.memoryUsage.rss(),
       memoryLimitBytes: heap.memoryLimitBytes,
       diskFreeBytes,
-      lastBackupMs: await lastBackupMs(metrics.registry),
+      lastBackupMs: await lastSuccessMs(metrics.registry, ['backup', 'archive']),
     };
   };
 }

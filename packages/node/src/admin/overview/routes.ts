@@ -4,7 +4,7 @@ import type { ClusterEndpoints, NodeCapacity, NodeEvents, NodeOverview } from '@
 import type { AdminGuard } from '../admin-access.ts';
 import { type AdminRoute, replyJson } from '../admin-route.ts';
 import type { NodeParts } from '../node-parts.ts';
-import { capacityReader } from './capacity.ts';
+import { capacityReader, lastSuccessMs } from './capacity.ts';
 import { NodeHistory } from './node-history.ts';
 
 const jsonRoute = (
@@ -53,6 +53,10 @@ export function overviewRoutes(parts: NodeParts, guard: AdminGuard): readonly Ad
   return [
     jsonRoute('/events', 'read', events),
     jsonRoute('/endpoints', 'token', endpoints),
-    jsonRoute('/overview', 'read', async (query) => overview(query.get('after') ?? '', await readCapacity())),
+    jsonRoute('/overview', 'read', async (query) => ({
+      certificateExpiryMs: parts.security.certificateExpiryMs(),
+      archiveCurrentMs: await lastSuccessMs(parts.metrics.registry, ['archive']),
+      ...overview(query.get('after') ?? '', await readCapacity()),
+    })),
   ];
 }

@@ -1,0 +1,53 @@
+import type { NodeOverview } from '@kimberlite/wire';
+import { plural } from '../format.ts';
+import type { NodeView } from '../session/cluster-survey.ts';
+import type { Reading } from '../widgets.tsx';
+
+/** Fields of `/overview` that a node before release 0.3.0 lacks. Both are by the node's clock. */
+interface Upkeep extends NodeOverview {
+  readonly certificateExpiryMs?: number | null;
+  readonly archiveCurrentMs?: number | null;
+}
+
+const minuteMs = 60_000;
+const hourMs = 60 * minuteMs;
+const dayMs = 24 * hourMs;
+/** The thresholds of the alerts KimberliteCertificateExpiryImminent and KimberliteArchiveBehind. */
+const expiryImminentMs = 3 * dayMs;
+const archiveBehindMs = 5 * minuteMs;
+
+function formatSpan(ms: number, round: (count: number) => number): string {
+  if (ms >= 2 * dayMs) return plural(round(ms / dayMs), 'day');
+  if (ms >= 2 * hourMs) return plural(round(ms / hourMs), 'hour');
+  return ms >= 2 * minuteMs ? `${round(ms / minuteMs)} min` : `${round(ms / 1000)} s`;
+}
+
+const upkeepOf = ({ overview }: NodeView): Upkeep | null => overview;
+
+/** The time left for the node's certificates and their CA. Null if it reports none. */
+export function certificateExpiry(node: NodeView): Reading | null {
+  const { certificateExpiryMs: expiryMs = null, nowMs = 0 } = upkeepOf(node) ?? {};
+  if (expiryMs === null) return null;
+  const leftMs = expiryMs - nowMs;
+  const title = `Valid until ${new Date(expiryMs).toISOString()}`;
+  if (leftMs <= 0) return { tone: 'bad', text: 'expired', title };
+  // Only the node knows the whole lifetime, and so whether a renewal is due.
+  const isDue = node.row?.warnings?.some(({ code }) => code === 'certificate-expiring') === true;
+  const tone = !isDue ? '' : leftMs < expiryImminentMs ? 'bad' : 'wait';
+  return { tone, text: `${formatSpan(leftMs, Math.floor)} left`, title };
+}
+
+/** The time since the archive was last known to hold the whole log. Null if no node knows of an archive. */
+export function archiveLag(nodes: readonly NodeView[]): Reading | null {
+  const agesMs = nodes.flatMap((node) => {
+    const { archiveCurrentMs = null, nowMs = 0 } = upkeepOf(node) ?? {};
+    return archiveCurrentMs === null ? [] : Math.max(0, nowMs - archiveCurrentMs);
+  });
+  if (agesMs.length === 0) return null;
+  const lagMs = Math.min(...agesMs);
+  return {
+    tone: lagMs > archiveBehindMs ? 'bad' : '',
+    text: `≤ ${formatSpan(lagMs, Math.ceil)}`,
+    title: 'Since the archive last held the whole log. The archiver reports every 30 seconds.',
+  };
+}
