@@ -48,6 +48,11 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
         summary: 'issue node certificates',
         load: async () => (await import('./commands/cert.ts')).addCert,
       },
+      {
+        name: 'rotate',
+        summary: 'replace the CA or the signing key without downtime',
+        load: async () => (await import('./commands/rotate.ts')).addRotate,
+      },
     ],
   },
   {

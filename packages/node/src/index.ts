@@ -14,6 +14,7 @@ export {
   type NodeConfig,
 } from './config/config.ts';
 export { type ConfigKey, configKeys, flagOf, variableOf } from './config/config-keys.ts';
+export { parseConfigText } from './config/config-sources.ts';
 export type { ConfigKeyKind } from './config/value-types.ts';
 export { type ConfigProblem, explainProblems } from './config/config-problem.ts';
 export { createDirectory, openDataDirectory, openDirectoryReadOnly } from './storage/data-directory.ts';

@@ -276,7 +276,7 @@ const overHttp = (method, path) => async (token) =>
 
 it.each(pages)('GET %s', (path, allowed) => expectAllowed(allowed, overHttp('GET', path)));
 
-it.each(['/events', '/overview', '/diagnostics'])('GET %s', (path) =>
+it.each(['/events', '/overview', '/diagnostics', '/credentials'])('GET %s', (path) =>
   expectAllowed(ofCluster(read), overHttp('GET', path)),
 );
 

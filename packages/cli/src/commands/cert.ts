@@ -1,12 +1,12 @@
 import { X509Certificate } from 'node:crypto';
 import { dirname, join, resolve } from 'node:path';
 import { authorityDaysDefault, certificateDaysDefault, createAuthority, dayMs } from '@kimberlite/auth/certificates';
-import type { NodeConfig } from '@kimberlite/node';
 import { UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
 import { configOfFile } from '../node-process.ts';
-import { canonicalHost, lifetimeDaysMax, listOf, parseClusterId, parseHost } from '../security/arguments.ts';
+import { lifetimeDaysMax, listOf, parseClusterId, parseHost } from '../security/arguments.ts';
+import { namesOfConfig } from '../security/certificate-names.ts';
 import {
   certificateFiles,
   fileNames,
@@ -57,7 +57,7 @@ export function addCert(program: Command, context: Context): void {
   const ca = cert
     .command('ca')
     .summary('create a certificate authority')
-    .description('Create a CA to replace one that is expiring or whose key was lost or exposed.')
+    .description('Create a CA. To replace the CA of a running cluster, `kimberlite rotate ca` is easier.')
     .action((flags: OutputFlags) => createCa(context, flags));
   const renew = [
     'renew a certificate, in the directory that init wrote',
@@ -67,14 +67,6 @@ export function addCert(program: Command, context: Context): void {
   examples(withOutput(create, certificateDaysDefault), [renew]);
   examples(withOutput(ca, authorityDaysDefault), [rotate]);
   examples(cert, [renew, rotate]);
-}
-
-/** Every name under which the node is reached. */
-function hostsOf(config: NodeConfig): readonly string[] {
-  const { replicas, replica, client, admin, advertisedClient, advertisedAdmin, allowedHosts, tlsPeerName } = config;
-  const advertised = [advertisedClient, advertisedAdmin].map((url) => url && new URL(url).hostname);
-  const names = [replicas[replica]?.host, client.host, admin.host, ...advertised, ...allowedHosts, tlsPeerName];
-  return names.flatMap((name) => canonicalHost(name ?? '') ?? []);
 }
 
 const expiryOf = (cert: string): string => new Date(new X509Certificate(cert).validTo).toISOString();
@@ -87,10 +79,11 @@ async function createCertificate(context: Context, flags: CreateFlags): Promise<
   if (cluster === undefined || (config ?? flags.hosts) === undefined) {
     throw new UsageFailure('No node was named. Pass --config, or both --cluster-id and --hosts.');
   }
-  const hosts = [...new Set([...(config ? hostsOf(config) : []), ...(flags.hosts ?? []), ...loopbackHosts])];
+  const names = config && namesOfConfig(config);
+  const hosts = [...new Set([...(names?.hosts ?? []), ...(flags.hosts ?? []), ...loopbackHosts])];
   const authority = readAuthority(path(flags.ca), path(flags.caKey ?? join(dirname(flags.ca), fileNames.caKey)));
   const days = Math.min(flags.days, (authority.expiresAtMs - Date.now()) / dayMs);
-  const { cert, key } = await issueNodeCertificate({ authority, cluster, hosts, days });
+  const { cert, key } = await issueNodeCertificate({ authority, cluster, hosts, uris: names?.uris, days });
   const name = config === undefined ? 'node' : `node-${config.replica}`;
   const files = writeNewFiles(path(flags.out), certificateFiles(name, { cert: cert + authority.intermediates, key }));
   const expiresAt = expiryOf(cert);

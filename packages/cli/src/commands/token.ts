@@ -46,7 +46,7 @@ const example = {
     'kimberlite token create --key signing-key.pem --role write --tenant 7 --subject billing --ttl 30d',
   ],
   revoke: ['revoke a leaked token', 'kimberlite token revoke --file leaked.token --token-file admin.token --ca ca.pem'],
-  keygen: ['start a key rotation', 'kimberlite token keygen --out new-key'],
+  keygen: ['create a key for another issuer of tokens', 'kimberlite token keygen --out new-key'],
 } as const;
 
 const parseTenant = (text: string): number | 'all' =>

@@ -19,6 +19,17 @@ export const fileNames = {
   adminToken: 'admin.token',
 } as const;
 
+export type RotationKind = 'ca' | 'signing-key';
+
+/** The folder that exists during a rotation, and its files. It also receives the files that the rotation replaces. */
+export function rotationFiles(
+  kind: RotationKind,
+): Readonly<Record<'folder' | 'newKey' | 'newPublic' | 'oldPublic', string>> {
+  const folder = `rotating-${kind}`;
+  return { folder, newKey: `${folder}/new-key.pem`, newPublic: `${folder}/new.pem`, oldPublic: `${folder}/old.pem` };
+}
+
+export const adminSubject = 'admin';
 export const adminTokenDays = 30;
 
 /** In every node certificate, so that a node can be reached on its own host or through a tunnel. */
@@ -34,6 +45,10 @@ export const issueNodeCertificate = (options: CertificateOptions): Promise<Certi
     throw fail('AuthorityInvalid', error.message, 'Use a P-256, P-384 or RSA key.');
   });
 
+/** Names a node's certificate, or its separate one for peers, for `certificateFiles`. */
+export const pairName = (replica: number, role: 'node' | 'peer'): string =>
+  role === 'peer' ? `node-${replica}-peer` : `node-${replica}`;
+
 export const certificateFiles = (name: string, { cert, key }: CertificatePair): readonly NewFile[] => [
   { name: `${name}-key.pem`, text: key, isSecret: true },
   { name: `${name}.pem`, text: cert, isSecret: false },
@@ -44,9 +59,16 @@ export const signingKeyFiles = ({ privateKey, publicKey }: SigningKeyPair): read
   { name: fileNames.authKeys, text: publicKey, isSecret: false },
 ];
 
-export async function adminTokenFile(key: string, cluster: string): Promise<NewFile> {
-  const ttlMs = adminTokenDays * dayMs;
-  const token = await createToken({ key, role: 'admin', tenantId: 'all', subject: 'admin', audience: cluster, ttlMs });
+export async function adminTokenFile(key: string, cluster: string, days = adminTokenDays): Promise<NewFile> {
+  const ttlMs = days * dayMs;
+  const token = await createToken({
+    key,
+    role: 'admin',
+    tenantId: 'all',
+    subject: adminSubject,
+    audience: cluster,
+    ttlMs,
+  });
   return { name: fileNames.adminToken, text: `${token}\n`, isSecret: true };
 }
 

@@ -2,9 +2,9 @@ import { closeSync, lstatSync, mkdirSync, openSync, rmSync, writeFileSync } from
 import { join } from 'node:path';
 import { fail, reportOf, syncPath } from '@kimberlite/tooling';
 
-export interface NewFile {
+export interface NewFile<Text = string> {
   readonly name: string;
-  readonly text: string;
+  readonly text: Text;
   /** Makes the file readable only by its owner. */
   readonly isSecret: boolean;
 }
@@ -20,7 +20,7 @@ function isTaken(path: string): boolean {
 }
 
 /** Creates all of the files or, after an error, none. Never overwrites. Returns their paths. */
-export function writeNewFiles(directory: string, files: readonly NewFile[]): readonly string[] {
+export function writeNewFiles(directory: string, files: readonly NewFile<string | Uint8Array>[]): readonly string[] {
   const taken = files.map(({ name }) => name).filter((name) => isTaken(join(directory, name)));
   if (taken.length > 0) {
     const message = `Refusing to overwrite what already exists in ${directory}: ${taken.join(', ')}.`;

@@ -18,10 +18,17 @@ interface Section {
   readonly read: (body: string) => unknown;
 }
 
+const jsonSection = (name: string): Section => ({
+  name,
+  needsToken: true,
+  statuses: [200],
+  read: (body) => JSON.parse(body),
+});
+
 const sections: readonly Section[] = [
   { name: 'livez', needsToken: false, statuses: [200, 503], read: shareableChecks },
   { name: 'readyz', needsToken: false, statuses: [200, 503], read: shareableChecks },
-  { name: 'diagnostics', needsToken: true, statuses: [200], read: (body) => JSON.parse(body) },
+  jsonSection('diagnostics'),
   {
     name: 'events',
     needsToken: true,
@@ -37,7 +44,8 @@ const statusMeanings: Readonly<Record<number, string>> = {
   404: 'not served by this release',
 };
 
-type Asked = { readonly value: unknown } | { readonly problem: string };
+/** `status` is the HTTP status, if the node answered. */
+export type Asked = { readonly value: unknown } | { readonly problem: string; readonly status?: number };
 
 async function readBody(response: IncomingMessage): Promise<string> {
   let body = '';
@@ -61,12 +69,16 @@ async function ask(adminUrl: string, section: Section, { token, tls }: Endpoints
     const body = await readBody(response);
     const { statusCode = 0 } = response;
     if (section.statuses.includes(statusCode)) return { value: section.read(body) };
-    return { problem: statusMeanings[statusCode] ?? `HTTP ${statusCode}` };
+    return { problem: statusMeanings[statusCode] ?? `HTTP ${statusCode}`, status: statusCode };
   } catch (error) {
     if (signal.aborted) return { problem: `no answer within ${answerTimeoutMs} ms` };
     return { problem: (error as NodeJS.ErrnoException).code ?? 'the answer cannot be read' };
   }
 }
+
+/** Reads one JSON document that needs a token. Never rejects. */
+export const askDocument = (adminUrl: string, name: string, endpoints: Endpoints): Promise<Asked> =>
+  ask(adminUrl, jsonSection(name), endpoints);
 
 export interface NodeReport {
   readonly sections: Readonly<Record<string, unknown>>;

@@ -142,7 +142,8 @@ export function certificateSource(config: NodeConfig): FileSource<Certificates> 
     const validity = [leaf, ...peerPath].map(validityOf).reduce((a, b) => (a.toMs <= b.toMs ? a : b));
     const uncoveredHosts = uncoveredHostsOf(leaf, config);
     const certificates = [describeChain('node', file(tlsCert), file(tlsKey), file(tlsCa))];
-    if (tlsPeerCert !== tlsCert) certificates.push(describeChain('peer', file(tlsPeerCert), file(tlsPeerKey), file(tlsCa)));
+    if (tlsPeerCert !== tlsCert)
+      certificates.push(describeChain('peer', file(tlsPeerCert), file(tlsPeerKey), file(tlsCa)));
     const fingerprints = parseCertificates(file(tlsCa)).map(({ fingerprint256 }) => fingerprint256);
     const loaded = { authorities: { path: tlsCa, fingerprints }, certificates };
     return { server, peer, dialContext: createSecureContext(peer), validity, uncoveredHosts, loaded };

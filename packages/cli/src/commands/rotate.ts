@@ -1,0 +1,50 @@
+import { type Command, Option } from 'commander';
+import { type Context, examples, wholeNumber, withJson } from '../context.ts';
+import { authorityCredential } from '../rotate/authority.ts';
+import { NextStep, type RotateFlags } from '../rotate/next-step.ts';
+import { type Credential, Rotation } from '../rotate/rotation.ts';
+import { signingKeyCredential } from '../rotate/signing-key.ts';
+import { ClusterDirectory, withDirectory } from '../security/cluster-directory.ts';
+import { DirectoryLogin } from '../security/directory-login.ts';
+
+const waitDefaultSeconds = 600;
+const waitMaxSeconds = 3600;
+
+const eachRun =
+  'Run it three times, in the directory that `kimberlite init` wrote. Each run checks that every member has loaded the\n' +
+  'previous files, writes the next ones, and says where to copy them. It is safe to interrupt.';
+
+export function addRotate(program: Command, context: Context): void {
+  const rotate = program
+    .command('rotate')
+    .summary('replace the CA or the signing key without downtime')
+    .description(`Replace the CA or the signing key while clients keep working.\n${eachRun}`);
+  const add = (name: string, credentialOf: (directory: ClusterDirectory) => Credential): Command =>
+    withJson(withDirectory(rotate.command(name)))
+      .addOption(
+        new Option('--wait [seconds]', 'wait until every node has loaded the new files')
+          .preset(String(waitDefaultSeconds))
+          .argParser(wholeNumber('--wait', 0, waitMaxSeconds)),
+      )
+      .option('--dry-run', 'check the nodes and name the next step without writing anything')
+      .action(async (flags: RotateFlags) => {
+        const directory = new ClusterDirectory(context, flags);
+        const login = await DirectoryLogin.open(context, directory, flags);
+        await new NextStep(context, new Rotation(credentialOf(directory), directory), login, flags).run();
+      });
+  const ca = add('ca', authorityCredential)
+    .summary("replace the CA and the nodes' certificates")
+    .description(
+      'Trust a new CA, issue the certificates from it, and then stop trusting the old one, whose key may be lost.\n' +
+        eachRun,
+    );
+  const key = add('signing-key', signingKeyCredential)
+    .summary('replace the key that signs tokens')
+    .description(`Trust a new key, sign a new admin.token with it, and then stop trusting the old one.\n${eachRun}`)
+    .option('--cut-off', 'remove the old key even if clients still use its tokens');
+  const caExample = ['take the next step of replacing the CA', 'kimberlite rotate ca --dir cluster'] as const;
+  const keyExample = ['take the next step, and wait for the copies', 'kimberlite rotate signing-key --wait'] as const;
+  examples(ca, [caExample]);
+  examples(key, [keyExample]);
+  examples(rotate, [caExample, keyExample]);
+}

@@ -1,0 +1,131 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { createAuthority } from '@kimberlite/auth/certificates';
+import type { LoadedCertificate } from '@kimberlite/node';
+import { fail } from '@kimberlite/tooling';
+import { namesOfCertificates } from '../security/certificate-names.ts';
+import type { ClusterDirectory } from '../security/cluster-directory.ts';
+import {
+  certificateFiles,
+  fileNames,
+  issueNodeCertificate,
+  newAuthorityName,
+  pairName,
+} from '../security/credential-files.ts';
+import { readable } from '../security/directory-login.ts';
+import type { NewFile } from '../security/new-files.ts';
+import { readAuthority } from '../security/read-keys.ts';
+import { certificateFingerprint } from './bundle.ts';
+import type { Member } from './members.ts';
+import type { Credential, Rotation } from './rotation.ts';
+
+/** The member's certificates that the old CA issued. A public certificate for clients is not among them. */
+function outdated({ oldFingerprints }: Rotation, { tls }: Member): readonly LoadedCertificate[] {
+  return tls?.certificates.filter(({ root }) => root !== null && oldFingerprints.includes(root)) ?? [];
+}
+
+const certificatesIn = (directory: ClusterDirectory, name: string): readonly X509Certificate[] =>
+  readable([name], () => new X509Certificate(directory.read(name)));
+
+const isKeyOf = (directory: ClusterDirectory, name: string, certificate: X509Certificate): boolean =>
+  readable([name], () =>
+    certificate.checkPrivateKey(createPrivateKey({ key: directory.read(name), passphrase: '' })),
+  ).includes(true);
+
+/** False also for a pair of which an interrupted run wrote only the key. */
+function isReissued({ directory, names }: Rotation, pair: string): boolean {
+  const authority = new X509Certificate(directory.read(names.newPublic));
+  return certificatesIn(directory, `${pair}.pem`).some(
+    (leaf) => leaf.checkIssued(authority) && isKeyOf(directory, `${pair}-key.pem`, leaf),
+  );
+}
+
+/** By pair, the certificates whose names its replacement must have. */
+function toReissue(rotation: Rotation, members: readonly Member[]): ReadonlyMap<string, readonly X509Certificate[]> {
+  const { directory } = rotation;
+  const pairs = new Map<string, readonly X509Certificate[]>();
+  for (const member of members) {
+    for (const { role, pem } of outdated(rotation, member)) {
+      const pair = pairName(member.replica, role);
+      // The directory's certificate may name an address that the member is about to move to.
+      pairs.set(pair, [new X509Certificate(pem), ...certificatesIn(directory, `${pair}.pem`)]);
+    }
+  }
+  // A node that `member init` has prepared must still be able to join.
+  for (const { replica, tlsPeerCert } of directory.configs) {
+    const pair = pairName(replica, tlsPeerCert === undefined ? 'node' : 'peer');
+    const own = certificatesIn(directory, `${pair}.pem`);
+    if (own.length > 0 && !members.some((member) => member.replica === replica)) pairs.set(pair, own);
+  }
+  return new Map([...pairs].filter(([pair]) => !isReissued(rotation, pair)));
+}
+
+async function reissue(rotation: Rotation, members: readonly Member[]): Promise<readonly NewFile[]> {
+  const { directory, names } = rotation;
+  const authority = readAuthority(directory.file(names.newPublic), directory.file(names.newKey));
+  const files = [...toReissue(rotation, members)].map(async ([pair, earlier]) => {
+    const options = { authority, cluster: directory.clusterId, ...namesOfCertificates(earlier) };
+    return certificateFiles(pair, await issueNodeCertificate(options));
+  });
+  return (await Promise.all(files)).flat();
+}
+
+const clients = 'every client, Prometheus and the archiver';
+
+export const authorityCredential = (directory: ClusterDirectory): Credential => ({
+  kind: 'ca',
+  noun: 'CA',
+  bundleName: fileNames.ca,
+  keyName: fileNames.caKey,
+  fingerprint: certificateFingerprint,
+  loadedBy: ({ tls }) => tls && { ...tls.authorities, problem: tls.problem },
+  create: async () => {
+    const { cert, key } = await createAuthority({ name: newAuthorityName() });
+    return { privateKey: key, publicPem: cert };
+  },
+  findOld: async ({ entries }, members) => {
+    // The last of a member's certificates is the one for its peers.
+    const roots = members.map(({ tls }) => tls?.certificates.at(-1)?.root);
+    const old = entries.filter(
+      ({ pem, fingerprint }) =>
+        roots.includes(fingerprint) || isKeyOf(directory, fileNames.caKey, new X509Certificate(pem)),
+    );
+    if (old.length > 0) return old;
+    throw fail(
+      'AuthorityInvalid',
+      `No CA in ${fileNames.ca} issued the nodes' certificates.`,
+      'Copy it back from a node.',
+    );
+  },
+  reissue,
+  reissuedFor: (rotation, member) =>
+    outdated(rotation, member).flatMap(({ role, path, keyPath }) => {
+      const { replica, host } = member;
+      const pair = pairName(replica, role);
+      return [
+        { replica, host, file: `${pair}.pem`, path },
+        { replica, host, file: `${pair}-key.pem`, path: keyPath },
+      ];
+    }),
+  lacksReissued: (rotation, members) => toReissue(rotation, members).size > 0,
+  objections: () => [],
+  texts: {
+    1: {
+      done: `${fileNames.ca} now holds the old CA and a new one.`,
+      todo: [
+        `Also copy ${fileNames.ca} to ${clients}. After step 2, they cannot connect without it.`,
+        'Restart the programs that read it only once. The CLI and the archiver reread it.',
+      ],
+    },
+    2: {
+      done: `the new CA has issued the nodes' certificates, and ${fileNames.caKey} is its key.`,
+      todo: [`Before you copy them, make sure that ${clients} have the ${fileNames.ca} of step 1.`],
+    },
+    3: {
+      done: `${fileNames.ca} no longer holds the old CA.`,
+      todo: [
+        `Also copy ${fileNames.ca} to ${clients}.`,
+        'If a key was exposed, then restart the nodes one at a time, to end the connections that it opened.',
+      ],
+    },
+  },
+});

@@ -1,0 +1,192 @@
+import { escapeControls } from '@kimberlite/base';
+import { isLoopback } from '@kimberlite/node';
+import { CliFailure } from '@kimberlite/tooling';
+import { type Context, printJson } from '../context.ts';
+import { pause } from '../operate.ts';
+import type { DirectoryFlags } from '../security/cluster-directory.ts';
+import type { DirectoryLogin } from '../security/directory-login.ts';
+import { shellWord } from '../security/shell-lines.ts';
+import { line } from '../terminal.ts';
+import { type Member, nameOf, surveyMembers } from './members.ts';
+import type { Copy, Rotation, Step } from './rotation.ts';
+
+export interface RotateFlags extends DirectoryFlags {
+  /** Seconds. */
+  readonly wait?: number;
+  readonly dryRun?: boolean;
+  readonly cutOff?: boolean;
+}
+
+/** A node rereads its files every second, so a check right after a copy allows for this much. */
+const reloadMs = 3000;
+const pollMs = 400;
+const following = { 0: 1, 1: 2, 2: 3 } as const;
+
+/** How far the rotation is, and what keeps it from going on. */
+interface Check {
+  readonly written: Step | 0;
+  readonly members: readonly Member[];
+  /** A sentence for each member that did not report, or that lacks a file. */
+  readonly problems: readonly string[];
+  readonly objections: readonly string[];
+  /** Whether a node that is about to reload could clear the problems. */
+  readonly mayClear: boolean;
+}
+
+const destination = ({ host, path }: Copy): string => shellWord(`${host}:${path}`);
+
+/** One run of `kimberlite rotate`: checks every member, then writes the files of the next step. */
+export class NextStep {
+  private readonly context: Context;
+  private readonly rotation: Rotation;
+  private readonly login: DirectoryLogin;
+  private readonly flags: RotateFlags;
+
+  constructor(context: Context, rotation: Rotation, login: DirectoryLogin, flags: RotateFlags) {
+    this.context = context;
+    this.rotation = rotation;
+    this.login = login;
+    this.flags = flags;
+  }
+
+  async run(): Promise<void> {
+    const { rotation, flags } = this;
+    const { written, members, objections } = await this.checkWritten();
+    if (members.length > 0) {
+      const state = written === 0 ? 'answer' : `have loaded the files of step ${written}`;
+      this.say(`All ${members.length} members ${state}.`);
+    }
+    for (const objection of objections) this.warn(`warning: ${objection}`);
+    if (flags.dryRun === true) {
+      this.say(
+        written === 3 ? 'The next run ends the rotation.' : `The next run writes step ${following[written]} of 3.`,
+      );
+      return this.report({ step: written, isLoaded: true, dryRun: true });
+    }
+    if (written === 3) return this.finish({ step: 3 });
+    const step = following[written];
+    const files = await rotation.write(step, members);
+    const copies = rotation.copies(step, members);
+    this.instruct(step, copies, members);
+    const result = { step, files, copies, todo: rotation.credential.texts[step].todo };
+    const again = `\`kimberlite rotate ${rotation.credential.kind}\``;
+    if (flags.wait === undefined) {
+      this.say(`Then run ${again} again${step === 3 ? ', which checks every node and ends the rotation' : ''}.`);
+      return this.report({ ...result, isLoaded: false });
+    }
+    await this.awaitLoaded(flags.wait);
+    if (step === 3) return this.finish(result);
+    this.say(`Every node has loaded the files of step ${step}. When the clients are ready too, run ${again} again.`);
+    this.report({ ...result, isLoaded: true });
+  }
+
+  private async check(): Promise<Check> {
+    const { rotation } = this;
+    const { members, problems, isLockedOut } = await surveyMembers(this.login);
+    const written = rotation.written(members);
+    // A new signing key is the only way back in, and step 1 withdraws no trust.
+    if (
+      isLockedOut &&
+      written < 2 &&
+      rotation.credential.kind === 'signing-key' &&
+      this.flags.tokenFile === undefined
+    ) {
+      if (written === 0)
+        this.warn('warning: the nodes accept no key or token in this directory, so they were not checked.');
+      const uncopied = `No node accepts the new key. Copy ${rotation.credential.bundleName} to every node.`;
+      return { written, members, problems: written === 0 ? [] : [uncopied], objections: [], mayClear: true };
+    }
+    const copies = rotation.copies(written, members);
+    const missing = copies.map(
+      (copy) => `${nameOf(copy)} has not loaded ${copy.file}. Copy it to ${destination(copy)}.`,
+    );
+    return {
+      written,
+      members,
+      problems: [...problems, ...rotation.faults(members), ...missing],
+      objections: written === 2 ? rotation.credential.objections(rotation, members) : [],
+      mayClear: problems.length === 0,
+    };
+  }
+
+  /** Rejects unless the next step is safe. */
+  private async checkWritten(): Promise<Check> {
+    const { wait, cutOff = false } = this.flags;
+    const untilMs = performance.now() + reloadMs;
+    for (;;) {
+      const check = await this.check();
+      const { written, problems, objections, mayClear } = check;
+      if (problems.length === 0 && (objections.length === 0 || cutOff)) return check;
+      if (written === 3 && wait !== undefined) return this.awaitLoaded(wait);
+      if (!mayClear || performance.now() >= untilMs) throw problems.length > 0 ? notReady(check) : inUse(objections);
+      await pause(pollMs);
+    }
+  }
+
+  private async awaitLoaded(seconds: number): Promise<Check> {
+    const untilMs = performance.now() + seconds * 1000;
+    const said = new Set<string>();
+    for (;;) {
+      const check = await this.check();
+      if (check.problems.length === 0) return check;
+      if (performance.now() >= untilMs)
+        throw notReady(check, `The files of step ${check.written} are written, but not loaded after ${seconds} s:`);
+      for (const problem of check.problems.filter((each) => !said.has(each))) this.warn(`waiting: ${problem}`);
+      for (const problem of check.problems) said.add(problem);
+      await pause(pollMs);
+    }
+  }
+
+  private instruct(step: Step, copies: readonly Copy[], members: readonly Member[]): void {
+    const { credential, directory } = this.rotation;
+    const { done, todo } = credential.texts[step];
+    this.say(`Step ${step} of 3: ${done}`, '');
+    const remote = copies.filter(({ host, file, path }) => !isLoopback(host) || path !== directory.file(file));
+    const width = Math.max(...remote.map(({ file }) => file.length));
+    if (remote.length > 0) {
+      this.say(`Copy these files from ${directory.path}. The nodes load them without a restart.`);
+      this.say(...remote.map((copy) => `  ${copy.file.padEnd(width)}  to  ${destination(copy)}`));
+    } else if (copies.length > 0)
+      this.say('The nodes read their files from this directory, and load them by themselves.');
+    else if (members.length === 0) this.say(`Copy ${credential.bundleName} over that file on every node.`);
+    this.say(...todo, '');
+  }
+
+  private finish(result: object): void {
+    const retired = this.rotation.finish();
+    this.say(`The rotation is complete: no node trusts the old ${this.rotation.credential.noun}.`);
+    this.say(`The replaced files are in ${retired}. You may delete them.`);
+    this.report({ ...result, isLoaded: true, isComplete: true, retired });
+  }
+
+  private say(...lines: readonly string[]): void {
+    if (this.flags.json !== true) for (const text of lines) line(this.context.terminal.out, escapeControls(text));
+  }
+
+  private warn(text: string): void {
+    line(this.context.terminal.err, escapeControls(text));
+  }
+
+  private report(result: object): void {
+    if (this.flags.json === true)
+      printJson(this.context, { ok: true, files: [], copies: [], todo: [], isComplete: false, ...result });
+  }
+}
+
+const listed = (heading: string, problems: readonly string[]): string =>
+  [heading, ...problems.map(escapeControls)].join('\n');
+
+function notReady({ written, problems }: Check, heading?: string): Error {
+  const refusal = written === 3 ? 'The rotation cannot end yet:' : `Step ${following[written]} of 3 cannot start yet:`;
+  const message = listed(heading ?? refusal, problems);
+  return new CliFailure(
+    { code: 'NodesNotReady', message, step: written, problems },
+    'Correct that, and run the command again.',
+  );
+}
+
+const inUse = (problems: readonly string[]): Error =>
+  new CliFailure(
+    { code: 'OldKeyInUse', message: listed('Step 3 of 3 would cut off clients:', problems), step: 2, problems },
+    'Connect them with new tokens, or pass --cut-off. A client that rereads its token then reconnects by itself.',
+  );

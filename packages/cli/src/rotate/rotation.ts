@@ -1,0 +1,164 @@
+import { mkdirSync, renameSync, rmSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import type { LoadedBundle } from '@kimberlite/node';
+import { syncPath } from '@kimberlite/tooling';
+import { type ClusterDirectory, retiredName } from '../security/cluster-directory.ts';
+import { type RotationKind, rotationFiles } from '../security/credential-files.ts';
+import { readable } from '../security/directory-login.ts';
+import type { NewFile } from '../security/new-files.ts';
+import { createDirectoryWith, replaceFile, replaceWithBackup } from '../security/replace-files.ts';
+import { Bundle, type Entry, type Fingerprinter } from './bundle.ts';
+import { type Member, nameOf } from './members.ts';
+
+/** Step 1 trusts the new key beside the old one, step 2 uses it, and step 3 stops trusting the old one. */
+export type Step = 1 | 2 | 3;
+
+/** A file of the directory that a member has not loaded. */
+export interface Copy {
+  readonly replica: number;
+  readonly host: string;
+  readonly file: string;
+  /** Where the member reads it. */
+  readonly path: string;
+}
+
+/** What differs between rotating the CA and the signing key. */
+export interface Credential {
+  readonly kind: RotationKind;
+  /** For messages, such as "signing key". */
+  readonly noun: string;
+  /** The file of everything that the nodes trust, and the file of the private key in use. */
+  readonly bundleName: string;
+  readonly keyName: string;
+  readonly fingerprint: Fingerprinter;
+  /** Null if the member has no such file. */
+  readonly loadedBy: (member: Member) => (LoadedBundle & { readonly problem: string | null }) | null;
+  readonly create: () => Promise<{ readonly privateKey: string; readonly publicPem: string }>;
+  /** The entries that the rotation will remove. It must work without the old private key. */
+  readonly findOld: (bundle: Bundle, members: readonly Member[]) => Promise<readonly Entry[]>;
+  /** Signs the files of step 2 with the new key. */
+  readonly reissue: (rotation: Rotation, members: readonly Member[]) => Promise<readonly NewFile[]>;
+  /** The files of step 2 that a member still needs. */
+  readonly reissuedFor: (rotation: Rotation, member: Member) => readonly Copy[];
+  /** Whether one of those files has not been written. A member may have joined after step 2. */
+  readonly lacksReissued: (rotation: Rotation, members: readonly Member[]) => boolean;
+  /** Why step 3 would cut clients off. */
+  readonly objections: (rotation: Rotation, members: readonly Member[]) => readonly string[];
+  /** What each step did, and what the operator must do besides copying files to the nodes. */
+  readonly texts: Readonly<Record<Step, { readonly done: string; readonly todo: readonly string[] }>>;
+}
+
+/**
+ * A rotation's files. They are its only state: every method reads them again, and each write leaves them at a point
+ * from which the next run continues.
+ */
+export class Rotation {
+  readonly credential: Credential;
+  readonly directory: ClusterDirectory;
+  readonly names: ReturnType<typeof rotationFiles>;
+
+  constructor(credential: Credential, directory: ClusterDirectory) {
+    this.credential = credential;
+    this.directory = directory;
+    this.names = rotationFiles(credential.kind);
+  }
+
+  get hasBegun(): boolean {
+    return this.directory.has(this.names.folder);
+  }
+
+  get oldFingerprints(): readonly string[] {
+    return this.hasBegun ? this.bundle(this.names.oldPublic).fingerprints : [];
+  }
+
+  get newFingerprints(): readonly string[] {
+    return this.hasBegun ? this.bundle(this.names.newPublic).fingerprints : [];
+  }
+
+  /** The last step whose files are all written, or 0. */
+  written(members: readonly Member[]): Step | 0 {
+    const { credential, directory } = this;
+    const trusted = this.bundle().fingerprints;
+    if (!this.newFingerprints.some((each) => trusted.includes(each))) return 0;
+    const [key] = readable([credential.keyName], (name) => directory.read(name));
+    if (key !== directory.read(this.names.newKey) || credential.lacksReissued(this, members)) return 1;
+    return this.oldFingerprints.some((each) => trusted.includes(each)) ? 2 : 3;
+  }
+
+  /** What the members must still load of the files up to this step. */
+  copies(step: Step | 0, members: readonly Member[]): readonly Copy[] {
+    if (step === 0) return [];
+    const { credential } = this;
+    const wanted = new Set(this.bundle().fingerprints);
+    return members.flatMap((member) => {
+      const { replica, host } = member;
+      const loaded = credential.loadedBy(member);
+      const held = new Set(loaded?.fingerprints);
+      const isCurrent = held.size === wanted.size && [...wanted].every((each) => held.has(each));
+      return [
+        ...(loaded === null || isCurrent ? [] : [{ replica, host, file: credential.bundleName, path: loaded.path }]),
+        ...(step === 1 ? [] : credential.reissuedFor(this, member)),
+      ];
+    });
+  }
+
+  /** What the operator must correct on a member before any step. */
+  faults(members: readonly Member[]): readonly string[] {
+    const { bundleName, noun, loadedBy } = this.credential;
+    const known = [...this.bundle().fingerprints, ...this.oldFingerprints, ...this.newFingerprints];
+    return members.flatMap((member) => {
+      const loaded = loadedBy(member);
+      if (loaded === null)
+        return `${nameOf(member)} uses no ${bundleName}. Secure it first, as docs/operations/security.md describes.`;
+      if (loaded.problem !== null) return `${nameOf(member)} is ${loaded.problem}.`;
+      // Replacing the member's file would silently withdraw that trust.
+      if (loaded.fingerprints.every((each) => known.includes(each))) return [];
+      const fix = `Append that to ${bundleName}, or remove it from ${loaded.path}.`;
+      return `${nameOf(member)} trusts a ${noun} that ${bundleName} here lacks. ${fix}`;
+    });
+  }
+
+  /** Returns the names of the files that it wrote. */
+  async write(step: Step, members: readonly Member[]): Promise<readonly string[]> {
+    const { credential, directory, names } = this;
+    if (!this.hasBegun) await this.begin(members);
+    if (step === 2) {
+      // The key comes last, because it marks the step as written.
+      const key = { name: credential.keyName, text: directory.read(names.newKey), isSecret: true };
+      const files = [...(await credential.reissue(this, members)), key];
+      for (const file of files) replaceWithBackup(directory.path, file, directory.file(names.folder));
+      return files.map(({ name }) => name);
+    }
+    const bundle = this.bundle();
+    const text = step === 1 ? bundle.with(directory.read(names.newPublic)) : bundle.without(this.oldFingerprints);
+    replaceFile(directory.path, { name: credential.bundleName, text, isSecret: false });
+    return [credential.bundleName];
+  }
+
+  /** Ends the rotation, and returns the directory that now holds the replaced files. */
+  finish(): string {
+    const { credential, directory, names } = this;
+    const retired = directory.file(retiredName(credential.kind));
+    mkdirSync(dirname(retired), { recursive: true, mode: 0o700 });
+    renameSync(directory.file(names.folder), retired);
+    syncPath(directory.path);
+    // These are copies of files in use.
+    for (const name of [names.newKey, names.newPublic]) rmSync(join(retired, basename(name)));
+    return retired;
+  }
+
+  private async begin(members: readonly Member[]): Promise<void> {
+    const { credential, directory, names } = this;
+    const old = await credential.findOld(this.bundle(), members);
+    const { privateKey, publicPem } = await credential.create();
+    createDirectoryWith(directory.file(names.folder), [
+      { name: basename(names.newKey), text: privateKey, isSecret: true },
+      { name: basename(names.newPublic), text: publicPem, isSecret: false },
+      { name: basename(names.oldPublic), text: old.map(({ pem }) => `${pem.trimEnd()}\n`).join(''), isSecret: false },
+    ]);
+  }
+
+  private bundle(name = this.credential.bundleName): Bundle {
+    return new Bundle(this.directory.file(name), this.directory.read(name), this.credential.fingerprint);
+  }
+}

@@ -1,0 +1,88 @@
+import { existsSync, readdirSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import type { NodeConfig } from '@kimberlite/node';
+import { fail, reportOf } from '@kimberlite/tooling';
+import type { Command } from 'commander';
+import type { Context } from '../context.ts';
+import { configOfFile } from '../node-process.ts';
+import { readCredential } from './read-keys.ts';
+
+export interface DirectoryFlags {
+  readonly dir: string;
+  readonly endpoints?: string;
+  readonly tokenFile?: string;
+  readonly ca?: string;
+  readonly json?: boolean;
+}
+
+export const withDirectory = (command: Command): Command =>
+  command
+    .option('--dir <dir>', 'work in this directory, which `kimberlite init` wrote', '.')
+    .option(
+      '--endpoints <list>',
+      "find the members at these endpoints (default: those in the directory's configurations)",
+    )
+    .option(
+      '--token-file <file>',
+      "log in with this token (default: one from the directory's signing key, or admin.token)",
+    )
+    .option('--ca <file>', "also trust this certificate authority, besides the directory's");
+
+export const configName = (replica: number): string => `node-${replica}.yaml`;
+
+const advice = 'Run this in the directory that `kimberlite init` wrote, or pass --dir.';
+
+function readConfigs(path: string): readonly NodeConfig[] {
+  let names: readonly string[];
+  try {
+    names = readdirSync(path).filter((name) => /^node-\d\.yaml$/.test(name));
+  } catch (error) {
+    throw fail('CannotRead', `${path} cannot be read (${reportOf(error).code}).`, advice);
+  }
+  return names.toSorted().map((name) => {
+    const config = configOfFile(join(path, name));
+    if (name === configName(config.replica)) return config;
+    throw fail('ConfigInvalid', `${join(path, name)} is for replica ${config.replica}.`, 'Correct or rename it.');
+  });
+}
+
+/** The directory that `init` wrote. It may lack some members' configurations, and hold those of other nodes. */
+export class ClusterDirectory {
+  readonly path: string;
+  readonly clusterId: string;
+  /** Ordered by replica. */
+  readonly configs: readonly [NodeConfig, ...NodeConfig[]];
+
+  constructor(context: Context, { dir }: DirectoryFlags) {
+    this.path = resolve(context.directory, dir);
+    const [first, ...rest] = readConfigs(this.path);
+    if (first === undefined) throw fail('ConfigInvalid', `${this.path} has no node-N.yaml.`, advice);
+    const other = rest.find(({ clusterId }) => clusterId !== first.clusterId);
+    if (other !== undefined) {
+      const names = `${configName(first.replica)} and ${configName(other.replica)}`;
+      throw fail('WrongCluster', `${names} belong to different clusters.`, `Move one of them out of ${this.path}.`);
+    }
+    this.clusterId = first.clusterId;
+    this.configs = [first, ...rest];
+  }
+
+  file(name: string): string {
+    return join(this.path, name);
+  }
+
+  has(name: string): boolean {
+    return existsSync(this.file(name));
+  }
+
+  read(name: string): string {
+    return readCredential(this.file(name));
+  }
+
+  configOf(replica: number): NodeConfig | undefined {
+    return this.configs.find((config) => config.replica === replica);
+  }
+}
+
+/** Where replaced files are kept, relative to the directory. */
+export const retiredName = (what: string): string =>
+  join('retired', `${what}-${new Date().toISOString().replace(/[-:.]/g, '')}`);

@@ -1,0 +1,131 @@
+import { resolve } from 'node:path';
+import { rootCertificates } from 'node:tls';
+import { createToken } from '@kimberlite/auth';
+import { withTls } from '@kimberlite/base';
+import { clusterStatus, type ClusterStatus } from '@kimberlite/client';
+import { advertisedUrls } from '@kimberlite/node';
+import { type Endpoints, fail } from '@kimberlite/tooling';
+import { checkToken, readAuthorities, tokenReader } from '../client-credentials.ts';
+import type { Context } from '../context.ts';
+import { parseEndpoints } from '../endpoints.ts';
+import { type Asked, askDocument } from '../sysdump/ask-node.ts';
+import type { ClusterDirectory, DirectoryFlags } from './cluster-directory.ts';
+import { fileNames, rotationFiles } from './credential-files.ts';
+import { readSigningKey } from './read-keys.ts';
+
+/** The subject of the tokens that a command signs for its own use. */
+export const ownSubject = 'kimberlite cli';
+/** Outlasts the longest `--wait`. */
+const ownTokenTtlMs = 2 * 3_600_000;
+const statusTimeoutMs = 2000;
+
+/** Leaves out what cannot be read. A lost or damaged key is a reason to rotate, and must not prevent it. */
+export function readable<T>(names: readonly string[], read: (name: string) => T): readonly T[] {
+  return names.flatMap((name) => {
+    try {
+      return [read(name)];
+    } catch {
+      return [];
+    }
+  });
+}
+
+/** The likeliest first. During a rotation, the nodes differ in which keys they trust. */
+async function tokensOf(
+  context: Context,
+  directory: ClusterDirectory,
+  flags: DirectoryFlags,
+): Promise<readonly string[]> {
+  const tokenIn = (path: string): string =>
+    tokenReader({ source: '--token-file', path: resolve(context.directory, path) })();
+  if (flags.tokenFile !== undefined) return [tokenIn(flags.tokenFile)];
+  const keys = readable([fileNames.signingKey, rotationFiles('signing-key').newKey], (name) =>
+    readSigningKey(directory.file(name)),
+  );
+  const claims = { role: 'read', tenantId: 'all', subject: ownSubject, audience: directory.clusterId } as const;
+  const signed = [...new Set(keys)].map((key) => createToken({ key, ttlMs: ownTokenTtlMs, ...claims }).catch(() => []));
+  const { KIMBERLITE_TOKEN: text = '', KIMBERLITE_TOKEN_FILE: file = '' } = context.env;
+  return [
+    ...(await Promise.all(signed)).flat(),
+    ...readable([directory.file(fileNames.adminToken), file], tokenIn),
+    ...readable([text], (token) => checkToken(token, 'KIMBERLITE_TOKEN')),
+  ];
+}
+
+function authoritiesOf(context: Context, directory: ClusterDirectory, flags: DirectoryFlags): string {
+  const { newPublic, oldPublic } = rotationFiles('ca');
+  const read = (source: string) => (path: string) =>
+    readAuthorities({ source, path: resolve(context.directory, path) });
+  const hasPublicCertificate = directory.configs.some(({ tlsPeerCert }) => tlsPeerCert !== undefined);
+  return [
+    read('the CA file')(directory.file(fileNames.ca)),
+    ...readable([directory.file(newPublic), directory.file(oldPublic), context.env['KIMBERLITE_CA'] ?? ''], read('')),
+    ...(flags.ca === undefined ? [] : [read('--ca')(flags.ca)]),
+    ...(hasPublicCertificate ? rootCertificates : []),
+  ].join('\n');
+}
+
+/** Reads from a cluster's nodes with the addresses, CA and keys in its directory. */
+export class DirectoryLogin {
+  private readonly clusterId: string;
+  private readonly urls: readonly string[];
+  private readonly tls: Endpoints['tls'];
+  /** Undefined stands for logging in without a token. */
+  private readonly tokens: readonly (string | undefined)[];
+
+  static async open(context: Context, directory: ClusterDirectory, flags: DirectoryFlags): Promise<DirectoryLogin> {
+    const hasTls = directory.configs.some(({ tlsCert }) => tlsCert !== undefined);
+    const ca = hasTls ? authoritiesOf(context, directory, flags) : undefined;
+    const urls =
+      flags.endpoints === undefined
+        ? directory.configs.map((config) => advertisedUrls(config, config).endpoint)
+        : parseEndpoints(flags.endpoints, '--endpoints');
+    const tokens = await tokensOf(context, directory, flags);
+    return new DirectoryLogin(directory.clusterId, hasTls ? urls.map(withTls) : urls, ca, tokens);
+  }
+
+  private constructor(clusterId: string, urls: readonly string[], ca: string | undefined, tokens: readonly string[]) {
+    this.clusterId = clusterId;
+    this.urls = urls;
+    this.tls = ca === undefined ? undefined : { ca: () => ca };
+    this.tokens = tokens.length === 0 ? [undefined] : [...new Set(tokens)];
+  }
+
+  /** Its `cluster` is null if no node answered. */
+  async status(): Promise<ClusterStatus> {
+    const status = await this.withEachToken(
+      (token) => clusterStatus(this.urls, { token, tls: this.tls, timeoutMs: statusTimeoutMs }),
+      isRefused,
+    );
+    if (status.cluster === null || status.cluster === this.clusterId) return status;
+    const message = `The nodes at ${this.urls.join(', ')} belong to cluster ${status.cluster}, not ${this.clusterId}.`;
+    throw fail('WrongCluster', message, 'Check --dir and --endpoints.');
+  }
+
+  /** Reads a JSON document from an admin port. */
+  ask(adminUrl: string, name: string): Promise<Asked> {
+    const { urls, tls } = this;
+    return this.withEachToken(
+      (token) => askDocument(adminUrl, name, { urls, tls, token: token === undefined ? undefined : () => token }),
+      (asked) => 'problem' in asked && asked.status === 401,
+    );
+  }
+
+  /** The first result that is no refusal, or else the first refusal. */
+  private async withEachToken<T>(
+    use: (token: string | undefined) => Promise<T>,
+    isRefusal: (result: T) => boolean,
+  ): Promise<T> {
+    const [first, ...rest] = this.tokens;
+    const result = await use(first);
+    for (const token of isRefusal(result) ? rest : []) {
+      const next = await use(token);
+      if (!isRefusal(next)) return next;
+    }
+    return result;
+  }
+}
+
+/** Whether no node answered, and at least one refused the token. */
+export const isRefused = ({ cluster, unanswered }: ClusterStatus): boolean =>
+  cluster === null && unanswered.some(({ code }) => code === 'Unauthenticated');
