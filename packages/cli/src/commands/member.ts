@@ -17,6 +17,7 @@ import { askPrimary, newestOf, pause } from '../operate.ts';
 import { table } from '../rows-table.ts';
 import { line } from '../terminal.ts';
 import { currentTolerance, describeTolerance, expectedTolerance, type Tolerance } from '../tolerance.ts';
+import { addMemberInit } from './member-init.ts';
 import { makeEmpty } from './recover.ts';
 import { withConfigFlags } from './start.ts';
 import { statusShown } from './status.ts';
@@ -60,12 +61,14 @@ export function addMember(program: Command, context: Context): void {
         'A change that would cost the cluster its quorum is refused, with the reason and the fix.',
     );
   addList(command, context);
+  addMemberInit(command, context);
   addAdd(command, context);
   addPromote(command, context);
   addReplace(command, context);
   addRemove(command, context);
   examples(command, [
-    ['grow the cluster: run this on each new machine', 'kimberlite member add --config node-3.yaml'],
+    ["grow the cluster: write a new node's files", 'kimberlite member init --host db-3.internal'],
+    ['run this on the new machine', 'kimberlite member add --config node-3.yaml'],
     ['start the new node, then promote it from any machine', 'kimberlite member promote 3'],
     ['move a node to another machine in one step', 'kimberlite member replace 1 --by 3'],
     ['shrink the cluster', 'kimberlite member remove 4'],
@@ -110,8 +113,8 @@ function addAdd(member: Command, context: Context): void {
     .summary('add this machine as a standby')
     .description(
       'Add a new node as a standby and initialize its empty data directory. Run this on the new machine.\n' +
-        "Copy another node's configuration, append the new peer address to `replicas` (or reuse the entry of a removed\n" +
-        'replica), and set `replica` to the index of that entry.\n' +
+        "`member init` writes its configuration. Or copy another node's, append the new peer address to `replicas` (or\n" +
+        'reuse the entry of a removed replica), and set `replica` to the index of that entry.\n' +
         'Then run `kimberlite start` to fetch the state, and `member promote` to make the node a voter.',
     )
     .action(async (flags: NodeFlags & ChangeOptions) => {

@@ -1,0 +1,105 @@
+import { isDeepStrictEqual } from 'node:util';
+import { assert } from '@kimberlite/base';
+import { formatAddress, type NodeConfig, parseConfigText } from '@kimberlite/node';
+import { portsOf } from '../dev/layout.ts';
+import { addressValues, type ConfigValues } from '../init/node-config.ts';
+import { type ClusterDirectory, configName } from '../security/cluster-directory.ts';
+import { securityKeys } from '../security/credential-files.ts';
+import type { Roster } from './roster.ts';
+
+export interface MemberPlan {
+  readonly replica: number;
+  readonly host: string;
+  readonly zone?: string | undefined;
+  readonly basePort?: number | undefined;
+}
+
+export interface MemberConfig {
+  readonly values: ConfigValues;
+  readonly warnings: readonly string[];
+}
+
+/** Each node has its own value of these, or one that is worked out again. */
+const ownKeys = [
+  'replica',
+  'replicas',
+  'zone',
+  'client',
+  'peer',
+  'admin',
+  'advertisedClient',
+  'advertisedAdmin',
+  'allowedOrigins',
+];
+/** These may differ only by a file name such as node-2.pem. */
+const numberedKeys = ['dataDir', 'tlsCert', 'tlsKey', 'tlsPeerCert', 'tlsPeerKey'];
+
+/** The file's own text values: paths stay relative, and defaults stay unset. */
+function valuesOf(directory: ClusterDirectory, { replica }: NodeConfig): ConfigValues {
+  const name = configName(replica);
+  const parsed = parseConfigText(directory.read(name), name);
+  assert(parsed.ok, 'the directory has loaded this configuration');
+  return parsed.value as ConfigValues;
+}
+
+/** The values on which these configurations agree. A path that they disagree on gets the value that `init` gives it. */
+function sharedValues(directory: ClusterDirectory, models: readonly NodeConfig[], replica: number): MemberConfig {
+  const all = models.map((model): ConfigValues => {
+    const values = valuesOf(directory, model);
+    const numbered = numberedKeys.filter((key) => key in values);
+    const renumber = (key: string): string =>
+      String(values[key]).replaceAll(`node-${model.replica}`, `node-${replica}`);
+    return { ...values, ...Object.fromEntries(numbered.map((key) => [key, renumber(key)])) };
+  });
+  const defaults: ConfigValues = { dataDir: `data/node-${replica}`, ...securityKeys(replica) };
+  const values: Record<string, ConfigValues[string]> = {};
+  const differing: string[] = [];
+  for (const key of new Set(all.flatMap(Object.keys))) {
+    if (ownKeys.includes(key)) continue;
+    const [first, ...rest] = all.map((each) => each[key]);
+    const value = rest.every((other) => isDeepStrictEqual(other, first)) ? first : defaults[key];
+    if (value === undefined) differing.push(key);
+    else values[key] = value;
+  }
+  const advice = `Add them to ${configName(replica)} if it needs them.`;
+  return {
+    values,
+    warnings:
+      differing.length === 0
+        ? []
+        : [`the nodes differ in these keys, which were not copied: ${differing.join(', ')}. ${advice}`],
+  };
+}
+
+/** A member keeps the settings of its own file. Any other node gets those that the members share. */
+export function memberConfig(directory: ClusterDirectory, roster: Roster, plan: MemberPlan): MemberConfig {
+  const { replica, host } = plan;
+  const members = directory.configs.filter((config) => roster.isMember(config.replica));
+  const models = members.length > 0 ? members : directory.configs;
+  const own = members.find((config) => config.replica === replica);
+  const base =
+    own === undefined ? sharedValues(directory, models, replica) : { values: valuesOf(directory, own), warnings: [] };
+  const model = own ?? models[0] ?? directory.configs[0];
+  const basePort = plan.basePort ?? model.client.port - model.replica;
+  const addresses = addressValues(host, basePort, replica);
+  const replicas = roster.replicasFor(replica, formatAddress({ host, port: portsOf(basePort, replica).peer }));
+  const zone = plan.zone ?? own?.zone;
+  const origins = models.flatMap(({ allowedOrigins }) => allowedOrigins ?? []);
+  const dashboard = new URL(addresses.advertisedAdmin).origin;
+  const warnings = [...base.warnings];
+  if (zone === undefined && models.some((config) => config.zone !== undefined)) {
+    warnings.push(`other nodes have a zone, but this one has none. Add \`zone\` to ${configName(replica)}.`);
+  }
+  if (origins.length > 0 && !origins.includes(dashboard)) {
+    warnings.push(
+      `to use this node's dashboard, add ${dashboard} to allowedOrigins on the other nodes, and send them SIGHUP.`,
+    );
+  }
+  const placement = { replica: String(replica), ...(zone !== undefined && { zone }), replicas, ...addresses };
+  const allowed = origins.length > 0 && { allowedOrigins: [...new Set([...origins, dashboard])] };
+  // The first spread only puts these keys at the top of the file.
+  return {
+    values: { clusterId: directory.clusterId, ...placement, ...base.values, ...placement, ...allowed },
+    warnings,
+  };
+}
