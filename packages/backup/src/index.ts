@@ -11,4 +11,5 @@ export { expectMachine } from './machine.ts';
 export type { FollowEvent } from './network/follow.ts';
 export { archiveCluster, backUpCluster } from './network/network-backup.ts';
 export { replayBackup } from './replay-backup.ts';
-export { formatFrom, isEmptyDirectory, restoreNode } from './restore.ts';
+export { formatFrom, isEmptyDirectory, type Restored, restoreNodes, type RestoreOptions } from './restore.ts';
+export type { Candidate } from './choose-source.ts';

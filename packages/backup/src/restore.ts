@@ -1,26 +1,36 @@
 import { existsSync, readdirSync } from 'node:fs';
+import { assert } from '@kimberlite/base';
 import { formatRestored, type NodeConfig, StartError } from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
 import type { Foundation } from '@kimberlite/vsr';
+import { type ChosenSource, replayMostAdvanced } from './choose-source.ts';
 import type { ReplayOptions } from './directory/replay-directory.ts';
-import { replayBackup } from './replay-backup.ts';
 
-export interface Restored {
+export type RestoreOptions = Omit<ReplayOptions, 'expect'>;
+
+export interface Restored extends Omit<ChosenSource, 'replay'> {
   readonly op: number;
   readonly position: number;
+  /** When the old cluster ordered the last restored op, in ISO 8601. */
+  readonly time: string;
   readonly stateHash: string;
 }
 
-/** Initializes one node of a new cluster from a data directory, backup or archive. */
-export async function restoreNode(
-  path: string,
-  config: NodeConfig,
-  options: Omit<ReplayOptions, 'expect'>,
+/** Initializes nodes of one new cluster from the most advanced of some data directories, backups and archives. */
+export async function restoreNodes(
+  paths: readonly string[],
+  configs: readonly NodeConfig[],
+  options: RestoreOptions,
 ): Promise<Restored> {
-  const replay = await replayBackup(path, { expect: (cluster) => expectOther(config, cluster), ...options });
-  const foundation = replay.foundation(config.clusterId, 'new');
-  await formatFrom(config, foundation, options.machine?.machine.name);
-  return { op: replay.op(), position: foundation.position, stateHash: foundation.stateHash };
+  const [first] = configs;
+  assert(first !== undefined, 'a restore has at least one node');
+  const expect = (cluster: string): void => configs.forEach((config) => expectOther(config, cluster));
+  const { replay, ...chosen } = await replayMostAdvanced(paths, { expect, ...options });
+  const foundation = replay.foundation(first.clusterId, 'new');
+  for (const config of configs) await formatFrom(config, foundation, options.machine?.machine.name);
+  const { position, stateHash } = foundation;
+  const time = new Date(replay.timestamp() / 1000).toISOString();
+  return { op: replay.op(), position, time, stateHash, ...chosen };
 }
 
 /** Initializes the data directory of one node of a new cluster with a replayed state. */

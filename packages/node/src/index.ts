@@ -43,3 +43,4 @@ export { type LoadedFunctions, loadFunctions } from './functions/load-functions.
 export { requireMachine, writeMachineMarker } from './machine/machine-marker.ts';
 export { describeMismatch } from './machine/replay-check.ts';
 export { copyStateMarks, readStateMarks } from './machine/state-mark-file.ts';
+export { foundingSizeOf } from './storage/founding-size.ts';

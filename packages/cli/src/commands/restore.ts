@@ -1,48 +1,87 @@
 import { resolve } from 'node:path';
-import { restoreNode } from '@kimberlite/backup';
+import { type RestoreOptions, restoreNodes } from '@kimberlite/backup';
+import { checkSecurityFiles, flagOf } from '@kimberlite/node';
+import { UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, withJson } from '../context.ts';
+import { layoutOptions } from '../init/init-options.ts';
 import { machineFrom } from '../machine-option.ts';
 import { configFrom, type NodeFlags } from '../node-process.ts';
+import { type ClusterFlags, restoreCluster } from '../restore/restore-cluster.ts';
+import { restoreSummary } from '../restore/restore-summary.ts';
 import { type TargetFlags, targetOf, withTarget } from '../target-flags.ts';
 import { terminalReporter } from '../terminal-reporter.ts';
 import { line } from '../terminal.ts';
 import { withConfigFlags } from './start.ts';
 
-type Flags = NodeFlags & TargetFlags & { readonly json?: boolean };
+type Flags = NodeFlags & TargetFlags & Partial<ClusterFlags>;
 
 export function addRestore(program: Command, context: Context): void {
-  const command = withConfigFlags(withTarget(withJson(program.command('restore'))))
+  const command = program
+    .command('restore')
     .summary('create a new cluster from a backup')
     .description(
-      'Initialize one node of a new cluster from a backup. Run this for each node with the same backup, then start them all.\n' +
-        'The new cluster needs its own clusterId, so that it refuses clients of the old cluster: they may have seen writes\n' +
+      "Create a new cluster from a backup, or from the data directories of a lost cluster's surviving nodes.\n" +
+        "With --hosts, write what `init` writes, and each node's data. Flags for keys that all nodes share go into every\n" +
+        "configuration, and --data-dir is the parent of each node's directory. With --config, restore that one node.\n" +
+        'The new cluster has its own clusterId, so that it refuses clients of the old cluster: they may have seen writes\n' +
         'that the backup lacks.',
     )
-    .argument('<backup>', 'restore this backup or archive, or the data directory of a stopped node')
-    .action((path: string, flags: Flags) => restore(context, path, flags));
-  examples(command, [
+    .argument('<backup...>', 'restore the most advanced of these backups, archives and data directories')
+    .action((paths: string[], flags: Flags) => restore(context, paths, flags));
+  for (const option of Object.values(layoutOptions)) command.addOption(option());
+  command.option('--reuse <dir>', "keep the CA, signing key and settings in the old cluster's directory from `init`");
+  examples(withConfigFlags(withTarget(withJson(command))), [
+    ['restore a cluster', 'kimberlite restore archive --hosts db-0,db-1,db-2 --reuse cluster --out restored'],
+    [
+      'undo the command at a position',
+      'kimberlite restore archive --before 4712 --hosts db-0,db-1,db-2 --out restored',
+    ],
+    ['recover from a lost quorum', 'kimberlite restore node-3 node-4 --hosts db-0,db-1,db-2 --out restored'],
     ['restore one node; repeat on each machine', 'kimberlite restore backup-today --config node-0.yaml'],
-    ['undo the command at a position', 'kimberlite restore archive --before 4712 --config node-0.yaml'],
-    ['generate a new clusterId', `node -p "crypto.randomBytes(16).toString('hex')"`],
   ]);
 }
 
-async function restore(context: Context, path: string, flags: Flags): Promise<void> {
-  const { at: _at, before: _before, unchecked, ...nodeFlags } = flags;
-  const until = targetOf(flags);
-  const { config } = configFrom(context, nodeFlags);
+async function restore(context: Context, paths: readonly string[], flags: Flags): Promise<void> {
+  const { at: _at, before: _before, unchecked, ...rest } = flags;
+  const options = { until: targetOf(flags), unchecked, reporter: terminalReporter(context.terminal) };
+  if (paths.length > 1 && options.until !== undefined) {
+    throw new UsageFailure('--at and --before need one backup. Pass the one that holds that state.');
+  }
+  const sources = paths.map((path) => resolve(context.directory, path));
+  const { hosts, out } = flags;
+  if (hosts !== undefined && out !== undefined)
+    return restoreCluster(context, sources, { ...rest, hosts, out }, options);
+  const stray = [...Object.keys(layoutOptions), 'reuse'].find((key) => flags[key] !== undefined);
+  if (stray !== undefined)
+    throw new UsageFailure(`${flagOf(stray)} restores a whole cluster. Pass both --hosts and --out.`);
+  return restoreOneNode(context, sources, rest, options);
+}
+
+async function restoreOneNode(
+  context: Context,
+  sources: readonly string[],
+  flags: NodeFlags,
+  options: Omit<RestoreOptions, 'machine'>,
+): Promise<void> {
+  const { out, err } = context.terminal;
+  const { config } = configFrom(context, flags);
   const { dataDir, replica, clusterId } = config;
   const machine = await machineFrom(context, config.machine);
-  const options = { until, unchecked, machine, reporter: terminalReporter(context.terminal) };
-  const restored = await restoreNode(resolve(context.directory, path), config, options);
-  if (flags.json === true) return printJson(context, { ok: true, dataDir, clusterId, replica, ...restored });
+  const restored = await restoreNodes(sources, [config], { ...options, machine });
+  for (const { severity, message } of checkSecurityFiles(config)) {
+    if (severity !== 'error') continue;
+    line(err, `warning: the node will not start: ${message}`);
+    line(err, "The old cluster's certificates are refused. Issue new ones with `kimberlite cert create --config`.");
+  }
+  if (flags['json'] === true) return printJson(context, { ok: true, dataDir, clusterId, replica, ...restored });
   const { op, stateHash } = restored;
-  line(
-    context.terminal.out,
-    `${dataDir} is ready for replica ${replica} of cluster ${clusterId}: op ${op}, state hash ${stateHash}.`,
-  );
+  line(out, `${dataDir} is ready for replica ${replica} of cluster ${clusterId}: op ${op}, state hash ${stateHash}.`);
+  for (const text of restoreSummary(restored, options.until !== undefined)) line(err, text);
+  if (config.authKeys !== undefined) {
+    line(err, 'Tokens for the old cluster id, such as admin.token, are refused; see `kimberlite token create`.');
+  }
   // Backups of several nodes differ, and nodes that begin differently refuse each other.
-  const same = until === undefined ? 'this same backup' : 'this same backup and target';
-  if (config.replicas.length > 1) line(context.terminal.out, `Restore the other nodes with ${same}.`);
+  const same = options.until === undefined ? 'this same backup' : 'this same backup and target';
+  if (config.replicas.length > 1) line(out, `Restore the other nodes with ${same}.`);
 }

@@ -11,7 +11,7 @@ export const filesOfNode = (replica: number): readonly string[] => [
   ...Object.values(securityKeys(replica)),
 ];
 
-function startLines({ hosts }: ClusterPlan, directory: string): readonly string[] {
+function startLines({ hosts }: ClusterPlan, directory: string, isRestored: boolean): readonly string[] {
   const isLocal = hosts.every(isLoopback);
   const commands = (verb: string): readonly string[] =>
     hosts.map(
@@ -19,10 +19,8 @@ function startLines({ hosts }: ClusterPlan, directory: string): readonly string[
         `  kimberlite ${verb} --config ${shellWord(join(isLocal ? directory : '', `node-${replica}.yaml`))}`,
     );
   return [
-    `Format each node once${isLocal ? '' : ', on its machine'}:`,
-    ...commands('format'),
-    '',
-    `Start each node${isLocal ? ' in its own terminal' : ''}:`,
+    ...(isRestored ? [] : [`Format each node once${isLocal ? '' : ', on its machine'}:`, ...commands('format'), '']),
+    `Start each node${isLocal ? ' in its own terminal' : ''}${isRestored ? ', without formatting it' : ''}:`,
     ...commands('start'),
   ];
 }
@@ -33,8 +31,13 @@ const migrationLines = [
   'Otherwise run `kimberlite format` and `kimberlite start` with each node-N.yaml.',
 ];
 
-/** What `init` prints. `mayExist`: the operator chose the cluster id. */
-export function nextSteps(plan: ClusterPlan, directory: string, mayExist: boolean): readonly string[] {
+/** The data of the cluster whose files were written. It may exist if the operator chose the cluster id. */
+export type ClusterData =
+  | { readonly type: 'none' | 'may-exist' }
+  | { readonly type: 'restored'; readonly dataLines: readonly string[] };
+
+/** What `init` and `restore --hosts` print. */
+export function nextSteps(plan: ClusterPlan, directory: string, data: ClusterData): readonly string[] {
   const { hosts, clusterId } = plan;
   const width = Math.max(...hosts.map((host) => host.length));
   const signingKey = shellWord(join(directory, fileNames.signingKey));
@@ -43,13 +46,14 @@ export function nextSteps(plan: ClusterPlan, directory: string, mayExist: boolea
     '',
     'Each node needs these files in one directory on its machine:',
     ...hosts.map((host, replica) => `  ${host.padEnd(width)}  ${filesOfNode(replica).join(' ')}`),
+    ...(data.type === 'restored' ? data.dataLines : []),
     '',
     'Keep these secret, and off the nodes:',
     `  ${fileNames.caKey}       renews the node certificates, which last ${certificateDaysDefault} days (kimberlite cert create)`,
     `  ${fileNames.signingKey}  signs tokens (kimberlite token create)`,
     `  ${fileNames.adminToken}      administers the cluster for ${adminTokenDays} days`,
     '',
-    ...(mayExist ? migrationLines : startLines(plan, directory)),
+    ...(data.type === 'may-exist' ? migrationLines : startLines(plan, directory, data.type === 'restored')),
     '',
     'Connect:',
     ...exportLines(directory, clientEndpoints(plan)),

@@ -19,13 +19,19 @@ function isTaken(path: string): boolean {
   }
 }
 
+export function refuseExisting(directory: string, names: readonly string[]): void {
+  const taken = names.filter((name) => isTaken(join(directory, name)));
+  if (taken.length === 0) return;
+  const message = `Refusing to overwrite what already exists in ${directory}: ${taken.join(', ')}.`;
+  throw fail('FileExists', message, 'Nothing was written. Choose another --out.');
+}
+
 /** Creates all of the files or, after an error, none. Never overwrites. Returns their paths. */
 export function writeNewFiles(directory: string, files: readonly NewFile<string | Uint8Array>[]): readonly string[] {
-  const taken = files.map(({ name }) => name).filter((name) => isTaken(join(directory, name)));
-  if (taken.length > 0) {
-    const message = `Refusing to overwrite what already exists in ${directory}: ${taken.join(', ')}.`;
-    throw fail('FileExists', message, 'Nothing was written. Choose another --out.');
-  }
+  refuseExisting(
+    directory,
+    files.map(({ name }) => name),
+  );
   const created: string[] = [];
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 });

@@ -1,0 +1,48 @@
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { createPublicKey } from 'node:crypto';
+import { explainProblems, parseConfigText } from '@kimberlite/node';
+import { fail } from '@kimberlite/tooling';
+import type { ClusterKeys, ConfigValues } from '../init/cluster-files.ts';
+import { configOfFile } from '../node-process.ts';
+import { fileNames } from '../security/credential-files.ts';
+import { readAuthority, readCredential, readSigningKey } from '../security/read-keys.ts';
+
+/** Keys that `init` derives for each node. The other keys are the same on all nodes. */
+export const isNodeKey = (key: string): boolean =>
+  /^(clusterId|replicas?|dataDir|zone|client|peer|admin|advertised\w+|tls(?!Mode)\w+|authKeys)$/.test(key);
+
+/** What a restored cluster keeps from the directory that `init` wrote for the old one. */
+export interface OldCluster {
+  readonly keys: ClusterKeys;
+  /** As written, so that relative paths stay relative. */
+  readonly settings: ConfigValues;
+}
+
+function readKeys(directory: string): ClusterKeys {
+  const path = (name: keyof typeof fileNames): string => join(directory, fileNames[name]);
+  const privateKey = readSigningKey(path('signingKey'));
+  const publicKey = readCredential(path('authKeys'));
+  const own = createPublicKey(privateKey).export({ type: 'spki', format: 'der' }).toString('base64');
+  if (!publicKey.replace(/\s/g, '').includes(own)) {
+    const problem = `${path('authKeys')} lacks the public key of ${path('signingKey')}.`;
+    throw fail('KeyInvalid', problem, 'Use matching files, or omit --reuse to get new keys.');
+  }
+  const authority = readAuthority(path('ca'), path('caKey'));
+  return { authority, trusted: readCredential(path('ca')), signingKey: { privateKey, publicKey } };
+}
+
+export function readOldCluster(directory: string): OldCluster {
+  const keys = readKeys(directory);
+  const name = readdirSync(directory)
+    .sort()
+    .find((each) => /^node-\d\.yaml$/.test(each));
+  if (name === undefined) return { keys, settings: {} };
+  const file = join(directory, name);
+  // Validation makes each value a text or a list of texts.
+  configOfFile(file);
+  const values = parseConfigText(readCredential(file), file);
+  if (!values.ok) throw fail('ConfigInvalid', explainProblems(values.error));
+  const shared = Object.entries(values.value).filter(([key]) => !isNodeKey(key));
+  return { keys, settings: Object.fromEntries(shared) as ConfigValues };
+}
