@@ -1,5 +1,5 @@
 import { epochOf, formatView } from '@kimberlite/base';
-import type { Recorded } from './load.ts';
+import type { Recorded, Span } from './load.ts';
 import type { NodeStatus } from './node-status.ts';
 import type { StruckCluster } from './struck-cluster.ts';
 import { waitFor } from './wait.ts';
@@ -63,15 +63,22 @@ export async function viewChanges(stage: Watched, before: readonly NodeStatus[])
   return epochOf(from) === epochOf(to) ? `view changes: ${to - from}` : describeRise(from, to);
 }
 
-/** The median latency in milliseconds of the acknowledged writes that began and ended in the interval. */
-export function medianWriteMs(history: readonly Recorded[], from: number, to: number): number {
-  const latencies = history
-    .filter(({ kind, outcome }) => kind !== 'read' && outcome === 'ok')
+/** Percentiles of the acknowledged reads or writes that began and ended in the span, or 0 without any. */
+export function latenciesMs(
+  history: readonly Recorded[],
+  calls: 'read' | 'write',
+  { from, to }: Span,
+): { readonly p50: number; readonly p99: number } {
+  const sorted = history
+    .filter(({ kind, outcome }) => (kind === 'read') === (calls === 'read') && outcome === 'ok')
     .filter(({ invokedAt, returnedAt }) => invokedAt >= from && returnedAt <= to)
     .map(({ invokedAt, returnedAt }) => returnedAt - invokedAt)
     .sort((a, b) => a - b);
-  return latencies[latencies.length >> 1] ?? 0;
+  return { p50: sorted[sorted.length >> 1] ?? 0, p99: sorted[Math.floor(sorted.length * 0.99)] ?? 0 };
 }
+
+export const medianWriteMs = (history: readonly Recorded[], from: number, to: number): number =>
+  latenciesMs(history, 'write', { from, to }).p50;
 
 export async function newProcesses(
   stage: Watched,

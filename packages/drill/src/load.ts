@@ -159,11 +159,8 @@ export class Load {
   }
 
   /** Every row of a table with its version, read with the default consistency. */
-  async readAll(table: 'rows' | 'registers'): Promise<Map<string, { value: number; version: number }>> {
-    const key = table === 'rows' ? 'id' : 'name';
-    const rows = await readTable(this.first().tenant(this.options.tenantId), table, [key, 'value']);
-    const found = (row: ShownRow) => ({ value: Number(row['value']), version: Number(row['$version']) });
-    return new Map(rows.map((row) => [String(row[key]), found(row)]));
+  readAll(table: 'rows' | 'registers'): ReturnType<typeof readVersions> {
+    return readVersions(this.first().tenant(this.options.tenantId), table);
   }
 
   private halt(): void {
@@ -287,6 +284,17 @@ export async function readTable(
     cursor = page.cursor;
   } while (cursor !== undefined);
   return [...found.values()];
+}
+
+/** The value and version of every row in one of the load's tables, by key. */
+export async function readVersions(
+  tenant: Tenant,
+  table: 'rows' | 'registers',
+): Promise<Map<string, { value: number; version: number }>> {
+  const key = table === 'rows' ? 'id' : 'name';
+  const rows = await readTable(tenant, table, [key, 'value']);
+  const found = (row: ShownRow) => ({ value: Number(row['value']), version: Number(row['$version']) });
+  return new Map(rows.map((row) => [String(row[key]), found(row)]));
 }
 
 /** Index of the first time that is not before `from`. */

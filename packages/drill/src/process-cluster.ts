@@ -1,13 +1,13 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { randomBytes, randomInt } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { mkdirSync, openSync, closeSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import type { ClusterAccess } from './cluster-access.ts';
 import { compareHashes, type HashesAtOp, isDiverged } from './hashes.ts';
 import type { FaultSignal, StruckCluster } from './struck-cluster.ts';
 import { askStatus, type NodeStatus, primaryAmong } from './node-status.ts';
 import { type Credentials, createCredentials } from './rig/credentials.ts';
+import { freePort } from './rig/free-ports.ts';
 import { nodeEnvironment, runCli } from './rig/run-cli.ts';
 import { waitFor } from './wait.ts';
 import { Waker } from './waker.ts';
@@ -26,6 +26,8 @@ export interface ProcessClusterOptions {
   readonly directory: string;
   /** Additional configuration keys for every node. */
   readonly settings?: Readonly<Record<string, string | number>>;
+  /** Returns additional configuration keys for a node. */
+  readonly nodeSettings?: (replica: number) => Readonly<Record<string, string | readonly string[]>>;
   /** Returns additional environment variables for a node. */
   readonly environment?: (replica: number) => Readonly<Record<string, string>>;
   /** Requires TLS and tokens. Clients connect with `access`. */
@@ -48,23 +50,6 @@ interface Member extends Ports {
   readonly dataDir: string;
   readonly logFile: string;
   process: ChildProcess | null;
-}
-
-/** Below the system's range of ephemeral ports, so that no outgoing connection takes a node's port. */
-const portsFrom = 12_000;
-const portsTo = 32_000;
-
-/** Returns a port that is currently free. */
-async function freePort(): Promise<number> {
-  for (;;) {
-    const port = randomInt(portsFrom, portsTo);
-    const free = await new Promise<boolean>((resolve) => {
-      const server = createServer();
-      server.once('error', () => resolve(false));
-      server.listen(port, '127.0.0.1', () => server.close(() => resolve(true)));
-    });
-    if (free) return port;
-  }
 }
 
 const loopback = (port: number): string => `127.0.0.1:${port}`;
@@ -144,6 +129,7 @@ export class ProcessCluster implements StruckCluster {
       ...(proxy === undefined ? {} : { advertisedClient: endpoint }),
       ...this.credentials?.settings,
       ...settings,
+      ...this.options.nodeSettings?.(replica),
     };
     const files = { dataDir, config: `${dataDir}.json`, logFile: `${dataDir}.log` };
     writeFileSync(files.config, JSON.stringify(contents, null, 2));

@@ -3,6 +3,8 @@ import type { Setup } from './rig/rig.ts';
 import { overload, reconnectStorm } from './scenarios/clients.ts';
 import { clockJump } from './scenarios/clock.ts';
 import { bitRot, failedSync, fullDisk, slowDisk } from './scenarios/disk.ts';
+import { lostQuorum } from './scenarios/lost-quorum.ts';
+import { lostZone, threeZones } from './scenarios/lost-zone.ts';
 import { growAndShrink, lostMachine } from './scenarios/membership.ts';
 import {
   flappingLink,
@@ -72,6 +74,8 @@ export const scenarios = {
   ...rigged('failed-sync', failedSync, machine, "fail one sync of the primary's disk"),
   ...rigged('bit-rot', bitRot, {}, "flip bits in the primary's log and checkpoint"),
   ...rigged('lost-machine', lostMachine, shortLog, 'kill the primary, delete its data and recover it'),
+  ...rigged('lost-quorum', lostQuorum, {}, 'kill a majority, and restore a new cluster from the survivors'),
+  ...rigged('lost-zone', lostZone, threeZones, "silence the primary's zone, with 20 to 40 ms between zones"),
   ...rigged('clock-jump', clockJump, machine, "set the primary's clock an hour ahead, then an hour back"),
   ...rigged('rolling-restart', rollingRestart, {}, 'restart one node at a time'),
   ...rigged(

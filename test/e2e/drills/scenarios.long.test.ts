@@ -32,6 +32,8 @@ describe('a drill passes, with evidence of its fault', () => {
     ['partition-primary', { secure: true }, /^[1-9]\d* bytes were held back; the view rose/],
     ['failed-sync', {}, /one sync failed with EIO and the node stopped itself/],
     ['grow-and-shrink', {}, /then \[0, 1, 2, 3, 4\] in epoch 4, then \[\d, 3, 4\] in epoch 6/],
+    ['lost-quorum', { nodes: 5 }, /the most advanced of 2 survivor.*had every write up to it/],
+    ['lost-zone', {}, /without zone a, zone [bc] took over and writes took \d+ ms.*the primary returned/],
     ['overload', {}, /of which [1-9]\d* were refused as overloaded/],
   ])('%s %j', async (name, options, evidence) => {
     expect(await runScenario(name, short(options))).toMatchObject({

@@ -16,6 +16,7 @@ export interface Setup {
   /** Whether the nodes start with the build `from`. */
   readonly startsOlder?: boolean;
   readonly settings?: ProcessClusterOptions['settings'];
+  readonly nodeSettings?: ProcessClusterOptions['nodeSettings'];
 }
 
 export interface RigOptions extends Pick<ProcessClusterOptions, 'bin' | 'nodes' | 'directory' | 'secure' | 'signal'> {
@@ -74,6 +75,7 @@ export class Rig {
         ...(setup.proxies && { routes: routes[setup.proxies] }),
         ...(setup.preload && { environment: machines.environment }),
         ...(setup.settings && { settings: setup.settings }),
+        ...(setup.nodeSettings && { nodeSettings: setup.nodeSettings }),
       });
       return new Rig({ cluster, network, machines, bin, from });
     } catch (error) {
@@ -91,7 +93,8 @@ export class Rig {
   async operate(...args: string[]): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
-        return await runCli(this.bin, [...args, ...this.cluster.flags, '--json'], this.halted);
+        await runCli(this.bin, [...args, ...this.cluster.flags, '--json'], this.halted);
+        return;
       } catch (error) {
         if (attempt === operateAttemptsMax || !String(error).includes('"ConnectFailed"')) throw error;
       }
