@@ -1,9 +1,7 @@
-import { isIP } from 'node:net';
 import { posix } from 'node:path';
 import { generateSigningKey, type SigningKeyPair } from '@kimberlite/auth';
 import { certificateDaysDefault, createAuthority, dayMs } from '@kimberlite/auth/certificates';
-import { checkConfig, explainProblems, formatAddress, isLoopback, type NodeConfig } from '@kimberlite/node';
-import { UsageFailure } from '@kimberlite/tooling';
+import { formatAddress, type NodeConfig } from '@kimberlite/node';
 import { portsOf } from '../dev/layout.ts';
 import {
   adminTokenFile,
@@ -16,6 +14,7 @@ import {
 } from '../security/credential-files.ts';
 import type { NewFile } from '../security/new-files.ts';
 import type { Authority } from '../security/read-keys.ts';
+import { addressValues, type ConfigValues, nodeConfigFile } from './node-config.ts';
 
 export interface ClusterPlan {
   readonly clusterId: string;
@@ -41,7 +40,6 @@ export interface ClusterKeys {
 }
 
 type Port = keyof ReturnType<typeof portsOf>;
-export type ConfigValues = Record<string, string | readonly string[]>;
 
 const addressesOf = ({ hosts, basePort }: ClusterPlan, port: Port): readonly string[] =>
   hosts.map((host, replica) => formatAddress({ host, port: portsOf(basePort, replica)[port] }));
@@ -52,21 +50,13 @@ export const clientEndpoints = (plan: ClusterPlan): readonly string[] =>
 function configValues(plan: ClusterPlan, replica: number): ConfigValues {
   const [host = '', zone] = [plan.hosts[replica], plan.zones?.[replica]];
   const { clusterId, extraHosts, allowedOrigins } = plan;
-  const address = (at: string, port: Port): string =>
-    formatAddress({ host: at, port: portsOf(plan.basePort, replica)[port] });
-  // On the host itself, its name often resolves to loopback or to an address outside a NAT.
-  const listenHost = isIP(host) !== 0 || isLoopback(host) ? host : '0.0.0.0';
   const dashboards = addressesOf(plan, 'admin').map((admin) => new URL(`https://${admin}`).origin);
   return {
     clusterId,
     replica: String(replica),
     dataDir: posix.join(plan.dataDir, `node-${replica}`),
     replicas: addressesOf(plan, 'peer'),
-    client: address(listenHost, 'client'),
-    peer: address(listenHost, 'peer'),
-    admin: address(listenHost, 'admin'),
-    advertisedClient: `wss://${address(host, 'client')}`,
-    advertisedAdmin: `https://${address(host, 'admin')}`,
+    ...addressValues(host, plan.basePort, replica),
     ...(zone !== undefined && { zone }),
     ...(extraHosts && { allowedHosts: extraHosts }),
     // The key replaces its default, which is the dashboards.
@@ -76,25 +66,11 @@ function configValues(plan: ClusterPlan, replica: number): ConfigValues {
   };
 }
 
-const yamlValue = (value: string | readonly string[]): string => {
-  if (typeof value !== 'string') return value.map((item) => `\n  -${yamlValue(item)}`).join('');
-  return ` ${/^[\w/]([\w./:-]*\w)?$/.test(value) ? value : JSON.stringify(value)}`;
-};
+const configOf = (plan: ClusterPlan, replica: number): ReturnType<typeof nodeConfigFile> =>
+  nodeConfigFile(configValues(plan, replica), plan.hosts[replica] ?? '');
 
 /** One node's validated configuration. Its paths are not meaningful, because no file anchors them. */
-export function nodeConfig(plan: ClusterPlan, replica: number): NodeConfig {
-  const checked = checkConfig(configValues(plan, replica));
-  if (checked.ok) return checked.value.config;
-  throw new UsageFailure(`The options give an invalid configuration:\n${explainProblems(checked.error)}`);
-}
-
-function configFile(plan: ClusterPlan, host: string, replica: number): NewFile {
-  const values = configValues(plan, replica);
-  const { peerSecret } = nodeConfig(plan, replica);
-  const header = `# Node ${replica}, on ${host}. Paths are relative to this file. \`kimberlite start --help\` lists all keys.\n`;
-  const lines = Object.entries(values).map(([key, value]) => `${key}:${yamlValue(value)}\n`);
-  return { name: `node-${replica}.yaml`, text: header + lines.join(''), isSecret: peerSecret !== null };
-}
+export const nodeConfig = (plan: ClusterPlan, replica: number): NodeConfig => configOf(plan, replica).config;
 
 async function newKeys(): Promise<ClusterKeys> {
   const pair = await createAuthority({ name: newAuthorityName() });
@@ -105,7 +81,7 @@ async function newKeys(): Promise<ClusterKeys> {
 /** Generates everything that `init` writes. The configurations come last, so that one never exists without its keys. */
 export async function clusterFiles(plan: ClusterPlan, kept?: ClusterKeys): Promise<readonly NewFile[]> {
   const { clusterId: cluster, extraHosts = [] } = plan;
-  const configs = plan.hosts.map((host, replica) => configFile(plan, host, replica));
+  const configs = plan.hosts.map((_, replica) => configOf(plan, replica).file);
   const { authority, trusted, signingKey } = kept ?? (await newKeys());
   const days = Math.min(certificateDaysDefault, (authority.expiresAtMs - Date.now()) / dayMs);
   const certificates = await Promise.all(

@@ -9,11 +9,11 @@ import {
   clientEndpoints,
   clusterFiles,
   type ClusterPlan,
-  type ConfigValues,
   nodeConfig,
 } from '../init/cluster-files.ts';
 import { basePortDefault, checkLayout, dataDirDefault, newClusterId } from '../init/init-options.ts';
 import { filesOfNode, nextSteps } from '../init/next-steps.ts';
+import type { ConfigValues } from '../init/node-config.ts';
 import { machineFrom } from '../machine-option.ts';
 import type { NodeFlags } from '../node-process.ts';
 import { listOf, parseClusterId } from '../security/arguments.ts';
@@ -37,7 +37,7 @@ function flagSettings(context: Context, flags: NodeFlags): ConfigValues {
   if (flags.config !== undefined) {
     throw new UsageFailure('--hosts writes new configurations, and --config restores one node. Pass one of them.');
   }
-  const settings: ConfigValues = {};
+  const settings: Record<string, ConfigValues[string]> = {};
   for (const { key, kind } of configKeys) {
     const given = flags[key];
     if (typeof given !== 'string' || key === 'clusterId' || key === 'dataDir') continue;
