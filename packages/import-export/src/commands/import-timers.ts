@@ -115,16 +115,21 @@ export class TimerImport {
     return row;
   }
 
-  private async sendWithKeys(batch: Prepared): Promise<ExecRow> {
+  private async sendWithKeys(batch: Prepared, mayDiffer = false): Promise<ExecRow> {
     const { client, options } = this;
     const before = await client.query({ tenantId: batch.tenantId, table: '$tables', where: { table: '' } }, options);
     for (let used = 0; ; used++) {
       const idempotencyId = used === 0 ? batch.idempotencyId : `${batch.idempotencyId}.${used}`;
       const row = await executeOne(client, { ...batch, idempotencyId }, options);
       if (row.ok || used === keysMax) return row;
+      const { fingerprint, ...plain } = batch;
+      // Protocol version 2 has no fingerprints. There, a key that was used with other row versions counts as a success.
+      if (fingerprint !== undefined && 'neededRelease' in row.error) return this.sendWithKeys(plain, true);
+      const isTaken = row.error.code === 'DuplicateIdempotencyId';
+      if (isTaken && mayDiffer) return { ok: true, position: 0, op: 0, timestamp: 0, isReplay: true };
       const isOld = row.position !== undefined && row.position <= before.position;
-      // The second is a line that was corrected.
-      if (!isOld && row.error.code !== 'DuplicateIdempotencyId') return row;
+      // Otherwise a key is taken if the line has been corrected.
+      if (!isOld && !isTaken) return row;
     }
   }
 }

@@ -60,6 +60,8 @@ export async function exportTables(sink: Sink, options: ExportOptions): Promise<
     if (grant !== null && grant.tenantId !== 'all') {
       const part = grant.tables === null ? '' : 'some tables of ';
       reporter.note(`The token limits the export to ${part}tenant ${grant.tenantId}.`);
+      if (grant.tables !== null && options.flags.format !== 'csv')
+        reporter.note('It cannot read timers, so any are left out.');
     }
     const exportFrom = async (client: Reader): Promise<ExportProgress> => {
       const reader: Reader = { query: (query, given) => client.query(query, { ...given, signal: deadline }) };
