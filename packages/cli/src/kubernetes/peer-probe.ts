@@ -1,0 +1,24 @@
+import { connect } from 'node:net';
+import type { Address, NodeConfig } from '@kimberlite/node';
+
+/** Covers a DNS lookup and a retransmission. */
+const probeTimeoutMs = 5000;
+
+function listens({ host, port }: Address): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect({ host, port, signal: AbortSignal.timeout(probeTimeoutMs) });
+    socket.on('error', () => resolve(false));
+    socket.once('connect', () => {
+      socket.destroy();
+      resolve(true);
+    });
+  });
+}
+
+/** Whether the peer port of any other replica accepts a connection. */
+export async function anyPeerListens({
+  replica,
+  replicas,
+}: Pick<NodeConfig, 'replica' | 'replicas'>): Promise<boolean> {
+  return (await Promise.all(replicas.filter((_, index) => index !== replica).map(listens))).includes(true);
+}

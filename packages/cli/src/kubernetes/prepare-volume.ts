@@ -1,0 +1,132 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { open, rename, rm, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { isEmptyDirectory } from '@kimberlite/backup';
+import type { NodeConfig } from '@kimberlite/node';
+import { fail, reportOf } from '@kimberlite/tooling';
+import { manual, permitFile } from './pod-files.ts';
+import type { Origin, VolumeRecord } from './volume-record.ts';
+
+export interface PrepareOptions {
+  readonly config: Pick<NodeConfig, 'clusterId' | 'replica' | 'replicas' | 'dataDir'>;
+  readonly record: VolumeRecord;
+  /** The directory with this pod's permits. */
+  readonly permits: string;
+  /** The arguments of `kimberlite restore`. Empty if the cluster starts without data. */
+  readonly restore: readonly string[];
+  /** Whether anything other than the record shows that the cluster has already run. */
+  readonly clusterExists: () => Promise<boolean>;
+  /** Runs a `kimberlite` command with the pod's configuration. Returns its output, and rejects if it fails. */
+  readonly run: (args: readonly string[]) => Promise<string>;
+  readonly log: (text: string) => void;
+}
+
+/** The origin of a cluster that is older than its record. Any of its replicas may have had a volume. */
+const adopted: Origin = { founders: 0, state: 'existing volumes' };
+const emptyState = 'no data';
+
+/** Beside the data directory. It holds the cluster id, and shows that the record has this volume. */
+const markerOf = ({ config }: PrepareOptions): string => `${config.dataDir}.recorded`;
+
+/**
+ * Makes a pod's volume ready for `kimberlite start`, or rejects. A node starts only after the record has its volume, and
+ * a recorded replica is never formatted or restored again. Every step can be interrupted and repeated.
+ */
+export async function prepareVolume(options: PrepareOptions): Promise<void> {
+  const { config, record, log } = options;
+  const marker = markerOf(options);
+  if (isEmptyDirectory(config.dataDir)) {
+    await rm(marker, { force: true });
+    await fill(options);
+  }
+  const owner = existsSync(marker) ? readFileSync(marker, 'utf8') : '';
+  if (owner !== '' && owner !== config.clusterId) {
+    throw fail(
+      'WrongCluster',
+      `The volume belongs to cluster ${owner}, but the secrets are those of cluster ${config.clusterId}.`,
+      'Apply the right secrets, or give the new cluster new volumes.',
+    );
+  }
+  try {
+    const origin = (await record.read()).origin ?? (await record.proposeOrigin(adopted));
+    await record.noteVolume();
+    if (options.restore.length > 0 && origin?.state === emptyState) throw notRestored();
+  } catch (error) {
+    // A recorded volume can start without the API server.
+    if (owner === '' || reportOf(error).code !== 'KubernetesUnavailable') throw error;
+    log(`warning: ${reportOf(error).message}`);
+  }
+  if (owner === '') await writeFile(marker, config.clusterId);
+  log(`${config.dataDir} is ready for replica ${config.replica} of cluster ${config.clusterId}.`);
+}
+
+const notRestored = (): Error =>
+  fail(
+    'CannotRestore',
+    '`restore.from` is set, but this cluster was already created without a backup.',
+    `Unset it. A restore needs a new cluster; see ${manual}#restore.`,
+  );
+
+async function fill(options: PrepareOptions): Promise<void> {
+  const { config, permits, run, log } = options;
+  const recover = join(permits, permitFile(config.replica, 'recover'));
+  const add = join(permits, permitFile(config.replica, 'join'));
+  if (existsSync(recover)) log(await run(['recover', '--old-machine-is-gone', '--token-file', recover]));
+  else if (existsSync(add)) log(await run(['member', 'add', '--token-file', add]));
+  else await found(options);
+}
+
+/** Initializes the first volume of an original member. */
+async function found(options: PrepareOptions): Promise<void> {
+  const { config, record, restore, run, log } = options;
+  const { replica, dataDir } = config;
+  // Look for peers first: one that this function prepared has written the origin before it listens.
+  const exists = await options.clusterExists();
+  const { origin, hadVolume } = await record.read();
+  if (hadVolume || (origin === null ? exists : replica >= origin.founders)) throw emptyVolume(replica, hadVolume);
+
+  // A node never runs on the staged directory, so one that an interrupted attempt left holds nothing of value.
+  const staged = `${dataDir}.new`;
+  await rm(staged, { recursive: true, force: true });
+  const command = restore.length === 0 ? ['format'] : ['restore', ...restore];
+  const { op, stateHash } = JSON.parse(await run([...command, '--data-dir', staged, '--json'])) as Record<
+    string,
+    unknown
+  >;
+  const state = restore.length === 0 ? emptyState : `a backup at op ${op} with state hash ${stateHash}`;
+  const own = { founders: config.replicas.length, state };
+  const agreed = await record.proposeOrigin(own);
+  if (agreed?.founders !== own.founders || agreed.state !== own.state) {
+    throw fail(
+      'OtherOrigin',
+      `This pod would start ${describe(own)}, but the ConfigMap ${record.name} records ${describe(agreed)}.`,
+      `Give all pods the same \`restore\` values and a fixed target, or recover this one; see ${manual}#lost-volume.`,
+    );
+  }
+  await rm(dataDir, { recursive: true, force: true });
+  await rename(staged, dataDir);
+  await syncDirectory(dirname(dataDir));
+  log(`Initialized one of ${describe(own)}.`);
+}
+
+const describe = (origin: Origin | null): string =>
+  origin === null || origin.founders === 0 ? adopted.state : `${origin.founders} nodes from ${origin.state}`;
+
+function emptyVolume(replica: number, hadVolume: boolean): Error {
+  const reason = hadVolume ? 'it has had one with data' : 'the cluster already exists';
+  return fail(
+    'VolumeEmpty',
+    `The volume of replica ${replica} is empty, and ${reason}. Formatting it could lose acknowledged writes.`,
+    `If its volume is lost, apply \`kimberlite kubernetes secrets --recover ${replica}\`. For a new member, use --join ${replica}.\n` +
+      `If most volumes are lost, restore a backup. See ${manual}#lost-volume.`,
+  );
+}
+
+async function syncDirectory(path: string): Promise<void> {
+  const directory = await open(path, 'r');
+  try {
+    await directory.sync();
+  } finally {
+    await directory.close();
+  }
+}
