@@ -1,0 +1,88 @@
+{{- $name := print .Release.Name "-archiver" }}
+{{- with .Values.archiver }}
+{{- if .enabled -}}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}
+spec:
+  # An archive has one writer.
+  replicas: 1
+  strategy: { type: Recreate }
+  selector: { matchLabels: { app: {{ $name }} } }
+  template:
+    metadata:
+      labels: { app: {{ $name }} }
+    spec:
+      {{- with .serviceAccountName }}
+      serviceAccountName: {{ toJson . }}
+      {{- end }}
+      {{- include "kimberlite.podSettings" $ | nindent 6 }}
+      # Prefer a host without a node, so that one failure does not take both a replica and the archive.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector: { matchLabels: { app: {{ quote $.Release.Name }} } }
+      volumes:
+        - name: credentials
+          projected:
+            defaultMode: 288
+            sources:
+              - secret: { name: {{ quote $.Release.Name }}, items: [{ key: ca.pem, path: ca.pem }] }
+              - secret: { name: {{ $name }}, items: [{ key: token, path: token }] }
+              {{- if .encrypt }}
+              - secret: { name: {{ toJson .secret }}, items: [{ key: backup.key, path: backup.key }] }
+              {{- end }}
+        {{- if not .to }}
+        - { name: archive, persistentVolumeClaim: { claimName: {{ $.Release.Name }}-archive } }
+        {{- end }}
+      containers:
+        - name: archiver
+          {{- include "kimberlite.containerSettings" $ | nindent 10 }}
+          args:
+            - backup
+            - --follow
+            - --retain={{ .retain }}
+            - --token-file=/etc/kimberlite/token
+            {{- if .encrypt }}
+            - --key-file=/etc/kimberlite/backup.key
+            {{- end }}
+            {{- with $.Values.config.machine }}
+            - {{ include "kimberlite.word" (print "--machine=" .) }}
+            {{- end }}
+            - {{ include "kimberlite.word" (.to | default "/var/lib/kimberlite/archive") }}
+          {{- with .secret }}
+          envFrom: [{ secretRef: { name: {{ toJson . }} } }]
+          {{- end }}
+          env:
+            - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            {{- include "kimberlite.endpoints" $ | nindent 12 }}
+          terminationMessagePolicy: FallbackToLogsOnError
+          resources: {{ toJson .resources }}
+          volumeMounts:
+            - { name: credentials, mountPath: /etc/kimberlite, readOnly: true }
+            {{- if not .to }}
+            - { name: archive, mountPath: /var/lib/kimberlite }
+            {{- end }}
+{{- if not .to }}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ $.Release.Name }}-archive
+  # The archive outlives the release.
+  annotations:
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false
+spec:
+  accessModes: [{{ .storage.accessMode }}]
+  {{- with .storage.className }}
+  storageClassName: {{ toJson . }}
+  {{- end }}
+  resources: { requests: { storage: {{ .storage.size }} } }
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,108 @@
+# The image that deploy/docker/Dockerfile builds, of release 0.3.0 or later, such as registry.example.com/kimberlite:0.3.0.
+image: ""
+imagePullSecrets: []
+
+# 3 or 5. Changing it does not change the members: see "Grow to five nodes" in the README.
+nodes: 3
+
+# Configuration keys for all nodes, such as { logLevel: debug }. They replace those in the files that `init` wrote.
+config: {}
+
+# Enough for the default budget; see docs/operations/memory.md#sizing before SetBudget. A node reads the limit, and
+# stops growth early if it is too low.
+resources:
+  requests: { cpu: "1", memory: 3Gi }
+  limits: { memory: 3Gi }
+
+# Kubernetes does not allow these to change after the install. To enlarge the volumes, edit their claims.
+storage:
+  size: 10Gi
+  # Empty for the default class.
+  className: ""
+  # Use ReadWriteOnce if the driver is not a CSI driver.
+  accessMode: ReadWriteOncePod
+
+zones:
+  # `preferred` spreads the pods over zones where it can, `required` leaves a pod pending otherwise, and `none` does not try.
+  spread: preferred
+  # The zones that should hold the primary, best first.
+  primary: []
+  # Lets a pod read its zone from its host's Node object, which needs a ClusterRole. From Kubernetes 1.35, a pod has a
+  # label with its zone, and this can be false.
+  readNodes: true
+
+# Keeps the pods on different hosts. Turn it off only for a trial.
+onePerHost: true
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+podAnnotations: {}
+
+certManager:
+  # Such as { name: internal-ca, kind: ClusterIssuer }. Empty for the certificates that `init` wrote.
+  issuerRef: {}
+  duration: 2160h
+
+# Set at most one.
+functions:
+  # The text of a module in one file: --set-file functions.source=app.ts
+  source: ""
+  # The path of a module in the image.
+  path: ""
+
+# More variables for the nodes' containers, as in a pod specification. Functions can read them.
+env: []
+
+archiver:
+  enabled: false
+  # s3://bucket/prefix. Empty for a volume.
+  to: ""
+  # A secret with the AWS_* variables for S3, and with an age identity as `backup.key`.
+  secret: ""
+  encrypt: true
+  retain: 7d
+  # An account that is bound to a role of the object store, instead of an access key.
+  serviceAccountName: ""
+  # A restore mounts the volume in all pods at once, which needs ReadWriteMany unless they share a host.
+  storage: { size: 50Gi, className: "", accessMode: ReadWriteOnce }
+  # The archiver holds the whole state while it verifies a base.
+  resources:
+    requests: { cpu: 250m, memory: 1Gi }
+    limits: { memory: 3Gi }
+
+# Creates the cluster from a backup instead of empty.
+restore:
+  # s3://bucket/prefix, or a directory in `claim`.
+  from: ""
+  # A claim that all pods can mount at once.
+  claim: ""
+  # A position, a time, or `latest` for a backup that no archiver is extending.
+  at: ""
+  # Instead of `at`: stop just before the command at this position.
+  before: ""
+  # As for the archiver.
+  secret: ""
+  encrypted: true
+
+# Objects of the Prometheus Operator.
+prometheus:
+  enabled: false
+  # Labels by which your Prometheus selects monitors and rules.
+  labels: {}
+  # The address of your copy of the runbook.
+  runbookUrl: deploy/runbook.md
+
+# Each list holds the `from` entries of a rule. The cluster's own pods and its archiver are always admitted.
+networkPolicy:
+  enabled: true
+  # The client port.
+  clients:
+    - podSelector: { matchLabels: { kimberlite-client: "true" } }
+    - namespaceSelector: { matchLabels: { kimberlite-client: "true" } }
+  # The client and admin ports.
+  backups:
+    - podSelector: { matchLabels: { kimberlite-backup: "true" } }
+    - namespaceSelector: { matchLabels: { kimberlite-backup: "true" } }
+  # The admin port.
+  monitoring:
+    - namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: monitoring } }

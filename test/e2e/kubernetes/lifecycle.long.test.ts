@@ -1,0 +1,121 @@
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { chart } from './chart.ts';
+import { TestNamespace } from './test-namespace.ts';
+
+const timeout = 1_200_000;
+
+const moduleOf = (answer: string): string => `
+import { defineFunctions, query, z } from 'kimberlite/functions';
+export default defineFunctions({ version: query(z.object({}), (): string => '${answer} $(POD_NAME)') });
+`;
+
+it('formats once, and never again after a lost volume, a rollback, a sync or a reinstall', {
+  timeout,
+}, async (test) => {
+  const k = await TestNamespace.start(test, ['shop']);
+  const hasData = (pod: string): boolean => existsSync(join(k.hosts.volumeOf(`data-${pod}`), 'node'));
+  const refuses = async (...pods: string[]): Promise<void> => {
+    for (const pod of pods) await k.logged(pod, 'prepare', 'Formatting it could lose acknowledged writes');
+    expect(pods.filter(hasData)).toEqual([]);
+  };
+  await k.init('shop');
+  await k.applySecrets('shop');
+
+  // One pod starts long after the others, and one is replaced while it waits for a majority.
+  k.hosts.unschedulable.add('shop-1').add('shop-2');
+  await k.install('shop', '--set=zones.primary={c}');
+  await k.logged('shop-0', 'prepare', 'is ready for replica 0');
+  await k.deletePods('shop-0');
+  k.hosts.unschedulable.delete('shop-1');
+  await k.until('two pods are ready', () => ['shop-0', 'shop-1'].every((pod) => k.hosts.pod(pod)?.isReady));
+  await k.write('shop', 1);
+  k.hosts.unschedulable.clear();
+  await k.rolledOut('shop');
+  const { replicas } = JSON.parse(await k.cli('shop', 'status', '--json'));
+  expect(replicas.map(({ zone }: { zone: string }) => zone)).toEqual(['a', 'b', 'c']);
+  const own = ['auth-keys.pem', 'ca.pem', 'node-1-key.pem', 'node-1.pem', 'node-1.yaml', 'ready'];
+  expect(k.hosts.pod('shop-1')?.filesOf('kimberlite')).toEqual(own);
+
+  await k.loseVolumes('shop-2');
+  await refuses('shop-2');
+  await k.write('shop', 2);
+  await k.applySecrets('shop', '--recover=2');
+  await k.loseVolumes('shop-2');
+  await k.rolledOut('shop');
+  await k.applySecrets('shop');
+
+  await k.helm('uninstall', 'shop', '--wait');
+  await k.until('the pods are gone', () => k.podsOf('shop').every((uid) => uid === undefined));
+  await k.install('shop');
+  await k.rolledOut('shop');
+  expect(await k.ids('shop')).toEqual([1, 2]);
+
+  const all = ['shop-0', 'shop-1', 'shop-2'];
+  await k.loseVolumes(...all);
+  await refuses(...all);
+  await k.upgrade('shop', '--set=config.logLevel=debug');
+  await k.helm('rollback', 'shop', '1');
+  await k.kubectl(['apply', '-f', '-'], await k.helm('template', 'shop', chart, '--set=image=kimberlite'));
+  await k.deletePods(...all);
+  await refuses(...all);
+  await k.helm('uninstall', 'shop', '--wait');
+  await k.until('the pods are gone', () => k.podsOf('shop').every((uid) => uid === undefined));
+  await k.install('shop');
+  await refuses(...all);
+});
+
+it('rolls out functions, renews certificates and grows to five nodes', { timeout }, async (test) => {
+  const k = await TestNamespace.start(test, ['shop']);
+  const functions = (text: string): string => {
+    writeFileSync(join(k.directory, 'app.ts'), text);
+    return `--set-file=functions.source=${join(k.directory, 'app.ts')}`;
+  };
+  const version = (): Promise<string> => k.cli('shop', 'call', 'version', '{}', '--tenant=1');
+  await k.init('shop');
+  await k.applySecrets('shop');
+  await k.install('shop', functions(moduleOf('first')));
+  await k.rolledOut('shop');
+  await k.write('shop', 1);
+  await k.rolls('shop', () => k.upgrade('shop', functions(moduleOf('second'))));
+  expect(await version()).toContain('second $(POD_NAME)');
+
+  // A broken module stops at the first pod. The others can still restart.
+  await k.upgrade('shop', functions('export default 7;'));
+  await k.logged('shop-2', 'kimberlite', 'does not export functions');
+  await k.write('shop', 2);
+  await k.deletePods('shop-0');
+  await k.until('shop-0 is ready again', () => k.hosts.pod('shop-0')?.isReady === true);
+  await k.helm('rollback', 'shop');
+  await k.rolledOut('shop');
+  expect(await version()).toContain('second');
+
+  const before = k.podsOf('shop');
+  const ca = (): string => readFileSync(join(k.directory, 'shop/ca.pem'), 'utf8');
+  const oldCa = ca();
+  for (let step = 1; step <= 3; step++) {
+    await k.cli('shop', 'rotate', 'ca');
+    await k.applySecrets('shop');
+    const check = (): Promise<boolean> => k.cli('shop', 'rotate', 'ca', '--dry-run').then(Boolean, () => false);
+    await k.until(`the nodes have loaded step ${step}`, check);
+  }
+  expect(await k.cli('shop', 'rotate', 'ca')).toContain('The rotation is complete');
+  expect(ca()).not.toContain(oldCa);
+
+  for (const index of [3, 4]) await k.cli('shop', 'member', 'init', `--host=${k.hostOf('shop', index)}`);
+  await k.applySecrets('shop');
+  await k.upgrade('shop', '--set=nodes=5');
+  await k.logged('shop-4', 'prepare', 'For a new member, use --join 4');
+  await k.applySecrets('shop', '--join=3,4');
+  for (const index of [3, 4]) await k.logged(`shop-${index}`, 'sidecar', `replica ${index} is a voter`);
+  await k.rolledOut('shop');
+  expect(k.hosts.pod('shop-3')?.filesOf('kimberlite').join()).not.toContain('token');
+  expect(k.podsOf('shop')).toEqual(before);
+
+  // Five nodes tolerate the loss of two.
+  k.hosts.unschedulable.add('shop-0').add('shop-1');
+  await k.deletePods('shop-0', 'shop-1');
+  await k.write('shop', 3);
+  expect(await k.ids('shop')).toEqual([1, 2, 3]);
+});
