@@ -68,7 +68,8 @@ export interface Admission {
 }
 
 /** The process-level fields of a replica's status. */
-export interface ShellStatus extends Pick<StatusRow, 'zone' | 'primaryZones' | 'primaryHoldSeconds' | 'memberZones'> {
+export interface ShellStatus
+  extends Pick<StatusRow, 'zone' | 'primaryZones' | 'primaryHoldSeconds' | 'memberZones' | 'memberPeers'> {
   readonly endpoint: string | null;
   readonly adminUrl: string | null;
   readonly dataDir: string;

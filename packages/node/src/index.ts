@@ -20,6 +20,7 @@ export { type ConfigProblem, explainProblems } from './config/config-problem.ts'
 export { createDirectory, openDataDirectory, openDirectoryReadOnly } from './storage/data-directory.ts';
 export { isDirectoryLocked, lockDirectory } from './storage/directory-lock.ts';
 export type { FileDisk } from './storage/file-disk.ts';
+export { saveAddressHints } from './network/peer/address-book.ts';
 export type { ChangeAnswer, ReplaceAnswer, TransferAnswer } from './admin/admin-actions.ts';
 export { formatJoining, formatNode, formatReplacement, formatRestored } from './format-node.ts';
 export { createClock } from './platform/clock.ts';

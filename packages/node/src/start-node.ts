@@ -150,7 +150,7 @@ class Node {
       metrics: this.metrics,
     });
     this.guard = adminGuard(this.security.authenticator, () => this.host);
-    this.peers = this.makePeers(random);
+    this.peers = this.makePeers(random, inMemory);
     const access = originCheckOf(this.settings, () => this.members());
     const handshakingMax = this.security.authenticator.isRequired ? unauthenticatedMax : undefined;
     const budget = new SocketBudget('client', this.descriptors.sockets.client, this.logger, handshakingMax);
@@ -196,7 +196,8 @@ class Node {
       closed: this.closing.signal,
     };
     watchNode(parts);
-    this.settings.onChange(({ logLevel, failureTimeoutMs }) => {
+    this.settings.onChange(({ logLevel, failureTimeoutMs, replicas }) => {
+      peers.configure(replicas);
       if (this.logger instanceof NodeLogger) this.logger.setLevel(logLevel);
       host.setTiming(failureTiming(failureTimeoutMs));
     });
@@ -335,13 +336,18 @@ class Node {
     };
   }
 
-  private makePeers(random: RandomState): PeerNetwork {
+  private makePeers(random: RandomState, inMemory: boolean): PeerNetwork {
     const { replica, replicas, peerSecret, peerQueueBytes } = this.config;
     return new PeerNetwork({
       replica,
       addresses: replicas,
+      directory: inMemory ? null : this.directory.path,
+      isMember: (other) => membersOf(this.host.group()).includes(other),
       hello: () =>
-        this.identity.hello({ ...this.urls(), peerAddress: formatAddress(replicas[replica] ?? this.bound.peer) }),
+        this.identity.hello({
+          ...this.urls(),
+          peerAddress: formatAddress(this.settings.current.replicas[replica] ?? this.bound.peer),
+        }),
       zones: {
         profile: () => this.zones.profile(),
         received: (from, profile) => this.zones.received(from, profile),
@@ -470,6 +476,7 @@ class Node {
         ...this.urls(),
         ...this.functions.describe(),
         ...this.zones.describe(),
+        memberPeers: this.peers.peerAddresses(),
         dataDir: this.directory.path,
         pid: process.pid,
         version,

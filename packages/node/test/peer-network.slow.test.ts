@@ -3,8 +3,10 @@ import { clusterId, seedRandom, protocolVersion, type ReplicaId, replicaId } fro
 import { createCodec, type PeerHello } from '@kimberlite/wire';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
+import { freePorts } from '../../../test/support/ports.ts';
 import { startProxy } from '../../../test/support/proxy.ts';
-import type { Address } from '../src/network/address.ts';
+import { until } from '../../../test/support/wait.ts';
+import { type Address, formatAddress } from '../src/network/address.ts';
 import { PeerNetwork } from '../src/network/peer/peer-network.ts';
 import { SocketBudget } from '../src/network/socket-budget.ts';
 import { livenessTickMs } from '../src/network/socket-limits.ts';
@@ -39,6 +41,8 @@ interface NodeChanges {
   readonly groupMismatch?: (message: string) => void;
   /** The node has not read its data directory yet. */
   readonly opening?: boolean;
+  /** The handshake names the address on which the node listens. */
+  readonly announces?: boolean;
 }
 
 const closing: (() => unknown)[] = [];
@@ -70,10 +74,11 @@ async function node(replica: number, addresses: readonly Address[], changes: Nod
     adminUrl: null,
     ...changes.hello,
   };
+  const announced: { peerAddress?: string } = {};
   const network = new PeerNetwork({
     replica: replicaId(replica),
     addresses,
-    hello: () => (changes.opening === true ? null : hello),
+    hello: () => (changes.opening === true ? null : { ...hello, ...announced }),
     wipedPeerCheck: { problem: () => changes.historyProblem ?? null, record: () => {} },
     secret: changes.secret ?? null,
     codec,
@@ -88,6 +93,7 @@ async function node(replica: number, addresses: readonly Address[], changes: Nod
   });
   closing.push(() => network.close());
   const at = await network.listen(changes.listen ?? { host: '127.0.0.1', port: 0 });
+  if (changes.announces === true) announced.peerAddress = formatAddress(at);
   return { network, logger, metrics, received, at };
 }
 
@@ -101,6 +107,52 @@ async function pair(lower: NodeChanges = {}, higher: NodeChanges = {}): Promise<
 
 const connected = (a: Node, peer: number): boolean => a.network.problems().get(replicaId(peer)) === null;
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
+
+describe('a replica that announces another address than the listed one', () => {
+  const announces = true;
+  const dials = async (from: Node): Promise<number> =>
+    (await sample(from.metrics, 'kimberlite_peer_dials_total{peer="0"}')) ?? 0;
+
+  it('is not followed if its handshake is refused, or while it is known behind a proxy', async () => {
+    const refusedBy = async (changes: NodeChanges): Promise<void> => {
+      const two = await node(2, [nowhere, nowhere, nowhere], { announces, ...changes });
+      const zero = await node(0, [nowhere, nowhere, two.at], { announces });
+      for (const { network } of [zero, two]) network.dial();
+      await eventually('the check is refused', () => two.logger.text().includes('refused a replica'));
+      const before = await dials(two);
+      await until('it has dialled again', async () => (await dials(two)) > before + 3);
+      expect([connected(two, 0), two.logger.text()]).toEqual([false, expect.not.stringContaining(`${zero.at.port}`)]);
+    };
+    const cutOff = async (): Promise<void> => {
+      const later = { host: '127.0.0.1', port: (await freePorts(1))[0] ?? 0 };
+      const zero = await node(0, [nowhere, nowhere, later], { announces });
+      const proxy = await startProxy({ to: zero.at.port });
+      const two = await node(2, [proxy.address, nowhere, nowhere], { announces, listen: later });
+      for (const { network } of [zero, two]) network.dial();
+      await eventually('connected', () => connected(two, 0) && connected(zero, 2));
+      proxy.close();
+      // By then replica 0 has announced its address in a check.
+      await until('it has dialled for 3 s', async () => (await dials(two)) > 55);
+      expect(connected(two, 0)).toBe(false);
+    };
+    await Promise.all([refusedBy({ historyProblem: 'replaced' }), refusedBy({ secret: 'another' }), cutOff()]);
+  });
+});
+
+describe('a reloaded `replicas`', () => {
+  it('redirects a replica that cannot connect, and one that is connected', async () => {
+    const zero = await node(0, [nowhere, nowhere, nowhere], { announces: true });
+    const two = await node(2, [nowhere, nowhere, nowhere]);
+    two.network.dial();
+    two.network.configure([zero.at, nowhere, nowhere]);
+    await eventually('connected', () => connected(two, 0));
+    let proxied = 0;
+    const proxy = await startProxy({ to: (nth) => ((proxied = nth + 1), zero.at.port) });
+    closing.push(proxy.close);
+    two.network.configure([proxy.address, nowhere, nowhere]);
+    await eventually('a check and a connection went through the proxy', () => proxied === 2 && connected(two, 0));
+  });
+});
 
 describe('two replicas of one cluster', () => {
   it.each([null, 'the same secret on both sides'])('exchange frames both ways (secret: %s)', async (secret) => {

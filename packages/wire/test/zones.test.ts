@@ -40,7 +40,13 @@ describe('zone warnings', () => {
 
 describe('a peer profile', () => {
   const codec = createCodec();
-  const profile: PeerProfile = { zone: 'a', primaryZones: ['a', 'b'], isFit: true, hold: { view: 3, remainingMs: 9 } };
+  const profile: PeerProfile = {
+    zone: 'a',
+    primaryZones: ['a', 'b'],
+    isFit: true,
+    hold: { view: 3, remainingMs: 9 },
+    sightings: [{ replica: 1, incarnation: 0, address: 'db-1:7011' }],
+  };
 
   it('is decoded without the fields of a later release', () => {
     const frame = codec.encodePeerProfile({ ...profile, later: 1 } as PeerProfile);

@@ -1,5 +1,5 @@
 import { isEmptyDirectory } from '@kimberlite/backup';
-import { createDirectory, formatReplacement, type NodeConfig } from '@kimberlite/node';
+import { createDirectory, formatReplacement, type NodeConfig, saveAddressHints } from '@kimberlite/node';
 import { type Endpoints, fail, reportOf, statusOf, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
@@ -29,6 +29,7 @@ export function addRecover(program: Command, context: Context): void {
       'Replace a node whose data directory is permanently lost. A majority of the cluster must be running.\n' +
         'The cluster fences the old machine, so its messages no longer count, and the empty directory is initialized.\n' +
         'Then run `kimberlite start` to fetch the state. The node acknowledges no writes until it has the state.\n\n' +
+        'The new machine may have new addresses. Only its own configuration needs them.\n' +
         'If the directory is only damaged, just start the node: it repairs the damage from its peers.',
     )
     .action(async (flags: Flags) => {
@@ -107,6 +108,9 @@ async function recover(context: Context, config: NodeConfig, endpoints: Endpoint
   }
   const fenced = await fence(context, endpoints, replica);
   await formatReplacement(config, fenced);
+  const peerAddresses: (string | undefined)[] = [];
+  for (const row of rows) if (row.reachable) peerAddresses[row.replica] = row.peerAddress;
+  await saveAddressHints(config, peerAddresses);
   if (json) return printJson(context, { ok: true, dataDir, replica, ...fenced });
   line(context.terminal.out, `${dataDir} is ready: replica ${replica}, machine number ${fenced.incarnation + 1}.`);
   line(context.terminal.out, 'Start it with `kimberlite start`, and follow its progress with `kimberlite status`.');

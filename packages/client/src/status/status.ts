@@ -17,10 +17,12 @@ interface Trouble {
  * report.
  */
 export type ReplicaStatus =
-  | (Omit<StatusRow, 'members' | 'memberZones'> & {
+  | (Omit<StatusRow, 'members' | 'memberZones' | 'memberPeers'> & {
       readonly reachable: true;
       /** The endpoint through which it answered: its own, another node's or a balancer's. */
       readonly via?: string;
+      /** Its peer address. Present if another member is connected to it there, without a proxy. */
+      readonly peerAddress?: string;
     })
   | (Trouble & {
       readonly replica: number;
@@ -105,8 +107,9 @@ function summarise({ rows, troubles, unanswered }: Survey): ClusterStatus {
   for (const replica of members) {
     const row = rows.find((candidate) => candidate.replica === replica);
     if (row !== undefined) {
-      const { members: _members, memberZones: _memberZones, ...rest } = row;
-      replicas.push({ ...rest, reachable: true });
+      const { members: _members, memberZones: _memberZones, memberPeers: _memberPeers, ...rest } = row;
+      const seen = rows.flatMap((other) => other.memberPeers ?? []).find((m) => m.replica === replica);
+      replicas.push({ ...rest, reachable: true, ...(seen !== undefined && { peerAddress: seen.address }) });
       continue;
     }
     const member = rows.flatMap((other) => other.members).find((m) => m.replica === replica && m.endpoint !== null);

@@ -130,7 +130,8 @@ export class AccessGuard<State> {
     const caller = this.callers.get(connection);
     if (caller === undefined || clusterDenial(caller, 'status', 'read') === null) return row;
     const blank = { dataDir: '', pid: 0, stateHash: '', recentHashes: [], diskUsedBytes: 0, divergence: null };
-    return { ...row, ...blank, warnings: [] };
+    const { memberPeers: _memberPeers, ...visible } = row;
+    return { ...visible, ...blank, warnings: [] };
   }
 
   /** Logs a denial if the token is revoked. False while the replica has no state, and so no data to serve. */

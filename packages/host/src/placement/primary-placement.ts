@@ -60,12 +60,12 @@ export class PrimaryPlacement {
   private held: { readonly view: number; readonly untilMs: number } | null = null;
 
   /** Call with each profile that a peer sends. */
-  received(peer: number, { hold, ...profile }: ZoneProfile, nowMs: number): void {
+  received(peer: number, profile: ZoneProfile, nowMs: number): void {
     const voter = this.voter(peer, nowMs);
     voter.profile = profile;
     voter.profileMs = nowMs;
     if (!profile.isFit) setFit(voter, false, nowMs);
-    if (hold !== null) this.extendHold(hold, nowMs);
+    if (profile.hold !== null) this.extendHold(profile.hold, nowMs);
   }
 
   /** Call when a peer's connection ends or is replaced. */

@@ -11,7 +11,7 @@ export type PortKey = 'client' | 'peer' | 'admin';
 
 function explain(error: NodeJS.ErrnoException, address: Address, key: PortKey): string {
   const where = `the ${key} port ${formatAddress(address)}`;
-  const change = `change \`${key}\` (${flagOf(key)}, ${variableOf(key)})${key === 'peer' ? ' and `replicas` on all nodes' : ''}`;
+  const change = `change \`${key}\` (${flagOf(key)}, ${variableOf(key)})${key === 'peer' ? ' and its own entry in `replicas`' : ''}`;
   switch (error.code) {
     case 'EADDRINUSE':
       return `${where} is in use by another process, possibly another instance of this node; stop that process, or ${change}`;

@@ -131,6 +131,8 @@ export interface StatusRow {
   readonly primaryHoldSeconds?: number;
   /** The zones that the other members last reported. */
   readonly memberZones?: readonly { readonly replica: number; readonly zone: string }[];
+  /** The peer addresses of the members that this node reaches directly. Absent before protocol version 3. */
+  readonly memberPeers?: readonly { readonly replica: number; readonly address: string }[];
   /** Absent in protocol version 1, and until the replica has opened its log. */
   readonly health?: ReplicaHealth;
   /** Absent in protocol version 1. */

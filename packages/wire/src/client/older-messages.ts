@@ -9,7 +9,12 @@ export function toVersion(version: number, messages: readonly ServerMessage[]): 
 
 function toVersion2(message: ServerMessage): ServerMessage {
   if (message.type !== 'status') return message;
-  const { recentHashes: _recentHashes, functionsHash: _functionsHash, ...rest } = message.row;
+  const {
+    recentHashes: _recentHashes,
+    functionsHash: _functionsHash,
+    memberPeers: _memberPeers,
+    ...rest
+  } = message.row;
   const { zone: _zone, primaryZones: _primaryZones, primaryHoldSeconds: _hold, memberZones: _zones, ...row } = rest;
   return { type: 'status', row };
 }

@@ -92,6 +92,7 @@ const statusRow = object({
   primaryZones: optional(list(zone, zonesMax)),
   primaryHoldSeconds: optional(natural),
   memberZones: optional(list(object({ replica: replica<number>(), zone }), replicasMax)),
+  memberPeers: optional(list(object({ replica: replica<number>(), address: text(addressLengthMax) }), replicasMax)),
   health: optional(
     object({
       contacts: replicas,

@@ -1,7 +1,7 @@
-import { ok, type Result } from '@kimberlite/base';
+import { ok, replicasMax, type Result } from '@kimberlite/base';
 import { z } from 'zod';
 import { unpack } from '../encoding/msgpack.ts';
-import { zoneLengthMax, zonesMax } from '../limits.ts';
+import { addressLengthMax, zoneLengthMax, zonesMax } from '../limits.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 import { count } from './peer-hello.ts';
 
@@ -11,6 +11,13 @@ export interface PrimaryHold {
   readonly view: number;
   /** A duration, so that it does not depend on the nodes' clocks. */
   readonly remainingMs: number;
+}
+
+/** A replica to which the sender is connected, and its peer address. */
+export interface PeerSighting {
+  readonly replica: number;
+  readonly incarnation: number;
+  readonly address: string;
 }
 
 /** What decides where the primary role belongs. */
@@ -27,9 +34,12 @@ export interface ZoneProfile {
  * The facts about a node that can change during a connection. A node sends its profile after the handshake, and again
  * when it changes. It is not replicated, and safety never depends on it.
  */
-export type PeerProfile = ZoneProfile;
+export interface PeerProfile extends ZoneProfile {
+  readonly sightings: readonly PeerSighting[];
+}
 
 const zone = z.string().min(1).max(zoneLengthMax);
+const sighting = z.object({ replica: count, incarnation: count, address: z.string().max(addressLengthMax) });
 
 /** As in a handshake message, fields that a later release adds are ignored. */
 const peerProfileSchema: z.ZodType<PeerProfile> = z.object({
@@ -37,6 +47,7 @@ const peerProfileSchema: z.ZodType<PeerProfile> = z.object({
   primaryZones: z.array(zone).max(zonesMax).readonly(),
   isFit: z.boolean(),
   hold: z.object({ view: count, remainingMs: count }).nullable(),
+  sightings: z.array(sighting).max(replicasMax).readonly(),
 });
 
 export function decodePeerProfileBody(body: Uint8Array): Result<PeerProfile, WireError> {

@@ -48,6 +48,8 @@ export interface HandshakeOptions {
   readonly historyProblem: (hello: PeerHello) => string | null;
   /** The replica that was dialled; null for the acceptor. */
   readonly expected: ReplicaId | null;
+  /** The connection is an address check, which a lower id may dial too. */
+  readonly isCheck?: boolean;
   readonly secret: string | null;
   readonly codec: Pick<Codec, 'encodePeerHello' | 'decodePeerHello'>;
   /** 32 random bytes, never used twice. */
@@ -181,13 +183,11 @@ function compareVersions(own: PeerHello, their: PeerHello): string | null {
   return null;
 }
 
-type Comparison = Pick<HandshakeOptions, 'side' | 'own' | 'expected' | 'historyProblem'>;
+type Comparison = Pick<HandshakeOptions, 'side' | 'own' | 'expected' | 'historyProblem' | 'isCheck'>;
 
 /** Returns why two nodes must not exchange protocol messages, or null. */
-export function compareHellos(
-  { side, own, expected, historyProblem }: Comparison,
-  their: PeerHello,
-): PeerRefusal | null {
+export function compareHellos(comparison: Comparison, their: PeerHello): PeerRefusal | null {
+  const { own, historyProblem } = comparison;
   const no = (code: PeerRefusalCode, message: string): PeerRefusal => ({ code, message });
   const version = compareVersions(own, their);
   if (version !== null) return no('wrong-version', version);
@@ -224,14 +224,14 @@ export function compareHellos(
       `${limit} is ${their[limit]} on replica ${their.replica} but ${own[limit]} on replica ${own.replica}; ${where}`,
     );
   }
-  const misplaced = compareReplicas({ side, own, expected }, their);
+  const misplaced = compareReplicas(comparison, their);
   if (misplaced !== null) return misplaced;
   const forgotten = historyProblem(their);
   return forgotten === null ? null : no('forgotten', forgotten);
 }
 
 function compareReplicas(
-  { side, own, expected }: Pick<Comparison, 'side' | 'own' | 'expected'>,
+  { side, own, expected, isCheck }: Comparison,
   { replica: their, epoch }: PeerHello,
 ): PeerRefusal | null {
   const no = (message: string): PeerRefusal => ({ code: 'wrong-replica', message });
@@ -248,7 +248,7 @@ function compareReplicas(
       return no(`replica ${their} answered at the address of replica ${expected}; check the order of \`replicas\``);
     case 'acceptor':
       // The higher id dials, so that a pair never has two connections.
-      if (their > own.replica) return null;
+      if (their > own.replica || isCheck === true) return null;
       return no(
         `replica ${their} dialled replica ${own.replica}, but only the higher id dials; check the order of \`replicas\``,
       );

@@ -1,30 +1,35 @@
-import { createServer, type IncomingMessage, type Server } from 'node:http';
+import { createServer, type Server } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { ownVersions, type RandomState, type ReplicaId, replicaId, replicasMax } from '@kimberlite/base';
 import type { Logger, Network } from '@kimberlite/host';
-import { type Codec, isProfileFrame, type PeerHello, type PeerProfile } from '@kimberlite/wire';
-import { WebSocket, WebSocketServer } from 'ws';
+import { type Codec, isProfileFrame, type PeerHello, type ZoneProfile } from '@kimberlite/wire';
 import type { WipedPeerCheck } from './wiped-peer-check.ts';
-import { type Address, formatAddress, parseAddress } from '../address.ts';
+import { type Address, formatAddress } from '../address.ts';
 import { reconnectDelayMs } from './reconnect-backoff.ts';
 import { listenOn } from '../listen.ts';
 import type { NodeMetrics } from '../../admin/metrics.ts';
+import { AddressBook } from './address-book.ts';
 import { ExitProbe } from './exit-probe.ts';
+import { type LinkListener, PeerConnector, purposeOf } from './peer-connector.ts';
 import { type PeerFigures, watchPeerFigures } from './peer-figures.ts';
 import { isForwarded, PeerForwarding } from './peer-forwarding.ts';
-import type { HandshakeSide } from './peer-handshake.ts';
-import { PeerLink, type PeerLinkEnd } from './peer-link.ts';
+import type { PeerLink, PeerLinkEnd } from './peer-link.ts';
+import { PeerLocator } from './peer-locator.ts';
 import { PeerNames } from './peer-names.ts';
-import { LogThrottle } from '../../logging/log-throttle.ts';
+import { PeerProblemLog, type Whereabouts } from './peer-problem-log.ts';
 import type { NodeTls } from '../../security/node-tls.ts';
 import type { SocketBudget } from '../socket-budget.ts';
-import { dialOptions, serverSocketOptions, peerHandshakesMax, upgradeServerOptions } from '../socket-limits.ts';
+import { upgradeServerOptions } from '../socket-limits.ts';
 import { refuseUpgrade, type Upgrade } from '../websocket-upgrade.ts';
 
 export interface PeerNetworkOptions {
   readonly replica: ReplicaId;
   /** Where each replica is reached, by id. Resolved again at each dial. */
   readonly addresses: readonly Address[];
+  /** Where learned addresses are saved. Without it they last until the node stops. */
+  readonly directory?: string | null;
+  /** Without it every replica that has an address counts as a member. */
+  readonly isMember?: (replica: number) => boolean;
   /** Null until the data directory has been read. No handshake starts before then. */
   readonly hello: () => PeerHello | null;
   readonly wipedPeerCheck: Pick<WipedPeerCheck, 'problem' | 'record'>;
@@ -40,8 +45,8 @@ export interface PeerNetworkOptions {
   readonly receive: (from: ReplicaId, frame: Uint8Array) => void;
   /** Without it the node exchanges no profiles. */
   readonly zones?: {
-    readonly profile: () => PeerProfile;
-    readonly received: (from: ReplicaId, profile: PeerProfile) => void;
+    readonly profile: () => ZoneProfile;
+    readonly received: (from: ReplicaId, profile: ZoneProfile) => void;
     /** The connection that carried the peer's last profile has ended. */
     readonly disconnected: (peer: ReplicaId) => void;
   };
@@ -57,10 +62,8 @@ interface Peer {
   readonly replica: ReplicaId;
   /** The id as the label of its metrics. */
   readonly name: string;
-  /** Null if unknown. A peer with a higher id dials this node, so it can connect anyway. */
+  /** The address of the latest dial. Null if this node has not dialled the peer. */
   address: Address | null;
-  /** A second address to try if the log and the configuration disagree. Either may be out of date. */
-  alternate: Address | null;
   link: PeerLink | null;
   readonly probe: ExitProbe;
   /** From the last handshake that succeeded. */
@@ -69,26 +72,9 @@ interface Peer {
   version: number;
   failures: number;
   redial: NodeJS.Timeout | undefined;
-  /** The last problem logged for each address, so that an outage is logged once. */
-  readonly logged: Map<string | null, string>;
   /** Why the connection is down, for readiness checks. */
   problem: string;
 }
-
-const addressText = ({ address }: Peer): string | null => (address === null ? null : formatAddress(address));
-
-const addressesOf = (peer: Peer | undefined): readonly Address[] =>
-  [peer?.address, peer?.alternate].flatMap((address) => address ?? []);
-
-/** Returns false if this problem was the last one logged for the peer's address. */
-function shouldLog(peer: Peer, text: string): boolean {
-  const at = addressText(peer);
-  if (peer.logged.get(at) === text) return false;
-  peer.logged.set(at, text);
-  return true;
-}
-
-const path = '/peer';
 
 /** Failed dials before one is logged. While a cluster starts, some nodes are always a moment late. */
 const failuresBeforeLog = 4;
@@ -100,28 +86,33 @@ export class PeerNetwork implements Network {
   private readonly names: PeerNames;
   private readonly peers: readonly Peer[];
   private readonly server: Server;
-  private readonly sockets = new WebSocketServer(serverSocketOptions);
-  private readonly handshaking = new Set<PeerLink>();
-  private readonly refusalThrottle = new LogThrottle();
+  private readonly connector: PeerConnector;
+  private readonly book: AddressBook;
+  private readonly locator: PeerLocator;
+  private readonly log: PeerProblemLog;
   private closed = false;
   private dialling = false;
 
   constructor(options: PeerNetworkOptions) {
     this.options = options;
-    this.names = new PeerNames(options.logger);
-    this.forwarding = new PeerForwarding(options.replica, this.names, options.logger, options.tls);
+    const { replica, addresses, directory = null, wipedPeerCheck, logger } = options;
+    this.names = new PeerNames(logger);
+    this.forwarding = new PeerForwarding(replica, this.names, logger, options.tls);
+    const historyProblem = (their: PeerHello): string | null => wipedPeerCheck.problem(their.replica, their);
+    this.connector = new PeerConnector({ ...options, historyProblem, names: this.names });
+    this.book = new AddressBook({ replica, configured: addresses, directory, logger });
+    this.locator = this.makeLocator();
+    this.log = new PeerProblemLog(logger, options.metrics);
     this.peers = Array.from({ length: replicasMax }, (_, index) => ({
       replica: replicaId(index),
       name: String(index),
-      address: options.addresses[index] ?? null,
-      alternate: null,
+      address: null,
       link: null,
       probe: this.makeProbe(replicaId(index)),
       hello: null,
       version: ownVersions.newest,
       failures: 0,
       redial: undefined,
-      logged: new Map(),
       problem: 'not connected yet',
     }));
     const server = createServer(upgradeServerOptions);
@@ -131,7 +122,7 @@ export class PeerNetwork implements Network {
       response.writeHead(426, { 'content-type': 'text/plain', connection: 'close' });
       response.end('This port is for the other replicas of the cluster.\n');
     });
-    server.on('upgrade', (request, socket, head) => this.onUpgrade(request, socket, head));
+    server.on('upgrade', (request, socket, head) => this.onUpgrade({ request, socket, head }));
     this.server = server;
     watchPeerFigures(options.metrics.registry, () => this.figures());
   }
@@ -144,24 +135,27 @@ export class PeerNetwork implements Network {
   /** Connects to every replica with a lower id, and reconnects whenever a connection is lost. */
   dial(): void {
     this.dialling = true;
-    for (const peer of this.others()) if (peer.replica < this.options.replica) this.dialOne(peer);
+    this.onListed();
   }
 
   /** Adopts the peer addresses recorded in the log. An empty one means the configured address. */
   readonly meet = (addresses: readonly string[]): void => {
-    for (const [replica, text] of addresses.entries()) {
-      const peer = this.peers[replica];
-      const parsed = parseAddress(text);
-      if (peer === undefined || !parsed.ok || replica === this.options.replica) continue;
-      const { host, port } = parsed.value;
-      if ([peer.address, peer.alternate].some((known) => known?.host === host && known.port === port)) continue;
-      const first = peer.address === null;
-      peer.address = parsed.value;
-      peer.alternate = this.options.addresses[replica] ?? null;
-      peer.logged.clear();
-      if (first && this.dialling && replica < this.options.replica) this.dialOne(peer);
-    }
+    this.book.meet(addresses);
+    this.onListed();
   };
+
+  /** Adopts a reloaded `replicas`. */
+  configure(addresses: readonly Address[]): void {
+    this.book.configure(addresses);
+    this.onListed();
+  }
+
+  private onListed(): void {
+    if (!this.dialling || this.closed) return;
+    this.locator.start();
+    for (const peer of this.others())
+      if (peer.replica < this.options.replica && peer.address === null) this.dialOne(peer);
+  }
 
   readonly send = (to: ReplicaId, frame: Uint8Array): void => {
     const { metrics } = this.options;
@@ -176,14 +170,15 @@ export class PeerNetwork implements Network {
   sendProfile(): void {
     const { zones, codec } = this.options;
     if (zones === undefined) return;
-    const frame = codec.encodePeerProfile(zones.profile());
+    const frame = codec.encodePeerProfile({ ...zones.profile(), sightings: this.locator.sightings() });
     for (const { hello, link } of this.peers) if (hello?.peerAddress !== undefined) link?.send(frame);
   }
 
   private onProfile(peer: Peer, frame: Uint8Array): void {
     const profile = this.options.codec.decodePeerProfile(frame);
-    if (profile.ok) this.options.zones?.received(peer.replica, profile.value);
-    else this.options.metrics.count('peer_frames_bad_total', 1);
+    if (!profile.ok) return this.options.metrics.count('peer_frames_bad_total', 1);
+    this.options.zones?.received(peer.replica, profile.value);
+    this.locator.reported(peer.replica, profile.value.sightings);
   }
 
   readonly heard = (from: ReplicaId, incarnation: number, view: number): void =>
@@ -194,6 +189,11 @@ export class PeerNetwork implements Network {
   /** Each replica's last handshake message; null for this replica, and for one that has never connected. */
   hellos(): readonly (PeerHello | null)[] {
     return this.peers.map((peer) => peer.hello);
+  }
+
+  /** The peer address of each replica that this node reaches directly. */
+  peerAddresses(): readonly { readonly replica: number; readonly address: string }[] {
+    return this.locator.sightings().map(({ replica, address }) => ({ replica, address }));
   }
 
   isConnected(replica: number): boolean {
@@ -217,21 +217,24 @@ export class PeerNetwork implements Network {
     return new Map(this.others().map((peer) => [peer.replica, this.problemOf(peer)]));
   }
 
-  private problemOf({ link, address, problem }: Peer): string | null {
-    if (link?.accepted === true) return null;
+  private problemOf(peer: Peer): string | null {
+    if (peer.link?.accepted === true) return null;
+    const { address } = this.whereabouts(peer);
     return address !== null && this.names.isStalled(address.host)
       ? `waiting for the DNS lookup of ${address.host}`
-      : problem;
+      : peer.problem;
   }
 
   async close(): Promise<void> {
     this.closed = true;
+    this.locator.stop();
     for (const peer of this.peers) {
       clearTimeout(peer.redial);
       peer.probe.cancel();
       peer.link?.refuse({ code: 'stopping', message: `replica ${this.options.replica} is stopping` });
     }
-    for (const link of this.handshaking) link.terminate();
+    this.connector.close();
+    await this.book.close();
     await new Promise<void>((resolve) => {
       this.server.close(() => resolve());
       this.server.closeAllConnections();
@@ -240,7 +243,7 @@ export class PeerNetwork implements Network {
 
   /** The other replicas that have a known address or have connected. */
   private others(): readonly Peer[] {
-    const known = ({ address, hello }: Peer): boolean => address !== null || hello !== null;
+    const known = ({ replica, hello }: Peer): boolean => this.book.current(replica).length > 0 || hello !== null;
     return this.peers.filter((peer) => peer.replica !== this.options.replica && known(peer));
   }
 
@@ -249,14 +252,59 @@ export class PeerNetwork implements Network {
       this.options.logger.write('info', 'a replica refuses connections and is presumed down', { peer });
       this.options.exited?.(peer);
     };
-    return new ExitProbe({ names: this.names, addresses: () => addressesOf(this.peers[peer]), exited });
+    return new ExitProbe({ names: this.names, addresses: () => this.book.current(peer), exited });
   }
 
-  private onUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
+  private whereabouts({ replica, address }: Peer): Whereabouts {
+    return { replica, address: address ?? this.book.current(replica)[0] ?? null };
+  }
+
+  private makeLocator(): PeerLocator {
+    const { replica, wipedPeerCheck, isMember = () => true } = this.options;
+    return new PeerLocator({
+      replica,
+      book: this.book,
+      isMember,
+      isReplaced: (peer, incarnation) =>
+        wipedPeerCheck.problem(peer, { incarnation, view: Number.MAX_SAFE_INTEGER }) !== null,
+      connection: (peer) => (this.isConnected(peer) ? (this.peers[peer]?.hello ?? null) : null),
+      handshake: (peer, address) =>
+        new Promise((resolve) =>
+          this.connector.dial(peer, address, 'check', {
+            accepted: (_link, hello) => resolve(this.onChecked(hello)),
+            ended: (_link, why) => {
+              // Whatever runs at a moved peer's old address may refuse, which is no problem while the peer is connected.
+              if (why.byThem && !this.isConnected(peer)) this.log.refusal(null, why);
+              resolve(why.reason.startsWith('HTTP 404') ? 'unsupported' : 'failed');
+            },
+          }),
+        ),
+      located: (peer) => this.onLocated(this.peers[peer]),
+    });
+  }
+
+  /** Both sides have accepted an address check. It ends a connection to the incarnation that the peer has replaced. */
+  private onChecked(hello: PeerHello): PeerHello {
+    const { wipedPeerCheck } = this.options;
+    wipedPeerCheck.record(hello.replica, hello);
+    const { link, hello: before } = this.peers[hello.replica] ?? {};
+    const message = before && before.incarnation < hello.incarnation && wipedPeerCheck.problem(hello.replica, before);
+    if (message) link?.refuse({ code: 'forgotten', message });
+    return hello;
+  }
+
+  /** Dials again if the connection takes a route that has lost to a listed one. */
+  private onLocated(peer: Peer | undefined): void {
+    this.sendProfile();
+    if (peer === undefined || peer.address === null) return;
+    if (!this.book.current(peer.replica).map(formatAddress).includes(formatAddress(peer.address)))
+      peer.link?.terminate();
+  }
+
+  private onUpgrade(upgrade: Upgrade): void {
+    const { request, socket } = upgrade;
     const refuse = (status: number, why: string): void => {
-      if (this.refusalThrottle.shouldLog(why))
-        this.options.logger.write('warn', 'refused a connection on the peer port', { why });
-      this.options.metrics.countReason('peer_refusals_total', 'stranger');
+      this.log.untrusted(why);
       refuseUpgrade(socket, status, why);
     };
     const untrusted = this.options.tls?.peerProblem(socket);
@@ -264,83 +312,59 @@ export class PeerNetwork implements Network {
     if (request.headers.origin !== undefined)
       return refuse(403, 'web pages cannot use the peer port; connect to the client port');
     if (isForwarded(request)) {
-      const upgrade = { request, socket, head };
       if (!this.forwarding.accept(upgrade)) return refuse(403, 'only a connected replica may forward clients');
       this.options.budget.release(socket);
       return this.options.forwarded(upgrade);
     }
-    if (request.url !== path) return refuse(404, 'this port is for the other replicas of the cluster');
+    const purpose = purposeOf(request);
+    if (purpose === undefined) return refuse(404, 'this port is for the other replicas of the cluster');
     const own = this.options.hello();
     // This happens at every start, so it is not logged.
     if (own === null) return refuseUpgrade(socket, 503, 'this node is still opening its data directory');
-    if (this.closed || this.handshaking.size >= peerHandshakesMax) return refuse(503, 'too many connections at once');
-    this.sockets.handleUpgrade(request, socket, head, (webSocket) => {
-      const link = this.makeLink(webSocket, 'acceptor', null, own, socket);
-      link.opened(socket);
+    if (this.connector.isFull) return refuse(503, 'too many connections at once');
+    if (purpose === 'lasting') return this.connector.accept(upgrade, own, purpose, this.listener(null, socket));
+    this.connector.accept(upgrade, own, purpose, {
+      accepted: (_link, hello) => this.locator.checkedBy(this.onChecked(hello)),
+      ended: (_link, why) => {
+        if (!why.byThem) this.log.refusal(null, why);
+      },
     });
   }
 
   private dialOne(peer: Peer): void {
-    const { address } = peer;
-    if (this.closed || address === null) return;
+    const candidates = this.book.candidates(peer.replica);
+    // Try the best address twice, then take turns.
+    peer.address = candidates[Math.max(0, peer.failures - 1) % candidates.length] ?? null;
+    if (this.closed || peer.address === null) return;
     this.options.metrics.countPeer('peer_dials_total', peer.name, 1);
-    this.names.resolve(address.host, (resolved) => {
-      const own = this.options.hello();
-      if (this.closed || own === null) return;
-      if (!resolved.ok)
-        return this.onFailed(peer, { refusal: null, byThem: false, peerHello: null, reason: resolved.error });
-      // The types of ws misdeclare `checkServerIdentity`; it passes these options on to `tls.connect`.
-      const tls: object | null | undefined = this.options.tls?.dialOptions();
-      const options = { ...dialOptions, ...resolved.value, ...tls };
-      this.onDialled(peer, new WebSocket(`${tls ? 'wss' : 'ws'}://${formatAddress(address)}${path}`, options), own);
-    });
+    this.connector.dial(peer.replica, peer.address, 'lasting', this.listener(peer));
   }
 
-  private onDialled(peer: Peer, webSocket: WebSocket, own: PeerHello): void {
-    const link = this.makeLink(webSocket, 'dialer', peer, own);
-    webSocket.on('unexpected-response', (_request, response) => link.upgradeRefused(response));
-    webSocket.on('upgrade', (response) => {
-      webSocket.once('open', () => link.opened(response.socket));
-    });
-  }
-
-  private makeLink(
-    webSocket: WebSocket,
-    side: HandshakeSide,
-    dialled: Peer | null,
-    own: PeerHello,
-    incoming?: Duplex,
-  ): PeerLink {
-    const { wipedPeerCheck, secret, codec, queueBytesMax } = this.options;
-    const historyProblem = (their: PeerHello): string | null => wipedPeerCheck.problem(their.replica, their);
-    const known: { peer: Peer | null } = { peer: null };
-    const link: PeerLink = new PeerLink(webSocket, {
-      handshake: { side, own, historyProblem, expected: dialled?.replica ?? null, secret, codec },
-      queueBytesMax,
-      events: {
-        accepted: (their, version, key) => {
-          if (incoming !== undefined) this.options.budget.established(incoming);
-          this.handshaking.delete(link);
-          known.peer = this.peers[their.replica] ?? null;
-          if (known.peer !== null) this.onAccepted(known.peer, link, their, version, key);
-        },
-        frame: (frame) => {
-          const from = known.peer;
-          // Drop frames from a replaced connection, so that a sender's frames come from one connection at a time.
-          if (from === null || from.link !== link) return;
-          if (isProfileFrame(frame)) return this.onProfile(from, frame);
-          this.options.metrics.countPeer('peer_frames_received_total', from.name, 1);
-          this.options.receive(from.replica, frame);
-        },
-        ended: (why) => {
-          this.handshaking.delete(link);
-          const claimed = why.peerHello === null ? undefined : this.peers[why.peerHello.replica];
-          this.onEnded(known.peer ?? dialled ?? claimed ?? null, link, why);
-        },
+  /** Handles a lasting connection: one that this node has dialled, or an `incoming` one. */
+  private listener(dialled: Peer | null, incoming?: Duplex): LinkListener {
+    const address = dialled?.address ?? null;
+    let from: Peer | undefined;
+    return {
+      accepted: (link, hello, version, key) => {
+        if (incoming !== undefined) this.options.budget.established(incoming);
+        from = this.peers[hello.replica];
+        if (from === undefined) return;
+        this.onAccepted(from, link, hello, version, key);
+        this.locator.connected(hello, address);
+        this.sendProfile();
       },
-    });
-    this.handshaking.add(link);
-    return link;
+      frame: (link, frame) => {
+        // Drop frames from a replaced connection, so that a sender's frames come from one connection at a time.
+        if (from === undefined || from.link !== link) return;
+        if (isProfileFrame(frame)) return this.onProfile(from, frame);
+        this.options.metrics.countPeer('peer_frames_received_total', from.name, 1);
+        this.options.receive(from.replica, frame);
+      },
+      ended: (link, why) => {
+        const claimed = why.peerHello === null ? undefined : this.peers[why.peerHello.replica];
+        this.onEnded(from ?? dialled ?? claimed ?? null, link, why);
+      },
+    };
   }
 
   private onAccepted(peer: Peer, link: PeerLink, hello: PeerHello, version: number, key: Uint8Array): void {
@@ -350,30 +374,31 @@ export class PeerNetwork implements Network {
     peer.hello = hello;
     peer.version = version;
     peer.failures = 0;
-    peer.logged.clear();
+    this.log.clear(peer.replica);
     peer.problem = '';
     peer.probe.connected();
-    this.forwarding.connected(peer.replica, { addresses: () => addressesOf(peer), version, key });
+    this.forwarding.connected(peer.replica, { addresses: () => this.book.current(peer.replica), version, key });
     const { endpoint } = hello;
     this.options.logger.write('info', 'connected to a replica', { peer: peer.replica, endpoint, version });
     if (old !== null) this.options.zones?.disconnected(peer.replica);
-    this.sendProfile();
     // The newest connection wins, because only the other end can know that the old one is dead.
     old?.refuse({ code: 'replaced', message: 'replaced by a newer connection between the same replicas' });
   }
 
-  private onEnded(peer: Peer | null, link: PeerLink, why: PeerLinkEnd): void {
+  private onEnded(peer: Peer | null, link: PeerLink | null, why: PeerLinkEnd): void {
     const { refusal, reason } = why;
-    if (refusal !== null && refusal.code !== 'replaced' && refusal.code !== 'stopping') this.logRefusal(peer, why);
+    this.log.refusal(peer && this.whereabouts(peer), why);
     if (refusal?.isGroupMismatch === true) this.options.groupMismatch?.(refusal.message);
     if (peer === null) return;
-    if (peer.link === link) {
+    if (link !== null && peer.link === link) {
       peer.link = null;
       this.forwarding.disconnected(peer.replica);
       this.options.zones?.disconnected(peer.replica);
       if (!this.closed) {
         this.options.logger.write('info', 'lost the connection to a replica', { peer: peer.replica, reason });
         peer.probe.disconnected();
+        this.locator.disconnected(peer.replica);
+        this.sendProfile();
       }
       if (refusal?.code === 'replaced') this.onReplaced(peer);
     } else if (peer.link !== null) return;
@@ -383,7 +408,8 @@ export class PeerNetwork implements Network {
   private onFailed(peer: Peer, { refusal, byThem, reason }: PeerLinkEnd): void {
     const who = byThem ? 'refused by the peer: ' : '';
     peer.problem = refusal === null ? reason : `${who}${refusal.code}: ${refusal.message}`;
-    if (refusal === null && peer.link === null && peer.failures >= failuresBeforeLog) this.logUnreachable(peer, reason);
+    if (refusal === null && peer.link === null && peer.failures >= failuresBeforeLog)
+      this.log.unreachable(this.whereabouts(peer), reason);
     if (!this.closed && peer.replica < this.options.replica) this.redial(peer, reason === 'ECONNREFUSED');
   }
 
@@ -391,39 +417,13 @@ export class PeerNetwork implements Network {
   private onReplaced(peer: Peer): void {
     // Back off, or the two processes would keep replacing each other's connection.
     peer.failures = failuresBeforeLog * 2;
-    const text = `another process runs as replica ${this.options.replica}: stop one of the two`;
-    this.options.metrics.countReason('peer_refusals_total', 'replaced');
-    if (shouldLog(peer, text)) this.options.logger.write('error', text, { peer: peer.replica });
+    this.log.duplicate(this.whereabouts(peer), this.options.replica);
   }
 
   private redial(peer: Peer, connectionRefused: boolean): void {
     const delayMs = reconnectDelayMs({ failures: peer.failures, connectionRefused, random: this.options.random });
-    // Retry the last working address once, then alternate.
-    if (peer.failures > 0 && peer.alternate !== null) {
-      [peer.address, peer.alternate] = [peer.alternate, peer.address];
-    }
     peer.failures += 1;
     clearTimeout(peer.redial);
     peer.redial = setTimeout(() => this.dialOne(peer), delayMs);
-  }
-
-  private logRefusal(peer: Peer | null, { refusal, byThem }: PeerLinkEnd): void {
-    if (refusal === null) return;
-    const { code, message } = refusal;
-    this.options.metrics.countReason('peer_refusals_total', code);
-    const fields = { peer: peer?.replica ?? null, code, byThem };
-    const text = byThem ? `refused by a replica: ${message}` : `refused a replica: ${message}`;
-    if (peer === null) {
-      if (this.refusalThrottle.shouldLog(text)) this.options.logger.write('error', text, fields);
-      return;
-    }
-    if (!shouldLog(peer, text)) return;
-    this.options.logger.write('error', text, { ...fields, address: addressText(peer) });
-  }
-
-  private logUnreachable(peer: Peer, reason: string): void {
-    if (!shouldLog(peer, reason)) return;
-    const fields = { peer: peer.replica, address: addressText(peer), reason };
-    this.options.logger.write('warn', 'cannot reach a replica; retrying', fields);
   }
 }

@@ -1,10 +1,8 @@
-import { readFileSync } from 'node:fs';
-import { open, rename } from 'node:fs/promises';
-import { join } from 'node:path';
 import { formatView, encodeUtf8, replicasMax } from '@kimberlite/base';
 import type { Logger } from '@kimberlite/host';
 import { z } from 'zod';
 import { nodeHasher } from '../../platform/checksums.ts';
+import { SavedFile } from './saved-file.ts';
 
 /** A peer's last reported incarnation, and the highest view that it was in. */
 export interface PeerRecord {
@@ -13,9 +11,6 @@ export interface PeerRecord {
   readonly firstOp?: string | undefined;
 }
 
-const fileName = 'peers.json';
-/** The delay before a failed save is retried. The disk may have been full. */
-const retryMs = 10_000;
 const natural = z.number().int().min(0).max(Number.MAX_SAFE_INTEGER);
 const known = z.array(z.strictObject({ incarnation: natural, view: natural }).nullable()).max(replicasMax);
 /** The file has a checksum, because a corrupted, higher view would lock out a healthy replica. */
@@ -48,9 +43,7 @@ const checksumOf = ({ replicas, founded, began, firstOp }: PeerHistory): string 
  * directory, so that it survives a stop of all nodes. It starts empty if that file is missing or damaged.
  */
 export class WipedPeerCheck {
-  /** Null for a node in memory, which saves nothing. */
-  private readonly directory: string | null;
-  private readonly logger: Logger;
+  private readonly file: SavedFile;
   private readonly known: (PeerRecord | null)[];
   /**
    * The size of the original group. It comes from the configuration until a matching peer has connected, and from the
@@ -61,14 +54,11 @@ export class WipedPeerCheck {
   private began: string | undefined;
   /** The id of the first committed op. It distinguishes clusters that share a clusterId. */
   private firstOp: string | undefined;
-  private writing: Promise<void> | null = null;
-  private changed = false;
-  private retry: NodeJS.Timeout | undefined;
 
   constructor(directory: string | null, logger: Logger, replicaCount: number) {
-    this.directory = directory;
-    this.logger = logger;
-    const { replicas, founded, began, firstOp } = directory === null ? emptyHistory : read(join(directory, fileName));
+    const contents = () => this.contents();
+    this.file = new SavedFile({ directory, name: 'peers.json', what: 'the peer history', contents, logger });
+    const { replicas, founded, began, firstOp } = parse(this.file.read());
     this.began = began;
     this.firstOp = firstOp;
     this.known = [...replicas];
@@ -80,7 +70,7 @@ export class WipedPeerCheck {
   found(): void {
     if (this.isFounded) return;
     this.isFounded = true;
-    this.save();
+    this.file.save();
   }
 
   /** Whether this node has ever accepted a peer, or was started as a single node. */
@@ -98,7 +88,7 @@ export class WipedPeerCheck {
   begin(began: string): void {
     if (this.began !== undefined) return;
     this.began = began;
-    this.save();
+    this.file.save();
   }
 
   /** Records the first op's id, unless it is already known. `find` returns null if it cannot supply it. */
@@ -107,7 +97,7 @@ export class WipedPeerCheck {
     const id = find();
     if (id === null) return;
     this.firstOp = id;
-    this.save();
+    this.file.save();
   }
 
   /** Why a replica that reports this record must be refused, or null. */
@@ -134,58 +124,23 @@ export class WipedPeerCheck {
       return;
     }
     this.known[replica] = { incarnation, view };
-    this.save();
-  }
-
-  private save(): void {
-    this.changed = true;
-    this.writing ??= this.write();
+    this.file.save();
   }
 
   /** Resolves when the pending save has ended. */
-  async close(): Promise<void> {
-    await this.writing;
-    clearTimeout(this.retry);
+  close(): Promise<void> {
+    return this.file.close();
   }
 
-  /** Runs one write at a time, and repeats it if the history changed meanwhile. */
-  private async write(): Promise<void> {
-    while (this.changed) {
-      this.changed = false;
-      try {
-        const replicas = Array.from({ length: replicasMax }, (_, i) => this.known[i] ?? null);
-        const founded = this.isFounded ? this.founded : undefined;
-        const history = { replicas, founded, began: this.began, firstOp: this.firstOp };
-        await this.replace(JSON.stringify({ checksum: checksumOf(history), ...history }));
-      } catch (error) {
-        // The history only guards against operator mistakes, so the node continues without it.
-        this.logger.write('warn', `cannot save the peer history to ${fileName}; retrying`, { error: String(error) });
-        clearTimeout(this.retry);
-        this.retry = setTimeout(() => this.save(), retryMs).unref();
-      }
-    }
-    this.writing = null;
-  }
-
-  private async replace(text: string): Promise<void> {
-    if (this.directory === null) return;
-    const path = join(this.directory, fileName);
-    const file = await open(`${path}.new`, 'w', 0o600);
-    try {
-      await file.writeFile(text);
-      await file.datasync();
-    } finally {
-      await file.close();
-    }
-    await rename(`${path}.new`, path);
+  private contents(): z.input<typeof stored> {
+    const replicas = Array.from({ length: replicasMax }, (_, i) => this.known[i] ?? null);
+    const founded = this.isFounded ? this.founded : undefined;
+    const history = { replicas, founded, began: this.began, firstOp: this.firstOp };
+    return { checksum: checksumOf(history), ...history };
   }
 }
 
-function read(path: string): PeerHistory {
-  try {
-    const parsed = stored.safeParse(JSON.parse(readFileSync(path, 'utf8')));
-    return parsed.success && parsed.data.checksum === checksumOf(parsed.data) ? parsed.data : emptyHistory;
-  } catch {
-    return emptyHistory;
-  }
+function parse(contents: unknown): PeerHistory {
+  const parsed = stored.safeParse(contents);
+  return parsed.success && parsed.data.checksum === checksumOf(parsed.data) ? parsed.data : emptyHistory;
 }
