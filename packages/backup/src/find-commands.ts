@@ -5,11 +5,13 @@ import type { Reporter } from '@kimberlite/tooling';
 import type { AppliedRequest, StateMachine } from '@kimberlite/vsr';
 import { decodeCommands, decodeOutcomes } from '@kimberlite/wire';
 import { type Archive, describeGap, expectMachineOf, gapRows, withArchive } from './archive/archive.ts';
-import { isArchive, lastLog } from './archive/catalog.ts';
+import { lastLog } from './archive/catalog.ts';
 import { basesFor, explainDamage } from './archive/replay-archive.ts';
 import { loadBase, replayLogs } from './archive/replay-range.ts';
 import { replayDirectory } from './directory/replay-directory.ts';
 import { stateMachineOf } from './machine.ts';
+import { withBackup } from './open-backup.ts';
+import type { StoreAccess } from './store/location.ts';
 
 export interface CommandFilter {
   /** A command's type, or the name of a machine's command. Case is ignored. */
@@ -21,6 +23,7 @@ export interface CommandFilter {
 export interface FindOptions extends CommandFilter {
   /** How many matches to keep. */
   readonly last: number;
+  readonly access?: StoreAccess;
   readonly machine: LoadedMachine | null;
   readonly reporter: Reporter;
 }
@@ -102,7 +105,7 @@ interface Search {
 }
 
 async function searchArchive(
-  { path, catalog }: Archive,
+  { path, files, catalog }: Archive,
   { since, machine, stateMachine, reporter }: Search,
 ): Promise<void> {
   expectMachineOf(path, catalog.origin, machine);
@@ -113,7 +116,7 @@ async function searchArchive(
     const base = starts[i] ?? range.bases[0];
     if (i < first || base === undefined) continue;
     const onProgress = (op: number): void => reporter.progress(() => `replaying op ${op} of ${lastLog(range).end.op}`);
-    const options = { path, origin: catalog.origin, stateMachine, onProgress };
+    const options = { files, origin: catalog.origin, stateMachine, onProgress };
     await loadBase(options, base)
       .then((replay) => replayLogs(options, replay, range.logs))
       .catch(explainDamage)
@@ -133,8 +136,10 @@ export async function findCommands(path: string, options: FindOptions): Promise<
   const { since, machine, reporter } = options;
   const matches = new Matches(options);
   const stateMachine = matches.observing(stateMachineOf(machine));
-  if (isArchive(path))
-    await withArchive(path, (archive) => searchArchive(archive, { since, machine, stateMachine, reporter }));
-  else await replayDirectory(path, { machine, reporter }, stateMachine);
+  await withBackup<unknown>(path, options.access, {
+    archive: (open) =>
+      withArchive(open, (archive) => searchArchive(archive, { since, machine, stateMachine, reporter })),
+    directory: (directory) => replayDirectory(directory, { machine, reporter }, stateMachine),
+  });
   return { count: matches.count, last: matches.last };
 }

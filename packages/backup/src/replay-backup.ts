@@ -2,25 +2,27 @@ import type { ReplayedLog, Until } from '@kimberlite/replay';
 import { fail } from '@kimberlite/tooling';
 import type { Replay } from '@kimberlite/vsr';
 import { expectMachineOf, withArchive } from './archive/archive.ts';
-import { isArchive } from './archive/catalog.ts';
 import { replayArchive } from './archive/replay-archive.ts';
 import { replayDirectory, type ReplayOptions } from './directory/replay-directory.ts';
 import { stateMachineOf } from './machine.ts';
+import { withBackup } from './open-backup.ts';
 
 /**
  * Replays a data directory, backup or archive to its end, or up to `until`. Damage is an error, because a cluster that
- * started from part of the data would hide the loss.
+ * started from part of the data would hide the loss. `path` may be an `s3://` URL.
  */
 export async function replayBackup(path: string, options: ReplayOptions): Promise<Replay> {
-  const { until, machine = null, unchecked, expect, reporter } = options;
+  const { until, machine = null, unchecked, expect, reporter, access } = options;
   const stateMachine = stateMachineOf(machine);
-  const { replay, begins } = isArchive(path)
-    ? await withArchive(path, async (archive) => {
+  const { replay, begins } = await withBackup<{ replay: Replay; begins: ReplayedLog['begins'] | null }>(path, access, {
+    archive: (open) =>
+      withArchive(open, async (archive) => {
         expectMachineOf(path, archive.catalog.origin, machine);
         expect?.(archive.catalog.origin.cluster);
         return { replay: await replayArchive(archive, { stateMachine, until, unchecked }, reporter), begins: null };
-      })
-    : await replayDirectory(path, options, stateMachine);
+      }),
+    directory: (directory) => replayDirectory(directory, options, stateMachine),
+  });
   if (until !== undefined && begins !== null) requireRetained(begins, until);
   if (until !== undefined) requireThere(replay, until);
   if (replay.op() === 0)

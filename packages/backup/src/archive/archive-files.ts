@@ -1,4 +1,4 @@
-import { createReadStream } from 'node:fs';
+import { createReadStream, statSync } from 'node:fs';
 import { join } from 'node:path';
 import {
   type CheckpointManifest,
@@ -13,6 +13,7 @@ import {
   prepareHeaderBytes,
 } from '@kimberlite/base';
 import { nodeHasher } from '@kimberlite/node';
+import { CliFailure } from '@kimberlite/tooling';
 import { ByteQueue } from '../byte-queue.ts';
 import { type Base, baseFileName, type LogFile, logFileName } from './catalog.ts';
 
@@ -33,16 +34,32 @@ export class ArchiveDamage extends Error {
   }
 }
 
+/** The files of an archive, wherever they are kept. */
+export interface ArchiveFiles {
+  /** An error with a `code` means that the file is missing or damaged. A `CliFailure` says nothing about the file. */
+  readonly read: (file: string, start: number) => AsyncIterable<Uint8Array>;
+  /** Undefined if the file is missing. */
+  readonly size: (file: string) => Promise<number | undefined>;
+}
+
+export const filesIn = (path: string): ArchiveFiles => ({
+  async *read(file, start) {
+    yield* createReadStream(join(path, file), { start });
+  },
+  size: async (file) => statSync(join(path, file), { throwIfNoEntry: false })?.size,
+});
+
 /** Reads a file in pieces of given lengths. */
-function openPieces(path: string, file: string, start: number) {
-  const stream = createReadStream(join(path, file), { start });
-  const chunks: AsyncIterator<Buffer> = stream[Symbol.asyncIterator]();
+function openPieces(files: ArchiveFiles, file: string, start: number) {
+  const chunks = files.read(file, start)[Symbol.asyncIterator]();
   const queue = new ByteQueue();
   let offset = start;
   const damage = (message: string): ArchiveDamage => new ArchiveDamage(file, offset, message);
   const peek = async (bytes: number): Promise<Uint8Array> => {
     while (queue.length < bytes) {
-      const next = await chunks.next().catch(({ code }: NodeJS.ErrnoException) => {
+      const next = await chunks.next().catch((error: NodeJS.ErrnoException) => {
+        if (error instanceof CliFailure || error.name === 'AbortError') throw error;
+        const { code } = error;
         throw damage(code === 'ENOENT' ? 'the file is missing' : `the file cannot be read (${code})`);
       });
       if (next.done === true) throw damage('the file ends too early');
@@ -54,9 +71,7 @@ function openPieces(path: string, file: string, start: number) {
     queue.skip(bytes);
     offset += bytes;
   };
-  // A stream that was never read reports a missing file as an event.
-  stream.on('error', () => {});
-  return { peek, skip, damage, offset: () => offset, close: () => void stream.destroy() };
+  return { peek, skip, damage, offset: () => offset, close: async () => void (await chunks.return?.()) };
 }
 
 export interface StoredPrepare {
@@ -66,12 +81,12 @@ export interface StoredPrepare {
 
 /** The intact prepares of a log file between two offsets. Throws `ArchiveDamage` at the first other bytes. */
 export async function* readPrepares(
-  path: string,
+  files: ArchiveFiles,
   log: LogFile,
   start = 0,
   end = log.bytes,
 ): AsyncGenerator<StoredPrepare> {
-  const pieces = openPieces(path, logFileName(log), start);
+  const pieces = openPieces(files, logFileName(log), start);
   try {
     while (pieces.offset() < end) {
       const header = decodePrepareHeader(await pieces.peek(prepareHeaderBytes), nodeHasher);
@@ -83,7 +98,7 @@ export async function* readPrepares(
       pieces.skip(bytes.length);
     }
   } finally {
-    pieces.close();
+    await pieces.close();
   }
 }
 
@@ -95,13 +110,13 @@ export function checkedManifest(bytes: Uint8Array, checksum: string): Checkpoint
 
 /** Checks a base's file, and passes its parts to the function that `begin` returns. Throws `ArchiveDamage`. */
 export async function readBase(
-  path: string,
+  files: ArchiveFiles,
   base: Pick<Base, 'op' | 'checkpoint'>,
   begin: (ref: CheckpointRef) => (part: Uint8Array) => void = () => () => {},
 ): Promise<void> {
   if (base.checkpoint === null) return;
   const { checksum, contentBytes } = base.checkpoint;
-  const pieces = openPieces(path, baseFileName(base), 0);
+  const pieces = openPieces(files, baseFileName(base), 0);
   try {
     const manifest = checkedManifest(await pieces.peek(manifestBytes(contentBytes)), checksum);
     if (manifest === null) throw pieces.damage('the manifest is damaged');
@@ -114,6 +129,6 @@ export async function readBase(
       pieces.skip(part.length);
     }
   } finally {
-    pieces.close();
+    await pieces.close();
   }
 }

@@ -1,27 +1,17 @@
-import {
-  closeSync,
-  constants,
-  existsSync,
-  fdatasyncSync,
-  openSync,
-  readdirSync,
-  rmdirSync,
-  rmSync,
-  truncateSync,
-  writeFileSync,
-} from 'node:fs';
+import { closeSync, constants, fdatasyncSync, openSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Prepare } from '@kimberlite/base';
-import { type backupProtocol, createDirectory, lockDirectory } from '@kimberlite/node';
-import { fail, syncPath } from '@kimberlite/tooling';
-import { extendLog, markOf, openArchive, sizeOf } from './archive.ts';
+import type { backupProtocol } from '@kimberlite/node';
+import { syncPath } from '@kimberlite/tooling';
+import { neverAborted } from '../store/object-store.ts';
+import type { Spool } from '../store/spool.ts';
+import { type ArchiveFiles, filesIn } from './archive-files.ts';
+import { extendLog, markOf, openArchive } from './archive.ts';
 import {
   type Base,
   baseFileName,
   type Catalog,
   hasBase,
-  hasCatalog,
-  isDataFile,
   lastLog,
   lastRange,
   type LogFile,
@@ -30,6 +20,7 @@ import {
   unfinishedMarker,
   writeCatalog,
 } from './catalog.ts';
+import { removeDataFiles } from './claim-directory.ts';
 
 /** Bounds what pruning copies, and what a replay reads before it reaches its base. */
 const logFileBytesMax = 67_108_864;
@@ -39,42 +30,6 @@ const catalogEveryMs = 5000;
 const emptyLog = (end: backupProtocol.OpMark): LogFile => ({ after: end, end, bytes: 0, state: null });
 const emptyRange = (start: backupProtocol.OpMark): Range => ({ bases: [], logs: [emptyLog(start)], completeTo: 0 });
 
-function removeDataFiles(path: string, keep: ReadonlySet<string> = new Set()): void {
-  const names = readdirSync(path).filter((name) => isDataFile(name) && !keep.has(name));
-  for (const name of names) rmSync(join(path, name));
-  if (names.length > 0) syncPath(path);
-}
-
-/** Locks the directory of a new or existing archive. Releasing it removes a new archive that never got a catalog. */
-export async function claimDirectory(path: string): Promise<() => Promise<void>> {
-  const isNew = !existsSync(path);
-  if (isNew) await createDirectory(path);
-  else if (existsSync(join(path, 'superblock'))) {
-    const fix = 'Give an empty directory for the backup, or copy this one with `kimberlite backup DIR OUT`.';
-    throw fail('BackupExists', `${path} is a node's data directory, or a copy of one.`, fix);
-  }
-  const lock = await lockDirectory(path);
-  if (!lock.ok) {
-    if (lock.error.kind !== 'in-use') throw fail('BackupFailed', lock.error.message);
-    const holder = lock.error.pid === undefined ? 'another process' : `process ${lock.error.pid}`;
-    throw fail('DirectoryInUse', `${path} is in use by ${holder}.`, 'Stop that backup, or choose another directory.');
-  }
-  const marker = join(path, unfinishedMarker);
-  // A volume has `lost+found`, and some systems lock with a file.
-  const others = readdirSync(path).filter((name) => name !== 'lost+found' && name !== 'lock');
-  if (others.length > 0 && !hasCatalog(path) && !existsSync(marker)) {
-    await lock.value.release();
-    throw fail('BackupExists', `${path} is not empty.`, 'Choose a new or empty directory.');
-  }
-  return async () => {
-    const isUnfinished = !hasCatalog(path);
-    if (isUnfinished) removeDataFiles(path);
-    rmSync(marker, { force: true });
-    await lock.value.release();
-    if (isNew && isUnfinished && readdirSync(path).length === 0) rmdirSync(path);
-  };
-}
-
 /**
  * Appends to an archive in a claimed directory. Its methods are synchronous, so the tasks that share it never see a partial
  * change. `catalog` names only durable bytes, and is stored once it has a base.
@@ -82,32 +37,39 @@ export async function claimDirectory(path: string): Promise<() => Promise<void>>
 export class ArchiveWriter {
   readonly path: string;
   readonly catalog: Catalog;
+  /** Set if the directory is a spool, whose older files are in a store. */
+  readonly spool: Spool | undefined;
   /** A node has continued the hash chain since this writer was opened, and none has contradicted it since. */
   isContinued = false;
   private savedAtMs = 0;
 
-  private constructor(path: string, catalog: Catalog) {
+  private constructor(path: string, catalog: Catalog, spool: Spool | undefined) {
+    this.spool = spool;
     this.path = path;
     this.catalog = catalog;
   }
 
-  static create(path: string, { origin, firstOp, start }: backupProtocol.Offer): ArchiveWriter {
+  static create(path: string, { origin, firstOp, start }: backupProtocol.Offer, spool?: Spool): ArchiveWriter {
     writeFileSync(join(path, unfinishedMarker), '', { mode: 0o600 });
     syncPath(path);
     removeDataFiles(path);
     const flags = { hasMetOtherLog: false, isUnverified: false };
-    const writer = new ArchiveWriter(path, { origin, firstOp, ...flags, retainMs: null, ranges: [emptyRange(start)] });
+    const writer = new ArchiveWriter(
+      path,
+      { origin, firstOp, ...flags, retainMs: null, ranges: [emptyRange(start)] },
+      spool,
+    );
     writer.cutFile(writer.log);
     return writer;
   }
 
   /** Clears what a crash left. `warn` is called if the last file has lost durable bytes. */
-  static async resume(path: string, warn: (text: string) => void): Promise<ArchiveWriter> {
-    const writer = new ArchiveWriter(path, (await openArchive(path)).catalog);
+  static async resume(path: string, warn: (text: string) => void, spool?: Spool): Promise<ArchiveWriter> {
+    const writer = new ArchiveWriter(path, (await openArchive(path)).catalog, spool);
     writer.removeUnlisted();
-    if ((sizeOf(path, logFileName(writer.log)) ?? 0) < writer.log.bytes) {
+    if (((await filesIn(path).size(logFileName(writer.log))) ?? 0) < writer.log.bytes) {
       warn(`${logFileName(writer.log)} has lost data. Fetching it again, if the cluster still has it.`);
-      await writer.rewind(writer.log);
+      await writer.rewind(writer.log, neverAborted);
     }
     writer.cutFile(writer.log);
     return writer;
@@ -123,6 +85,10 @@ export class ArchiveWriter {
 
   get isRestorable(): boolean {
     return this.catalog.ranges.some(hasBase);
+  }
+
+  files(signal: AbortSignal): ArchiveFiles {
+    return this.spool?.files(signal) ?? filesIn(this.path);
   }
 
   /** The prepares must be committed and continue the log. They are durable when this returns. */
@@ -211,10 +177,10 @@ export class ArchiveWriter {
   }
 
   /** The first log file of the last range that has ops after `op` and cannot be read to its end. */
-  async findDamagedLog(op: number): Promise<LogFile | undefined> {
+  async findDamagedLog(op: number, signal: AbortSignal): Promise<LogFile | undefined> {
     for (const log of this.range.logs.filter(({ end }) => end.op > op)) {
       const [endOp, intact] = [log.end.op, emptyLog(log.after)];
-      await extendLog(this.path, intact);
+      await extendLog(this.files(signal), intact);
       if (intact.end.op < endOp) return log;
     }
     return undefined;
@@ -224,10 +190,11 @@ export class ArchiveWriter {
    * Moves the end of the last range back to the last intact op of one of its files. Each base after that op starts a new
    * range. No other task may use the writer meanwhile.
    */
-  async rewind(log: LogFile): Promise<void> {
+  async rewind(log: LogFile, signal: AbortSignal): Promise<void> {
     const { range } = this;
+    await this.spool?.reopen([log, ...range.logs.slice(range.logs.indexOf(log) + 1)], signal);
     Object.assign(log, emptyLog(log.after));
-    await extendLog(this.path, log);
+    await extendLog(filesIn(this.path), log);
     const later = range.bases.filter(({ op }) => op > log.end.op);
     range.bases = range.bases.filter(({ op }) => op <= log.end.op);
     range.logs = range.logs.slice(0, range.logs.indexOf(log) + 1);

@@ -1,10 +1,8 @@
-import { statSync } from 'node:fs';
-import { join } from 'node:path';
-import type { backupProtocol, LoadedMachine } from '@kimberlite/node';
+import { type backupProtocol, isDirectoryLocked, type LoadedMachine } from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
 import { requireDirectory } from '../directory/directory.ts';
 import { stableRead } from '../stable-read.ts';
-import { ArchiveDamage, readPrepares } from './archive-files.ts';
+import { ArchiveDamage, type ArchiveFiles, filesIn, readPrepares } from './archive-files.ts';
 import {
   type Catalog,
   firstLog,
@@ -19,23 +17,27 @@ import {
   type State,
 } from './catalog.ts';
 
-/** An archive as it is on disk. Its catalog includes the ops that were appended since the catalog was written. */
+/** An archive as it is stored. Its catalog includes the ops that were appended since the catalog was written. */
 export interface Archive extends ReadCatalog {
+  /** The path or URL. */
   readonly path: string;
+  readonly files: ArchiveFiles;
+  /** Whether an archiver is extending it. */
+  readonly isRunning: () => Promise<boolean>;
   /** Bytes at the end of the last log file that hold no complete op. */
   readonly tornBytes: number;
 }
 
 export const markOf = ({ op, id, timestamp }: backupProtocol.OpMark): backupProtocol.OpMark => ({ op, id, timestamp });
 
-export const sizeOf = (path: string, file: string): number | undefined =>
-  statSync(join(path, file), { throwIfNoEntry: false })?.size;
+/** Reads the archive's current catalog. */
+export type OpenArchive = () => Promise<Archive>;
 
 /** Extends a log file's entry over the intact ops that follow it in the file. Returns the bytes that remain. */
-export async function extendLog(path: string, log: LogFile): Promise<number> {
-  const size = sizeOf(path, logFileName(log)) ?? 0;
+export async function extendLog(files: ArchiveFiles, log: LogFile): Promise<number> {
+  const size = (await files.size(logFileName(log))) ?? 0;
   try {
-    for await (const { prepare } of readPrepares(path, log, log.bytes, size)) {
+    for await (const { prepare } of readPrepares(files, log, log.bytes, size)) {
       if (prepare.header.parent !== log.end.id) break;
       log.end = markOf(prepare.header);
       log.bytes += prepare.bytes.length;
@@ -51,21 +53,21 @@ export async function openArchive(path: string): Promise<Archive> {
   const read = readCatalog(path);
   const range = lastRange(read.catalog);
   const listedOp = lastLog(range).end.op;
-  const tornBytes = await extendLog(path, lastLog(range));
+  const files = filesIn(path);
+  const tornBytes = await extendLog(files, lastLog(range));
   if (lastLog(range).end.op > listedOp) range.completeTo = 0;
-  return { path, ...read, tornBytes };
+  return { path, files, isRunning: () => isDirectoryLocked(path), ...read, tornBytes };
 }
 
 /** Runs `read` on an archive, and again if it fails because the archiver has pruned the files meanwhile. */
 export function withArchive<T>(
-  path: string,
+  open: OpenArchive,
   read: (archive: Archive) => Promise<T>,
   isIntact: (found: T) => boolean = () => true,
 ): Promise<T> {
-  requireDirectory(path);
   return stableRead({
-    sequence: async () => firstLog(readCatalog(path).catalog.ranges[0] as Range).after.op,
-    read: async () => read(await openArchive(path)),
+    sequence: async () => firstLog((await open()).catalog.ranges[0] as Range).after.op,
+    read: async () => read(await open()),
     isIntact,
   });
 }

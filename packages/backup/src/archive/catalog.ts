@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { err, ok, type Result } from '@kimberlite/base';
 import { z } from '@kimberlite/machine';
 import { backupProtocol, decodeTextFile, nodeHasher } from '@kimberlite/node';
-import { fail, syncPath } from '@kimberlite/tooling';
+import { type CliFailure, fail, syncPath } from '@kimberlite/tooling';
 
 // The catalog lists an archive's files. docs/internals/archive.md describes the format.
 
@@ -20,10 +20,10 @@ const state = z.object({ op: count, position: count, stateHash: z.string() });
 /** A verified state to replay from. The base of op 0 has no checkpoint. */
 const base = opMark.extend({ ...state.shape, checkpoint: checkpointName.nullable(), verifiedAtMs: count });
 /** The ops after `after` up to `end`, in `bytes` that are durable. `state` is the cluster's last report within them. */
-const logFile = z.object({ after: opMark, end: opMark, bytes: count, state: state.nullable() });
+export const logFileSchema = z.object({ after: opMark, end: opMark, bytes: count, state: state.nullable() });
 /** Consecutive ops. A gap lies between two ranges. The cluster had committed no later op at `completeTo`. */
-const range = z.object({ bases: z.array(base), logs: z.array(logFile).min(1), completeTo: count });
-const catalog = z.object({
+const range = z.object({ bases: z.array(base), logs: z.array(logFileSchema).min(1), completeTo: count });
+export const catalogSchema = z.object({
   origin,
   firstOp,
   /** A node has shown another log under this cluster id, and none has continued the hash chain since. */
@@ -37,9 +37,9 @@ const envelope = z.object({ format: count, checksum: z.string(), catalog: z.unkn
 
 export type State = z.infer<typeof state>;
 export type Base = z.infer<typeof base>;
-export type LogFile = z.infer<typeof logFile>;
+export type LogFile = z.infer<typeof logFileSchema>;
 export type Range = z.infer<typeof range>;
-export type Catalog = z.infer<typeof catalog>;
+export type Catalog = z.infer<typeof catalogSchema>;
 
 const padded = (op: number): string => String(op).padStart(16, '0');
 export const baseFileName = ({ op }: { readonly op: number }): string => `base-${padded(op)}.bin`;
@@ -59,20 +59,33 @@ export const isArchive = (path: string): boolean => hasCatalog(path) || existsSy
 
 const checksumOf = (content: unknown): string => nodeHasher(Buffer.from(JSON.stringify(content) ?? ''));
 
-function readCopy(file: string): Result<Catalog, string> {
+export const encodeEnvelope = (version: number, content: unknown): string =>
+  `${JSON.stringify({ format: version, checksum: checksumOf(content), catalog: content })}\n`;
+
+export function decodeEnvelope<T>(bytes: Uint8Array, version: number, schema: z.ZodType<T>): Result<T, string> {
   let parsed: z.infer<typeof envelope>;
   try {
-    parsed = envelope.parse(JSON.parse(decodeTextFile(readFileSync(file))));
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    return err(code === undefined ? 'is not a catalog' : `cannot be read (${code})`);
+    parsed = envelope.parse(JSON.parse(decodeTextFile(bytes)));
+  } catch {
+    return err('is not a catalog');
   }
-  if (parsed.format !== format) return err(`has format ${parsed.format}, which needs another release`);
-  const content = catalog.safeParse(parsed.catalog).data;
+  if (parsed.format !== version) return err(`has format ${parsed.format}, which needs another release`);
+  const content = schema.safeParse(parsed.catalog).data;
   return content !== undefined && checksumOf(parsed.catalog) === parsed.checksum
     ? ok(content)
     : err('does not match its checksum');
 }
+
+function readCopy(file: string): Result<Catalog, string> {
+  try {
+    return decodeEnvelope(readFileSync(file), format, catalogSchema);
+  } catch (error) {
+    return err(`cannot be read (${(error as NodeJS.ErrnoException).code})`);
+  }
+}
+
+export const backupIncomplete = (location: string): CliFailure =>
+  fail('BackupIncomplete', `${location} is a backup that has not finished.`, 'Wait for it, or take it again.');
 
 export interface ReadCatalog {
   readonly catalog: Catalog;
@@ -81,9 +94,7 @@ export interface ReadCatalog {
 }
 
 export function readCatalog(path: string): ReadCatalog {
-  if (!hasCatalog(path)) {
-    throw fail('BackupIncomplete', `${path} is a backup that has not finished.`, 'Wait for it, or take it again.');
-  }
+  if (!hasCatalog(path)) throw backupIncomplete(path);
   const copies = catalogFiles
     .filter((file) => existsSync(join(path, file)))
     .map((file) => ({ file, read: readCopy(join(path, file)) }));
@@ -95,7 +106,7 @@ export function readCatalog(path: string): ReadCatalog {
 
 /** Replaces both copies, each atomically. Durable when it returns. */
 export function writeCatalog(path: string, content: Catalog): void {
-  const text = `${JSON.stringify({ format, checksum: checksumOf(content), catalog: content })}\n`;
+  const text = encodeEnvelope(format, content);
   const [first, second] = catalogFiles;
   const replace = (name: string): void => {
     const temporary = join(path, 'unfinished-catalog');

@@ -1,7 +1,5 @@
-import { fail } from '@kimberlite/tooling';
-import { requireDirectory } from '../directory/directory.ts';
-import { type GapRow, gapRows, openArchive, type RangeRow, rangeRows, timeText } from './archive.ts';
-import { isArchive, type State } from './catalog.ts';
+import { type GapRow, gapRows, type OpenArchive, type RangeRow, rangeRows, timeText } from './archive.ts';
+import type { State } from './catalog.ts';
 
 export interface BaseRow extends State {
   readonly bytes: number;
@@ -20,10 +18,8 @@ export interface ArchiveDocument {
 }
 
 /** Summarizes an archive's catalog, without checking its files. */
-export async function inspectArchive(path: string): Promise<ArchiveDocument> {
-  requireDirectory(path);
-  if (!isArchive(path)) throw fail('NoSuchDirectory', `${path} is not a network backup: it has no archive.json.`);
-  const { catalog } = await openArchive(path);
+export async function inspectArchive(open: OpenArchive): Promise<ArchiveDocument> {
+  const { catalog } = await open();
   const { origin, retainMs } = catalog;
   const { cluster, machine } = origin;
   const bases = catalog.ranges

@@ -1,4 +1,3 @@
-import { isDirectoryLocked } from '@kimberlite/node';
 import type { Until } from '@kimberlite/replay';
 import { CliFailure, fail, type Reporter } from '@kimberlite/tooling';
 import type { Replay } from '@kimberlite/vsr';
@@ -66,10 +65,10 @@ async function loadFirstIntact(options: Replaying, bases: readonly Base[], repor
 }
 
 /** Names what a replay to the end of the archive leaves out, or what may change its result. */
-async function warnOfEnd({ path, catalog, tornBytes }: Archive, reporter: Reporter): Promise<void> {
+async function warnOfEnd({ catalog, tornBytes, isRunning }: Archive, reporter: Reporter): Promise<void> {
   const open = gapRows(catalog).find(({ beforeOp }) => beforeOp === null);
   if (open !== undefined) reporter.note(`Warning: the archive has a ${describeGap(open)}. Later ops are omitted.`);
-  if (await isDirectoryLocked(path)) {
+  if (await isRunning()) {
     reporter.note(
       'Warning: an archiver is extending this archive. Stop it or use --at, so that all copies get the same state.',
     );
@@ -102,14 +101,14 @@ export async function replayArchive(
   { stateMachine, until, unchecked }: Pick<Replaying, 'stateMachine' | 'until' | 'unchecked'>,
   reporter: Reporter,
 ): Promise<Replay> {
-  const { path, catalog } = archive;
+  const { path, files, catalog } = archive;
   const range = catalog.ranges.filter(hasBase).findLast((each) => basesFor(each, until).length > 0);
   if (until === undefined) await warnOfEnd(archive, reporter);
   else if (range === undefined || isKnownToEndBefore(range, until)) throw outOfReach(archive, until, range);
   if (range === undefined) throw fail('BackupDamaged', `${path} has no base.`, 'Use another backup.');
   const last = lastLog(range);
   const onProgress = (op: number): void => reporter.progress(() => `replaying op ${op} of ${last.end.op}`);
-  const options = { path, origin: catalog.origin, stateMachine, until, unchecked, onProgress };
+  const options = { files, origin: catalog.origin, stateMachine, until, unchecked, onProgress };
   try {
     const replay = await loadFirstIntact(options, basesFor(range, until), reporter);
     const baseOp = replay.op();

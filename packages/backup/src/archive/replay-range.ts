@@ -3,11 +3,11 @@ import { type backupProtocol, nodeHasher } from '@kimberlite/node';
 import { stopAt, type Until } from '@kimberlite/replay';
 import { createReplay, type Replay, type Restoring, type StateMachine } from '@kimberlite/vsr';
 import { explainWrongMachine } from '../machine.ts';
-import { ArchiveDamage, readBase, readPrepares } from './archive-files.ts';
+import { ArchiveDamage, type ArchiveFiles, readBase, readPrepares } from './archive-files.ts';
 import { type Base, baseFileName, type LogFile, logFileName, type State } from './catalog.ts';
 
 export interface Replaying {
-  readonly path: string;
+  readonly files: ArchiveFiles;
   readonly origin: backupProtocol.Origin;
   readonly stateMachine: StateMachine<unknown>;
   readonly until?: Until | undefined;
@@ -19,7 +19,7 @@ export interface Replaying {
 
 /** Starts a replay at a base. Throws `ArchiveDamage`. */
 export async function loadBase(options: Replaying, base: Pick<Base, 'op' | 'checkpoint'>): Promise<Replay> {
-  const { path, origin, stateMachine, until, onProgress } = options;
+  const { files, origin, stateMachine, until, onProgress } = options;
   const replay = createReplay({
     cluster: origin.cluster as ClusterId,
     hasher: nodeHasher,
@@ -32,7 +32,7 @@ export async function loadBase(options: Replaying, base: Pick<Base, 'op' | 'chec
   };
   let restoring: Restoring | undefined;
   try {
-    await readBase(path, base, (ref) => {
+    await readBase(files, base, (ref) => {
       restoring = replay.restore(ref);
       return (part) => {
         expectOk(restoring?.push(part));
@@ -71,11 +71,11 @@ export async function replayLogs(
   logs: readonly LogFile[],
   toOp = Number.POSITIVE_INFINITY,
 ): Promise<void> {
-  const { path, until, onProgress } = options;
+  const { files, until, onProgress } = options;
   const isAtPosition = (): boolean => until?.type === 'position' && replay.position() >= until.position;
   const isDone = (): boolean => replay.op() >= toOp || isAtPosition();
   const replayFile = async (log: LogFile): Promise<'more' | 'done'> => {
-    for await (const { prepare, offset } of readPrepares(path, log)) {
+    for await (const { prepare, offset } of readPrepares(files, log)) {
       if (prepare.header.op <= replay.op()) continue;
       if (until?.type === 'timestamp' && prepare.header.timestamp > until.timestamp) return 'done';
       const applied = replay.apply(prepare);

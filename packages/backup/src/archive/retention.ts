@@ -1,8 +1,8 @@
-import { createReadStream } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { syncPath } from '@kimberlite/tooling';
-import { readBase, readPrepares } from './archive-files.ts';
+import { neverAborted, sliced } from '../store/object-store.ts';
+import { type ArchiveFiles, readBase, readPrepares } from './archive-files.ts';
 import type { ArchiveWriter } from './archive-writer.ts';
 import { markOf } from './archive.ts';
 import { type Base, firstLog, hasBase, type LogFile, logFileName, type Range } from './catalog.ts';
@@ -14,15 +14,15 @@ function oldestNeeded(ranges: readonly Range[], cutoff: number): { range: Range;
 }
 
 /** Copies the ops after `after` to a file of their own. The earlier ones may hold erased data. */
-async function copyTail(path: string, log: LogFile, after: LogFile['after']): Promise<LogFile> {
+async function copyTail(path: string, files: ArchiveFiles, log: LogFile, after: LogFile['after']): Promise<LogFile> {
   let start = log.bytes;
-  for await (const { prepare, offset } of readPrepares(path, log)) {
+  for await (const { prepare, offset } of readPrepares(files, log)) {
     if (prepare.header.op <= after.op) continue;
     start = offset;
     break;
   }
   const bytes = log.bytes - start;
-  const content = bytes === 0 ? '' : createReadStream(join(path, logFileName(log)), { start, end: log.bytes - 1 });
+  const content = sliced(files.read(logFileName(log), start), 0, bytes);
   const temporary = join(path, 'unfinished-log');
   await writeFile(temporary, content, { flush: true, mode: 0o600 });
   await rename(temporary, join(path, logFileName({ after })));
@@ -34,13 +34,14 @@ async function copyTail(path: string, log: LogFile, after: LogFile['after']): Pr
  * Deletes what no restore to `cutoff` (microseconds since 1970) or later needs. Returns whether it deleted a base.
  * Throws `ArchiveDamage` instead of deleting the bases before a damaged one.
  */
-export async function prune(writer: ArchiveWriter, cutoff: number): Promise<boolean> {
+export async function prune(writer: ArchiveWriter, cutoff: number, signal = neverAborted): Promise<boolean> {
   const { path, catalog } = writer;
+  const files = writer.files(signal);
   const needed = oldestNeeded(catalog.ranges, cutoff);
   if (needed === undefined) return false;
   const { range, base } = needed;
   const dropsBase = base !== catalog.ranges.find(hasBase)?.bases[0];
-  if (dropsBase) await readBase(path, base);
+  if (dropsBase) await readBase(files, base);
   // Whole files go first, because that needs no space.
   const later = catalog.ranges.slice(catalog.ranges.indexOf(range));
   catalog.ranges = later.filter((each) => hasBase(each) || each === later.at(-1));
@@ -56,7 +57,7 @@ export async function prune(writer: ArchiveWriter, cutoff: number): Promise<bool
     dropLogs();
   }
   if (firstLog(range).after.op < base.op) {
-    const tail = await copyTail(path, firstLog(range), markOf(base));
+    const tail = await copyTail(path, files, firstLog(range), markOf(base));
     range.logs[0] = tail;
     dropLogs();
   }

@@ -1,5 +1,4 @@
 import { manifestBytes } from '@kimberlite/base';
-import { isDirectoryLocked } from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
 import type { Replay } from '@kimberlite/vsr';
 import type { VerifyOptions } from '../directory/verify-directory.ts';
@@ -10,9 +9,9 @@ import {
   expectMachineOf,
   type GapRow,
   gapRows,
+  type OpenArchive,
   type RangeRow,
   rangeRows,
-  sizeOf,
   withArchive,
 } from './archive.ts';
 import { baseFileName, lastLog, lastRange, logFileName, type Range } from './catalog.ts';
@@ -43,9 +42,9 @@ export interface ArchiveVerdict {
 }
 
 /** Finds missing files and extra bytes, also where a replay does not read. */
-function sizeProblems({ path, catalog }: Archive): Problem[] {
+async function sizeProblems({ files, catalog }: Archive): Promise<Problem[]> {
   const growing = logFileName(lastLog(lastRange(catalog)));
-  const files = catalog.ranges.flatMap(({ bases, logs }) => [
+  const expected = catalog.ranges.flatMap(({ bases, logs }) => [
     ...bases.flatMap(({ op, checkpoint }) =>
       checkpoint === null
         ? []
@@ -53,8 +52,10 @@ function sizeProblems({ path, catalog }: Archive): Problem[] {
     ),
     ...logs.map((log) => ({ file: logFileName(log), bytes: log.bytes })),
   ]);
-  return files.flatMap(({ file, bytes }) => {
-    const size = sizeOf(path, file);
+  const sizes: (number | undefined)[] = [];
+  for (const { file } of expected) sizes.push(await files.size(file));
+  return expected.flatMap(({ file, bytes }, i) => {
+    const size = sizes[i];
     if (size === undefined) return { file, offset: 0, message: 'the file is missing' };
     if (size === bytes || (size > bytes && file === growing)) return [];
     return { file, offset: Math.min(size, bytes), message: `the file has ${size} bytes instead of ${bytes}` };
@@ -84,7 +85,7 @@ async function replayBases(options: Replaying, { bases, logs }: Range, toOp: num
 }
 
 async function verifyOnce(archive: Archive, { toOp, machine, reporter }: VerifyOptions): Promise<ArchiveVerdict> {
-  const { path, catalog, damaged, tornBytes } = archive;
+  const { path, files, catalog, damaged, tornBytes } = archive;
   const { origin } = catalog;
   expectMachineOf(path, origin, machine);
   const ranges = rangeRows(catalog);
@@ -92,10 +93,10 @@ async function verifyOnce(archive: Archive, { toOp, machine, reporter }: VerifyO
     const held = ranges.map(({ firstOp, lastOp }) => `${firstOp} to ${lastOp}`).join(', ');
     throw fail('OpNotFound', `Op ${toOp} is not in the archive, which holds ops ${held}.`);
   }
-  const running = await isDirectoryLocked(path);
-  const problems = [...damaged.map((copy) => ({ offset: 0, ...copy })), ...sizeProblems(archive)];
+  const running = await archive.isRunning();
+  const problems = [...damaged.map((copy) => ({ offset: 0, ...copy })), ...(await sizeProblems(archive))];
   const onProgress = (op: number): void => reporter.progress(() => `replaying op ${op} of ${ranges.at(-1)?.lastOp}`);
-  const options = { path, origin, stateMachine: stateMachineOf(machine), onProgress };
+  const options = { files, origin, stateMachine: stateMachineOf(machine), onProgress };
   let reached = { stateHash: '', stateHashOp: 0, position: 0 };
   for (const range of catalog.ranges) {
     reached =
@@ -106,9 +107,9 @@ async function verifyOnce(archive: Archive, { toOp, machine, reporter }: VerifyO
   return { ok: problems.length === 0, cluster: origin.cluster, ...reached, running, tornBytes, ranges, gaps, problems };
 }
 
-export const verifyArchive = (path: string, options: VerifyOptions): Promise<ArchiveVerdict> =>
+export const verifyArchive = (open: OpenArchive, options: VerifyOptions): Promise<ArchiveVerdict> =>
   withArchive(
-    path,
+    open,
     (archive) => verifyOnce(archive, options),
     ({ ok }) => ok,
   );

@@ -5,6 +5,7 @@ import { fail, type Reporter } from '@kimberlite/tooling';
 import type { StateMachine } from '@kimberlite/vsr';
 import { expectMachine } from '../machine.ts';
 import { stableRead, superblockSequence } from '../stable-read.ts';
+import type { StoreAccess } from '../store/location.ts';
 import { replayChecked } from './checked-replay.ts';
 import { withDirectory } from './directory.ts';
 import { omittedOps, warnOfOmittedOps } from './omitted-ops.ts';
@@ -19,6 +20,8 @@ export interface ReplayOptions {
   /** Receives the source's cluster id before the replay begins, and may throw to refuse it. */
   readonly expect?: (cluster: string) => void;
   readonly reporter: Reporter;
+  /** Needed for a backup that is encrypted or in a bucket. */
+  readonly access?: StoreAccess | undefined;
 }
 
 /** Replays a data directory, or a copy of one. */

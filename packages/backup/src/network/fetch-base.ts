@@ -99,15 +99,22 @@ export async function verifyBase(
   { offer, range }: FetchedBase,
   machine: LoadedMachine | null,
 ): Promise<State> {
-  const { path, catalog } = writer;
+  const { catalog, spool } = writer;
   const logs = structuredClone(range.logs);
   const onProgress = (): void => signal.throwIfAborted();
-  const options = { path, origin: catalog.origin, stateMachine: stateMachineOf(machine), onProgress };
+  const options = {
+    files: writer.files(signal),
+    origin: catalog.origin,
+    stateMachine: stateMachineOf(machine),
+    onProgress,
+  };
   const start = { ...offer.start, checkpoint: offer.checkpoint };
   const replay = await loadBase(options, start);
   const state = (): State => ({ op: replay.op(), position: replay.position(), stateHash: replay.stateHash() });
   const first = state();
   await replayLogs(options, replay, logs);
-  writer.addBase(range, { ...start, ...first, verifiedAtMs: Date.now() });
+  const verifiedAtMs = Date.now();
+  if (start.checkpoint !== null) await spool?.storeBase(baseFileName(start), signal);
+  writer.addBase(range, { ...start, ...first, verifiedAtMs });
   return state();
 }

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { backupProtocol } from '@kimberlite/node';
-import { CliFailure } from '@kimberlite/tooling';
+import { CliFailure, reportOf } from '@kimberlite/tooling';
 import { ArchiveDamage } from '../archive/archive-files.ts';
 import { ArchiveWriter } from '../archive/archive-writer.ts';
 import { expectMachineOf, rangeRows, type RangeRow, timeText } from '../archive/archive.ts';
@@ -9,12 +9,16 @@ import { type FetchedBase, fetchBase, verifyBase } from './fetch-base.ts';
 import { doubtAbout, type Fetching, fetchLog, offerFrom } from './fetch-log.ts';
 import { MetricsReporter } from './metrics-reporter.ts';
 import { prune } from '../archive/retention.ts';
+import { cleanStore } from '../store/clean-store.ts';
+import { failedWith, isStoreProblem } from '../store/object-store.ts';
+import { keepShipping, shipRest } from './ship-archive.ts';
 import { Sources } from './sources.ts';
 import { archivedBy, type BackupOptions, createArchive, explainUnverified, giveUpWhenStuck } from './take-backup.ts';
 import { firstOf } from './tasks.ts';
 
 const dayMs = 86_400_000;
 const retainMsDefault = 7 * dayMs;
+const uploadEveryMsDefault = 1000;
 const pruneEveryMsMax = 600_000;
 /** A base that failed is not downloaded again at once. */
 const baseRetryMsMax = 60_000;
@@ -39,6 +43,8 @@ export interface FollowOptions extends BackupOptions {
   readonly retainMs: number | undefined;
   /** @default a day, or the retention if that is shorter */
   readonly baseEveryMs: number | undefined;
+  /** How often changes go from a spool to its store. @default a second */
+  readonly uploadEveryMs?: number | undefined;
   readonly onEvent: (event: FollowEvent) => void;
 }
 
@@ -46,6 +52,9 @@ interface Following extends Fetching, FollowOptions {
   readonly retainMs: number;
   readonly baseEveryMs: number;
 }
+
+/** Such a failure says nothing about the archive's files. */
+const isUnreadable = (error: unknown): error is CliFailure => isStoreProblem(error) || failedWith(error, 'WrongKey');
 
 /** A failure names the log file that caused it, if one is damaged. */
 type BaseOutcome = { readonly ok: true } | { readonly ok: false; readonly damaged: LogFile | undefined };
@@ -56,26 +65,29 @@ async function takeBase(following: Following): Promise<BaseOutcome> {
   try {
     fetched = await fetchBase(following);
     const state = await verifyBase(following, fetched, machine).catch(explainUnverified);
+    await writer.spool?.ship(writer.catalog, signal);
     onEvent({ event: 'base', baseOp: fetched.offer.start.op, ...state });
     return { ok: true };
   } catch (error) {
-    if (fetched !== undefined && !signal.aborted) writer.noteUnverified();
+    if (fetched !== undefined && !signal.aborted && !isUnreadable(error)) writer.noteUnverified();
     // An archive that has a base is still worth extending.
     if (!(error instanceof CliFailure) || error.report.code !== 'BackupFailed' || !writer.isRestorable) throw error;
     onEvent({ event: 'problem', message: `A new base failed. ${error.message}` });
-    return { ok: false, damaged: fetched && (await writer.findDamagedLog(fetched.offer.start.op)) };
+    return { ok: false, damaged: fetched && (await writer.findDamagedLog(fetched.offer.start.op, signal)) };
   }
 }
 
 /** Needs a healthy node of the same history, so that no outage, wrong clock or new cluster deletes what a restore needs. */
 async function applyRetention(following: Following): Promise<void> {
-  const { writer, retainMs, onEvent } = following;
+  const { writer, retainMs, signal, onEvent } = following;
   const offer = await offerFrom(following, 0);
   if (!writer.isContinued && doubtAbout(writer.catalog, offer) !== null) return;
   try {
-    const isPruned = await prune(writer, (Math.min(offer.nowMs, Date.now()) - retainMs) * 1000);
+    const isPruned = await prune(writer, (Math.min(offer.nowMs, Date.now()) - retainMs) * 1000, signal);
+    if (isPruned) await writer.spool?.ship(writer.catalog, signal);
     if (isPruned) onEvent({ event: 'pruned', ranges: rangeRows(writer.catalog) });
   } catch (error) {
+    if (isUnreadable(error)) return onEvent({ event: 'problem', message: `Pruning has to wait. ${error.message}` });
     if (!(error instanceof ArchiveDamage)) throw error;
     onEvent({ event: 'problem', message: `Pruning stopped at a damaged file. ${error.describe()}.` });
   }
@@ -86,7 +98,12 @@ async function applyRetention(following: Following): Promise<void> {
  * a damaged log file.
  */
 async function maintain(following: Following, waitMs: number): Promise<LogFile> {
-  const { writer, signal, baseEveryMs } = following;
+  const { writer, signal, baseEveryMs, onEvent } = following;
+  const postpone = (error: unknown): BaseOutcome => {
+    if (!isUnreadable(error)) throw error;
+    onEvent({ event: 'problem', message: `A new base has to wait. ${error.message}` });
+    return { ok: false, damaged: undefined };
+  };
   const pruneEveryMs = Math.min(baseEveryMs, pruneEveryMsMax);
   let pruneAtMs = performance.now() + pruneEveryMs;
   await sleep(waitMs, undefined, { signal });
@@ -94,7 +111,7 @@ async function maintain(following: Following, waitMs: number): Promise<LogFile> 
     // The distance, because the clock may have been set back.
     const ageMs = Math.abs(Date.now() - (writer.range.bases.at(-1)?.verifiedAtMs ?? -Infinity));
     const isDue = writer.catalog.isUnverified || ageMs >= baseEveryMs;
-    const outcome = isDue ? await takeBase(following) : null;
+    const outcome = isDue ? await takeBase(following).catch(postpone) : null;
     if (outcome?.ok === false && outcome.damaged !== undefined) return outcome.damaged;
     if (isDue || performance.now() >= pruneAtMs) {
       await applyRetention(following);
@@ -114,9 +131,9 @@ function gapEvent(last: backupProtocol.OpMark, next: backupProtocol.OpMark, why:
 }
 
 async function openForFollowing(options: FollowOptions): Promise<Pick<Fetching, 'writer' | 'sources'>> {
-  const { path, endpoints, machine, onEvent } = options;
+  const { path, spool, endpoints, machine, onEvent } = options;
   const warn = (message: string): void => onEvent({ event: 'problem', message });
-  let writer = hasCatalog(path) ? await ArchiveWriter.resume(path, warn) : null;
+  let writer = hasCatalog(path) ? await ArchiveWriter.resume(path, warn, spool) : null;
   let warnedAtMs = Number.NEGATIVE_INFINITY;
   const onStuck = (reasons: string, forMs: number): void => {
     if (writer?.isRestorable !== true) return giveUpWhenStuck(reasons, forMs);
@@ -136,8 +153,12 @@ async function openForFollowing(options: FollowOptions): Promise<Pick<Fetching, 
 
 /** Runs the archiver's tasks. They stop while a damaged log file is cut back. */
 async function extend(following: Following): Promise<never> {
-  const { writer, sources, signal, onEvent } = following;
+  const { writer, sources, spool, signal, onEvent, uploadEveryMs = uploadEveryMsDefault } = following;
   const metrics = new MetricsReporter(writer, sources);
+  const storeTasks: ((stop: AbortSignal) => Promise<never>)[] =
+    spool === undefined
+      ? []
+      : [(stop) => keepShipping({ writer, spool, metrics }, uploadEveryMs, stop), (stop) => cleanStore(spool, stop)];
   const onGap = (
     last: backupProtocol.OpMark,
     next: backupProtocol.OpMark,
@@ -153,11 +174,12 @@ async function extend(following: Following): Promise<never> {
       (stop) => fetchLog({ ...following, signal: stop }, { onCurrent: () => metrics.noteCurrent(), onGap }),
       (stop) => maintain({ ...following, signal: stop }, waitMs),
       (stop) => metrics.run(stop),
+      ...storeTasks,
     ]);
     const { range } = writer;
     // A gap has begun a new range meanwhile, which does not need the file.
     if (!range.logs.includes(damaged)) continue;
-    await writer.rewind(damaged);
+    await writer.rewind(damaged, signal);
     const message = `${logFileName(damaged)} is damaged. Fetching the log after op ${writer.log.end.op} again, if the cluster still has it.`;
     onEvent({ event: 'problem', message });
     if (writer.range !== range) onGap(lastLog(range).end, writer.log.end, 'damaged');
@@ -169,7 +191,7 @@ async function extend(following: Following): Promise<never> {
 
 /** Extends an archive, or begins one, until the signal aborts or an error ends it. */
 export async function follow(options: FollowOptions): Promise<never> {
-  const { signal, onEvent } = options;
+  const { spool, signal, onEvent } = options;
   const { writer, sources } = await openForFollowing(options);
   const retainMs = options.retainMs ?? writer.catalog.retainMs ?? retainMsDefault;
   const baseEveryMs = options.baseEveryMs ?? Math.min(dayMs, retainMs);
@@ -183,7 +205,14 @@ export async function follow(options: FollowOptions): Promise<never> {
   onEvent({ event: 'following', cluster: writer.catalog.origin.cluster, op: writer.log.end.op, retainMs });
   try {
     return await extend(following);
-  } finally {
+  } catch (error) {
     if (signal.aborted) writer.save();
+    if (spool === undefined || !writer.isRestorable || failedWith(error, 'TakenOver', 'SpoolDamaged')) throw error;
+    // The first failure is the one to report.
+    await shipRest(writer, spool).catch((later) => {
+      if (signal.aborted) throw later;
+      onEvent({ event: 'problem', message: reportOf(later).message });
+    });
+    throw error;
   }
 }

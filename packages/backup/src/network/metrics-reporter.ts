@@ -8,11 +8,19 @@ import type { Sources } from './sources.ts';
 const reportEveryMs = 30_000;
 const pollMs = 250;
 
+interface Success {
+  /** When the newest base was verified, on the wall clock. */
+  readonly verifiedAtMs: number | undefined;
+  /** When the archive last had the whole committed log, on the monotonic clock. */
+  readonly currentAtMs: number | null;
+}
+
 /** Reports an archive's successes and gaps to every reachable node, for its metrics. */
 export class MetricsReporter {
   private readonly writer: ArchiveWriter;
   private readonly sources: Sources;
   private currentAtMs: number | null = null;
+  private stored: Success = { verifiedAtMs: undefined, currentAtMs: null };
   private gaps = 0;
   /** By replica, how many of the gaps it has counted. */
   private readonly counted = new Map<number, number>();
@@ -31,13 +39,25 @@ export class MetricsReporter {
     this.gaps += 1;
   }
 
-  private get verifiedAtMs(): number | undefined {
-    return this.writer.catalog.ranges.findLast(hasBase)?.bases.at(-1)?.verifiedAtMs;
+  localSuccess(): Success {
+    const verifiedAtMs = this.writer.catalog.ranges.findLast(hasBase)?.bases.at(-1)?.verifiedAtMs;
+    return { verifiedAtMs, currentAtMs: this.currentAtMs };
+  }
+
+  /** The store has all that the spool had at the time of this `localSuccess`. */
+  noteStored(success: Success): void {
+    this.stored = success;
+  }
+
+  /** What is only in a spool is no success. */
+  private get success(): Success {
+    return this.writer.spool === undefined ? this.localSuccess() : this.stored;
   }
 
   /** A node that misses a report gets the next. */
   async send(): Promise<void> {
-    const { gaps, verifiedAtMs, currentAtMs } = this;
+    const { gaps } = this;
+    const { verifiedAtMs, currentAtMs } = this.success;
     const ages = {
       ...(verifiedAtMs !== undefined && { backupAgeMs: Math.max(0, Date.now() - verifiedAtMs) }),
       ...(currentAtMs !== null && { archiveAgeMs: Math.round(performance.now() - currentAtMs) }),
@@ -55,7 +75,7 @@ export class MetricsReporter {
 
   /** Reports a change at once, and otherwise periodically. */
   async run(signal: AbortSignal): Promise<never> {
-    const news = (): string => `${this.gaps} ${this.verifiedAtMs} ${this.currentAtMs === null}`;
+    const news = (): string => `${this.gaps} ${this.success.verifiedAtMs} ${this.success.currentAtMs === null}`;
     for (;;) {
       const sent = news();
       await this.send();

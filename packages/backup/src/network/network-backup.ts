@@ -1,42 +1,110 @@
 import { fail, onInterrupt } from '@kimberlite/tooling';
-import { claimDirectory } from '../archive/archive-writer.ts';
-import { hasCatalog } from '../archive/catalog.ts';
+import { expectMachineOf } from '../archive/archive.ts';
+import { type Catalog, hasCatalog } from '../archive/catalog.ts';
+import { claimDirectory } from '../archive/claim-directory.ts';
+import { needsStore, openDestination } from '../store/destination.ts';
+import type { StoreAccess, StoreSettings } from '../store/location.ts';
+import { failedWith } from '../store/object-store.ts';
+import { openSpool } from '../store/open-spool.ts';
+import { archiveIn } from '../store/spool-files.ts';
+import type { Spool } from '../store/spool.ts';
 import { follow, type FollowOptions } from './follow.ts';
+import { Sources } from './sources.ts';
 import { type BackupOptions, takeBackup, type TakenBackup } from './take-backup.ts';
 
-function diskFull(path: string): Error {
-  const fix = hasCatalog(path)
-    ? 'The archive is intact. Free space or shorten --retain, and start again before the cluster trims its log.'
-    : 'Free space and start again.';
-  return fail('DiskFull', `There is no space left for ${path}.`, fix);
+/** `path` may be an `s3://` URL. */
+type Requested<Options> = Omit<Options, 'signal' | 'spool'> & StoreSettings & { readonly access?: StoreAccess };
+type Claimed = Pick<BackupOptions, 'path' | 'spool' | 'signal'>;
+
+/** Where a backup is written. */
+interface Target {
+  /** Names the disks that can fill. */
+  readonly disks: string;
+  readonly open: (signal: AbortSignal) => Promise<Claimed>;
+  /** Whether a restore could use it. */
+  readonly isUsable: () => boolean;
+  readonly release: (error: unknown) => Promise<void>;
 }
 
-type WithoutSignal<Options> = Omit<Options, 'signal'>;
+async function claimPlain(path: string): Promise<Target> {
+  const release = await claimDirectory(path);
+  return { disks: path, open: async (signal) => ({ path, signal }), isUsable: () => hasCatalog(path), release };
+}
+
+/** A mistake in the endpoints or the machine must not fence the archiver that has them right. */
+async function expectCluster({ path, endpoints, machine }: Requested<BackupOptions>, catalog: Catalog | null) {
+  const archived = catalog && { cluster: catalog.origin.cluster, op: 0 };
+  const sources = new Sources({ endpoints, archived: () => archived, onStuck: () => {} });
+  if (catalog === null) return sources.connect();
+  expectMachineOf(path, catalog.origin, machine);
+  await sources.refresh();
+}
+
+async function claimStore(
+  options: Requested<BackupOptions>,
+  access: StoreAccess,
+  isFollowing: boolean,
+): Promise<Target> {
+  const destination = await openDestination(options.path, access, options);
+  const path = archiveIn(destination.spoolPath);
+  let spool: Spool | undefined;
+  return {
+    disks: `${options.path} or its spool, ${destination.spoolPath}`,
+    async open(signal) {
+      spool = await openSpool(
+        destination,
+        { isFollowing, expect: (catalog) => expectCluster(options, catalog) },
+        signal,
+      );
+      return { path, spool, signal };
+    },
+    isUsable: () => (isFollowing ? hasCatalog(path) : spool?.isEmptied === true),
+    release(error) {
+      // A spool that this process has not opened may hold ops that the store lacks.
+      const isSpent = spool !== undefined && (!isFollowing || spool.isEmptied || !hasCatalog(path));
+      return destination.close(isSpent || failedWith(error, 'TakenOver', 'SpoolDamaged') ? 'remove' : 'keep');
+    },
+  };
+}
+
+function diskFull({ disks, isUsable }: Target): Error {
+  const fix = isUsable()
+    ? 'The archive is intact. Free space or shorten --retain, and start again before the cluster trims its log.'
+    : 'Free space and start again.';
+  return fail('DiskFull', `There is no space left for ${disks}.`, fix);
+}
 
 /** Runs `work` in a locked archive directory. Returns null if a signal stopped it and the archive is usable. */
-async function inClaimed<T>(path: string, work: (signal: AbortSignal) => Promise<T>): Promise<T | null> {
-  const release = await claimDirectory(path);
+async function inClaimed<T>(
+  options: Requested<BackupOptions>,
+  isFollowing: boolean,
+  work: (claimed: Claimed) => Promise<T>,
+): Promise<T | null> {
+  const { path, access } = options;
+  const target = await (needsStore(path, access) ? claimStore(options, access, isFollowing) : claimPlain(path));
   const interrupt = new AbortController();
   const stopListening = onInterrupt(() => interrupt.abort());
+  let failure: unknown;
   try {
-    return await work(interrupt.signal);
+    return await work(await target.open(interrupt.signal));
   } catch (error) {
+    failure = error;
     const { code, name } = error as NodeJS.ErrnoException;
-    if (code === 'ENOSPC' || code === 'EDQUOT' || code === 'EFBIG') throw diskFull(path);
+    if (code === 'ENOSPC' || code === 'EDQUOT' || code === 'EFBIG') throw diskFull(target);
     if (name !== 'AbortError') throw error;
-    if (!hasCatalog(path)) throw fail('Interrupted', 'Interrupted before the backup was complete. Nothing was kept.');
+    if (!target.isUsable()) throw fail('Interrupted', 'Interrupted before the backup was complete. Nothing was kept.');
     return null;
   } finally {
     stopListening();
-    await release();
+    await target.release(failure);
   }
 }
 
 /** Fetches one verified backup from a cluster. Returns null if SIGINT or SIGTERM came after it was already usable. */
-export const backUpCluster = (options: WithoutSignal<BackupOptions>): Promise<TakenBackup | null> =>
-  inClaimed(options.path, (signal) => takeBackup({ signal, ...options }));
+export const backUpCluster = (options: Requested<BackupOptions>): Promise<TakenBackup | null> =>
+  inClaimed(options, false, (claimed) => takeBackup({ ...options, ...claimed }));
 
 /** Archives a cluster's log until SIGINT or SIGTERM. */
-export async function archiveCluster(options: WithoutSignal<FollowOptions>): Promise<void> {
-  await inClaimed(options.path, (signal) => follow({ signal, ...options }));
+export async function archiveCluster(options: Requested<FollowOptions>): Promise<void> {
+  await inClaimed(options, true, (claimed) => follow({ ...options, ...claimed }));
 }

@@ -9,6 +9,8 @@ import { fetchLog } from './fetch-log.ts';
 import { requestOffer, SourceError } from './node-requests.ts';
 import { MetricsReporter } from './metrics-reporter.ts';
 import { prune } from '../archive/retention.ts';
+import { tryToClean } from '../store/clean-store.ts';
+import type { Spool } from '../store/spool.ts';
 import { Sources } from './sources.ts';
 import { firstOf } from './tasks.ts';
 
@@ -18,6 +20,8 @@ const stuckMsMax = 20_000;
 export interface BackupOptions {
   /** A claimed directory. */
   readonly path: string;
+  /** Set if the directory is the spool of a store. */
+  readonly spool?: Spool | undefined;
   readonly endpoints: Endpoints;
   readonly machine: LoadedMachine | null;
   readonly signal: AbortSignal;
@@ -45,18 +49,18 @@ export const archivedBy = (writer: ArchiveWriter | null) =>
   writer && { cluster: writer.catalog.origin.cluster, op: writer.log.end.op };
 
 export async function createArchive(
-  { path, machine, signal }: BackupOptions,
+  { path, spool, machine, signal }: BackupOptions,
   sources: Sources,
 ): Promise<ArchiveWriter> {
   await sources.connect();
   const offer = await sources.use(signal, (node) => requestOffer(node, signal));
   expectMachineOf('The cluster', offer.origin, machine);
-  return ArchiveWriter.create(path, offer);
+  return ArchiveWriter.create(path, offer, spool);
 }
 
 /** Takes one verified backup, which holds every write that was acknowledged before the call. */
 export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
-  const { path, endpoints, machine, signal } = options;
+  const { path, spool, endpoints, machine, signal } = options;
   if (hasCatalog(path)) {
     throw fail('BackupExists', `${path} already holds a backup.`, 'Choose another path, or extend it with --follow.');
   }
@@ -76,6 +80,12 @@ export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
   writer.catalog.ranges = [fetched.range];
   const state = await verifyBase({ writer, sources, signal }, fetched, machine).catch(explainUnverified);
   await prune(writer, 0).catch(explainUnverified);
-  await new MetricsReporter(writer, sources).send();
+  const metrics = new MetricsReporter(writer, sources);
+  if (spool !== undefined) {
+    await spool.ship(writer.catalog, signal, { isLast: true });
+    metrics.noteStored(metrics.localSuccess());
+    await tryToClean(async () => (await spool.writer(signal)).sweep(signal), spool.destination.warn);
+  }
+  await metrics.send();
   return { cluster: writer.catalog.origin.cluster, ...state };
 }

@@ -1,30 +1,39 @@
-import { resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { basename, dirname, resolve } from 'node:path';
 import {
   archiveCluster,
   backUpCluster,
-  copyDirectory,
+  backUpDirectory,
   describeRange,
   durationText,
   type FollowEvent,
+  generateKeyFile,
+  isStore,
+  isUrl,
 } from '@kimberlite/backup';
 import { escapeControls } from '@kimberlite/base';
-import { UsageFailure } from '@kimberlite/tooling';
+import { fail, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
+import { type BackupFlags, type BackupLocation, backupLocation, withBackupFlags } from '../backup-location.ts';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
 import { machineFrom, machineOption } from '../machine-option.ts';
 import { parseTtl } from '../security/arguments.ts';
+import { writeNewFiles } from '../security/new-files.ts';
 import { terminalReporter } from '../terminal-reporter.ts';
 import { line } from '../terminal.ts';
 
-interface Flags extends ClusterOptions {
+interface Flags extends ClusterOptions, BackupFlags {
   readonly machine?: string;
   readonly follow?: boolean;
   readonly retain?: number;
   readonly baseEvery?: number;
+  readonly uploadEvery?: number;
+  readonly singleWriter?: boolean;
+  readonly newKey?: boolean;
 }
 
 export function addBackup(program: Command, context: Context): void {
-  const command = withCluster(program.command('backup'), 'JSON')
+  const command = withBackupFlags(withCluster(program.command('backup'), 'JSON'))
     .summary('back up a cluster or a node, or archive the log')
     .description(
       'With one directory, fetch a backup from the cluster into it. The backup holds every write acknowledged before it began,\n' +
@@ -32,6 +41,7 @@ export function addBackup(program: Command, context: Context): void {
         'With --follow, keep archiving the committed log, so that a restore can reach any position or time within the retention.\n\n' +
         "With two directories, copy a node's data directory, then verify the copy by checking every byte and replaying the log.\n" +
         'The node may be running. If it was up to date, the backup holds every write acknowledged before the copy began.\n\n' +
+        'The destination may be s3://bucket/prefix, with the standard AWS_ variables. --key-file encrypts it with age.\n' +
         'Use `kimberlite verify` to check a backup and `kimberlite restore` to create a new cluster from it.',
     )
     .argument('<dir>', 'write the backup here; or, with a second argument, copy this data directory')
@@ -45,23 +55,37 @@ export function addBackup(program: Command, context: Context): void {
       'fetch a new base this often (default: 1d, or the retention if shorter)',
       (text) => parseTtl(text, '--base-every'),
     )
+    .option(
+      '--upload-every <duration>',
+      'store new ops of an s3:// or encrypted archive this often (default: 1s)',
+      (text) => parseTtl(text, '--upload-every'),
+    )
+    .option('--single-writer', 'use a store without conditional writes; never run two backups to one location')
+    .option('--new-key', 'take no backup, but write a new key for --key-file to the file that the argument names')
     .option(...machineOption)
     .action(async (directory: string, to: string | undefined, flags: Flags) => {
+      if (flags.newKey === true) return newKey(context, directory, to, flags);
       expectUsable(flags, to !== undefined);
-      const path = resolve(context.directory, directory);
-      return to === undefined
-        ? fetchBackup(context, path, flags)
-        : copy(context, path, resolve(context.directory, to), flags);
+      const destination = await backupLocation(context, to ?? directory, flags);
+      if (to === undefined) return fetchBackup(context, destination, flags);
+      if (isUrl(directory))
+        throw new UsageFailure('Only a local data directory can be copied. Give the s3:// URL last.');
+      return copy(context, resolve(context.directory, directory), destination, flags);
     });
   examples(command, [
     ['back up a cluster over the network', 'kimberlite backup --endpoints ws://127.0.0.1:7001 backup-today'],
     ['archive 30 days of history', 'kimberlite backup --follow --retain 30d archive'],
+    ['create a key', 'kimberlite backup --new-key backup.key'],
+    ['archive to a bucket, encrypted', 'kimberlite backup --follow --key-file backup.key s3://backups/db'],
     ['copy a node of the local dev cluster', 'kimberlite backup .kimberlite/node-0 backup-today'],
     ['check the backup', 'kimberlite verify backup-today'],
   ]);
 }
 
-function expectUsable({ endpoints, tokenFile, ca, follow, retain, baseEvery }: Flags, isCopy: boolean): void {
+function expectUsable(
+  { endpoints, tokenFile, ca, follow, retain, baseEvery, uploadEvery }: Flags,
+  isCopy: boolean,
+): void {
   if (isCopy && (endpoints ?? tokenFile ?? ca ?? follow) !== undefined) {
     throw new UsageFailure(
       'A backup over the network takes one directory. Remove the data directory, or --endpoints, --token-file, --ca and --follow.',
@@ -69,14 +93,31 @@ function expectUsable({ endpoints, tokenFile, ca, follow, retain, baseEvery }: F
   }
   if (follow !== true && (retain ?? baseEvery) !== undefined)
     throw new UsageFailure('--retain and --base-every need --follow.');
+  if (follow !== true && uploadEvery !== undefined) throw new UsageFailure('--upload-every needs --follow.');
 }
 
-async function fetchBackup(context: Context, path: string, flags: Flags): Promise<void> {
+async function newKey(context: Context, file: string, second: string | undefined, flags: Flags): Promise<void> {
+  if (isUrl(file) || (second ?? flags.follow ?? flags.keyFile ?? flags.endpoints) !== undefined)
+    throw new UsageFailure('--new-key only writes a key. Example: kimberlite backup --new-key backup.key');
+  const path = resolve(context.directory, file);
+  if (existsSync(path)) throw fail('FileExists', `${path} already exists.`, 'Choose another name for the new key.');
+  const { text, recipient } = await generateKeyFile();
+  writeNewFiles(dirname(path), [{ name: basename(path), text, isSecret: true }]);
+  if (flags.json === true) return printJson(context, { ok: true, keyFile: path, publicKey: recipient });
+  line(context.terminal.out, `Wrote ${path}. Keep a copy away from the cluster: no backup can be read without it.`);
+}
+
+async function fetchBackup(context: Context, { location: path, access }: BackupLocation, flags: Flags): Promise<void> {
   const json = flags.json === true;
-  const options = { path, endpoints: endpointsOf(context, flags), machine: await machineFrom(context, flags.machine) };
+  const [endpoints, machine] = [endpointsOf(context, flags), await machineFrom(context, flags.machine)];
+  const options = { path, access, endpoints, machine, isSingleWriter: flags.singleWriter };
   if (flags.follow === true) {
+    if (flags.uploadEvery !== undefined && access.keys === null && !isStore(path))
+      throw new UsageFailure('--upload-every applies only to an s3:// or encrypted archive.');
     const onEvent = (event: FollowEvent): void => printEvent(context, json, event);
-    return archiveCluster({ retainMs: flags.retain, baseEveryMs: flags.baseEvery, onEvent, ...options });
+    const warn = (message: string): void => onEvent({ event: 'problem', message });
+    const periods = { retainMs: flags.retain, baseEveryMs: flags.baseEvery, uploadEveryMs: flags.uploadEvery };
+    return archiveCluster({ ...options, ...periods, access: { ...access, warn }, onEvent });
   }
   const taken = await backUpCluster(options);
   if (taken === null) return;
@@ -102,11 +143,18 @@ function printEvent(context: Context, json: boolean, event: FollowEvent): void {
   } else log(`pruned to ${event.ranges.map(describeRange).join('; ')}`);
 }
 
-async function copy(context: Context, from: string, to: string, flags: Flags): Promise<void> {
+async function copy(
+  context: Context,
+  from: string,
+  { location: to, access }: BackupLocation,
+  flags: Flags,
+): Promise<void> {
   const machine = await machineFrom(context, flags.machine);
-  const { document, repaired } = await copyDirectory({
+  const { document, repaired } = await backUpDirectory({
     from,
     to,
+    access,
+    isSingleWriter: flags.singleWriter,
     machine,
     reporter: terminalReporter(context.terminal),
   });

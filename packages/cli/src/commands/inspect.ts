@@ -1,4 +1,3 @@
-import { resolve } from 'node:path';
 import {
   checkpointRows,
   type CommandFilter,
@@ -8,16 +7,18 @@ import {
   durationText,
   findCommands,
   inspectArchive,
-  isArchive,
+  type OpenArchive,
   opDocument,
   superblockDocument,
   timeText,
   walRows,
+  withBackup,
 } from '@kimberlite/backup';
 import { epochOf, escapeControls, formatView, unreachable, viewInEpoch } from '@kimberlite/base';
-import { counted, UsageFailure } from '@kimberlite/tooling';
+import { counted, fail, UsageFailure } from '@kimberlite/tooling';
 import { toJson } from '@kimberlite/wire';
 import type { Command } from 'commander';
+import { type BackupFlags, type BackupLocation, backupLocation, withBackupFlags } from '../backup-location.ts';
 import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
 import { machineFrom, machineOption } from '../machine-option.ts';
 import { table } from '../rows-table.ts';
@@ -25,19 +26,20 @@ import { parseMoment } from '../target-flags.ts';
 import { terminalReporter } from '../terminal-reporter.ts';
 import { line } from '../terminal.ts';
 
-interface Flags extends CommandFilter {
+interface Flags extends CommandFilter, BackupFlags {
   readonly machine?: string;
   readonly json?: boolean;
   readonly last?: string;
 }
 
-type Subject =
-  | { readonly type: 'wal'; readonly path: string; readonly last: number }
-  | { readonly type: 'superblock' | 'checkpoint' | 'archive' | 'commands'; readonly path: string }
-  | { readonly type: 'op'; readonly op: number; readonly path: string };
+type DirectorySubject =
+  | { readonly type: 'wal'; readonly last: number }
+  | { readonly type: 'superblock' | 'checkpoint' }
+  | { readonly type: 'op'; readonly op: number };
+type Subject = DirectorySubject | { readonly type: 'archive' } | { readonly type: 'commands' };
 
 export function addInspect(program: Command, context: Context): void {
-  const command = withJson(program.command('inspect'))
+  const command = withBackupFlags(withJson(program.command('inspect')))
     .summary('show the contents of a data directory')
     .description(
       "Show the contents of a node's data directory. `wal` lists the ops in the log, `superblock` shows the durable replica\n" +
@@ -48,7 +50,7 @@ export function addInspect(program: Command, context: Context): void {
     )
     .usage('[options] wal|superblock|checkpoint|op N|archive|commands <dir>')
     .argument('<what>', 'select wal, superblock, checkpoint, op, archive or commands')
-    .argument('<rest...>', 'give the op number (only for op), then the directory')
+    .argument('<rest...>', 'give the op number (only for op), then the directory or s3:// URL')
     .option('--last <n>', 'show only the last n ops or commands (default: 50; all ops with --json)')
     .option('--type <type>', 'list only commands of this type, such as DeleteTenant')
     .option('--tenant <n>', 'list only commands for this tenant', wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER))
@@ -57,7 +59,7 @@ export function addInspect(program: Command, context: Context): void {
     )
     .option(...machineOption)
     .action(async (what: string, rest: string[], flags: Flags) =>
-      show(context, parseSubject(context, what, rest, flags), flags),
+      show(context, parseSubject(what, rest, flags), await backupLocation(context, rest.at(-1) ?? '', flags), flags),
     );
   examples(command, [
     ["list the ops in a node's log", 'kimberlite inspect wal .kimberlite/node-0'],
@@ -67,9 +69,8 @@ export function addInspect(program: Command, context: Context): void {
   ]);
 }
 
-function parseSubject(context: Context, what: string, rest: readonly string[], flags: Flags): Subject {
+function parseSubject(what: string, rest: readonly string[], flags: Flags): Subject {
   const wanted = what === 'op' ? 2 : 1;
-  const path = resolve(context.directory, rest.at(-1) ?? '');
   if (rest.length !== wanted) {
     throw new UsageFailure(
       `Wrong number of arguments. Example: kimberlite inspect ${what}${what === 'op' ? ' 12' : ''} .kimberlite/node-0`,
@@ -82,16 +83,15 @@ function parseSubject(context: Context, what: string, rest: readonly string[], f
     case 'wal':
       return {
         type: 'wal',
-        path,
         last: natural('--last', flags.last ?? (flags.json === true ? String(2 ** 48) : '50')),
       };
     case 'superblock':
     case 'checkpoint':
     case 'archive':
     case 'commands':
-      return { type: what, path };
+      return { type: what };
     case 'op':
-      return { type: 'op', path, op: natural('The op', rest[0] ?? '') };
+      return { type: 'op', op: natural('The op', rest[0] ?? '') };
     default:
       throw new UsageFailure(
         `Cannot inspect "${what}". Choose wal, superblock, checkpoint, op N, archive or commands.`,
@@ -104,30 +104,38 @@ function natural(what: string, text: string): number {
   throw new UsageFailure(`${what} must be a positive integer, not "${text}".`);
 }
 
-async function show(context: Context, subject: Subject, flags: Flags): Promise<void> {
-  if (subject.type !== 'archive' && subject.type !== 'commands' && isArchive(subject.path)) {
-    throw new UsageFailure(`${subject.path} is a network backup. Use \`inspect archive\` or \`inspect commands\`.`);
-  }
+async function show(context: Context, subject: Subject, source: BackupLocation, flags: Flags): Promise<void> {
+  const { location, access } = source;
+  if (subject.type === 'commands') return showCommands(context, source, flags);
+  return withBackup(location, access, {
+    async archive(open) {
+      if (subject.type === 'archive') return showArchive(context, open, flags);
+      throw new UsageFailure(`${location} is a network backup. Use \`inspect archive\` or \`inspect commands\`.`);
+    },
+    async directory(path) {
+      if (subject.type !== 'archive') return showDirectory(context, subject, path, flags);
+      throw fail('NoSuchDirectory', `${location} is not a network backup: it has no archive.json.`);
+    },
+  });
+}
+
+function showDirectory(context: Context, subject: DirectorySubject, path: string, flags: Flags): Promise<void> {
   switch (subject.type) {
-    case 'archive':
-      return showArchive(context, subject.path, flags);
-    case 'commands':
-      return showCommands(context, subject.path, flags);
     case 'wal':
-      return showWal(context, subject.path, subject.last, flags);
+      return showWal(context, path, subject.last, flags);
     case 'superblock':
-      return showSuperblock(context, subject.path, flags);
+      return showSuperblock(context, path, flags);
     case 'op':
-      return showOp(context, subject.path, subject.op, flags);
+      return showOp(context, path, subject.op, flags);
     case 'checkpoint':
-      return showCheckpoints(context, subject.path, flags);
+      return showCheckpoints(context, path, flags);
     default:
       return unreachable(subject);
   }
 }
 
-async function showArchive(context: Context, path: string, flags: Flags): Promise<void> {
-  const document = await inspectArchive(path);
+async function showArchive(context: Context, open: OpenArchive, flags: Flags): Promise<void> {
+  const document = await inspectArchive(open);
   if (flags.json === true) return printJson(context, document);
   const { cluster, machine, retainMs, ranges, gaps, bases, logBytes } = document;
   const { out, colors } = context.terminal;
@@ -143,10 +151,11 @@ async function showArchive(context: Context, path: string, flags: Flags): Promis
 
 const cell = (value: unknown): string => escapeControls(String(value ?? ''));
 
-async function showCommands(context: Context, path: string, flags: Flags): Promise<void> {
+async function showCommands(context: Context, { location, access }: BackupLocation, flags: Flags): Promise<void> {
   const { terminal } = context;
-  const { last, count } = await findCommands(path, {
+  const { last, count } = await findCommands(location, {
     ...flags,
+    access,
     last: natural('--last', flags.last ?? '50'),
     machine: await machineFrom(context, flags.machine),
     reporter: terminalReporter(terminal),

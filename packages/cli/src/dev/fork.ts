@@ -6,6 +6,7 @@ import { formatFrom, replayBackup } from '@kimberlite/backup';
 import type { LoadedMachine } from '@kimberlite/node';
 import type { Until } from '@kimberlite/replay';
 import { fail, onInterrupt } from '@kimberlite/tooling';
+import type { BackupFlags, BackupLocation } from '../backup-location.ts';
 import type { Context } from '../context.ts';
 import { machineFrom } from '../machine-option.ts';
 import { configOfFile } from '../node-process.ts';
@@ -17,14 +18,14 @@ import { takeLock } from './lock.ts';
 import { requireFreePorts } from './ports.ts';
 import { runDev } from './run-dev.ts';
 
-export interface ForkFlags extends TargetFlags {
+export interface ForkFlags extends TargetFlags, BackupFlags {
   readonly machine?: string;
   readonly dataDir?: string;
   readonly basePort: number;
 }
 
 /** Runs a dev cluster on a copy of the data in `from`. */
-export async function runFork(context: Context, from: string, flags: ForkFlags): Promise<0 | 1> {
+export async function runFork(context: Context, from: BackupLocation, flags: ForkFlags): Promise<0 | 1> {
   const { dataDir, basePort } = flags;
   const machine = await machineFrom(context, flags.machine);
   const kept = dataDir === undefined ? null : resolve(context.directory, dataDir);
@@ -73,7 +74,7 @@ const remove = (directory: string): void => rmSync(directory, { recursive: true,
 async function prepare(
   context: Context,
   options: {
-    readonly from: string;
+    readonly from: BackupLocation;
     readonly at: Until | undefined;
     readonly unchecked: boolean | undefined;
     readonly directory: string;
@@ -92,7 +93,7 @@ async function prepare(
   const clusterId = randomBytes(16).toString('hex');
   const cluster: DevCluster = { clusterId, nodes: nodes.length, basePort, formatted: false };
   const reporter = terminalReporter(context.terminal);
-  const replay = await replayBackup(from, { until: at, unchecked, machine, reporter });
+  const replay = await replayBackup(from.location, { access: from.access, until: at, unchecked, machine, reporter });
   writeCluster(directory, cluster);
   writeConfigs(cluster, nodes);
   for (const config of nodes.map(({ configFile }) => configOfFile(configFile))) {

@@ -5,12 +5,7 @@ import { type Restored, type RestoreOptions, restoreNodes } from '@kimberlite/ba
 import { configKeys, flagOf, isLoopback } from '@kimberlite/node';
 import { UsageFailure } from '@kimberlite/tooling';
 import { type Context, printJson } from '../context.ts';
-import {
-  clientEndpoints,
-  clusterFiles,
-  type ClusterPlan,
-  nodeConfig,
-} from '../init/cluster-files.ts';
+import { clientEndpoints, clusterFiles, type ClusterPlan, nodeConfig } from '../init/cluster-files.ts';
 import { basePortDefault, checkLayout, dataDirDefault, newClusterId } from '../init/init-options.ts';
 import { filesOfNode, nextSteps } from '../init/next-steps.ts';
 import type { ConfigValues } from '../init/node-config.ts';

@@ -1,0 +1,106 @@
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { fail, onInterrupt } from '@kimberlite/tooling';
+import { type Archive, openArchive, type OpenArchive } from './archive/archive.ts';
+import { backupIncomplete, isArchive } from './archive/catalog.ts';
+import { requireDirectory } from './directory/directory.ts';
+import { isStore, openStore, type StoreAccess } from './store/location.ts';
+import { failedWith, neverAborted, type ObjectStore, UnreadableObject } from './store/object-store.ts';
+import { type Files, readStored, type Stored } from './store/stored-catalog.ts';
+import { storedFiles } from './store/stored-files.ts';
+
+/** An archiver writes the catalog at least twice a minute. */
+const activeMsMax = 75_000;
+
+/** What to do with each kind of backup. */
+export interface BackupReader<T> {
+  readonly archive: (open: OpenArchive) => Promise<T>;
+  /** The path is a data directory or a copy of one. It may be deleted afterwards. */
+  readonly directory: (path: string) => Promise<T>;
+}
+
+async function requireStored(store: ObjectStore): Promise<Stored> {
+  const stored = await readStored(store, neverAborted);
+  if (stored === null) throw fail('NoSuchBackup', `${store.location} holds no backup.`, 'Check the bucket and prefix.');
+  if (stored.head.content === null) throw backupIncomplete(store.location);
+  return stored;
+}
+
+async function openStoredArchive(store: ObjectStore): Promise<Archive> {
+  const { head, catalog, files } = await requireStored(store);
+  if (catalog === null) throw backupIncomplete(store.location);
+  return {
+    path: store.location,
+    catalog,
+    files: storedFiles(store, files, neverAborted),
+    isRunning: async () => head.activeAtMs !== null && Date.now() - head.activeAtMs < activeMsMax,
+    damaged: [],
+    tornBytes: 0,
+  };
+}
+
+/** The log reads a data directory at random offsets, so a stored copy is downloaded first. */
+async function withDownloaded<T>(
+  store: ObjectStore,
+  files: Files,
+  { spoolDir }: StoreAccess,
+  work: (path: string) => Promise<T>,
+): Promise<T> {
+  mkdirSync(spoolDir, { recursive: true, mode: 0o700 });
+  const path = mkdtempSync(join(spoolDir, 'kimberlite-download-'));
+  const remove = (): void => rmSync(path, { recursive: true, force: true });
+  const stopListening = onInterrupt(() => process.exit(1));
+  process.once('exit', remove);
+  try {
+    const { read } = storedFiles(store, files, neverAborted);
+    for (const file of Object.keys(files)) await writeFile(join(path, file), read(file, 0), { mode: 0o600 });
+    return await work(path);
+  } catch (error) {
+    if (!(error instanceof UnreadableObject)) throw error;
+    throw fail('BackupDamaged', `${store.location} is damaged: ${error.message}.`, 'Use another backup.');
+  } finally {
+    stopListening();
+    process.off('exit', remove);
+    remove();
+  }
+}
+
+async function withStored<T>(location: string, access: StoreAccess, reader: BackupReader<T>): Promise<T> {
+  const store = await openStore(location, access);
+  try {
+    const { catalog, files } = await requireStored(store);
+    return catalog === null
+      ? await withDownloaded(store, files, access, reader.directory)
+      : await reader.archive(() => openStoredArchive(store));
+  } finally {
+    store.close();
+  }
+}
+
+/** Opens a data directory or any kind of backup for reading. Without `access`, it must be a plain directory. */
+export async function withBackup<T>(
+  location: string,
+  access: StoreAccess | undefined,
+  reader: BackupReader<T>,
+): Promise<T> {
+  const warnOfPlain = (): void => access?.warn(`${location} is not encrypted, so the key is not used.`);
+  if (!isStore(location)) {
+    requireDirectory(location);
+    if (access?.keys) warnOfPlain();
+    return isArchive(location) ? reader.archive(() => openArchive(location)) : reader.directory(location);
+  }
+  if (access === undefined)
+    throw fail(
+      'NotSupported',
+      `This command cannot read ${location}, which is encrypted or in a bucket.`,
+      'Use `kimberlite fork`.',
+    );
+  try {
+    return await withStored(location, access, reader);
+  } catch (error) {
+    if (!failedWith(error, 'NotEncrypted')) throw error;
+    warnOfPlain();
+    return withStored(location, { ...access, keys: null }, reader);
+  }
+}

@@ -1,0 +1,83 @@
+import { existsSync, lstatSync, mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
+import { join, sep } from 'node:path';
+import { nodeHasher } from '@kimberlite/node';
+import { fail, UsageFailure } from '@kimberlite/tooling';
+import { isArchive } from '../archive/catalog.ts';
+import { lockForBackup } from '../archive/claim-directory.ts';
+import { notEncrypted } from './encryption.ts';
+import { isStore, isUrl, openStore, type StoreAccess, type StoreSettings } from './location.ts';
+import type { ObjectStore } from './object-store.ts';
+
+/** Whether a backup to this location is written as objects. Otherwise it is a plain directory. */
+export const needsStore = (location: string, access: StoreAccess | undefined): access is StoreAccess =>
+  access !== undefined && (access.keys !== null || isStore(location));
+
+/** A store to write to, with a locked local directory for the files on their way there. */
+export interface Destination {
+  readonly store: ObjectStore;
+  readonly spoolPath: string;
+  readonly warn: (text: string) => void;
+  /** Releases the locks. An empty spool is always removed. */
+  readonly close: (spool: 'keep' | 'remove') => Promise<void>;
+}
+
+/** The same for each run, so that a restart finds what its predecessor had not uploaded. */
+function spoolPathOf(location: string, { env, spoolDir }: StoreAccess): string {
+  const server = isUrl(location) ? [env['AWS_ENDPOINT_URL_S3'], env['AWS_ENDPOINT_URL'], env['AWS_PROFILE']] : [];
+  const hash = nodeHasher(Buffer.from(JSON.stringify([process.getuid?.(), location, ...server])));
+  return join(spoolDir, `kimberlite-spool-${hash.slice(0, 16)}`);
+}
+
+/** The spool is not encrypted, and any user can create its name in a temporary directory. */
+function createPrivate(path: string): void {
+  const fix = 'Choose a writable directory with --spool-dir.';
+  try {
+    mkdirSync(path, { recursive: true, mode: 0o700 });
+  } catch (error) {
+    throw fail('CannotWrite', `The spool cannot be created: ${(error as Error).message}.`, fix);
+  }
+  const stats = lstatSync(path);
+  if (!stats.isDirectory() || stats.uid !== (process.getuid?.() ?? stats.uid))
+    throw fail('CannotWrite', `The spool ${path} is not a directory of this user.`, fix);
+}
+
+/** A bucket has no lock; its writers fence each other through the catalog. */
+async function lockLocation(location: string, spoolPath: string): Promise<() => Promise<void>> {
+  if (isUrl(location)) return async () => {};
+  if (isArchive(location)) throw notEncrypted(location);
+  if (spoolPath.startsWith(location + sep))
+    throw new UsageFailure(
+      `The spool is not encrypted, so it cannot be inside ${location}. Choose another --spool-dir.`,
+    );
+  const isNew = !existsSync(location);
+  const release = await lockForBackup(location);
+  return async () => {
+    await release();
+    if (isNew && readdirSync(location).length === 0) rmdirSync(location);
+  };
+}
+
+export async function openDestination(
+  location: string,
+  access: StoreAccess,
+  settings: StoreSettings,
+): Promise<Destination> {
+  const spoolPath = spoolPathOf(location, access);
+  const store = await openStore(location, access, settings);
+  const releaseLocation = await lockLocation(location, spoolPath);
+  try {
+    createPrivate(spoolPath);
+    const releaseSpool = await lockForBackup(spoolPath, `The spool of ${location}`);
+    const close: Destination['close'] = async (spool) => {
+      store.close();
+      if (spool === 'remove') rmSync(spoolPath, { recursive: true, force: true });
+      await releaseSpool();
+      if (spool === 'keep' && readdirSync(spoolPath).length === 0) rmdirSync(spoolPath);
+      await releaseLocation();
+    };
+    return { store, spoolPath, warn: access.warn, close };
+  } catch (error) {
+    await releaseLocation();
+    throw error;
+  }
+}

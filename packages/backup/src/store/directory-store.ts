@@ -1,0 +1,62 @@
+import { createReadStream } from 'node:fs';
+import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { nodeHasher } from '@kimberlite/node';
+import { syncPath } from '@kimberlite/tooling';
+import { catalogObject, isMissing, type ObjectStore, UnreadableObject } from './object-store.ts';
+
+const unfinished = 'unfinished-';
+/** A volume has `lost+found`, and some systems lock with a file. */
+const isObject = (name: string): boolean => name !== 'lost+found' && name !== 'lock' && !name.startsWith(unfinished);
+
+/** Keeps objects as files. A writer must hold the directory's lock, which makes replacing the catalog atomic. */
+export function directoryStore(path: string): ObjectStore {
+  const write: ObjectStore['write'] = async (name, content, signal) => {
+    const temporary = join(path, unfinished + name);
+    try {
+      await writeFile(temporary, content, { flush: true, mode: 0o600, signal });
+    } catch (error) {
+      await rm(temporary, { force: true });
+      throw error;
+    }
+    await rename(temporary, join(path, name));
+    syncPath(path);
+  };
+  const readCatalog: ObjectStore['readCatalog'] = async () => {
+    try {
+      const bytes = await readFile(join(path, catalogObject));
+      return { bytes, version: nodeHasher(bytes) };
+    } catch (error) {
+      if (isMissing(error)) return null;
+      throw error;
+    }
+  };
+  return {
+    location: path,
+    write,
+    readCatalog,
+    async *read(name) {
+      try {
+        yield* createReadStream(join(path, name));
+      } catch (error) {
+        throw new UnreadableObject(name, (error as NodeJS.ErrnoException).code ?? 'unknown error');
+      }
+    },
+    remove: (name) => rm(join(path, name), { force: true }),
+    async *list() {
+      yield* (await readdir(path)).filter(isObject);
+    },
+    async abortWrites(matches) {
+      for (const name of await readdir(path)) {
+        if (name.startsWith(unfinished) && matches(name.slice(unfinished.length)))
+          await rm(join(path, name), { force: true });
+      }
+    },
+    async replaceCatalog(bytes, version, signal) {
+      if (((await readCatalog(signal))?.version ?? null) !== version) return null;
+      await write(catalogObject, [bytes], signal);
+      return nodeHasher(bytes);
+    },
+    close: () => {},
+  };
+}

@@ -1,0 +1,71 @@
+import { CliFailure } from '@kimberlite/tooling';
+
+/** The only object that is ever replaced. */
+export const catalogObject = 'catalog';
+
+export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
+export interface Versioned {
+  readonly bytes: Uint8Array;
+  readonly version: string;
+}
+
+/** A flat set of objects: a prefix of a bucket, or a directory. A write is atomic, and durable when it returns. */
+export interface ObjectStore {
+  /** The URL or path, for messages. */
+  readonly location: string;
+  /** Throws `UnreadableObject`. */
+  readonly read: (name: string, signal: AbortSignal) => AsyncIterable<Uint8Array>;
+  readonly write: (name: string, content: Chunks, signal: AbortSignal) => Promise<void>;
+  /** Succeeds if the object is missing. */
+  readonly remove: (name: string, signal: AbortSignal) => Promise<void>;
+  readonly list: (signal: AbortSignal) => AsyncIterable<string>;
+  /** Frees what unfinished writes of the matching names have left. */
+  readonly abortWrites: (matches: (name: string) => boolean, signal: AbortSignal) => Promise<void>;
+  readonly readCatalog: (signal: AbortSignal) => Promise<Versioned | null>;
+  /**
+   * Writes the catalog if it has this version, or for null if it is missing. Returns the new version, or null if the
+   * condition failed. It also fails when a retry meets the result of its own first attempt.
+   */
+  readonly replaceCatalog: (bytes: Uint8Array, version: string | null, signal: AbortSignal) => Promise<string | null>;
+  readonly close: () => void;
+}
+
+/** An object is missing or damaged. `code` is `ENOENT` or a reason, as in the error of a file. */
+export class UnreadableObject extends Error {
+  override readonly name = 'UnreadableObject';
+  readonly code: string;
+
+  constructor(object: string, code: string) {
+    super(`${object} ${code === 'ENOENT' ? 'is missing' : `cannot be read (${code})`}`);
+    this.code = code;
+  }
+}
+
+export const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT';
+
+export const failedWith = (error: unknown, ...codes: readonly string[]): boolean =>
+  error instanceof CliFailure && codes.includes(error.report.code);
+
+/** Whether the same request may succeed later, if only after the operator has renewed a credential. */
+export const isStoreProblem = (error: unknown): error is CliFailure =>
+  failedWith(error, 'StoreUnavailable', 'StoreRefused', 'StoreCredentials');
+
+export const neverAborted: AbortSignal = new AbortController().signal;
+
+export async function joined(chunks: Chunks): Promise<Buffer> {
+  const all: Uint8Array[] = [];
+  for await (const chunk of chunks) all.push(chunk);
+  return Buffer.concat(all);
+}
+
+/** The bytes from `start` up to `end`. */
+export async function* sliced(chunks: Chunks, start: number, end: number): AsyncGenerator<Uint8Array> {
+  let offset = 0;
+  if (start >= end) return;
+  for await (const chunk of chunks) {
+    if (offset + chunk.length > start) yield chunk.subarray(Math.max(0, start - offset), end - offset);
+    offset += chunk.length;
+    if (offset >= end) return;
+  }
+}

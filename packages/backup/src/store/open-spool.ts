@@ -1,0 +1,88 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type CliFailure, fail } from '@kimberlite/tooling';
+import type { Catalog } from '../archive/catalog.ts';
+import { firstOf } from '../network/tasks.ts';
+import type { Destination } from './destination.ts';
+import { failedWith } from './object-store.ts';
+import { continuesStored, findSpool, type FoundSpool, resetSpool } from './spool-files.ts';
+import { type Claimed, Spool, spoolDamaged } from './spool.ts';
+import { randomName, StoreWriter, takenOver } from './store-writer.ts';
+import { type Head, readHead, readStored } from './stored-catalog.ts';
+import { storedFiles } from './stored-files.ts';
+
+/** How long an archiver that has a spool waits for the store before it fetches the log without it. */
+const startWaitMs = 2000;
+
+export interface SpoolOptions {
+  /** Continues an archive that the store has, and waits out the store's outages. */
+  readonly isFollowing: boolean;
+  /** Receives the stored archive, if any, before its writer is fenced. It may throw to refuse it. */
+  readonly expect: (catalog: Catalog | null) => Promise<void>;
+}
+
+export const backupExists = (location: string, head: Head): CliFailure =>
+  fail(
+    'BackupExists',
+    `${location} already holds a backup.`,
+    `Choose another location${head.content?.type === 'archive' ? ', or extend it with --follow' : ''}.`,
+  );
+
+/** Takes the store over, and keeps the local spool only if no other writer has come in between. */
+async function takeOver(
+  { store, spoolPath, warn }: Destination,
+  { isFollowing, expect }: SpoolOptions,
+  { writer, found }: { readonly writer: string; readonly found: FoundSpool | null },
+  signal: AbortSignal,
+): Promise<Claimed> {
+  const accept = (previous: Head | null): string => {
+    if (previous?.content && !(isFollowing && previous.content.type === 'archive'))
+      throw backupExists(store.location, previous);
+    return found !== null && previous?.spool === found.id ? found.id : randomName();
+  };
+  const before = await readStored(store, signal);
+  accept(before?.head ?? null);
+  await expect(before?.catalog ?? null);
+  const claimed = await StoreWriter.claim(store, { writer, accept }, signal);
+  const { stored } = claimed;
+  if (stored.head.spool === found?.id && continuesStored(spoolPath, found.catalog, stored)) return claimed;
+  if (found !== null) warn(`The spool does not continue ${store.location}, and is discarded.`);
+  await resetSpool(spoolPath, stored, storedFiles(store, stored.files, signal));
+  return claimed;
+}
+
+/** Claims the store for a spool that is already being extended. */
+async function rejoin({ store, spoolPath }: Destination, writer: string, signal: AbortSignal): Promise<Claimed> {
+  const found = await findSpool(spoolPath);
+  if (found === null) throw spoolDamaged(spoolPath, 'files are missing');
+  const accept = (previous: Head | null): string => {
+    if (previous?.spool !== found.id) throw takenOver(store.location);
+    return found.id;
+  };
+  const claimed = await StoreWriter.claim(store, { writer, accept }, signal);
+  const current = await findSpool(spoolPath);
+  if (current !== null && continuesStored(spoolPath, current.catalog, claimed.stored)) return claimed;
+  throw spoolDamaged(spoolPath, 'it does not continue the stored archive');
+}
+
+const answersSoon = ({ store }: Destination, signal: AbortSignal): Promise<boolean> =>
+  firstOf(signal, [
+    (stop) => readHead(store, stop).then(() => true),
+    (stop) => sleep(startWaitMs, false, { signal: stop }),
+  ]);
+
+/** Prepares the local archive through which a backup reaches its store. */
+export async function openSpool(destination: Destination, options: SpoolOptions, signal: AbortSignal): Promise<Spool> {
+  const { isFollowing } = options;
+  const writer = randomName();
+  for (;;) {
+    const found = isFollowing ? await findSpool(destination.spoolPath) : null;
+    if (found !== null && !(await answersSoon(destination, signal)))
+      return new Spool(destination, (stop) => rejoin(destination, writer, stop), isFollowing);
+    try {
+      const claimed = await takeOver(destination, options, { writer, found }, signal);
+      return new Spool(destination, async () => claimed, isFollowing);
+    } catch (error) {
+      if (!isFollowing || !failedWith(error, 'StoreUnavailable')) throw error;
+    }
+  }
+}

@@ -1,0 +1,99 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type CliFailure, fail } from '@kimberlite/tooling';
+
+/** A request may take this long, plus the time for its bytes on a slow link. */
+const answerMsMax = 20_000;
+const bytesPerMsMin = 64;
+const backoffMsMin = 100;
+const backoffMsMax = 5000;
+/** How long a request is retried. A store that has never answered probably has a wrong address. */
+const retryMsMax = 60_000;
+const firstRetryMsMax = 10_000;
+const warningAfterMs = 3000;
+const warningEveryMs = 60_000;
+
+/** These have a status of 400 to 499. The SDK corrects its clock after the second. */
+const transientNames = /^(RequestTimeout|RequestTimeTooSkewed|BadDigest|IncompleteBody|OperationAborted|Throttling)/;
+/** 409 is a conditional write that raced with another. */
+const transientStatuses = [408, 409, 429];
+
+export const statusOf = (error: unknown): number | undefined =>
+  (error as { $metadata?: { httpStatusCode?: number } }).$metadata?.httpStatusCode;
+export const nameOf = (error: unknown): string => (error as Error).name;
+
+function describe(error: unknown): string {
+  const { name, message, code } = error as NodeJS.ErrnoException;
+  const status = statusOf(error);
+  return (status === undefined ? message || code || name : `${status} ${name}: ${message}`).replace(/\.?\s*$/, '');
+}
+
+/** A store can also report an error in the body of a 200 answer. 501 names a feature that it lacks. */
+function isTransient(error: unknown): boolean {
+  const status = statusOf(error);
+  if (status === undefined) return nameOf(error) !== 'CredentialsProviderError';
+  if (status < 300 || status >= 500) return status !== 501;
+  return transientStatuses.includes(status) || transientNames.test(nameOf(error));
+}
+
+function refusal(subject: string, error: unknown): CliFailure {
+  if (statusOf(error) === undefined)
+    return fail('StoreCredentials', `The credentials for ${subject} cannot be loaded: ${describe(error)}.`);
+  const fix =
+    nameOf(error) === 'NoSuchBucket'
+      ? 'Create the bucket, or check its name and AWS_ENDPOINT_URL.'
+      : statusOf(error) === 501
+        ? 'If the store has no conditional writes, and only one backup ever runs at a time, add --single-writer.'
+        : 'Check the credentials, their permissions, AWS_REGION and AWS_ENDPOINT_URL.';
+  return fail('StoreRefused', `${subject} refused a request: ${describe(error)}.`, fix);
+}
+
+/** Settles at the deadline or the abort, even if `attempt` ignores its signal. */
+async function within<T>(ms: number, signal: AbortSignal, attempt: Attempt<T>): Promise<T> {
+  signal.throwIfAborted();
+  const stop = new AbortController();
+  const abort = (): void => stop.abort(signal.reason);
+  const timer = setTimeout(() => stop.abort(new Error(`no answer within ${Math.round(ms / 1000)} s`)), ms);
+  signal.addEventListener('abort', abort);
+  try {
+    return await new Promise<T>((resolve, reject) => {
+      stop.signal.addEventListener('abort', () => reject(stop.signal.reason));
+      attempt({ abortSignal: stop.signal }).then(resolve, reject);
+    });
+  } finally {
+    clearTimeout(timer);
+    signal.removeEventListener('abort', abort);
+  }
+}
+
+type Attempt<T> = (options: { readonly abortSignal: AbortSignal }) => Promise<T>;
+/** Runs a request that transfers up to `bytes`. */
+export type Request = <T>(signal: AbortSignal, bytes: number, attempt: Attempt<T>) => Promise<T>;
+
+/** Retries throttling, server errors and broken connections, with exponential backoff and jitter. */
+export function retrying(subject: string, warn: (text: string) => void): Request {
+  let hasAnswered = false;
+  let warnedAtMs = Number.NEGATIVE_INFINITY;
+  return async (signal, bytes, attempt) => {
+    let failedAtMs: number | undefined;
+    for (let backoffMs = backoffMsMin; ; backoffMs = Math.min(2 * backoffMs, backoffMsMax)) {
+      try {
+        const result = await within(answerMsMax + bytes / bytesPerMsMin, signal, attempt);
+        hasAnswered = true;
+        return result;
+      } catch (error) {
+        signal.throwIfAborted();
+        if (!isTransient(error)) throw refusal(subject, error);
+        failedAtMs ??= performance.now();
+        const forMs = performance.now() - failedAtMs;
+        const problem = `${subject} is unavailable: ${describe(error)}.`;
+        if (forMs >= (hasAnswered ? retryMsMax : firstRetryMsMax))
+          throw fail('StoreUnavailable', problem, 'Check the store, the network and AWS_ENDPOINT_URL.');
+        if (forMs >= warningAfterMs && performance.now() - warnedAtMs >= warningEveryMs) {
+          warnedAtMs = performance.now();
+          warn(`${problem} Still trying.`);
+        }
+      }
+      await sleep((backoffMs * (1 + Math.random())) / 2, undefined, { signal });
+    }
+  };
+}

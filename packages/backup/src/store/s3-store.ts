@@ -1,0 +1,193 @@
+import { createHash } from 'node:crypto';
+import {
+  AbortMultipartUploadCommand,
+  type CompletedPart,
+  CompleteMultipartUploadCommand,
+  CreateMultipartUploadCommand,
+  DeleteObjectCommand,
+  GetObjectCommand,
+  ListMultipartUploadsCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  type S3Client,
+  UploadPartCommand,
+} from '@aws-sdk/client-s3';
+import { fail } from '@kimberlite/tooling';
+import { ByteQueue } from '../byte-queue.ts';
+import type { BucketPath, StoreAccess, StoreSettings } from './location.ts';
+import { catalogObject, type Chunks, type ObjectStore, UnreadableObject, type Versioned } from './object-store.ts';
+import { connectToS3 } from './s3-client.ts';
+import { nameOf, type Request, retrying, statusOf } from './s3-requests.ts';
+
+/** The unit of a transfer, which bounds its memory and what a retry repeats. S3's smallest part is 5 MiB. */
+const partBytes = 8_388_608;
+/** S3 allows 10,000 parts, so they grow by `partBytes` after this many. That reaches 430 GiB. */
+const partsPerSize = 1000;
+/** A failed upload is aborted at once if the store answers, and otherwise by `abortWrites`. */
+const abortMsMax = 2000;
+
+interface Bucket extends BucketPath {
+  readonly client: S3Client;
+  readonly request: Request;
+}
+
+const objectOf = ({ bucket, prefix }: Bucket, name: string) => ({ Bucket: bucket, Key: prefix + name });
+const bodyOf = (bytes: Uint8Array) => ({ Body: bytes, ContentMD5: createHash('md5').update(bytes).digest('base64') });
+
+/** Turns the expected errors into null. */
+const unless =
+  (isExpected: (error: unknown) => boolean) =>
+  (error: unknown): null => {
+    if (isExpected(error)) return null;
+    throw error;
+  };
+const isGone = (error: unknown): boolean => statusOf(error) === 404 && nameOf(error) !== 'NoSuchBucket';
+
+/** Reads an object, or `partBytes` of it from `start` on. */
+function get(s3: Bucket, name: string, start: number | null, signal: AbortSignal) {
+  const range = start === null ? {} : { Range: `bytes=${start}-${start + partBytes - 1}` };
+  return s3.request(signal, start === null ? 0 : partBytes, async (options) => {
+    try {
+      const answer = await s3.client.send(new GetObjectCommand({ ...objectOf(s3, name), ...range }), options);
+      const bytes = (await answer.Body?.transformToByteArray()) ?? new Uint8Array();
+      if (bytes.length < (answer.ContentLength ?? 0)) throw new Error('the answer broke off');
+      const totalBytes = Number(/\/(\d+)$/.exec(answer.ContentRange ?? '')?.[1] ?? bytes.length);
+      return { bytes, totalBytes, version: answer.ETag ?? '' };
+    } catch (error) {
+      // An empty object has no range.
+      if (statusOf(error) === 416) return { bytes: new Uint8Array(), totalBytes: 0, version: '' };
+      return unless(isGone)(error);
+    }
+  });
+}
+
+async function* read(s3: Bucket, name: string, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+  for (let offset = 0; ; ) {
+    const part = await get(s3, name, offset, signal);
+    if (part === null) throw new UnreadableObject(name, 'ENOENT');
+    yield part.bytes;
+    offset += part.bytes.length;
+    if (offset >= part.totalBytes || part.bytes.length === 0) return;
+  }
+}
+
+/** Parts of equal size, as some stores require, and a shorter last one. */
+async function* partsOf(content: Chunks): AsyncGenerator<{ readonly bytes: Uint8Array; readonly isLast: boolean }> {
+  const queue = new ByteQueue();
+  let count = 0;
+  const size = (): number => partBytes * (1 + Math.floor(count / partsPerSize));
+  for await (const chunk of content) {
+    queue.push(chunk);
+    for (; queue.length > size(); count++) {
+      yield { bytes: queue.peek(size()), isLast: false };
+      queue.skip(size());
+    }
+  }
+  yield { bytes: queue.peek(queue.length), isLast: true };
+}
+
+function abortUpload(s3: Bucket, name: string, UploadId: string | undefined, signal: AbortSignal): Promise<unknown> {
+  const command = new AbortMultipartUploadCommand({ ...objectOf(s3, name), UploadId });
+  return s3.request(signal, 0, (options) => s3.client.send(command, options).catch(unless(isGone)));
+}
+
+async function write(s3: Bucket, name: string, content: Chunks, signal: AbortSignal): Promise<void> {
+  const { client, request } = s3;
+  const object = objectOf(s3, name);
+  const Parts: CompletedPart[] = [];
+  let UploadId: string | undefined;
+  let totalBytes = 0;
+  try {
+    for await (const { bytes, isLast } of partsOf(content)) {
+      const body = { ...object, ...bodyOf(bytes) };
+      if (isLast && Parts.length === 0)
+        return void (await request(signal, bytes.length, (options) =>
+          client.send(new PutObjectCommand(body), options),
+        ));
+      UploadId ??= (
+        await request(signal, 0, (options) => client.send(new CreateMultipartUploadCommand(object), options))
+      ).UploadId;
+      const PartNumber = Parts.length + 1;
+      const part = new UploadPartCommand({ UploadId, PartNumber, ...body });
+      Parts.push({
+        PartNumber,
+        ETag: (await request(signal, bytes.length, (options) => client.send(part, options))).ETag,
+      });
+      totalBytes += bytes.length;
+    }
+    const complete = new CompleteMultipartUploadCommand({ UploadId, MultipartUpload: { Parts }, ...object });
+    // Joining the parts can take minutes.
+    const done = await request(signal, partBytes, (options) => client.send(complete, options).catch(unless(isGone)));
+    // The upload is also gone if an attempt succeeded and its answer was lost.
+    if (done === null && (await get(s3, name, totalBytes - 1, signal))?.totalBytes !== totalBytes)
+      throw fail('StoreUnavailable', `The store has dropped the upload of ${name}.`, 'Try again.');
+  } catch (error) {
+    if (UploadId !== undefined) await abortUpload(s3, name, UploadId, AbortSignal.timeout(abortMsMax)).catch(() => {});
+    throw error;
+  }
+}
+
+async function* list({ client, request, bucket, prefix }: Bucket, signal: AbortSignal): AsyncGenerator<string> {
+  let ContinuationToken: string | undefined;
+  do {
+    const command = new ListObjectsV2Command({ Bucket: bucket, Prefix: prefix, Delimiter: '/', ContinuationToken });
+    const page = await request(signal, 0, (options) => client.send(command, options));
+    // A console creates a folder as an object with the name of the prefix.
+    yield* (page.Contents ?? []).map(({ Key = '' }) => Key.slice(prefix.length)).filter((name) => name !== '');
+    ContinuationToken = page.IsTruncated === true ? page.NextContinuationToken : undefined;
+  } while (ContinuationToken !== undefined);
+}
+
+async function abortWrites(s3: Bucket, matches: (name: string) => boolean, signal: AbortSignal): Promise<void> {
+  const { client, request, bucket, prefix } = s3;
+  for (let markers = {}; ; ) {
+    const command = new ListMultipartUploadsCommand({ Bucket: bucket, Prefix: prefix, ...markers });
+    const page = await request(signal, 0, (options) => client.send(command, options));
+    for (const { Key = '', UploadId } of page.Uploads ?? []) {
+      const name = Key.slice(prefix.length);
+      if (Key.startsWith(prefix) && matches(name)) await abortUpload(s3, name, UploadId, signal);
+    }
+    if (page.IsTruncated !== true || (page.NextKeyMarker ?? page.NextUploadIdMarker) === undefined) return;
+    markers = { KeyMarker: page.NextKeyMarker, UploadIdMarker: page.NextUploadIdMarker };
+  }
+}
+
+async function putCatalog(s3: Bucket, bytes: Uint8Array, condition: object, signal: AbortSignal) {
+  const command = new PutObjectCommand({ ...objectOf(s3, catalogObject), ...bodyOf(bytes), ...condition });
+  const isUnmet = (error: unknown): boolean => statusOf(error) === 412 || isGone(error);
+  const answer = await s3.request(signal, bytes.length, (options) =>
+    s3.client.send(command, options).catch(unless(isUnmet)),
+  );
+  return answer === null ? null : (answer.ETag ?? '');
+}
+
+export async function openS3Store(
+  location: string,
+  path: BucketPath,
+  { env, usesMetadata, warn }: StoreAccess,
+  { isSingleWriter = false }: StoreSettings,
+): Promise<ObjectStore> {
+  const { client, endpoint } = await connectToS3(env, usesMetadata);
+  const request = retrying(endpoint === undefined ? location : `${location} at ${endpoint}`, warn);
+  const s3 = { client, request, ...path };
+  const readCatalog = (signal: AbortSignal): Promise<Versioned | null> => get(s3, catalogObject, null, signal);
+  return {
+    location,
+    read: (name, signal) => read(s3, name, signal),
+    write: (name, content, signal) => write(s3, name, content, signal),
+    async remove(name, signal) {
+      const command = new DeleteObjectCommand(objectOf(s3, name));
+      await request(signal, 0, (options) => client.send(command, options).catch(unless(isGone)));
+    },
+    list: (signal) => list(s3, signal),
+    abortWrites: (matches, signal) => abortWrites(s3, matches, signal),
+    readCatalog,
+    async replaceCatalog(bytes, version, signal) {
+      if (!isSingleWriter)
+        return putCatalog(s3, bytes, version === null ? { IfNoneMatch: '*' } : { IfMatch: version }, signal);
+      // Not atomic, but it notices most second writers.
+      return ((await readCatalog(signal))?.version ?? null) === version ? putCatalog(s3, bytes, {}, signal) : null;
+    },
+    close: () => client.destroy(),
+  };
+}

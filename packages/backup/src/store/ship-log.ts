@@ -1,0 +1,44 @@
+import { type ArchiveFiles, readPrepares } from '../archive/archive-files.ts';
+import { type LogFile, logFileName } from '../archive/catalog.ts';
+import type { StoreWriter } from './store-writer.ts';
+import { bytesOf, type Piece } from './stored-catalog.ts';
+
+/**
+ * This many pieces of one level become one of the next. A file that grows each second for a month then has at most 130
+ * pieces, and each byte is uploaded at most six times.
+ */
+const piecesPerLevel = 32;
+
+/** The pieces that stay when a file gets another, which takes in the rest, and the level of that piece. */
+export function planPiece(pieces: readonly Piece[]): { readonly kept: readonly Piece[]; readonly level: number } {
+  let [kept, level] = [pieces, 0];
+  for (; kept.filter((piece) => piece.level === level).length >= piecesPerLevel - 1; level++)
+    kept = kept.filter((piece) => piece.level > level);
+  return { kept, level };
+}
+
+export interface ShippedLog {
+  readonly log: LogFile;
+  /** What the store has of the file. */
+  readonly pieces: readonly Piece[];
+  /** A file that no longer grows becomes one object. */
+  readonly isOpen: boolean;
+}
+
+/** Uploads what the store lacks of a log file, and returns its pieces. Throws `ArchiveDamage` instead of storing damage. */
+export async function shipLog(
+  writer: StoreWriter,
+  local: ArchiveFiles,
+  { log, pieces, isOpen }: ShippedLog,
+  signal: AbortSignal,
+): Promise<Piece[]> {
+  const storedBytes = bytesOf(pieces);
+  if (storedBytes === log.bytes && (isOpen || pieces.length <= 1)) return [...pieces];
+  const { kept, level } = isOpen && storedBytes < log.bytes ? planPiece(pieces) : { kept: [], level: 0 };
+  const start = bytesOf(kept);
+  async function* checked(): AsyncGenerator<Uint8Array> {
+    for await (const { prepare } of readPrepares(local, log, start)) yield prepare.bytes;
+  }
+  const object = await writer.put(`${logFileName(log)}.${String(start).padStart(9, '0')}`, checked(), signal);
+  return [...kept, { object, bytes: log.bytes - start, level }];
+}

@@ -1,0 +1,217 @@
+import { existsSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type CliFailure, fail } from '@kimberlite/tooling';
+import { ArchiveDamage, type ArchiveFiles, filesIn } from '../archive/archive-files.ts';
+import {
+  baseFileName,
+  type Catalog,
+  hasBase,
+  lastLog,
+  lastRange,
+  type LogFile,
+  logFileName,
+} from '../archive/catalog.ts';
+import type { Destination } from './destination.ts';
+import { isMissing, isStoreProblem } from './object-store.ts';
+import { shipLog } from './ship-log.ts';
+import { archiveIn, copyIntact } from './spool-files.ts';
+import { objectsOf, type StoreWriter } from './store-writer.ts';
+import { bytesOf, type Files, type Piece, splitCatalog, type Stored } from './stored-catalog.ts';
+import { storedFiles } from './stored-files.ts';
+
+const retryMs = 2000;
+const warningEveryMs = 60_000;
+
+export interface Claimed {
+  readonly writer: StoreWriter;
+  readonly stored: Stored;
+}
+
+export const spoolDamaged = (spoolPath: string, reason: string): CliFailure =>
+  fail(
+    'SpoolDamaged',
+    `The spool ${spoolPath} cannot be used: ${reason}.`,
+    'The stored backup is intact. Check this disk, and start again to continue from it.',
+  );
+
+const logsOf = ({ ranges }: Catalog): LogFile[] => ranges.flatMap(({ logs }) => logs);
+const baseFilesOf = ({ ranges }: Catalog): string[] =>
+  ranges.flatMap(({ bases }) => bases.filter(({ checkpoint }) => checkpoint !== null).map(baseFileName));
+
+/**
+ * A local archive whose files move on to a store. The archiver appends to it as to any other, so it never waits for the
+ * store. A file is deleted here once the store's catalog names all of it.
+ */
+export class Spool {
+  /** The directory of the local archive. */
+  readonly path: string;
+  readonly destination: Destination;
+  private readonly claim: (signal: AbortSignal) => Promise<Claimed>;
+  private readonly waitsOutProblems: boolean;
+  private claiming: Promise<StoreWriter> | null = null;
+  private shipping: Promise<unknown> = Promise.resolve();
+  /** What the store has of each file, also if its catalog does not name it yet. */
+  private pieces: Files = {};
+  /** Files whose stored pieces must be replaced. */
+  private readonly outdated = new Set<string>();
+  /** A base from the start of its upload until `ship` takes it. */
+  private newBase: { readonly file: string; readonly piece: Piece; isStored: boolean } | null = null;
+  /** Bases that are here although they are stored. Another local base is being verified. */
+  private readonly storedBases = new Set<string>();
+  private index: { readonly text: string; readonly object: string } | null = null;
+  private warnedAtMs = Number.NEGATIVE_INFINITY;
+  /** The last op that the store's catalog names, if that is known. */
+  storedOp: number | null = null;
+  /** The last upload has succeeded, so the spool is no longer needed. */
+  isEmptied = false;
+
+  constructor(destination: Destination, claim: (signal: AbortSignal) => Promise<Claimed>, waitsOutProblems: boolean) {
+    this.path = archiveIn(destination.spoolPath);
+    this.destination = destination;
+    this.claim = claim;
+    this.waitsOutProblems = waitsOutProblems;
+  }
+
+  /** Claims the store on first use, because an archiver can start while the store is down. */
+  writer(signal: AbortSignal): Promise<StoreWriter> {
+    this.claiming ??= this.claim(signal).then(
+      ({ writer, stored }) => {
+        this.pieces = { ...stored.files };
+        this.storedOp = stored.catalog && lastLog(lastRange(stored.catalog)).end.op;
+        return writer;
+      },
+      (error) => {
+        this.claiming = null;
+        throw error;
+      },
+    );
+    return this.claiming;
+  }
+
+  /** Reads a file from the spool, or else from the store. */
+  files(signal: AbortSignal): ArchiveFiles {
+    const local = filesIn(this.path);
+    const storedPieces = async (file: string): Promise<Piece[] | undefined> => {
+      await this.writer(signal);
+      return this.pieces[file];
+    };
+    const { store } = this.destination;
+    return {
+      async *read(file, start) {
+        try {
+          yield* local.read(file, start);
+        } catch (error) {
+          const pieces = isMissing(error) ? await storedPieces(file) : undefined;
+          if (pieces === undefined) throw error;
+          yield* storedFiles(store, { [file]: pieces }, signal).read(file, start);
+        }
+      },
+      size: async (file) => (await local.size(file)) ?? bytesOf((await storedPieces(file)) ?? []),
+    };
+  }
+
+  /** Makes the first of these files local again, so that it can be cut. The others are about to be dropped. */
+  async reopen(logs: readonly [LogFile, ...LogFile[]], signal: AbortSignal): Promise<void> {
+    const [log] = logs;
+    if (!existsSync(join(this.path, logFileName(log))))
+      await this.patiently(() => copyIntact(this.files(signal), log, this.path), signal);
+    for (const each of logs) this.outdated.add(logFileName(each));
+  }
+
+  /** Uploads a base before the catalog lists it, so that a large one does not delay the log. */
+  async storeBase(file: string, signal: AbortSignal): Promise<void> {
+    await this.patiently(async () => {
+      const writer = await this.writer(signal);
+      const piece = { object: writer.newName(file), bytes: statSync(join(this.path, file)).size, level: 0 };
+      const newBase = { file, piece, isStored: false };
+      this.newBase = newBase;
+      await writer.store.write(piece.object, filesIn(this.path).read(file, 0), signal);
+      newBase.isStored = true;
+    }, signal);
+  }
+
+  /** Makes the store hold at least what the catalog names at this call. */
+  ship(catalog: Catalog, signal: AbortSignal, { isLast = false } = {}): Promise<void> {
+    const shipped = this.shipping.then(async () => {
+      while (!(await this.patiently(() => this.tryToShip(catalog, isLast, signal), signal)));
+    });
+    this.shipping = shipped.catch(() => {});
+    return shipped;
+  }
+
+  /** Repeats `work` through any problem of the store, because an archiver that exits stops fetching the log. */
+  private async patiently<T>(work: () => Promise<T>, signal: AbortSignal): Promise<T> {
+    for (;;) {
+      signal.throwIfAborted();
+      try {
+        return await work();
+      } catch (error) {
+        if (!this.waitsOutProblems || !isStoreProblem(error)) throw error;
+        // The store's requests have already warned of an outage.
+        if (error.report.code !== 'StoreUnavailable' && performance.now() - this.warnedAtMs >= warningEveryMs) {
+          this.warnedAtMs = performance.now();
+          this.destination.warn(`${error.message}\nStill trying, and keeping the log in the spool.`);
+        }
+      }
+      await sleep(retryMs, undefined, { signal });
+    }
+  }
+
+  /** Returns false if a file was pruned while it waited for its upload. */
+  private async tryToShip(live: Catalog, isLast: boolean, signal: AbortSignal): Promise<boolean> {
+    const writer = await this.writer(signal);
+    if (!live.ranges.some(hasBase)) return true;
+    const catalog = structuredClone(live);
+    try {
+      await this.publish(writer, catalog, await this.upload(writer, catalog, signal), isLast, signal);
+      return true;
+    } catch (error) {
+      if (!(error instanceof ArchiveDamage)) throw error;
+      if (![...baseFilesOf(live), ...logsOf(live).map(logFileName)].includes(error.file)) return false;
+      throw spoolDamaged(this.destination.spoolPath, error.describe());
+    }
+  }
+
+  /** Records each finished upload at once, so that a failure does not repeat it. */
+  private async upload(writer: StoreWriter, catalog: Catalog, signal: AbortSignal): Promise<Files> {
+    const { pieces, newBase } = this;
+    const [local, bases, logs] = [filesIn(this.path), baseFilesOf(catalog), logsOf(catalog)];
+    for (const file of this.outdated) delete pieces[file];
+    this.outdated.clear();
+    if (newBase?.isStored === true && bases.includes(newBase.file)) {
+      pieces[newBase.file] = [newBase.piece];
+      this.storedBases.add(newBase.file);
+      this.newBase = null;
+    }
+    // An archiver ended between the upload of such a base and that of the catalog.
+    for (const file of bases.filter((each) => pieces[each] === undefined)) {
+      const bytes = await local.size(file);
+      if (bytes === undefined) throw new ArchiveDamage(file, 0, 'the file is missing');
+      pieces[file] = [{ object: await writer.put(file, local.read(file, 0), signal), bytes, level: 0 }];
+      this.storedBases.add(file);
+    }
+    for (const log of logs) {
+      const shipped = { log, pieces: pieces[logFileName(log)] ?? [], isOpen: log === logs.at(-1) };
+      pieces[logFileName(log)] = await shipLog(writer, local, shipped, signal);
+    }
+    return Object.fromEntries([...bases, ...logs.map(logFileName)].map((file) => [file, pieces[file] ?? []]));
+  }
+
+  private async publish(writer: StoreWriter, catalog: Catalog, files: Files, isLast: boolean, signal: AbortSignal) {
+    const { index: text, tail } = splitCatalog(catalog, files);
+    const isNew = this.index?.text !== text;
+    if (this.index === null || isNew)
+      this.index = { text, object: await writer.put('index', [Buffer.from(text)], signal) };
+    const index = this.index.object;
+    const kept = (): string[] => [index, ...objectsOf(files), ...(this.newBase ? [this.newBase.piece.object] : [])];
+    const activeAtMs = isLast ? null : Date.now();
+    await writer.publish({ content: { type: 'archive', index, tail }, activeAtMs }, kept, signal);
+    this.pieces = files;
+    this.storedOp = tail.log.end.op;
+    this.isEmptied = isLast;
+    const closed = new Set([...this.storedBases, ...logsOf(catalog).slice(0, -1).map(logFileName)]);
+    for (const file of readdirSync(this.path)) if (closed.has(file)) rmSync(join(this.path, file), { force: true });
+    this.storedBases.clear();
+  }
+}

@@ -1,0 +1,158 @@
+import { randomBytes } from 'node:crypto';
+import { type CliFailure, fail } from '@kimberlite/tooling';
+import { catalogObject, type Chunks, type ObjectStore } from './object-store.ts';
+import { encodeHead, type Files, type Head, readHead, readStored, type Stored } from './stored-catalog.ts';
+
+/** A writer that is still running can win a race for the catalog, but it writes at most a few times a second. */
+const replaceAttemptsMax = 20;
+const removedAtOnceMax = 8;
+
+export const randomName = (): string => randomBytes(8).toString('hex');
+
+export const takenOver = (location: string): CliFailure =>
+  fail(
+    'TakenOver',
+    `Another backup has taken over ${location}, or its catalog was deleted.`,
+    'Run one archiver for each location. The one that started last continues the archive.',
+  );
+
+const conditionsFail = (location: string, how: string): CliFailure =>
+  fail(
+    'StoreUnsuitable',
+    `The store of ${location} ${how}, so two writers could destroy the backup.`,
+    'Use a store that honours If-Match and If-None-Match. If only one backup ever runs at a time, add --single-writer.',
+  );
+
+export const objectsOf = (files: Files): string[] =>
+  Object.values(files).flatMap((pieces) => pieces.map(({ object }) => object));
+
+export interface Claim {
+  /** Identifies this process. */
+  readonly writer: string;
+  /** Receives the catalog that is about to be replaced, and returns the id of the spool. It may throw to refuse it. */
+  readonly accept: (previous: Head | null) => string;
+}
+
+async function expectEmpty(store: ObjectStore, signal: AbortSignal): Promise<void> {
+  for await (const name of store.list(signal)) {
+    if (name !== catalogObject)
+      throw fail('BackupExists', `${store.location} is not empty.`, 'Choose a new or empty location.');
+  }
+}
+
+async function replaceHead(store: ObjectStore, { writer, accept }: Claim, signal: AbortSignal) {
+  for (let attempt = 0; attempt < replaceAttemptsMax; attempt++) {
+    const found = await readHead(store, signal);
+    if (found?.head.writer === writer) return found;
+    const spool = accept(found?.head ?? null);
+    if (found === null) await expectEmpty(store, signal);
+    const { id, generation, content } = found?.head ?? { id: randomName().slice(8), generation: 0, content: null };
+    const head = { id, generation: generation + 1, writer, spool, sequence: 0, activeAtMs: Date.now(), content };
+    const version = await store.replaceCatalog(encodeHead(head), found?.version ?? null, signal);
+    if (version !== null) return { head, version };
+  }
+  throw conditionsFail(store.location, 'rejects every conditional write');
+}
+
+/**
+ * The one process that may change a stored backup. A later writer fences it by replacing the catalog. After that it can do
+ * no harm: it writes only new names, and deletes only what a catalog of its own has dropped or never named, and nothing of
+ * a later generation.
+ */
+export class StoreWriter {
+  readonly store: ObjectStore;
+  private head: Head;
+  private version: string;
+  /** The objects that a catalog names or may come to name. */
+  private readonly held = new Set<string>();
+  private readonly garbage = new Set<string>();
+
+  private constructor(store: ObjectStore, head: Head, version: string) {
+    this.store = store;
+    this.head = head;
+    this.version = version;
+  }
+
+  /** Fences any earlier writer, and returns what that writer had stored. */
+  static async claim(
+    store: ObjectStore,
+    claim: Claim,
+    signal: AbortSignal,
+  ): Promise<{ readonly writer: StoreWriter; readonly stored: Stored }> {
+    const { head, version } = await replaceHead(store, claim, signal);
+    // Both conditions are false. A store that ignores one gets the catalog that it already has.
+    for (const unmet of [null, `"${'0'.repeat(32)}"`]) {
+      if ((await store.replaceCatalog(encodeHead(head), unmet, signal)) !== null)
+        throw conditionsFail(store.location, 'ignores the conditions of a write');
+    }
+    const stored = await readStored(store, signal);
+    if (stored?.head.writer !== claim.writer) throw takenOver(store.location);
+    const writer = new StoreWriter(store, head, version);
+    for (const name of objectsOf(stored.files)) writer.held.add(name);
+    if (head.content?.type === 'archive') writer.held.add(head.content.index);
+    return { writer, stored };
+  }
+
+  /** A name that no writer has used. The next `publish` that does not keep it makes it garbage. */
+  newName(label: string): string {
+    const name = `${label}.${this.head.id}-${this.head.generation}-${randomName()}`;
+    this.held.add(name);
+    return name;
+  }
+
+  async put(label: string, content: Chunks, signal: AbortSignal): Promise<string> {
+    const name = this.newName(label);
+    await this.store.write(name, content, signal);
+    return name;
+  }
+
+  /** Replaces the catalog. `kept` is called afterwards, and names the objects that are still needed. */
+  async publish(
+    { content, activeAtMs }: Pick<Head, 'content' | 'activeAtMs'>,
+    kept: () => Iterable<string>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    this.head = { ...this.head, content, activeAtMs, sequence: this.head.sequence + 1 };
+    await this.replace(signal);
+    const needed = new Set(kept());
+    for (const name of this.held) {
+      if (needed.has(name)) continue;
+      this.held.delete(name);
+      this.garbage.add(name);
+    }
+  }
+
+  private async replace(signal: AbortSignal): Promise<void> {
+    const { store, head } = this;
+    for (let attempt = 0; attempt < replaceAttemptsMax; attempt++) {
+      const version = await store.replaceCatalog(encodeHead(head), this.version, signal);
+      // The condition also fails after a write of this process whose answer was lost.
+      const found = version === null ? await readHead(store, signal) : { head, version };
+      if (found?.head.writer !== head.writer) throw takenOver(store.location);
+      this.version = found.version;
+      if (found.head.sequence === head.sequence) return;
+    }
+    throw conditionsFail(store.location, 'rejects every conditional write');
+  }
+
+  /** Deletes what the catalog has dropped. */
+  async removeGarbage(signal: AbortSignal): Promise<void> {
+    const names = [...this.garbage];
+    for (let i = 0; i < names.length; i += removedAtOnceMax) {
+      const some = names.slice(i, i + removedAtOnceMax);
+      await Promise.all(some.map((name) => this.store.remove(name, signal)));
+      for (const name of some) this.garbage.delete(name);
+    }
+  }
+
+  /** Also deletes the objects and unfinished uploads that a crashed or fenced writer has left. */
+  async sweep(signal: AbortSignal): Promise<void> {
+    const isAbandoned = (name: string): boolean => {
+      const [, id, generation] = /^[^/]+\.([\da-f]{8})-(\d+)-[\da-f]{16}$/.exec(name) ?? [];
+      return id === this.head.id && Number(generation) <= this.head.generation && !this.held.has(name);
+    };
+    for await (const name of this.store.list(signal)) if (isAbandoned(name)) this.garbage.add(name);
+    await this.removeGarbage(signal);
+    await this.store.abortWrites(isAbandoned, signal);
+  }
+}

@@ -1,0 +1,118 @@
+import { z } from '@kimberlite/machine';
+import { type CliFailure, fail } from '@kimberlite/tooling';
+import {
+  type Catalog,
+  catalogSchema,
+  decodeEnvelope,
+  encodeEnvelope,
+  lastLog,
+  lastRange,
+  logFileName,
+  logFileSchema,
+} from '../archive/catalog.ts';
+import { catalogObject, isMissing, joined, type ObjectStore, UnreadableObject } from './object-store.ts';
+
+// How a backup's files map to objects. docs/internals/archive.md describes the format.
+
+const format = 2;
+/** How often a reader follows a writer that has replaced an object since the catalog was read. */
+export const rereadsMax = 5;
+
+const count = z.number().int().nonnegative();
+/** Names become paths, so they must not lead out of a directory. */
+const plainName = z.string().regex(/^\w[\w.-]*$/);
+/** An object with consecutive bytes of a file. `level` counts the merges that led to it. */
+const piece = z.object({ object: plainName, bytes: count, level: count });
+const files = z.record(plainName, z.array(piece));
+/** What changes with each upload of the log. */
+const tail = z.object({ log: logFileSchema, completeTo: count, pieces: z.array(piece) });
+const index = z.object({ catalog: catalogSchema, files });
+const head = z.object({
+  /** Part of the name of every object of this backup. */
+  id: z.string().regex(/^[\da-f]{8}$/),
+  /** Rises with each writer. */
+  generation: count,
+  /** Identifies the process that wrote this, and its spool. */
+  writer: z.string(),
+  spool: z.string(),
+  /** Makes each write differ, and so its version. */
+  sequence: count,
+  /** Null once the writer has ended. */
+  activeAtMs: count.nullable(),
+  /** Null until the backup is complete. */
+  content: z
+    .discriminatedUnion('type', [
+      z.object({ type: z.literal('archive'), index: plainName, tail }),
+      z.object({ type: z.literal('directory'), files }),
+    ])
+    .nullable(),
+});
+
+export type Piece = z.infer<typeof piece>;
+export type Files = z.infer<typeof files>;
+export type Head = z.infer<typeof head>;
+
+export const bytesOf = (pieces: readonly Piece[]): number => pieces.reduce((sum, { bytes }) => sum + bytes, 0);
+
+/** A backup as one version of its catalog describes it. */
+export interface Stored {
+  readonly head: Head;
+  /** Null for a copy of a data directory, and until the backup is complete. */
+  readonly catalog: Catalog | null;
+  readonly files: Files;
+}
+
+export const encodeHead = (content: Head): Uint8Array => Buffer.from(encodeEnvelope(format, content));
+
+/** Splits a catalog into its tail and the text of the index, which changes far less often. */
+export function splitCatalog(catalog: Catalog, all: Files): { index: string; tail: z.infer<typeof tail> } {
+  const range = lastRange(catalog);
+  const log = lastLog(range);
+  const { [logFileName(log)]: pieces = [], ...others } = all;
+  const logs = range.logs.with(-1, { after: log.after, end: log.after, bytes: 0, state: null });
+  const ranges = catalog.ranges.with(-1, { ...range, logs, completeTo: 0 });
+  return {
+    index: encodeEnvelope(format, { catalog: { ...catalog, ranges }, files: others }),
+    tail: { log, completeTo: range.completeTo, pieces },
+  };
+}
+
+const damaged = ({ location }: ObjectStore, reason: string): CliFailure =>
+  fail('BackupDamaged', `The catalog of ${location} cannot be used: ${reason}.`, 'Use another backup.');
+
+function decode<T>(store: ObjectStore, name: string, bytes: Uint8Array, schema: z.ZodType<T>): T {
+  const decoded = decodeEnvelope(bytes, format, schema);
+  if (!decoded.ok) throw damaged(store, `${name} ${decoded.error}`);
+  return decoded.value;
+}
+
+export async function readHead(
+  store: ObjectStore,
+  signal: AbortSignal,
+): Promise<{ readonly head: Head; readonly version: string } | null> {
+  const found = await store.readCatalog(signal).catch((error) => {
+    throw error instanceof UnreadableObject ? damaged(store, error.message) : error;
+  });
+  return found && { head: decode(store, catalogObject, found.bytes, head), version: found.version };
+}
+
+/** Null if the store has no catalog. */
+export async function readStored(store: ObjectStore, signal: AbortSignal): Promise<Stored | null> {
+  for (let attempt = 0; ; attempt++) {
+    const found = await readHead(store, signal);
+    if (found === null) return null;
+    const { content } = found.head;
+    if (content?.type !== 'archive') return { head: found.head, catalog: null, files: content?.files ?? {} };
+    try {
+      const bytes = await joined(store.read(content.index, signal));
+      const { catalog, files: others } = decode(store, content.index, bytes, index);
+      const { log, completeTo, pieces } = content.tail;
+      const range = lastRange(catalog);
+      Object.assign(range, { logs: range.logs.with(-1, log), completeTo });
+      return { head: found.head, catalog, files: { ...others, [logFileName(log)]: pieces } };
+    } catch (error) {
+      if (!(error instanceof UnreadableObject)) throw error;
+      if (!isMissing(error) || attempt === rereadsMax) throw damaged(store, error.message);
+    }
+  }
+}

@@ -1,0 +1,54 @@
+import { tmpdir } from 'node:os';
+import { resolve } from 'node:path';
+import { isUrl, parseS3Url, readKeyFile, s3Url, type StoreAccess } from '@kimberlite/backup';
+import { escapeControls } from '@kimberlite/base';
+import { UsageFailure } from '@kimberlite/tooling';
+import type { Command } from 'commander';
+import type { Context } from './context.ts';
+import { terminalReporter } from './terminal-reporter.ts';
+
+export interface BackupFlags {
+  readonly keyFile?: string;
+  readonly spoolDir?: string;
+  readonly metadataCredentials?: boolean;
+}
+
+/** Adds the flags of a command that reads or writes a backup. */
+export const withBackupFlags = (command: Command): Command =>
+  command
+    .option('--key-file <file>', 'encrypt or decrypt with this age identity file (default: KIMBERLITE_BACKUP_KEY_FILE)')
+    .option(
+      '--spool-dir <dir>',
+      'keep the working files of an s3:// or encrypted backup here (default: KIMBERLITE_BACKUP_SPOOL_DIR, else the temporary directory)',
+    )
+    .option(
+      '--metadata-credentials',
+      'use the AWS role of this instance or container (default: KIMBERLITE_BACKUP_METADATA_CREDENTIALS)',
+    );
+
+function usesMetadata({ env }: Context): boolean {
+  const text = env['KIMBERLITE_BACKUP_METADATA_CREDENTIALS'] || 'false';
+  if (text === 'true' || text === 'false') return text === 'true';
+  throw new UsageFailure(`KIMBERLITE_BACKUP_METADATA_CREDENTIALS must be true or false, not "${text}".`);
+}
+
+export interface BackupLocation {
+  /** An absolute path or an `s3://` URL. */
+  readonly location: string;
+  readonly access: StoreAccess;
+}
+
+/** Resolves an argument that names a backup, and reads its key. */
+export async function backupLocation(context: Context, argument: string, flags: BackupFlags): Promise<BackupLocation> {
+  const { env, directory, terminal } = context;
+  const location = isUrl(argument) ? s3Url(parseS3Url(argument)) : resolve(directory, argument);
+  const keyFile = flags.keyFile ?? (env['KIMBERLITE_BACKUP_KEY_FILE'] || undefined);
+  const access: StoreAccess = {
+    env,
+    keys: keyFile === undefined ? null : await readKeyFile(resolve(directory, keyFile)),
+    usesMetadata: flags.metadataCredentials ?? usesMetadata(context),
+    spoolDir: resolve(directory, flags.spoolDir ?? (env['KIMBERLITE_BACKUP_SPOOL_DIR'] || tmpdir())),
+    warn: (text) => terminalReporter(terminal).note(`Warning: ${escapeControls(text)}`),
+  };
+  return { location, access };
+}
