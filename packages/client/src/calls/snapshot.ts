@@ -67,7 +67,7 @@ export class Snapshot {
   async ask(query: Query, position?: number): Promise<TypedAnswer> {
     const packed = encodeQuery(position === undefined ? query : { at: { position }, ...query });
     const level = levelOf(position === undefined ? undefined : { atLeast: position });
-    return answerOf(await this.driver.query(packed, level, this.options())).answer;
+    return answerOf(await this.driver.pinnedQuery(packed, level, this.options())).answer;
   }
 
   /** Null for a projection. */

@@ -85,6 +85,7 @@ export class Driver {
         random: seedRandom(seed),
         timing,
         forwarding: true,
+        nearest: true,
         credentials: tokens,
         requiresTls,
       },
@@ -179,6 +180,11 @@ export class Driver {
   /** With `isBarrier`, later commands wait for the answer. */
   query(packed: Uint8Array, level: Level, { signal, timeoutMs }: CallOptions, isBarrier = false): Promise<CallResult> {
     return this.call({ type: 'query', call: this.nextCall++, packed, level, isBarrier, timeoutMs }, signal);
+  }
+
+  /** A weak read for the SDK's own purposes, which stays on the connection of the other calls. */
+  pinnedQuery(packed: Uint8Array, level: Level, { signal, timeoutMs }: CallOptions): Promise<CallResult> {
+    return this.call({ type: 'query', call: this.nextCall++, packed, level, isPinned: true, timeoutMs }, signal);
   }
 
   /** Settles what is pending, closes the sockets, and leaves nothing that keeps the process alive. */

@@ -17,7 +17,7 @@ export interface ConnectMachineOptions<M extends AnyMachine> extends ConnectionO
 
 /** What the cluster runs, as an error names it. The table kernel rejects the query as invalid. */
 async function whatRuns(driver: Driver, signal: AbortSignal | undefined): Promise<string> {
-  const result = await driver.query(describeQuery(), { type: 'local' }, { signal });
+  const result = await driver.pinnedQuery(describeQuery(), { type: 'local' }, { signal });
   if (result.type === 'failure' && result.failure.code === 'InvalidCommand') {
     if (result.failure.details?.['neededRelease'] === undefined) return 'tables';
     throw new KimberliteError({ ...result.failure, code: 'ConnectFailed' });

@@ -1,4 +1,5 @@
 import type { Checksum, RequestNumber } from '@kimberlite/base';
+import type { MeasuredLink } from './measured-link.ts';
 import type { CallId, Level } from './session-types.ts';
 
 // A call and the request or query that carries it refer to each other.
@@ -14,6 +15,8 @@ export interface Call {
   readonly deadlineMs: number;
   /** No later command is sent until this call is answered. */
   readonly isBarrier: boolean;
+  /** A weak read that goes to the active link, even if another replica is nearer. */
+  readonly isPinned: boolean;
   /** The `replyShare` for rows of an ordinary size. */
   readonly ordinaryShare: number;
   /** Identifies the table whose rows it returns. */
@@ -61,7 +64,10 @@ export interface QueryInFlight {
   readonly call: Call;
   /** The query runs after this request and before any later one; 0 if it need not wait. */
   after: RequestNumber;
+  /** It is awaited on the active link. */
   onWire: boolean;
+  /** The link to a nearer replica on which it is awaited instead. */
+  near: MeasuredLink | null;
   attempts: number;
   sentMs: number;
   /** See {@link Request.arrivedMs}. */

@@ -7,43 +7,27 @@ import {
   type ReplicaId,
   type View,
 } from '@kimberlite/base';
-import type { ServerMessage } from '@kimberlite/wire/client';
-import type { Credential } from './credentials.ts';
+import type { StatusRow } from '@kimberlite/wire/client';
 import { type ClientTiming, stallMs } from './limits.ts';
+import { MeasuredLink, type Welcome } from './measured-link.ts';
 import { StallDetector } from './process-stall.ts';
 import type { ReconnectPolicy } from './reconnect-policy.ts';
 import type { RequestsInFlight } from './requests-in-flight.ts';
 import type { ConnectionNumber, SessionOptions, SessionOutput } from './session-types.ts';
 
-type Welcome = Extract<ServerMessage, { type: 'welcome' }>;
-
-/** A connection, from the dial to its end. */
-export interface Link {
-  readonly number: ConnectionNumber;
-  readonly endpoint: string;
+/** A connection for calls. */
+export class Link extends MeasuredLink {
   /** Dialled with a request to forward it. */
-  readonly isForwarded: boolean;
+  isForwarded = false;
   /** The known view and primary when it was dialled. */
-  readonly known: Connections['known'];
-  phase: 'dialling' | 'handshake' | 'ready';
+  known: Connections['known'] = null;
+  phase: 'dialling' | 'handshake' | 'ready' = 'dialling';
   /** When the phase began. */
-  sinceMs: number;
-  /** When it was dialled, opened, or last received a frame. */
-  receivedMs: number;
+  sinceMs: number = this.receivedMs;
   /** When it last received anything but a status. A node that can serve no calls still reports its status. */
-  repliedMs: number;
+  repliedMs: number = this.receivedMs;
   /** When the first call since that reply was sent, even if its caller has given up; infinity if none was. */
-  unansweredMs: number;
-  /** The replica at the other end; null before the welcome. */
-  replica: ReplicaId | null;
-  /** The negotiated protocol version. */
-  version: number;
-  /** When its status was last requested. */
-  askedMs: number;
-  /** That request is unanswered. */
-  isAsked: boolean;
-  /** What its hello carried. */
-  credential?: Credential;
+  unansweredMs: number = Number.POSITIVE_INFINITY;
   /** When it stopped taking new calls because a newer token arrived. */
   outdatedMs?: number;
 }
@@ -129,18 +113,10 @@ export class Connections {
   }
 
   connected(link: Link, nowMs: number): void {
-    const credential = this.options.credentials?.current();
-    if (credential === null) return void this.drop(link, null, nowMs);
-    if (credential !== undefined) link.credential = credential;
+    const client = this.clientFor(this.options.credentials?.current()?.identityChanges ?? 0);
+    if (!link.sendHello(client, this.cluster, nowMs)) return void this.drop(link, null, nowMs);
     link.phase = 'handshake';
     link.sinceMs = nowMs;
-    link.receivedMs = nowMs;
-    const { cluster } = this;
-    const client = this.clientFor(credential?.identityChanges ?? 0);
-    const { newest: protocolVersion, oldest: protocolVersionOldest } = this.options.codec.versions;
-    const hello = { type: 'hello', protocolVersion, protocolVersionOldest, client, cluster } as const;
-    const frame = this.options.codec.encodeClientFrame([{ ...hello, ...credential?.reveal() }]);
-    this.emit({ type: 'send', connection: link.number, frame });
   }
 
   /**
@@ -169,12 +145,10 @@ export class Connections {
   }
 
   welcomed(link: Link, welcome: Welcome, nowMs: number): void {
-    if (link.credential !== undefined) this.options.credentials?.accepted(link.credential);
+    link.onWelcome(welcome, nowMs);
     this.cluster ??= welcome.cluster;
     link.phase = 'ready';
     link.sinceMs = nowMs;
-    link.replica = welcome.replica;
-    link.version = welcome.protocolVersion;
     this.policy.welcomed(link.endpoint, welcome, nowMs);
     this.learn(welcome.view, welcome.primary);
   }
@@ -191,7 +165,7 @@ export class Connections {
 
   /** Closes the quiet connection, once no reply on it is awaited. */
   releaseQuiet(): void {
-    if (this.quiet !== null) this.emit({ type: 'disconnect', connection: this.quiet.number });
+    this.quiet?.close();
     this.quiet = null;
   }
 
@@ -214,7 +188,7 @@ export class Connections {
 
   /** Closes a link. Returns true if it was the active one. */
   drop(link: Link, reason: string | null, nowMs: number): boolean {
-    this.emit({ type: 'disconnect', connection: link.number });
+    link.close();
     return this.ended(link, reason, nowMs);
   }
 
@@ -258,7 +232,7 @@ export class Connections {
     if (active?.isForwarded !== true) this.releaseShortcut();
     else if (shortcut === null) this.dialShortcut(active, nowMs);
     else if (this.isDraining() && this.flight.oldestSentMs() === Number.POSITIVE_INFINITY) {
-      this.emit({ type: 'disconnect', connection: active.number });
+      active.close();
       this.active = shortcut;
       this.shortcut = null;
       return true;
@@ -283,7 +257,7 @@ export class Connections {
   }
 
   private releaseShortcut(): void {
-    if (this.shortcut !== null) this.emit({ type: 'disconnect', connection: this.shortcut.number });
+    this.shortcut?.close();
     this.shortcut = null;
   }
 
@@ -311,19 +285,13 @@ export class Connections {
     this.askStatus(nowMs);
   }
 
-  /** Sends one status request at a time, because a reply does not identify its request. */
   askStatus(nowMs: number): void {
-    const { active } = this;
-    if (active === null || active.isAsked) return;
-    active.askedMs = nowMs;
-    active.isAsked = true;
-    const frame = this.options.codec.encodeClientFrame([{ type: 'status' }], active.version);
-    this.emit({ type: 'send', connection: active.number, frame });
+    this.active?.send(this.active.askStatus(nowMs));
   }
 
   /** A connection preserves order, so whatever was sent before the status request has arrived too. */
-  onStatus(link: Link, nowMs: number): void {
-    link.isAsked = false;
+  onStatus(link: Link, row: StatusRow, nowMs: number): void {
+    link.onStatus(row, nowMs);
     this.flight.noteArrived(link.askedMs, nowMs);
   }
 
@@ -336,7 +304,7 @@ export class Connections {
     this.releaseQuiet();
     this.releaseScouts();
     this.releaseShortcut();
-    if (this.active !== null) this.emit({ type: 'disconnect', connection: this.active.number });
+    this.active?.close();
     this.active = null;
   }
 
@@ -385,7 +353,7 @@ export class Connections {
     if (active === null || isHigher || (isAsGood && this.isDead(isFailing, nowMs))) {
       if (!isHigher && active !== null) this.silences += 1;
       if (!isHigher && this.quiet === null) this.quiet = active;
-      else if (active !== null) this.emit({ type: 'disconnect', connection: active.number });
+      else active?.close();
       this.active = scout;
       this.scout = null;
       this.releaseShortcut();
@@ -411,13 +379,12 @@ export class Connections {
 
   private releaseScouts(): void {
     this.releaseScout();
-    if (this.late !== null) this.emit({ type: 'disconnect', connection: this.late.number });
+    this.late?.close();
     this.late = null;
   }
 
   private releaseScout(): void {
-    if (this.scout === null) return;
-    this.emit({ type: 'disconnect', connection: this.scout.number });
+    this.scout?.close();
     this.scout = null;
   }
 
@@ -434,26 +401,12 @@ export class Connections {
     if (endpoint !== null) this.scout = this.open(endpoint, nowMs);
   }
 
-  private open(endpoint: string, nowMs: number): Link | null {
+  /** Dials an endpoint. Returns null if there is no usable token. */
+  open(endpoint: string, nowMs: number): Link | null {
     if (this.options.credentials?.current() === null) return null;
-    const number = this.nextNumber++;
-    const isForwarded = this.policy.viaOf(endpoint) !== null;
-    this.emit({ type: 'connect', connection: number, endpoint });
-    const { known } = this;
-    return {
-      number,
-      endpoint,
-      isForwarded,
-      known,
-      phase: 'dialling',
-      replica: null,
-      version: 0,
-      isAsked: false,
-      sinceMs: nowMs,
-      receivedMs: nowMs,
-      repliedMs: nowMs,
-      unansweredMs: Number.POSITIVE_INFINITY,
-      askedMs: nowMs,
-    };
+    const link = new Link(this.options, this.emit, this.nextNumber++, endpoint, nowMs);
+    link.isForwarded = this.policy.viaOf(endpoint) !== null;
+    link.known = this.known;
+    return link;
   }
 }

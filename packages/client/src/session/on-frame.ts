@@ -52,7 +52,7 @@ function onMessage(state: SessionState, link: Link, message: ServerMessage, nowM
     case 'notice':
       return onNotice(state, message);
     case 'status':
-      state.links.onStatus(link, nowMs);
+      state.links.onStatus(link, message.row, nowMs);
       if (message.row.cluster === state.links.cluster) state.version.learn(message.row.versionInForce);
       return state.policy.learn(message.row.epoch, message.row.members);
     // Watches have connections of their own (see `watch-session.ts`).

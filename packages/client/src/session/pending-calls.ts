@@ -56,6 +56,7 @@ export class PendingCalls {
       level,
       deadlineMs,
       isBarrier,
+      isPinned: input.type === 'query' && input.isPinned === true,
       ordinaryShare: replyShare,
       returnsFrom,
       replyShare,

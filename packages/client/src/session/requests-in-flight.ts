@@ -13,6 +13,8 @@ export class RequestsInFlight {
   readonly queries = new NumberMap<QueryInFlight>();
   /** A request or query is not on the active connection. The next pump resends those in order. */
   resendWanted = false;
+  /** The round trip of the active link. No reply comes sooner, even after a pause. */
+  roundTripMs = 0;
   private readonly timing: ClientTiming;
   private readonly hasher: Hasher;
   private nextNumber = 1;
@@ -89,7 +91,7 @@ export class RequestsInFlight {
     const after = this.requests.has(last) ? last : noRequest;
     const number = this.nextQuery++;
     if (call.level.type === 'linearizable') this.lastIssued = noRequest;
-    const query = { query: number, call, after, onWire: false, attempts: 0, sentMs: 0, arrivedMs: 0 };
+    const query = { query: number, call, after, onWire: false, near: null, attempts: 0, sentMs: 0, arrivedMs: 0 };
     this.queries.add(number, query);
     // Prune here too, because a client that never writes does not call `isHeldBack`.
     if (call.isBarrier) this.barriers = [...this.barriers.filter((earlier) => this.queries.has(earlier)), number];
@@ -167,11 +169,12 @@ export class RequestsInFlight {
   }
 
   /**
-   * Extends a timeout while replies are slow. Otherwise the clients of a busy cluster would add to its load with status
+   * Extends a timeout while replies are slow. Otherwise the clients of a busy or distant cluster would add to its load with status
    * requests, copies and new connections.
    */
   adaptedMs(timeoutMs: number, nowMs: number): number {
-    return Math.max(timeoutMs, Math.min(4 * this.recentUsualMs(nowMs), this.timing.deadLinkMs / 2));
+    const usualMs = Math.max(this.recentUsualMs(nowMs), this.roundTripMs);
+    return Math.max(timeoutMs, Math.min(4 * usualMs, this.timing.deadLinkMs / 2));
   }
 
   private startOver(unansweredFrom: number): void {
@@ -248,7 +251,7 @@ export class RequestsInFlight {
 
   /** The requests and queries that are not on the active connection, in the order issued. */
   unsent(): readonly (Request | QueryInFlight)[] {
-    const queries = this.queries.values().filter((query) => !query.onWire);
+    const queries = this.queries.values().filter((query) => !query.onWire && query.near === null);
     const unsent: (Request | QueryInFlight)[] = [];
     let at = 0;
     const queriesBelow = (number: number): void => {

@@ -5,9 +5,14 @@ import type { Connections } from './connections.ts';
 import { requestsGatheringMax, requestsInFlightMax } from './limits.ts';
 import type { PendingCalls } from './pending-calls.ts';
 import { noRequest, type RequestsInFlight } from './requests-in-flight.ts';
-import type { SessionOptions, SessionOutput } from './session-types.ts';
+import type { SessionOptions } from './session-types.ts';
 
 export const noSession: SessionNumber = sessionNumber(0);
+
+export const queryMessage = (session: SessionNumber, { query, after, call }: QueryInFlight): ClientMessage => ({
+  type: 'query',
+  query: { session, query, after, level: call.level, body: call.packed },
+});
 
 /**
  * Sends, in this order: a registration, the requests and queries that need resending, and calls from the queue. Owns
@@ -72,9 +77,10 @@ export class Sender {
   }
 
   /** Abandons a query, and asks the node to stop working on it. Protocol version 1 has no such message. */
-  cancel({ query, onWire }: QueryInFlight): void {
+  cancel({ query, onWire, near }: QueryInFlight): void {
     this.flight.queries.take(query);
     if (onWire) this.cancelled.push(query);
+    if (near !== null && near.version > 1) near.send([{ type: 'cancel-query', query }]);
   }
 
   /** Drops the unsent messages. */
@@ -152,9 +158,7 @@ export class Sender {
     query.attempts++;
     query.sentMs = nowMs;
     query.arrivedMs = Number.POSITIVE_INFINITY;
-    const { call, after } = query;
-    const body = { session: this.session, query: query.query, after, level: call.level, body: call.packed };
-    this.outbox.push({ type: 'query', query: body });
+    this.outbox.push(queryMessage(this.session, query));
   }
 
   /** Weaker reads are answered by any replica; the others need the primary. */
@@ -186,7 +190,7 @@ export class Sender {
     return true;
   }
 
-  flush(emit: (output: SessionOutput) => void): void {
+  flush(): void {
     const { active } = this.links;
     if (this.cancelled.length > 0) {
       const queries = this.cancelled.splice(0);
@@ -194,9 +198,7 @@ export class Sender {
     }
     if (this.outbox.length === 0) return;
     assert(active !== null, 'outgoing messages need an active connection');
-    for (const frame of this.options.codec.encodeClientFrames(this.outbox, active.version)) {
-      emit({ type: 'send', connection: active.number, frame });
-    }
+    active.send(this.outbox);
     this.outbox = [];
   }
 }

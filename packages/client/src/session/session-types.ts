@@ -32,6 +32,11 @@ export interface SessionOptions {
    * @default false
    */
   readonly forwarding?: boolean;
+  /**
+   * Whether to measure round trips, and read from the nearest healthy replica where any replica may answer.
+   * @default false
+   */
+  readonly nearest?: boolean;
   /** Supplies tokens. Without it the session sends none, and treats a refused login like any failed connection. */
   readonly credentials?: Credentials;
   /**
@@ -67,6 +72,8 @@ export type SessionInput =
       readonly timeoutMs?: number | undefined;
       /** Holds back later commands until this query is answered, so that it cannot see them even if it is resent. */
       readonly isBarrier?: boolean;
+      /** Keeps a weak read on the connection of the other calls, and starts no search for a nearer replica. */
+      readonly isPinned?: boolean;
     }
   /**
    * Cancels a call. Follow it with `flush`; it sends nothing itself, so that several calls can be cancelled together.

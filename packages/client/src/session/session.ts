@@ -3,6 +3,7 @@ import { failure } from './failure.ts';
 import { expire, giveUp, requireToken } from './give-up.ts';
 import { idleTickMs, restTickMs, stallMs, tickMs, waitTickMs } from './limits.ts';
 import { anyFeature, type FeatureFinder } from './missing-feature.ts';
+import { NearReads } from './near-reads.ts';
 import { onFrame } from './on-frame.ts';
 import { noSession } from './sender.ts';
 import { createSessionState, restartSending, type SessionState } from './session-state.ts';
@@ -19,18 +20,20 @@ const closedText = 'The client was closed.';
  */
 export class Session implements ClientSession {
   private readonly state: SessionState;
+  private readonly near: NearReads;
   private outputs: SessionOutput[] = [];
   private advancedMs = 0;
   private closed = false;
 
   constructor(options: SessionOptions, finder: FeatureFinder) {
     this.state = createSessionState(options, finder, (output) => this.outputs.push(output));
+    this.near = new NearReads(this.state);
   }
 
   step(input: SessionInput, nowMs: number): readonly SessionOutput[] {
     if (this.closed) return refuseClosed(input);
     this.take(input, nowMs);
-    this.state.sender.flush(this.state.emit);
+    this.state.sender.flush();
     if (this.outputs.length === 0) return empty;
     const outputs = this.outputs;
     this.outputs = [];
@@ -43,7 +46,8 @@ export class Session implements ClientSession {
     if (links.scout !== null || !welcomed) return tickMs;
     if (calls.size > 0) return onlyAwaitsReplies(this.state, this.advancedMs) ? waitTickMs : tickMs;
     if (links.toPrimary() === null) return idleTickMs;
-    return links.lacksMembers() || links.seeksShortcut() ? restTickMs : null;
+    const hasWork = links.lacksMembers() || links.seeksShortcut() || this.near.needsTicks(this.advancedMs);
+    return hasWork ? restTickMs : null;
   }
 
   acceptsCompact(): boolean {
@@ -71,8 +75,12 @@ export class Session implements ClientSession {
   }
 
   private take(input: SessionInput, nowMs: number): void {
-    const { state } = this;
+    const { state, near } = this;
     const { links } = state;
+    if ('connection' in input && near.take(input, nowMs)) return this.advance(nowMs);
+    if (input.type === 'query' && input.level.type !== 'linearizable' && !input.isPinned && state.options.nearest) {
+      near.readMs = nowMs;
+    }
     switch (input.type) {
       case 'command':
       case 'query':
@@ -86,6 +94,7 @@ export class Session implements ClientSession {
         return this.advance(nowMs);
       case 'tick':
         expire(state, nowMs, true);
+        near.checkSilence(nowMs);
         return this.advance(nowMs);
       case 'connected': {
         const link = links.find(input.connection);
@@ -116,12 +125,14 @@ export class Session implements ClientSession {
     expire(state, nowMs, false);
     requireToken(state);
     flight.advance();
+    flight.roundTripMs = links.active?.roundTripMs ?? 0;
     if (links.retireOutdated(nowMs)) sender.loseWire();
     if (calls.size === 0) links.releaseQuiet();
     const isFailing = isActiveFailing(state, nowMs);
     if (links.maintain(nowMs, isFailing, isFailing && flight.hasWeakQuery())) restartSending(state);
     sender.loseLate(nowMs);
     if (state.version.shouldAsk(links.active?.version ?? 0, nowMs)) links.askStatus(nowMs);
+    this.near.pump(nowMs);
     if (!state.refusals.isPaused(nowMs) && !links.isDraining()) sender.pump(nowMs);
   }
 
@@ -129,6 +140,7 @@ export class Session implements ClientSession {
     const { state } = this;
     for (const id of state.calls.ids()) giveUp(state, id, 'Closed', closedText);
     state.links.closeAll();
+    this.near.close();
     state.sender.discard();
     this.closed = true;
   }

@@ -7,11 +7,12 @@ import {
   watchProgressVersion,
 } from '@kimberlite/base';
 import { type ClientMessage, decodeChanges, type ServerMessage, type WatchedChange } from '@kimberlite/wire/client';
-import type { Credential } from './credentials.ts';
 import { permissionDenied } from './denial.ts';
 import { type CallFailure, failure } from './failure.ts';
 import { type ClientTiming, defaultTiming, idleTickMs, watchMessagesMax } from './limits.ts';
+import { MeasuredLink } from './measured-link.ts';
 import { anyFeature, type FeatureFinder, withMissingFeature } from './missing-feature.ts';
+import { Nearest } from './nearest.ts';
 import { complete, lastComplete, none, type Watch } from './open-watch.ts';
 import { StallDetector } from './process-stall.ts';
 import { ReconnectPolicy } from './reconnect-policy.ts';
@@ -23,21 +24,13 @@ const tooMany = `A client can have at most ${watchesPerConnectionMax} open watch
 /** The limit of nodes before protocol version 3. */
 const olderWatchesMax = 1_024;
 
-interface Link {
-  readonly number: ConnectionNumber;
-  readonly endpoint: string;
-  receivedMs: number;
-  isReady: boolean;
-  /** The negotiated protocol version. A node may run an older release than this client. */
-  version: number;
-  /** A status request was sent to check that it is alive. */
-  isProbed: boolean;
+class Link extends MeasuredLink {
   /** Why it is dropped at the end of the frame. Dropping it for each ended watch would take a reconnect per watch. */
   leaveFor?: string;
-  /** What its hello carried. */
-  credential?: Credential;
 }
 
+/** The longest interval between health checks. A replica that is cut off sends its watchers elsewhere sooner. */
+const checkMs = 10_000;
 /** How often the handshake timeout doubles. */
 const unwelcomedMax = 3;
 /** How often the silence timeout doubles. By default, a dead connection is then detected within 16 seconds. */
@@ -46,7 +39,7 @@ const silencesMax = 2;
 const silencesKeptMs = 60_000;
 
 /**
- * One client's watches as a pure state machine, using a separate connection to any replica. Each watch tracks its
+ * One client's watches as a pure state machine, using a separate connection to one replica. Each watch tracks its
  * position, so it resumes on another replica without gaps or duplicates. Applications use `Table.watch`.
  */
 export class Watches {
@@ -57,6 +50,9 @@ export class Watches {
   private outputs: WatchOutput[] = [];
   private outbox: ClientMessage[] = [];
   private link: Link | null = null;
+  private readonly nearest: Nearest<Link>;
+  /** Where the watches were when the last one ended. The next one starts there, which saves another search. */
+  private lastEndpoint: string | undefined;
   private readonly stalls = new StallDetector(5 * idleTickMs);
   private nextNumber = 1;
   private cluster: ClusterId | null;
@@ -87,18 +83,15 @@ export class Watches {
       options.forwarding,
       options.requiresTls,
     );
+    this.nearest = new Nearest(options, this.policy, this.timing.deadLinkMs, (to, nowMs) => this.open(to, nowMs));
     if (typeof options.reached === 'string') this.policy.reached(options.reached);
   }
 
   /** Handles one input and returns the resulting outputs. `nowMs` must never decrease. */
   step(input: WatchInput, nowMs: number): readonly WatchOutput[] {
-    this.take(input, nowMs);
+    if (!('connection' in input && this.nearest.take(input, this.cluster, nowMs))) this.take(input, nowMs);
     if (input.type !== 'close') this.maintain(nowMs);
-    if (this.link !== null && this.outbox.length > 0) {
-      for (const frame of this.options.codec.encodeClientFrames(this.outbox, this.link.version)) {
-        this.outputs.push({ type: 'send', connection: this.link.number, frame });
-      }
-    }
+    this.link?.send(this.outbox);
     this.outbox = [];
     const { outputs } = this;
     this.outputs = [];
@@ -128,17 +121,18 @@ export class Watches {
           misses: 0,
         };
         this.watches.set(number, watch);
-        if (this.link?.isReady === true) this.ask(number, watch);
+        if (this.link?.welcome) this.ask(number, watch);
         return;
       }
       case 'taken':
         return this.onTaken(input.watch);
       case 'unwatch':
         if (!this.watches.delete(input.watch)) return;
-        if (this.link?.isReady === true) this.outbox.push({ type: 'unwatch', watch: input.watch });
+        if (this.link?.welcome) this.outbox.push({ type: 'unwatch', watch: input.watch });
         return;
       case 'connected':
-        if (this.link?.number === input.connection) this.sendHello(this.link, nowMs);
+        if (this.link?.number !== input.connection) return;
+        if (!this.link.sendHello(this.options.client, this.cluster, nowMs)) this.drop(this.link, null, nowMs);
         return;
       case 'disconnected':
         if (this.link?.number === input.connection) this.lose(this.link, input.reason, nowMs);
@@ -157,11 +151,14 @@ export class Watches {
   private maintain(nowMs: number): void {
     const { link, timing } = this;
     const lostMs = this.stalls.lostMs(nowMs);
-    if (this.watches.size === 0) return this.hangUp();
+    if (this.watches.size === 0) {
+      if (link?.welcome && this.options.nearest) this.lastEndpoint = link.endpoint;
+      return this.hangUp();
+    }
     if (link === null) return this.dial(nowMs);
     link.receivedMs = Math.min(nowMs, link.receivedMs + lostMs);
     const quietMs = nowMs - link.receivedMs;
-    if (!link.isReady) {
+    if (link.welcome === null) {
       const welcomeMs = backoffMs(timing.greetingTimeoutMs, this.unwelcomed, { doublingsMax: unwelcomedMax });
       if (quietMs <= welcomeMs) return;
       this.unwelcomed += 1;
@@ -170,7 +167,8 @@ export class Watches {
     const newest = this.options.credentials?.current();
     if (newest && newest !== link.credential) {
       this.drop(link, null, nowMs);
-      return this.open(link.endpoint, nowMs);
+      this.link = this.open(link.endpoint, nowMs);
+      return;
     }
     if (nowMs - this.silentMs > silencesKeptMs) this.silences = 0;
     // On a slow network, a large message looks like silence until it is complete, and would start over on a new
@@ -181,13 +179,20 @@ export class Watches {
       this.silentMs = nowMs;
       return this.drop(link, 'the node stopped responding', nowMs);
     }
-    if (this.policy.isIncomplete() && nowMs - this.askedMs > 10 * timing.resendMs) {
-      this.askedMs = nowMs;
-      this.outbox.push({ type: 'status' });
-    }
-    if (quietMs < timeoutMs || link.isProbed) return;
-    link.isProbed = true;
-    this.outbox.push({ type: 'status' });
+    const lacksMembers = this.policy.isIncomplete() && nowMs - this.askedMs > 10 * timing.resendMs;
+    if (lacksMembers) this.askedMs = nowMs;
+    if (lacksMembers || quietMs >= timeoutMs) this.outbox.push(...link.askStatus(nowMs));
+    if (this.options.nearest) this.moveNearer(link, nowMs);
+  }
+
+  private moveNearer(link: Link, nowMs: number): void {
+    const better = this.nearest.seek(link, checkMs, nowMs);
+    if (better === null) return;
+    // A watch that another replica could not serve would count that replica twice, and fail before it has tried all.
+    if ([...this.watches.values()].some(({ misses }) => misses > 0)) return better.close();
+    this.drop(link, null, nowMs);
+    this.link = better;
+    this.askAll();
   }
 
   private dial(nowMs: number): void {
@@ -199,36 +204,18 @@ export class Watches {
         this.fail(watch, failure('Unauthenticated', 'not-applied', `${problem}.`));
     }
     if (credentials?.current() === null) return;
-    const endpoint = this.policy.next(null, nowMs);
-    if (endpoint !== null) this.open(endpoint, nowMs);
+    const endpoint = this.lastEndpoint ?? this.policy.next(null, nowMs);
+    this.lastEndpoint = undefined;
+    if (endpoint !== null) this.link = this.open(endpoint, nowMs);
   }
 
-  private open(endpoint: string, nowMs: number): void {
-    const number = this.nextNumber++;
-    const version = this.options.codec.versions.newest;
-    this.link = { number, endpoint, receivedMs: nowMs, isReady: false, version, isProbed: false };
-    this.outputs.push({ type: 'connect', connection: number, endpoint });
-  }
-
-  private sendHello(link: Link, nowMs: number): void {
-    const credential = this.options.credentials?.current();
-    if (credential === null) return this.drop(link, null, nowMs);
-    if (credential !== undefined) link.credential = credential;
-    link.receivedMs = nowMs;
-    const { newest: protocolVersion, oldest: protocolVersionOldest } = this.options.codec.versions;
-    const { client } = this.options;
-    this.outbox.push({
-      type: 'hello',
-      protocolVersion,
-      protocolVersionOldest,
-      client,
-      cluster: this.cluster,
-      ...credential?.reveal(),
-    });
+  private open(endpoint: string, nowMs: number): Link {
+    return new Link(this.options, (output) => this.outputs.push(output), this.nextNumber++, endpoint, nowMs);
   }
 
   private hangUp(): void {
-    if (this.link !== null) this.outputs.push({ type: 'disconnect', connection: this.link.number });
+    this.nearest.stop();
+    this.link?.close();
     this.link = null;
     this.outbox = [];
   }
@@ -245,6 +232,10 @@ export class Watches {
     this.outbox = [];
     // The next replica sends an incomplete position again from its start.
     for (const watch of this.watches.values()) watch.unfinished = [];
+  }
+
+  private askAll(): void {
+    for (const [number, watch] of this.watches) this.ask(number, watch);
   }
 
   private ask(number: WatchId, watch: Watch): void {
@@ -264,7 +255,7 @@ export class Watches {
   /** Grants credit only once half of the buffer is free, so that one message covers many batches. */
   private grant(number: WatchId, watch: Watch): void {
     const credit = watchMessagesMax - watch.untaken - watch.credit;
-    if (credit < watchMessagesMax / 2 || this.link?.isReady !== true) return;
+    if (credit < watchMessagesMax / 2 || !this.link?.welcome) return;
     watch.credit += credit;
     this.outbox.push({ type: 'watch-more', watch: number, credit });
   }
@@ -273,7 +264,6 @@ export class Watches {
     const { link } = this;
     if (link?.number !== connection) return;
     link.receivedMs = nowMs;
-    link.isProbed = false;
     const messages = this.options.codec.decodeServerFrame(frame);
     if (!messages.ok) return this.drop(link, messages.error.message, nowMs);
     for (const message of messages.value) if (this.link === link) this.onMessage(link, message, nowMs);
@@ -286,15 +276,12 @@ export class Watches {
         if (!speaks(this.options.codec.versions, message.protocolVersion)) {
           return this.drop(link, `the node chose unsupported protocol version ${message.protocolVersion}`, nowMs);
         }
-        if (link.credential !== undefined) this.options.credentials?.accepted(link.credential);
+        link.onWelcome(message, nowMs);
         this.cluster ??= message.cluster;
         this.otherClusters = 0;
         this.unwelcomed = 0;
-        link.isReady = true;
-        link.version = message.protocolVersion;
         this.policy.welcomed(link.endpoint, message, nowMs);
-        for (const [number, watch] of this.watches) this.ask(number, watch);
-        return;
+        return this.askAll();
       case 'changes':
         return this.onChanges(link, message, nowMs);
       case 'progress':
@@ -303,7 +290,7 @@ export class Watches {
         return this.onEnded(link, message, nowMs);
       case 'error':
         if (message.code === 'unauthenticated' && link.credential !== undefined) {
-          if (!link.isReady && this.policy.mayRetryLogin(link.credential, nowMs))
+          if (link.welcome === null && this.policy.mayRetryLogin(link.credential, nowMs))
             return this.drop(link, message.message, nowMs);
           this.options.credentials?.refused(link.credential, message.message);
           return this.drop(link, null, nowMs);
@@ -312,9 +299,10 @@ export class Watches {
         if (message.code === 'wrong-cluster') this.onOtherCluster(message.message);
         return;
       case 'view':
-        if (this.policy.isBehind(message.view)) this.outbox.push({ type: 'status' });
+        if (this.policy.isBehind(message.view)) this.outbox.push(...link.askStatus(nowMs));
         return;
       case 'status':
+        link.onStatus(message.row, nowMs);
         return this.policy.learn(message.row.epoch, message.row.members);
       case 'reply':
       case 'notice':

@@ -8,7 +8,7 @@ import type { SessionInput, SessionOptions, SessionOutput } from './session-type
 export type WatchId = number;
 
 /** Options for {@link WatchSession}. */
-export interface WatchSessionOptions extends Pick<SessionOptions, 'credentials' | 'requiresTls'> {
+export interface WatchSessionOptions extends Pick<SessionOptions, 'credentials' | 'nearest' | 'requiresTls'> {
   readonly endpoints: readonly string[];
   /** Must differ from the id used for calls, because a node replies to each id on one connection. */
   readonly client: ClientId;

@@ -60,6 +60,7 @@ export class WatchDriver {
         timing,
         reached,
         forwarding: true,
+        nearest: true,
         credentials: tokens,
         requiresTls,
       },

@@ -1,0 +1,103 @@
+import type { ClientId, ClusterId, ReplicaId } from '@kimberlite/base';
+import type { ClientMessage, ServerMessage, StatusRow } from '@kimberlite/wire/client';
+import type { Credential } from './credentials.ts';
+import type { ConnectionNumber, SessionOptions, SessionOutput } from './session-types.ts';
+
+export type Welcome = Extract<ServerMessage, { type: 'welcome' }>;
+export type LinkOptions = Pick<SessionOptions, 'codec' | 'credentials'>;
+export type EmitLinkOutput = (output: Extract<SessionOutput, { type: 'connect' | 'disconnect' | 'send' }>) => void;
+
+/** Round trips kept. Noise only ever adds time, so the shortest of them is the distance. */
+const samplesMax = 8;
+
+/** A connection from its dial to its end, with the distance and health of its replica. */
+export class MeasuredLink {
+  readonly number: ConnectionNumber;
+  readonly endpoint: string;
+  /** When it was dialled, opened, or last received a frame. */
+  receivedMs: number;
+  /** Null until the handshake has completed. */
+  welcome: Welcome | null = null;
+  /** The replica at the other end; null before the welcome. */
+  replica: ReplicaId | null = null;
+  /** The negotiated protocol version. A node may run an older release than this client. */
+  version: number;
+  /** What its hello carried. */
+  credential: Credential | undefined;
+  /** When the hello or the latest status request was sent. */
+  askedMs: number;
+  /** A status request is unanswered. */
+  isAsked = false;
+  /** The latest round trips: that of the handshake, then those of status requests. */
+  samplesMs: readonly number[] = [];
+  /** The shortest of them. */
+  roundTripMs = Number.POSITIVE_INFINITY;
+  /** Signs of bad health since the last healthy status. */
+  strikes = 0;
+  private readonly options: LinkOptions;
+  private readonly emit: EmitLinkOutput;
+
+  /** Dials the endpoint. */
+  constructor(options: LinkOptions, emit: EmitLinkOutput, number: ConnectionNumber, endpoint: string, nowMs: number) {
+    this.options = options;
+    this.emit = emit;
+    this.number = number;
+    this.endpoint = endpoint;
+    this.version = options.codec.versions.newest;
+    this.receivedMs = nowMs;
+    this.askedMs = nowMs;
+    emit({ type: 'connect', connection: number, endpoint });
+  }
+
+  send(messages: readonly ClientMessage[]): void {
+    if (messages.length === 0) return;
+    for (const frame of this.options.codec.encodeClientFrames(messages, this.version)) {
+      this.emit({ type: 'send', connection: this.number, frame });
+    }
+  }
+
+  close(): void {
+    this.emit({ type: 'disconnect', connection: this.number });
+  }
+
+  /** Returns false, and sends nothing, if there is no usable token. */
+  sendHello(client: ClientId, cluster: ClusterId | null, nowMs: number): boolean {
+    const credential = this.options.credentials?.current();
+    if (credential === null) return false;
+    this.credential = credential;
+    this.receivedMs = nowMs;
+    this.askedMs = nowMs;
+    const { newest: protocolVersion, oldest: protocolVersionOldest } = this.options.codec.versions;
+    this.send([{ type: 'hello', protocolVersion, protocolVersionOldest, client, cluster, ...credential?.reveal() }]);
+    return true;
+  }
+
+  onWelcome(welcome: Welcome, nowMs: number): void {
+    if (this.credential !== undefined) this.options.credentials?.accepted(this.credential);
+    this.welcome = welcome;
+    this.replica = welcome.replica;
+    this.version = welcome.protocolVersion;
+    this.sample(nowMs);
+  }
+
+  /** Returns a status request to send, or none if one is unanswered, because a reply does not identify its request. */
+  askStatus(nowMs: number): readonly ClientMessage[] {
+    if (this.isAsked) return [];
+    this.isAsked = true;
+    this.askedMs = nowMs;
+    return [{ type: 'status' }];
+  }
+
+  /** Nodes of protocol version 1 report no `health`. */
+  onStatus({ status, health }: StatusRow, nowMs: number): void {
+    if (this.isAsked) this.sample(nowMs);
+    this.isAsked = false;
+    const isHealthy = status === 'normal' && (health === undefined || (health.hasQuorum && health.isCaughtUp));
+    this.strikes = isHealthy ? 0 : this.strikes + 1;
+  }
+
+  private sample(nowMs: number): void {
+    this.samplesMs = [...this.samplesMs, nowMs - this.askedMs].slice(-samplesMax);
+    this.roundTripMs = Math.min(...this.samplesMs);
+  }
+}

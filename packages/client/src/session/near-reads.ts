@@ -1,0 +1,161 @@
+import { decodeQueryAnswer, type ServerMessage } from '@kimberlite/wire/client';
+import type { Link } from './connections.ts';
+import type { ClientTiming } from './limits.ts';
+import { check, isNoNearer, type LinkInput, Nearest, strikesMax } from './nearest.ts';
+import { restartSending, type SessionState } from './session-state.ts';
+import { queryMessage } from './sender.ts';
+
+/** The interval between health checks of the replica that serves weak reads. */
+const checkMs = 2_000;
+/** Checks and probes go on for this long after a weak read, so a client that makes none causes none. */
+const searchMs = 3_000;
+/** The near link is closed after this long without a weak read. */
+const idleMs = 300_000;
+/** A `local` answer that is older is discarded. It spans many heartbeats. */
+const staleMaxUs = 1_000_000;
+
+/**
+ * Sends `local` and `at-least` queries to a replica that is clearly nearer than that of the active link, or healthy while
+ * that one is not.
+ *
+ * The near link only ever completes a query with a result. After a refusal, an error, a stale answer or silence, the
+ * query goes to the active link, so retries and failures are handled in one place.
+ */
+export class NearReads {
+  /** When the latest weak read was issued. */
+  readMs = Number.NEGATIVE_INFINITY;
+  private link: Link | null = null;
+  private readonly nearest: Nearest<Link>;
+  private readonly state: SessionState;
+  private readonly timing: ClientTiming;
+
+  constructor(state: SessionState) {
+    const { options, policy, timing, links } = state;
+    this.state = state;
+    this.timing = timing;
+    this.nearest = new Nearest(options, policy, timing.deadLinkMs, (endpoint, nowMs) => links.open(endpoint, nowMs));
+  }
+
+  needsTicks(nowMs: number): boolean {
+    return this.link !== null || nowMs - this.readMs < searchMs;
+  }
+
+  /** Handles an event of the near link or a probe. Returns false for any other connection. */
+  take(input: LinkInput, nowMs: number): boolean {
+    const { link, state } = this;
+    if (link?.number !== input.connection) return this.nearest.take(input, state.links.cluster, nowMs);
+    const messages = input.type === 'frame' ? state.options.codec.decodeServerFrame(input.frame) : null;
+    link.receivedMs = nowMs;
+    if (messages?.ok !== true) this.leave();
+    else for (const message of messages.value) this.onMessage(link, message, nowMs);
+    return true;
+  }
+
+  private onMessage(link: Link, message: ServerMessage, nowMs: number): void {
+    const { flight, calls } = this.state;
+    if (message.type === 'status') return link.onStatus(message.row, nowMs);
+    link.repliedMs = nowMs;
+    if (message.type === 'view') return this.learn(message);
+    if (message.type !== 'reply') return;
+    const { reply } = message;
+    if (reply.type !== 'answer' || (reply.staleForUs !== undefined && (reply.staleForUs ?? Infinity) > staleMaxUs)) {
+      return this.doubt(link, nowMs);
+    }
+    const query = flight.queries.get(reply.query);
+    if (query === undefined || (link.strikes > 0 && query.call.level.type === 'local')) return;
+    const answer = decodeQueryAnswer(reply.body);
+    if (answer.ok && answer.value.ok) {
+      flight.queries.take(reply.query);
+      const { op, staleForUs = null } = reply;
+      return calls.settle(query.call, { type: 'answer', answer: answer.value.value, op, staleForUs });
+    }
+    // The replica may not have the table yet, or may run an older release.
+    query.near = null;
+    flight.resendWanted = true;
+  }
+
+  /** A deposed primary that is cut off never tells the client of its successor. */
+  private learn({ view, primary }: Extract<ServerMessage, { type: 'view' | 'welcome' }>): void {
+    if (this.state.links.learn(view, primary)) restartSending(this.state);
+  }
+
+  /** Suspends the near link until a later status shows it healthy. */
+  private doubt(link: Link, nowMs: number): void {
+    if (link.strikes === 0 && !link.isAsked) link.askedMs = nowMs;
+    link.strikes ||= 1;
+  }
+
+  /** Only a `tick` finds silence, because it comes after the sockets were read. */
+  checkSilence(nowMs: number): void {
+    const { link, timing } = this;
+    if (link === null) return;
+    const { flight } = this.state;
+    const beforeMs = nowMs - flight.adaptedMs(timing.silenceMs, nowMs);
+    if (link.isAsked && nowMs - Math.max(link.askedMs, link.receivedMs) > timing.deadLinkMs) this.leave();
+    else if (link.repliedMs < beforeMs && flight.queries.values().some(({ near, sentMs }) => near && sentMs < beforeMs))
+      this.doubt(link, nowMs);
+  }
+
+  /** Maintains the near link, and sends it the waiting weak reads. */
+  pump(nowMs: number): void {
+    const { calls, flight, sender } = this.state;
+    this.maintain(nowMs);
+    const { link } = this;
+    if (link === null) return;
+    if (link.strikes > 0) return this.recall();
+    if (calls.queuedWeak === 0 || !flight.hasQueryCapacity()) return;
+    const messages = [];
+    for (const call of calls.queue.weak()) {
+      if (call.isPinned || !flight.hasQueryCapacity()) continue;
+      const query = flight.addQuery(call);
+      calls.place(call, query);
+      query.near = link;
+      query.sentMs = nowMs;
+      messages.push(queryMessage(sender.session, query));
+    }
+    link.send(messages);
+  }
+
+  private maintain(nowMs: number): void {
+    const { links, options, version } = this.state;
+    const { active } = links;
+    const { link, nearest } = this;
+    const quietMs = nowMs - this.readMs;
+    if (link !== null) {
+      const isRedundant = active !== null && isNoNearer(link, active);
+      const isOutdated = link.credential !== options.credentials?.current();
+      if (isRedundant || isOutdated || link.strikes >= strikesMax || quietMs > idleMs) this.leave();
+    }
+    const current = this.link ?? active;
+    if (current === null || quietMs >= searchMs) return nearest.stop();
+    if (active !== null) check(active, idleMs, nowMs);
+    const better = nearest.seek(current, checkMs, nowMs, active?.endpoint);
+    if (!better?.welcome) return;
+    // A node that was rolled back would reject compact queries.
+    if (better.version < version.known) return better.close();
+    this.leave();
+    this.link = better;
+    this.learn(better.welcome);
+  }
+
+  /** Hands the unanswered queries to the active link. */
+  private recall(): void {
+    const { flight } = this.state;
+    for (const query of flight.queries.values()) {
+      if (query.near === null) continue;
+      query.near = null;
+      flight.resendWanted = true;
+    }
+  }
+
+  private leave(): void {
+    this.link?.close();
+    this.link = null;
+    this.recall();
+  }
+
+  close(): void {
+    this.leave();
+    this.nearest.stop();
+  }
+}

@@ -1,0 +1,162 @@
+import { backoffMs, clientId, type ClusterId, randomFloat, randomInt, speaks } from '@kimberlite/base';
+import type { MeasuredLink } from './measured-link.ts';
+import type { ReconnectPolicy } from './reconnect-policy.ts';
+import type { SessionInput, SessionOptions } from './session-types.ts';
+
+/** A replica is nearer only by more than this time and this factor. Smaller differences may be noise. */
+const marginMs = 2;
+const marginFactor = 1.25;
+/** Round trips after which a link's distance counts as known. */
+const samplesMin = 4;
+/** Consecutive signs of bad health after which any healthy replica is better. One may be a passing view change. */
+export const strikesMax = 2;
+/** The pause before a doubted replica is asked again, and the first pause between two probes of an endpoint. */
+const retryMs = 1_000;
+/** The longest pause between probes of an endpoint that would be better if it were healthy. */
+const promisingMaxMs = 16_000;
+/** The pause between probes of an endpoint that is no nearer, and the longest for one that has never answered. */
+const restMs = 600_000;
+/** How often the endpoints are checked for a due probe. There may be thousands of steps in that time. */
+const scanMs = 250;
+
+const isNearer = (candidateMs: number, currentMs: number): boolean => candidateMs * marginFactor + marginMs < currentMs;
+
+const isMeasured = (link: MeasuredLink): boolean => link.samplesMs.length >= samplesMin;
+
+/** Requests a status every `checkMs`, and sooner while the link's health or distance is in doubt. */
+export function check(link: MeasuredLink, checkMs: number, nowMs: number): void {
+  const pauseMs = link.strikes > 0 ? retryMs : link.roundTripMs > marginMs && !isMeasured(link) ? 0 : checkMs;
+  if (nowMs - link.askedMs >= pauseMs) link.send(link.askStatus(nowMs));
+}
+
+/** Whether a link is not worth keeping beside another. Half the margin keeps noise from reversing a move. */
+export const isNoNearer = (link: MeasuredLink, other: MeasuredLink): boolean =>
+  other.strikes === 0 && other.roundTripMs < (link.roundTripMs * (1 + marginFactor) + marginMs) / 2;
+
+/** What the probes of one endpoint have found. */
+interface History {
+  /** Infinity if it has never answered. */
+  roundTripMs: number;
+  probedMs: number;
+  /** Recent probes. The pause doubles with each, so a replica that keeps failing attracts its clients less often. */
+  probes: number;
+  /** Scales the pause, so that many clients do not probe in step. */
+  jitter: number;
+}
+
+export type LinkInput = Extract<SessionInput, { type: 'connected' | 'disconnected' | 'frame' }>;
+
+/**
+ * Looks for a healthy replica that is clearly nearer than that of a session's current link. It probes one endpoint at a
+ * time, in random order, so clients spread over equally near replicas.
+ *
+ * The probe's own connection is handed over, because behind a balancer the next one could reach another replica.
+ */
+export class Nearest<Link extends MeasuredLink> {
+  probe: Link | null = null;
+  private readonly histories = new Map<string, History>();
+  private nextScanMs = 0;
+  private readonly options: Pick<SessionOptions, 'client' | 'codec' | 'random'>;
+  private readonly policy: ReconnectPolicy;
+  private readonly timeoutMs: number;
+  private readonly open: (endpoint: string, nowMs: number) => Link | null;
+
+  constructor(
+    options: Nearest<Link>['options'],
+    policy: ReconnectPolicy,
+    timeoutMs: number,
+    open: Nearest<Link>['open'],
+  ) {
+    this.options = options;
+    this.policy = policy;
+    this.timeoutMs = timeoutMs;
+    this.open = open;
+  }
+
+  /** Handles an event of the probe's connection. Returns false for any other connection. */
+  take(input: LinkInput, cluster: ClusterId | null, nowMs: number): boolean {
+    const { probe, options } = this;
+    if (probe?.number !== input.connection) return false;
+    // A node replies to a client id on one connection, and the probe may reach a node that the session is using.
+    const client = clientId(probe.number.toString(16).padStart(8, '0') + options.client.slice(8));
+    if (input.type === 'disconnected') this.probe = null;
+    else if (input.type === 'frame') this.onFrame(probe, input.frame, nowMs);
+    else if (!probe.sendHello(client, cluster, nowMs)) this.stop();
+    return true;
+  }
+
+  private onFrame(probe: Link, frame: Uint8Array, nowMs: number): void {
+    const { codec } = this.options;
+    const messages = codec.decodeServerFrame(frame);
+    if (!messages.ok) return this.stop();
+    probe.receivedMs = nowMs;
+    for (const message of messages.value) {
+      if (message.type === 'status') probe.onStatus(message.row, nowMs);
+      else if (message.type === 'welcome' && speaks(codec.versions, message.protocolVersion)) {
+        probe.onWelcome(message, nowMs);
+        probe.send(probe.askStatus(nowMs));
+      }
+    }
+  }
+
+  /**
+   * Checks the health of the current link every `checkMs`, and continues the search. Returns a link that should replace
+   * the current one, which the caller then owns. `except` is an endpoint that the caller measures itself.
+   */
+  seek(current: MeasuredLink, checkMs: number, nowMs: number, except?: string): Link | null {
+    const { probe } = this;
+    check(current, checkMs, nowMs);
+    const isUnhealthy = current.strikes >= strikesMax;
+    const currentMs = isUnhealthy ? Number.POSITIVE_INFINITY : current.roundTripMs;
+    // No replica is clearly nearer than one within the margin, so the clients of a local cluster never probe.
+    if (!isUnhealthy && (currentMs <= marginMs || !isMeasured(current))) this.stop();
+    // A balancer's address may lead to a healthy replica next time.
+    else if (probe === null) this.start(isUnhealthy ? [] : [current.endpoint, except], currentMs, nowMs);
+    else if (probe.welcome !== null && !probe.isAsked) return this.judge(probe, currentMs, nowMs);
+    else if (nowMs - probe.receivedMs > this.timeoutMs) this.stop();
+    return null;
+  }
+
+  stop(): void {
+    this.probe?.close();
+    this.probe = null;
+  }
+
+  private judge(probe: Link, currentMs: number, nowMs: number): Link | null {
+    const history = this.histories.get(probe.endpoint);
+    if (history !== undefined) history.roundTripMs = probe.roundTripMs;
+    if (probe.strikes === 0 && isNearer(probe.roundTripMs, currentMs)) {
+      this.probe = null;
+      return probe;
+    }
+    if (probe.strikes > 0 || isMeasured(probe)) this.stop();
+    else probe.send(probe.askStatus(nowMs));
+    return null;
+  }
+
+  private start(skipped: readonly (string | undefined)[], currentMs: number, nowMs: number): void {
+    if (nowMs < this.nextScanMs) return;
+    const { histories, options } = this;
+    const due = this.policy.list().filter((endpoint) => {
+      if (skipped.includes(endpoint)) return false;
+      const history = histories.get(endpoint);
+      return history === undefined || nowMs - history.probedMs > pauseAfter(history, currentMs) * history.jitter;
+    });
+    const endpoint = due.length > 0 ? due[randomInt(options.random, 0, due.length - 1)] : undefined;
+    if (endpoint === undefined) {
+      this.nextScanMs = nowMs + scanMs;
+      return;
+    }
+    const { roundTripMs = Number.POSITIVE_INFINITY, probedMs = 0, probes = 0 } = histories.get(endpoint) ?? {};
+    const isCalm = Number.isFinite(roundTripMs) && nowMs - probedMs > 4 * promisingMaxMs;
+    const jitter = 0.5 + randomFloat(options.random);
+    histories.set(endpoint, { roundTripMs, probedMs: nowMs, probes: isCalm ? 1 : probes + 1, jitter });
+    this.probe = this.open(endpoint, nowMs);
+  }
+}
+
+function pauseAfter({ roundTripMs, probes }: History, currentMs: number): number {
+  const isPromising = isNearer(roundTripMs, currentMs);
+  if (!isPromising && Number.isFinite(roundTripMs)) return restMs;
+  return backoffMs(retryMs, probes - 1, { maxMs: isPromising ? promisingMaxMs : restMs });
+}
