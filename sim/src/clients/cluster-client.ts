@@ -1,4 +1,5 @@
 import type { CommandInput, KernelError, Outcome, Query, QueryAnswer } from '@kimberlite/kernel';
+import type { ReadLevel } from '@kimberlite/vsr';
 import type { QueryCall } from '@kimberlite/wire';
 
 /** The result of a command. `not-applied` guarantees that the command is in no log and never will be. */
@@ -18,8 +19,8 @@ export interface ClusterClient {
   /** The number of unfinished calls. */
   readonly inFlight: number;
   readonly submit: (command: CommandInput, done: (end: CommandEnd) => void) => void;
-  /** Runs a linearizable query, or calls a query function. */
-  readonly ask: (query: Query | QueryCall, done: (end: QueryEnd) => void) => void;
+  /** Runs a query, or calls a query function. It is linearizable unless the client supports a weaker `level`. */
+  readonly ask: (query: Query | QueryCall, done: (end: QueryEnd) => void, level?: ReadLevel) => void;
   /** Kills the process. Calls in flight end as `unknown`. The next process must not reuse the client id. */
   readonly crash: () => void;
   /** Starts a new process after `crash`. */

@@ -1,6 +1,7 @@
 import { assert, type ClientId, type Hasher, randomU32 } from '@kimberlite/base';
 import { type CallResult, type ClientSession, createClientSession, type SessionInput } from '@kimberlite/client';
 import type { CommandInput, KernelError, Query } from '@kimberlite/kernel';
+import type { ReadLevel } from '@kimberlite/vsr';
 import {
   type Codec,
   encodeCommand,
@@ -68,7 +69,7 @@ export class SdkClient implements ClusterClient {
     const everyone = Array.from({ length: nodes }, (_, node) => endpointOf(node));
     const hex = Array.from({ length: 4 }, () => randomU32(random).toString(16).padStart(8, '0')).join('');
     const endpoints = shuffled(random, everyone);
-    this.session = createClientSession({ endpoints, client: hex as ClientId, codec, hasher, random });
+    this.session = createClientSession({ endpoints, client: hex as ClientId, codec, hasher, random, nearest: true });
     this.input({ type: 'tick' });
   }
 
@@ -86,9 +87,8 @@ export class SdkClient implements ClusterClient {
     );
   }
 
-  ask(query: Query | QueryCall, done: (end: QueryEnd) => void): void {
+  ask(query: Query | QueryCall, done: (end: QueryEnd) => void, level: ReadLevel = { type: 'linearizable' }): void {
     const timeoutMs = this.options.giveUpUs / 1000;
-    const level = { type: 'linearizable' } as const;
     const packed = 'table' in query ? this.packQuery(query) : encodeQueryCall(query);
     this.call(
       (call) => ({ type: 'query', call, packed, level, timeoutMs }),

@@ -51,7 +51,8 @@ export class Watcher {
     const client = Array.from({ length: 4 }, () => randomU32(random).toString(16).padStart(8, '0')).join(
       '',
     ) as ClientId;
-    this.session = new WatchSession({ endpoints: shuffled(random, everyone), client, codec, random, cluster: null });
+    const endpoints = shuffled(random, everyone);
+    this.session = new WatchSession({ endpoints, client, codec, random, cluster: null, nearest: true });
     this.connections = new SessionLinks(links, index, (input) => this.input(input), true);
   }
 

@@ -1,7 +1,7 @@
 import { type RandomState, randomChance, randomInt } from '@kimberlite/base';
 import type { CommandInput, Outcome, Query, QueryAnswer } from '@kimberlite/kernel';
 import type { ReadLevel } from '@kimberlite/vsr';
-import type { ClusterClient } from '../clients/cluster-client.ts';
+import type { ClusterClient, QueryEnd } from '../clients/cluster-client.ts';
 import type { ReadAnywhere } from '../clients/read-anywhere.ts';
 import { StockCommands, stockSchema } from './stock-commands.ts';
 
@@ -46,6 +46,9 @@ export class Stock {
   private isPremature = false;
   private isFilled = false;
   private keys = 0;
+  private queries = 0;
+  /** The highest position of an acknowledged command. */
+  private acknowledged = 0;
   private readonly keyed: { readonly command: CommandInput; readonly idempotencyId: string }[] = [];
 
   constructor(options: StockOptions) {
@@ -99,6 +102,7 @@ export class Stock {
   private submit(client: ClusterClient, command: CommandInput, done: () => void): void {
     client.submit(command, (end) => {
       if (end.type === 'outcome') {
+        this.acknowledged = Math.max(this.acknowledged, end.outcome.position);
         this.options.answered({ type: 'command', command, outcome: end.outcome });
         if (randomChance(this.options.random, readAnywhereRate)) this.readAfter(end.outcome.position);
       }
@@ -108,11 +112,18 @@ export class Stock {
 
   private ask(client: ClusterClient, done: () => void): void {
     const query = this.commands.query();
-    const level = { type: 'linearizable' } as const;
-    client.ask(query, (end) => {
+    const level = this.nextLevel();
+    const onEnd = (end: QueryEnd): void => {
       if (end.type === 'answer') this.options.answered({ type: 'query', query, level, answer: end.answer });
       done();
-    });
+    };
+    client.ask(query, onEnd, level);
+  }
+
+  /** Every other query is weak, so that the SDK looks for the nearest replica. */
+  private nextLevel(): ReadLevel {
+    if (++this.queries % 2 === 1) return { type: 'linearizable' };
+    return this.queries % 4 === 0 ? { type: 'local' } : { type: 'at-least', position: this.acknowledged };
   }
 
   /** Some reads ask for a position that no replica has reached, so that even the primary must wait. */
