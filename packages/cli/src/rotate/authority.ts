@@ -118,7 +118,9 @@ export const authorityCredential = (directory: ClusterDirectory): Credential => 
     },
     2: {
       done: `the new CA has issued the nodes' certificates, and ${fileNames.caKey} is its key.`,
-      todo: [`Before you copy them, make sure that ${clients} have the ${fileNames.ca} of step 1.`],
+      todo: [
+        `A node that has loaded them is reachable only with the ${fileNames.ca} of step 1. Check ${clients} first.`,
+      ],
     },
     3: {
       done: `${fileNames.ca} no longer holds the old CA.`,

@@ -31,8 +31,7 @@ async function askMember(login: DirectoryLogin, cluster: string, row: ReplicaSta
     return `${name} advertises ${adminUrl}, where another node answers. Correct its advertisedAdmin.`;
   }
   if (asked.status === 404) {
-    const release = row.reachable ? `release ${row.version}` : 'a release';
-    return `${name} runs ${release}, which cannot report its certificates and keys. Upgrade it first.`;
+    return `${name} runs a release before 0.3.0, which cannot report its certificates and keys. Upgrade it first.`;
   }
   if (asked.status !== undefined)
     return `${name} refused the request: ${asked.problem}. Check its authKeys and its clock.`;

@@ -1,6 +1,6 @@
 import { escapeControls } from '@kimberlite/base';
 import { isLoopback } from '@kimberlite/node';
-import { CliFailure } from '@kimberlite/tooling';
+import { CliFailure, fail } from '@kimberlite/tooling';
 import { type Context, printJson } from '../context.ts';
 import { pause } from '../operate.ts';
 import type { DirectoryFlags } from '../security/cluster-directory.ts';
@@ -74,7 +74,7 @@ export class NextStep {
       this.say(`Then run ${again} again${step === 3 ? ', which checks every node and ends the rotation' : ''}.`);
       return this.report({ ...result, isLoaded: false });
     }
-    await this.awaitLoaded(flags.wait);
+    await this.awaitLoaded(step, flags.wait);
     if (step === 3) return this.finish(result);
     this.say(`Every node has loaded the files of step ${step}. When the clients are ready too, run ${again} again.`);
     this.report({ ...result, isLoaded: true });
@@ -117,22 +117,29 @@ export class NextStep {
       const check = await this.check();
       const { written, problems, objections, mayClear } = check;
       if (problems.length === 0 && (objections.length === 0 || cutOff)) return check;
-      if (written === 3 && wait !== undefined) return this.awaitLoaded(wait);
+      if (written === 3 && wait !== undefined) return this.awaitLoaded(written, wait);
       if (!mayClear || performance.now() >= untilMs) throw problems.length > 0 ? notReady(check) : inUse(objections);
       await pause(pollMs);
     }
   }
 
-  private async awaitLoaded(seconds: number): Promise<Check> {
-    const untilMs = performance.now() + seconds * 1000;
+  private async awaitLoaded(step: Step, seconds: number): Promise<Check> {
+    const startMs = performance.now();
+    const untilMs = startMs + seconds * 1000;
     const said = new Set<string>();
     for (;;) {
       const check = await this.check();
-      if (check.problems.length === 0) return check;
+      if (check.problems.length === 0) {
+        if (check.written === step) return check;
+        throw fail('NodesNotReady', `The files of step ${step} changed during the wait.`, 'Run the command again.');
+      }
       if (performance.now() >= untilMs)
         throw notReady(check, `The files of step ${check.written} are written, but not loaded after ${seconds} s:`);
-      for (const problem of check.problems.filter((each) => !said.has(each))) this.warn(`waiting: ${problem}`);
-      for (const problem of check.problems) said.add(problem);
+      // A node that already has its files loads them within `reloadMs`, and needs no mention.
+      for (const problem of performance.now() - startMs < reloadMs ? [] : check.problems) {
+        if (!said.has(problem)) this.warn(`waiting: ${problem}`);
+        said.add(problem);
+      }
       await pause(pollMs);
     }
   }

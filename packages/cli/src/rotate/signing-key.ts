@@ -56,7 +56,7 @@ export const signingKeyCredential = (directory: ClusterDirectory): Credential =>
       todo: [
         `Copy ${signingKey} to each backend that creates tokens, and ${adminToken} over its other copies.`,
         'Give every other application, and the archiver, a new token from `kimberlite token create`.',
-        'Prometheus needs no token.',
+        'An open connection keeps its old token, so restart them, or pass --cut-off in step 3. Prometheus needs no token.',
       ],
     },
     3: {
