@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { formatAddress, loadConfig, type NodeConfig } from '@kimberlite/node';
 import { expect, test } from 'vitest';
 import { cliInProcess } from '../../support/cli.ts';
+import { freeBasePort } from '../../support/ports.ts';
 import { createNotes } from '../../support/secure-cluster.ts';
 import { HostedCluster } from './hosted-cluster.ts';
 
@@ -30,7 +31,7 @@ async function follow(cluster: HostedCluster, replica: number, ...flags: readonl
   }
 }
 
-test('its steps grow a cluster to five voters', async () => {
+test('its steps grow a cluster to five voters, and replace a lost node at a new address', async () => {
   const cluster = await (await HostedCluster.init()).startAll();
   const notes = await createNotes(await cluster.connect(), 1);
   await follow(cluster, 3);
@@ -38,6 +39,11 @@ test('its steps grow a cluster to five voters', async () => {
   await follow(cluster, 4);
   await cluster.settled(5);
   expect(await cluster.json('member', 'list', ...cluster.login())).toMatchObject({ canLoseNow: 2 });
+
+  await cluster.stop(1);
+  rmSync(cluster.host(1), { recursive: true });
+  await follow(cluster, 1, '--replica', '1', '--base-port', String(await freeBasePort()));
+  await cluster.settled(5);
   await notes.insert({ id: 1, text: 'on five nodes' });
 });
 

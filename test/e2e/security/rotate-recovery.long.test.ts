@@ -3,6 +3,7 @@ import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSyn
 import { join } from 'node:path';
 import { createAuthority, issueCertificate } from '@kimberlite/auth/certificates';
 import { expect, test } from 'vitest';
+import { freeBasePort } from '../../support/ports.ts';
 import { HostedCluster } from './hosted-cluster.ts';
 
 async function rotateFully(cluster: HostedCluster, kind: string, ...flags: readonly string[]): Promise<void> {
@@ -103,4 +104,16 @@ test('a public certificate for clients stays, and the one for peers keeps its na
   expect(loaded('peer.pem').issuer).toContain('Kimberlite CA');
   expect(cluster.read('ca.pem')).not.toContain(own.cert);
   expect(cluster.read('ca.pem')).toContain(authority.cert);
+});
+
+test('a member that has moved with its data takes part in a rotation', async () => {
+  const cluster = await (await HostedCluster.init()).startAll();
+  const flags = ['--replica', '2', '--host', 'localhost', '--base-port', String(await freeBasePort())];
+  const { copies } = await cluster.json('member', 'init', ...flags);
+  await cluster.stop(2);
+  await cluster.copy(copies, 2);
+  await cluster.start(2);
+  await cluster.settled(3);
+  await rotateFully(cluster, 'ca');
+  await cluster.settled(3);
 });
