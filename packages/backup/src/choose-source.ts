@@ -1,8 +1,8 @@
 import { fail } from '@kimberlite/tooling';
 import type { Replay } from '@kimberlite/vsr';
-import { isArchive } from './archive/catalog.ts';
 import type { ReplayOptions } from './directory/replay-directory.ts';
 import { type Survey, surveyDirectory } from './directory/survey-directory.ts';
+import { withBackup } from './open-backup.ts';
 import { replayBackup } from './replay-backup.ts';
 import { continues, formQuorum, mostAdvanced } from './survivors.ts';
 
@@ -37,8 +37,12 @@ export async function replayMostAdvanced(paths: readonly string[], options: Repl
   const survivors: Survey[] = [];
   const archives: string[] = [];
   for (const path of new Set(paths)) {
-    if (isArchive(path)) archives.push(path);
-    else survivors.push(await surveyDirectory(path));
+    // The replay gives the warnings.
+    const access = options.access && { ...options.access, warn: () => {} };
+    await withBackup<unknown>(path, access, {
+      archive: async () => archives.push(path),
+      directory: async (directory) => survivors.push({ ...(await surveyDirectory(directory)), path }),
+    });
   }
   for (const { path, cluster } of survivors) expectIn(path)(cluster);
   const candidates: Candidate[] = survivors.map(({ path, replica, head, flaw }) => ({ path, replica, op: head, flaw }));

@@ -19,18 +19,19 @@ import {
   wholeNumber,
   withCluster,
 } from '../context.ts';
+import { type BackupFlags, backupLocation, withBackupFlags } from '../backup-location.ts';
 import { parseMoment, type TargetFlags, targetOf } from '../target-flags.ts';
 import { terminalReporter } from '../terminal-reporter.ts';
 import { line, stdoutOf } from '../terminal.ts';
 
-interface Flags extends ClusterOptions, ExportFlags, TargetFlags {
+interface Flags extends ClusterOptions, ExportFlags, TargetFlags, BackupFlags {
   readonly backup?: string;
   readonly out?: string;
   readonly resume?: boolean;
 }
 
 export function addExport(program: Command, context: Context): void {
-  const command = withCluster(program.command('export'))
+  const command = withBackupFlags(withCluster(program.command('export')))
     .summary('export tables as JSON lines or CSV')
     .description(
       'Export tenants, tables, rows, indexes, projections and timers as JSON lines. Each line is a command for `kimberlite import` or `exec`.\n' +
@@ -100,7 +101,8 @@ async function sourceOf(context: Context, flags: Flags, reporter: Reporter): Pro
   if (flags.backup === undefined) return { endpoints: endpointsOf(context, flags) };
   // Loaded on demand, because it includes the whole replica.
   const { replayBackup } = await import('@kimberlite/backup');
-  const replay = await replayBackup(resolve(context.directory, flags.backup), { until: targetOf(flags), reporter });
+  const { location, access } = await backupLocation(context, flags.backup, flags);
+  const replay = await replayBackup(location, { access, until: targetOf(flags), reporter });
   return { state: stateReader(replay.query) };
 }
 

@@ -1,8 +1,8 @@
-import { resolve } from 'node:path';
 import { type RestoreOptions, restoreNodes } from '@kimberlite/backup';
 import { checkSecurityFiles, flagOf } from '@kimberlite/node';
 import { UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
+import { type BackupFlags, backupLocation, withBackupFlags } from '../backup-location.ts';
 import { type Context, examples, printJson, withJson } from '../context.ts';
 import { layoutOptions } from '../init/init-options.ts';
 import { machineFrom } from '../machine-option.ts';
@@ -14,7 +14,7 @@ import { terminalReporter } from '../terminal-reporter.ts';
 import { line } from '../terminal.ts';
 import { withConfigFlags } from './start.ts';
 
-type Flags = NodeFlags & TargetFlags & Partial<ClusterFlags>;
+type Flags = NodeFlags & TargetFlags & BackupFlags & Partial<ClusterFlags>;
 
 export function addRestore(program: Command, context: Context): void {
   const command = program
@@ -31,7 +31,7 @@ export function addRestore(program: Command, context: Context): void {
     .action((paths: string[], flags: Flags) => restore(context, paths, flags));
   for (const option of Object.values(layoutOptions)) command.addOption(option());
   command.option('--reuse <dir>', "keep the CA, signing key and settings in the old cluster's directory from `init`");
-  examples(withConfigFlags(withTarget(withJson(command))), [
+  examples(withConfigFlags(withBackupFlags(withTarget(withJson(command)))), [
     ['restore a cluster', 'kimberlite restore archive --hosts db-0,db-1,db-2 --reuse cluster --out restored'],
     [
       'undo the command at a position',
@@ -43,12 +43,26 @@ export function addRestore(program: Command, context: Context): void {
 }
 
 async function restore(context: Context, paths: readonly string[], flags: Flags): Promise<void> {
-  const { at: _at, before: _before, unchecked, ...rest } = flags;
-  const options = { until: targetOf(flags), unchecked, reporter: terminalReporter(context.terminal) };
+  const {
+    at: _at,
+    before: _before,
+    unchecked,
+    keyFile: _key,
+    spoolDir: _spool,
+    metadataCredentials: _metadata,
+    ...rest
+  } = flags;
+  const located = await Promise.all(paths.map((path) => backupLocation(context, path, flags)));
+  const options = {
+    until: targetOf(flags),
+    unchecked,
+    access: located[0]?.access,
+    reporter: terminalReporter(context.terminal),
+  };
   if (paths.length > 1 && options.until !== undefined) {
     throw new UsageFailure('--at and --before need one backup. Pass the one that holds that state.');
   }
-  const sources = paths.map((path) => resolve(context.directory, path));
+  const sources = located.map(({ location }) => location);
   const { hosts, out } = flags;
   if (hosts !== undefined && out !== undefined)
     return restoreCluster(context, sources, { ...rest, hosts, out }, options);
