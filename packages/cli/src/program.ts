@@ -39,6 +39,11 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
         load: async () => (await import('./commands/config.ts')).addConfig,
       },
       {
+        name: 'kubernetes',
+        summary: 'create the secrets of the Helm chart',
+        load: async () => (await import('./commands/kubernetes.ts')).addKubernetes,
+      },
+      {
         name: 'token',
         summary: 'create and revoke access tokens',
         load: async () => (await import('./commands/token.ts')).addToken,
