@@ -8,6 +8,7 @@ import { startProxy } from '../../../test/support/proxy.ts';
 import { until } from '../../../test/support/wait.ts';
 import { type Address, formatAddress } from '../src/network/address.ts';
 import { PeerNetwork } from '../src/network/peer/peer-network.ts';
+import { WipedPeerCheck } from '../src/network/peer/wiped-peer-check.ts';
 import { SocketBudget } from '../src/network/socket-budget.ts';
 import { livenessTickMs } from '../src/network/socket-limits.ts';
 import { eventually } from './eventually.ts';
@@ -38,6 +39,7 @@ interface NodeChanges {
   readonly listen?: Address;
   /** Why the peer history refuses other replicas. */
   readonly historyProblem?: string;
+  readonly history?: WipedPeerCheck;
   readonly groupMismatch?: (message: string) => void;
   /** The node has not read its data directory yet. */
   readonly opening?: boolean;
@@ -79,7 +81,7 @@ async function node(replica: number, addresses: readonly Address[], changes: Nod
     replica: replicaId(replica),
     addresses,
     hello: () => (changes.opening === true ? null : { ...hello, ...announced }),
-    wipedPeerCheck: { problem: () => changes.historyProblem ?? null, record: () => {} },
+    wipedPeerCheck: changes.history ?? { problem: () => changes.historyProblem ?? null, record: () => {} },
     secret: changes.secret ?? null,
     codec,
     queueBytesMax: changes.queueBytesMax ?? 1_000_000,
@@ -140,6 +142,16 @@ describe('a replica that announces another address than the listed one', () => {
 });
 
 describe('a reloaded `replicas`', () => {
+  it('is checked without a refusal although the view has risen since the handshake message was made', async () => {
+    const history = new WipedPeerCheck(null, new RecordingLogger(), 3);
+    const [zero, two] = await pair({ announces: true, history }, { announces: true });
+    await eventually('connected', () => connected(zero, 2) && connected(two, 0));
+    zero.network.heard(replicaId(2), 0, 1);
+    zero.network.dial();
+    zero.network.configure([nowhere, nowhere, alsoUnused.at]);
+    await eventually('it is found', () => zero.network.peerAddresses()[0]?.address === formatAddress(two.at));
+  });
+
   it('redirects a replica that cannot connect, and one that is connected', async () => {
     const zero = await node(0, [nowhere, nowhere, nowhere], { announces: true });
     const two = await node(2, [nowhere, nowhere, nowhere]);

@@ -25,7 +25,9 @@ export interface LinkListener {
   readonly ended: (link: PeerLink | null, why: PeerLinkEnd) => void;
 }
 
-export interface PeerConnectorOptions extends Pick<HandshakeOptions, 'secret' | 'codec' | 'historyProblem'> {
+export interface PeerConnectorOptions extends Pick<HandshakeOptions, 'secret' | 'codec'> {
+  /** Why the peer's handshake message contradicts the peer history, or null. */
+  readonly historyProblem: (hello: PeerHello, purpose: Purpose) => string | null;
   readonly hello: () => PeerHello | null;
   readonly names: PeerNames;
   readonly tls: NodeTls | undefined;
@@ -83,7 +85,8 @@ export class PeerConnector {
     purpose: Purpose,
     listener: LinkListener,
   ): PeerLink {
-    const { secret, codec, historyProblem, queueBytesMax } = this.options;
+    const { secret, codec, queueBytesMax } = this.options;
+    const historyProblem = (hello: PeerHello): string | null => this.options.historyProblem(hello, purpose);
     const isCheck = purpose === 'check';
     const link: PeerLink = new PeerLink(webSocket, {
       handshake: { ...parties, isCheck, historyProblem, secret, codec },

@@ -10,7 +10,7 @@ import { listenOn } from '../listen.ts';
 import type { NodeMetrics } from '../../admin/metrics.ts';
 import { AddressBook } from './address-book.ts';
 import { ExitProbe } from './exit-probe.ts';
-import { type LinkListener, PeerConnector, purposeOf } from './peer-connector.ts';
+import { type LinkListener, PeerConnector, type Purpose, purposeOf } from './peer-connector.ts';
 import { type PeerFigures, watchPeerFigures } from './peer-figures.ts';
 import { isForwarded, PeerForwarding } from './peer-forwarding.ts';
 import type { PeerLink, PeerLinkEnd } from './peer-link.ts';
@@ -95,10 +95,10 @@ export class PeerNetwork implements Network {
 
   constructor(options: PeerNetworkOptions) {
     this.options = options;
-    const { replica, addresses, directory = null, wipedPeerCheck, logger } = options;
+    const { replica, addresses, directory = null, logger } = options;
     this.names = new PeerNames(logger);
     this.forwarding = new PeerForwarding(replica, this.names, logger, options.tls);
-    const historyProblem = (their: PeerHello): string | null => wipedPeerCheck.problem(their.replica, their);
+    const historyProblem = (their: PeerHello, purpose: Purpose): string | null => this.historyProblem(their, purpose);
     this.connector = new PeerConnector({ ...options, historyProblem, names: this.names });
     this.book = new AddressBook({ replica, configured: addresses, directory, logger });
     this.locator = this.makeLocator();
@@ -281,6 +281,16 @@ export class PeerNetwork implements Network {
         ),
       located: (peer) => this.onLocated(this.peers[peer]),
     });
+  }
+
+  /**
+   * A check runs beside the lasting connection, whose messages may show a later view before the check's handshake
+   * arrives. So its view is not compared if it announces nothing new.
+   */
+  private historyProblem(their: PeerHello, purpose: Purpose): string | null {
+    const isKnown = purpose === 'check' && this.peers[their.replica]?.hello?.peerAddress === their.peerAddress;
+    const view = isKnown ? Number.MAX_SAFE_INTEGER : their.view;
+    return this.options.wipedPeerCheck.problem(their.replica, { ...their, view });
   }
 
   /** Both sides have accepted an address check. It ends a connection to the incarnation that the peer has replaced. */
