@@ -55,16 +55,16 @@ env: []
 
 archiver:
   enabled: false
-  # s3://bucket/prefix. Empty for a volume.
-  to: ""
+  # s3://bucket/prefix, or the name of a directory in a volume that the chart claims.
+  to: archive
   # A secret with the AWS_* variables for S3, and with an age identity as `backup.key`.
   secret: ""
   encrypt: true
   retain: 7d
   # An account that is bound to a role of the object store, instead of an access key.
   serviceAccountName: ""
-  # A restore mounts the volume in all pods at once, which needs ReadWriteMany unless they share a host.
-  storage: { size: 50Gi, className: "", accessMode: ReadWriteOnce }
+  # A restore mounts the volume in all pods at once, so with ReadWriteOnce you must first copy the archive elsewhere.
+  storage: { size: 50Gi, className: "", accessMode: ReadWriteMany }
   # The archiver holds the whole state while it verifies a base.
   resources:
     requests: { cpu: 250m, memory: 1Gi }

@@ -1,10 +1,15 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { chart } from './chart.ts';
+import { chart, parseManifest, type Resource } from './chart.ts';
 import { TestNamespace } from './test-namespace.ts';
 
 const timeout = 1_200_000;
+
+interface CertificateSpec {
+  readonly secretName: string;
+  readonly dnsNames: readonly string[];
+}
 
 const moduleOf = (answer: string): string => `
 import { defineFunctions, query, z } from 'kimberlite/functions';
@@ -46,8 +51,7 @@ it('formats once, and never again after a lost volume, a rollback, a sync or a r
   await k.rolledOut('shop');
   await k.applySecrets('shop');
 
-  await k.helm('uninstall', 'shop', '--wait');
-  await k.until('the pods are gone', () => k.podsOf('shop').every((uid) => uid === undefined));
+  await k.uninstall('shop');
   await k.install('shop');
   await k.rolledOut('shop');
   expect(await k.ids('shop')).toEqual([1, 2]);
@@ -60,8 +64,7 @@ it('formats once, and never again after a lost volume, a rollback, a sync or a r
   await k.kubectl(['apply', '-f', '-'], await k.helm('template', 'shop', chart, '--set=image=kimberlite'));
   await k.deletePods(...all);
   await refuses(...all);
-  await k.helm('uninstall', 'shop', '--wait');
-  await k.until('the pods are gone', () => k.podsOf('shop').every((uid) => uid === undefined));
+  await k.uninstall('shop');
   await k.install('shop');
   await refuses(...all);
 });
@@ -85,7 +88,7 @@ it('rolls out functions, renews certificates and grows to five nodes', { timeout
   await k.upgrade('shop', functions('export default 7;'));
   await k.logged('shop-2', 'kimberlite', 'does not export functions');
   await k.write('shop', 2);
-  await k.deletePods('shop-0');
+  await k.hosts.pod('shop-0')?.crash('kimberlite');
   await k.until('shop-0 is ready again', () => k.hosts.pod('shop-0')?.isReady === true);
   await k.helm('rollback', 'shop');
   await k.rolledOut('shop');
@@ -118,4 +121,35 @@ it('rolls out functions, renews certificates and grows to five nodes', { timeout
   await k.deletePods('shop-0', 'shop-1');
   await k.write('shop', 3);
   expect(await k.ids('shop')).toEqual([1, 2, 3]);
+});
+
+it("takes each node's certificate from the secret that cert-manager would write", { timeout }, async (test) => {
+  const k = await TestNamespace.start(test, ['shop']);
+  await k.init('shop');
+  await k.cli('shop', 'cert', 'ca', '--out=issuer');
+  const values = ['--set=image=kimberlite', '--set=certManager.issuerRef.name=internal'];
+  const resources = parseManifest(await k.helm('template', 'shop', chart, ...values));
+  const certificates = resources.filter(({ kind }) => kind === 'Certificate') as Resource<CertificateSpec>[];
+  const issue = async (round: string): Promise<void> => {
+    for (const { secretName, dnsNames } of certificates.map(({ spec }) => spec)) {
+      const out = join(k.directory, round, secretName);
+      // An issuer does not know the cluster's id.
+      const names = [`--cluster-id=${'f'.repeat(32)}`, `--hosts=${dnsNames.join()}`];
+      await k.cli('shop', 'cert', 'create', '--ca=issuer/ca.pem', `--out=${out}`, ...names);
+      const files = [`--cert=${out}/node.pem`, `--key=${out}/node-key.pem`, '--dry-run=client', '--output=json'];
+      await k.kubectl(['apply', '-f', '-'], await k.kubectl(['create', 'secret', 'tls', secretName, ...files]));
+    }
+  };
+  await k.applySecrets('shop', '--issuer-ca=issuer/ca.pem');
+  const items = resources.filter(({ kind }) => kind !== 'Certificate');
+  await k.kubectl(['apply', '-f', '-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
+  await k.logged('shop-0', 'sidecar', 'No secret has node-0.pem');
+  await issue('first');
+  await k.rolledOut('shop');
+
+  const before = k.podsOf('shop');
+  await issue('renewed');
+  for (const index of [0, 1, 2]) await k.logged(`shop-${index}`, 'kimberlite', 'reloaded the TLS certificates');
+  await k.cli('shop', 'status', '--check', '--ca=issuer/ca.pem');
+  expect(k.podsOf('shop')).toEqual(before);
 });

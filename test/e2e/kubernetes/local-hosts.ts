@@ -29,8 +29,8 @@ export class LocalHosts {
   readonly env: Readonly<Record<string, string>>;
   /** The names of pods that stay pending. */
   readonly unschedulable = new Set<string>();
-  /** The most pods of one release that were not ready at one time, since a test last reset it. */
-  unreadyMax = 0;
+  /** The most pods of one release that were ending or starting at one time, since a test last reset it. */
+  replacedMax = 0;
   private readonly plane: ControlPlane;
   private readonly base: string;
   private readonly networks: Readonly<Record<string, string>>;
@@ -109,10 +109,10 @@ export class LocalHosts {
     }
     for (const release of Object.keys(this.networks)) {
       const own = pods.filter(({ metadata }) => metadata.labels?.['app'] === release);
-      const unready = own.filter(
-        ({ metadata }) => metadata.deletionTimestamp || !this.running.get(metadata.uid)?.reported,
+      const replaced = own.filter(
+        ({ metadata }) => metadata.deletionTimestamp || !this.running.get(metadata.uid)?.pod.hasBeenReady,
       );
-      this.unreadyMax = Math.max(this.unreadyMax, unready.length);
+      this.replacedMax = Math.max(this.replacedMax, replaced.length);
     }
   }
 

@@ -28,6 +28,7 @@ const probePauseMs = 250;
 export class LocalPod {
   readonly resource: Resource<PodSpec>;
   isReady = false;
+  hasBeenReady = false;
   private readonly host: PodHost;
   /** In the order of their starts. */
   private readonly processes: (readonly [container: string, TestProcess])[] = [];
@@ -81,8 +82,15 @@ export class LocalPod {
     await this.repeat(async () => {
       const answers = await Promise.all(containers.map((each) => this.probe(each, each.readinessProbe)));
       this.isReady = answers.every(Boolean);
+      this.hasBeenReady ||= this.isReady;
       return false;
     }, probePauseMs);
+  }
+
+  /** Kills a container, which then restarts. */
+  async crash(container: string): Promise<void> {
+    await this.processes.findLast(([name]) => name === container)?.[1].kill();
+    this.isReady = false;
   }
 
   /** Stops the containers, the sidecars last. */
@@ -109,7 +117,8 @@ export class LocalPod {
 
   private project({ secret, configMap, serviceAccountToken }: Projection): Record<string, string> | null {
     if (serviceAccountToken !== undefined) return { [serviceAccountToken.path]: this.host.accountToken };
-    const { name, secretName, optional, items } = secret ?? configMap ?? {};
+    // Without either, it is the downward API, whose files no container reads.
+    const { name, secretName, optional, items } = secret ?? configMap ?? { optional: true };
     const data = this.host.dataOf(secret ? 'secret' : 'configMap', name ?? secretName ?? '');
     if (data === undefined) return optional ? {} : null;
     const present = (items ?? Object.keys(data).map((key) => ({ key, path: key }))).filter(({ key }) => key in data);

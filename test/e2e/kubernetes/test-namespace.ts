@@ -1,4 +1,4 @@
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, type TestContext } from 'vitest';
 import { bin } from '../../support/cli.ts';
@@ -34,7 +34,6 @@ export class TestNamespace {
   private constructor(plane: ControlPlane, releases: readonly string[]) {
     this.plane = plane;
     this.hosts = new LocalHosts(plane, namespace, releases);
-    for (const release of releases) mkdirSync(join(this.directory, release));
   }
 
   kubectl = (args: readonly string[], stdin?: string): Promise<string> =>
@@ -48,17 +47,27 @@ export class TestNamespace {
   upgrade = (release: string, ...flags: string[]): Promise<string> =>
     this.helm('upgrade', release, chart, '--reset-then-reuse-values', ...flags);
 
+  async uninstall(release: string): Promise<void> {
+    await this.helm('uninstall', release);
+    await this.until('the pods are gone', async () => (await this.kubectl(['get', 'pods', '-o', 'name'])) === '');
+  }
+
   hostOf = (release: string, index: number): string => `${release}-${index}.${release}.${namespace}.svc`;
 
   /** Runs the CLI in the directory of a release, logged in to its cluster. */
-  cli(release: string, ...args: string[]): Promise<string> {
+  cli = (release: string, ...args: string[]): Promise<string> => this.cliWith({}, release, ...args);
+
+  cliWith(env: object, release: string, ...args: string[]): Promise<string> {
     const endpoints = [0, 1, 2].map((index) => `wss://${this.hostOf(release, index)}:7001`).join();
     const login = { KIMBERLITE_ENDPOINTS: endpoints, KIMBERLITE_CA: 'ca.pem', KIMBERLITE_TOKEN_FILE: 'admin.token' };
-    const options = { cwd: join(this.directory, release), env: { ...login, ...this.hosts.env } };
+    const options = { cwd: join(this.directory, release), env: { ...login, ...this.hosts.env, ...env } };
     return outputOf(process.execPath, [bin, ...args], options);
   }
 
+  /** Creates the files of a new cluster, in place of any that the release had. */
   async init(release: string, ...flags: string[]): Promise<void> {
+    rmSync(join(this.directory, release), { recursive: true, force: true });
+    mkdirSync(join(this.directory, release));
     const hosts = [0, 1, 2].map((index) => this.hostOf(release, index)).join();
     await this.cli(
       release,
@@ -100,10 +109,10 @@ export class TestNamespace {
   /** Makes a change, and checks that it replaces every pod, one at a time. */
   async rolls(release: string, change: () => Promise<unknown>): Promise<void> {
     const before = this.podsOf(release);
-    this.hosts.unreadyMax = 0;
+    this.hosts.replacedMax = 0;
     await change();
     await this.rolledOut(release);
-    expect(this.hosts.unreadyMax).toBe(1);
+    expect(this.hosts.replacedMax).toBe(1);
     expect(this.podsOf(release).filter((uid) => before.includes(uid))).toEqual([]);
   }
 

@@ -1,5 +1,6 @@
 {{- $name := print .Release.Name "-archiver" }}
 {{- with .Values.archiver }}
+{{- $onVolume := not (hasPrefix "s3://" .to) }}
 {{- if .enabled -}}
 apiVersion: apps/v1
 kind: Deployment
@@ -36,7 +37,9 @@ spec:
               {{- if .encrypt }}
               - secret: { name: {{ toJson .secret }}, items: [{ key: backup.key, path: backup.key }] }
               {{- end }}
-        {{- if not .to }}
+        # Holds the log that is not yet in the store, also while the container restarts.
+        - { name: spool, emptyDir: {} }
+        {{- if $onVolume }}
         - { name: archive, persistentVolumeClaim: { claimName: {{ $.Release.Name }}-archive } }
         {{- end }}
       containers:
@@ -47,13 +50,14 @@ spec:
             - --follow
             - --retain={{ .retain }}
             - --token-file=/etc/kimberlite/token
+            - --spool-dir=/var/spool/kimberlite
             {{- if .encrypt }}
             - --key-file=/etc/kimberlite/backup.key
             {{- end }}
             {{- with $.Values.config.machine }}
             - {{ include "kimberlite.word" (print "--machine=" .) }}
             {{- end }}
-            - {{ include "kimberlite.word" (.to | default "/var/lib/kimberlite/archive") }}
+            - {{ include "kimberlite.word" (print (ternary "/var/lib/kimberlite/" "" $onVolume) .to) }}
           {{- with .secret }}
           envFrom: [{ secretRef: { name: {{ toJson . }} } }]
           {{- end }}
@@ -64,10 +68,11 @@ spec:
           resources: {{ toJson .resources }}
           volumeMounts:
             - { name: credentials, mountPath: /etc/kimberlite, readOnly: true }
-            {{- if not .to }}
+            - { name: spool, mountPath: /var/spool/kimberlite }
+            {{- if $onVolume }}
             - { name: archive, mountPath: /var/lib/kimberlite }
             {{- end }}
-{{- if not .to }}
+{{- if $onVolume }}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim

@@ -14,7 +14,7 @@
 {{- if and $v.functions.source $v.functions.path }}
 {{- fail "functions.source and functions.path are both set; remove one" }}
 {{- end }}
-{{- if and $v.archiver.enabled (not $v.archiver.secret) (or $v.archiver.to $v.archiver.encrypt) }}
+{{- if and $v.archiver.enabled (not $v.archiver.secret) (or (hasPrefix "s3://" $v.archiver.to) $v.archiver.encrypt) }}
 {{- fail "archiver.secret is not set; name a secret with the AWS_* variables for S3, and with backup.key unless archiver.encrypt is false" }}
 {{- end }}
 {{- with $v.restore }}
@@ -29,7 +29,8 @@
 {{- if and (not .secret) (or $isS3 .encrypted) }}
 {{- fail "restore.secret is not set; name a secret with the AWS_* variables for S3, and with backup.key unless restore.encrypted is false" }}
 {{- end }}
-{{- if and $v.archiver.enabled (eq (trimSuffix "/" .from) (trimSuffix "/" $v.archiver.to)) }}
+{{- $isOwnStore := or $isS3 (eq .claim (print $.Release.Name "-archive")) }}
+{{- if and $v.archiver.enabled $isOwnStore (eq (trimSuffix "/" .from) (trimSuffix "/" $v.archiver.to)) }}
 {{- fail (printf "archiver.to and restore.from are both %q; a restored cluster needs a new archive, so change archiver.to" .from) }}
 {{- end }}
 {{- else if or .claim (toString .at) (toString .before) .secret }}
