@@ -69,10 +69,13 @@ describe('the chart', () => {
   });
 
   it('names every object and selects every pod by its release', async (test) => {
-    const resources = await rendered(test, everything, 'no');
-    expect(resources.map(({ metadata }) => metadata.name).filter((name) => !/^no(-|$)|:no$/.test(name))).toEqual([]);
+    // Unquoted, YAML would not read this name as text.
+    const resources = await rendered(test, everything, 'true');
+    expect(resources.map(({ metadata }) => metadata.name).filter((name) => !/^true(-|$)|:true$/.test(name))).toEqual(
+      [],
+    );
     const labels = JSON.stringify(resources).match(/"app":[^,}]*/g);
-    expect(new Set(labels)).toEqual(new Set(['"app":"no"', '"app":"no-archiver"', '"app":"no-functions"']));
+    expect(new Set(labels)).toEqual(new Set(['"app":"true"', '"app":"true-archiver"', '"app":"true-functions"']));
   });
 
   it('admits backups to the client and admin ports, and no source for an empty list', async (test) => {
