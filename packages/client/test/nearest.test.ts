@@ -68,6 +68,26 @@ describe('reads', () => {
     expect(read()).toBe('TenantNotFound');
   });
 
+  it.each(['healthy', 'lagging'] as const)('return although a %s near replica was slow during probes', (condition) => {
+    const { cluster, readFor } = readingNear();
+    cluster.set(2, 'down');
+    readFor(2_000);
+    cluster.roundTripsMs[2] = 100;
+    cluster.set(2, condition);
+    readFor(condition === 'healthy' ? 8_000 : 120_000);
+    cluster.roundTripsMs[2] = 4;
+    cluster.set(2, 'healthy');
+    expect(readFor(30_000).at(-1)).toBe(2);
+  });
+
+  it('find a near replica that was slow during its first probe', () => {
+    const cluster = new DistantCluster([30, 30, 100]);
+    const { readFor } = cluster.connect();
+    expect(readFor(5_000)).toEqual([0]);
+    cluster.roundTripsMs[2] = 4;
+    expect(readFor(50_000).at(-1)).toBe(2);
+  });
+
   it('follow a change of distances', () => {
     const { cluster, readFor } = readingNear();
     cluster.roundTripsMs[2] = 50;
@@ -142,13 +162,13 @@ describe('the cost', () => {
     expect([cluster.connect().readFor(10_000), cluster.dials]).toEqual([[0], ['ws://0']]);
   });
 
-  it('is one probe per endpoint and a status every two seconds, and ends with the reads', () => {
+  it('is two probes per endpoint at most and a status every two seconds, and ends with the reads', () => {
     const { cluster, session, readFor } = readingNear();
     readFor(120_000);
-    expect(cluster.dials.toSorted()).toEqual(['ws://0', 'ws://1', 'ws://2']);
-    expect(statusRequests(cluster)).toBeLessThan(75);
+    expect(cluster.dials.toSorted()).toEqual(['ws://0', 'ws://1', 'ws://1', 'ws://2']);
+    expect(statusRequests(cluster)).toBeLessThan(78);
     cluster.run(600_000);
-    expect(statusRequests(cluster)).toBeLessThan(77);
+    expect(statusRequests(cluster)).toBeLessThan(80);
     expect([cluster.links.size, session.tickInMs()]).toEqual([1, null]);
   });
 
@@ -249,6 +269,6 @@ describe.each([150, 300])('with round trips of %i ms to every node', (roundTripM
     cluster.watch();
     cluster.run(300_000);
     expect(cluster.watched()).toHaveLength(1);
-    expect(cluster.dials.length).toBeLessThanOrEqual(4);
+    expect(cluster.dials.length).toBeLessThanOrEqual(5);
   });
 });

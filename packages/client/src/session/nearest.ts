@@ -14,8 +14,10 @@ export const strikesMax = 2;
 const retryMs = 1_000;
 /** The longest pause between probes of an endpoint that would be better if it were healthy. */
 const promisingMaxMs = 16_000;
-/** The pause between probes of an endpoint that is no nearer, and the longest for one that has never answered. */
+/** The pause between probes of an endpoint that is no nearer, and the longest for one that was never healthy. */
 const restMs = 600_000;
+/** The pause before an endpoint that was no nearer is measured a second time, because either end may have been busy. */
+const confirmMs = 30_000;
 /** How often the endpoints are checked for a due probe. There may be thousands of steps in that time. */
 const scanMs = 250;
 
@@ -37,12 +39,16 @@ export const isNoNearer = (link: MeasuredLink, other: MeasuredLink): boolean =>
 interface History {
   /** Infinity if it has never answered. */
   roundTripMs: number;
+  /** The probes that measured it while it was healthy. */
+  measurements: number;
   probedMs: number;
   /** Recent probes. The pause doubles with each, so a replica that keeps failing attracts its clients less often. */
   probes: number;
   /** Scales the pause, so that many clients do not probe in step. */
   jitter: number;
 }
+
+const unprobed: History = { roundTripMs: Number.POSITIVE_INFINITY, measurements: 0, probedMs: 0, probes: 0, jitter: 1 };
 
 export type LinkInput = Extract<SessionInput, { type: 'connected' | 'disconnected' | 'frame' }>;
 
@@ -123,15 +129,16 @@ export class Nearest<Link extends MeasuredLink> {
   }
 
   private judge(probe: Link, currentMs: number, nowMs: number): Link | null {
-    const history = this.histories.get(probe.endpoint);
-    if (history !== undefined) history.roundTripMs = probe.roundTripMs;
-    if (probe.strikes === 0 && isNearer(probe.roundTripMs, currentMs)) {
-      this.probe = null;
-      return probe;
+    const isBetter = probe.strikes === 0 && isNearer(probe.roundTripMs, currentMs);
+    if (!isBetter && probe.strikes === 0 && !isMeasured(probe)) {
+      probe.send(probe.askStatus(nowMs));
+      return null;
     }
-    if (probe.strikes > 0 || isMeasured(probe)) this.stop();
-    else probe.send(probe.askStatus(nowMs));
-    return null;
+    const history = this.histories.get(probe.endpoint);
+    if (history !== undefined) record(history, probe);
+    if (!isBetter) probe.close();
+    this.probe = null;
+    return isBetter ? probe : null;
   }
 
   private start(skipped: readonly (string | undefined)[], currentMs: number, nowMs: number): void {
@@ -147,16 +154,27 @@ export class Nearest<Link extends MeasuredLink> {
       this.nextScanMs = nowMs + scanMs;
       return;
     }
-    const { roundTripMs = Number.POSITIVE_INFINITY, probedMs = 0, probes = 0 } = histories.get(endpoint) ?? {};
-    const isCalm = Number.isFinite(roundTripMs) && nowMs - probedMs > 4 * promisingMaxMs;
-    const jitter = 0.5 + randomFloat(options.random);
-    histories.set(endpoint, { roundTripMs, probedMs: nowMs, probes: isCalm ? 1 : probes + 1, jitter });
+    const history = histories.get(endpoint) ?? { ...unprobed };
+    histories.set(endpoint, history);
+    if (history.measurements > 0 && nowMs - history.probedMs > 4 * promisingMaxMs) history.probes = 0;
+    history.probes += 1;
+    history.probedMs = nowMs;
+    history.jitter = 0.5 + randomFloat(options.random);
     this.probe = this.open(endpoint, nowMs);
   }
 }
 
-function pauseAfter({ roundTripMs, probes }: History, currentMs: number): number {
+/**
+ * A replica that is catching up, or has just done so, answers slowly. A known distance therefore rises only while the
+ * replica is healthy, and at most doubles, so that one slow probe does not keep its clients away.
+ */
+function record(history: History, { roundTripMs, strikes }: MeasuredLink): void {
+  if (strikes === 0) history.measurements += 1;
+  history.roundTripMs = Math.min(roundTripMs, strikes === 0 ? 2 * history.roundTripMs + marginMs : history.roundTripMs);
+}
+
+function pauseAfter({ roundTripMs, measurements, probes }: History, currentMs: number): number {
   const isPromising = isNearer(roundTripMs, currentMs);
-  if (!isPromising && Number.isFinite(roundTripMs)) return restMs;
+  if (!isPromising && measurements > 0) return measurements > 1 ? restMs : confirmMs;
   return backoffMs(retryMs, probes - 1, { maxMs: isPromising ? promisingMaxMs : restMs });
 }
