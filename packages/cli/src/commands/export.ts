@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { replayBackup } from '@kimberlite/backup';
 import {
   type ExportFlags,
   type ExportProgress,
@@ -10,6 +11,7 @@ import {
 } from '@kimberlite/import-export/export';
 import { counted, type Reporter, UsageFailure } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
+import { type BackupFlags, backupLocation, withBackupFlags } from '../backup-location.ts';
 import {
   type ClusterOptions,
   type Context,
@@ -19,7 +21,6 @@ import {
   wholeNumber,
   withCluster,
 } from '../context.ts';
-import { type BackupFlags, backupLocation, withBackupFlags } from '../backup-location.ts';
 import { parseMoment, type TargetFlags, targetOf } from '../target-flags.ts';
 import { terminalReporter } from '../terminal-reporter.ts';
 import { line, stdoutOf } from '../terminal.ts';
@@ -31,7 +32,7 @@ interface Flags extends ClusterOptions, ExportFlags, TargetFlags, BackupFlags {
 }
 
 export function addExport(program: Command, context: Context): void {
-  const command = withBackupFlags(withCluster(program.command('export')))
+  const command = withCluster(program.command('export'))
     .summary('export tables as JSON lines or CSV')
     .description(
       'Export tenants, tables, rows, indexes, projections and timers as JSON lines. Each line is a command for `kimberlite import` or `exec`.\n' +
@@ -47,7 +48,9 @@ export function addExport(program: Command, context: Context): void {
     .option('--snapshot', 'fail if the position leaves the retained history (default for CSV)')
     .option('--no-snapshot', 'read each page at the newest position, which needs no history')
     .option('--resume', 'continue an interrupted export')
-    .addOption(new Option('--backup <dir>', 'read this backup, archive or data directory').conflicts('endpoints'))
+    .addOption(
+      new Option('--backup <dir>', 'read this backup, archive, data directory or s3:// URL').conflicts('endpoints'),
+    )
     .option(
       '--at <position|time>',
       'read the backup after this position, or at this time (default: its latest)',
@@ -57,8 +60,8 @@ export function addExport(program: Command, context: Context): void {
       new Option('--before <position>', 'read the backup just before the command at this position')
         .argParser(wholeNumber('--before', 1, Number.MAX_SAFE_INTEGER))
         .conflicts('at'),
-    )
-    .action((tables: readonly string[], flags: Flags) => act(context, tables, flags));
+    );
+  withBackupFlags(command).action((tables: readonly string[], flags: Flags) => act(context, tables, flags));
   examples(command, [
     ['export all tenants', 'kimberlite export --out all.jsonl'],
     ['continue after an interruption', 'kimberlite export --out all.jsonl --resume'],
@@ -99,8 +102,6 @@ async function act(context: Context, tables: readonly string[], flags: Flags): P
 
 async function sourceOf(context: Context, flags: Flags, reporter: Reporter): Promise<ExportSource> {
   if (flags.backup === undefined) return { endpoints: endpointsOf(context, flags) };
-  // Loaded on demand, because it includes the whole replica.
-  const { replayBackup } = await import('@kimberlite/backup');
   const { location, access } = await backupLocation(context, flags.backup, flags);
   const replay = await replayBackup(location, { access, until: targetOf(flags), reporter });
   return { state: stateReader(replay.query) };
