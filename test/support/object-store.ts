@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -33,6 +33,8 @@ export interface S3Server {
   readonly stop: () => Promise<void>;
 }
 
+const services = ['master', 'volume', 'filer', 's3'];
+
 /** Starts SeaweedFS on loopback with one bucket. The caller stops it. */
 export async function startSeaweed(weed: string): Promise<S3Server> {
   const directory = temporaryDirectory();
@@ -41,7 +43,7 @@ export async function startSeaweed(weed: string): Promise<S3Server> {
   writeFileSync(config, JSON.stringify({ identities: [{ name: 'test', credentials: [credentials], actions }] }));
   const free = await freePorts(8);
   const ports = Object.fromEntries(
-    ['master', 'volume', 'filer', 's3'].flatMap((name) => [
+    services.flatMap((name) => [
       [`${name}.port`, free.pop()],
       [`${name}.port.grpc`, free.pop()],
     ]),
@@ -52,7 +54,6 @@ export async function startSeaweed(weed: string): Promise<S3Server> {
     ip: '127.0.0.1',
     'ip.bind': '127.0.0.1',
     'master.telemetry': false,
-    'master.raftHashicorp': true,
     'master.volumeSizeLimitMB': 1024,
     'volume.max': 32,
     'filer.localSocket': join(directory.path, 'filer.sock'),
@@ -67,6 +68,9 @@ export async function startSeaweed(weed: string): Promise<S3Server> {
   const stop = async (): Promise<void> => {
     await server.kill();
     directory.remove();
+    // SeaweedFS has no flag for the place of these.
+    for (const name of services)
+      rmSync(`/tmp/seaweedfs-${name}-grpc-${ports[`${name}.port.grpc`]}.sock`, { force: true });
   };
   const endpoint = `http://127.0.0.1:${ports['s3.port']}`;
   // A folder under /buckets is a bucket, and a write through the filer proves that a volume is ready.
@@ -91,7 +95,7 @@ export async function serveHttp(handle: (request: IncomingMessage, response: Ser
 }
 
 /** `loseAnswer` lets the store carry the request out. `cutAnswer` sends half of the body. `pretend` answers 200 itself. */
-export type Fault = 'none' | 'reset' | 'throttle' | 'deny' | 'loseAnswer' | 'cutAnswer' | 'pretend';
+export type Fault = 'none' | 'reset' | 'throttle' | 'deny' | 'noRoute' | 'loseAnswer' | 'cutAnswer' | 'pretend';
 
 export interface FaultyStore {
   readonly env: Record<string, string>;
@@ -110,6 +114,7 @@ export async function faultyStore({ endpoint }: S3Server): Promise<FaultyStore> 
     if (fault === 'reset') return void response.destroy();
     if (fault === 'throttle') return void response.writeHead(503).end(errorXml('SlowDown'));
     if (fault === 'deny') return void response.writeHead(403).end(errorXml('AccessDenied'));
+    if (fault === 'noRoute') return void response.writeHead(404).end('404 page not found');
     if (fault === 'pretend') return void response.writeHead(200, { etag: '"pretended"' }).end();
     const { method, headers } = incoming;
     const outgoing = request(`${endpoint}${incoming.url}`, { method, headers, agent: false }, async (answer) => {

@@ -1,6 +1,7 @@
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
+import { createWriteStream, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { createGunzip } from 'node:zlib';
 import { fail, onInterrupt } from '@kimberlite/tooling';
 import { type Archive, openArchive, type OpenArchive } from './archive/archive.ts';
 import { backupIncomplete, isArchive } from './archive/catalog.ts';
@@ -12,6 +13,7 @@ import { storedFiles } from './store/stored-files.ts';
 
 /** An archiver writes the catalog at least twice a minute. */
 const activeMsMax = 75_000;
+const writeBytes = 1_048_576;
 
 /** What to do with each kind of backup. */
 export interface BackupReader<T> {
@@ -54,7 +56,12 @@ async function withDownloaded<T>(
   process.once('exit', remove);
   try {
     const { read } = storedFiles(store, files, neverAborted);
-    for (const file of Object.keys(files)) await writeFile(join(path, file), read(file, 0), { mode: 0o600 });
+    for (const file of Object.keys(files)) {
+      const target = createWriteStream(join(path, file), { mode: 0o600 });
+      await pipeline(read(file, 0), createGunzip({ chunkSize: writeBytes }), target).catch((error) => {
+        throw String(error.code).startsWith('Z_') ? new UnreadableObject(file, error.message) : error;
+      });
+    }
     return await work(path);
   } catch (error) {
     if (!(error instanceof UnreadableObject)) throw error;

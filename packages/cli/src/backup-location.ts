@@ -1,6 +1,6 @@
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
-import { isUrl, parseS3Url, readKeyFile, s3Url, type StoreAccess } from '@kimberlite/backup';
+import type { StoreAccess } from '@kimberlite/backup';
 import { escapeControls } from '@kimberlite/base';
 import { UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
@@ -40,6 +40,8 @@ export interface BackupLocation {
 
 /** Resolves an argument that names a backup, and reads its key. */
 export async function backupLocation(context: Context, argument: string, flags: BackupFlags): Promise<BackupLocation> {
+  // Loaded on demand, so that a command that only may read a backup starts without the replica.
+  const { isUrl, parseS3Url, readKeyFile, s3Url } = await import('@kimberlite/backup');
   const { env, directory, terminal } = context;
   const location = isUrl(argument) ? s3Url(parseS3Url(argument)) : resolve(directory, argument);
   const keyFile = flags.keyFile ?? (env['KIMBERLITE_BACKUP_KEY_FILE'] || undefined);

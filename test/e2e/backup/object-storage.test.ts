@@ -126,14 +126,17 @@ test.concurrent('the spool bridges an outage and a kill, and a new host takes ov
   const first = start(proxy.env);
   await first.reaches(await lastOp());
   await until('it reports', async () => (await success()) !== undefined);
-  proxy.fault = () => 'reset';
+  proxy.fault = () => 'noRoute';
   const outageAt = Date.now() / 1000;
   await eraseLog(node, async () => spoolReaches(await lastOp()));
   await spoolReaches(await lastOp());
+  await until('it warns', () => first.command.err.includes('HTTP 404'));
   await first.command.kill();
+  proxy.fault = () => 'reset';
 
   const reported = await metricOf(node, 'backup_last_success_timestamp_seconds');
   const second = start(proxy.env);
+  await second.command.prints('following');
   await node.insert(3);
   await spoolReaches(await lastOp());
   await until('it warns', () => second.command.err.includes('is unavailable'));

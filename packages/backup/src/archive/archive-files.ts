@@ -17,6 +17,8 @@ import { CliFailure } from '@kimberlite/tooling';
 import { ByteQueue } from '../byte-queue.ts';
 import { type Base, baseFileName, type LogFile, logFileName } from './catalog.ts';
 
+const chunkBytesMin = 262_144;
+
 /** A file of an archive does not hold what the catalog says, or does not replay to the cluster's state. */
 export class ArchiveDamage extends Error {
   override readonly name = 'ArchiveDamage';
@@ -100,6 +102,26 @@ export async function* readPrepares(
   } finally {
     await pieces.close();
   }
+}
+
+/** The bytes of `readPrepares` in chunks that are worth a write. Yields all intact ones before it throws. */
+export async function* readIntactBytes(files: ArchiveFiles, log: LogFile, start = 0): AsyncGenerator<Uint8Array> {
+  const queue = new ByteQueue();
+  const take = (): Uint8Array => {
+    const bytes = queue.peek(queue.length);
+    queue.skip(bytes.length);
+    return bytes;
+  };
+  try {
+    for await (const { prepare } of readPrepares(files, log, start)) {
+      queue.push(prepare.bytes);
+      if (queue.length >= chunkBytesMin) yield take();
+    }
+  } catch (error) {
+    yield take();
+    throw error;
+  }
+  yield take();
 }
 
 /** Null unless the bytes are the manifest with this checksum. */

@@ -1,17 +1,35 @@
-import { readdirSync, rmSync, statSync } from 'node:fs';
+import { createReadStream, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
+import { constants, createGzip } from 'node:zlib';
 import { fail, onInterrupt } from '@kimberlite/tooling';
-import { filesIn } from '../archive/archive-files.ts';
 import { tryToClean } from '../store/clean-store.ts';
 import { type Destination, needsStore, openDestination } from '../store/destination.ts';
 import type { StoreAccess, StoreSettings } from '../store/location.ts';
 import { backupExists } from '../store/open-spool.ts';
 import { objectsOf, randomName, StoreWriter } from '../store/store-writer.ts';
-import { type Files, type Head, readHead } from '../store/stored-catalog.ts';
+import { type Files, type Head, type Piece, readHead } from '../store/stored-catalog.ts';
 import { copyDirectory, type CopyOptions, type DirectoryCopy } from './copy-directory.ts';
+
+const readBytes = 1_048_576;
 
 export interface StoreCopyOptions extends CopyOptions, StoreSettings {
   readonly access?: StoreAccess;
+}
+
+/** The log's files are preallocated, and so mostly zeros. */
+async function putCompressed(writer: StoreWriter, path: string, file: string, signal: AbortSignal): Promise<Piece> {
+  let bytes = 0;
+  async function* compressed(): AsyncGenerator<Buffer> {
+    const source = createReadStream(join(path, file), { highWaterMark: readBytes });
+    // An error of the file ends the iteration.
+    for await (const chunk of pipeline(source, createGzip({ level: constants.Z_BEST_SPEED }), () => {})) {
+      bytes += chunk.length;
+      yield chunk;
+    }
+  }
+  const object = await writer.put(`${file}.gz`, compressed(), signal);
+  return { object, bytes, level: 0 };
 }
 
 async function copyToStore(
@@ -29,10 +47,7 @@ async function copyToStore(
   const copy = await copyDirectory({ ...options, to: path });
   const { writer } = await StoreWriter.claim(store, { writer: randomName(), accept }, signal);
   const files: Files = {};
-  for (const file of readdirSync(path)) {
-    const object = await writer.put(file, filesIn(path).read(file, 0), signal);
-    files[file] = [{ object, bytes: statSync(join(path, file)).size, level: 0 }];
-  }
+  for (const file of readdirSync(path)) files[file] = [await putCompressed(writer, path, file, signal)];
   await writer.publish({ content: { type: 'directory', files }, activeAtMs: null }, () => objectsOf(files), signal);
   await tryToClean(() => writer.sweep(signal), warn);
   return copy;
@@ -45,15 +60,14 @@ export async function backUpDirectory(options: StoreCopyOptions): Promise<Direct
   const destination = await openDestination(to, access, options);
   const interrupt = new AbortController();
   const stopListening = onInterrupt(() => interrupt.abort());
-  // A running archiver has locked its spool, but that of a killed one may hold ops that the store lacks.
-  const removeCopy = (): void => rmSync(join(destination.spoolPath, 'copy'), { recursive: true, force: true });
   try {
     return await copyToStore(destination, options, interrupt.signal);
   } catch (error) {
     throw interrupt.signal.aborted ? fail('Interrupted', 'Interrupted before the backup was complete.') : error;
   } finally {
     stopListening();
-    removeCopy();
+    rmSync(join(destination.spoolPath, 'copy'), { recursive: true, force: true });
+    // The spool of a killed archiver may hold ops that the store lacks.
     await destination.close('keep');
   }
 }

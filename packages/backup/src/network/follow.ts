@@ -13,7 +13,14 @@ import { cleanStore } from '../store/clean-store.ts';
 import { failedWith, isStoreProblem } from '../store/object-store.ts';
 import { keepShipping, shipRest } from './ship-archive.ts';
 import { Sources } from './sources.ts';
-import { archivedBy, type BackupOptions, createArchive, explainUnverified, giveUpWhenStuck } from './take-backup.ts';
+import {
+  archivedBy,
+  type BackupOptions,
+  createArchive,
+  explainUnverified,
+  giveUpWhenStuck,
+  isDiskFull,
+} from './take-backup.ts';
 import { firstOf } from './tasks.ts';
 
 const dayMs = 86_400_000;
@@ -197,19 +204,22 @@ export async function follow(options: FollowOptions): Promise<never> {
   const baseEveryMs = options.baseEveryMs ?? Math.min(dayMs, retainMs);
   const following = { ...options, writer, sources, retainMs, baseEveryMs };
   writer.catalog.retainMs = retainMs;
-  // Before the first append, so that a shorter retention can free a full disk.
-  await firstOf(signal, [
-    (stop) => applyRetention({ ...following, signal: stop }),
-    (stop) => sleep(firstPruneWaitMs, undefined, { signal: stop }),
-  ]);
-  onEvent({ event: 'following', cluster: writer.catalog.origin.cluster, op: writer.log.end.op, retainMs });
   try {
+    // Before the first append, so that a shorter retention can free a full disk.
+    await firstOf(signal, [
+      (stop) => applyRetention({ ...following, signal: stop }),
+      (stop) => sleep(firstPruneWaitMs, undefined, { signal: stop }),
+    ]);
+    onEvent({ event: 'following', cluster: writer.catalog.origin.cluster, op: writer.log.end.op, retainMs });
     return await extend(following);
   } catch (error) {
     if (signal.aborted) writer.save();
     if (spool === undefined || !writer.isRestorable || failedWith(error, 'TakenOver', 'SpoolDamaged')) throw error;
+    // Only the upload frees a full spool, so it gets all the time that it needs.
+    const isFull = isDiskFull(error);
+    if (isFull) onEvent({ event: 'problem', message: 'The disk is full. Ending once the spool is uploaded.' });
     // The first failure is the one to report.
-    await shipRest(writer, spool).catch((later) => {
+    await shipRest(writer, spool, isFull ? signal : undefined).catch((later) => {
       if (signal.aborted) throw later;
       onEvent({ event: 'problem', message: reportOf(later).message });
     });

@@ -10,7 +10,7 @@ import { archiveIn } from '../store/spool-files.ts';
 import type { Spool } from '../store/spool.ts';
 import { follow, type FollowOptions } from './follow.ts';
 import { Sources } from './sources.ts';
-import { type BackupOptions, takeBackup, type TakenBackup } from './take-backup.ts';
+import { type BackupOptions, isDiskFull, takeBackup, type TakenBackup } from './take-backup.ts';
 
 /** `path` may be an `s3://` URL. */
 type Requested<Options> = Omit<Options, 'signal' | 'spool'> & StoreSettings & { readonly access?: StoreAccess };
@@ -89,9 +89,8 @@ async function inClaimed<T>(
     return await work(await target.open(interrupt.signal));
   } catch (error) {
     failure = error;
-    const { code, name } = error as NodeJS.ErrnoException;
-    if (code === 'ENOSPC' || code === 'EDQUOT' || code === 'EFBIG') throw diskFull(target);
-    if (name !== 'AbortError') throw error;
+    if (isDiskFull(error)) throw diskFull(target);
+    if ((error as Error).name !== 'AbortError') throw error;
     if (!target.isUsable()) throw fail('Interrupted', 'Interrupted before the backup was complete. Nothing was kept.');
     return null;
   } finally {

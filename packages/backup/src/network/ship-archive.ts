@@ -43,8 +43,11 @@ export async function keepShipping(shipping: Shipping, uploadEveryMs: number, si
 }
 
 /** The upload of an archiver that is ending. */
-export async function shipRest({ catalog, log }: ArchiveWriter, spool: Spool): Promise<void> {
-  const signal = AbortSignal.timeout(lastUploadMsMax);
+export async function shipRest(
+  { catalog, log }: ArchiveWriter,
+  spool: Spool,
+  signal = AbortSignal.timeout(lastUploadMsMax),
+): Promise<void> {
   const { store, spoolPath, warn } = spool.destination;
   try {
     await spool.ship(catalog, signal, { isLast: true });

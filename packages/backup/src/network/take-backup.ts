@@ -38,6 +38,9 @@ export function giveUpWhenStuck(reasons: string, forMs: number): void {
   );
 }
 
+export const isDiskFull = (error: unknown): boolean =>
+  ['ENOSPC', 'EDQUOT', 'EFBIG'].includes((error as NodeJS.ErrnoException).code ?? '');
+
 /** Rethrows a failed verification as the failure of a command. */
 export function explainUnverified(error: unknown): never {
   if (!(error instanceof ArchiveDamage)) throw error;

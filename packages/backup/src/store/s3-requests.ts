@@ -24,13 +24,18 @@ export const nameOf = (error: unknown): string => (error as Error).name;
 function describe(error: unknown): string {
   const { name, message, code } = error as NodeJS.ErrnoException;
   const status = statusOf(error);
-  return (status === undefined ? message || code || name : `${status} ${name}: ${message}`).replace(/\.?\s*$/, '');
+  const isFromStore = Object.hasOwn(Object(error), 'Code');
+  const text =
+    status === undefined ? message || code || name : `HTTP ${status}${isFromStore ? ` ${name}: ${message}` : ''}`;
+  return text.replace(/\.?\s*$/, '');
 }
 
 /** A store can also report an error in the body of a 200 answer. 501 names a feature that it lacks. */
 function isTransient(error: unknown): boolean {
   const status = statusOf(error);
-  if (status === undefined) return nameOf(error) !== 'CredentialsProviderError';
+  // Only credentials come from files.
+  if (status === undefined)
+    return nameOf(error) !== 'CredentialsProviderError' && !Object.hasOwn(Object(error), 'path');
   if (status < 300 || status >= 500) return status !== 501;
   return transientStatuses.includes(status) || transientNames.test(nameOf(error));
 }

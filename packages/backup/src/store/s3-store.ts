@@ -41,7 +41,8 @@ const unless =
     if (isExpected(error)) return null;
     throw error;
   };
-const isGone = (error: unknown): boolean => statusOf(error) === 404 && nameOf(error) !== 'NoSuchBucket';
+/** Not any 404: a gateway can answer that while the store behind it is down. */
+const isGone = (error: unknown): boolean => nameOf(error) === 'NoSuchKey' || nameOf(error) === 'NoSuchUpload';
 
 /** Reads an object, or `partBytes` of it from `start` on. */
 function get(s3: Bucket, name: string, start: number | null, signal: AbortSignal) {

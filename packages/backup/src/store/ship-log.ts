@@ -1,4 +1,4 @@
-import { type ArchiveFiles, readPrepares } from '../archive/archive-files.ts';
+import { type ArchiveFiles, readIntactBytes } from '../archive/archive-files.ts';
 import { type LogFile, logFileName } from '../archive/catalog.ts';
 import type { StoreWriter } from './store-writer.ts';
 import { bytesOf, type Piece } from './stored-catalog.ts';
@@ -36,9 +36,10 @@ export async function shipLog(
   if (storedBytes === log.bytes && (isOpen || pieces.length <= 1)) return [...pieces];
   const { kept, level } = isOpen && storedBytes < log.bytes ? planPiece(pieces) : { kept: [], level: 0 };
   const start = bytesOf(kept);
-  async function* checked(): AsyncGenerator<Uint8Array> {
-    for await (const { prepare } of readPrepares(local, log, start)) yield prepare.bytes;
-  }
-  const object = await writer.put(`${logFileName(log)}.${String(start).padStart(9, '0')}`, checked(), signal);
+  const object = await writer.put(
+    `${logFileName(log)}.${String(start).padStart(9, '0')}`,
+    readIntactBytes(local, log, start),
+    signal,
+  );
   return [...kept, { object, bytes: log.bytes - start, level }];
 }

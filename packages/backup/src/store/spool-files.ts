@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CliFailure, syncPath } from '@kimberlite/tooling';
-import { ArchiveDamage, type ArchiveFiles, readPrepares } from '../archive/archive-files.ts';
+import { ArchiveDamage, type ArchiveFiles, readIntactBytes } from '../archive/archive-files.ts';
 import { openArchive } from '../archive/archive.ts';
 import {
   baseFileName,
@@ -59,7 +59,7 @@ export function continuesStored(spoolPath: string, catalog: Catalog, stored: Sto
 export async function copyIntact(files: ArchiveFiles, log: LogFile, path: string): Promise<void> {
   async function* intact(): AsyncGenerator<Uint8Array> {
     try {
-      for await (const { prepare } of readPrepares(files, log)) yield prepare.bytes;
+      yield* readIntactBytes(files, log);
     } catch (error) {
       if (!(error instanceof ArchiveDamage)) throw error;
     }

@@ -1,0 +1,111 @@
+import { writeFileSync } from 'node:fs';
+import { text } from 'node:stream/consumers';
+import { expect, test, vi } from 'vitest';
+import { neverAborted } from '../../../packages/backup/src/store/object-store.ts';
+import { cleanUp } from '../../support/cleanup.ts';
+import { cli } from '../../support/cli.ts';
+import { directoryForTest } from '../../support/files.ts';
+import { awsEnv, credentials, serveHttp } from '../../support/object-store.ts';
+import { namesIn, storeAt, storeWorkspace } from './store-fixture.ts';
+
+const url = 's3://bucket/prefix';
+const expiration = '2999-01-01T00:00:00Z';
+
+/** One mock for S3, STS and the metadata services. Its bucket is empty, and it records who signed each request for it. */
+async function mockAws() {
+  const [signers, others]: [string[], string[]] = [[], []];
+  const endpoint = await serveHttp(async (request, response) => {
+    const path = request.url ?? '';
+    if (path.startsWith('/bucket/')) {
+      signers.push(
+        /Credential=([\w-]+\/)\d+\/([\w-]+)/
+          .exec(request.headers.authorization ?? '')
+          ?.slice(1)
+          .join('') ?? '',
+      );
+      return response.writeHead(404).end('<Error><Code>NoSuchKey</Code></Error>');
+    }
+    others.push(path);
+    if ((await text(request)).includes('WebIdentityToken=web-token')) {
+      const issued = `<AccessKeyId>web</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken><Expiration>${expiration}</Expiration>`;
+      const result = `<AssumeRoleWithWebIdentityResult><Credentials>${issued}</Credentials></AssumeRoleWithWebIdentityResult>`;
+      return response.end(`<AssumeRoleWithWebIdentityResponse>${result}</AssumeRoleWithWebIdentityResponse>`);
+    }
+    if (!/\/(role|container)$/.test(path)) return response.end('role');
+    const AccessKeyId = path.split('/').at(-1);
+    response.end(JSON.stringify({ AccessKeyId, SecretAccessKey: 's', Token: 't', Expiration: expiration }));
+  });
+  const env = awsEnv(endpoint);
+  // The SDK reads some variables from the process itself.
+  const withoutKeys = { ...env, AWS_ACCESS_KEY_ID: '', AWS_SECRET_ACCESS_KEY: '', AWS_DEFAULTS_MODE: 'auto' };
+  cleanUp(() => vi.unstubAllEnvs());
+  const verify = async (variables: Record<string, string>, ...flags: string[]): Promise<string> => {
+    const all = { ...withoutKeys, ...variables };
+    for (const [name, value] of Object.entries(all)) vi.stubEnv(name, value || undefined);
+    return (await storeWorkspace(all).json('verify', url, ...flags)).error.code;
+  };
+  return { endpoint, env, signers, others, verify };
+}
+
+test('a metadata service is asked only on request', async () => {
+  const { endpoint, signers, others, verify } = await mockAws();
+  const container = { AWS_CONTAINER_CREDENTIALS_FULL_URI: `${endpoint}/container` };
+  for (const variables of [{ AWS_REGION: '' }, container, { AWS_PROFILE: 'missing' }, { AWS_ACCESS_KEY_ID: 'alone' }])
+    expect(await verify(variables)).toBe('StoreCredentials');
+  expect(await verify({ AWS_ACCESS_KEY_ID: 'given', AWS_SECRET_ACCESS_KEY: 's\n', AWS_REGION: '' })).toBe(
+    'NoSuchBackup',
+  );
+  expect(others).toEqual([]);
+  await verify({}, '--metadata-credentials');
+  await verify({ ...container, KIMBERLITE_BACKUP_METADATA_CREDENTIALS: 'true' });
+  expect(signers).toEqual(['given/us-east-1', 'role/us-east-1', 'container/us-east-1']);
+});
+
+test('credentials come from a profile or a web identity', async () => {
+  const { signers, others, verify } = await mockAws();
+  const directory = directoryForTest();
+  const file = (name: string, content: string): string => {
+    writeFileSync(`${directory}/${name}`, content);
+    return `${directory}/${name}`;
+  };
+  await verify({
+    AWS_PROFILE: 'named',
+    AWS_REGION: '',
+    AWS_SHARED_CREDENTIALS_FILE: file('keys', '[named]\naws_access_key_id = profile\naws_secret_access_key = s\n'),
+    AWS_CONFIG_FILE: file('config', '[profile named]\nregion = eu-west-1\n'),
+  });
+  const web = { AWS_REGION: '', AWS_ROLE_ARN: 'arn:aws:iam::123456789012:role/backup' };
+  await verify({ ...web, AWS_WEB_IDENTITY_TOKEN_FILE: file('token', 'web-token') });
+  expect(await verify({ ...web, AWS_WEB_IDENTITY_TOKEN_FILE: `${directory}/missing` })).toBe('StoreCredentials');
+  expect([signers, others]).toEqual([['profile/eu-west-1', 'web/us-east-1'], ['/']]);
+});
+
+test('the built command signs its requests and prints only its own error', async () => {
+  const { env, signers } = await mockAws();
+  expect((await cli(['verify', url], { env })).err).toBe(
+    `error: ${url} holds no backup.\nCheck the bucket and prefix.\n`,
+  );
+  expect(signers).toEqual([`${credentials.accessKey}/us-east-1`]);
+});
+
+test('listings of objects and of uploads are followed through their pages', async () => {
+  const aborted: string[] = [];
+  const endpoint = await serveHttp((request, response) => {
+    const { searchParams } = new URL(request.url ?? '', 'http://127.0.0.1');
+    if (request.method === 'DELETE') aborted.push(searchParams.get('uploadId') ?? '');
+    const page = Number(searchParams.get('continuation-token') ?? searchParams.get('upload-id-marker') ?? 0) + 1;
+    // A page may be empty although more follow.
+    const key = `<Key>prefix/${page}</Key>`;
+    const entries = page === 2 ? '' : `<Contents>${key}</Contents><Upload>${key}<UploadId>${page}</UploadId></Upload>`;
+    const next = ['NextContinuationToken', 'NextKeyMarker', 'NextUploadIdMarker'].map(
+      (tag) => `<${tag}>${page}</${tag}>`,
+    );
+    response.end(`<Result>${entries}<IsTruncated>${page < 3}</IsTruncated>${next.join('')}</Result>`);
+  });
+  const store = await storeAt(url, awsEnv(endpoint));
+  await store.abortWrites(() => true, neverAborted);
+  expect([await namesIn(store), aborted]).toEqual([
+    ['1', '3'],
+    ['1', '3'],
+  ]);
+});
