@@ -21,12 +21,17 @@ export const statusOf = (error: unknown): number | undefined =>
   (error as { $metadata?: { httpStatusCode?: number } }).$metadata?.httpStatusCode;
 export const nameOf = (error: unknown): string => (error as Error).name;
 
+/** False for the page of a gateway, and for an error whose body broke off. */
+const hasErrorCode = (error: unknown): boolean =>
+  Object.hasOwn(Object(error), '$fault') && !/^(Unknown|NotFound$|\d)/.test(nameOf(error));
+
 function describe(error: unknown): string {
   const { name, message, code } = error as NodeJS.ErrnoException;
   const status = statusOf(error);
-  const isFromStore = Object.hasOwn(Object(error), 'Code');
   const text =
-    status === undefined ? message || code || name : `HTTP ${status}${isFromStore ? ` ${name}: ${message}` : ''}`;
+    status === undefined
+      ? message || code || name
+      : `HTTP ${status}${hasErrorCode(error) ? ` ${name}: ${message}` : ''}`;
   return text.replace(/\.?\s*$/, '');
 }
 
@@ -37,7 +42,7 @@ function isTransient(error: unknown): boolean {
   if (status === undefined)
     return nameOf(error) !== 'CredentialsProviderError' && !Object.hasOwn(Object(error), 'path');
   if (status < 300 || status >= 500) return status !== 501;
-  return transientStatuses.includes(status) || transientNames.test(nameOf(error));
+  return !hasErrorCode(error) || transientStatuses.includes(status) || transientNames.test(nameOf(error));
 }
 
 function refusal(subject: string, error: unknown): CliFailure {
