@@ -35,7 +35,7 @@ export interface S3Server {
 
 const services = ['master', 'volume', 'filer', 's3'];
 
-/** Starts SeaweedFS on loopback with one bucket. The caller stops it. */
+/** Starts SeaweedFS on loopback with one bucket. It delays writes for its first 15 seconds. The caller stops it. */
 export async function startSeaweed(weed: string): Promise<S3Server> {
   const directory = temporaryDirectory();
   const config = join(directory.path, 's3.json');
