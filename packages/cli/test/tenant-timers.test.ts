@@ -137,6 +137,24 @@ describe('an export', () => {
     });
   });
 
+  it('reads timers and rows from one snapshot while timers run and are cancelled', async () => {
+    await exec(from, { type: 'CreateTenant', tenantId: 1, name: 'first' });
+    await Promise.all(range(60).map((i) => schedule(`t${i}`, { afterMs: (i + 1) * hourMs }, count)));
+    let cancelled = 0;
+    let isHeld = false;
+    beforeQueries(async ({ table }) => {
+      // Every query after the one that chooses the snapshot finds other timers.
+      if (isHeld) await Promise.all([from.advanceTime(hourMs), from.tenant(7).cancel(`t${59 - cancelled++}`)]);
+      isHeld ||= table === '$timers';
+    });
+    await succeeds(from, 'export --snapshot --out t.jsonl');
+    vi.restoreAllMocks();
+    expect(await countOf(from)).toBeGreaterThan(3);
+    await succeeds(to, 'import t.jsonl');
+    await to.advanceTime(61 * hourMs);
+    expect(await countOf(to)).toBe(60);
+  });
+
   it('starts again if the node has lost its hold on the timers', async () => {
     await schedule('a', { afterMs: 100 * hourMs }, count);
     let losses = 1;

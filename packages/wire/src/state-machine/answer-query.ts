@@ -1,6 +1,7 @@
 import { err, ok, replyBytesMax } from '@kimberlite/base';
 import {
   answerTypes,
+  type HeldTimers,
   type KernelError,
   type KernelState,
   type Query,
@@ -40,7 +41,7 @@ class TableQuery implements RunningQuery {
   private readonly examined: Present<KernelState>['examined'] | undefined;
   private run: QueryRun;
 
-  constructor(state: KernelState, asked: Query, present: Present<KernelState> | undefined) {
+  constructor(state: QueryState, asked: Query, present: Present<KernelState> | undefined) {
     const isOfSessions = asked.table === '$sessions' && present !== undefined;
     this.group = asked.tenantId;
     this.state = isOfSessions ? { ...present.state, sessions: present.sessions() } : state;
@@ -80,6 +81,7 @@ export function startQuery(
   state: KernelState,
   body: Uint8Array,
   present?: Present<KernelState>,
+  held?: HeldTimers,
 ): Uint8Array | RunningQuery {
   const laterCommands = present === undefined ? 0 : Math.min(present.state.position - state.position, laterCommandsMax);
   present?.examined(Math.floor(body.length / bytesPerEntry + laterCommands / laterCommandsPerEntry));
@@ -98,7 +100,10 @@ export function startQuery(
   if (!valid.ok) return encodeQueryAnswer(valid);
   // The schema may have gained a reference since the query was admitted.
   const message = present?.caller === undefined ? null : relatedQueryDenial(present.caller, valid.value, state);
-  if (message === null) return new TableQuery(state, valid.value, present);
+  if (message === null) {
+    const source = held?.stateFor(state, valid.value, present?.caller?.tenantId ?? 'all') ?? state;
+    return new TableQuery(source, valid.value, present);
+  }
   const { tenantId } = valid.value;
   return encodeQueryAnswer(err<KernelError>({ code: 'PermissionDenied', message, retryable: false, tenantId }));
 }

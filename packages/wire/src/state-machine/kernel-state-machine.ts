@@ -20,6 +20,7 @@ import {
   type Effect,
   encodeChunks,
   hasDueCall,
+  HeldTimers,
   initialState,
   invalidInLog,
   isCrowdedOut,
@@ -324,6 +325,7 @@ export function createKernelStateMachine({
   heapLimitBytes,
 }: KernelStateMachineOptions = {}): KernelStateMachine {
   const admitted = new AdmittedCommands(heapLimitBytes);
+  const heldTimers = new HeldTimers();
   return {
     initial: initialState,
     heapModel: kernelHeapModel(admitted),
@@ -339,13 +341,15 @@ export function createKernelStateMachine({
     bodyOf: (request) => admitted.bodyOf(request),
     isPremature,
     needsUpgrade,
-    apply: (state, request) =>
-      applyFirstCommand(state, request) ?? apply(state, request, admitted.take(request.checksum)),
+    apply: (state, request) => {
+      heldTimers.expire(request.timestamp);
+      return applyFirstCommand(state, request) ?? apply(state, request, admitted.take(request.checksum));
+    },
     weigh: (state, request) => requestLoad(state, admitted.contentOf(request)),
     restoreReply,
     eraseReply,
     query: answerQuery,
-    startQuery,
+    startQuery: (state, body, present) => startQuery(state, body, present, heldTimers),
     due,
     position: (state) => state.position,
     stateHash,
