@@ -20,6 +20,9 @@ function misplaced({ primary: id, replicas }: StatusDocument): Misplaced | null 
   return null;
 }
 
+/** Whether a voter is in a zone that the primary prefers to its own. */
+export const isMisplaced = (status: StatusDocument): boolean => misplaced(status) !== null;
+
 /** How much longer a transfer keeps the primary out of a preferred zone. Null if none does. */
 export const holdSecondsOf = (status: StatusDocument): number | null =>
   misplaced(status)?.primary.primaryHoldSeconds ?? null;

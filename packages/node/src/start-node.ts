@@ -332,7 +332,7 @@ class Node {
     return {
       replace: (replica) => actions.replace(replica),
       change: (change, dryRun) => actions.change(change, dryRun),
-      transfer: () => this.zones.transfer(),
+      transfer: (to) => this.zones.transfer(to),
     };
   }
 

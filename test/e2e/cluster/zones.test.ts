@@ -46,6 +46,14 @@ test('the primary moves to its preferred zone, a transfer holds it elsewhere, an
   expect((await status()).zoneWarnings).toMatchObject(
     ['zone-holds-quorum', 'primary-zones-differ', 'primary-zone-empty'].map((code) => ({ code })),
   );
+  configs[2] = planNode(layout, 2, { zone: 'c', primaryZones: ['b'] }).config;
+  await nodes[2]?.reload();
+  const { view } = await status();
+  expect(JSON.parse(await run('transfer', '--to', '2', '--json'))).toMatchObject({
+    from: 2,
+    holdSeconds: expect.any(Number),
+  });
+  expect((await status()).view).toBe(view);
   await nodes[0]?.stop();
   expect((await status()).replicas[0]).toMatchObject({ reachable: false, zone: 'b' });
   expect(await run('status')).toContain('Zone b holds 2 of 3 voters, so losing it stops writes.');

@@ -10,7 +10,7 @@ import {
   withCluster,
 } from '../context.ts';
 import { askPrimary, newestOf, pause } from '../operate.ts';
-import { describePlacement, holdSecondsOf } from '../placement-text.ts';
+import { describePlacement, holdSecondsOf, isMisplaced } from '../placement-text.ts';
 import { line } from '../terminal.ts';
 
 /** Transfers before giving up. Each one makes only the next replica in order the primary. */
@@ -79,6 +79,11 @@ async function transfer(endpoints: Endpoints, wanted: number | undefined): Promi
       `Replica ${wanted} is not a voter.`,
       `Promote it first: \`kimberlite member promote ${wanted}\`.`,
     );
+  }
+  // The role is in place, but could return to its preferred zone at any moment.
+  if (wanted === from && isMisplaced(status)) {
+    await askPrimary(endpoints, `/transfer?to=${wanted}`);
+    status = await statusOf(endpoints);
   }
   for (let step = 0; step < stepsMax; step++) {
     const now = status.primary ?? from;

@@ -9,8 +9,8 @@ export interface AdminActions {
   readonly replace: (replica: number) => Promise<ReplaceAnswer>;
   /** Requests a membership change. A dry run changes nothing. */
   readonly change: (change: MemberChange, dryRun: boolean) => Promise<ChangeAnswer>;
-  /** Hands the primary role to another replica. */
-  readonly transfer: () => TransferAnswer;
+  /** Hands the primary role to another replica, unless this one is `to`. Either way the role then stays for a while. */
+  readonly transfer: (to?: number) => TransferAnswer;
 }
 
 interface Refusal {
@@ -82,7 +82,7 @@ export async function runAction(
 
 function actionOf(route: string, actions: AdminActions): Action | null {
   const [path, query] = splitUrl(route);
-  if (path === '/transfer') return async () => actions.transfer();
+  if (path === '/transfer') return async () => actions.transfer(query.get('to') ? Number(query.get('to')) : undefined);
   const match = /^\/members\/(\d)\/(replace|add|promote|remove|hand-over)$/.exec(path);
   if (match === null) return null;
   const replica = Number(match[1]);

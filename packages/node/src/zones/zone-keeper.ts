@@ -65,10 +65,10 @@ export class ZoneKeeper {
   }
 
   /** An operator's transfer. It holds the role wherever it lands. */
-  transfer(): TransferAnswer {
+  transfer(to?: number): TransferAnswer {
     const { host, peers } = this.options;
-    const view = host.status()?.view ?? 0;
-    const answer = host.transfer();
+    const { view, role, replica } = host.statusRow();
+    const answer = to === replica && role === 'primary' ? ({ ok: true } as const) : host.transfer();
     if (!answer.ok) return answer;
     this.placement.transferred(view, performance.now());
     peers.sendProfile();
