@@ -7,6 +7,9 @@ import type { NodeEvents } from '@kimberlite/wire';
 // do not do it.
 
 const statusFields = [
+  'zone',
+  'primaryZones',
+  'primaryHoldSeconds',
   ...['cluster', 'replica', 'endpoint', 'adminUrl', 'dataDir', 'pid', 'reachable', 'role', 'status', 'view', 'primary'],
   ...['epoch', 'voters', 'standbys', 'op', 'commit', 'checkpoint', 'position', 'stateHash', 'stateHashOp', 'version'],
   ...['versionInForce', 'versionNewest', 'clockOffsetUs', 'diskUsedBytes', 'diskRoom', 'damageFound', 'damageRepaired'],
