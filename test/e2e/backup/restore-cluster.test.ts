@@ -3,7 +3,7 @@ import { connect } from '@kimberlite/client';
 import { loadConfig, startNode } from '@kimberlite/node';
 import { expect, it } from 'vitest';
 import { cleanUp } from '../../support/cleanup.ts';
-import { freeBasePort } from '../../support/ports.ts';
+import { freeBasePort, freePort } from '../../support/ports.ts';
 import { singleNode, workspace, type Workspace } from './fixture.ts';
 
 const hosts = ['--hosts', '127.0.0.1,127.0.0.1,127.0.0.1'];
@@ -108,4 +108,20 @@ it('restores to a position, and writes nothing when it refuses', async () => {
   expect(restored).toMatchObject({ position: first, isComplete: false });
   const db = await (await startAll(space, 'out')).client();
   expect((await db.tenant(1).table('t').query()).rows).toEqual([{ id: 1, text: 'row' }]);
+});
+
+it('a copy of a data directory never proves that nothing is lost, also if it records the members', async () => {
+  const space = workspace();
+  const node = await singleNode(space);
+  const { dataDir, clusterId, peer } = node.config;
+  const replicas = `127.0.0.1:${peer.port},127.0.0.1:${await freePort()}`;
+  const standby = ['--cluster-id', clusterId, '--replica', '1', '--replicas', replicas, '--data-dir', space.path('s')];
+  expect((await space.cli('member', 'add', ...standby, '--endpoints', node.endpoint)).code).toBe(0);
+  await node.insert(1);
+  await space.cli('backup', dataDir, 'copy');
+  await node.insert(1);
+  await node.running.stop();
+  const isComplete = async (source: string, out: string) =>
+    (await space.json('restore', source, ...hosts, '--out', out)).isComplete;
+  expect([await isComplete('copy', 'a'), await isComplete(dataDir, 'b')]).toEqual([false, true]);
 });

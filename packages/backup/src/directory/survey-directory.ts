@@ -19,7 +19,7 @@ export interface Survey {
   readonly certain: number;
   /** The ids of the ops after `certain`. */
   readonly uncertainIds: ReadonlyMap<number, string>;
-  /** Null if the directory does not record the members, or its log ends by changing them. */
+  /** The members. Null for a backup, and if the log ends by changing them. */
   readonly group: Group | null;
   readonly incarnation: number;
   /** Why the log may lack ops that the replica acknowledged, or is not to be trusted. */
@@ -41,7 +41,8 @@ export const surveyDirectory = (path: string): Promise<Survey> =>
     }
     const last = await readPrepare(reader, head);
     const size = foundingSizeOf(path);
-    const group = durable.membership?.group ?? (size === null ? null : foundingGroup(size));
+    // A backup has no peer history. Its node may have acknowledged more after it was taken.
+    const group = size === null ? null : (durable.membership?.group ?? foundingGroup(size));
     const system = last === null ? null : systemOpIn(last);
     const endsEpoch = system?.type === 'reconfigure' && system.group.epoch > (group?.epoch ?? 0);
     const flaws = [
