@@ -8,11 +8,9 @@ import { backupIncomplete, isArchive } from './archive/catalog.ts';
 import { requireDirectory } from './directory/directory.ts';
 import { isStore, openStore, type StoreAccess } from './store/location.ts';
 import { failedWith, neverAborted, type ObjectStore, UnreadableObject } from './store/object-store.ts';
-import { type Files, readStored, type Stored } from './store/stored-catalog.ts';
+import { type Files, isActive, readStored, type Stored } from './store/stored-catalog.ts';
 import { storedFiles } from './store/stored-files.ts';
 
-/** An archiver writes the catalog at least twice a minute. */
-const activeMsMax = 75_000;
 const writeBytes = 1_048_576;
 
 /** What to do with each kind of backup. */
@@ -36,7 +34,7 @@ async function openStoredArchive(store: ObjectStore): Promise<Archive> {
     path: store.location,
     catalog,
     files: storedFiles(store, files, neverAborted),
-    isRunning: async () => head.activeAtMs !== null && Date.now() - head.activeAtMs < activeMsMax,
+    isRunning: async () => isActive(head),
     damaged: [],
     tornBytes: 0,
   };

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { joined, neverAborted } from '../../../packages/backup/src/store/object-store.ts';
 import { cleanUp } from '../../support/cleanup.ts';
 import { awsEnv, faultyStore, startSeaweed } from '../../support/object-store.ts';
+import { freePort } from '../../support/ports.ts';
 import { weed } from '../../support/programs.ts';
 import { until } from '../../support/wait.ts';
 import { eraseLog, metricOf, singleNode, statusOf } from './fixture.ts';
@@ -60,6 +61,8 @@ test('the spool bridges an outage and a kill, and a new host takes over and prun
   expect(
     (await space.json('backup', url, '--follow', '--endpoints', other.endpoint, '--spool-dir', 'c')).error.code,
   ).toBe('WrongCluster');
+  const nowhere = ['--endpoints', `ws://127.0.0.1:${await freePort()}`, '--spool-dir', 'c'];
+  expect((await space.json('backup', url, '--follow', ...nowhere)).error.code).toBe('ConnectFailed');
   await node.insert(1);
   await second.reaches(await lastOp());
 

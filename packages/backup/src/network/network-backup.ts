@@ -32,12 +32,16 @@ async function claimPlain(path: string): Promise<Target> {
 }
 
 /** A mistake in the endpoints or the machine must not fence the archiver that has them right. */
-async function expectCluster({ path, endpoints, machine }: Requested<BackupOptions>, catalog: Catalog | null) {
+async function expectCluster(
+  { path, endpoints, machine }: Requested<BackupOptions>,
+  catalog: Catalog | null,
+  isInUse: boolean,
+) {
   const archived = catalog && { cluster: catalog.origin.cluster, op: 0 };
   const sources = new Sources({ endpoints, archived: () => archived, onStuck: () => {} });
   if (catalog === null) return sources.connect();
   expectMachineOf(path, catalog.origin, machine);
-  await sources.refresh();
+  await (isInUse ? sources.connect() : sources.refresh());
 }
 
 async function claimStore(
@@ -53,7 +57,7 @@ async function claimStore(
     async open(signal) {
       spool = await openSpool(
         destination,
-        { isFollowing, expect: (catalog) => expectCluster(options, catalog) },
+        { isFollowing, expect: (catalog, isInUse) => expectCluster(options, catalog, isInUse) },
         signal,
       );
       return { path, spool, signal };

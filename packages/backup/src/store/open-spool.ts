@@ -7,7 +7,7 @@ import { failedWith } from './object-store.ts';
 import { continuesStored, findSpool, type FoundSpool, resetSpool } from './spool-files.ts';
 import { type Claimed, Spool, spoolDamaged } from './spool.ts';
 import { randomName, StoreWriter, takenOver } from './store-writer.ts';
-import { type Head, readHead, readStored } from './stored-catalog.ts';
+import { type Head, isActive, readHead, readStored } from './stored-catalog.ts';
 import { storedFiles } from './stored-files.ts';
 
 /** How long an archiver that has a spool waits for the store before it fetches the log without it. */
@@ -16,8 +16,11 @@ const startWaitMs = 2000;
 export interface SpoolOptions {
   /** Continues an archive that the store has, and waits out the store's outages. */
   readonly isFollowing: boolean;
-  /** Receives the stored archive, if any, before its writer is fenced. It may throw to refuse it. */
-  readonly expect: (catalog: Catalog | null) => Promise<void>;
+  /**
+   * Receives the stored archive, if any, before its writer is fenced. It may throw to refuse it. `isInUse` means that an
+   * archiver with another spool has written to it recently.
+   */
+  readonly expect: (catalog: Catalog | null, isInUse: boolean) => Promise<void>;
 }
 
 export const backupExists = (location: string, head: Head): CliFailure =>
@@ -41,7 +44,7 @@ async function takeOver(
   };
   const before = await readStored(store, signal);
   accept(before?.head ?? null);
-  await expect(before?.catalog ?? null);
+  await expect(before?.catalog ?? null, before !== null && before.head.spool !== found?.id && isActive(before.head));
   const claimed = await StoreWriter.claim(store, { writer, accept }, signal);
   const { stored } = claimed;
   if (stored.head.spool === found?.id && continuesStored(spoolPath, found.catalog, stored)) return claimed;

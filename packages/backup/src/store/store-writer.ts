@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
 import { type CliFailure, fail } from '@kimberlite/tooling';
 import { catalogObject, type Chunks, type ObjectStore } from './object-store.ts';
 import { encodeHead, type Files, type Head, readHead, readStored, type Stored } from './stored-catalog.ts';
@@ -140,6 +141,8 @@ export class StoreWriter {
     const names = [...this.garbage];
     for (let i = 0; i < names.length; i += removedAtOnceMax) {
       const some = names.slice(i, i + removedAtOnceMax);
+      // Each request listens while it runs, and Node would report more than ten as a leak.
+      setMaxListeners(0, signal);
       await Promise.all(some.map((name) => this.store.remove(name, signal)));
       for (const name of some) this.garbage.delete(name);
     }

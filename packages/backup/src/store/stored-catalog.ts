@@ -52,6 +52,12 @@ export type Piece = z.infer<typeof piece>;
 export type Files = z.infer<typeof files>;
 export type Head = z.infer<typeof head>;
 
+/** An archiver writes the catalog at least twice a minute. */
+const activeMsMax = 75_000;
+
+/** Whether the catalog's last writer may still be running. */
+export const isActive = ({ activeAtMs }: Head): boolean => activeAtMs !== null && Date.now() - activeAtMs < activeMsMax;
+
 export const bytesOf = (pieces: readonly Piece[]): number => pieces.reduce((sum, { bytes }) => sum + bytes, 0);
 
 /** A backup as one version of its catalog describes it. */
