@@ -91,6 +91,10 @@ export interface NodeOverview {
   readonly capacity: NodeCapacity;
   /** Absent before release 0.3.0. */
   readonly functions?: readonly FunctionTotals[];
+  /** When the first of the node's certificates and their CA expires. Null without TLS; absent before release 0.3.0. */
+  readonly certificateExpiryMs?: number | null;
+  /** When the archive last held the whole log. Null if no archiver has reported; absent before release 0.3.0. */
+  readonly archiveCurrentMs?: number | null;
   /** By replica. Null while the connection is down. */
   readonly roundTripsMs: Readonly<Record<number, number | null>>;
   readonly events: readonly NodeEvent[];

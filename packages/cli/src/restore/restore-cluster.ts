@@ -131,7 +131,7 @@ function dataLines({ hosts, dataDir, settings = {} }: ClusterPlan): readonly str
   const isInPlace = dataDir === dataDirDefault && hosts.every(isLoopback);
   const copies = hosts.map((host, replica) => {
     const target = posix.join(dataDir, `node-${replica}`);
-    return `  ${host.padEnd(width)}  ${dataOf(replica)}, as ${target}${posix.isAbsolute(target) ? '' : ' beside those files'}`;
+    return `  ${host.padEnd(width)}  ${dataOf(replica)}${target === dataOf(replica) ? '' : `, as ${target}`}${posix.isAbsolute(target) ? '' : ' beside those files'}`;
   });
   return [
     ...(isInPlace ? [] : ['It also needs its own data directory, owned by the user that runs it:', ...copies]),

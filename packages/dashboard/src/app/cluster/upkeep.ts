@@ -1,13 +1,6 @@
-import type { NodeOverview } from '@kimberlite/wire';
 import { plural } from '../format.ts';
 import type { NodeView } from '../session/cluster-survey.ts';
 import type { Reading } from '../widgets.tsx';
-
-/** Fields of `/overview` that a node before release 0.3.0 lacks. Both are by the node's clock. */
-interface Upkeep extends NodeOverview {
-  readonly certificateExpiryMs?: number | null;
-  readonly archiveCurrentMs?: number | null;
-}
 
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
@@ -22,11 +15,9 @@ function formatSpan(ms: number, round: (count: number) => number): string {
   return ms >= 2 * minuteMs ? `${round(ms / minuteMs)} min` : `${round(ms / 1000)} s`;
 }
 
-const upkeepOf = ({ overview }: NodeView): Upkeep | null => overview;
-
 /** The time left for the node's certificates and their CA. Null if it reports none. */
 export function certificateExpiry(node: NodeView): Reading | null {
-  const { certificateExpiryMs: expiryMs = null, nowMs = 0 } = upkeepOf(node) ?? {};
+  const { certificateExpiryMs: expiryMs = null, nowMs = 0 } = node.overview ?? {};
   if (expiryMs === null) return null;
   const leftMs = expiryMs - nowMs;
   const title = `Valid until ${new Date(expiryMs).toISOString()}`;
@@ -40,7 +31,7 @@ export function certificateExpiry(node: NodeView): Reading | null {
 /** The time since the archive was last known to hold the whole log. Null if no node knows of an archive. */
 export function archiveLag(nodes: readonly NodeView[]): Reading | null {
   const agesMs = nodes.flatMap((node) => {
-    const { archiveCurrentMs = null, nowMs = 0 } = upkeepOf(node) ?? {};
+    const { archiveCurrentMs = null, nowMs = 0 } = node.overview ?? {};
     return archiveCurrentMs === null ? [] : Math.max(0, nowMs - archiveCurrentMs);
   });
   if (agesMs.length === 0) return null;
