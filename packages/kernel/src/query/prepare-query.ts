@@ -17,10 +17,9 @@ import {
   sessionsElsewhere,
 } from '../rejections/reject-query.ts';
 import { columnNotFound, jsonHasNoOrder, tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
-import { selectsTimerWork } from '../state/internal-tables.ts';
 import { findTenant, type KernelState, type QueryTable } from '../state/state.ts';
 import { revocationsTable, sessionsTable, systemTable, visibleTimers } from './system-tables.ts';
-import { isSystemTable } from '../validation/validate-query.ts';
+import { isSystemTable, selectsTimerWork } from '../validation/validate-query.ts';
 
 // Resolves the names in a query to places in its table.
 

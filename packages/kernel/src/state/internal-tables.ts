@@ -1,4 +1,3 @@
-import type { Query } from '../query/query-types.ts';
 import type { Column, ColumnType } from '../values/value.ts';
 
 // Timers and messages are stored as rows and changes, so encoding, hashing, audits, accounting and erasure cover them.
@@ -26,10 +25,6 @@ export const timerColumns: readonly Column[] = [
   // Packed, and null once the timer has finished. Only a query that selects it by name sees it.
   column('transaction', 'bytes', true),
 ];
-
-/** Whether a query asks for what timers will do, as an export does. That needs protocol version 3. */
-export const selectsTimerWork = ({ table, select }: Pick<Query, 'table' | 'select'>, version: number): boolean =>
-  table === timersTable && version >= 3 && select?.includes('transaction') === true;
 
 /** Exists only in the change log, where each message is an insert. */
 export const messagesTable = '$messages';

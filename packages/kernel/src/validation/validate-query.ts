@@ -11,7 +11,6 @@ import {
 } from '../limits.ts';
 import type { Moment, OrderBy, Query, RelatedQuery, With } from '../query/query-types.ts';
 import { invalidField } from '../rejections/invalid-input.ts';
-import { selectsTimerWork } from '../state/internal-tables.ts';
 import { parseIsoTimestamp } from '../values/text-forms.ts';
 import { checkAggregates, checkQueryGroupBy, groupName } from './validate-aggregates.ts';
 import { checkColumnPath } from './validate-column-path.ts';
@@ -30,6 +29,10 @@ export const systemTables = [
 ] as const;
 export type SystemTable = (typeof systemTables)[number];
 export const isSystemTable = (value: unknown): value is SystemTable => systemTables.some((name) => name === value);
+
+/** Whether a query asks for what timers will do, as an export does. That needs protocol version 3. */
+export const selectsTimerWork = ({ table, select }: Pick<Query, 'table' | 'select'>, version: number): boolean =>
+  table === '$timers' && version >= 3 && select?.includes('transaction') === true;
 
 export function checkSelect(value: unknown, version: number, path = 'select'): Result<readonly string[], KernelError> {
   if (!Array.isArray(value) || value.length === 0 || value.length > columnsMax + 2) {
