@@ -17,7 +17,10 @@ function describeCommand(command: Command, path: string): string[] {
       { length: command.registeredArguments.length - required + 1 },
       (_, optional) => `command ${path} requires ${required + optional} argument(s)${mandatory.join('')}`,
     ),
-    ...command.registeredArguments.map(({ variadic }, i) => `argument ${path} ${i + 1}${variadic ? '...' : ''}`),
+    // So does one that has become a list.
+    ...command.registeredArguments.flatMap(({ variadic }, i) =>
+      (variadic ? ['', '...'] : ['']).map((suffix) => `argument ${path} ${i + 1}${suffix}`),
+    ),
     ...command.options.flatMap((option) =>
       [option.short, option.long].flatMap((flag) =>
         flag ? `flag ${path} ${flag}${option.required ? ' VALUE' : ''}` : [],
