@@ -35,22 +35,39 @@ async function sendAction(endpoints: Endpoints, path: string): Promise<Answer> {
     return { ok: false, reason: 'there is currently no primary', again: true };
   }
   const request = { cluster, route: path, token: endpoints.token?.(), ca: endpoints.tls?.ca?.() };
-  const { via, replica, adminUrl, versionNewest } = row;
+  const { via, adminUrl } = row;
+  const relayed = await relayAction({ row, members: replicas.length }, request);
+  if (relayed.type === 'answered') return relayed.answer;
+  if (relayed.type === 'unknown')
+    return { ok: false, reason: `the primary did not answer at ${via}: ${relayed.reason}` };
+  if (adminUrl === null) return { ok: false, reason: 'the primary advertises no admin port', again: true };
+  return askAdminPort(endpoints.tls === undefined ? adminUrl : withTls(adminUrl), request, relayed.problems);
+}
+
+/** A replica that gave its status, in a cluster with this many members. */
+export interface RelayTarget {
+  readonly row: AnsweredRow;
+  readonly members: number;
+}
+
+type Relayed =
+  | { readonly type: 'answered'; readonly answer: Answer }
+  /** The action may have run. */
+  | { readonly type: 'unknown'; readonly reason: string }
+  | { readonly type: 'not-delivered'; readonly problems: readonly string[] };
+
+/** Sends an action to a replica through the client endpoint that gave its status. */
+export async function relayAction({ row, members }: RelayTarget, request: AdminRequest): Promise<Relayed> {
+  const { via, replica, versionNewest } = row;
   const problems = new Set<string>();
   // A balancer may pick a node that is down, so allow one attempt per member.
-  for (
-    let attempt = 0;
-    via !== undefined && versionNewest >= forwardingVersion && attempt < replicas.length;
-    attempt++
-  ) {
+  for (let attempt = 0; via !== undefined && versionNewest >= forwardingVersion && attempt < members; attempt++) {
     const result = await requestAction({ ...request, endpoint: via, replica });
-    if (result.type === 'answered') return JSON.parse(result.json) as Answer;
-    if (result.type === 'unknown')
-      return { ok: false, reason: `the primary did not answer at ${via}: ${result.reason}` };
+    if (result.type === 'answered') return { type: 'answered', answer: JSON.parse(result.json) as Answer };
+    if (result.type === 'unknown') return { type: 'unknown', reason: result.reason };
     problems.add(`${via} did not accept the request: ${result.reason}`);
   }
-  if (adminUrl === null) return { ok: false, reason: 'the primary advertises no admin port', again: true };
-  return askAdminPort(endpoints.tls === undefined ? adminUrl : withTls(adminUrl), request, [...problems]);
+  return { type: 'not-delivered', problems: [...problems] };
 }
 
 interface AdminRequest {

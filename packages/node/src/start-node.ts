@@ -9,7 +9,7 @@ import { WipedPeerCheck } from './network/peer/wiped-peer-check.ts';
 import { formatAddress } from './network/address.ts';
 import { type AdminActions, runAction } from './admin/admin-actions.ts';
 import { AdminHttp } from './admin/admin-http.ts';
-import { diagnosticRoutes } from './admin/diagnostics/routes.ts';
+import { credentialsPath, diagnosticRoutes, loadedCredentials } from './admin/diagnostics/routes.ts';
 import type { NodeParts } from './admin/node-parts.ts';
 import { overviewRoutes } from './admin/overview/routes.ts';
 import { watchNode } from './admin/watch-node.ts';
@@ -412,7 +412,10 @@ class Node {
       forwarding: this.peers.forwarding,
       isPrimary: () => this.host.status()?.role === 'primary',
       allowsActions: () => allowsClientPortActions(this.settings.current),
-      act: (route, meant) => runAction(this.actions, route, { meant, own: clusterId }),
+      act: async (route, meant) =>
+        route === credentialsPath
+          ? loadedCredentials({ config: this.config, security: this.security })
+          : runAction(this.actions, route, { meant, own: clusterId }),
       queueBytesMax: clientQueueBytes,
       queueBytesTotalMax: clientQueueBytesTotal,
       congested: () => this.timers.fireIfDue('heartbeat'),

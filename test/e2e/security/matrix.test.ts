@@ -274,11 +274,22 @@ it.each(commands)('command %s %j', async (type, fields, allowed) => {
 const overHttp = (method, path) => async (token) =>
   ({ 401: 'Unauthenticated', 403: 'PermissionDenied' })[(await cluster.http(method, path, token)).status] ?? 'allowed';
 
+const overClientPort = (route) => async (token) => {
+  const target = { endpoint: cluster.endpoint(), cluster: cluster.id, replica: 0, ca: cluster.ca };
+  const { json } = await requestAction({ ...target, route, token });
+  return JSON.parse(json).code ?? 'allowed';
+};
+
 it.each(pages)('GET %s', (path, allowed) => expectAllowed(allowed, overHttp('GET', path)));
 
-it.each(['/events', '/overview', '/diagnostics', '/credentials'])('GET %s', (path) =>
+it.each(['/events', '/overview', '/diagnostics'])('GET %s', (path) =>
   expectAllowed(ofCluster(read), overHttp('GET', path)),
 );
+
+it('/credentials, on the admin port and on the client port', async () => {
+  await expectAllowed(ofCluster(admin), overHttp('GET', '/credentials'));
+  await expectAllowed(ofCluster(admin), overClientPort('/credentials'));
+});
 
 it('hides the details of a status from a token that may only call functions', async () => {
   const raw = await cluster.hello(tokens['cluster call'], { more: [status] });
@@ -288,17 +299,7 @@ it('hides the details of a status from a token that may only call functions', as
 
 it.each(actions)('action %s, on the admin port and on the client port', async (route) => {
   await expectAllowed(ofCluster(admin), overHttp('POST', route));
-  await expectAllowed(ofCluster(admin), async (token) => {
-    const { json } = await requestAction({
-      endpoint: cluster.endpoint(),
-      cluster: cluster.id,
-      replica: 0,
-      route,
-      token,
-      ca: cluster.ca,
-    });
-    return JSON.parse(json).code ?? 'allowed';
-  });
+  await expectAllowed(ofCluster(admin), overClientPort(route));
 });
 
 it('logs admin actions and denials with the caller, and never a token', async () => {

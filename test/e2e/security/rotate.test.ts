@@ -56,6 +56,41 @@ test('three runs replace the CA, with its key lost and a configuration missing',
   await cluster.json('cert', 'create', '--config', 'node-0.yaml', '--out', 'renewed');
 });
 
+/** Replaces keys of a node's configuration before it starts. */
+function configure(cluster: HostedCluster, replica: number, values: Readonly<Record<string, string>>): void {
+  const name = `node-${replica}.yaml`;
+  const kept = cluster
+    .read(name)
+    .split('\n')
+    .filter((line) => !Object.keys(values).some((key) => line.startsWith(`${key}:`)));
+  cluster.write(name, [...kept, ...Object.entries(values).map(([key, value]) => `${key}: ${value}`)].join('\n'));
+}
+
+test('both rotations work through one client port, and need an admin token', async () => {
+  const cluster = await HostedCluster.init();
+  const closed = `127.0.0.1:${cluster.basePort + 5}`;
+  for (const replica of [0, 1, 2]) configure(cluster, replica, { advertisedAdmin: `https://${closed}` });
+  for (const replica of [0, 2]) configure(cluster, replica, { advertisedClient: `wss://${closed}` });
+  await cluster.startAll();
+  const forwarded = `--endpoints=wss://127.0.0.1:${cluster.basePort + 1}`;
+  for (const kind of ['ca', 'signing-key']) {
+    for (let step = 1; step <= 3; step++) await cluster.copy((await cluster.json('rotate', kind, forwarded)).copies);
+    expect(await cluster.json('rotate', kind, forwarded)).toMatchObject({ isComplete: true });
+  }
+
+  const key = cluster.read('signing-key.pem');
+  cluster.write('read.token', await createToken({ key, role: 'read', tenantId: 'all', ttlMs: 3_600_000 }));
+  const refused = await cluster.run('rotate', 'ca', forwarded, '--token-file=read.token');
+  expect(refused.err.match(/refused the request.*Use an admin token/g)).toHaveLength(3);
+});
+
+test('a node that denies actions on its client port is asked on its admin port', async () => {
+  const cluster = await HostedCluster.init();
+  configure(cluster, 1, { clientPortActions: 'deny' });
+  await cluster.startAll();
+  expect((await cluster.run('rotate', 'ca', '--dry-run')).out).toContain('All 3 members answer');
+});
+
 test('the old signing key is removed only by force while a client uses it', async () => {
   const cluster = await HostedCluster.init();
   const [key, unrelated] = [cluster.read('signing-key.pem'), generateSigningKey().publicKey];

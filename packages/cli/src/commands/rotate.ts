@@ -29,7 +29,7 @@ export function addRotate(program: Command, context: Context): void {
       .option('--dry-run', 'check the nodes and name the next step without writing anything')
       .action(async (flags: RotateFlags) => {
         const directory = new ClusterDirectory(context, flags);
-        const login = await DirectoryLogin.open(context, directory, flags);
+        const login = await DirectoryLogin.open(context, directory, flags, 'admin');
         await new NextStep(context, new Rotation(credentialOf(directory), directory), login, flags).run();
       });
   const ca = add('ca', authorityCredential)
@@ -44,7 +44,11 @@ export function addRotate(program: Command, context: Context): void {
     .option('--cut-off', 'remove the old key even if clients still use its tokens');
   const caExample = ['take the next step of replacing the CA', 'kimberlite rotate ca --dir cluster'] as const;
   const keyExample = ['take the next step, and wait for the copies', 'kimberlite rotate signing-key --wait'] as const;
-  examples(ca, [caExample]);
+  const forwarded = [
+    'take it through a port-forward to any node',
+    'kimberlite rotate ca --endpoints wss://127.0.0.1:7001',
+  ] as const;
+  examples(ca, [caExample, forwarded]);
   examples(key, [keyExample]);
   examples(rotate, [caExample, keyExample]);
 }

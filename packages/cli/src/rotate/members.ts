@@ -18,13 +18,24 @@ export interface Survey {
 export const nameOf = ({ replica, host }: Pick<Member, 'replica' | 'host'>): string => `Replica ${replica} (${host})`;
 
 const fixForDown = 'Start it, or recover or remove it.';
+/** By HTTP status. */
+const fixForRefusal: Readonly<Record<number, string>> = {
+  401: 'Check its authKeys and its clock.',
+  403: 'Use an admin token for all tenants.',
+  503: 'Wait until it has caught up.',
+};
 
-async function askMember(login: DirectoryLogin, cluster: string, row: ReplicaStatus): Promise<Member | string> {
+async function askMember(
+  login: DirectoryLogin,
+  cluster: string,
+  row: ReplicaStatus,
+  members: number,
+): Promise<Member | string> {
   const { replica, adminUrl } = row;
   if (adminUrl === null) return `Replica ${replica} is unreachable, and no node knows its address. ${fixForDown}`;
   const host = new URL(adminUrl).hostname;
   const name = nameOf({ replica, host });
-  const asked = await login.ask(adminUrl, 'credentials');
+  const asked = await login.ask(adminUrl, 'credentials', row.reachable ? { row, members } : undefined);
   if ('value' in asked) {
     const loaded = asked.value as LoadedCredentials | null;
     if (loaded?.cluster === cluster && loaded.replica === replica) return { ...loaded, host };
@@ -33,8 +44,10 @@ async function askMember(login: DirectoryLogin, cluster: string, row: ReplicaSta
   if (asked.status === 404) {
     return `${name} runs a release before 0.3.0, which cannot report its certificates and keys. Upgrade it first.`;
   }
-  if (asked.status !== undefined)
-    return `${name} refused the request: ${asked.problem}. Check its authKeys and its clock.`;
+  if (asked.status !== undefined) {
+    const fix = fixForRefusal[asked.status] ?? 'Check `kimberlite status`.';
+    return `${name} refused the request: ${asked.problem}. ${fix}`;
+  }
   const fix = row.reachable ? 'Let this machine reach its admin port.' : fixForDown;
   return `${name} is unreachable at ${adminUrl} (${asked.problem}). ${fix}`;
 }
@@ -47,7 +60,7 @@ export async function surveyMembers(login: DirectoryLogin): Promise<Survey> {
     const problems = unanswered.map(({ endpoint, trouble }) => `${endpoint} gave no status: ${trouble}.`);
     return { members: [], problems, isLockedOut: isRefused(status) };
   }
-  const answers = await Promise.all(replicas.map((row) => askMember(login, cluster, row)));
+  const answers = await Promise.all(replicas.map((row) => askMember(login, cluster, row, replicas.length)));
   return {
     members: answers.filter((answer) => typeof answer !== 'string'),
     problems: answers.filter((answer) => typeof answer === 'string'),

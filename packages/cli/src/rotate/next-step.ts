@@ -20,6 +20,8 @@ export interface RotateFlags extends DirectoryFlags {
 /** A node rereads its files every second, so a check right after a copy allows for this much. */
 const reloadMs = 3000;
 const pollMs = 400;
+/** While the operator copies files. Every node logs each check as an admin action. */
+const slowPollMs = 2000;
 const following = { 0: 1, 1: 2, 2: 3 } as const;
 
 /** How far the rotation is, and what keeps it from going on. */
@@ -136,11 +138,12 @@ export class NextStep {
       if (performance.now() >= untilMs)
         throw notReady(check, `The files of step ${check.written} are written, but not loaded after ${seconds} s:`);
       // A node that already has its files loads them within `reloadMs`, and needs no mention.
-      for (const problem of performance.now() - startMs < reloadMs ? [] : check.problems) {
+      const isEarly = performance.now() - startMs < reloadMs;
+      for (const problem of isEarly ? [] : check.problems) {
         if (!said.has(problem)) this.warn(`waiting: ${problem}`);
         said.add(problem);
       }
-      await pause(pollMs);
+      await pause(isEarly ? pollMs : slowPollMs);
     }
   }
 

@@ -1,13 +1,14 @@
 import { resolve } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { createToken } from '@kimberlite/auth';
-import { withTls } from '@kimberlite/base';
+import { type Role, withTls } from '@kimberlite/base';
 import { clusterStatus, type ClusterStatus } from '@kimberlite/client';
 import { advertisedUrls } from '@kimberlite/node';
 import { type Endpoints, fail } from '@kimberlite/tooling';
 import { checkToken, readAuthorities, tokenReader } from '../client-credentials.ts';
 import type { Context } from '../context.ts';
 import { parseEndpoints } from '../endpoints.ts';
+import { relayAction, type RelayTarget } from '../operate.ts';
 import { type Asked, askDocument } from '../sysdump/ask-node.ts';
 import type { ClusterDirectory, DirectoryFlags } from './cluster-directory.ts';
 import { fileNames, rotationFiles } from './credential-files.ts';
@@ -35,6 +36,7 @@ async function tokensOf(
   context: Context,
   directory: ClusterDirectory,
   flags: DirectoryFlags,
+  role: Role,
 ): Promise<readonly string[]> {
   const tokenIn = (path: string): string =>
     tokenReader({ source: '--token-file', path: resolve(context.directory, path) })();
@@ -42,7 +44,7 @@ async function tokensOf(
   const keys = readable([fileNames.signingKey, rotationFiles('signing-key').newKey], (name) =>
     readSigningKey(directory.file(name)),
   );
-  const claims = { role: 'read', tenantId: 'all', subject: ownSubject, audience: directory.clusterId } as const;
+  const claims = { role, tenantId: 'all', subject: ownSubject, audience: directory.clusterId } as const;
   const signed = [...new Set(keys)].map((key) => createToken({ key, ttlMs: ownTokenTtlMs, ...claims }).catch(() => []));
   const { KIMBERLITE_TOKEN: text = '', KIMBERLITE_TOKEN_FILE: file = '' } = context.env;
   return [
@@ -65,6 +67,20 @@ function authoritiesOf(context: Context, directory: ClusterDirectory, flags: Dir
   ].join('\n');
 }
 
+const refusalStatuses: Readonly<Record<string, number>> = {
+  Unauthenticated: 401,
+  PermissionDenied: 403,
+  Unavailable: 503,
+};
+
+/** The answer to an action, as the admin port would give it. */
+function askedOf(answer: Readonly<Record<string, unknown>>): Asked {
+  const { ok, code, reason, again } = answer;
+  if (ok !== false) return { value: answer };
+  // Without a code, only an unknown action is refused as final.
+  return { problem: String(reason), status: refusalStatuses[String(code)] ?? (again === false ? 404 : 500) };
+}
+
 /** Reads from a cluster's nodes with the addresses, CA and keys in its directory. */
 export class DirectoryLogin {
   private readonly clusterId: string;
@@ -73,14 +89,20 @@ export class DirectoryLogin {
   /** Undefined stands for logging in without a token. */
   private readonly tokens: readonly (string | undefined)[];
 
-  static async open(context: Context, directory: ClusterDirectory, flags: DirectoryFlags): Promise<DirectoryLogin> {
+  /** @param role That of the tokens that it signs for itself. */
+  static async open(
+    context: Context,
+    directory: ClusterDirectory,
+    flags: DirectoryFlags,
+    role: Role = 'read',
+  ): Promise<DirectoryLogin> {
     const hasTls = directory.configs.some(({ tlsCert }) => tlsCert !== undefined);
     const ca = hasTls ? authoritiesOf(context, directory, flags) : undefined;
     const urls =
       flags.endpoints === undefined
         ? directory.configs.map((config) => advertisedUrls(config, config).endpoint)
         : parseEndpoints(flags.endpoints, '--endpoints');
-    const tokens = await tokensOf(context, directory, flags);
+    const tokens = await tokensOf(context, directory, flags, role);
     return new DirectoryLogin(directory.clusterId, hasTls ? urls.map(withTls) : urls, ca, tokens);
   }
 
@@ -102,13 +124,31 @@ export class DirectoryLogin {
     throw fail('WrongCluster', message, 'Check --dir and --endpoints.');
   }
 
-  /** Reads a JSON document from an admin port. */
-  ask(adminUrl: string, name: string): Promise<Asked> {
-    const { urls, tls } = this;
+  /** Reads a JSON document from an admin port. With a `target`, it first asks for it as an action on the client port. */
+  ask(adminUrl: string, name: string, target?: RelayTarget): Promise<Asked> {
     return this.withEachToken(
-      (token) => askDocument(adminUrl, name, { urls, tls, token: token === undefined ? undefined : () => token }),
+      (token) => this.askWith(token, adminUrl, name, target),
       (asked) => 'problem' in asked && asked.status === 401,
     );
+  }
+
+  private async askWith(
+    token: string | undefined,
+    adminUrl: string,
+    name: string,
+    target?: RelayTarget,
+  ): Promise<Asked> {
+    const { clusterId: cluster, urls, tls } = this;
+    const relayed = target && (await relayAction(target, { cluster, route: `/${name}`, token, ca: tls?.ca?.() }));
+    if (relayed?.type === 'answered') return askedOf(relayed.answer);
+    const asked = await askDocument(adminUrl, name, {
+      urls,
+      tls,
+      token: token === undefined ? undefined : () => token,
+    });
+    if (relayed === undefined || 'value' in asked || asked.status !== undefined) return asked;
+    const earlier = relayed.type === 'unknown' ? [`no answer on the client port: ${relayed.reason}`] : relayed.problems;
+    return { problem: [asked.problem, ...earlier].join('; ') };
   }
 
   /** The first result that is no refusal, or else the first refusal. */

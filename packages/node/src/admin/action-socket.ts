@@ -2,14 +2,17 @@ import { replicaUrl } from '@kimberlite/wire';
 import { WebSocket } from 'ws';
 import { type ActionAnswer, actionHeader } from './admin-actions.ts';
 import { closeGraceMs, dialOptions, handshakeTimeoutMs } from '../network/socket-limits.ts';
+import type { LoadedCredentials } from '../security/loaded-credentials.ts';
 
 // Operator actions over the client port: one text message with the admin route, one JSON answer. A WebSocket passes the
 // same balancers and tunnels as a client, and a dial that fails is known to have changed nothing.
 
 export const actionPath = '/admin';
 
+type Answer = ActionAnswer | LoadedCredentials;
+
 /** Runs the action of an admin route for the cluster that the caller named. Null: there is no such route. */
-export type Act = (route: string, cluster: unknown) => Promise<ActionAnswer | null>;
+export type Act = (route: string, cluster: unknown) => Promise<Answer | null>;
 
 /** How long an action's connection may stay open: longer than the primary waits for a quorum. */
 export const actionTimeoutMs = 15_000;
@@ -21,7 +24,7 @@ export function serveAction(socket: WebSocket, cluster: unknown, act: Act): void
     deadline = setTimeout(() => socket.terminate(), ms).unref();
   };
   endWithin(2 * handshakeTimeoutMs);
-  const reply = (answer: ActionAnswer | null): void => {
+  const reply = (answer: Answer | null): void => {
     socket.send(
       JSON.stringify(
         answer ?? {

@@ -4,8 +4,16 @@ import type { NodeParts } from '../node-parts.ts';
 import { describeInstallation } from './installation.ts';
 import { describeSystem } from './system.ts';
 
-/** The routes behind `kimberlite sysdump` and `rotate`. They need the role `read`, because a lagging node admits no `admin`. */
-export function diagnosticRoutes({ config, settings, directory, security }: NodeParts): readonly AdminRoute[] {
+/** Also an action on the client port, which any node forwards. */
+export const credentialsPath = '/credentials';
+
+export function loadedCredentials({ config, security }: Pick<NodeParts, 'config' | 'security'>): LoadedCredentials {
+  return { cluster: config.clusterId, replica: config.replica, ...security.loaded() };
+}
+
+/** The routes behind `kimberlite sysdump` and `rotate`. */
+export function diagnosticRoutes(parts: NodeParts): readonly AdminRoute[] {
+  const { settings, directory } = parts;
   const serve: AdminRoute['serve'] = async (_, response) => {
     const installation = await describeInstallation(settings.current, directory.path);
     replyJson(response, 200, {
@@ -14,12 +22,11 @@ export function diagnosticRoutes({ config, settings, directory, security }: Node
       ...installation,
     });
   };
-  const serveCredentials: AdminRoute['serve'] = (_, response) => {
-    const { clusterId: cluster, replica } = config;
-    replyJson(response, 200, { cluster, replica, ...security.loaded() } satisfies LoadedCredentials);
-  };
+  const serveCredentials: AdminRoute['serve'] = (_, response) => replyJson(response, 200, loadedCredentials(parts));
   return [
+    // Only `read`, because a lagging node admits no `admin`, and may be the one that needs a bug report.
     { path: '/diagnostics', method: 'GET', role: 'read', serve },
-    { path: '/credentials', method: 'GET', role: 'read', serve: serveCredentials },
+    // It names the holders of tokens.
+    { path: credentialsPath, method: 'GET', role: 'admin', serve: serveCredentials },
   ];
 }
