@@ -3,9 +3,9 @@ import { HeldTimers, holdTimersQuery, query, validateInVersion } from '../src/in
 import { DeliveryKernel, schedule, start } from './delivery-kernel.ts';
 
 /** A kernel whose timer "a" was replaced by "b" after a hold. */
-function heldKernel(scope: number | 'all') {
+function heldKernel(scope: number | 'all', extraBytesMax?: number) {
   const kernel = new DeliveryKernel(3);
-  const held = new HeldTimers();
+  const held = new HeldTimers(extraBytesMax);
   kernel.run(schedule('a', { afterMs: 1_000 }));
   const at = { position: kernel.state.position };
   held.stateFor(kernel.state, holdTimersQuery(1), scope);
@@ -39,6 +39,27 @@ describe('held timers', () => {
     expect(read()).toEqual(['a']);
     holdMany(1);
     expect(read()).toBe('PositionUnavailable');
+  });
+
+  it('are limited in size, at the cost of the tenant that holds the most replaced timers', () => {
+    const { kernel, held, read } = heldKernel(1, 0);
+    const table = { tenantId: 2, table: 'counters' };
+    kernel.run(
+      { type: 'CreateTenant', tenantId: 2, name: 'two' },
+      { type: 'CreateTable', ...table, columns: { id: 'int', text: 'text' }, primaryKey: ['id'] },
+    );
+    const positions = ['x', 'y', 'z'].map((letter) => {
+      const commands = [{ type: 'Upsert', table: 'counters', row: { id: 1, text: letter.repeat(20_000) } }];
+      kernel.run(schedule('large', { tenantId: 2, afterMs: 1_000, commands }));
+      held.stateFor(kernel.state, holdTimersQuery(2), 2);
+      return kernel.state.position;
+    });
+    kernel.run(schedule('later', { afterMs: 1_000 }));
+    const isHeld = positions.map((position) => {
+      const asked = { tenantId: 2, table: '$timers', at: { position } };
+      return query(held.stateFor(kernel.state, asked, 2), asked).ok;
+    });
+    expect([isHeld, read()]).toEqual([[false, false, true], ['a']]);
   });
 
   it('are not shown once their tenant is deleted', () => {

@@ -1,7 +1,7 @@
 import { newEdit, OrderedMap } from '../collections/ordered-map.ts';
 import { emptyEntries } from '../pages/entry-map.ts';
 import { timersTable } from '../state/internal-tables.ts';
-import { findTenant, type TableState } from '../state/state.ts';
+import { findTenant, type KernelState, type TableState } from '../state/state.ts';
 import { namedKey } from '../values/key.ts';
 import type { QueryState } from './prepare-query.ts';
 import type { Query } from './query-types.ts';
@@ -11,8 +11,12 @@ import type { Query } from './query-types.ts';
 
 /** How long a hold outlasts its last read, in microseconds of cluster time. It keeps replaced rows in memory meanwhile. */
 const idleUsMax = 30_000_000;
-/** Holds for the tokens of one tenant, or of all. One more ends the oldest, so a tenant cannot end another's. */
+/** The interval between searches for idle holds, so that a request does not pay for their number. */
+const sweepUs = 1_000_000;
+/** Holds for the tokens of one tenant, or of all. One more ends the oldest. */
 const holdsPerScopeMax = 8;
+/** When a hold starts, all holds together may exceed the size of the state by this much. */
+const extraBytesMaxDefault = 64 * 2 ** 20;
 
 /** The query that starts a hold at the position of its answer. The hold has every tenant that the caller's token covers. */
 export const holdTimersQuery = (tenantId: number): Query => ({
@@ -26,37 +30,49 @@ const startsHold = ({ select, at }: Query): boolean =>
   at === undefined && select?.length === 1 && select[0] === 'transaction';
 
 type Scope = number | 'all';
+type SizedState = QueryState & Pick<KernelState, 'usedBytes'>;
 
 interface Hold {
   readonly scope: Scope;
   readonly position: number;
   readonly timestamp: number;
   readonly tables: QueryState['tables'];
-  /** The time of the first request after its last read, or null before that request. */
+  /** The most that it can keep in memory, which is when all of its rows have been replaced. */
+  readonly bytes: number;
+  /** The time of the first sweep after its last read, or null before that sweep. */
   readUs: number | null;
 }
 
-function timerTables(state: QueryState, scope: Scope): QueryState['tables'] {
+function timersOf(state: QueryState, scope: Scope): Pick<Hold, 'tables' | 'bytes'> {
   const tenantIds = scope === 'all' ? [] : [scope];
   if (scope === 'all') {
     for (const at = state.tenants.ascend(); at.key !== undefined; at.next()) tenantIds.push(at.value.tenantId);
   }
   const edit = newEdit();
   let tables = OrderedMap.empty<TableState>();
+  let bytes = 0;
   for (const tenantId of tenantIds) {
     const table = state.tables.get(namedKey(tenantId, timersTable));
-    if (table !== undefined) tables = tables.set(table.key, { ...table, expiries: emptyEntries() }, edit);
+    if (table === undefined) continue;
+    tables = tables.set(table.key, { ...table, expiries: emptyEntries() }, edit);
+    bytes += table.rowBytes;
   }
-  return tables;
+  return { tables, bytes };
 }
 
 /** The earlier versions of `$timers` that one node keeps for exports. */
 export class HeldTimers {
   /** Oldest first. */
   private holds: Hold[] = [];
+  private sweptUs = Number.NEGATIVE_INFINITY;
+  private readonly extraBytesMax: number;
+
+  constructor(extraBytesMax = extraBytesMaxDefault) {
+    this.extraBytesMax = extraBytesMax;
+  }
 
   /** The state from which to answer a valid query outside the log. `scope` is the tenant of the caller's token. */
-  stateFor(state: QueryState, asked: Query, scope: Scope): QueryState {
+  stateFor(state: SizedState, asked: Query, scope: Scope): QueryState {
     if (asked.table !== timersTable) return state;
     if (startsHold(asked)) this.add(state, scope);
     const position = asked.at !== undefined && 'position' in asked.at ? asked.at.position : undefined;
@@ -67,17 +83,42 @@ export class HeldTimers {
     return { ...state, position: hold.position, timestamp: hold.timestamp, tables: hold.tables };
   }
 
-  private add(state: QueryState, scope: Scope): void {
+  private add(state: SizedState, scope: Scope): void {
     const { position, timestamp } = state;
     const own = this.holds.filter((each) => each.scope === scope);
     if (own.some((each) => each.position === position)) return;
-    if (own.length >= holdsPerScopeMax) this.holds.splice(this.holds.indexOf(own[0] as Hold), 1);
-    this.holds.push({ scope, position, timestamp, tables: timerTables(state, scope), readUs: null });
+    if (own.length >= holdsPerScopeMax) this.endOldest(scope);
+    const timers = timersOf(state, scope);
+    const bytesMax = state.usedBytes + this.extraBytesMax - timers.bytes;
+    while (this.holds.length > 0 && this.holds.reduce((sum, { bytes }) => sum + bytes, 0) > bytesMax) {
+      this.endOldest(this.mostWasteful(state, scope));
+    }
+    this.holds.push({ scope, position, timestamp, ...timers, readUs: null });
+  }
+
+  private endOldest(scope: Scope): void {
+    const oldest = this.holds.find((each) => each.scope === scope);
+    this.holds = this.holds.filter((each) => each !== oldest);
+  }
+
+  /**
+   * The scope whose holds exceed its present timers by the most, so a tenant with one large export is the last to lose it. The
+   * hold that `adding` is about to get accounts for its present timers.
+   */
+  private mostWasteful(state: QueryState, adding: Scope): Scope {
+    const excess = new Map<Scope, number>();
+    for (const { scope, bytes } of this.holds) {
+      const before = excess.get(scope) ?? (scope === adding ? 0 : -timersOf(state, scope).bytes);
+      excess.set(scope, before + bytes);
+    }
+    return [...excess].reduce((most, each) => (each[1] > most[1] ? each : most))[0];
   }
 
   /** Ends the holds that are no longer read. Call it with the time of each request that is applied. */
   expire(nowUs: number): void {
-    if (this.holds.length === 0) return;
+    // Time goes back if the replica rebuilds its state from the log.
+    if (this.holds.length === 0 || Math.abs(nowUs - this.sweptUs) < sweepUs) return;
+    this.sweptUs = nowUs;
     for (const hold of this.holds) hold.readUs ??= nowUs;
     this.holds = this.holds.filter(({ readUs }) => nowUs - (readUs ?? nowUs) <= idleUsMax);
   }
