@@ -13,6 +13,7 @@ interface Regression {
   readonly bug: string;
   readonly seed: number;
   readonly startVersion: number;
+  readonly upgradesVia?: readonly number[];
   readonly nodes?: number;
   readonly faults?: readonly string[];
   readonly seconds?: number;
@@ -26,12 +27,13 @@ const files = readdirSync(folder).filter((name) => name.endsWith('.json'));
 const isFault = (name: string): name is FaultKind => faultKinds.some((kind) => kind === name);
 
 test.skipIf(files.length === 0).each(files)('%s stays fixed', (name) => {
-  const { bug, seed, startVersion, nodes, faults, seconds, plan, script }: Regression = JSON.parse(
+  const { bug, seed, startVersion, upgradesVia, nodes, faults, seconds, plan, script }: Regression = JSON.parse(
     readFileSync(`${folder}${name}`, 'utf8'),
   );
   expect(bug).not.toBe('');
   const options = {
     startVersion,
+    ...(upgradesVia === undefined ? {} : { upgradesVia }),
     ...(nodes === undefined ? {} : { nodes }),
     ...(faults === undefined ? {} : { faults: faults.filter(isFault) }),
     ...(seconds === undefined ? {} : { seconds }),

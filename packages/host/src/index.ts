@@ -11,5 +11,5 @@ export { isFitForPrimary } from './placement/fitness.ts';
 export { placementTickMs, PrimaryPlacement } from './placement/primary-placement.ts';
 export { toleratedLosses } from './monitors/tolerated-losses.ts';
 export { scrubSecondsDefault } from './monitors/scrub-schedule.ts';
-export { upgradeWaitUs } from './clients/premature-requests.ts';
+export { upgradeWaitMessage, upgradeWaitUs } from './clients/premature-requests.ts';
 export { type Credentials, revokedMessage } from './clients/access-guard.ts';

@@ -9,7 +9,7 @@ import {
   replicasMax,
   sha256Hasher,
 } from '@kimberlite/base';
-import { type Credentials, Host, scrubSecondsDefault } from '@kimberlite/host';
+import { type Credentials, Host, scrubSecondsDefault, upgradeWaitMessage, upgradeWaitUs } from '@kimberlite/host';
 import type { KernelState } from '@kimberlite/kernel';
 import type { LogMark } from '@kimberlite/log';
 import {
@@ -103,6 +103,8 @@ export class Cluster {
   readonly groups: Group[];
   /** Whether an operator is in the middle of a membership change. */
   changing = false;
+  /** When the latest wait of a primary's requests for an upgrade ends, or 0. */
+  upgradeWaitEndUs = 0;
   readonly flips = new Flips();
   failure: Failure | null = null;
   /** Called when a process fails. Returns true if an injected fault, such as a disk error, explains the failure. */
@@ -393,6 +395,7 @@ export class Cluster {
       mark: (name) => this.marks.add(name),
       log: (from, level, message, fields) => {
         this.observer.journaled(from, { message, fields });
+        if (message === upgradeWaitMessage) this.upgradeWaitEndUs = this.scheduler.nowUs + upgradeWaitUs;
         // The event kind and its text are part of the trace hash.
         this.note('journal', `replica ${from} ${level}: ${message} ${JSON.stringify(fields)}`);
       },

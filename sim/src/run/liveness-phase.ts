@@ -1,5 +1,4 @@
 import { defaultTiming } from '@kimberlite/client';
-import { upgradeWaitUs } from '@kimberlite/host';
 import { membersOf } from '@kimberlite/vsr';
 import { rudeClientNumber } from '../clients/misbehaving-clients.ts';
 import { endpointOf } from '../clients/session-links.ts';
@@ -84,10 +83,10 @@ function recover(harness: Harness, health: ClusterHealth): void {
     reportStall(harness, 'a restored replica does not catch up');
 }
 
-/** While a broken member prevents an upgrade, a command of the orders workload waits for it, and so do its client's later calls. */
-function heldUs({ plan }: Harness, { healthy }: ClusterHealth): number {
+/** While a broken member prevents an upgrade, a command that needs it waits, and so do its client's later calls. */
+function heldUntilUs({ plan, cluster }: Harness, { healthy }: ClusterHealth): number {
   const isPending = healthy.some(({ versions }) => versions.inForce < versions.range.newest);
-  return isPending && plan.broken.length > 0 && plan.workload.orderRate !== undefined ? upgradeWaitUs : 0;
+  return isPending && plan.broken.length > 0 ? cluster.upgradeWaitEndUs : 0;
 }
 
 /** Fails the run if a call timed out although the cluster had recovered in time to answer it. */
@@ -95,8 +94,8 @@ function expectAnswers(harness: Harness, health: ClusterHealth, settledUs: numbe
   const { cluster, workload, plan } = harness;
   // A session flood may evict a session, which ends its calls.
   if (harness.nemesis.fired.has('session-flood')) return;
-  const inTime =
-    settledUs + reconnectUs + plan.broken.length * brokenPrimaryUs + heldUs(harness, health) - plan.giveUpUs;
+  const servingUs = Math.max(settledUs, heldUntilUs(harness, health));
+  const inTime = servingUs + reconnectUs + plan.broken.length * brokenPrimaryUs - plan.giveUpUs;
   // A call that ended sooner than its timeout did so because an older call timed out and ended the session.
   const hasTimedOut = (invokedUs: number, returnedUs: number): boolean =>
     invokedUs >= inTime && returnedUs >= settledUs && returnedUs - invokedUs >= plan.giveUpUs;

@@ -19,6 +19,7 @@ const knownMessages: readonly (string | RegExp)[] = [
   'cluster membership changed',
   'membership change requested',
   /^fencing off replica \d+/,
+  'a request waits for an upgrade',
   'log recovered',
   'reading the state from a checkpoint',
   'state loaded',

@@ -109,7 +109,7 @@ export class ClientIntake<State> {
     this.options = host;
     this.access = options.access;
     this.ports = host.ports;
-    this.premature = new PrematureRequests(host.stateMachine);
+    this.premature = new PrematureRequests(host.stateMachine, host.ports.journal);
     this.connections = new Connections(host.answerBytesMax);
     const { clock, metrics } = host.ports;
     this.requestTimer = metrics.observeRequest && new RequestTimer(clock, metrics.observeRequest);

@@ -1,19 +1,24 @@
 import type { Replica } from '@kimberlite/vsr';
 import type { HostOptions } from '../host-options.ts';
+import type { Logger } from '../ports.ts';
 
 /**
  * How long a command waits for a new cluster's members to connect and upgrade. It is then rejected with an explanation.
  */
 export const upgradeWaitUs = 10_000_000;
+/** Logged when that wait starts. */
+export const upgradeWaitMessage = 'a request waits for an upgrade, because a member has not reported its release';
 
 /** Finds the requests that the client must send again, because they need a protocol version that is not in force yet. */
 export class PrematureRequests<State> {
   private readonly machine: HostOptions<State>['stateMachine'];
+  private readonly logger: Logger;
   /** Set by the first request that has to wait. */
   private untilUs: number | undefined;
 
-  constructor(machine: HostOptions<State>['stateMachine']) {
+  constructor(machine: HostOptions<State>['stateMachine'], logger: Logger) {
     this.machine = machine;
+    this.logger = logger;
   }
 
   includes(body: Uint8Array, { versions: { inForce, range, said }, now }: Replica<State>): boolean {
@@ -22,6 +27,7 @@ export class PrematureRequests<State> {
     // No upgrade is near while a member runs an older release.
     for (const { newest } of said.values()) if (newest <= inForce) return false;
     if (this.machine.needsUpgrade?.(body, inForce) !== true) return false;
+    if (this.untilUs === undefined) this.logger.write('info', upgradeWaitMessage, { version: inForce });
     this.untilUs ??= now + upgradeWaitUs;
     return true;
   }
