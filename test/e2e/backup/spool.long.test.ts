@@ -6,8 +6,8 @@ import { awsEnv, faultyStore, startSeaweed } from '../../support/object-store.ts
 import { freePort } from '../../support/ports.ts';
 import { weed } from '../../support/programs.ts';
 import { until } from '../../support/wait.ts';
-import { eraseLog, metricOf, singleNode, statusOf } from './fixture.ts';
-import { archiveTo, namesIn, storeAt, storeWorkspace } from './store-fixture.ts';
+import { eraseLog, metricOf, restoreOne, singleNode, statusOf } from './fixture.ts';
+import { archiveTo, namesIn, spoolReaches, storeAt, storeWorkspace } from './store-fixture.ts';
 
 test('the spool bridges an outage and a kill, and a new host takes over and prunes', async (context) => {
   const server = await startSeaweed(weed.require(context));
@@ -26,11 +26,6 @@ test('the spool bridges an outage and a kill, and a new host takes over and prun
       gaps: [],
       stateHash: (await statusOf(node)).stateHash,
     });
-  const spoolReaches = (op: number): Promise<void> =>
-    until(`the spool reaches op ${op}`, async () => {
-      const spool = space.path('spool', readdirSync(space.path('spool'))[0] ?? '', 'archive');
-      return (await space.json('inspect', 'archive', spool)).ranges.at(-1).lastOp >= op;
-    });
 
   await node.insert(3, 'early-row');
   const first = start(proxy.env);
@@ -38,8 +33,8 @@ test('the spool bridges an outage and a kill, and a new host takes over and prun
   await until('it reports', async () => (await success()) !== undefined);
   proxy.fault = () => 'noRoute';
   const outageAt = Date.now() / 1000;
-  await eraseLog(node, async () => spoolReaches(await lastOp()));
-  await spoolReaches(await lastOp());
+  await eraseLog(node, async () => spoolReaches(space, await lastOp()));
+  await spoolReaches(space, await lastOp());
   await until('it warns', () => first.command.err.includes('HTTP 404'));
   await first.command.kill();
   proxy.fault = () => 'reset';
@@ -48,7 +43,7 @@ test('the spool bridges an outage and a kill, and a new host takes over and prun
   const second = start(proxy.env);
   await second.command.prints('following');
   await node.insert(3);
-  await spoolReaches(await lastOp());
+  await spoolReaches(space, await lastOp());
   await until('it warns', () => second.command.err.includes('is unavailable'));
   expect(await success()).toBeLessThan(outageAt + 0.5);
   expect(await metricOf(node, 'backup_last_success_timestamp_seconds')).toBe(reported);
@@ -81,4 +76,36 @@ test('the spool bridges an outage and a kill, and a new host takes over and prun
       expect((await joined(store.read(name, neverAborted))).includes('early-row')).toBe(false);
   }
   expect([...space.spooled(), ...readdirSync(space.path('new-host'))]).toEqual([]);
+});
+
+test('an archiver that is displaced during an outage keeps the ops that the store lacks', async (context) => {
+  const server = await startSeaweed(weed.require(context));
+  cleanUp(server.stop);
+  const proxy = await faultyStore(server);
+  const space = storeWorkspace(awsEnv(server.endpoint));
+  const node = await singleNode(space);
+  const url = 's3://backups/displaced';
+  const lastOp = async (): Promise<number> => (await statusOf(node)).op;
+  await node.checkpoint();
+  const first = archiveTo(space, url, ['--endpoints', node.endpoint], proxy.env);
+  await first.reaches(await lastOp());
+
+  proxy.fault = () => 'reset';
+  const position = await node.insert(2, 'unsent-row');
+  await eraseLog(node, async () => spoolReaches(space, await lastOp()));
+  const second = archiveTo(space, url, ['--endpoints', node.endpoint, '--spool-dir', 'new-host']);
+  await second.reaches(await lastOp());
+  await spoolReaches(space, await lastOp());
+  expect((await restoreOne(space, url, '--at', String(position))).answer.error.code).toBe('PositionInGap');
+  proxy.fault = () => 'none';
+  expect((await first.command.ended).code).toBe(1);
+  await second.stop();
+
+  const kept = readdirSync(space.path('spool')).map((name) => space.path('spool', name));
+  const [backup = ''] = kept;
+  expect(kept).toHaveLength(1);
+  expect(first.command.err).toContain(`kept in the backup ${backup}, which holds ops`);
+  expect(first.command.err).toContain('has taken over');
+  expect(await space.json('verify', backup)).toMatchObject({ ok: true, stateHash: (await statusOf(node)).stateHash });
+  expect((await restoreOne(space, backup, '--at', String(position))).answer.position).toBe(position);
 });

@@ -11,7 +11,7 @@ import { type Workspace, workspace } from './fixture.ts';
 export function storeWorkspace(variables: Record<string, string>) {
   const space = workspace();
   mkdirSync(space.path('spool'));
-  const env = { KIMBERLITE_BACKUP_SPOOL_DIR: space.path('spool'), ...variables };
+  const env: Record<string, string> = { KIMBERLITE_BACKUP_SPOOL_DIR: space.path('spool'), ...variables };
   const cli: Workspace['cli'] = (...argv) => cliInProcess(argv, { directory: space.path(), env });
   const json: Workspace['json'] = async (...argv) => JSON.parse((await cli(...argv, '--json')).out);
   /** The names of the files in all spools. */
@@ -36,6 +36,13 @@ export function archiveTo(space: StoreWorkspace, location: string, flags: readon
   const stop = async (): Promise<void> => expect((await command.kill('SIGTERM')).code, command.err).toBe(0);
   return { command, reaches, stop };
 }
+
+/** Waits until the workspace's only spool holds the op. */
+export const spoolReaches = (space: StoreWorkspace, op: number): Promise<void> =>
+  until(`the spool reaches op ${op}`, async () => {
+    const spool = space.path('spool', readdirSync(space.path('spool'))[0] ?? '', 'archive');
+    return (await space.json('inspect', 'archive', spool)).ranges.at(-1).lastOp >= op;
+  });
 
 /** Opens a store without keys until the calling test ends. */
 export async function storeAt(location: string, env: Record<string, string>, usesMetadata = false) {

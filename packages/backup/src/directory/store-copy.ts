@@ -67,7 +67,6 @@ export async function backUpDirectory(options: StoreCopyOptions): Promise<Direct
   } finally {
     stopListening();
     rmSync(join(destination.spoolPath, 'copy'), { recursive: true, force: true });
-    // The spool of a killed archiver may hold ops that the store lacks.
-    await destination.close('keep');
+    await destination.close();
   }
 }

@@ -3,10 +3,11 @@ import { expectMachineOf } from '../archive/archive.ts';
 import { type Catalog, hasCatalog } from '../archive/catalog.ts';
 import { claimDirectory } from '../archive/claim-directory.ts';
 import { needsStore, openDestination } from '../store/destination.ts';
+import { keepUnsent, keepUnsentOnceStored } from '../store/keep-unsent.ts';
 import type { StoreAccess, StoreSettings } from '../store/location.ts';
 import { failedWith } from '../store/object-store.ts';
 import { openSpool } from '../store/open-spool.ts';
-import { archiveIn } from '../store/spool-files.ts';
+import { archiveIn, removeSpool, setAside } from '../store/spool-files.ts';
 import type { Spool } from '../store/spool.ts';
 import { follow, type FollowOptions } from './follow.ts';
 import { Sources } from './sources.ts';
@@ -23,7 +24,7 @@ interface Target {
   readonly open: (signal: AbortSignal) => Promise<Claimed>;
   /** Whether a restore could use it. */
   readonly isUsable: () => boolean;
-  readonly release: (error: unknown) => Promise<void>;
+  readonly release: (error: unknown, signal: AbortSignal) => Promise<void>;
 }
 
 async function claimPlain(path: string): Promise<Target> {
@@ -50,23 +51,36 @@ async function claimStore(
   isFollowing: boolean,
 ): Promise<Target> {
   const destination = await openDestination(options.path, access, options);
-  const path = archiveIn(destination.spoolPath);
+  const { spoolPath } = destination;
+  const path = archiveIn(spoolPath);
   let spool: Spool | undefined;
+  const released = new AbortController();
+  let keeping: Promise<void> | undefined;
   return {
-    disks: `${options.path} or its spool, ${destination.spoolPath}`,
+    disks: `${options.path} or its spool, ${spoolPath}`,
     async open(signal) {
       spool = await openSpool(
         destination,
         { isFollowing, expect: (catalog, isInUse) => expectCluster(options, catalog, isInUse) },
         signal,
       );
+      // Not awaited, because the cluster may trim its log during a long download.
+      if (isFollowing) keeping = keepUnsentOnceStored(spool, released.signal, signal);
       return { path, spool, signal };
     },
     isUsable: () => (isFollowing ? hasCatalog(path) : spool?.isEmptied === true),
-    release(error) {
+    async release(error, signal) {
       // A spool that this process has not opened may hold ops that the store lacks.
       const isSpent = spool !== undefined && (!isFollowing || spool.isEmptied || !hasCatalog(path));
-      return destination.close(isSpent || failedWith(error, 'TakenOver', 'SpoolDamaged') ? 'remove' : 'keep');
+      try {
+        released.abort();
+        await keeping;
+        if (isSpent) removeSpool(spoolPath);
+        else if (failedWith(error, 'TakenOver', 'SpoolDamaged')) setAside(spoolPath);
+        await keepUnsent(destination, signal);
+      } finally {
+        await destination.close();
+      }
     },
   };
 }
@@ -98,8 +112,7 @@ async function inClaimed<T>(
     if (!target.isUsable()) throw fail('Interrupted', 'Interrupted before the backup was complete. Nothing was kept.');
     return null;
   } finally {
-    stopListening();
-    await target.release(failure);
+    await target.release(failure, interrupt.signal).finally(stopListening);
   }
 }
 

@@ -1,4 +1,4 @@
-import { existsSync, lstatSync, mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
+import { chmodSync, existsSync, lstatSync, mkdirSync, readdirSync, rmdirSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { nodeHasher } from '@kimberlite/node';
 import { fail, UsageFailure } from '@kimberlite/tooling';
@@ -16,9 +16,10 @@ export const needsStore = (location: string, access: StoreAccess | undefined): a
 export interface Destination {
   readonly store: ObjectStore;
   readonly spoolPath: string;
+  readonly access: StoreAccess;
   readonly warn: (text: string) => void;
-  /** Releases the locks. An empty spool is always removed. */
-  readonly close: (spool: 'keep' | 'remove') => Promise<void>;
+  /** Releases the locks, and removes the spool's directory if it is empty. */
+  readonly close: () => Promise<void>;
 }
 
 /** The same for each run, so that a restart finds what its predecessor had not uploaded. */
@@ -39,6 +40,8 @@ function createPrivate(path: string): void {
   const stats = lstatSync(path);
   if (!stats.isDirectory() || stats.uid !== (process.getuid?.() ?? stats.uid))
     throw fail('CannotWrite', `The spool ${path} is not a directory of this user.`, fix);
+  // A copy or a volume's group ownership can have opened an existing one to other users.
+  chmodSync(path, 0o700);
 }
 
 /** A bucket has no lock; its writers fence each other through the catalog. */
@@ -68,14 +71,13 @@ export async function openDestination(
   try {
     createPrivate(spoolPath);
     const releaseSpool = await lockForBackup(spoolPath, `The spool of ${location}`);
-    const close: Destination['close'] = async (spool) => {
+    const close: Destination['close'] = async () => {
       store.close();
-      if (spool === 'remove') rmSync(spoolPath, { recursive: true, force: true });
       await releaseSpool();
-      if (spool === 'keep' && readdirSync(spoolPath).length === 0) rmdirSync(spoolPath);
+      if (readdirSync(spoolPath).length === 0) rmdirSync(spoolPath);
       await releaseLocation();
     };
-    return { store, spoolPath, warn: access.warn, close };
+    return { store, spoolPath, access, warn: access.warn, close };
   } catch (error) {
     await releaseLocation();
     throw error;

@@ -30,9 +30,9 @@ export const backupExists = (location: string, head: Head): CliFailure =>
     `Choose another location${head.content?.type === 'archive' ? ', or extend it with --follow' : ''}.`,
   );
 
-/** Takes the store over, and keeps the local spool only if no other writer has come in between. */
+/** Takes the store over, and continues the local spool only if no other writer has come in between. */
 async function takeOver(
-  { store, spoolPath, warn }: Destination,
+  { store, spoolPath }: Destination,
   { isFollowing, expect }: SpoolOptions,
   { writer, found }: { readonly writer: string; readonly found: FoundSpool | null },
   signal: AbortSignal,
@@ -48,7 +48,6 @@ async function takeOver(
   const claimed = await StoreWriter.claim(store, { writer, accept }, signal);
   const { stored } = claimed;
   if (stored.head.spool === found?.id && continuesStored(spoolPath, found.catalog, stored)) return claimed;
-  if (found !== null) warn(`The spool does not continue ${store.location}, and is discarded.`);
   await resetSpool(spoolPath, stored, storedFiles(store, stored.files, signal));
   return claimed;
 }

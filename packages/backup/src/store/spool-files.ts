@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CliFailure, syncPath } from '@kimberlite/tooling';
@@ -14,13 +14,17 @@ import {
   logFileName,
   writeCatalog,
 } from '../archive/catalog.ts';
+import { randomName } from './store-writer.ts';
 import { bytesOf, type Stored } from './stored-catalog.ts';
 
 // A spool holds `archive`, a plain archive without the files that the store already has, and `id`, which the store's
-// catalog repeats until a writer with another spool takes over.
+// catalog repeats until a writer with another spool takes over. An `archive` that cannot be continued is renamed to
+// `unsent-…`, and stays until `keepUnsent` has dealt with it.
 
 export const archiveIn = (spoolPath: string): string => join(spoolPath, 'archive');
 const idIn = (spoolPath: string): string => join(spoolPath, 'id');
+
+const setAsidePrefix = 'unsent-';
 
 const openLogOf = (catalog: Catalog): LogFile => lastLog(lastRange(catalog));
 
@@ -70,6 +74,35 @@ export async function copyIntact(files: ArchiveFiles, log: LogFile, path: string
   syncPath(path);
 }
 
+/** Deletes an archive of the spool. The rename keeps a crash from leaving a part that looks like lost files. */
+export function removeArchive(spoolPath: string, path = archiveIn(spoolPath)): void {
+  const removed = join(spoolPath, 'removed');
+  rmSync(removed, { recursive: true, force: true });
+  if (!existsSync(path)) return;
+  renameSync(path, removed);
+  syncPath(spoolPath);
+  rmSync(removed, { recursive: true });
+}
+
+/** Deletes a spool whose ops are not needed, but no archive that was set aside. */
+export function removeSpool(spoolPath: string): void {
+  removeArchive(spoolPath);
+  rmSync(idIn(spoolPath), { force: true });
+}
+
+/** Empties the spool, but keeps its archive under another name, because it may have the only copy of some ops. */
+export function setAside(spoolPath: string): void {
+  const path = archiveIn(spoolPath);
+  if (hasCatalog(path)) renameSync(path, join(spoolPath, setAsidePrefix + randomName()));
+  removeSpool(spoolPath);
+  syncPath(spoolPath);
+}
+
+export const setAsideIn = (spoolPath: string): string[] =>
+  readdirSync(spoolPath)
+    .filter((name) => name.startsWith(setAsidePrefix))
+    .map((name) => join(spoolPath, name));
+
 /** Replaces the spool with what it takes to continue the stored archive: its catalog and its last log file. */
 export async function resetSpool(
   spoolPath: string,
@@ -77,9 +110,7 @@ export async function resetSpool(
   storedFiles: ArchiveFiles,
 ): Promise<void> {
   const path = archiveIn(spoolPath);
-  rmSync(idIn(spoolPath), { force: true });
-  syncPath(spoolPath);
-  rmSync(path, { recursive: true, force: true });
+  setAside(spoolPath);
   mkdirSync(path, { mode: 0o700 });
   if (catalog !== null) {
     await copyIntact(storedFiles, openLogOf(catalog), path);

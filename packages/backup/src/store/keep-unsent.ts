@@ -1,0 +1,143 @@
+import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { reportOf, syncPath } from '@kimberlite/tooling';
+import type { ArchiveFiles } from '../archive/archive-files.ts';
+import { type Archive, coveredTo, openArchive, timeText } from '../archive/archive.ts';
+import {
+  baseFileName,
+  type Catalog,
+  firstLog,
+  hasBase,
+  lastLog,
+  lastRange,
+  logFileName,
+  type Range,
+} from '../archive/catalog.ts';
+import type { Destination } from './destination.ts';
+import { openStore } from './location.ts';
+import { sliced, UnreadableObject } from './object-store.ts';
+import { removeArchive, setAsideIn } from './spool-files.ts';
+import type { Spool } from './spool.ts';
+import { objectsOf, randomName, StoreWriter } from './store-writer.ts';
+import { type Files, readStored, splitCatalog } from './stored-catalog.ts';
+import { storedFiles } from './stored-files.ts';
+import { type Contents, findLead, unsentRanges } from './unsent-ops.ts';
+
+/** How long the store's current writer gets to fetch the same ops from the cluster, which makes a copy needless. */
+const catchUpMsMax = 5000;
+const pollMs = 250;
+
+const lastOpOf = (catalog: Catalog): number => lastLog(lastRange(catalog)).end.op;
+
+interface Compared {
+  readonly stored: Contents | null;
+  readonly unsent: readonly Range[];
+}
+
+async function compare({ store }: Destination, spool: Archive, signal: AbortSignal): Promise<Compared> {
+  const endMs = performance.now() + catchUpMsMax;
+  for (;;) {
+    const found = await readStored(store, signal);
+    const stored = found?.catalog ? { catalog: found.catalog, files: storedFiles(store, found.files, signal) } : null;
+    const isBehind = stored !== null && lastOpOf(stored.catalog) < lastOpOf(spool.catalog);
+    if (!isBehind || performance.now() >= endMs) return { stored, unsent: await unsentRanges(spool, stored) };
+    await sleep(pollMs, undefined, { signal });
+  }
+}
+
+/** Writes the unsent ranges to an empty directory, with what a restore of them needs from the store. */
+async function writeBackup(
+  path: string,
+  { access }: Destination,
+  { spool, stored, unsent }: Compared & { readonly spool: Archive },
+  signal: AbortSignal,
+): Promise<void> {
+  const store = await openStore(path, access);
+  const { writer } = await StoreWriter.claim(store, { writer: randomName(), accept: randomName }, signal);
+  const files: Files = {};
+  // Damage is copied too, because the ops before it can be restored, and `verify` reports it.
+  const copy = async (from: ArchiveFiles, { bases, logs }: Pick<Range, 'bases' | 'logs'>): Promise<void> => {
+    const put = async (file: string, bytesMax: number): Promise<void> => {
+      const size = await from.size(file);
+      if (size === undefined) throw new UnreadableObject(file, 'ENOENT');
+      const bytes = Math.min(bytesMax, size);
+      files[file] = [{ object: await writer.put(file, sliced(from.read(file, 0), 0, bytes), signal), bytes, level: 0 }];
+    };
+    for (const base of bases) if (base.checkpoint !== null) await put(baseFileName(base), Number.POSITIVE_INFINITY);
+    for (const log of logs) await put(logFileName(log), log.bytes);
+  };
+  const ranges: Range[] = [];
+  for (const range of unsent) {
+    const lead = stored && (await findLead(spool, range, stored.catalog));
+    const [bases, logs] = lead === null ? [[], []] : [[lead.base], [...lead.logs]];
+    if (stored !== null) await copy(stored.files, { bases, logs });
+    await copy(spool.files, range);
+    ranges.push({ ...range, bases: [...bases, ...range.bases], logs: [...logs, ...range.logs] });
+  }
+  const { index: text, tail } = splitCatalog({ ...spool.catalog, ranges }, files);
+  const index = await writer.put('index', [Buffer.from(text)], signal);
+  const content = { type: 'archive', index, tail } as const;
+  await writer.publish({ content, activeAtMs: null }, () => [index, ...objectsOf(files)], signal);
+}
+
+function describeKept(range: Range): string {
+  const [first = firstLog(range).after] = range.bases;
+  const from = first.op === 0 ? "the cluster's start" : timeText(first.timestamp);
+  const ops = `ops ${first.op} to ${lastLog(range).end.op} (${from} to ${timeText(coveredTo(range))})`;
+  return hasBase(range) ? ops : `${ops}, which cannot be restored because the store has no base for them`;
+}
+
+/** The backup appears by a rename, and the spool is deleted only after that, so a crash at any point repeats the work. */
+async function keepOne(destination: Destination, path: string, signal: AbortSignal): Promise<void> {
+  const { store, spoolPath, access, warn } = destination;
+  const kept = join(dirname(spoolPath), `kimberlite-${basename(path)}`);
+  const unfinished = join(path, 'unfinished-copy');
+  if (!existsSync(kept)) {
+    const spool = await openArchive(path);
+    const compared = await compare(destination, spool, signal);
+    if (compared.unsent.length === 0) {
+      warn(`${store.location} already holds the ops of the displaced spool, so the spool is deleted.`);
+      return removeArchive(spoolPath, path);
+    }
+    rmSync(unfinished, { recursive: true, force: true });
+    mkdirSync(unfinished, { mode: 0o700 });
+    try {
+      await writeBackup(unfinished, destination, { spool, ...compared }, signal);
+      renameSync(unfinished, kept);
+    } finally {
+      rmSync(unfinished, { recursive: true, force: true });
+    }
+  }
+  syncPath(dirname(kept));
+  const ranges = (await readStored(await openStore(kept, access), signal))?.catalog?.ranges;
+  if (ranges === undefined) throw new Error(`${kept} exists, but holds no backup.`);
+  warn(
+    `The spool had ops that ${store.location} lacks. They are kept in the backup ${kept}, which holds ` +
+      `${ranges.map(describeKept).join('; ')}. Check it with \`kimberlite verify\`, and move it to a safe place.`,
+  );
+  removeArchive(spoolPath, path);
+}
+
+/**
+ * Turns each spool that was set aside into a backup beside the spool, unless the store holds its ops. A failure is a
+ * warning, and leaves that spool for the next call.
+ */
+export async function keepUnsent(destination: Destination, signal: AbortSignal): Promise<void> {
+  const { store, spoolPath, warn } = destination;
+  for (const path of setAsideIn(spoolPath)) {
+    await keepOne(destination, path, signal).catch((error) => {
+      const reason = signal.aborted ? 'interrupted' : reportOf(error).message.split('\n')[0]?.replace(/\.$/, '');
+      warn(
+        `${path} may hold ops that ${store.location} lacks, and is not a backup yet: ${reason}. The next \`kimberlite backup\` ` +
+          'to this location with this --spool-dir tries again. Without --follow, it displaces no archiver.',
+      );
+    });
+  }
+}
+
+/** Runs `keepUnsent` once the store has an archive, whose base the copy may need, unless `skip` aborts before that. */
+export async function keepUnsentOnceStored(spool: Spool, skip: AbortSignal, signal: AbortSignal): Promise<void> {
+  while (spool.storedOp === null && !skip.aborted) await sleep(pollMs, undefined, { signal: skip }).catch(() => {});
+  if (!skip.aborted) await keepUnsent(spool.destination, signal);
+}

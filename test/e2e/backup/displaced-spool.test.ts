@@ -1,0 +1,110 @@
+import { chmodSync, cpSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { trackConcurrentTests } from '../../support/cleanup.ts';
+import { until } from '../../support/wait.ts';
+import { eraseLog, restoreOne, singleNode, statusOf } from './fixture.ts';
+import { archiveTo, spoolReaches, storeWorkspace } from './store-fixture.ts';
+
+trackConcurrentTests();
+
+/** A killed archiver has left a row in its spool that its encrypted archive lacks. */
+async function withUnsentRow({ hasLaterCheckpoint = false } = {}) {
+  const space = storeWorkspace({});
+  await space.cli('backup', '--new-key', 'key');
+  space.env['KIMBERLITE_BACKUP_KEY_FILE'] = space.path('key');
+  const node = await singleNode(space);
+  await node.checkpoint();
+  await node.insert(1, 'sent-row');
+  const start = (...flags: string[]) => archiveTo(space, 'archive', ['--endpoints', node.endpoint, ...flags]);
+  const first = start('--upload-every', '1h');
+  await first.command.prints('verified the base');
+  if (hasLaterCheckpoint) await node.insert(1).then(node.checkpoint);
+  const position = await node.insert(1, 'unsent-row');
+  const { op, stateHash } = await statusOf(node);
+  await spoolReaches(space, op);
+  await first.command.kill();
+  const spool = space.path('spool', readdirSync(space.path('spool'))[0] ?? '');
+  const replace = async (): Promise<void> => {
+    const second = start('--spool-dir', 'other');
+    await second.reaches((await statusOf(node)).op);
+    await second.stop();
+  };
+  const kept = (): string[] =>
+    readdirSync(space.path('spool')).flatMap((name) => (name.includes('unsent') ? `spool/${name}` : []));
+  return { space, node, spool, start, replace, kept, unsent: { op, position, stateHash } };
+}
+
+test.concurrent('ops that only a displaced spool has become a backup, also after a failure or a crash', async () => {
+  const { space, node, spool, start, replace, kept, unsent } = await withUnsentRow();
+  const base = readdirSync(space.path('archive')).find((name) => name.startsWith('base-')) ?? '';
+  await eraseLog(node);
+  await replace();
+  expect((await space.json('verify', 'archive')).gaps).toHaveLength(1);
+
+  renameSync(space.path('archive', base), space.path('base'));
+  const third = start();
+  await until('it warns', () => third.command.err.includes('is not a backup yet'));
+  await third.stop();
+  expect(kept()).toEqual([]);
+  renameSync(space.path('base'), space.path('archive', base));
+
+  // A crash during the copy leaves a part of it, and one after the copy leaves the spool.
+  const aside = `${spool}/${readdirSync(spool)[0]}`;
+  mkdirSync(`${aside}/unfinished-copy`);
+  writeFileSync(`${aside}/unfinished-copy/catalog`, 'torn');
+  cpSync(spool, space.path('crashed'), { recursive: true });
+  for (let crashes = 0; crashes < 2; crashes++) {
+    cpSync(space.path('crashed'), spool, { recursive: true });
+    const { err } = await space.cli('backup', 'archive', '--endpoints', node.endpoint);
+    expect(readdirSync(space.path('spool'))).toHaveLength(1);
+    expect(err).toMatch(new RegExp(`kept in the backup \\S+/${kept()[0]}, which holds ops \\d+ to ${unsent.op} `));
+  }
+  const [backup = ''] = kept();
+  rmSync(space.path('archive'), { recursive: true });
+  expect(space.filesWith(backup, 'sent-row')).toEqual([]);
+  expect(await space.json('verify', backup)).toMatchObject({ ok: true, stateHash: unsent.stateHash, gaps: [] });
+  expect((await space.json('inspect', 'commands', backup, '--type', 'Insert')).matches).toBe(2);
+  expect((await restoreOne(space, backup)).answer.position).toBe(unsent.position);
+});
+
+test.concurrent('a displaced spool is deleted if the store holds its ops', async () => {
+  const { space, node, start, replace } = await withUnsentRow();
+  await node.insert(1);
+  await replace();
+  const third = start();
+  await until('it reports the spool', () => third.command.err.includes('already holds the ops'));
+  await third.stop();
+  expect(space.spooled()).toEqual([]);
+});
+
+test.concurrent('a spool whose archive was deleted keeps its log, although no base is left', async () => {
+  const { space, node, kept, unsent } = await withUnsentRow();
+  rmSync(space.path('archive'), { recursive: true });
+  await eraseLog(node);
+  const { code, err } = await space.cli('backup', 'archive', '--endpoints', node.endpoint);
+  expect([code, kept().length]).toEqual([0, 1]);
+  expect(err).toMatch(new RegExp(`to ${unsent.op} .*cannot be restored`));
+});
+
+test.concurrent('a spool whose own base is gone uses a later one from the store', async () => {
+  const { space, start, kept, unsent } = await withUnsentRow({ hasLaterCheckpoint: true });
+  rmSync(space.path('archive'), { recursive: true });
+  const second = start();
+  await until('it reports the spool', () => second.command.err.includes('kept in the backup'));
+  await second.stop();
+  expect(await space.json('verify', kept()[0] ?? '')).toMatchObject({ ok: true, stateHash: unsent.stateHash });
+});
+
+test.concurrent('the spool of an encrypted archive is private, and stored ops leave it', async () => {
+  const { space, spool, start } = await withUnsentRow();
+  chmodSync(spool, 0o755);
+  const second = start();
+  const logBytes = (): number =>
+    readdirSync(`${spool}/archive`)
+      .filter((name) => name.startsWith('log-'))
+      .reduce((sum, name) => sum + (statSync(`${spool}/archive/${name}`, { throwIfNoEntry: false })?.size ?? 0), 0);
+  await until('the spool has no op', () => logBytes() === 0);
+  expect(statSync(spool).mode & 0o777).toBe(0o700);
+  await second.stop();
+  expect((await space.json('inspect', 'commands', 'archive', '--type', 'Insert')).matches).toBe(2);
+});
