@@ -36,7 +36,7 @@ export function addExec(program: Command, context: Context): void {
   examples(command, [
     ['create a tenant', `kimberlite exec '{"type":"CreateTenant","tenantId":1,"name":"clinic"}'`],
     [
-      'create a table (types: int float text bool bytes timestamp json; append ? for nullable)',
+      'create a table (types: int float decimal text uuid bool bytes timestamp json; append ? for nullable)',
       `kimberlite exec '{"type":"CreateTable","tenantId":1,"table":"patients","columns":{"id":"int","name":"text?"},"primaryKey":["id"]}'`,
     ],
     [

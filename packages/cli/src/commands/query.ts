@@ -56,7 +56,7 @@ export function addQuery(program: Command, context: Context): void {
   examples(command, [
     ['read the first 1000 rows', `kimberlite query '{"tenantId":1,"table":"patients"}'`],
     [
-      'filter rows (operators: eq ne lt lte gt gte in prefix, and/or/not)',
+      'filter rows (operators: eq ne lt lte gt gte in prefix contains, and/or/not)',
       `kimberlite query '{"tenantId":1,"table":"patients","where":{"name":{"gte":"A"}},"orderBy":["name"],"limit":10}'`,
     ],
     ["include each row's version", `kimberlite query '{"tenantId":1,"table":"patients","select":["id","$version"]}'`],

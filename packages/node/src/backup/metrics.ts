@@ -23,7 +23,7 @@ export function backupMetrics(registry: Registry): (report: Report) => void {
   const archived = lastSuccess(
     registry,
     'kimberlite_archive_last_success_timestamp_seconds',
-    'When `kimberlite backup --follow` last had the committed log on its disk',
+    'When `kimberlite backup --follow` last had the committed log on its disk or in its store',
   );
   const gaps = new Counter({
     name: 'kimberlite_archive_gaps_total',

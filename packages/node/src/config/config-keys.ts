@@ -110,7 +110,7 @@ const definitions = {
   }),
   clientPortActions: optional(type.oneOf(['allow', 'deny']), {
     help: 'allow or deny operator actions on the client port (default allow; without required tokens, deny if only `admin` is on loopback)',
-    details: 'these are `transfer`, `member` and `recover`',
+    details: 'these are `transfer`, `member`, `recover` and `rotate`',
     defaultText: '`allow`; `deny` if tokens are not required, `admin` is on loopback and `client` is not',
     reloads: true,
     report: asIs,
