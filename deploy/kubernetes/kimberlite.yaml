@@ -111,7 +111,7 @@ spec:
           labelSelector: { matchLabels: { app: "kimberlite" } }
           whenUnsatisfiable: ScheduleAnyway
       volumes:
-        # Only the sidecar mounts the secrets. All five are listed, so that growth restarts no pod. Mode 288 is 0440.
+        # Only the sidecar mounts the nodes' keys. All five are listed, so that growth restarts no pod. Mode 288 is 0440.
         - name: shared
           secret: { secretName: "kimberlite", defaultMode: 288 }
         - name: nodes
@@ -123,6 +123,16 @@ spec:
               - secret: { name: kimberlite-node-2, optional: true }
               - secret: { name: kimberlite-node-3, optional: true }
               - secret: { name: kimberlite-node-4, optional: true }
+        # Shows `prepare` which members exist. It holds no keys.
+        - name: configs
+          projected:
+            defaultMode: 288
+            sources:
+              - secret: { name: kimberlite-node-0, optional: true, items: [{ key: node-0.yaml, path: node-0.yaml }] }
+              - secret: { name: kimberlite-node-1, optional: true, items: [{ key: node-1.yaml, path: node-1.yaml }] }
+              - secret: { name: kimberlite-node-2, optional: true, items: [{ key: node-2.yaml, path: node-2.yaml }] }
+              - secret: { name: kimberlite-node-3, optional: true, items: [{ key: node-3.yaml, path: node-3.yaml }] }
+              - secret: { name: kimberlite-node-4, optional: true, items: [{ key: node-4.yaml, path: node-4.yaml }] }
         - name: account
           projected:
             sources:
@@ -183,6 +193,7 @@ spec:
           args:
             - --namespace=$(POD_NAMESPACE)
             - --record=kimberlite-volumes
+            - --configs=/run/kimberlite/configs
             - --permits=/run/kimberlite/permits
             - --account=/run/kimberlite/account
           env:
@@ -210,6 +221,7 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/kimberlite }
             - { name: own, mountPath: /etc/kimberlite, readOnly: true }
+            - { name: configs, mountPath: /run/kimberlite/configs, readOnly: true }
             - { name: permits, mountPath: /run/kimberlite/permits, readOnly: true }
             - { name: account, mountPath: /run/kimberlite/account, readOnly: true }
       containers:

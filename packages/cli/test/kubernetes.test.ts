@@ -48,6 +48,16 @@ class Pods {
     this.volumes[replica] = newDirectory();
   }
 
+  /** Starts pods that must wait for another one, and ends them. */
+  async wait(replicas: readonly number[], options: Parameters<Pods['prepare']>[1] = {}): Promise<this> {
+    for (const replica of replicas) await expect(this.prepare(replica, options)).rejects.toThrow('still waiting');
+    return this;
+  }
+
+  loseRecord(): void {
+    for (const key of Object.keys(this.data)) delete this.data[key];
+  }
+
   prepare(replica: number, { id = 'a', ...options }: Partial<PrepareOptions> & { id?: string } = {}): Promise<void> {
     const replicas = Array.from({ length: Math.max(3, replica + 1) }, (_, i) => `127.0.0.1:${2000 + i}`);
     const loaded = checkConfig({
@@ -63,7 +73,9 @@ class Pods {
       record: new VolumeRecord(this.api, { namespace: 'db', name: 'record', clusterId: config.clusterId, replica }),
       permits: this.permits,
       restore: [],
+      configured: [],
       clusterExists: async () => false,
+      pause: () => Promise.reject(new Error('still waiting')),
       log: () => {},
       run: async (args) => {
         const directory = args.includes('--data-dir') ? (args.at(-2) ?? '') : config.dataDir;
@@ -79,12 +91,15 @@ class Pods {
   }
 }
 
+/** A first install in which replica 0 is the last to start. */
+const newInstall = (): Promise<Pods> => new Pods().wait([1, 2]);
+
 describe('preparing a volume', () => {
   const refused = /could lose acknowledged writes/;
 
   it.each([[[]], [['backup']]])('survives an interruption at any step, and happens once: %j', async (restore) => {
     for (let steps = 0, isDone = false; !isDone; steps++) {
-      const pods = new Pods();
+      const pods = await newInstall();
       pods.stepsLeft = steps;
       isDone = await pods.prepare(0, { restore }).then(
         () => true,
@@ -100,6 +115,53 @@ describe('preparing a volume', () => {
     }
   });
 
+  it('formats without a restart once the last pod has reported an empty volume', async () => {
+    const pods = new Pods();
+    const lines: string[] = [];
+    const pauses = [async () => {}, () => pods.wait([1]), () => pods.prepare(2)];
+    await pods.prepare(0, { pause: async () => void (await pauses.shift()?.()), log: (text) => lines.push(text) });
+    expect(pods.commands).toEqual(['format 2', 'format 0']);
+    expect(lines.join().match(/Waiting for [^.]*/g)).toEqual(['Waiting for replicas 1, 2', 'Waiting for replica 2']);
+  });
+
+  it.each([[[]], [['backup']]])('formats nothing when the record is lost with volumes: %j', async (restore) => {
+    const pods = await newInstall();
+    for (const replica of [0, 1, 2]) await pods.prepare(replica, { restore });
+    pods.commands.length = 0;
+    pods.loseRecord();
+    for (const replica of [1, 2]) pods.lose(replica);
+    await pods.wait([1, 2, 1], { restore });
+    await pods.prepare(0, { restore });
+    await expect(pods.prepare(1, { restore })).rejects.toThrow(refused);
+    pods.lose(0);
+    for (const replica of [0, 1, 2]) await expect(pods.prepare(replica, { restore })).rejects.toThrow(refused);
+    expect(pods.commands).toEqual([]);
+  });
+
+  it('takes a permit that arrives while it waits', async () => {
+    const pods = new Pods();
+    await pods.prepare(0, { pause: async () => writeFileSync(join(pods.permits, 'node-0-recover.token'), '') });
+    expect(pods.commands).toEqual(['recover 0']);
+  });
+
+  it('also waits for the members that joined later', async () => {
+    const pods = await new Pods().wait([0, 1, 2], { configured: [0, 1, 2, 3] });
+    expect(pods.commands).toEqual([]);
+  });
+
+  it('does not trust a record that an interrupted install wrote again after its loss', async () => {
+    const pods = await newInstall();
+    await pods.prepare(0);
+    const run: PrepareOptions['run'] = async (args) => {
+      mkdirSync(args.at(-2) ?? '');
+      pods.loseRecord();
+      return '{}';
+    };
+    await pods.prepare(1, { run });
+    pods.lose(0);
+    await expect(pods.prepare(0)).rejects.toThrow(refused);
+  });
+
   it('formats nothing in a cluster that is older than its record', async () => {
     const pods = new Pods();
     await expect(pods.prepare(0, { clusterExists: async () => true })).rejects.toThrow(refused);
@@ -111,7 +173,7 @@ describe('preparing a volume', () => {
   });
 
   it('needs a permit to recover or to join', async () => {
-    const pods = new Pods();
+    const pods = await newInstall();
     await pods.prepare(0);
     pods.lose(0);
     await expect(pods.prepare(3)).rejects.toThrow(refused);
@@ -121,7 +183,7 @@ describe('preparing a volume', () => {
   });
 
   it('refuses to start from another state than the first pod did', async () => {
-    const pods = new Pods();
+    const pods = await newInstall();
     await pods.prepare(0, { restore: ['backup'] });
     pods.restoredOp = 8;
     await expect(pods.prepare(1, { restore: ['backup'] })).rejects.toThrow(/at op 8 .* records 3 nodes .* at op 7/);
@@ -130,18 +192,19 @@ describe('preparing a volume', () => {
   });
 
   it('does not ignore a restore over existing data', async () => {
-    const pods = new Pods();
+    const pods = await newInstall();
     await pods.prepare(0);
     await expect(pods.prepare(0, { restore: ['backup'] })).rejects.toThrow('A restore needs a new cluster');
     await expect(pods.prepare(0, { id: 'b', restore: ['backup'] })).rejects.toThrow(
       'The volume belongs to cluster aaa',
     );
     pods.lose(0);
+    await pods.wait([1, 2], { id: 'b' });
     await pods.prepare(0, { id: 'b', restore: ['backup'] });
   });
 
   it('needs the API server only until the volume is recorded', async () => {
-    const pods = new Pods();
+    const pods = await newInstall();
     await pods.prepare(0);
     pods.stepsLeft = 0;
     await pods.prepare(0);

@@ -28,9 +28,14 @@ it('formats once, and never again after a lost volume, a rollback, a sync or a r
   await k.init('shop');
   await k.applySecrets('shop');
 
-  // One pod starts long after the others, and one is replaced while it waits for a majority.
-  k.hosts.unschedulable.add('shop-1').add('shop-2');
+  // Two pods report their empty volumes and are evicted. One of them returns long after the others.
+  k.hosts.unschedulable.add('shop-0');
   await k.install('shop', '--set=zones.primary={c}');
+  for (const pod of ['shop-1', 'shop-2']) await k.logged(pod, 'prepare', 'Waiting for replica 0.');
+  k.hosts.unschedulable.add('shop-1').add('shop-2');
+  await k.deletePods('shop-1', 'shop-2');
+  // One pod is replaced while it waits for a majority.
+  k.hosts.unschedulable.delete('shop-0');
   await k.logged('shop-0', 'prepare', 'is ready for replica 0');
   await k.deletePods('shop-0');
   k.hosts.unschedulable.delete('shop-1');
@@ -121,6 +126,19 @@ it('rolls out functions, renews certificates and grows to five nodes', { timeout
   await k.deletePods('shop-0', 'shop-1');
   await k.write('shop', 3);
   expect(await k.ids('shop')).toEqual([1, 2, 3]);
+
+  // The record is lost with the volumes of all original members, while the two members with data are down.
+  const founders = ['shop-0', 'shop-1', 'shop-2'];
+  for (const index of [2, 3, 4]) k.hosts.unschedulable.add(`shop-${index}`);
+  await k.deletePods('shop-2', 'shop-3', 'shop-4');
+  await k.kubectl(['delete', 'configmap', 'shop-volumes']);
+  await k.kubectl(['delete', 'pvc', ...founders.map((pod) => `data-${pod}`), '--wait=false']);
+  await k.deletePods(...founders);
+  for (const pod of founders) k.hosts.unschedulable.delete(pod);
+  for (const pod of founders) await k.logged(pod, 'prepare', 'Waiting for replicas 3, 4.');
+  k.hosts.unschedulable.clear();
+  for (const pod of founders) await k.logged(pod, 'prepare', 'the cluster already exists');
+  expect(founders.filter((pod) => existsSync(join(k.hosts.volumeOf(`data-${pod}`), 'node')))).toEqual([]);
 });
 
 it("takes each node's certificate from the secret that cert-manager would write", { timeout }, async (test) => {

@@ -45,7 +45,7 @@ spec:
           {{- end }}
       {{- end }}
       volumes:
-        # Only the sidecar mounts the secrets. All five are listed, so that growth restarts no pod. Mode 288 is 0440.
+        # Only the sidecar mounts the nodes' keys. All five are listed, so that growth restarts no pod. Mode 288 is 0440.
         - name: shared
           secret: { secretName: {{ quote $name }}, defaultMode: 288 }
         - name: nodes
@@ -67,6 +67,14 @@ spec:
                   items: [{ key: tls.crt, path: node-{{ . }}.pem }, { key: tls.key, path: node-{{ . }}-key.pem }]
               {{- end }}
         {{- end }}
+        # Shows `prepare` which members exist. It holds no keys.
+        - name: configs
+          projected:
+            defaultMode: 288
+            sources:
+              {{- range until 5 }}
+              - secret: { name: {{ $name }}-node-{{ . }}, optional: true, items: [{ key: node-{{ . }}.yaml, path: node-{{ . }}.yaml }] }
+              {{- end }}
         - name: account
           projected:
             sources:
@@ -134,6 +142,7 @@ spec:
           args:
             - --namespace=$(POD_NAMESPACE)
             - --record={{ $name }}-volumes
+            - --configs=/run/kimberlite/configs
             - --permits=/run/kimberlite/permits
             - --account=/run/kimberlite/account
             {{- if $restore.from }}
@@ -160,6 +169,7 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/kimberlite }
             - { name: own, mountPath: /etc/kimberlite, readOnly: true }
+            - { name: configs, mountPath: /run/kimberlite/configs, readOnly: true }
             - { name: permits, mountPath: /run/kimberlite/permits, readOnly: true }
             - { name: account, mountPath: /run/kimberlite/account, readOnly: true }
             {{- if $restoreKey }}

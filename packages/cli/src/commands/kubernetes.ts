@@ -7,11 +7,13 @@ import type { Command } from 'commander';
 import { type Context, examples, printJson, wholeNumber } from '../context.ts';
 import { kubernetesApi } from '../kubernetes/api.ts';
 import { anyPeerListens } from '../kubernetes/peer-probe.ts';
+import { configuredIn, podsMax } from '../kubernetes/pod-files.ts';
 import { prepareVolume } from '../kubernetes/prepare-volume.ts';
-import { podsMax, secretsOf, type SecretsOptions } from '../kubernetes/secrets.ts';
+import { secretsOf, type SecretsOptions } from '../kubernetes/secrets.ts';
 import { runSidecar, zoneOfHost } from '../kubernetes/sidecar.ts';
 import { VolumeRecord } from '../kubernetes/volume-record.ts';
 import { configFrom } from '../node-process.ts';
+import { pause } from '../operate.ts';
 import { line } from '../terminal.ts';
 
 interface PodFlags {
@@ -30,7 +32,11 @@ interface SidecarFlags extends PodFlags {
 interface PrepareFlags extends PodFlags {
   readonly namespace: string;
   readonly record: string;
+  readonly configs: string;
 }
+
+/** How often a pod that waits for the other pods reads the record. */
+const recordPollMs = 1000;
 
 const replicaNumber = (flag: string): ((text: string) => number) => wholeNumber(flag, 0, podsMax - 1);
 const replicaList = (flag: string) => (text: string) => text.split(',').map(replicaNumber(flag));
@@ -105,7 +111,10 @@ function addPrepare(group: Command, context: Context): void {
     .argument('[restore...]', 'after --, initialize it by `kimberlite restore` with these arguments')
     .requiredOption('--namespace <name>', 'keep the record in this namespace')
     .requiredOption('--record <name>', 'record the volumes in this ConfigMap')
-    .action(async (restore: string[], { account, permits, namespace, record: name }: PrepareFlags) => {
+    .requiredOption('--configs <dir>', 'wait for every replica that has a configuration in this directory')
+    .action(async (restore: string[], { account, permits, namespace, record: name, configs }: PrepareFlags) => {
+      // The first process of a container ignores a signal that it does not handle.
+      process.once('SIGTERM', () => process.exit(1));
       const { config } = configFrom(context, {});
       const { clusterId, replica } = config;
       await prepareVolume({
@@ -113,6 +122,8 @@ function addPrepare(group: Command, context: Context): void {
         record: new VolumeRecord(kubernetesApi(context.env, account), { namespace, name, clusterId, replica }),
         permits,
         restore,
+        configured: configuredIn(configs),
+        pause: () => pause(recordPollMs),
         clusterExists: async () => context.env['EXISTING_CLUSTER_ID'] === clusterId || anyPeerListens(config),
         run: (args) => runCommand(context, args),
         log: (text) => line(context.terminal.out, text.trimEnd()),

@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileNames } from '../security/credential-files.ts';
 
 /** The changes of membership that an operator can allow one pod to make. */
@@ -8,6 +10,15 @@ export type Permit = (typeof permits)[number];
 export const permitFile = (replica: number, permit: Permit): string => `node-${replica}-${permit}.token`;
 
 export const configFile = (replica: number): string => `node-${replica}.yaml`;
+
+/** The chart mounts the secrets of this many nodes. */
+export const podsMax = 5;
+
+/** The replicas whose configuration is in a directory. */
+export const configuredIn = (directory: string): readonly number[] =>
+  Array.from({ length: podsMax }, (_, replica) => replica).filter((replica) =>
+    existsSync(join(directory, configFile(replica))),
+  );
 
 export const keyPairFiles = (replica: number): readonly string[] => [`node-${replica}.pem`, `node-${replica}-key.pem`];
 

@@ -14,10 +14,14 @@ export interface PrepareOptions {
   readonly permits: string;
   /** The arguments of `kimberlite restore`. Empty if the cluster starts without data. */
   readonly restore: readonly string[];
+  /** The replicas that have a configuration. Unlike an original member's `replicas`, they include later members. */
+  readonly configured: readonly number[];
   /** Whether anything other than the record shows that the cluster has already run. */
   readonly clusterExists: () => Promise<boolean>;
   /** Runs a `kimberlite` command with the pod's configuration. Returns its output, and rejects if it fails. */
   readonly run: (args: readonly string[]) => Promise<string>;
+  /** Resolves when it is time to read the record again. */
+  readonly pause: () => Promise<void>;
   readonly log: (text: string) => void;
 }
 
@@ -71,20 +75,50 @@ async function fill(options: PrepareOptions): Promise<void> {
   const { config, permits, run, log } = options;
   const recover = join(permits, permitFile(config.replica, 'recover'));
   const add = join(permits, permitFile(config.replica, 'join'));
-  if (existsSync(recover)) log(await run(['recover', '--old-machine-is-gone', '--token-file', recover]));
-  else if (existsSync(add)) log(await run(['member', 'add', '--token-file', add]));
-  else await found(options);
+  for (let logged = ''; ; await options.pause()) {
+    if (existsSync(recover)) return log(await run(['recover', '--old-machine-is-gone', '--token-file', recover]));
+    if (existsSync(add)) return log(await run(['member', 'add', '--token-file', add]));
+    const awaited = await awaitedReplicas(options);
+    if (awaited.length === 0) return found(options);
+    const text =
+      `Waiting for ${awaited.length === 1 ? 'replica' : 'replicas'} ${awaited.join(', ')}. ` +
+      `A new cluster starts only after every pod has found its volume empty; see ${manual}#when-a-volume-is-formatted.`;
+    if (text !== logged) log(text);
+    logged = text;
+  }
+}
+
+/**
+ * Reports this pod's empty volume, and returns the replicas that have not reported theirs. Rejects if this is not the
+ * first install. A missing record proves nothing, because it may be lost too. Neither does a majority of empty volumes,
+ * because one other member may have the data. A member with data never reports, and writes an origin instead.
+ */
+async function awaitedReplicas({
+  config,
+  record,
+  configured,
+  clusterExists,
+}: PrepareOptions): Promise<readonly number[]> {
+  const { replica, replicas } = config;
+  // Look for peers first: one that `found` prepared has written the origin before it listens.
+  const exists = await clusterExists();
+  const { origin, hadVolume, empty } = await record.read();
+  if (hadVolume || (origin === null && exists)) throw emptyVolume(replica, hadVolume);
+  const members = new Set([...replicas.keys(), ...(origin === null ? configured : [])]);
+  const awaited = [...members].filter((other) => !empty.includes(other));
+  if (origin !== null) {
+    // An origin without the reports was written after the record was lost.
+    if (replica >= origin.founders || awaited.length > 0) throw emptyVolume(replica, false);
+    return [];
+  }
+  if (!empty.includes(replica)) await record.noteEmpty();
+  return awaited.filter((other) => other !== replica);
 }
 
 /** Initializes the first volume of an original member. */
 async function found(options: PrepareOptions): Promise<void> {
   const { config, record, restore, run, log } = options;
-  const { replica, dataDir } = config;
-  // Look for peers first: one that this function prepared has written the origin before it listens.
-  const exists = await options.clusterExists();
-  const { origin, hadVolume } = await record.read();
-  if (hadVolume || (origin === null ? exists : replica >= origin.founders)) throw emptyVolume(replica, hadVolume);
-
+  const { dataDir } = config;
   // A node never runs on the staged directory, so one that an interrupted attempt left holds nothing of value.
   const staged = `${dataDir}.new`;
   await rm(staged, { recursive: true, force: true });

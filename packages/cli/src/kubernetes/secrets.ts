@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { createToken } from '@kimberlite/auth';
 import { dayMs } from '@kimberlite/auth/certificates';
@@ -8,7 +7,7 @@ import { readAuthorities } from '../client-credentials.ts';
 import { configOfFile } from '../node-process.ts';
 import { fileNames } from '../security/credential-files.ts';
 import { readCredential, readSigningKey } from '../security/read-keys.ts';
-import { configFile, keyPairFiles, manual, type Permit, permitFile, permits } from './pod-files.ts';
+import { configFile, configuredIn, keyPairFiles, manual, type Permit, permitFile, permits } from './pod-files.ts';
 
 export interface SecretsOptions extends Partial<Readonly<Record<Permit, readonly number[]>>> {
   /** Whether to add a new token for the archiver. */
@@ -27,8 +26,6 @@ export interface Secret {
 
 type Files = readonly (readonly [name: string, text: string])[];
 
-/** The chart mounts the secrets of this many nodes. */
-export const podsMax = 5;
 /** Long enough to replace a pod and fetch the state. A forgotten permit then expires. */
 const permitTtlMs = 3_600_000;
 const archiverTtlMs = 730 * dayMs;
@@ -49,7 +46,7 @@ export async function secretsOf(directory: string, options: SecretsOptions): Pro
     return createToken({ key, role: 'admin', tenantId: 'all', subject, audience: first.clusterId, ttlMs });
   };
 
-  const nodes = Array.from({ length: podsMax }, (_, i) => i).filter((i) => existsSync(path(configFile(i))));
+  const nodes = configuredIn(directory);
   checkPermits(nodes, options);
   const ca = readAuthorities({ source: 'the CA file', path: issuerCa ?? path(fileNames.ca) });
   const secrets = [secret(release, [[fileNames.ca, ca], read(fileNames.authKeys)])];

@@ -14,6 +14,8 @@ export interface Recorded {
   readonly origin: Origin | null;
   /** Whether this replica has ever had a volume with data. */
   readonly hadVolume: boolean;
+  /** The replicas that found their volume empty while the record had no origin. */
+  readonly empty: readonly number[];
 }
 
 export interface RecordOwner {
@@ -32,16 +34,24 @@ export class VolumeRecord {
   readonly name: string;
   private readonly api: KubernetesApi;
   private readonly path: string;
-  private readonly keys: { readonly founders: string; readonly state: string; readonly node: string };
+  private readonly keys: {
+    readonly founders: string;
+    readonly state: string;
+    readonly node: string;
+    readonly emptyPrefix: string;
+  };
+  private readonly replica: number;
 
   constructor(api: KubernetesApi, { namespace, name, clusterId, replica }: RecordOwner) {
     this.api = api;
     this.name = name;
+    this.replica = replica;
     this.path = `/api/v1/namespaces/${namespace}/configmaps/${name}`;
     this.keys = {
       founders: `${clusterId}.founders`,
       state: `${clusterId}.state`,
       node: `${clusterId}.node-${replica}`,
+      emptyPrefix: `${clusterId}.empty-`,
     };
   }
 
@@ -49,13 +59,21 @@ export class VolumeRecord {
     const data = (await this.api.get(this.path))?.data ?? {};
     const state = data[this.keys.state];
     const origin = state === undefined ? null : { founders: Number(data[this.keys.founders]), state };
-    return { origin, hadVolume: this.keys.node in data };
+    const { emptyPrefix } = this.keys;
+    const empty = Object.keys(data).flatMap((key) =>
+      key.startsWith(emptyPrefix) ? Number(key.slice(emptyPrefix.length)) : [],
+    );
+    return { origin, hadVolume: this.keys.node in data, empty };
   }
 
   /** Records the origin unless the cluster has one, and returns the one that holds. */
   async proposeOrigin({ founders, state }: Origin): Promise<Origin | null> {
     await this.setOnce({ [this.keys.founders]: String(founders), [this.keys.state]: state });
     return (await this.read()).origin;
+  }
+
+  noteEmpty(): Promise<void> {
+    return this.setOnce({ [`${this.keys.emptyPrefix}${this.replica}`]: 'reported' });
   }
 
   noteVolume(): Promise<void> {
