@@ -1,4 +1,14 @@
-import { chmodSync, cpSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { expect, test } from 'vitest';
 import { trackConcurrentTests } from '../../support/cleanup.ts';
 import { until } from '../../support/wait.ts';
@@ -84,6 +94,9 @@ test.concurrent('a spool whose archive was deleted keeps its log, although no ba
   const { code, err } = await space.cli('backup', 'archive', '--endpoints', node.endpoint);
   expect([code, kept().length]).toEqual([0, 1]);
   expect(err).toMatch(new RegExp(`to ${unsent.op} .*cannot be restored`));
+  expect((await space.json('verify', kept()[0] ?? '')).problems).toMatchObject([
+    { message: expect.stringContaining('no base') },
+  ]);
 });
 
 test.concurrent('a spool whose own base is gone uses a later one from the store', async () => {
@@ -93,6 +106,20 @@ test.concurrent('a spool whose own base is gone uses a later one from the store'
   await until('it reports the spool', () => second.command.err.includes('kept in the backup'));
   await second.stop();
   expect(await space.json('verify', kept()[0] ?? '')).toMatchObject({ ok: true, stateHash: unsent.stateHash });
+});
+
+test.concurrent('a damaged spool keeps the ops before the damage', async () => {
+  const { space, node, spool, start, kept } = await withUnsentRow();
+  const second = start('--upload-every', '1h');
+  await second.reaches((await statusOf(node)).op);
+  const position = await node.insert(1);
+  await node.insert(1);
+  await spoolReaches(space, (await statusOf(node)).op);
+  const log = `${spool}/archive/${readdirSync(`${spool}/archive`).sort().at(-1)}`;
+  writeFileSync(log, Buffer.concat([readFileSync(log).subarray(0, -8), Buffer.from('damaged!')]));
+  expect((await second.command.kill('SIGTERM')).code).toBe(1);
+  await space.cli('backup', 'archive', '--endpoints', node.endpoint);
+  expect((await restoreOne(space, kept()[0] ?? '', '--at', String(position))).answer.position).toBe(position);
 });
 
 test.concurrent('the spool of an encrypted archive is private, and stored ops leave it', async () => {

@@ -104,7 +104,8 @@ export async function replayArchive(
   const { path, files, catalog } = archive;
   const range = catalog.ranges.filter(hasBase).findLast((each) => basesFor(each, until).length > 0);
   if (until === undefined) await warnOfEnd(archive, reporter);
-  else if (range === undefined || isKnownToEndBefore(range, until)) throw outOfReach(archive, until, range);
+  else if (range === undefined ? catalog.ranges.some(hasBase) : isKnownToEndBefore(range, until))
+    throw outOfReach(archive, until, range);
   if (range === undefined) throw fail('BackupDamaged', `${path} has no base.`, 'Use another backup.');
   const last = lastLog(range);
   const onProgress = (op: number): void => reporter.progress(() => `replaying op ${op} of ${last.end.op}`);

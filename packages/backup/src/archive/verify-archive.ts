@@ -95,6 +95,10 @@ async function verifyOnce(archive: Archive, { toOp, machine, reporter }: VerifyO
   }
   const running = await archive.isRunning();
   const problems = [...damaged.map((copy) => ({ offset: 0, ...copy })), ...(await sizeProblems(archive))];
+  if (ranges.length === 0) {
+    const file = logFileName(lastLog(lastRange(catalog)));
+    problems.push({ file, offset: 0, message: 'the archive has no base, so its log cannot be restored' });
+  }
   const onProgress = (op: number): void => reporter.progress(() => `replaying op ${op} of ${ranges.at(-1)?.lastOp}`);
   const options = { files, origin, stateMachine: stateMachineOf(machine), onProgress };
   let reached = { stateHash: '', stateHashOp: 0, position: 0 };
