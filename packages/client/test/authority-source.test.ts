@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { AuthoritySource } from '../src/access/authority-source.ts';
+import { AuthoritySource } from '../src/transport/authority-source.ts';
 import { LostTrustWarning } from '../src/transport/tls-advice.ts';
 
 const pem = (name) => `-----BEGIN CERTIFICATE-----${name}`;

@@ -1,7 +1,7 @@
-import { inspect } from 'node:util';
 import { commandsPerRequestMax, type ReplicaId, requestBodyBytesMax, type View, viewsPerEpoch } from '@kimberlite/base';
 import { describe, expect, it } from 'vitest';
 import { pendingCallsMax, requestsGatheringMax } from '../src/session/limits.ts';
+import { countMembers } from './reachable.ts';
 import { Bench, statusOf } from './scripted-server.ts';
 
 describe('batches', () => {
@@ -965,20 +965,20 @@ it('after a stall, answered calls succeed, and expired queued calls are not sent
   expect(bench.requests).toEqual([]);
 });
 
-it('a client that starts many watches and never writes forgets their barriers', () => {
+it('a client that starts many watches and never writes forgets their barriers', async () => {
   const bench = new Bench();
   bench.flush();
   bench.welcome('ws://0');
-  const sizeAfter = (watches: number): number => {
+  const sizeAfter = (watches: number): Promise<number> => {
     for (let i = 0; i < watches; i++) {
       bench.ask(undefined, undefined, true);
       bench.flush();
       for (const query of bench.queries.splice(0)) bench.answer(query);
     }
-    return inspect(bench.session, { depth: 9, maxArrayLength: null }).length;
+    return countMembers(bench.session);
   };
-  const before = sizeAfter(100);
-  expect(sizeAfter(2_000)).toBeLessThan(1.1 * before);
+  const before = await sizeAfter(100);
+  expect(await sizeAfter(2_000)).toBeLessThan(1.1 * before);
 });
 
 // Otherwise every write that timed out during an outage would reach the cluster afterwards.

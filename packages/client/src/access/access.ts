@@ -1,7 +1,7 @@
 import { redactTokens } from '@kimberlite/base';
-import { isNode, platform } from '../transport/platform.ts';
-import { type Platform, safely } from '../transport/socket.ts';
-import { type Authorities, AuthoritySource, parseAuthorities } from './authority-source.ts';
+import { type Authorities, parseAuthorities } from '../transport/authority-source.ts';
+import { platform } from '../transport/platform.ts';
+import { type ChangingAuthorities, type Platform, safely } from '../transport/socket.ts';
 import { type Token, TokenSource } from './token-source.ts';
 
 /** TLS settings for `wss://` endpoints. */
@@ -33,7 +33,7 @@ export interface Access {
   readonly tokens: TokenSource;
   readonly requiresTls: boolean;
   /** Present if `tls.ca` is a function. */
-  readonly authorities?: AuthoritySource | undefined;
+  readonly authorities?: ChangingAuthorities | undefined;
 }
 
 const hasTls = (endpoint: string): boolean => /^wss:/i.test(endpoint);
@@ -57,7 +57,8 @@ export async function openAccess(
     throw invalid(`${plain} is a plain-text endpoint, but ${conflict}; use wss:// for every endpoint`);
   }
   const here = await platform();
-  const [authorities, fixed] = ca instanceof AuthoritySource ? [ca, undefined] : [undefined, ca];
+  // A browser never calls the function, so one that reads a file does not keep it from connecting.
+  const [authorities, fixed] = typeof ca === 'function' ? [here.followAuthorities?.(ca), undefined] : [undefined, ca];
   const trusting = authorities?.dialling(here.dial) ?? here.dial;
   const dial = safely((endpoint, listener) => {
     if (requiresTls && !hasTls(endpoint)) throw new Error('this client connects only to wss:// endpoints');
@@ -69,13 +70,11 @@ export async function openAccess(
 function readAuthorities(
   tls: TlsOptions,
   invalid: (problem: string) => TypeError,
-): string | AuthoritySource | undefined {
+): string | (() => unknown) | undefined {
   if (typeof tls !== 'object' || tls === null || Object.keys(tls).some((name) => name !== 'ca')) {
     throw invalid("tls must be an object whose only option is ca, such as { ca: readFileSync('ca.pem') }");
   }
-  // A browser ignores the option, so a function that reads a file must not keep it from connecting.
-  if (typeof tls.ca === 'function') return isNode() ? new AuthoritySource(tls.ca) : undefined;
-  if (tls.ca === undefined) return undefined;
+  if (tls.ca === undefined || typeof tls.ca === 'function') return tls.ca;
   const parsed = parseAuthorities(tls.ca);
   if (parsed.ok) return parsed.value;
   throw invalid(`tls.ca is ${parsed.error}`);

@@ -24,20 +24,20 @@ interface Held extends Credential, TokenHints {
 
 /** The token that all connections of one client share. Decides when to call the token function, and when to give up. */
 export class TokenSource implements Credentials {
-  /** A private name, which `console.log` does not show. */
+  /** It must stay a `#` member, which `console.log` does not show. */
   readonly #token: Token | undefined;
-  private readonly listeners = new Set<() => void>();
-  private held: Held | null = null;
-  private isUsable = false;
+  readonly #listeners = new Set<() => void>();
+  #held: Held | null = null;
+  #isUsable = false;
   /** When a node last refused a token; null if one has been accepted since. */
-  private refusedMs: number | null = null;
-  private failure: { readonly message: string; readonly untilMs: number; readonly isTemporary: boolean } | null = null;
-  private failures = 0;
-  private isFetching = false;
-  private fetchedMs = Number.NEGATIVE_INFINITY;
+  #refusedMs: number | null = null;
+  #failure: { readonly message: string; readonly untilMs: number; readonly isTemporary: boolean } | null = null;
+  #failures = 0;
+  #isFetching = false;
+  #fetchedMs = -Infinity;
   /** For the next fetch, or the timeout of the running one. */
-  private timer: Timer | undefined;
-  private isClosed = false;
+  #timer: Timer | undefined;
+  #isClosed = false;
 
   constructor(token: Token | undefined) {
     this.#token = token;
@@ -45,7 +45,7 @@ export class TokenSource implements Credentials {
 
   /** Why the latest attempt to log in failed, or null. */
   get problem(): string | null {
-    return this.failure?.message ?? null;
+    return this.#failure?.message ?? null;
   }
 
   get canRefresh(): boolean {
@@ -54,23 +54,23 @@ export class TokenSource implements Credentials {
 
   /** Calls the listener after each change, never from within a session's step. Returns a function that removes it. */
   subscribe(listener: () => void): () => void {
-    this.listeners.add(listener);
-    return () => this.listeners.delete(listener);
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
   }
 
   current(): Credential | null {
-    return this.isUsable ? this.held : null;
+    return this.#isUsable ? this.#held : null;
   }
 
   request(): string | null {
-    if (this.isUsable) return null;
-    if (this.isClosed) return 'the client was closed';
-    if (this.failure === null || performance.now() >= this.failure.untilMs) this.renew();
+    if (this.#isUsable) return null;
+    if (this.#isClosed) return 'the client was closed';
+    if (this.#failure === null || performance.now() >= this.#failure.untilMs) this.#renew();
     return this.problem;
   }
 
   isProblemTemporary(): boolean {
-    return !this.isClosed && this.failure?.isTemporary === true;
+    return !this.#isClosed && this.#failure?.isTemporary === true;
   }
 
   /** Waits for a usable credential, or for the reason why there is none. */
@@ -91,91 +91,91 @@ export class TokenSource implements Credentials {
 
   accepted(credential: Credential): void {
     if (credential !== this.current()) return;
-    this.refusedMs = null;
-    this.failures = 0;
+    this.#refusedMs = null;
+    this.#failures = 0;
   }
 
   refused(credential: Credential, reason: string): void {
     if (credential !== this.current()) return;
     const nowMs = performance.now();
     // After a long outage, the replacement may have expired before any node saw it.
-    const isRepeat = this.refusedMs !== null && nowMs - this.refusedMs < 2 * fetchTimeoutMs;
-    this.refusedMs = nowMs;
-    this.isUsable = false;
-    if (this.canRefresh && (!isRepeat || this.isFetching)) this.renew();
-    else this.fail(reason, false);
+    const isRepeat = this.#refusedMs !== null && nowMs - this.#refusedMs < 2 * fetchTimeoutMs;
+    this.#refusedMs = nowMs;
+    this.#isUsable = false;
+    if (this.canRefresh && (!isRepeat || this.#isFetching)) this.#renew();
+    else this.#fail(reason, false);
   }
 
   close(): void {
-    this.isClosed = true;
-    clearTimeout(this.timer);
-    this.notify();
+    this.#isClosed = true;
+    clearTimeout(this.#timer);
+    this.#notify();
   }
 
-  private renew(): void {
+  #renew(): void {
     const token = this.#token;
-    if (this.isFetching || this.isClosed) return;
-    this.failure = null;
-    if (token === undefined) return this.use(undefined);
-    if (typeof token === 'string') return this.receive(token, 'the token');
-    this.isFetching = true;
-    clearTimeout(this.timer);
-    const delayMs = Math.max(0, this.fetchedMs + fetchIntervalMs - performance.now());
-    this.timer = setTimeout(() => void this.fetch(token), delayMs);
+    if (this.#isFetching || this.#isClosed) return;
+    this.#failure = null;
+    if (token === undefined) return this.#use(undefined);
+    if (typeof token === 'string') return this.#receive(token, 'the token');
+    this.#isFetching = true;
+    clearTimeout(this.#timer);
+    const delayMs = Math.max(0, this.#fetchedMs + fetchIntervalMs - performance.now());
+    this.#timer = setTimeout(() => void this.#fetch(token), delayMs);
   }
 
-  private async fetch(token: () => unknown): Promise<void> {
-    this.fetchedMs = performance.now();
+  async #fetch(token: () => unknown): Promise<void> {
+    this.#fetchedMs = performance.now();
     const result = await new Promise<unknown>((resolve, reject) => {
-      this.timer = setTimeout(() => reject(new Error(`no result within ${fetchTimeoutMs} ms`)), fetchTimeoutMs);
+      this.#timer = setTimeout(() => reject(new Error(`no result within ${fetchTimeoutMs} ms`)), fetchTimeoutMs);
       Promise.resolve(token()).then(resolve, reject);
     }).then(ok, err);
-    clearTimeout(this.timer);
-    this.isFetching = false;
-    if (this.isClosed) return;
-    if (result.ok) this.receive(result.value, 'the result of the token function');
-    else this.fail(`the token function failed: ${describeError(result.error)}`);
+    clearTimeout(this.#timer);
+    this.#isFetching = false;
+    if (this.#isClosed) return;
+    if (result.ok) this.#receive(result.value, 'the result of the token function');
+    else this.#fail(`the token function failed: ${describeError(result.error)}`);
   }
 
-  private receive(value: unknown, what: string): void {
+  #receive(value: unknown, what: string): void {
     const token = parseToken(value);
-    if (token.ok) this.use(token.value);
-    else this.fail(`${what} is ${token.error}; use a token from \`kimberlite token create\` or createToken`);
+    if (token.ok) this.#use(token.value);
+    else this.#fail(`${what} is ${token.error}; use a token from \`kimberlite token create\` or createToken`);
   }
 
-  private use(token: string | undefined): void {
-    const { held } = this;
-    this.isUsable = true;
-    this.notify();
-    if (held !== null && held.reveal().token === token) return this.refreshIn(held, 0);
+  #use(token: string | undefined): void {
+    const held = this.#held;
+    this.#isUsable = true;
+    this.#notify();
+    if (held !== null && held.reveal().token === token) return this.#refreshIn(held, 0);
     const hints = readHints(token ?? '');
     const identityChanges = held === null ? 0 : held.identityChanges + Number(held.identity !== hints.identity);
     const reveal = () => (token === undefined ? {} : { token });
-    this.held = { ...hints, reveal, identityChanges, receivedMs: performance.now() };
+    this.#held = { ...hints, reveal, identityChanges, receivedMs: performance.now() };
     // A cached token has less than its lifetime left. The local clock may be wrong, so it can only hasten the refresh.
     const leftMs = hints.expiresAtMs - Date.now();
-    this.refreshIn(this.held, refreshShare * (leftMs > 0 ? Math.min(leftMs, hints.lifetimeMs) : hints.lifetimeMs));
+    this.#refreshIn(this.#held, refreshShare * (leftMs > 0 ? Math.min(leftMs, hints.lifetimeMs) : hints.lifetimeMs));
   }
 
   /** Schedules an early refresh. Once the token's lifetime has passed, only a refusal causes another. */
-  private refreshIn({ lifetimeMs, receivedMs }: Held, wantedMs: number): void {
+  #refreshIn({ lifetimeMs, receivedMs }: Held, wantedMs: number): void {
     const isLive = performance.now() - receivedMs < lifetimeMs;
     if (!this.canRefresh || !isLive) return;
-    this.timer = inBackground(() => this.renew(), Math.min(Math.max(wantedMs, retryShare * lifetimeMs), timerMsMax));
+    this.#timer = inBackground(() => this.#renew(), Math.min(Math.max(wantedMs, retryShare * lifetimeMs), timerMsMax));
   }
 
-  private fail(message: string, isTemporary: boolean = this.canRefresh): void {
+  #fail(message: string, isTemporary: boolean = this.canRefresh): void {
     // An early refresh failed, and the old token still works.
-    if (this.isUsable && this.held !== null) return this.refreshIn(this.held, 0);
-    clearTimeout(this.timer);
-    const pauseMs = backoffMs(fetchIntervalMs, this.failures++, { maxMs: pauseMaxMs });
-    this.failure = { message: redactTokens(message), untilMs: performance.now() + pauseMs, isTemporary };
-    this.notify();
+    if (this.#isUsable && this.#held !== null) return this.#refreshIn(this.#held, 0);
+    clearTimeout(this.#timer);
+    const pauseMs = backoffMs(fetchIntervalMs, this.#failures++, { maxMs: pauseMaxMs });
+    this.#failure = { message: redactTokens(message), untilMs: performance.now() + pauseMs, isTemporary };
+    this.#notify();
   }
 
-  private notify(): void {
+  #notify(): void {
     queueMicrotask(() => {
-      for (const listener of this.listeners) listener();
+      for (const listener of this.#listeners) listener();
     });
   }
 }

@@ -14,15 +14,15 @@ interface Watched {
 
 /** Adds one listener per signal, however many calls share it. Many listeners are slow, and look like a leak. */
 export class AbortWatch {
-  private readonly watched = new Map<AbortSignal, Watched>();
-  private readonly abort: (call: number) => void;
+  readonly #watched = new Map<AbortSignal, Watched>();
+  readonly #abort: (call: number) => void;
 
   constructor(abort: (call: number) => void) {
-    this.abort = abort;
+    this.#abort = abort;
   }
 
   watch(signal: AbortSignal, call: number): AbortLink {
-    const watched = this.watched.get(signal) ?? this.listen(signal);
+    const watched = this.#watched.get(signal) ?? this.#listen(signal);
     const link = { call, watched, previous: watched.newest, next: null };
     if (watched.newest !== null) watched.newest.next = link;
     watched.newest = link;
@@ -40,19 +40,19 @@ export class AbortWatch {
     link.next = null;
     if (watched.newest !== null) return;
     watched.signal.removeEventListener('abort', watched.listener);
-    this.watched.delete(watched.signal);
+    this.#watched.delete(watched.signal);
   }
 
-  private listen(signal: AbortSignal): Watched {
+  #listen(signal: AbortSignal): Watched {
     const listener = (): void => {
       // Collected first, because aborting a call unlinks it.
       const calls: number[] = [];
       for (let link = watched.newest; link !== null; link = link.previous) calls.push(link.call);
-      for (const call of calls.reverse()) this.abort(call);
+      for (const call of calls.reverse()) this.#abort(call);
     };
     const watched: Watched = { signal, listener, newest: null };
     signal.addEventListener('abort', listener, { once: true });
-    this.watched.set(signal, watched);
+    this.#watched.set(signal, watched);
     return watched;
   }
 }

@@ -6,6 +6,7 @@ import { type ClientTiming, defaultTiming } from '../session/limits.ts';
 import type { FeatureFinder } from '../session/missing-feature.ts';
 import { NumberMap } from '../session/number-map.ts';
 import { StallDetector } from '../session/process-stall.ts';
+import type { ReturnedSizes } from '../session/returned-sizes.ts';
 import type {
   CallResult,
   ClientSession,
@@ -39,24 +40,24 @@ const checkMs = 100;
 /** Runs a session with sockets, timers and promises. The session makes all protocol decisions. */
 export class Driver {
   readonly access: Access;
-  private readonly platform: Platform;
+  readonly #platform: Platform;
   protected readonly session: ClientSession;
-  private readonly sockets: Sockets;
-  private readonly waiters = new NumberMap<Waiter>();
-  private readonly aborts = new AbortWatch((call) => {
-    this.input({ type: 'abort', call });
-    this.scheduleFlush();
+  readonly #sockets: Sockets;
+  readonly #waiters = new NumberMap<Waiter>();
+  readonly #aborts = new AbortWatch((call) => {
+    this.#input({ type: 'abort', call });
+    this.#scheduleFlush();
   });
-  private nextCall = 1;
-  private readonly ticker: Ticker;
-  private flushPending = false;
-  private closed: Promise<void> | null = null;
-  private onWelcome: (() => void) | null = null;
-  private readonly timing: Partial<ClientTiming>;
-  private readonly finder: FeatureFinder;
-  private watching: WatchDriver | null = null;
+  #nextCall = 1;
+  readonly #ticker: Ticker;
+  #flushPending = false;
+  #closed: Promise<void> | null = null;
+  #onWelcome: (() => void) | null = null;
+  readonly #timing: Partial<ClientTiming>;
+  readonly #finder: FeatureFinder;
+  #watching: WatchDriver | null = null;
 
-  private readonly onNotice: (notice: Notice) => void;
+  readonly #onNotice: (notice: Notice) => void;
 
   constructor(
     access: Access,
@@ -64,15 +65,16 @@ export class Driver {
     timing: Partial<ClientTiming>,
     onNotice: (notice: Notice) => void,
     finder: FeatureFinder,
+    sizes?: ReturnedSizes,
   ) {
     const { platform, tokens, requiresTls } = access;
     this.access = access;
-    this.platform = platform;
-    this.onNotice = onNotice;
-    this.timing = timing;
-    this.finder = finder;
-    this.sockets = new Sockets(platform, (input) => this.input(input));
-    this.ticker = new Ticker(platform.defer, () => this.input({ type: 'tick' }));
+    this.#platform = platform;
+    this.#onNotice = onNotice;
+    this.#timing = timing;
+    this.#finder = finder;
+    this.#sockets = new Sockets(platform, (input) => this.#input(input));
+    this.#ticker = new Ticker(platform.defer, () => this.#input({ type: 'tick' }));
     const { hasher, crc32 } = platform;
     const [seed] = crypto.getRandomValues(new Uint32Array(1));
     assert(seed !== undefined, 'getRandomValues returns a seed');
@@ -90,8 +92,14 @@ export class Driver {
         requiresTls,
       },
       finder,
+      sizes,
     );
-    tokens.subscribe(() => this.input({ type: 'flush' }));
+    tokens.subscribe(() => this.#input({ type: 'flush' }));
+  }
+
+  /** Vue's `reactive` leaves a tagged object alone. Its proxy would make the `#` members unreachable. */
+  get [Symbol.toStringTag](): string {
+    return 'Driver';
   }
 
   look(): SessionView {
@@ -100,12 +108,14 @@ export class Driver {
 
   /** The client's watches. They have their own connection, so that a slow consumer does not delay calls. */
   watches(): WatchDriver {
-    if (this.closed !== null) throw new KimberliteError(failure('Closed', 'not-applied', 'The client was closed.'));
-    const { access, timing, finder } = this;
+    if (this.#closed !== null) throw new KimberliteError(failure('Closed', 'not-applied', 'The client was closed.'));
+    const { access } = this;
+    const timing = this.#timing;
+    const finder = this.#finder;
     const { endpoints, cluster, connectedTo: reached } = this.look();
     const members = (): SessionView['members'] => this.look().members;
-    this.watching ??= new WatchDriver({ access, endpoints, reached, cluster, members, timing, finder });
-    return this.watching;
+    this.#watching ??= new WatchDriver({ access, endpoints, reached, cluster, members, timing, finder });
+    return this.#watching;
   }
 
   /**
@@ -123,14 +133,14 @@ export class Driver {
         clearTimeout(timer);
         signal?.removeEventListener('abort', aborted);
         unsubscribe();
-        this.onWelcome = null;
+        this.#onWelcome = null;
         resolve(welcomed);
       };
       const aborted = (): void => end(false);
       const check = (): void => {
         nowMs = performance.now();
         untilMs += stalls.lostMs(nowMs);
-        if (lookupLeftMs > 0 && this.look().endpoints.some(this.platform.awaitsDns)) {
+        if (lookupLeftMs > 0 && this.look().endpoints.some(this.#platform.awaitsDns)) {
           lookupLeftMs -= checkMs;
           untilMs += checkMs;
         }
@@ -139,19 +149,19 @@ export class Driver {
       };
       let timer = setTimeout(check, Math.min(timeoutMs, checkMs));
       signal?.addEventListener('abort', aborted);
-      this.onWelcome = () => end(true);
+      this.#onWelcome = () => end(true);
       const { tokens } = this.access;
       const unsubscribe = tokens.subscribe(() => {
         if (tokens.problem !== null) end(false);
       });
       tokens.request();
-      this.input({ type: 'tick' });
+      this.#input({ type: 'tick' });
     });
   }
 
   /** The timeout of a call that sets none. */
   get callTimeoutMs(): number {
-    return this.timing.callTimeoutMs ?? defaultTiming.callTimeoutMs;
+    return this.#timing.callTimeoutMs ?? defaultTiming.callTimeoutMs;
   }
 
   command(
@@ -160,7 +170,7 @@ export class Driver {
     replyShare = 0,
     returnsFrom?: string,
   ): Promise<CallResult> {
-    return this.call({ type: 'command', call: this.nextCall++, packed, replyShare, returnsFrom, timeoutMs }, signal);
+    return this.#call({ type: 'command', call: this.#nextCall++, packed, replyShare, returnsFrom, timeoutMs }, signal);
   }
 
   /** Queues a command that keeps its place and its timeout until `decision` resolves, with a query to send instead or undefined. */
@@ -169,38 +179,38 @@ export class Driver {
     { signal, timeoutMs }: CallOptions,
     decision: Promise<Uint8Array | undefined>,
   ): Promise<CallResult> {
-    const call = this.nextCall++;
+    const call = this.#nextCall++;
     void decision.then((query) => {
-      this.input({ type: 'decide', call, query });
-      this.scheduleFlush();
+      this.#input({ type: 'decide', call, query });
+      this.#scheduleFlush();
     });
-    return this.call({ type: 'command', call, packed, timeoutMs, isUndecided: true }, signal);
+    return this.#call({ type: 'command', call, packed, timeoutMs, isUndecided: true }, signal);
   }
 
   /** With `isBarrier`, later commands wait for the answer. */
   query(packed: Uint8Array, level: Level, { signal, timeoutMs }: CallOptions, isBarrier = false): Promise<CallResult> {
-    return this.call({ type: 'query', call: this.nextCall++, packed, level, isBarrier, timeoutMs }, signal);
+    return this.#call({ type: 'query', call: this.#nextCall++, packed, level, isBarrier, timeoutMs }, signal);
   }
 
   /** A weak read for the SDK's own purposes, which stays on the connection of the other calls. */
   pinnedQuery(packed: Uint8Array, level: Level, { signal, timeoutMs }: CallOptions): Promise<CallResult> {
-    return this.call({ type: 'query', call: this.nextCall++, packed, level, isPinned: true, timeoutMs }, signal);
+    return this.#call({ type: 'query', call: this.#nextCall++, packed, level, isPinned: true, timeoutMs }, signal);
   }
 
   /** Settles what is pending, closes the sockets, and leaves nothing that keeps the process alive. */
   close(): Promise<void> {
-    this.closed ??= this.end();
-    return this.closed;
+    this.#closed ??= this.#end();
+    return this.#closed;
   }
 
-  private async end(): Promise<void> {
-    this.input({ type: 'close' });
-    this.ticker.stop();
+  async #end(): Promise<void> {
+    this.#input({ type: 'close' });
+    this.#ticker.stop();
     this.access.tokens.close();
-    await Promise.all([this.sockets.closed(), this.watching?.close()]);
+    await Promise.all([this.#sockets.closed(), this.#watching?.close()]);
   }
 
-  private call(input: CallInput, signal: AbortSignal | undefined): Promise<CallResult> {
+  #call(input: CallInput, signal: AbortSignal | undefined): Promise<CallResult> {
     if (!isSignal(signal)) {
       return Promise.resolve({ type: 'failure', failure: invalidOption(`signal: ${signalRule}`) });
     }
@@ -212,44 +222,44 @@ export class Driver {
       return Promise.resolve({ type: 'failure', failure: invalidOption(`timeoutMs: ${durationRule}`) });
     }
     return new Promise((settle) => {
-      const abortLink = signal === undefined ? null : this.aborts.watch(signal, input.call);
-      this.waiters.add(input.call, { settle, abortLink });
-      this.input(input);
-      this.scheduleFlush();
+      const abortLink = signal === undefined ? null : this.#aborts.watch(signal, input.call);
+      this.#waiters.add(input.call, { settle, abortLink });
+      this.#input(input);
+      this.#scheduleFlush();
     });
   }
 
-  private scheduleFlush(): void {
-    if (this.flushPending || this.closed !== null) return;
-    this.flushPending = true;
-    this.platform.defer(() => {
-      this.flushPending = false;
-      this.input({ type: 'flush' });
+  #scheduleFlush(): void {
+    if (this.#flushPending || this.#closed !== null) return;
+    this.#flushPending = true;
+    this.#platform.defer(() => {
+      this.#flushPending = false;
+      this.#input({ type: 'flush' });
     });
   }
 
-  private input(input: SessionInput): void {
-    for (const output of this.session.step(input, performance.now())) this.execute(output);
-    if (this.closed === null) this.ticker.set(this.session.tickInMs());
+  #input(input: SessionInput): void {
+    for (const output of this.session.step(input, performance.now())) this.#execute(output);
+    if (this.#closed === null) this.#ticker.set(this.session.tickInMs());
   }
 
-  private execute(output: SessionOutput): void {
+  #execute(output: SessionOutput): void {
     switch (output.type) {
       case 'settled': {
-        const waiter = this.waiters.take(output.call);
-        if (waiter?.abortLink) this.aborts.forget(waiter.abortLink);
+        const waiter = this.#waiters.take(output.call);
+        if (waiter?.abortLink) this.#aborts.forget(waiter.abortLink);
         waiter?.settle(output.result);
         return;
       }
       case 'connect':
       case 'disconnect':
       case 'send':
-        return this.sockets.execute(output);
+        return this.#sockets.execute(output);
       case 'welcomed':
-        this.onWelcome?.();
+        this.#onWelcome?.();
         return;
       case 'notice':
-        return this.onNotice(output.notice);
+        return this.#onNotice(output.notice);
     }
   }
 }

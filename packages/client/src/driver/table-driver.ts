@@ -2,6 +2,7 @@ import { encodeCompactCommand, encodeShapedCommand, encodeShapedQuery } from '@k
 import type { Access } from '../access/access.ts';
 import type { ClientTiming } from '../session/limits.ts';
 import { anyFeature } from '../session/missing-feature.ts';
+import { ReturnedSizes } from '../session/returned-sizes.ts';
 import type { Notice } from '../session/session-types.ts';
 import { Driver } from './driver.ts';
 
@@ -13,7 +14,7 @@ export class TableDriver extends Driver {
     timing: Partial<ClientTiming>,
     onNotice: (notice: Notice) => void,
   ) {
-    super(access, endpoints, timing, onNotice, anyFeature);
+    super(access, endpoints, timing, onNotice, anyFeature, new ReturnedSizes());
   }
 
   /** Whether calls may be encoded in compact form. */

@@ -46,10 +46,10 @@ export class FunctionCalls {
   readonly driver: Driver;
   readonly tenantId: number;
   /** Whether each known function is a query. */
-  private readonly kinds = new Map<string, boolean>([['_schedule', false]]);
-  private learning: Promise<void> | null = null;
-  private readonly encoderOf = cachedEncoders((name) => {
-    this.check(name);
+  readonly #kinds = new Map<string, boolean>([['_schedule', false]]);
+  #learning: Promise<void> | null = null;
+  readonly #encoderOf = cachedEncoders((name) => {
+    this.#check(name);
     return invokeEncoder(name, this.tenantId);
   });
 
@@ -67,23 +67,23 @@ export class FunctionCalls {
     const given = options ?? {};
     const untilMs = performance.now() + (given.timeoutMs ?? this.driver.callTimeoutMs);
     // Only a query can be a weak read, which must not wait for the primary to name the kinds.
-    let isQuery = (given.consistency ?? 'linearizable') !== 'linearizable' || this.kinds.get(name);
+    let isQuery = (given.consistency ?? 'linearizable') !== 'linearizable' || this.#kinds.get(name);
     const end = (result: CallResult): T => {
       if (result.type !== 'failure') return finish(result, isQuery === true);
-      if (result.failure.code === 'FunctionNotFound' && name !== '_schedule') this.kinds.delete(name);
+      if (result.failure.code === 'FunctionNotFound' && name !== '_schedule') this.#kinds.delete(name);
       return finish(given.idempotencyKey === undefined ? result : retryableWithKey(result), isQuery === true);
     };
     const settle = (result: CallResult): T | Promise<T> => {
       if (result.type !== 'failure' || !mustRepeat(result.failure)) return end(result);
       const again = (timeoutMs: number): Promise<CallResult> =>
-        this.send(name, input, isQuery === true, { ...given, timeoutMs });
+        this.#send(name, input, isQuery === true, { ...given, timeoutMs });
       return repeat(again, result.failure, untilMs, given).then(end);
     };
-    if (isQuery !== undefined) return this.send(name, input, isQuery, given).then(settle);
-    const packed = this.commandBody(name, input, given.idempotencyKey);
-    const decision = this.learnKinds().then(() => {
+    if (isQuery !== undefined) return this.#send(name, input, isQuery, given).then(settle);
+    const packed = this.#commandBody(name, input, given.idempotencyKey);
+    const decision = this.#learnKinds().then(() => {
       // A name that is still unknown is sent as a mutation, and the primary says what is wrong with it.
-      isQuery = this.kinds.get(name) === true;
+      isQuery = this.#kinds.get(name) === true;
       return isQuery ? this.queryBody(name, input) : undefined;
     });
     return this.driver.undecided(packed, given, decision).then(settle);
@@ -94,19 +94,19 @@ export class FunctionCalls {
     return encodeQueryCall({ tenantId: this.tenantId, name, input });
   }
 
-  private send(name: string, input: string, isQuery: boolean, options: FunctionOptions): Promise<CallResult> {
-    if (!isQuery) return this.driver.command(this.commandBody(name, input, options.idempotencyKey), options);
-    this.check(name);
+  #send(name: string, input: string, isQuery: boolean, options: FunctionOptions): Promise<CallResult> {
+    if (!isQuery) return this.driver.command(this.#commandBody(name, input, options.idempotencyKey), options);
+    this.#check(name);
     return this.driver.query(this.queryBody(name, input), levelOf(options.consistency), options);
   }
 
-  private commandBody(name: string, input: string, idempotencyId: string | undefined): Uint8Array {
+  #commandBody(name: string, input: string, idempotencyId: string | undefined): Uint8Array {
     const { tenantId } = this;
-    const encode = this.encoderOf(name);
+    const encode = this.#encoderOf(name);
     return idempotencyId === undefined ? encode(input) : pack({ type: 'Invoke', tenantId, name, input, idempotencyId });
   }
 
-  private check(name: string): void {
+  #check(name: string): void {
     if (!isNatural(this.tenantId) || this.tenantId === 0) {
       throw new KimberliteError({ ...invalidOption('tenantId: must be a positive integer'), code: 'InvalidTenantId' });
     }
@@ -114,19 +114,19 @@ export class FunctionCalls {
   }
 
   /** Never rejects: the calls that wait meet the same problem themselves. They also have the timeouts. */
-  private learnKinds(): Promise<void> {
-    this.learning ??= this.driver
-      .query(this.queryBody(null, ''), levelOf(), { timeoutMs: Number.POSITIVE_INFINITY })
+  #learnKinds(): Promise<void> {
+    this.#learning ??= this.driver
+      .query(this.queryBody(null, ''), levelOf(), { timeoutMs: Infinity })
       .then((result) => {
         if (result.type !== 'answer') return;
         const kinds = Object.entries(JSON.parse(answerText(result.answer) ?? '{}'));
-        for (const [name, kind] of kinds) this.kinds.set(name, kind === 'query');
+        for (const [name, kind] of kinds) this.#kinds.set(name, kind === 'query');
       })
       .catch(() => undefined)
       .then(() => {
-        this.learning = null;
+        this.#learning = null;
       });
-    return this.learning;
+    return this.#learning;
   }
 }
 

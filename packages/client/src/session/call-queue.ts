@@ -2,7 +2,7 @@ import { assert, commandsPerRequestMax, requestBodyBytesMax } from '@kimberlite/
 import { batchOverheadBytes, compactItemBytesMax, isCompact } from '@kimberlite/wire/client';
 import type { Call } from './call-records.ts';
 import { isLarge } from './crowded-out.ts';
-import { ReturnedSizes } from './returned-sizes.ts';
+import type { ReturnedSizes } from './returned-sizes.ts';
 
 const sweepMin = 1024;
 
@@ -10,33 +10,38 @@ const waits = (call: Call): boolean => call.at === null && !call.settled;
 
 /** Calls in the order issued. A call that was settled, or sent out of order, stays in the array and is skipped. */
 export class CallQueue {
-  readonly sizes = new ReturnedSizes();
-  private items: Call[] = [];
-  private at = 0;
+  /** Absent in a client without tables, whose commands return no rows. */
+  readonly sizes: ReturnedSizes | undefined;
+  #items: Call[] = [];
+  #at = 0;
   /** The length at which settled calls are next removed. */
-  private sweepAt = sweepMin;
+  #sweepAt = sweepMin;
+
+  constructor(sizes: ReturnedSizes | undefined) {
+    this.sizes = sizes;
+  }
 
   push(call: Call): void {
-    if (this.items.length >= this.sweepAt) this.sweep();
-    this.items.push(call);
+    if (this.#items.length >= this.#sweepAt) this.#sweep();
+    this.#items.push(call);
   }
   /** While no node is reachable nothing leaves the queue, so timed-out calls would otherwise pile up in memory. */
-  private sweep(): void {
-    this.items = this.items.slice(this.at).filter(waits);
-    this.at = 0;
-    this.sweepAt = Math.max(sweepMin, 2 * this.items.length);
+  #sweep(): void {
+    this.#items = this.#items.slice(this.#at).filter(waits);
+    this.#at = 0;
+    this.#sweepAt = Math.max(sweepMin, 2 * this.#items.length);
   }
   /** The first call that still waits, or undefined. */
   peek(): Call | undefined {
-    for (let call = this.items[this.at]; call !== undefined && !waits(call); call = this.items[this.at]) this.at++;
-    if (this.at === this.items.length && this.at > 0) {
-      this.items = [];
-      this.at = 0;
-    } else if (this.at > 1024 && this.at * 2 > this.items.length) {
-      this.items = this.items.slice(this.at);
-      this.at = 0;
+    for (let call = this.#items[this.#at]; call !== undefined && !waits(call); call = this.#items[this.#at]) this.#at++;
+    if (this.#at === this.#items.length && this.#at > 0) {
+      this.#items = [];
+      this.#at = 0;
+    } else if (this.#at > 1024 && this.#at * 2 > this.#items.length) {
+      this.#items = this.#items.slice(this.#at);
+      this.#at = 0;
     }
-    return this.items[this.at];
+    return this.#items[this.#at];
   }
   /** Returns the leading commands that fit in one request, at least one. It does not remove them. */
   batch(): readonly Call[] {
@@ -45,8 +50,8 @@ export class CallQueue {
     let compactBytes = batchOverheadBytes;
     let hasCompact = false;
     let replyShare = 0;
-    for (let at = this.at; at < this.items.length && calls.length < commandsPerRequestMax; at++) {
-      const call = this.items[at];
+    for (let at = this.#at; at < this.#items.length && calls.length < commandsPerRequestMax; at++) {
+      const call = this.#items[at];
       if (call === undefined || call.type === 'query') break;
       if (!waits(call)) continue;
       if (call.isUndecided && calls.length > 0) break;
@@ -54,7 +59,7 @@ export class CallQueue {
       compactBytes += compactItemBytesMax(call.packed);
       hasCompact ||= isCompact(call.packed);
       if ((hasCompact ? compactBytes : bytes) > requestBodyBytesMax) break;
-      call.replyShare = this.sizes.shareOf(call);
+      call.replyShare = this.sizes?.shareOf(call) ?? call.ordinaryShare;
       replyShare += call.replyShare;
       if (replyShare > 1 && calls.length > 0) break;
       calls.push(call);
@@ -65,12 +70,12 @@ export class CallQueue {
   }
   /** The queries that any replica may answer. They need not keep their order. */
   weak(): readonly Call[] {
-    return this.items.slice(this.at).filter((call) => waits(call) && call.level.type !== 'linearizable');
+    return this.#items.slice(this.#at).filter((call) => waits(call) && call.level.type !== 'linearizable');
   }
   /** Puts calls that certainly had no effect back at the front, in this order. */
   unshift(calls: readonly Call[]): void {
     const back = new Set(calls);
-    this.items = [...calls, ...this.items.slice(this.at).filter((call) => !back.has(call))];
-    this.at = 0;
+    this.#items = [...calls, ...this.#items.slice(this.#at).filter((call) => !back.has(call))];
+    this.#at = 0;
   }
 }

@@ -27,7 +27,7 @@ export class Link extends MeasuredLink {
   /** When it last received anything but a status. A node that can serve no calls still reports its status. */
   repliedMs: number = this.receivedMs;
   /** When the first call since that reply was sent, even if its caller has given up; infinity if none was. */
-  unansweredMs: number = Number.POSITIVE_INFINITY;
+  unansweredMs: number = Infinity;
   /** When it stopped taking new calls because a newer token arrived. */
   outdatedMs?: number;
 }
@@ -58,31 +58,31 @@ export class Connections {
   /** The highest view that any node has reported. Nodes report only durable views. */
   known: { readonly view: View; readonly primary: ReplicaId } | null = null;
   cluster: ClusterId | null = null;
-  private readonly policy: ReconnectPolicy;
-  private readonly timing: ClientTiming;
-  private readonly flight: RequestsInFlight;
-  private readonly options: SessionOptions;
-  private readonly emit: (output: SessionOutput) => void;
-  private nextNumber = 1;
+  readonly #policy: ReconnectPolicy;
+  readonly #timing: ClientTiming;
+  readonly #flight: RequestsInFlight;
+  readonly #options: SessionOptions;
+  readonly #emit: (output: SessionOutput) => void;
+  #nextNumber = 1;
   /** A session with a scout gets a tick every few milliseconds. */
-  private readonly stalls = new StallDetector(stallMs);
+  readonly #stalls = new StallDetector(stallMs);
   /** Connections replaced for being silent since a request was last answered quickly. */
-  private silences = 0;
+  #silences = 0;
   /** When the member list was last requested, and how often since it was last complete. */
-  private askedMs = Number.NEGATIVE_INFINITY;
-  private askedCount = 0;
+  #askedMs = -Infinity;
+  #askedCount = 0;
   /**
    * The previous active connection, which went silent. It stays open because it may only be slow: a large reply is seen
    * only once it is complete, and would start over on each new connection.
    */
-  private quiet: Link | null = null;
+  #quiet: Link | null = null;
   /** A dial that missed its timeout. It continues, because on a slow network the next dial would take as long. */
-  private late: Link | null = null;
+  #late: Link | null = null;
   /** A direct dial to the primary beside a forwarded active link, which it replaces if it succeeds. */
-  private shortcut: Link | null = null;
+  #shortcut: Link | null = null;
   /** Such dials since the active link became active, and when the last one ended. */
-  private shortcuts = 0;
-  private shortcutMs = 0;
+  #shortcuts = 0;
+  #shortcutMs = 0;
 
   constructor(
     options: SessionOptions,
@@ -91,16 +91,16 @@ export class Connections {
     flight: RequestsInFlight,
     emit: (output: SessionOutput) => void,
   ) {
-    this.options = options;
-    this.policy = policy;
-    this.timing = timing;
-    this.flight = flight;
-    this.emit = emit;
+    this.#options = options;
+    this.#policy = policy;
+    this.#timing = timing;
+    this.#flight = flight;
+    this.#emit = emit;
   }
 
   find(number: ConnectionNumber): Link | null {
     if (this.active?.number === number) return this.active;
-    return [this.scout, this.quiet, this.late, this.shortcut].find((link) => link?.number === number) ?? null;
+    return [this.scout, this.#quiet, this.#late, this.#shortcut].find((link) => link?.number === number) ?? null;
   }
 
   isPrimary(link: Link | null): boolean {
@@ -113,7 +113,7 @@ export class Connections {
   }
 
   connected(link: Link, nowMs: number): void {
-    const client = this.clientFor(this.options.credentials?.current()?.identityChanges ?? 0);
+    const client = this.#clientFor(this.#options.credentials?.current()?.identityChanges ?? 0);
     if (!link.sendHello(client, this.cluster, nowMs)) return void this.drop(link, null, nowMs);
     link.phase = 'handshake';
     link.sinceMs = nowMs;
@@ -123,8 +123,8 @@ export class Connections {
    * A client that returns to an earlier identity must not get that identity's old session, whose request numbers are
    * used.
    */
-  private clientFor(identityChanges: number): ClientId {
-    const { client, hasher } = this.options;
+  #clientFor(identityChanges: number): ClientId {
+    const { client, hasher } = this.#options;
     return identityChanges === 0 ? client : clientId(hasher(encodeUtf8(`${client}/${identityChanges}`)));
   }
 
@@ -134,12 +134,12 @@ export class Connections {
    */
   retireOutdated(nowMs: number): boolean {
     const { active } = this;
-    const newest = this.options.credentials?.current();
+    const newest = this.#options.credentials?.current();
     if (active === null) return false;
     if (newest && newest !== active.credential) active.outdatedMs ??= nowMs;
     if (active.outdatedMs === undefined) return false;
-    const isDrained = this.flight.oldestSentMs() === Number.POSITIVE_INFINITY;
-    if (!isDrained && nowMs - active.outdatedMs < this.timing.deadLinkMs) return false;
+    const isDrained = this.#flight.oldestSentMs() === Infinity;
+    if (!isDrained && nowMs - active.outdatedMs < this.#timing.deadLinkMs) return false;
     this.closeAll();
     return true;
   }
@@ -149,7 +149,7 @@ export class Connections {
     this.cluster ??= welcome.cluster;
     link.phase = 'ready';
     link.sinceMs = nowMs;
-    this.policy.welcomed(link.endpoint, welcome, nowMs);
+    this.#policy.welcomed(link.endpoint, welcome, nowMs);
     this.learn(welcome.view, welcome.primary);
   }
 
@@ -159,27 +159,27 @@ export class Connections {
     if (view === 0 && primary !== 0) return false;
     if (this.known !== null && view <= this.known.view) return false;
     this.known = { view, primary };
-    this.policy.newPrimary(primary);
+    this.#policy.newPrimary(primary);
     return true;
   }
 
   /** Closes the quiet connection, once no reply on it is awaited. */
   releaseQuiet(): void {
-    this.quiet?.close();
-    this.quiet = null;
+    this.#quiet?.close();
+    this.#quiet = null;
   }
 
   /** Forgets a link that ended; without a reason, its endpoint is not at fault. True when it was the active one. */
   ended(link: Link, reason: string | null, nowMs: number): boolean {
-    if (this.quiet === link) {
-      this.quiet = null;
+    if (this.#quiet === link) {
+      this.#quiet = null;
       return false;
     }
-    if (reason !== null) this.policy.failed(link.endpoint, reason, nowMs);
+    if (reason !== null) this.#policy.failed(link.endpoint, reason, nowMs);
     if (this.active !== link) {
       if (this.scout === link) this.scout = null;
-      else if (this.shortcut === link) this.shortcut = null;
-      else this.late = null;
+      else if (this.#shortcut === link) this.#shortcut = null;
+      else this.#late = null;
       return false;
     }
     this.active = null;
@@ -197,24 +197,24 @@ export class Connections {
    * one refuses calls or is silent, and `anyNodeServes` that a pending query does not need the primary.
    */
   maintain(nowMs: number, isFailing: boolean, anyNodeServes: boolean): boolean {
-    const lostMs = this.stalls.lostMs(nowMs);
-    if (this.quiet !== null && nowMs - this.quiet.receivedMs > this.timing.callTimeoutMs) this.releaseQuiet();
+    const lostMs = this.#stalls.lostMs(nowMs);
+    if (this.#quiet !== null && nowMs - this.#quiet.receivedMs > this.#timing.callTimeoutMs) this.releaseQuiet();
     excuseStall(this.scout, lostMs, nowMs);
-    excuseStall(this.late, lostMs, nowMs);
-    this.checkScout(nowMs);
-    this.checkLate(nowMs);
-    const promoted = this.promote(nowMs, isFailing, anyNodeServes) || this.takeShortcut(nowMs);
+    excuseStall(this.#late, lostMs, nowMs);
+    this.#checkScout(nowMs);
+    this.#checkLate(nowMs);
+    const promoted = this.#promote(nowMs, isFailing, anyNodeServes) || this.#takeShortcut(nowMs);
     // `isFailing` describes the previous active link, not one that was just promoted.
     const isStillFailing = isFailing && !promoted;
-    if (this.isPrimary(this.active) && !isStillFailing) this.releaseScouts();
-    else if (this.scout === null) this.dial(nowMs, isStillFailing);
-    this.askForMembers(nowMs);
+    if (this.isPrimary(this.active) && !isStillFailing) this.#releaseScouts();
+    else if (this.scout === null) this.#dial(nowMs, isStillFailing);
+    this.#askForMembers(nowMs);
     return promoted;
   }
 
   /** The active link is forwarded although the primary has an address of its own, which is tried now and then. */
   seeksShortcut(): boolean {
-    return this.active?.isForwarded === true && this.policy.shortcut(this.active.endpoint) !== null;
+    return this.active?.isForwarded === true && this.#policy.shortcut(this.active.endpoint) !== null;
   }
 
   /**
@@ -222,66 +222,67 @@ export class Connections {
    * a query that had to be repeated on the new link could see writes issued after it.
    */
   isDraining(): boolean {
-    return this.isPrimary(this.shortcut);
+    return this.isPrimary(this.#shortcut);
   }
 
   /** True when a direct link has replaced the forwarded one. */
-  private takeShortcut(nowMs: number): boolean {
-    const { shortcut, timing } = this;
+  #takeShortcut(nowMs: number): boolean {
+    const shortcut = this.#shortcut;
+    const timing = this.#timing;
     const active = this.toPrimary();
-    if (active?.isForwarded !== true) this.releaseShortcut();
-    else if (shortcut === null) this.dialShortcut(active, nowMs);
-    else if (this.isDraining() && this.flight.oldestSentMs() === Number.POSITIVE_INFINITY) {
+    if (active?.isForwarded !== true) this.#releaseShortcut();
+    else if (shortcut === null) this.#dialShortcut(active, nowMs);
+    else if (this.isDraining() && this.#flight.oldestSentMs() === Infinity) {
       active.close();
       this.active = shortcut;
-      this.shortcut = null;
+      this.#shortcut = null;
       return true;
     } else {
-      this.shortcutMs = nowMs;
+      this.#shortcutMs = nowMs;
       const timeoutMs = timing.greetingTimeoutMs * (shortcut.phase === 'dialling' ? lateFactor : 1);
       if (nowMs - shortcut.sinceMs > timeoutMs) this.drop(shortcut, `not usable within ${timeoutMs} ms`, nowMs);
     }
     return false;
   }
 
-  private dialShortcut(active: Link, nowMs: number): void {
+  #dialShortcut(active: Link, nowMs: number): void {
     if (
-      nowMs - this.shortcutMs <
-      backoffMs(this.timing.redialMaxMs, this.shortcuts, { doublingsMax: shortcutDoublingsMax })
+      nowMs - this.#shortcutMs <
+      backoffMs(this.#timing.redialMaxMs, this.#shortcuts, { doublingsMax: shortcutDoublingsMax })
     )
       return;
-    this.shortcuts += 1;
-    this.shortcutMs = nowMs;
-    const endpoint = this.policy.shortcut(active.endpoint);
-    if (endpoint !== null) this.shortcut = this.open(endpoint, nowMs);
+    this.#shortcuts += 1;
+    this.#shortcutMs = nowMs;
+    const endpoint = this.#policy.shortcut(active.endpoint);
+    if (endpoint !== null) this.#shortcut = this.open(endpoint, nowMs);
   }
 
-  private releaseShortcut(): void {
-    this.shortcut?.close();
-    this.shortcut = null;
+  #releaseShortcut(): void {
+    this.#shortcut?.close();
+    this.#shortcut = null;
   }
 
   /** Whether the member list is incomplete or outdated, so that even an idle client must request it. */
   lacksMembers(): boolean {
-    return this.policy.isIncomplete() || (this.known !== null && this.policy.isBehind(this.known.view));
+    return this.#policy.isIncomplete() || (this.known !== null && this.#policy.isBehind(this.known.view));
   }
 
   /** Otherwise a client that connected before the other members joined would have no endpoint when its node fails. */
-  private askForMembers(nowMs: number): void {
+  #askForMembers(nowMs: number): void {
     const { active, known } = this;
     if (active?.phase !== 'ready' || known === null) return;
-    const isBehind = this.policy.isBehind(known.view);
-    if (!isBehind && !this.policy.isIncomplete()) {
-      this.askedCount = 0;
+    const isBehind = this.#policy.isBehind(known.view);
+    if (!isBehind && !this.#policy.isIncomplete()) {
+      this.#askedCount = 0;
       return;
     }
     // A member may be gone permanently, so back off while the primary is reachable.
-    const { resendMs } = this.timing;
+    const { resendMs } = this.#timing;
     const intervalMs =
-      isBehind || !this.isPrimary(active) ? resendMs : backoffMs(10 * resendMs, this.askedCount, { doublingsMax: 4 });
-    if (nowMs - this.askedMs < intervalMs) return;
-    this.askedMs = nowMs;
-    this.askedCount += 1;
+      isBehind || !this.isPrimary(active) ? resendMs : backoffMs(10 * resendMs, this.#askedCount, { doublingsMax: 4 });
+    if (nowMs - this.#askedMs < intervalMs) return;
+    this.#askedMs = nowMs;
+    this.#askedCount += 1;
     this.askStatus(nowMs);
   }
 
@@ -292,120 +293,124 @@ export class Connections {
   /** A connection preserves order, so whatever was sent before the status request has arrived too. */
   onStatus(link: Link, row: StatusRow, nowMs: number): void {
     link.onStatus(row, nowMs);
-    this.flight.noteArrived(link.askedMs, nowMs);
+    this.#flight.noteArrived(link.askedMs, nowMs);
   }
 
   /** A network counts as slow until a request is answered quickly. */
   answered(tookMs: number): void {
-    if (tookMs < this.timing.deadLinkMs) this.silences = 0;
+    if (tookMs < this.#timing.deadLinkMs) this.#silences = 0;
   }
 
   closeAll(): void {
     this.releaseQuiet();
-    this.releaseScouts();
-    this.releaseShortcut();
+    this.#releaseScouts();
+    this.#releaseShortcut();
     this.active?.close();
     this.active = null;
   }
 
   /** Frees the scout's slot when its handshake is overdue. One such dial continues as the late connection. */
-  private checkScout(nowMs: number): void {
+  #checkScout(nowMs: number): void {
     const { scout, known } = this;
     if (scout === null || scout.phase === 'ready') return;
     // The timeout restarts when the socket opens. Dropping it then would waste the work done at both ends.
     const waitedMs = nowMs - scout.receivedMs;
     // A scout gets less time if it blocks a dial to the primary, or its address is probably unreachable.
-    const primary = known === null ? null : this.policy.of(known.primary, nowMs);
+    const primary = known === null ? null : this.#policy.of(known.primary, nowMs);
     const blocksPrimary = primary !== null && primary !== scout.endpoint && primary !== this.active?.endpoint;
     const timeoutMs =
-      blocksPrimary || this.policy.isUnlikely(scout.endpoint) ? this.timing.dwellMs : this.timing.greetingTimeoutMs;
+      blocksPrimary || this.#policy.isUnlikely(scout.endpoint) ? this.#timing.dwellMs : this.#timing.greetingTimeoutMs;
     if (waitedMs <= timeoutMs) return;
     const reason = `no handshake reply within ${timeoutMs} ms`;
     // A slow route that is known to exist needs the extra time more than an address that has never answered.
-    if (this.late !== null && this.policy.isUnproven(this.late.endpoint) && !this.policy.isUnproven(scout.endpoint)) {
-      this.drop(this.late, 'the handshake timed out', nowMs);
+    if (
+      this.#late !== null &&
+      this.#policy.isUnproven(this.#late.endpoint) &&
+      !this.#policy.isUnproven(scout.endpoint)
+    ) {
+      this.drop(this.#late, 'the handshake timed out', nowMs);
     }
-    if (this.late !== null) return void this.drop(scout, reason, nowMs);
-    this.policy.failed(scout.endpoint, reason, nowMs);
-    this.late = scout;
+    if (this.#late !== null) return void this.drop(scout, reason, nowMs);
+    this.#policy.failed(scout.endpoint, reason, nowMs);
+    this.#late = scout;
     this.scout = null;
   }
 
   /** A late dial that completes its handshake becomes the scout. */
-  private checkLate(nowMs: number): void {
-    const { late } = this;
+  #checkLate(nowMs: number): void {
+    const late = this.#late;
     if (late === null) return;
     if (late.phase === 'ready') {
       if (this.scout?.phase === 'ready') return;
-      this.releaseScout();
+      this.#releaseScout();
       this.scout = late;
-      this.late = null;
-    } else if (nowMs - late.receivedMs > lateFactor * this.timing.greetingTimeoutMs) {
+      this.#late = null;
+    } else if (nowMs - late.receivedMs > lateFactor * this.#timing.greetingTimeoutMs) {
       this.drop(late, 'the handshake timed out', nowMs);
     }
   }
 
-  private promote(nowMs: number, isFailing: boolean, anyNodeServes: boolean): boolean {
+  #promote(nowMs: number, isFailing: boolean, anyNodeServes: boolean): boolean {
     const { scout, active } = this;
     if (scout === null || scout.phase !== 'ready') return false;
     const isHigher = this.isPrimary(scout) && !this.isPrimary(active);
     const isAsGood = anyNodeServes || this.isPrimary(scout);
-    if (active === null || isHigher || (isAsGood && this.isDead(isFailing, nowMs))) {
-      if (!isHigher && active !== null) this.silences += 1;
-      if (!isHigher && this.quiet === null) this.quiet = active;
+    if (active === null || isHigher || (isAsGood && this.#isDead(isFailing, nowMs))) {
+      if (!isHigher && active !== null) this.#silences += 1;
+      if (!isHigher && this.#quiet === null) this.#quiet = active;
       else active?.close();
       this.active = scout;
       this.scout = null;
-      this.releaseShortcut();
-      this.shortcuts = 0;
-      this.shortcutMs = nowMs;
+      this.#releaseShortcut();
+      this.#shortcuts = 0;
+      this.#shortcutMs = nowMs;
       return true;
     }
     // The scout is no better. Release it at once to dial a new primary, or after a while to try another node.
-    if (scout.known !== this.known || nowMs - scout.sinceMs > this.timing.dwellMs) this.releaseScout();
+    if (scout.known !== this.known || nowMs - scout.sinceMs > this.#timing.dwellMs) this.#releaseScout();
     return false;
   }
 
   /** Whether the active connection has been silent for so long that it may be broken. */
-  private isDead(isFailing: boolean, nowMs: number): boolean {
+  #isDead(isFailing: boolean, nowMs: number): boolean {
     const { active } = this;
-    if (!isFailing || active === null || nowMs - active.receivedMs <= this.timing.deadLinkMs) return false;
+    if (!isFailing || active === null || nowMs - active.receivedMs <= this.#timing.deadLinkMs) return false;
     // No reply comes until a large request has arrived, and another connection would upload it again. The time counts
     // from the status request that follows it, so that later requests do not extend it.
-    const transferMs = Math.floor(this.flight.largestSent() / slowBytesPerSecond) * 1000;
-    const slowMs = backoffMs(transferMs, this.silences, { doublingsMax: silencesMax });
+    const transferMs = Math.floor(this.#flight.largestSent() / slowBytesPerSecond) * 1000;
+    const slowMs = backoffMs(transferMs, this.#silences, { doublingsMax: silencesMax });
     return nowMs - Math.max(active.receivedMs, active.askedMs) >= slowMs;
   }
 
-  private releaseScouts(): void {
-    this.releaseScout();
-    this.late?.close();
-    this.late = null;
+  #releaseScouts(): void {
+    this.#releaseScout();
+    this.#late?.close();
+    this.#late = null;
   }
 
-  private releaseScout(): void {
+  #releaseScout(): void {
     this.scout?.close();
     this.scout = null;
   }
 
-  private dial(nowMs: number, isFailing: boolean): void {
+  #dial(nowMs: number, isFailing: boolean): void {
     const except = this.active?.endpoint ?? null;
-    const primary = this.known === null ? null : this.policy.of(this.known.primary, nowMs);
+    const primary = this.known === null ? null : this.#policy.of(this.known.primary, nowMs);
     // Also redial a primary that has long been silent, because only the connection may be dead. Alternate with the
     // other endpoints, if any may be dialled now.
-    const isDead = this.isDead(isFailing, nowMs);
+    const isDead = this.#isDead(isFailing, nowMs);
     // Behind a balancer the active link's endpoint may lead to the primary although the link itself does not.
     const isOther = primary !== except || !this.isPrimary(this.active);
-    const useful = primary !== null && (isOther || (isDead && this.nextNumber % 2 === 0));
-    const endpoint = useful ? primary : (this.policy.next(except, nowMs) ?? (isDead ? primary : null));
+    const useful = primary !== null && (isOther || (isDead && this.#nextNumber % 2 === 0));
+    const endpoint = useful ? primary : (this.#policy.next(except, nowMs) ?? (isDead ? primary : null));
     if (endpoint !== null) this.scout = this.open(endpoint, nowMs);
   }
 
   /** Dials an endpoint. Returns null if there is no usable token. */
   open(endpoint: string, nowMs: number): Link | null {
-    if (this.options.credentials?.current() === null) return null;
-    const link = new Link(this.options, this.emit, this.nextNumber++, endpoint, nowMs);
-    link.isForwarded = this.policy.viaOf(endpoint) !== null;
+    if (this.#options.credentials?.current() === null) return null;
+    const link = new Link(this.#options, this.#emit, this.#nextNumber++, endpoint, nowMs);
+    link.isForwarded = this.#policy.viaOf(endpoint) !== null;
     link.known = this.known;
     return link;
   }

@@ -31,16 +31,16 @@ export class MeasuredLink {
   /** The latest round trips: that of the handshake, then those of status requests. */
   samplesMs: readonly number[] = [];
   /** The shortest of them. */
-  roundTripMs = Number.POSITIVE_INFINITY;
+  roundTripMs = Infinity;
   /** Signs of bad health since the last healthy status. */
   strikes = 0;
-  private readonly options: LinkOptions;
-  private readonly emit: EmitLinkOutput;
+  readonly #options: LinkOptions;
+  readonly #emit: EmitLinkOutput;
 
   /** Dials the endpoint. */
   constructor(options: LinkOptions, emit: EmitLinkOutput, number: ConnectionNumber, endpoint: string, nowMs: number) {
-    this.options = options;
-    this.emit = emit;
+    this.#options = options;
+    this.#emit = emit;
     this.number = number;
     this.endpoint = endpoint;
     this.version = options.codec.versions.newest;
@@ -51,33 +51,33 @@ export class MeasuredLink {
 
   send(messages: readonly ClientMessage[]): void {
     if (messages.length === 0) return;
-    for (const frame of this.options.codec.encodeClientFrames(messages, this.version)) {
-      this.emit({ type: 'send', connection: this.number, frame });
+    for (const frame of this.#options.codec.encodeClientFrames(messages, this.version)) {
+      this.#emit({ type: 'send', connection: this.number, frame });
     }
   }
 
   close(): void {
-    this.emit({ type: 'disconnect', connection: this.number });
+    this.#emit({ type: 'disconnect', connection: this.number });
   }
 
   /** Returns false, and sends nothing, if there is no usable token. */
   sendHello(client: ClientId, cluster: ClusterId | null, nowMs: number): boolean {
-    const credential = this.options.credentials?.current();
+    const credential = this.#options.credentials?.current();
     if (credential === null) return false;
     this.credential = credential;
     this.receivedMs = nowMs;
     this.askedMs = nowMs;
-    const { newest: protocolVersion, oldest: protocolVersionOldest } = this.options.codec.versions;
+    const { newest: protocolVersion, oldest: protocolVersionOldest } = this.#options.codec.versions;
     this.send([{ type: 'hello', protocolVersion, protocolVersionOldest, client, cluster, ...credential?.reveal() }]);
     return true;
   }
 
   onWelcome(welcome: Welcome, nowMs: number): void {
-    if (this.credential !== undefined) this.options.credentials?.accepted(this.credential);
+    if (this.credential !== undefined) this.#options.credentials?.accepted(this.credential);
     this.welcome = welcome;
     this.replica = welcome.replica;
     this.version = welcome.protocolVersion;
-    this.sample(nowMs);
+    this.#sample(nowMs);
   }
 
   /** Returns a status request to send, or none if one is unanswered, because a reply does not identify its request. */
@@ -90,13 +90,13 @@ export class MeasuredLink {
 
   /** Nodes of protocol version 1 report no `health`. */
   onStatus({ status, health }: StatusRow, nowMs: number): void {
-    if (this.isAsked) this.sample(nowMs);
+    if (this.isAsked) this.#sample(nowMs);
     this.isAsked = false;
     const isHealthy = status === 'normal' && (health === undefined || (health.hasQuorum && health.isCaughtUp));
     this.strikes = isHealthy ? 0 : this.strikes + 1;
   }
 
-  private sample(nowMs: number): void {
+  #sample(nowMs: number): void {
     this.samplesMs = [...this.samplesMs, nowMs - this.askedMs].slice(-samplesMax);
     this.roundTripMs = Math.min(...this.samplesMs);
   }

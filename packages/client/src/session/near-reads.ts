@@ -23,43 +23,44 @@ const staleMaxUs = 1_000_000;
  */
 export class NearReads {
   /** When the latest weak read was issued. */
-  readMs = Number.NEGATIVE_INFINITY;
-  private link: Link | null = null;
-  private readonly nearest: Nearest<Link>;
-  private readonly state: SessionState;
-  private readonly timing: ClientTiming;
+  readMs = -Infinity;
+  #link: Link | null = null;
+  readonly #nearest: Nearest<Link>;
+  readonly #state: SessionState;
+  readonly #timing: ClientTiming;
 
   constructor(state: SessionState) {
     const { options, policy, timing, links } = state;
-    this.state = state;
-    this.timing = timing;
-    this.nearest = new Nearest(options, policy, timing.deadLinkMs, (endpoint, nowMs) => links.open(endpoint, nowMs));
+    this.#state = state;
+    this.#timing = timing;
+    this.#nearest = new Nearest(options, policy, timing.deadLinkMs, (endpoint, nowMs) => links.open(endpoint, nowMs));
   }
 
   needsTicks(nowMs: number): boolean {
-    return this.link !== null || nowMs - this.readMs < searchMs;
+    return this.#link !== null || nowMs - this.readMs < searchMs;
   }
 
   /** Handles an event of the near link or a probe. Returns false for any other connection. */
   take(input: LinkInput, nowMs: number): boolean {
-    const { link, state } = this;
-    if (link?.number !== input.connection) return this.nearest.take(input, state.links.cluster, nowMs);
+    const link = this.#link;
+    const state = this.#state;
+    if (link?.number !== input.connection) return this.#nearest.take(input, state.links.cluster, nowMs);
     const messages = input.type === 'frame' ? state.options.codec.decodeServerFrame(input.frame) : null;
     link.receivedMs = nowMs;
-    if (messages?.ok !== true) this.leave();
-    else for (const message of messages.value) this.onMessage(link, message, nowMs);
+    if (messages?.ok !== true) this.#leave();
+    else for (const message of messages.value) this.#onMessage(link, message, nowMs);
     return true;
   }
 
-  private onMessage(link: Link, message: ServerMessage, nowMs: number): void {
-    const { flight, calls } = this.state;
+  #onMessage(link: Link, message: ServerMessage, nowMs: number): void {
+    const { flight, calls } = this.#state;
     if (message.type === 'status') return link.onStatus(message.row, nowMs);
     link.repliedMs = nowMs;
-    if (message.type === 'view') return this.learn(message);
+    if (message.type === 'view') return this.#learn(message);
     if (message.type !== 'reply') return;
     const { reply } = message;
     if (reply.type !== 'answer' || (reply.staleForUs !== undefined && (reply.staleForUs ?? Infinity) > staleMaxUs)) {
-      return this.doubt(link, nowMs);
+      return this.#doubt(link, nowMs);
     }
     const query = flight.queries.get(reply.query);
     if (query === undefined || (link.strikes > 0 && query.call.level.type === 'local')) return;
@@ -75,34 +76,35 @@ export class NearReads {
   }
 
   /** A deposed primary that is cut off never tells the client of its successor. */
-  private learn({ view, primary }: Extract<ServerMessage, { type: 'view' | 'welcome' }>): void {
-    if (this.state.links.learn(view, primary)) restartSending(this.state);
+  #learn({ view, primary }: Extract<ServerMessage, { type: 'view' | 'welcome' }>): void {
+    if (this.#state.links.learn(view, primary)) restartSending(this.#state);
   }
 
   /** Suspends the near link until a later status shows it healthy. */
-  private doubt(link: Link, nowMs: number): void {
+  #doubt(link: Link, nowMs: number): void {
     if (link.strikes === 0 && !link.isAsked) link.askedMs = nowMs;
     link.strikes ||= 1;
   }
 
   /** Only a `tick` finds silence, because it comes after the sockets were read. */
   checkSilence(nowMs: number): void {
-    const { link, timing } = this;
+    const link = this.#link;
+    const timing = this.#timing;
     if (link === null) return;
-    const { flight } = this.state;
+    const { flight } = this.#state;
     const beforeMs = nowMs - flight.adaptedMs(timing.silenceMs, nowMs);
-    if (link.isAsked && nowMs - Math.max(link.askedMs, link.receivedMs) > timing.deadLinkMs) this.leave();
+    if (link.isAsked && nowMs - Math.max(link.askedMs, link.receivedMs) > timing.deadLinkMs) this.#leave();
     else if (link.repliedMs < beforeMs && flight.queries.values().some(({ near, sentMs }) => near && sentMs < beforeMs))
-      this.doubt(link, nowMs);
+      this.#doubt(link, nowMs);
   }
 
   /** Maintains the near link, and sends it the waiting weak reads. */
   pump(nowMs: number): void {
-    const { calls, flight, sender } = this.state;
-    this.maintain(nowMs);
-    const { link } = this;
+    const { calls, flight, sender } = this.#state;
+    this.#maintain(nowMs);
+    const link = this.#link;
     if (link === null) return;
-    if (link.strikes > 0) return this.recall();
+    if (link.strikes > 0) return this.#recall();
     if (calls.queuedWeak === 0 || !flight.hasQueryCapacity()) return;
     const messages = [];
     for (const call of calls.queue.weak()) {
@@ -116,31 +118,32 @@ export class NearReads {
     link.send(messages);
   }
 
-  private maintain(nowMs: number): void {
-    const { links, options, version } = this.state;
+  #maintain(nowMs: number): void {
+    const { links, options, version } = this.#state;
     const { active } = links;
-    const { link, nearest } = this;
+    const link = this.#link;
+    const nearest = this.#nearest;
     const quietMs = nowMs - this.readMs;
     if (link !== null) {
       const isRedundant = active !== null && isNoNearer(link, active);
       const isOutdated = link.credential !== options.credentials?.current();
-      if (isRedundant || isOutdated || link.strikes >= strikesMax || quietMs > idleMs) this.leave();
+      if (isRedundant || isOutdated || link.strikes >= strikesMax || quietMs > idleMs) this.#leave();
     }
-    const current = this.link ?? active;
+    const current = this.#link ?? active;
     if (current === null || quietMs >= searchMs) return nearest.stop();
     if (active !== null) check(active, idleMs, nowMs);
     const better = nearest.seek(current, checkMs, nowMs, active?.endpoint);
     if (!better?.welcome) return;
     // A node that was rolled back would reject compact queries.
     if (better.version < version.known) return better.close();
-    this.leave();
-    this.link = better;
-    this.learn(better.welcome);
+    this.#leave();
+    this.#link = better;
+    this.#learn(better.welcome);
   }
 
   /** Hands the unanswered queries to the active link. */
-  private recall(): void {
-    const { flight } = this.state;
+  #recall(): void {
+    const { flight } = this.#state;
     for (const query of flight.queries.values()) {
       if (query.near === null) continue;
       query.near = null;
@@ -148,14 +151,14 @@ export class NearReads {
     }
   }
 
-  private leave(): void {
-    this.link?.close();
-    this.link = null;
-    this.recall();
+  #leave(): void {
+    this.#link?.close();
+    this.#link = null;
+    this.#recall();
   }
 
   close(): void {
-    this.leave();
-    this.nearest.stop();
+    this.#leave();
+    this.#nearest.stop();
   }
 }

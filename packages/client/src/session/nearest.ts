@@ -48,7 +48,10 @@ interface History {
   jitter: number;
 }
 
-const unprobed: History = { roundTripMs: Number.POSITIVE_INFINITY, measurements: 0, probedMs: 0, probes: 0, jitter: 1 };
+const unprobed: History = { roundTripMs: Infinity, measurements: 0, probedMs: 0, probes: 0, jitter: 1 };
+
+type SearchOptions = Pick<SessionOptions, 'client' | 'codec' | 'random'>;
+type Open<Link> = (endpoint: string, nowMs: number) => Link | null;
 
 export type LinkInput = Extract<SessionInput, { type: 'connected' | 'disconnected' | 'frame' }>;
 
@@ -60,39 +63,35 @@ export type LinkInput = Extract<SessionInput, { type: 'connected' | 'disconnecte
  */
 export class Nearest<Link extends MeasuredLink> {
   probe: Link | null = null;
-  private readonly histories = new Map<string, History>();
-  private nextScanMs = 0;
-  private readonly options: Pick<SessionOptions, 'client' | 'codec' | 'random'>;
-  private readonly policy: ReconnectPolicy;
-  private readonly timeoutMs: number;
-  private readonly open: (endpoint: string, nowMs: number) => Link | null;
+  readonly #histories = new Map<string, History>();
+  #nextScanMs = 0;
+  readonly #options: SearchOptions;
+  readonly #policy: ReconnectPolicy;
+  readonly #timeoutMs: number;
+  readonly #open: Open<Link>;
 
-  constructor(
-    options: Nearest<Link>['options'],
-    policy: ReconnectPolicy,
-    timeoutMs: number,
-    open: Nearest<Link>['open'],
-  ) {
-    this.options = options;
-    this.policy = policy;
-    this.timeoutMs = timeoutMs;
-    this.open = open;
+  constructor(options: SearchOptions, policy: ReconnectPolicy, timeoutMs: number, open: Open<Link>) {
+    this.#options = options;
+    this.#policy = policy;
+    this.#timeoutMs = timeoutMs;
+    this.#open = open;
   }
 
   /** Handles an event of the probe's connection. Returns false for any other connection. */
   take(input: LinkInput, cluster: ClusterId | null, nowMs: number): boolean {
-    const { probe, options } = this;
+    const { probe } = this;
+    const options = this.#options;
     if (probe?.number !== input.connection) return false;
     // A node replies to a client id on one connection, and the probe may reach a node that the session is using.
     const client = clientId(probe.number.toString(16).padStart(8, '0') + options.client.slice(8));
     if (input.type === 'disconnected') this.probe = null;
-    else if (input.type === 'frame') this.onFrame(probe, input.frame, nowMs);
+    else if (input.type === 'frame') this.#onFrame(probe, input.frame, nowMs);
     else if (!probe.sendHello(client, cluster, nowMs)) this.stop();
     return true;
   }
 
-  private onFrame(probe: Link, frame: Uint8Array, nowMs: number): void {
-    const { codec } = this.options;
+  #onFrame(probe: Link, frame: Uint8Array, nowMs: number): void {
+    const { codec } = this.#options;
     const messages = codec.decodeServerFrame(frame);
     if (!messages.ok) return this.stop();
     probe.receivedMs = nowMs;
@@ -113,13 +112,13 @@ export class Nearest<Link extends MeasuredLink> {
     const { probe } = this;
     check(current, checkMs, nowMs);
     const isUnhealthy = current.strikes >= strikesMax;
-    const currentMs = isUnhealthy ? Number.POSITIVE_INFINITY : current.roundTripMs;
+    const currentMs = isUnhealthy ? Infinity : current.roundTripMs;
     // No replica is clearly nearer than one within the margin, so the clients of a local cluster never probe.
     if (!isUnhealthy && (currentMs <= marginMs || !isMeasured(current))) this.stop();
     // A balancer's address may lead to a healthy replica next time.
-    else if (probe === null) this.start(isUnhealthy ? [] : [current.endpoint, except], currentMs, nowMs);
-    else if (probe.welcome !== null && !probe.isAsked) return this.judge(probe, currentMs, nowMs);
-    else if (nowMs - probe.receivedMs > this.timeoutMs) this.stop();
+    else if (probe === null) this.#start(isUnhealthy ? [] : [current.endpoint, except], currentMs, nowMs);
+    else if (probe.welcome !== null && !probe.isAsked) return this.#judge(probe, currentMs, nowMs);
+    else if (nowMs - probe.receivedMs > this.#timeoutMs) this.stop();
     return null;
   }
 
@@ -128,30 +127,31 @@ export class Nearest<Link extends MeasuredLink> {
     this.probe = null;
   }
 
-  private judge(probe: Link, currentMs: number, nowMs: number): Link | null {
+  #judge(probe: Link, currentMs: number, nowMs: number): Link | null {
     const isBetter = probe.strikes === 0 && isNearer(probe.roundTripMs, currentMs);
     if (!isBetter && probe.strikes === 0 && !isMeasured(probe)) {
       probe.send(probe.askStatus(nowMs));
       return null;
     }
-    const history = this.histories.get(probe.endpoint);
+    const history = this.#histories.get(probe.endpoint);
     if (history !== undefined) record(history, probe);
     if (!isBetter) probe.close();
     this.probe = null;
     return isBetter ? probe : null;
   }
 
-  private start(skipped: readonly (string | undefined)[], currentMs: number, nowMs: number): void {
-    if (nowMs < this.nextScanMs) return;
-    const { histories, options } = this;
-    const due = this.policy.list().filter((endpoint) => {
+  #start(skipped: readonly (string | undefined)[], currentMs: number, nowMs: number): void {
+    if (nowMs < this.#nextScanMs) return;
+    const histories = this.#histories;
+    const options = this.#options;
+    const due = this.#policy.list().filter((endpoint) => {
       if (skipped.includes(endpoint)) return false;
       const history = histories.get(endpoint);
       return history === undefined || nowMs - history.probedMs > pauseAfter(history, currentMs) * history.jitter;
     });
     const endpoint = due.length > 0 ? due[randomInt(options.random, 0, due.length - 1)] : undefined;
     if (endpoint === undefined) {
-      this.nextScanMs = nowMs + scanMs;
+      this.#nextScanMs = nowMs + scanMs;
       return;
     }
     const history = histories.get(endpoint) ?? { ...unprobed };
@@ -160,7 +160,7 @@ export class Nearest<Link extends MeasuredLink> {
     history.probes += 1;
     history.probedMs = nowMs;
     history.jitter = 0.5 + randomFloat(options.random);
-    this.probe = this.open(endpoint, nowMs);
+    this.probe = this.#open(endpoint, nowMs);
   }
 }
 

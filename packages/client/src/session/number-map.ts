@@ -17,18 +17,18 @@ const initialBucketBits = 4;
  */
 export class NumberMap<T> {
   size = 0;
-  private buckets = new Array<Entry<T> | null>(1 << initialBucketBits).fill(null);
-  private shift = 32 - initialBucketBits;
-  private oldest: Entry<T> | null = null;
-  private newest: Entry<T> | null = null;
+  #buckets = new Array<Entry<T> | null>(1 << initialBucketBits).fill(null);
+  #shift = 32 - initialBucketBits;
+  #oldest: Entry<T> | null = null;
+  #newest: Entry<T> | null = null;
 
   /** Fibonacci hashing, which spreads keys of any stride. */
-  private bucketOf(key: number): number {
-    return Math.imul(key, 0x9e37_79b1) >>> this.shift;
+  #bucketOf(key: number): number {
+    return Math.imul(key, 0x9e37_79b1) >>> this.#shift;
   }
 
   get(key: number): T | undefined {
-    let entry = this.buckets[this.bucketOf(key)] ?? null;
+    let entry = this.#buckets[this.#bucketOf(key)] ?? null;
     while (entry !== null && entry.key !== key) entry = entry.chained;
     return entry?.value;
   }
@@ -39,28 +39,28 @@ export class NumberMap<T> {
 
   /** The key must be new. */
   add(key: number, value: T): void {
-    if (this.size === this.buckets.length) this.grow();
-    const entry: Entry<T> = { key, value, chained: null, older: this.newest, newer: null };
-    if (this.newest === null) this.oldest = entry;
-    else this.newest.newer = entry;
-    this.newest = entry;
-    this.chain(entry);
+    if (this.size === this.#buckets.length) this.#grow();
+    const entry: Entry<T> = { key, value, chained: null, older: this.#newest, newer: null };
+    if (this.#newest === null) this.#oldest = entry;
+    else this.#newest.newer = entry;
+    this.#newest = entry;
+    this.#chain(entry);
     this.size++;
   }
 
   /** Removes an entry and returns its value, if there is one. */
   take(key: number): T | undefined {
-    const bucket = this.bucketOf(key);
+    const bucket = this.#bucketOf(key);
     let before: Entry<T> | null = null;
-    let entry = this.buckets[bucket] ?? null;
+    let entry = this.#buckets[bucket] ?? null;
     for (; entry !== null && entry.key !== key; entry = entry.chained) before = entry;
     if (entry === null) return undefined;
     const { chained, older, newer } = entry;
-    if (before === null) this.buckets[bucket] = chained;
+    if (before === null) this.#buckets[bucket] = chained;
     else before.chained = chained;
-    if (older === null) this.oldest = newer;
+    if (older === null) this.#oldest = newer;
     else older.newer = newer;
-    if (newer === null) this.newest = older;
+    if (newer === null) this.#newest = older;
     else newer.older = older;
     // A removed entry in the old generation must not keep later ones alive.
     entry.chained = entry.older = entry.newer = null;
@@ -69,29 +69,29 @@ export class NumberMap<T> {
   }
 
   first(): T | undefined {
-    return this.oldest?.value;
+    return this.#oldest?.value;
   }
 
   /** A snapshot, oldest first. */
   values(): readonly T[] {
     const values: T[] = [];
-    for (let entry = this.oldest; entry !== null; entry = entry.newer) values.push(entry.value);
+    for (let entry = this.#oldest; entry !== null; entry = entry.newer) values.push(entry.value);
     return values;
   }
 
   clear(): void {
-    while (this.oldest !== null) this.take(this.oldest.key);
+    while (this.#oldest !== null) this.take(this.#oldest.key);
   }
 
-  private chain(entry: Entry<T>): void {
-    const bucket = this.bucketOf(entry.key);
-    entry.chained = this.buckets[bucket] ?? null;
-    this.buckets[bucket] = entry;
+  #chain(entry: Entry<T>): void {
+    const bucket = this.#bucketOf(entry.key);
+    entry.chained = this.#buckets[bucket] ?? null;
+    this.#buckets[bucket] = entry;
   }
 
-  private grow(): void {
-    this.buckets = new Array<Entry<T> | null>(2 * this.buckets.length).fill(null);
-    this.shift--;
-    for (let entry = this.oldest; entry !== null; entry = entry.newer) this.chain(entry);
+  #grow(): void {
+    this.#buckets = new Array<Entry<T> | null>(2 * this.#buckets.length).fill(null);
+    this.#shift--;
+    for (let entry = this.#oldest; entry !== null; entry = entry.newer) this.#chain(entry);
   }
 }

@@ -28,7 +28,7 @@ export function onFrame(state: SessionState, connection: number, frame: Uint8Arr
   if (!messages.ok) return drop(state, link, messages.error.message, nowMs);
   if (messages.value.some(({ type }) => type !== 'status')) {
     link.repliedMs = nowMs;
-    link.unansweredMs = Number.POSITIVE_INFINITY;
+    link.unansweredMs = Infinity;
     if (link === state.links.active) {
       state.flight.noteAnswer();
       state.listenedMs = 0;

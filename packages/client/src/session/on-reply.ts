@@ -50,7 +50,7 @@ function onOutcome(state: SessionState, link: Link, reply: Extract<Reply, { type
     for (const call of request.calls) state.calls.fail(call, failure('ProtocolError', 'unknown', text));
     return;
   }
-  if (request.replyShare > 0) state.calls.queue.sizes.learn(calls, outcomes.value, reply.body.length);
+  if (request.replyShare > 0) state.calls.queue.sizes?.learn(calls, outcomes.value, reply.body.length);
   const end = state.flight.isLastIssued(request) ? crowdedOutFrom(outcomes.value) : calls.length;
   if (end < calls.length) state.calls.requeue(calls.slice(end));
   calls.forEach((call, i) => {

@@ -5,43 +5,45 @@ import type { Call, QueryInFlight, Request } from './call-records.ts';
 import { type CallFailure, failure } from './failure.ts';
 import { pendingBytesMax, pendingCallsMax } from './limits.ts';
 import { NumberMap } from './number-map.ts';
+import type { ReturnedSizes } from './returned-sizes.ts';
 import type { CallId, CallResult, SessionInput, SessionOutput } from './session-types.ts';
 
 const linearizable = { type: 'linearizable' } as const;
 
 /** The unsettled calls, with their deadlines and total size. Each is settled exactly once. */
 export class PendingCalls {
-  readonly queue = new CallQueue();
+  readonly queue: CallQueue;
   /** Queries that wait in the queue. */
   queuedQueries = 0;
   /** The queued queries that any replica may answer. */
   queuedWeak = 0;
   /** No call's deadline is earlier. */
-  nextDeadlineMs = Number.POSITIVE_INFINITY;
-  private readonly live = new NumberMap<Call>();
-  private bytes = 0;
-  private readonly emit: (output: SessionOutput) => void;
+  nextDeadlineMs = Infinity;
+  readonly #live = new NumberMap<Call>();
+  #bytes = 0;
+  readonly #emit: (output: SessionOutput) => void;
 
-  constructor(emit: (output: SessionOutput) => void) {
-    this.emit = emit;
+  constructor(emit: (output: SessionOutput) => void, sizes?: ReturnedSizes) {
+    this.queue = new CallQueue(sizes);
+    this.#emit = emit;
   }
 
   get size(): number {
-    return this.live.size;
+    return this.#live.size;
   }
   ids(): readonly CallId[] {
-    return this.live.values().map(({ id }) => id);
+    return this.#live.values().map(({ id }) => id);
   }
   find(id: CallId): Call | undefined {
-    return this.live.get(id);
+    return this.#live.get(id);
   }
 
   /** Queues a call, or fails it at once if it exceeds a limit. */
   take(input: Extract<SessionInput, { type: 'command' | 'query' }>, deadlineMs: number): void {
-    assert(!this.live.has(input.call), 'a call id is used once');
-    const problem = this.whyNot(input.packed);
+    assert(!this.#live.has(input.call), 'a call id is used once');
+    const problem = this.#whyNot(input.packed);
     if (problem !== null) {
-      return this.emit({ type: 'settled', call: input.call, result: { type: 'failure', failure: problem } });
+      return this.#emit({ type: 'settled', call: input.call, result: { type: 'failure', failure: problem } });
     }
     const level = input.type === 'query' ? input.level : linearizable;
     const isBarrier = input.type === 'query' && input.isBarrier === true;
@@ -63,26 +65,26 @@ export class PendingCalls {
       at: null,
       settled: false,
     };
-    this.live.add(call.id, call);
-    this.bytes += call.packed.length;
+    this.#live.add(call.id, call);
+    this.#bytes += call.packed.length;
     this.nextDeadlineMs = Math.min(this.nextDeadlineMs, call.deadlineMs);
-    this.count(call, 1);
+    this.#count(call, 1);
     this.queue.push(call);
   }
 
   /** Releases an undecided command. With `query`, it becomes that linearizable query. */
   decide(id: CallId, query: Uint8Array | undefined): void {
-    const call = this.live.get(id);
+    const call = this.#live.get(id);
     if (call?.isUndecided !== true) return;
     call.isUndecided = false;
     if (query === undefined) return;
-    this.bytes += query.length - call.packed.length;
+    this.#bytes += query.length - call.packed.length;
     call.type = 'query';
     call.packed = query;
-    this.count(call, 1);
+    this.#count(call, 1);
   }
 
-  private count(call: Call, by: number): void {
+  #count(call: Call, by: number): void {
     if (call.type !== 'query') return;
     this.queuedQueries += by;
     if (call.level.type !== 'linearizable') this.queuedWeak += by;
@@ -91,11 +93,11 @@ export class PendingCalls {
   settle(call: Call, result: CallResult): void {
     if (call.settled) return;
     call.settled = true;
-    const pending = this.live.take(call.id);
+    const pending = this.#live.take(call.id);
     assert(pending === call, 'a call that is not settled is pending');
-    if (call.at === null) this.count(call, -1);
-    this.bytes -= call.packed.length;
-    this.emit({ type: 'settled', call: call.id, result });
+    if (call.at === null) this.#count(call, -1);
+    this.#bytes -= call.packed.length;
+    this.#emit({ type: 'settled', call: call.id, result });
   }
 
   fail(call: Call, problem: CallFailure): void {
@@ -106,7 +108,7 @@ export class PendingCalls {
   place(call: Call, at: Request | QueryInFlight): void {
     assert(!call.settled && call.at === null, 'only a queued call is sent');
     call.at = at;
-    this.count(call, -1);
+    this.#count(call, -1);
   }
 
   /** Returns calls that certainly had no effect to the front of the queue, in the order issued. */
@@ -114,7 +116,7 @@ export class PendingCalls {
     const waiting = calls.filter((call) => !call.settled).sort((a, b) => a.id - b.id);
     for (const call of waiting) {
       call.at = null;
-      this.count(call, 1);
+      this.#count(call, 1);
     }
     this.queue.unshift(waiting);
   }
@@ -123,22 +125,22 @@ export class PendingCalls {
   late(nowMs: number, sent: boolean): readonly CallId[] {
     if (nowMs < this.nextDeadlineMs) return [];
     const late: CallId[] = [];
-    this.nextDeadlineMs = Number.POSITIVE_INFINITY;
-    for (const call of this.live.values()) {
+    this.nextDeadlineMs = Infinity;
+    for (const call of this.#live.values()) {
       if (call.deadlineMs <= nowMs && (sent || call.at === null)) late.push(call.id);
       else this.nextDeadlineMs = Math.min(this.nextDeadlineMs, call.deadlineMs);
     }
     return late;
   }
 
-  private whyNot(packed: Uint8Array): CallFailure | null {
+  #whyNot(packed: Uint8Array): CallFailure | null {
     const bytesMax = requestBodyBytesMax - batchOverheadBytes;
     if (packed.length > bytesMax) {
       const text = `The command or query has ${packed.length} bytes, but the limit is ${bytesMax}. Split it into smaller ones.`;
       return failure('RequestTooLarge', 'not-applied', text);
     }
-    if (this.live.size < pendingCallsMax && this.bytes + packed.length <= pendingBytesMax) return null;
-    const text = `${this.live.size} calls (${this.bytes} bytes) are pending in this client; await some before issuing more.`;
+    if (this.#live.size < pendingCallsMax && this.#bytes + packed.length <= pendingBytesMax) return null;
+    const text = `${this.#live.size} calls (${this.#bytes} bytes) are pending in this client; await some before issuing more.`;
     return failure('Overloaded', 'not-applied', text);
   }
 }

@@ -3,18 +3,18 @@
  * then, so that time does not count as a node's silence.
  */
 export class StallDetector {
-  private readonly usualMs: number;
-  private seenMs = 0;
+  readonly #usualMs: number;
+  #seenMs = 0;
 
   /** `usualMs` is the longest normal gap between two calls of `lostMs`. */
   constructor(usualMs: number) {
-    this.usualMs = usualMs;
+    this.#usualMs = usualMs;
   }
 
   /** Returns the time stalled since the previous call. */
   lostMs(nowMs: number): number {
-    const lostMs = nowMs - this.seenMs - this.usualMs;
-    this.seenMs = nowMs;
+    const lostMs = nowMs - this.#seenMs - this.#usualMs;
+    this.#seenMs = nowMs;
     return Math.max(0, lostMs);
   }
 }

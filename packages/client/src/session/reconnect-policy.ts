@@ -52,24 +52,24 @@ const healthiest = (entries: readonly Entry[]): Entry | undefined =>
  * on. Callers dial it and report on it like any other endpoint.
  */
 export class ReconnectPolicy {
-  private readonly entries: Entry[] = [];
-  private readonly timing: ClientTiming;
-  private readonly random: RandomState;
-  private members: readonly MemberAddress[] = [];
-  private lacksEndpoint = false;
+  readonly #entries: Entry[] = [];
+  readonly #timing: ClientTiming;
+  readonly #random: RandomState;
+  #members: readonly MemberAddress[] = [];
+  #lacksEndpoint = false;
   /** The epoch of the member list. */
-  private epoch = 0;
+  #epoch = 0;
   /** Positions in the rotations over all routes, and over those that have worked before. */
-  private readonly slots = { all: 0, reached: 0 };
+  readonly #slots = { all: 0, reached: 0 };
   /** What `next` returned last. */
-  private previous: Entry | undefined;
-  private readonly forwarding: boolean;
+  #previous: Entry | undefined;
+  readonly #forwarding: boolean;
   /** A forwarded route has worked. */
-  private wasForwarded = false;
+  #wasForwarded = false;
   /** All given endpoints use TLS, so advertised ones without it are never dialled. */
-  private readonly isSecure: boolean;
-  private readonly requiresTls: boolean;
-  private refusedLogin: { readonly credential: object; readonly atMs: number } | null = null;
+  readonly #isSecure: boolean;
+  readonly #requiresTls: boolean;
+  #refusedLogin: { readonly credential: object; readonly atMs: number } | null = null;
 
   constructor(
     endpoints: readonly string[],
@@ -79,107 +79,107 @@ export class ReconnectPolicy {
     requiresTls = false,
   ) {
     assert(endpoints.length > 0, 'a client knows at least one endpoint');
-    this.timing = timing;
-    this.random = random;
-    this.forwarding = forwarding;
-    this.requiresTls = requiresTls;
-    this.isSecure = endpoints.every((endpoint) => endpoint.startsWith('wss:'));
-    for (const endpoint of endpoints) this.add(endpoint, null, true);
+    this.#timing = timing;
+    this.#random = random;
+    this.#forwarding = forwarding;
+    this.#requiresTls = requiresTls;
+    this.#isSecure = endpoints.every((endpoint) => endpoint.startsWith('wss:'));
+    for (const endpoint of endpoints) this.#add(endpoint, null, true);
   }
 
   list(): readonly string[] {
-    return this.entries.map((entry) => entry.endpoint);
+    return this.#entries.map((entry) => entry.endpoint);
   }
   known(): readonly MemberAddress[] {
-    return this.members;
+    return this.#members;
   }
   troubles(): readonly string[] {
-    return this.withRoutes().flatMap(({ endpoint, trouble }) => (trouble === null ? [] : [`${endpoint}: ${trouble}`]));
+    return this.#withRoutes().flatMap(({ endpoint, trouble }) => (trouble === null ? [] : [`${endpoint}: ${trouble}`]));
   }
 
   /** Records a completed handshake. The replica that answered takes precedence over what members advertise. */
   welcomed(endpoint: string, { replica, view, members }: Welcome, nowMs: number): void {
-    const entry = this.find(endpoint);
+    const entry = this.#find(endpoint);
     const working = { failures: 0, nextTryMs: 0, trouble: null, wasReached: true };
     if (entry?.via === null) Object.assign(entry, working, { replica });
     else if (entry?.replica === replica) {
       Object.assign(entry, working);
       Object.assign(entry.via, working);
-      this.wasForwarded = true;
+      this.#wasForwarded = true;
     } else this.failed(endpoint, `replica ${replica} did not forward the connection; upgrade it`, nowMs);
     this.learn(epochOf(view), members);
   }
 
   /** Another connection of this client has been welcomed at the endpoint. */
   reached(endpoint: string): void {
-    const entry = this.find(endpoint);
+    const entry = this.#find(endpoint);
     if (entry !== undefined) entry.wasReached = true;
   }
 
   /** The endpoint that a forwarded route goes through, or null if this is not such a route. */
   viaOf(endpoint: string): string | null {
-    return this.find(endpoint)?.via?.endpoint ?? null;
+    return this.#find(endpoint)?.via?.endpoint ?? null;
   }
 
   /** This client has needed forwarding, and the address has never answered: it is probably in another network. */
   isUnlikely(endpoint: string): boolean {
-    return this.wasForwarded && this.isUnproven(endpoint);
+    return this.#wasForwarded && this.isUnproven(endpoint);
   }
 
   /** The address has never answered, and another one that could forward has. */
   isUnproven(endpoint: string): boolean {
     return (
-      this.forwarding && this.find(endpoint)?.wasReached === false && this.entries.some((entry) => entry.wasReached)
+      this.#forwarding && this.#find(endpoint)?.wasReached === false && this.#entries.some((entry) => entry.wasReached)
     );
   }
 
   /** An address that would replace this forwarded route with a direct connection. */
   shortcut(route: string): string | null {
-    const { via, replica } = this.find(route) ?? {};
+    const { via, replica } = this.#find(route) ?? {};
     if (via === null) return null;
-    return healthiest(this.entries.filter((entry) => entry.replica === replica && entry !== via))?.endpoint ?? null;
+    return healthiest(this.#entries.filter((entry) => entry.replica === replica && entry !== via))?.endpoint ?? null;
   }
 
   /** Whether the member list predates this view. A connected client must ask for the new one. */
   isBehind(view: number): boolean {
-    return epochOf(view) > this.epoch;
+    return epochOf(view) > this.#epoch;
   }
 
   /** Whether a member's endpoint is missing. The reporting node may have learned it since. */
   isIncomplete(): boolean {
-    return this.lacksEndpoint;
+    return this.#lacksEndpoint;
   }
 
   learn(epoch: number, advertised: readonly MemberAddress[]): void {
-    const members = this.requiresTls
+    const members = this.#requiresTls
       ? advertised.map((member) => ({ ...member, endpoint: member.endpoint && withTls(member.endpoint) }))
       : advertised;
-    this.epoch = Math.max(this.epoch, epoch);
-    const before = this.members;
-    if (members.length > 0) this.members = members;
-    this.lacksEndpoint = this.members.some(({ endpoint }) => endpoint === null);
+    this.#epoch = Math.max(this.#epoch, epoch);
+    const before = this.#members;
+    if (members.length > 0) this.#members = members;
+    this.#lacksEndpoint = this.#members.some(({ endpoint }) => endpoint === null);
     for (const member of members) {
       // Take an advertised address if no known one works, because the host may have been replaced, or if it has
       // changed.
-      const isReached = this.entries.some(({ replica, failures }) => replica === member.replica && failures === 0);
+      const isReached = this.#entries.some(({ replica, failures }) => replica === member.replica && failures === 0);
       const hasMoved = before.some(
         ({ replica, endpoint }) => replica === member.replica && endpoint !== member.endpoint,
       );
       if (member.endpoint === null || (isReached && !hasMoved)) continue;
-      if (this.isSecure && !member.endpoint.startsWith('wss:')) continue;
-      this.add(member.endpoint, member.replica, false);
+      if (this.#isSecure && !member.endpoint.startsWith('wss:')) continue;
+      this.#add(member.endpoint, member.replica, false);
     }
   }
 
   failed(endpoint: string, trouble: string, nowMs: number): void {
-    const entry = this.find(endpoint);
+    const entry = this.#find(endpoint);
     if (entry === undefined) return;
     entry.trouble = trouble;
-    const { redialMs, redialMaxMs } = this.timing;
+    const { redialMs, redialMaxMs } = this.#timing;
     const pauseMs = backoffMs(redialMs, entry.failures, { maxMs: redialMaxMs });
     if (entry.failures === 0) entry.failingSinceMs = nowMs;
     entry.failures++;
-    entry.nextTryMs = nowMs + pauseMs * (0.5 + randomFloat(this.random));
+    entry.nextTryMs = nowMs + pauseMs * (0.5 + randomFloat(this.#random));
   }
 
   /**
@@ -187,63 +187,64 @@ export class ReconnectPolicy {
    * starts with its successor: in the next failover that connection is ready when the view starts.
    */
   newPrimary(primary: ReplicaId): void {
-    for (const entry of this.withRoutes()) if (entry.replica === primary) entry.nextTryMs = 0;
-    const successor = this.members.find(({ replica }) => replica > primary) ?? this.members[0];
-    const slot = this.entries.findIndex(({ replica }) => replica === successor?.replica);
-    if (slot >= 0) this.slots.all = slot;
+    for (const entry of this.#withRoutes()) if (entry.replica === primary) entry.nextTryMs = 0;
+    const successor = this.#members.find(({ replica }) => replica > primary) ?? this.#members[0];
+    const slot = this.#entries.findIndex(({ replica }) => replica === successor?.replica);
+    if (slot >= 0) this.#slots.all = slot;
   }
 
   /** True for a token's first refused login if there is another endpoint: one node may lack a new key, or have a wrong clock. */
   mayRetryLogin(credential: object, nowMs: number): boolean {
-    const before = this.refusedLogin;
-    this.refusedLogin = { credential, atMs: nowMs };
-    return this.entries.length > 1 && (before?.credential !== credential || nowMs - before.atMs > refusalKeptMs);
+    const before = this.#refusedLogin;
+    this.#refusedLogin = { credential, atMs: nowMs };
+    return this.#entries.length > 1 && (before?.credential !== credential || nowMs - before.atMs > refusalKeptMs);
   }
 
   /** Where this replica can be dialled now. */
   of(replica: ReplicaId, nowMs: number): string | null {
-    const route = this.forwardedRoute(replica, nowMs);
-    const candidates = route?.via?.failures === 0 ? [route] : this.entries.filter((entry) => entry.replica === replica);
+    const route = this.#forwardedRoute(replica, nowMs);
+    const candidates =
+      route?.via?.failures === 0 ? [route] : this.#entries.filter((entry) => entry.replica === replica);
     return healthiest(candidates.filter((entry) => entry.nextTryMs <= nowMs))?.endpoint ?? null;
   }
 
   /** The next endpoint in the rotation that may be dialled now, other than `except`. */
   next(except: string | null, nowMs: number): string | null {
-    const routes = this.rotation(nowMs);
+    const routes = this.#rotation(nowMs);
     const pick = (kind: 'all' | 'reached'): Entry | undefined => {
       for (let i = 0; i < routes.length; i++) {
-        const entry = routes[(this.slots[kind] + i) % routes.length];
+        const entry = routes[(this.#slots[kind] + i) % routes.length];
         if (entry === undefined || entry.endpoint === except || entry.nextTryMs > nowMs) continue;
         if (kind === 'reached' && !entry.wasReached) continue;
-        this.slots[kind] = (this.slots[kind] + i + 1) % routes.length;
+        this.#slots[kind] = (this.#slots[kind] + i + 1) % routes.length;
         return entry;
       }
       return undefined;
     };
     // Each unreachable address may cost a full timeout, so a proven one is tried after each.
-    const wasUnproven = this.forwarding && this.previous?.wasReached === false;
-    this.previous = (wasUnproven ? pick('reached') : undefined) ?? pick('all');
-    return this.previous?.endpoint ?? null;
+    const wasUnproven = this.#forwarding && this.#previous?.wasReached === false;
+    this.#previous = (wasUnproven ? pick('reached') : undefined) ?? pick('all');
+    return this.#previous?.endpoint ?? null;
   }
 
   /** How many routes `next` goes through. */
   routeCount(nowMs: number): number {
-    return this.rotation(nowMs).filter((entry) => entry !== undefined).length;
+    return this.#rotation(nowMs).filter((entry) => entry !== undefined).length;
   }
 
   /** Has a slot for every member, so that positions stay put when forwarded routes come and go. */
-  private rotation(nowMs: number): readonly (Entry | undefined)[] {
-    if (!this.forwarding) return this.entries;
-    return [...this.entries, ...this.members.map(({ replica }) => this.forwardedRoute(replica, nowMs))];
+  #rotation(nowMs: number): readonly (Entry | undefined)[] {
+    if (!this.#forwarding) return this.#entries;
+    return [...this.#entries, ...this.#members.map(({ replica }) => this.#forwardedRoute(replica, nowMs))];
   }
 
   /** Undefined while a direct address is worth trying: it has not failed, or it worked until a moment ago. */
-  private forwardedRoute(replica: ReplicaId, nowMs: number): Entry | undefined {
+  #forwardedRoute(replica: ReplicaId, nowMs: number): Entry | undefined {
     const isPromising = ({ failures, wasReached, failingSinceMs }: Entry): boolean =>
-      failures === 0 || (wasReached && nowMs - failingSinceMs < this.timing.greetingTimeoutMs);
-    if (!this.forwarding || this.entries.some((entry) => entry.replica === replica && isPromising(entry)))
+      failures === 0 || (wasReached && nowMs - failingSinceMs < this.#timing.greetingTimeoutMs);
+    if (!this.#forwarding || this.#entries.some((entry) => entry.replica === replica && isPromising(entry)))
       return undefined;
-    const gateways = this.entries.filter((entry) => entry.wasReached && entry.replica !== replica);
+    const gateways = this.#entries.filter((entry) => entry.wasReached && entry.replica !== replica);
     const working = gateways.filter(({ failures }) => failures === 0);
     const routes = (working.length > 0 ? working : gateways).map((via) => {
       const route = via.routes.get(replica) ?? newEntry(replicaUrl(via.endpoint, replica), replica, false, via);
@@ -253,31 +254,31 @@ export class ReconnectPolicy {
     return healthiest(routes);
   }
 
-  private withRoutes(): readonly Entry[] {
-    return this.entries.flatMap((entry) => [entry, ...entry.routes.values()]);
+  #withRoutes(): readonly Entry[] {
+    return this.#entries.flatMap((entry) => [entry, ...entry.routes.values()]);
   }
 
-  private add(endpoint: string, replica: ReplicaId | null, isGiven: boolean): void {
-    const known = this.entries.find((entry) => entry.endpoint === endpoint);
+  #add(endpoint: string, replica: ReplicaId | null, isGiven: boolean): void {
+    const known = this.#entries.find((entry) => entry.endpoint === endpoint);
     if (known !== undefined) {
       known.replica ??= replica;
       return;
     }
-    if (this.entries.length >= endpointsMax) {
-      const obsolete = this.entries.findLastIndex((entry) => this.isObsolete(entry));
+    if (this.#entries.length >= endpointsMax) {
+      const obsolete = this.#entries.findLastIndex((entry) => this.#isObsolete(entry));
       if (obsolete < 0) return;
-      this.entries.splice(obsolete, 1);
+      this.#entries.splice(obsolete, 1);
     }
-    this.entries.push(newEntry(endpoint, replica, isGiven, null));
+    this.#entries.push(newEntry(endpoint, replica, isGiven, null));
   }
 
   /** No member advertises it any more. A given endpoint stays while it works, because it may be an alias. */
-  private isObsolete({ endpoint, isGiven, failures }: Entry): boolean {
-    return (!isGiven || failures > 0) && !this.members.some((member) => member.endpoint === endpoint);
+  #isObsolete({ endpoint, isGiven, failures }: Entry): boolean {
+    return (!isGiven || failures > 0) && !this.#members.some((member) => member.endpoint === endpoint);
   }
 
   /** Undefined if the endpoint was evicted from the list while it was being dialled. */
-  private find(endpoint: string): Entry | undefined {
-    return this.withRoutes().find((candidate) => candidate.endpoint === endpoint);
+  #find(endpoint: string): Entry | undefined {
+    return this.#withRoutes().find((candidate) => candidate.endpoint === endpoint);
   }
 }

@@ -12,23 +12,23 @@ export const diskFullText = 'The disk of the primary is full. Free disk space to
 export class Refusals {
   /** Null after a success, or after a change of view or connection. */
   last: Refusal | null = null;
-  private pausedUntilMs = 0;
+  #pausedUntilMs = 0;
   /** Pauses since the last success. */
-  private count = 0;
+  #count = 0;
   /** When the current run of `disk-full` refusals began; null if there is none. */
-  private diskFullSinceMs: number | null = null;
+  #diskFullSinceMs: number | null = null;
   /** When the latest one arrived. The run expires, because a client that stops writing gets no more refusals. */
-  private diskFullLastMs = 0;
-  private readonly timing: ClientTiming;
-  private readonly random: RandomState;
+  #diskFullLastMs = 0;
+  readonly #timing: ClientTiming;
+  readonly #random: RandomState;
 
   constructor(timing: ClientTiming, random: RandomState) {
-    this.timing = timing;
-    this.random = random;
+    this.#timing = timing;
+    this.#random = random;
   }
 
   isPaused(nowMs: number): boolean {
-    return nowMs < this.pausedUntilMs;
+    return nowMs < this.#pausedUntilMs;
   }
 
   /** Whether the refusal may not apply on another node. */
@@ -38,7 +38,7 @@ export class Refusals {
   }
 
   isDiskFull(nowMs: number): boolean {
-    return this.diskFullSinceMs !== null && nowMs - this.diskFullLastMs < 2 * this.timing.diskFullMs;
+    return this.#diskFullSinceMs !== null && nowMs - this.#diskFullLastMs < 2 * this.#timing.diskFullMs;
   }
 
   /** The error code of a call that timed out. */
@@ -48,45 +48,45 @@ export class Refusals {
   }
 
   succeeded(): void {
-    this.count = 0;
+    this.#count = 0;
     this.last = null;
   }
 
   /** A write succeeded, so the disk is not full. */
   wrote(): void {
-    this.diskFullSinceMs = null;
+    this.#diskFullSinceMs = null;
     this.succeeded();
   }
 
   /** Forgets the refusal after a change of view or connection. */
   startOver(): void {
     this.last = null;
-    this.pausedUntilMs = 0;
+    this.#pausedUntilMs = 0;
   }
 
   /** Records a refusal. Returns true if the disk has been full for so long that no other replica will take over. */
   diskStaysFull(refusal: Refusal, nowMs: number): boolean {
     if (refusal.reason !== 'disk-full') {
-      this.diskFullSinceMs = null;
+      this.#diskFullSinceMs = null;
       return false;
     }
-    const sinceMs = this.isDiskFull(nowMs) ? (this.diskFullSinceMs ?? nowMs) : nowMs;
-    this.diskFullSinceMs = sinceMs;
-    this.diskFullLastMs = nowMs;
-    return nowMs - sinceMs >= this.timing.diskFullMs;
+    const sinceMs = this.isDiskFull(nowMs) ? (this.#diskFullSinceMs ?? nowMs) : nowMs;
+    this.#diskFullSinceMs = sinceMs;
+    this.#diskFullLastMs = nowMs;
+    return nowMs - sinceMs >= this.#timing.diskFullMs;
   }
 
   pause(refusal: Refusal, nowMs: number): void {
     // Refusals that arrive together have one cause, and count once.
     if (this.isPaused(nowMs)) return;
-    const { pauseMaxMs, unsettledMs } = this.timing;
+    const { pauseMaxMs, unsettledMs } = this.#timing;
     const full = refusal.reason === 'overloaded' || refusal.reason === 'window-full';
     // Retry soon while a replica starts or changes its view, because writes are blocked until it answers.
     const wantedMs = full
-      ? backoffMs(refusal.retryAfterMs, this.count, { doublingsMax: 6 })
+      ? backoffMs(refusal.retryAfterMs, this.#count, { doublingsMax: 6 })
       : Math.min(refusal.retryAfterMs, unsettledMs);
     const pauseMs = Math.min(pauseMaxMs, Math.max(tickMs / 2, wantedMs));
-    this.pausedUntilMs = nowMs + pauseMs * (0.75 + randomFloat(this.random) / 2);
-    this.count++;
+    this.#pausedUntilMs = nowMs + pauseMs * (0.75 + randomFloat(this.#random) / 2);
+    this.#count++;
   }
 }

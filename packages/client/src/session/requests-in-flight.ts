@@ -15,43 +15,43 @@ export class RequestsInFlight {
   resendWanted = false;
   /** The round trip of the active link. No reply comes sooner, even after a pause. */
   roundTripMs = 0;
-  private readonly timing: ClientTiming;
-  private readonly hasher: Hasher;
-  private nextNumber = 1;
-  private nextQuery = 1;
+  readonly #timing: ClientTiming;
+  readonly #hasher: Hasher;
+  #nextNumber = 1;
+  #nextQuery = 1;
   /** The queries that later commands wait for. Some may already be finished. */
-  private barriers: readonly number[] = [];
-  private bytes = 0;
-  private replyShares = 0;
+  #barriers: readonly number[] = [];
+  #bytes = 0;
+  #replyShares = 0;
   /** The latest request, unless a linearizable query has followed it. */
-  private lastIssued: RequestNumber = noRequest;
+  #lastIssued: RequestNumber = noRequest;
   /** Abandoned requests sent since the active connection last replied. They count towards its limits. */
-  private givenUp = { requests: 0, bytes: 0, largest: 0 };
+  #givenUp = { requests: 0, bytes: 0, largest: 0 };
   /** The lowest request number that can count as such. */
-  private unansweredFrom = 0;
+  #unansweredFrom = 0;
   /** When to check for overdue requests next. There may be thousands, so not every step does. */
-  private nextCheckMs = 0;
+  #nextCheckMs = 0;
   /** A moving average of the time until a reply, and when the latest one arrived. */
-  private usualMs = 0;
-  private repliedMs = 0;
+  #usualMs = 0;
+  #repliedMs = 0;
 
   constructor(timing: ClientTiming, hasher: Hasher) {
-    this.timing = timing;
-    this.hasher = hasher;
+    this.#timing = timing;
+    this.#hasher = hasher;
   }
 
   /** The lowest request number whose outcome is still wanted. */
   floor(): RequestNumber {
-    return this.requests.first()?.number ?? requestNumber(this.nextNumber);
+    return this.requests.first()?.number ?? requestNumber(this.#nextNumber);
   }
 
   hasCapacity(requestsMax: number): boolean {
-    const { givenUp } = this;
+    const givenUp = this.#givenUp;
     const count = this.requests.size + givenUp.requests;
     if (count === 0) return true;
-    if (count >= requestsMax || this.bytes + givenUp.bytes >= bytesInFlightMax) return false;
-    if (this.requests.size > 0 && this.replyShares >= replySharesInFlightMax) return false;
-    return this.nextNumber < this.floor() + sessionWindowMax;
+    if (count >= requestsMax || this.#bytes + givenUp.bytes >= bytesInFlightMax) return false;
+    if (this.requests.size > 0 && this.#replyShares >= replySharesInFlightMax) return false;
+    return this.#nextNumber < this.floor() + sessionWindowMax;
   }
 
   hasQueryCapacity(): boolean {
@@ -60,41 +60,41 @@ export class RequestsInFlight {
 
   /** Whether later commands must wait for a query in flight. */
   isHeldBack(): boolean {
-    if (this.barriers.length > 0) this.barriers = this.barriers.filter((number) => this.queries.has(number));
-    return this.barriers.length > 0;
+    if (this.#barriers.length > 0) this.#barriers = this.#barriers.filter((number) => this.queries.has(number));
+    return this.#barriers.length > 0;
   }
 
   isLastIssued({ number }: Request): boolean {
-    return number === this.lastIssued;
+    return number === this.#lastIssued;
   }
 
   /** Whether a large command is in flight. Nothing ordered after it may be sent, so that it can be resent. */
   awaitsLarge(): boolean {
     return (
-      this.replyShares > 0 &&
-      this.requests.get(this.lastIssued)?.calls.some((call) => isLarge(call) && !call.settled) === true
+      this.#replyShares > 0 &&
+      this.requests.get(this.#lastIssued)?.calls.some((call) => isLarge(call) && !call.settled) === true
     );
   }
 
   addRequest(calls: readonly Call[]): Request {
-    const request = makeRequest(requestNumber(this.nextNumber++), calls, this.hasher);
+    const request = makeRequest(requestNumber(this.#nextNumber++), calls, this.#hasher);
     this.requests.add(request.number, request);
-    this.replyShares += request.replyShare;
-    this.lastIssued = request.number;
-    this.bytes += request.body.length;
+    this.#replyShares += request.replyShare;
+    this.#lastIssued = request.number;
+    this.#bytes += request.body.length;
     return request;
   }
 
   addQuery(call: Call): QueryInFlight {
-    const last = requestNumber(this.nextNumber - 1);
+    const last = requestNumber(this.#nextNumber - 1);
     // A query need not wait for a settled request.
     const after = this.requests.has(last) ? last : noRequest;
-    const number = this.nextQuery++;
-    if (call.level.type === 'linearizable') this.lastIssued = noRequest;
+    const number = this.#nextQuery++;
+    if (call.level.type === 'linearizable') this.#lastIssued = noRequest;
     const query = { query: number, call, after, onWire: false, near: null, attempts: 0, sentMs: 0, arrivedMs: 0 };
     this.queries.add(number, query);
     // Prune here too, because a client that never writes does not call `isHeldBack`.
-    if (call.isBarrier) this.barriers = [...this.barriers.filter((earlier) => this.queries.has(earlier)), number];
+    if (call.isBarrier) this.#barriers = [...this.#barriers.filter((earlier) => this.queries.has(earlier)), number];
     return query;
   }
 
@@ -102,27 +102,27 @@ export class RequestsInFlight {
     assert(this.requests.get(request.number) === request, 'a request is forgotten once');
     this.requests.take(request.number);
     // Starting from zero keeps rounding errors from adding up.
-    this.replyShares = this.requests.size === 0 ? 0 : this.replyShares - request.replyShare;
-    this.bytes -= request.body.length;
+    this.#replyShares = this.requests.size === 0 ? 0 : this.#replyShares - request.replyShare;
+    this.#bytes -= request.body.length;
   }
 
   /** Drops settled calls from a request that certainly was not admitted. */
   refresh(request: Request): void {
     if (!certainlyNotAdmitted(request)) return;
-    this.bytes -= request.body.length;
-    rebuild(request, this.hasher);
-    this.bytes += request.body.length;
+    this.#bytes -= request.body.length;
+    rebuild(request, this.#hasher);
+    this.#bytes += request.body.length;
   }
 
   /** Sends the request again without these calls. */
   resendWithout(request: Request, denied: readonly Call[]): void {
-    this.bytes -= request.body.length;
-    dropDenied(request, new Set(denied), this.hasher);
-    this.bytes += request.body.length;
+    this.#bytes -= request.body.length;
+    dropDenied(request, new Set(denied), this.#hasher);
+    this.#bytes += request.body.length;
     this.resendWanted = true;
   }
 
-  private hasCallsAfter({ number }: Request): boolean {
+  #hasCallsAfter({ number }: Request): boolean {
     return (
       this.requests.values().some((later) => later.number > number && later.calls.some((call) => !call.settled)) ||
       this.queries.values().some(({ after }) => after >= number)
@@ -133,12 +133,12 @@ export class RequestsInFlight {
   advance(): void {
     for (let request = this.requests.first(); request !== undefined; request = this.requests.first()) {
       if (request.calls.some((call) => !call.settled)) return;
-      if (request.fillsGap && this.hasCallsAfter(request)) return;
+      if (request.fillsGap && this.#hasCallsAfter(request)) return;
       this.forget(request);
-      if (request.onWire > 0 && request.number >= this.unansweredFrom) {
-        this.givenUp.requests += 1;
-        this.givenUp.bytes += request.body.length;
-        this.givenUp.largest = Math.max(this.givenUp.largest, request.body.length);
+      if (request.onWire > 0 && request.number >= this.#unansweredFrom) {
+        this.#givenUp.requests += 1;
+        this.#givenUp.bytes += request.body.length;
+        this.#givenUp.largest = Math.max(this.#givenUp.largest, request.body.length);
       }
       for (const query of this.queries.values()) {
         if (query.after !== request.number) continue;
@@ -151,21 +151,21 @@ export class RequestsInFlight {
 
   /** The active connection replied, so abandoned requests no longer count towards its limits. */
   noteAnswer(): void {
-    this.startOver(this.nextNumber);
+    this.#startOver(this.#nextNumber);
   }
 
   /** Records how long a reply took. After a resend it is unknown which transmission was answered. */
   noteReply({ attempts, sentMs }: Request | QueryInFlight, nowMs: number): void {
     if (attempts > 1) return;
-    const usualMs = this.recentUsualMs(nowMs);
+    const usualMs = this.#recentUsualMs(nowMs);
     // The cap keeps one slow query or stall from extending any timeout.
-    const tookMs = Math.min(nowMs - sentMs, 2 * usualMs + this.timing.silenceMs / 2);
-    this.usualMs = usualMs + (tookMs - usualMs) / 4;
-    this.repliedMs = nowMs;
+    const tookMs = Math.min(nowMs - sentMs, 2 * usualMs + this.#timing.silenceMs / 2);
+    this.#usualMs = usualMs + (tookMs - usualMs) / 4;
+    this.#repliedMs = nowMs;
   }
 
-  private recentUsualMs(nowMs: number): number {
-    return nowMs - this.repliedMs > this.timing.deadLinkMs ? 0 : this.usualMs;
+  #recentUsualMs(nowMs: number): number {
+    return nowMs - this.#repliedMs > this.#timing.deadLinkMs ? 0 : this.#usualMs;
   }
 
   /**
@@ -173,18 +173,18 @@ export class RequestsInFlight {
    * requests, copies and new connections.
    */
   adaptedMs(timeoutMs: number, nowMs: number): number {
-    const usualMs = Math.max(this.recentUsualMs(nowMs), this.roundTripMs);
-    return Math.max(timeoutMs, Math.min(4 * usualMs, this.timing.deadLinkMs / 2));
+    const usualMs = Math.max(this.#recentUsualMs(nowMs), this.roundTripMs);
+    return Math.max(timeoutMs, Math.min(4 * usualMs, this.#timing.deadLinkMs / 2));
   }
 
-  private startOver(unansweredFrom: number): void {
-    this.unansweredFrom = unansweredFrom;
-    if (this.givenUp.requests > 0) this.givenUp = { requests: 0, bytes: 0, largest: 0 };
+  #startOver(unansweredFrom: number): void {
+    this.#unansweredFrom = unansweredFrom;
+    if (this.#givenUp.requests > 0) this.#givenUp = { requests: 0, bytes: 0, largest: 0 };
   }
 
   /** Whatever was sent on the active connection will not be answered there. */
   loseAll(): void {
-    this.startOver(0);
+    this.#startOver(0);
     for (const request of this.requests.values()) loseTransmissions(request);
     for (const query of this.queries.values()) query.onWire = false;
     this.resendWanted = true;
@@ -202,10 +202,10 @@ export class RequestsInFlight {
    * transit. That is not resent, because on a slow network the copy would only queue after it.
    */
   loseLate(nowMs: number): boolean {
-    if (nowMs < this.nextCheckMs) return false;
-    this.nextCheckMs = nowMs + this.timing.resendMs / 8;
-    const { resendMaxMs } = this.timing;
-    const resendMs = this.adaptedMs(this.timing.resendMs, nowMs);
+    if (nowMs < this.#nextCheckMs) return false;
+    this.#nextCheckMs = nowMs + this.#timing.resendMs / 8;
+    const { resendMaxMs } = this.#timing;
+    const resendMs = this.adaptedMs(this.#timing.resendMs, nowMs);
     let isUnderWay = false;
     const due = ({ sentMs, arrivedMs, attempts }: Request | QueryInFlight): boolean => {
       const waitedMs = nowMs - sentMs;
@@ -231,7 +231,7 @@ export class RequestsInFlight {
    * Bytes of the largest request on the active connection, including abandoned ones, which are still being uploaded.
    */
   largestSent(): number {
-    let { largest } = this.givenUp;
+    let { largest } = this.#givenUp;
     for (const { onWire, body } of this.requests.values()) if (onWire > 0) largest = Math.max(largest, body.length);
     return largest;
   }
@@ -243,7 +243,7 @@ export class RequestsInFlight {
   }
 
   oldestSentMs(): number {
-    let oldest = Number.POSITIVE_INFINITY;
+    let oldest = Infinity;
     for (const request of this.requests.values()) if (request.onWire > 0) oldest = Math.min(oldest, request.sentMs);
     for (const query of this.queries.values()) if (query.onWire) oldest = Math.min(oldest, query.sentMs);
     return oldest;
@@ -263,7 +263,7 @@ export class RequestsInFlight {
       queriesBelow(request.number);
       unsent.push(request);
     }
-    queriesBelow(Number.POSITIVE_INFINITY);
+    queriesBelow(Infinity);
     return unsent;
   }
 
@@ -271,10 +271,10 @@ export class RequestsInFlight {
   clear(): void {
     this.requests.clear();
     this.queries.clear();
-    this.replyShares = 0;
-    this.bytes = 0;
-    this.startOver(0);
-    this.nextNumber = 1;
+    this.#replyShares = 0;
+    this.#bytes = 0;
+    this.#startOver(0);
+    this.#nextNumber = 1;
     this.resendWanted = false;
   }
 }

@@ -24,11 +24,11 @@ function roughBytes(value: unknown): number {
 }
 
 export class ReturnedSizes {
-  private readonly tables = new Map<string, typeof unknown>();
+  readonly #tables = new Map<string, typeof unknown>();
 
   shareOf({ returnsFrom, ordinaryShare }: Call): number {
     if (returnsFrom === undefined) return ordinaryShare;
-    const { caution, seen } = this.tables.get(returnsFrom) ?? unknown;
+    const { caution, seen } = this.#tables.get(returnsFrom) ?? unknown;
     return ordinaryShare * Math.max(caution, seen);
   }
 
@@ -42,11 +42,11 @@ export class ReturnedSizes {
       scales.set(returnsFrom, Math.max(scale, scales.get(returnsFrom) ?? 1));
     }
     for (const [table, scale] of scales) {
-      const { caution, seen } = this.tables.get(table) ?? unknown;
-      this.tables.delete(table);
-      this.tables.set(table, { caution: caution / 2, seen: Math.max(scale, seen * fading) });
-      const [oldest = table] = this.tables.keys();
-      if (this.tables.size > tablesMax) this.tables.delete(oldest);
+      const { caution, seen } = this.#tables.get(table) ?? unknown;
+      this.#tables.delete(table);
+      this.#tables.set(table, { caution: caution / 2, seen: Math.max(scale, seen * fading) });
+      const [oldest = table] = this.#tables.keys();
+      if (this.#tables.size > tablesMax) this.#tables.delete(oldest);
     }
   }
 }

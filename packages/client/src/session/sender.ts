@@ -23,14 +23,14 @@ export class Sender {
   session: SessionNumber = noSession;
   /** Null if no registration is in flight. */
   registrationSentMs: number | null = null;
-  private lastSession = 0;
-  private outbox: ClientMessage[] = [];
-  private readonly cancelled: number[] = [];
-  private readonly options: SessionOptions;
-  private readonly links: Connections;
-  private readonly calls: PendingCalls;
-  private readonly flight: RequestsInFlight;
-  private readonly resendMs: number;
+  #lastSession = 0;
+  #outbox: ClientMessage[] = [];
+  readonly #cancelled: number[] = [];
+  readonly #options: SessionOptions;
+  readonly #links: Connections;
+  readonly #calls: PendingCalls;
+  readonly #flight: RequestsInFlight;
+  readonly #resendMs: number;
 
   constructor(
     options: SessionOptions,
@@ -39,101 +39,101 @@ export class Sender {
     flight: RequestsInFlight,
     resendMs: number,
   ) {
-    this.options = options;
-    this.links = links;
-    this.calls = calls;
-    this.flight = flight;
-    this.resendMs = resendMs;
+    this.#options = options;
+    this.#links = links;
+    this.#calls = calls;
+    this.#flight = flight;
+    this.#resendMs = resendMs;
   }
 
   /** Returns false for a repeated reply, or one for an evicted session. */
   registered(session: SessionNumber): boolean {
-    if (this.session !== noSession || session <= this.lastSession) return false;
+    if (this.session !== noSession || session <= this.#lastSession) return false;
     this.session = session;
     this.registrationSentMs = null;
-    this.flight.resendWanted = true;
+    this.#flight.resendWanted = true;
     return true;
   }
 
   /** The cluster no longer has the session: the next call registers again. */
   evicted(): void {
-    this.lastSession = this.session;
+    this.#lastSession = this.session;
     this.session = noSession;
     this.registrationSentMs = null;
   }
 
   /** Whatever was sent on the active link will not be answered there. */
   loseWire(): void {
-    this.flight.loseAll();
+    this.#flight.loseAll();
     this.registrationSentMs = null;
   }
 
   /** Treats overdue transmissions as lost. */
   loseLate(nowMs: number): void {
-    if (this.flight.loseLate(nowMs)) this.links.askStatus(nowMs);
-    if (this.registrationSentMs !== null && nowMs - this.registrationSentMs > this.resendMs) {
+    if (this.#flight.loseLate(nowMs)) this.#links.askStatus(nowMs);
+    if (this.registrationSentMs !== null && nowMs - this.registrationSentMs > this.#resendMs) {
       this.registrationSentMs = null;
     }
   }
 
   /** Abandons a query, and asks the node to stop working on it. Protocol version 1 has no such message. */
   cancel({ query, onWire, near }: QueryInFlight): void {
-    this.flight.queries.take(query);
-    if (onWire) this.cancelled.push(query);
+    this.#flight.queries.take(query);
+    if (onWire) this.#cancelled.push(query);
     if (near !== null && near.version > 1) near.send([{ type: 'cancel-query', query }]);
   }
 
   /** Drops the unsent messages. */
   discard(): void {
-    this.outbox = [];
+    this.#outbox = [];
   }
 
   pump(nowMs: number): void {
-    const { active } = this.links;
+    const { active } = this.#links;
     if (active === null) return;
-    this.issueAll(nowMs);
-    if (this.outbox.length > 0) active.unansweredMs = Math.min(active.unansweredMs, nowMs);
+    this.#issueAll(nowMs);
+    if (this.#outbox.length > 0) active.unansweredMs = Math.min(active.unansweredMs, nowMs);
   }
 
-  private issueAll(nowMs: number): void {
-    if (this.flight.resendWanted) this.resend(nowMs);
-    if (this.links.active?.outdatedMs !== undefined) return;
-    const { queue } = this.calls;
+  #issueAll(nowMs: number): void {
+    if (this.#flight.resendWanted) this.#resend(nowMs);
+    if (this.#links.active?.outdatedMs !== undefined) return;
+    const { queue } = this.#calls;
     for (let call = queue.peek(); call !== undefined; call = queue.peek()) {
-      if (call.isUndecided || (call.type === 'command' && this.flight.isHeldBack())) break;
-      if (call.level.type === 'linearizable' && this.flight.awaitsLarge()) break;
-      const went = call.type === 'query' ? this.issueQuery(call, nowMs) : this.issueRequest(nowMs);
+      if (call.isUndecided || (call.type === 'command' && this.#flight.isHeldBack())) break;
+      if (call.level.type === 'linearizable' && this.#flight.awaitsLarge()) break;
+      const went = call.type === 'query' ? this.#issueQuery(call, nowMs) : this.#issueRequest(nowMs);
       if (!went) break;
     }
     // Without a primary, queries that any replica may answer overtake the other calls.
-    if (this.calls.queuedWeak === 0 || this.links.toPrimary() !== null) return;
-    for (const call of queue.weak()) if (!this.issueQuery(call, nowMs)) return;
+    if (this.#calls.queuedWeak === 0 || this.#links.toPrimary() !== null) return;
+    for (const call of queue.weak()) if (!this.#issueQuery(call, nowMs)) return;
   }
 
-  private register(nowMs: number): void {
+  #register(nowMs: number): void {
     if (this.registrationSentMs !== null) return;
     this.registrationSentMs = nowMs;
     const body = new Uint8Array(0);
-    const checksum = this.options.hasher(body);
+    const checksum = this.#options.hasher(body);
     const request = { session: noSession, number: noRequest, floor: noRequest, checksum, body };
-    this.outbox.push({ type: 'request', request });
+    this.#outbox.push({ type: 'request', request });
   }
 
-  private resend(nowMs: number): void {
-    this.flight.resendWanted = false;
-    for (const item of this.flight.unsent()) {
-      if ('query' in item) this.sendQuery(item, nowMs);
+  #resend(nowMs: number): void {
+    this.#flight.resendWanted = false;
+    for (const item of this.#flight.unsent()) {
+      if ('query' in item) this.#sendQuery(item, nowMs);
       else {
-        this.flight.refresh(item);
-        this.sendRequest(item, nowMs);
+        this.#flight.refresh(item);
+        this.#sendRequest(item, nowMs);
       }
     }
   }
 
-  private sendRequest(request: Request, nowMs: number): void {
-    const link = this.links.toPrimary();
+  #sendRequest(request: Request, nowMs: number): void {
+    const link = this.#links.toPrimary();
     if (link === null || this.session === noSession) {
-      this.flight.resendWanted = true;
+      this.#flight.resendWanted = true;
       return;
     }
     if (request.connection !== link.number) request.lostElsewhere = request.lost;
@@ -141,64 +141,64 @@ export class Sender {
     request.onWire++;
     request.attempts++;
     request.sentMs = nowMs;
-    request.arrivedMs = Number.POSITIVE_INFINITY;
+    request.arrivedMs = Infinity;
     const { number, checksum, body } = request;
-    this.outbox.push({
+    this.#outbox.push({
       type: 'request',
-      request: { session: this.session, number, floor: this.flight.floor(), checksum, body },
+      request: { session: this.session, number, floor: this.#flight.floor(), checksum, body },
     });
   }
 
-  private sendQuery(query: QueryInFlight, nowMs: number): void {
-    if (!this.mayAsk(query.call)) {
-      this.flight.resendWanted = true;
+  #sendQuery(query: QueryInFlight, nowMs: number): void {
+    if (!this.#mayAsk(query.call)) {
+      this.#flight.resendWanted = true;
       return;
     }
     query.onWire = true;
     query.attempts++;
     query.sentMs = nowMs;
-    query.arrivedMs = Number.POSITIVE_INFINITY;
-    this.outbox.push(queryMessage(this.session, query));
+    query.arrivedMs = Infinity;
+    this.#outbox.push(queryMessage(this.session, query));
   }
 
   /** Weaker reads are answered by any replica; the others need the primary. */
-  private mayAsk(call: Call): boolean {
-    if (call.level.type !== 'linearizable') return this.links.active !== null;
-    return this.links.toPrimary() !== null;
+  #mayAsk(call: Call): boolean {
+    if (call.level.type !== 'linearizable') return this.#links.active !== null;
+    return this.#links.toPrimary() !== null;
   }
 
-  private issueQuery(call: Call, nowMs: number): boolean {
-    if (!this.flight.hasQueryCapacity() || !this.mayAsk(call)) return false;
-    const query = this.flight.addQuery(call);
-    this.calls.place(call, query);
-    this.sendQuery(query, nowMs);
+  #issueQuery(call: Call, nowMs: number): boolean {
+    if (!this.#flight.hasQueryCapacity() || !this.#mayAsk(call)) return false;
+    const query = this.#flight.addQuery(call);
+    this.#calls.place(call, query);
+    this.#sendQuery(query, nowMs);
     return true;
   }
 
-  private issueRequest(nowMs: number): boolean {
-    if (this.links.toPrimary() === null) return false;
+  #issueRequest(nowMs: number): boolean {
+    if (this.#links.toPrimary() === null) return false;
     if (this.session === noSession) {
-      this.register(nowMs);
+      this.#register(nowMs);
       return false;
     }
     // Few requests in flight make larger batches. But each query ends a batch, so queries need more of them.
-    if (!this.flight.hasCapacity(this.calls.queuedQueries > 0 ? requestsInFlightMax : requestsGatheringMax))
+    if (!this.#flight.hasCapacity(this.#calls.queuedQueries > 0 ? requestsInFlightMax : requestsGatheringMax))
       return false;
-    const request = this.flight.addRequest(this.calls.queue.batch());
-    for (const call of request.calls) this.calls.place(call, request);
-    this.sendRequest(request, nowMs);
+    const request = this.#flight.addRequest(this.#calls.queue.batch());
+    for (const call of request.calls) this.#calls.place(call, request);
+    this.#sendRequest(request, nowMs);
     return true;
   }
 
   flush(): void {
-    const { active } = this.links;
-    if (this.cancelled.length > 0) {
-      const queries = this.cancelled.splice(0);
-      if ((active?.version ?? 0) > 1) for (const query of queries) this.outbox.push({ type: 'cancel-query', query });
+    const { active } = this.#links;
+    if (this.#cancelled.length > 0) {
+      const queries = this.#cancelled.splice(0);
+      if ((active?.version ?? 0) > 1) for (const query of queries) this.#outbox.push({ type: 'cancel-query', query });
     }
-    if (this.outbox.length === 0) return;
+    if (this.#outbox.length === 0) return;
     assert(active !== null, 'outgoing messages need an active connection');
-    active.send(this.outbox);
-    this.outbox = [];
+    active.send(this.#outbox);
+    this.#outbox = [];
   }
 }

@@ -5,6 +5,7 @@ import { PendingCalls } from './pending-calls.ts';
 import { ReconnectPolicy } from './reconnect-policy.ts';
 import { Refusals } from './refusals.ts';
 import { RequestsInFlight } from './requests-in-flight.ts';
+import type { ReturnedSizes } from './returned-sizes.ts';
 import { Sender } from './sender.ts';
 import type { SessionOptions, SessionOutput } from './session-types.ts';
 import { VersionInForce } from './version-in-force.ts';
@@ -35,6 +36,7 @@ export interface SessionState {
 export function createSessionState(
   options: SessionOptions,
   finder: FeatureFinder,
+  sizes: ReturnedSizes | undefined,
   emit: SessionState['emit'],
 ): SessionState {
   const timing = { ...defaultTiming, ...options.timing };
@@ -42,7 +44,7 @@ export function createSessionState(
   const policy = new ReconnectPolicy(endpoints, timing, random, forwarding, requiresTls);
   const flight = new RequestsInFlight(timing, options.hasher);
   const links = new Connections(options, policy, timing, flight, emit);
-  const calls = new PendingCalls(emit);
+  const calls = new PendingCalls(emit, sizes);
   return {
     options,
     finder,

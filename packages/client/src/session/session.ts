@@ -5,6 +5,7 @@ import { idleTickMs, restTickMs, stallMs, tickMs, waitTickMs } from './limits.ts
 import { anyFeature, type FeatureFinder } from './missing-feature.ts';
 import { NearReads } from './near-reads.ts';
 import { onFrame } from './on-frame.ts';
+import { ReturnedSizes } from './returned-sizes.ts';
 import { noSession } from './sender.ts';
 import { createSessionState, restartSending, type SessionState } from './session-state.ts';
 import type { ClientSession, SessionInput, SessionOptions, SessionOutput, SessionView } from './session-types.ts';
@@ -19,47 +20,47 @@ const closedText = 'The client was closed.';
  * request is sent again until its outcome is known or the caller gives up.
  */
 export class Session implements ClientSession {
-  private readonly state: SessionState;
-  private readonly near: NearReads;
-  private outputs: SessionOutput[] = [];
-  private advancedMs = 0;
-  private closed = false;
+  readonly #state: SessionState;
+  readonly #near: NearReads;
+  #outputs: SessionOutput[] = [];
+  #advancedMs = 0;
+  #closed = false;
 
-  constructor(options: SessionOptions, finder: FeatureFinder) {
-    this.state = createSessionState(options, finder, (output) => this.outputs.push(output));
-    this.near = new NearReads(this.state);
+  constructor(options: SessionOptions, finder: FeatureFinder, sizes?: ReturnedSizes) {
+    this.#state = createSessionState(options, finder, sizes, (output) => this.#outputs.push(output));
+    this.#near = new NearReads(this.#state);
   }
 
   step(input: SessionInput, nowMs: number): readonly SessionOutput[] {
-    if (this.closed) return refuseClosed(input);
-    this.take(input, nowMs);
-    this.state.sender.flush();
-    if (this.outputs.length === 0) return empty;
-    const outputs = this.outputs;
-    this.outputs = [];
+    if (this.#closed) return refuseClosed(input);
+    this.#take(input, nowMs);
+    this.#state.sender.flush();
+    if (this.#outputs.length === 0) return empty;
+    const outputs = this.#outputs;
+    this.#outputs = [];
     return outputs;
   }
 
   tickInMs(): number | null {
-    const { calls, links, welcomed } = this.state;
-    if (this.closed) return null;
+    const { calls, links, welcomed } = this.#state;
+    if (this.#closed) return null;
     if (links.scout !== null || !welcomed) return tickMs;
-    if (calls.size > 0) return onlyAwaitsReplies(this.state, this.advancedMs) ? waitTickMs : tickMs;
+    if (calls.size > 0) return onlyAwaitsReplies(this.#state, this.#advancedMs) ? waitTickMs : tickMs;
     if (links.toPrimary() === null) return idleTickMs;
-    const hasWork = links.lacksMembers() || links.seeksShortcut() || this.near.needsTicks(this.advancedMs);
+    const hasWork = links.lacksMembers() || links.seeksShortcut() || this.#near.needsTicks(this.#advancedMs);
     return hasWork ? restTickMs : null;
   }
 
   acceptsCompact(): boolean {
-    return this.state.version.acceptsCompact;
+    return this.#state.version.acceptsCompact;
   }
 
   acceptsShapes(): boolean {
-    return this.state.version.acceptsShapes;
+    return this.#state.version.acceptsShapes;
   }
 
   look(): SessionView {
-    const { policy, links, sender, calls } = this.state;
+    const { policy, links, sender, calls } = this.#state;
     const { known, active } = links;
     return {
       endpoints: policy.list(),
@@ -74,10 +75,11 @@ export class Session implements ClientSession {
     };
   }
 
-  private take(input: SessionInput, nowMs: number): void {
-    const { state, near } = this;
+  #take(input: SessionInput, nowMs: number): void {
+    const state = this.#state;
+    const near = this.#near;
     const { links } = state;
-    if ('connection' in input && near.take(input, nowMs)) return this.advance(nowMs);
+    if ('connection' in input && near.take(input, nowMs)) return this.#advance(nowMs);
     if (input.type === 'query' && input.level.type !== 'linearizable' && !input.isPinned && state.options.nearest) {
       near.readMs = nowMs;
     }
@@ -91,11 +93,11 @@ export class Session implements ClientSession {
       case 'abort':
         return giveUp(state, input.call, 'Aborted', 'The caller aborted the call.');
       case 'flush':
-        return this.advance(nowMs);
+        return this.#advance(nowMs);
       case 'tick':
         expire(state, nowMs, true);
         near.checkSilence(nowMs);
-        return this.advance(nowMs);
+        return this.#advance(nowMs);
       case 'connected': {
         const link = links.find(input.connection);
         if (link !== null) links.connected(link, nowMs);
@@ -104,24 +106,24 @@ export class Session implements ClientSession {
       case 'disconnected': {
         const link = links.find(input.connection);
         if (link !== null && links.ended(link, input.reason, nowMs)) state.sender.loseWire();
-        return this.advance(nowMs);
+        return this.#advance(nowMs);
       }
       case 'frame':
         onFrame(state, input.connection, input.frame, nowMs);
-        return this.advance(nowMs);
+        return this.#advance(nowMs);
       case 'close':
-        return this.close();
+        return this.#close();
       default:
         return unreachable(input);
     }
   }
 
   /** Expires calls, maintains the connections, and sends whatever can be sent. */
-  private advance(nowMs: number): void {
-    const { state } = this;
+  #advance(nowMs: number): void {
+    const state = this.#state;
     const { calls, flight, links, sender } = state;
-    state.listenedMs += Math.min(nowMs - this.advancedMs, stallMs);
-    this.advancedMs = nowMs;
+    state.listenedMs += Math.min(nowMs - this.#advancedMs, stallMs);
+    this.#advancedMs = nowMs;
     expire(state, nowMs, false);
     requireToken(state);
     flight.advance();
@@ -132,17 +134,17 @@ export class Session implements ClientSession {
     if (links.maintain(nowMs, isFailing, isFailing && flight.hasWeakQuery())) restartSending(state);
     sender.loseLate(nowMs);
     if (state.version.shouldAsk(links.active?.version ?? 0, nowMs)) links.askStatus(nowMs);
-    this.near.pump(nowMs);
+    this.#near.pump(nowMs);
     if (!state.refusals.isPaused(nowMs) && !links.isDraining()) sender.pump(nowMs);
   }
 
-  private close(): void {
-    const { state } = this;
+  #close(): void {
+    const state = this.#state;
     for (const id of state.calls.ids()) giveUp(state, id, 'Closed', closedText);
     state.links.closeAll();
-    this.near.close();
+    this.#near.close();
     state.sender.discard();
-    this.closed = true;
+    this.#closed = true;
   }
 }
 
@@ -173,4 +175,5 @@ function refuseClosed(input: SessionInput): readonly SessionOutput[] {
 }
 
 /** Creates a session without sockets or timers, for simulators and custom transports. Applications use `connect`. */
-export const createClientSession = (options: SessionOptions): ClientSession => new Session(options, anyFeature);
+export const createClientSession = (options: SessionOptions): ClientSession =>
+  new Session(options, anyFeature, new ReturnedSizes());

@@ -13,10 +13,10 @@ const askDoublingsMax = 6;
  */
 export class VersionInForce {
   known: number = protocolVersionOldest;
-  private calls = 0;
-  private callsWhenAsked = 0;
-  private asked = 0;
-  private nextAskMs = 0;
+  #calls = 0;
+  #callsWhenAsked = 0;
+  #asked = 0;
+  #nextAskMs = 0;
 
   get acceptsCompact(): boolean {
     return this.known >= compactCallsVersion;
@@ -27,7 +27,7 @@ export class VersionInForce {
   }
 
   noteCall(): void {
-    this.calls++;
+    this.#calls++;
   }
 
   learn(version: number): void {
@@ -38,9 +38,9 @@ export class VersionInForce {
   /** Whether to request the status now, on a connection of this version. True counts as a request. */
   shouldAsk(negotiated: number, nowMs: number): boolean {
     if (this.known >= Math.min(negotiated, shapesVersion)) return false;
-    if (this.calls - this.callsWhenAsked < callsBeforeAsking || nowMs < this.nextAskMs) return false;
-    this.callsWhenAsked = this.calls;
-    this.nextAskMs = nowMs + backoffMs(askAgainMs, this.asked++, { doublingsMax: askDoublingsMax });
+    if (this.#calls - this.#callsWhenAsked < callsBeforeAsking || nowMs < this.#nextAskMs) return false;
+    this.#callsWhenAsked = this.#calls;
+    this.#nextAskMs = nowMs + backoffMs(askAgainMs, this.#asked++, { doublingsMax: askDoublingsMax });
     return true;
   }
 }

@@ -43,73 +43,73 @@ const silencesKeptMs = 60_000;
  * position, so it resumes on another replica without gaps or duplicates. Applications use `Table.watch`.
  */
 export class Watches {
-  private readonly options: WatchSessionOptions;
-  private readonly timing: ClientTiming;
-  private readonly policy: ReconnectPolicy;
-  private readonly watches = new Map<WatchId, Watch>();
-  private outputs: WatchOutput[] = [];
-  private outbox: ClientMessage[] = [];
-  private link: Link | null = null;
-  private readonly nearest: Nearest<Link>;
+  readonly #options: WatchSessionOptions;
+  readonly #timing: ClientTiming;
+  readonly #policy: ReconnectPolicy;
+  readonly #watches = new Map<WatchId, Watch>();
+  #outputs: WatchOutput[] = [];
+  #outbox: ClientMessage[] = [];
+  #link: Link | null = null;
+  readonly #nearest: Nearest<Link>;
   /** Where the watches were when the last one ended. The next one starts there, which saves another search. */
-  private lastEndpoint: string | undefined;
-  private readonly stalls = new StallDetector(5 * idleTickMs);
-  private nextNumber = 1;
-  private cluster: ClusterId | null;
+  #lastEndpoint: string | undefined;
+  readonly #stalls = new StallDetector(5 * idleTickMs);
+  #nextNumber = 1;
+  #cluster: ClusterId | null;
   /** Consecutive endpoints that belonged to another cluster. */
-  private otherClusters = 0;
+  #otherClusters = 0;
   /** Connections dropped for being silent, and when the last one was. */
-  private silences = 0;
-  private silentMs = Number.NEGATIVE_INFINITY;
+  #silences = 0;
+  #silentMs = -Infinity;
   /** When the member list was last requested. */
-  private askedMs = Number.NEGATIVE_INFINITY;
+  #askedMs = -Infinity;
   /** Consecutive dials whose handshake timed out. The network may be slow. */
-  private unwelcomed = 0;
+  #unwelcomed = 0;
 
-  private readonly finder: FeatureFinder;
+  readonly #finder: FeatureFinder;
 
   constructor(options: WatchSessionOptions, finder: FeatureFinder) {
-    this.finder = finder;
-    this.options = options;
-    this.timing = { ...defaultTiming, ...options.timing };
-    this.cluster = options.cluster;
+    this.#finder = finder;
+    this.#options = options;
+    this.#timing = { ...defaultTiming, ...options.timing };
+    this.#cluster = options.cluster;
     // Start at a random endpoint, to spread watchers over the replicas.
     const { endpoints, random } = options;
     const first = randomInt(random, 0, endpoints.length - 1);
-    this.policy = new ReconnectPolicy(
+    this.#policy = new ReconnectPolicy(
       [...endpoints.slice(first), ...endpoints.slice(0, first)],
-      this.timing,
+      this.#timing,
       random,
       options.forwarding,
       options.requiresTls,
     );
-    this.nearest = new Nearest(options, this.policy, this.timing.deadLinkMs, (to, nowMs) => this.open(to, nowMs));
-    if (typeof options.reached === 'string') this.policy.reached(options.reached);
+    this.#nearest = new Nearest(options, this.#policy, this.#timing.deadLinkMs, (to, nowMs) => this.#open(to, nowMs));
+    if (typeof options.reached === 'string') this.#policy.reached(options.reached);
   }
 
   /** Handles one input and returns the resulting outputs. `nowMs` must never decrease. */
   step(input: WatchInput, nowMs: number): readonly WatchOutput[] {
-    if (!('connection' in input && this.nearest.take(input, this.cluster, nowMs))) this.take(input, nowMs);
-    if (input.type !== 'close') this.maintain(nowMs);
-    this.link?.send(this.outbox);
-    this.outbox = [];
-    const { outputs } = this;
-    this.outputs = [];
+    if (!('connection' in input && this.#nearest.take(input, this.#cluster, nowMs))) this.#take(input, nowMs);
+    if (input.type !== 'close') this.#maintain(nowMs);
+    this.#link?.send(this.#outbox);
+    this.#outbox = [];
+    const outputs = this.#outputs;
+    this.#outputs = [];
     return outputs;
   }
 
   /** Returns the milliseconds until a `tick` is due, or null if none is needed. */
   tickInMs(): number | null {
-    return this.watches.size === 0 && this.link === null ? null : idleTickMs;
+    return this.#watches.size === 0 && this.#link === null ? null : idleTickMs;
   }
 
-  private take(input: WatchInput, nowMs: number): void {
+  #take(input: WatchInput, nowMs: number): void {
     switch (input.type) {
       case 'watch': {
         const { watch: number, body, after, isQuiet = false } = input;
-        if (this.watches.size >= watchesPerConnectionMax)
-          return this.fail(number, failure('Overloaded', 'not-applied', tooMany));
-        if (this.link === null) this.policy.learn(0, input.members ?? []);
+        if (this.#watches.size >= watchesPerConnectionMax)
+          return this.#fail(number, failure('Overloaded', 'not-applied', tooMany));
+        if (this.#link === null) this.#policy.learn(0, input.members ?? []);
         const watch = {
           body,
           through: after,
@@ -120,277 +120,278 @@ export class Watches {
           credit: 0,
           misses: 0,
         };
-        this.watches.set(number, watch);
-        if (this.link?.welcome) this.ask(number, watch);
+        this.#watches.set(number, watch);
+        if (this.#link?.welcome) this.#ask(number, watch);
         return;
       }
       case 'taken':
-        return this.onTaken(input.watch);
+        return this.#onTaken(input.watch);
       case 'unwatch':
-        if (!this.watches.delete(input.watch)) return;
-        if (this.link?.welcome) this.outbox.push({ type: 'unwatch', watch: input.watch });
+        if (!this.#watches.delete(input.watch)) return;
+        if (this.#link?.welcome) this.#outbox.push({ type: 'unwatch', watch: input.watch });
         return;
       case 'connected':
-        if (this.link?.number !== input.connection) return;
-        if (!this.link.sendHello(this.options.client, this.cluster, nowMs)) this.drop(this.link, null, nowMs);
+        if (this.#link?.number !== input.connection) return;
+        if (!this.#link.sendHello(this.#options.client, this.#cluster, nowMs)) this.#drop(this.#link, null, nowMs);
         return;
       case 'disconnected':
-        if (this.link?.number === input.connection) this.lose(this.link, input.reason, nowMs);
+        if (this.#link?.number === input.connection) this.#lose(this.#link, input.reason, nowMs);
         return;
       case 'frame':
-        return this.onFrame(input.connection, input.frame, nowMs);
+        return this.#onFrame(input.connection, input.frame, nowMs);
       case 'tick':
         return;
       case 'close':
-        this.watches.clear();
-        return this.hangUp();
+        this.#watches.clear();
+        return this.#hangUp();
     }
   }
 
   /** Dials, probes and drops the connection as needed. */
-  private maintain(nowMs: number): void {
-    const { link, timing } = this;
-    const lostMs = this.stalls.lostMs(nowMs);
-    if (this.watches.size === 0) {
-      if (link?.welcome && this.options.nearest) this.lastEndpoint = link.endpoint;
-      return this.hangUp();
+  #maintain(nowMs: number): void {
+    const link = this.#link;
+    const timing = this.#timing;
+    const lostMs = this.#stalls.lostMs(nowMs);
+    if (this.#watches.size === 0) {
+      if (link?.welcome && this.#options.nearest) this.#lastEndpoint = link.endpoint;
+      return this.#hangUp();
     }
-    if (link === null) return this.dial(nowMs);
+    if (link === null) return this.#dial(nowMs);
     link.receivedMs = Math.min(nowMs, link.receivedMs + lostMs);
     const quietMs = nowMs - link.receivedMs;
     if (link.welcome === null) {
-      const welcomeMs = backoffMs(timing.greetingTimeoutMs, this.unwelcomed, { doublingsMax: unwelcomedMax });
+      const welcomeMs = backoffMs(timing.greetingTimeoutMs, this.#unwelcomed, { doublingsMax: unwelcomedMax });
       if (quietMs <= welcomeMs) return;
-      this.unwelcomed += 1;
-      return this.drop(link, `no handshake reply within ${welcomeMs} ms`, nowMs);
+      this.#unwelcomed += 1;
+      return this.#drop(link, `no handshake reply within ${welcomeMs} ms`, nowMs);
     }
-    const newest = this.options.credentials?.current();
+    const newest = this.#options.credentials?.current();
     if (newest && newest !== link.credential) {
-      this.drop(link, null, nowMs);
-      this.link = this.open(link.endpoint, nowMs);
+      this.#drop(link, null, nowMs);
+      this.#link = this.#open(link.endpoint, nowMs);
       return;
     }
-    if (nowMs - this.silentMs > silencesKeptMs) this.silences = 0;
+    if (nowMs - this.#silentMs > silencesKeptMs) this.#silences = 0;
     // On a slow network, a large message looks like silence until it is complete, and would start over on a new
     // connection.
-    const timeoutMs = backoffMs(timing.deadLinkMs, this.silences, { doublingsMax: silencesMax });
+    const timeoutMs = backoffMs(timing.deadLinkMs, this.#silences, { doublingsMax: silencesMax });
     if (quietMs > 2 * timeoutMs) {
-      this.silences += 1;
-      this.silentMs = nowMs;
-      return this.drop(link, 'the node stopped responding', nowMs);
+      this.#silences += 1;
+      this.#silentMs = nowMs;
+      return this.#drop(link, 'the node stopped responding', nowMs);
     }
-    const lacksMembers = this.policy.isIncomplete() && nowMs - this.askedMs > 10 * timing.resendMs;
-    if (lacksMembers) this.askedMs = nowMs;
-    if (lacksMembers || quietMs >= timeoutMs) this.outbox.push(...link.askStatus(nowMs));
-    if (this.options.nearest) this.moveNearer(link, nowMs);
+    const lacksMembers = this.#policy.isIncomplete() && nowMs - this.#askedMs > 10 * timing.resendMs;
+    if (lacksMembers) this.#askedMs = nowMs;
+    if (lacksMembers || quietMs >= timeoutMs) this.#outbox.push(...link.askStatus(nowMs));
+    if (this.#options.nearest) this.#moveNearer(link, nowMs);
   }
 
-  private moveNearer(link: Link, nowMs: number): void {
-    const better = this.nearest.seek(link, checkMs, nowMs);
+  #moveNearer(link: Link, nowMs: number): void {
+    const better = this.#nearest.seek(link, checkMs, nowMs);
     if (better === null) return;
     // A watch that another replica could not serve would count that replica twice, and fail before it has tried all.
-    if ([...this.watches.values()].some(({ misses }) => misses > 0)) return better.close();
-    this.drop(link, null, nowMs);
-    this.link = better;
-    this.askAll();
+    if ([...this.#watches.values()].some(({ misses }) => misses > 0)) return better.close();
+    this.#drop(link, null, nowMs);
+    this.#link = better;
+    this.#askAll();
   }
 
-  private dial(nowMs: number): void {
-    const { credentials } = this.options;
+  #dial(nowMs: number): void {
+    const { credentials } = this.#options;
     const problem = credentials?.request() ?? null;
     // A token function that fails may work again, so only a refusal ends the watches.
     if (problem !== null && credentials?.isProblemTemporary?.() !== true) {
-      for (const watch of this.watches.keys())
-        this.fail(watch, failure('Unauthenticated', 'not-applied', `${problem}.`));
+      for (const watch of this.#watches.keys())
+        this.#fail(watch, failure('Unauthenticated', 'not-applied', `${problem}.`));
     }
     if (credentials?.current() === null) return;
-    const endpoint = this.lastEndpoint ?? this.policy.next(null, nowMs);
-    this.lastEndpoint = undefined;
-    if (endpoint !== null) this.link = this.open(endpoint, nowMs);
+    const endpoint = this.#lastEndpoint ?? this.#policy.next(null, nowMs);
+    this.#lastEndpoint = undefined;
+    if (endpoint !== null) this.#link = this.#open(endpoint, nowMs);
   }
 
-  private open(endpoint: string, nowMs: number): Link {
-    return new Link(this.options, (output) => this.outputs.push(output), this.nextNumber++, endpoint, nowMs);
+  #open(endpoint: string, nowMs: number): Link {
+    return new Link(this.#options, (output) => this.#outputs.push(output), this.#nextNumber++, endpoint, nowMs);
   }
 
-  private hangUp(): void {
-    this.nearest.stop();
-    this.link?.close();
-    this.link = null;
-    this.outbox = [];
+  #hangUp(): void {
+    this.#nearest.stop();
+    this.#link?.close();
+    this.#link = null;
+    this.#outbox = [];
   }
 
   /** Without a reason, the endpoint is not at fault. */
-  private drop(link: Link, reason: string | null, nowMs: number): void {
-    this.hangUp();
-    this.lose(link, reason, nowMs);
+  #drop(link: Link, reason: string | null, nowMs: number): void {
+    this.#hangUp();
+    this.#lose(link, reason, nowMs);
   }
 
-  private lose(link: Link, reason: string | null, nowMs: number): void {
-    if (reason !== null) this.policy.failed(link.endpoint, reason, nowMs);
-    this.link = null;
-    this.outbox = [];
+  #lose(link: Link, reason: string | null, nowMs: number): void {
+    if (reason !== null) this.#policy.failed(link.endpoint, reason, nowMs);
+    this.#link = null;
+    this.#outbox = [];
     // The next replica sends an incomplete position again from its start.
-    for (const watch of this.watches.values()) watch.unfinished = [];
+    for (const watch of this.#watches.values()) watch.unfinished = [];
   }
 
-  private askAll(): void {
-    for (const [number, watch] of this.watches) this.ask(number, watch);
+  #askAll(): void {
+    for (const [number, watch] of this.#watches) this.#ask(number, watch);
   }
 
-  private ask(number: WatchId, watch: Watch): void {
+  #ask(number: WatchId, watch: Watch): void {
     watch.credit = Math.max(1, watchMessagesMax - watch.untaken);
     const { through: after, credit, body } = watch;
-    this.outbox.push({ type: 'watch', watch: number, after, credit, body });
+    this.#outbox.push({ type: 'watch', watch: number, after, credit, body });
   }
 
-  private onTaken(number: WatchId): void {
-    const watch = this.watches.get(number);
+  #onTaken(number: WatchId): void {
+    const watch = this.#watches.get(number);
     if (watch === undefined) return;
     watch.untaken -= 1;
-    this.reportProgress(number, watch);
-    this.grant(number, watch);
+    this.#reportProgress(number, watch);
+    this.#grant(number, watch);
   }
 
   /** Grants credit only once half of the buffer is free, so that one message covers many batches. */
-  private grant(number: WatchId, watch: Watch): void {
+  #grant(number: WatchId, watch: Watch): void {
     const credit = watchMessagesMax - watch.untaken - watch.credit;
-    if (credit < watchMessagesMax / 2 || !this.link?.welcome) return;
+    if (credit < watchMessagesMax / 2 || !this.#link?.welcome) return;
     watch.credit += credit;
-    this.outbox.push({ type: 'watch-more', watch: number, credit });
+    this.#outbox.push({ type: 'watch-more', watch: number, credit });
   }
 
-  private onFrame(connection: ConnectionNumber, frame: Uint8Array, nowMs: number): void {
-    const { link } = this;
+  #onFrame(connection: ConnectionNumber, frame: Uint8Array, nowMs: number): void {
+    const link = this.#link;
     if (link?.number !== connection) return;
     link.receivedMs = nowMs;
-    const messages = this.options.codec.decodeServerFrame(frame);
-    if (!messages.ok) return this.drop(link, messages.error.message, nowMs);
-    for (const message of messages.value) if (this.link === link) this.onMessage(link, message, nowMs);
-    if (this.link === link && link.leaveFor !== undefined) this.drop(link, link.leaveFor, nowMs);
+    const messages = this.#options.codec.decodeServerFrame(frame);
+    if (!messages.ok) return this.#drop(link, messages.error.message, nowMs);
+    for (const message of messages.value) if (this.#link === link) this.#onMessage(link, message, nowMs);
+    if (this.#link === link && link.leaveFor !== undefined) this.#drop(link, link.leaveFor, nowMs);
   }
 
-  private onMessage(link: Link, message: ServerMessage, nowMs: number): void {
+  #onMessage(link: Link, message: ServerMessage, nowMs: number): void {
     switch (message.type) {
       case 'welcome':
-        if (!speaks(this.options.codec.versions, message.protocolVersion)) {
-          return this.drop(link, `the node chose unsupported protocol version ${message.protocolVersion}`, nowMs);
+        if (!speaks(this.#options.codec.versions, message.protocolVersion)) {
+          return this.#drop(link, `the node chose unsupported protocol version ${message.protocolVersion}`, nowMs);
         }
         link.onWelcome(message, nowMs);
-        this.cluster ??= message.cluster;
-        this.otherClusters = 0;
-        this.unwelcomed = 0;
-        this.policy.welcomed(link.endpoint, message, nowMs);
-        return this.askAll();
+        this.#cluster ??= message.cluster;
+        this.#otherClusters = 0;
+        this.#unwelcomed = 0;
+        this.#policy.welcomed(link.endpoint, message, nowMs);
+        return this.#askAll();
       case 'changes':
-        return this.onChanges(link, message, nowMs);
+        return this.#onChanges(link, message, nowMs);
       case 'progress':
-        return this.onProgress(message);
+        return this.#onProgress(message);
       case 'watch-ended':
-        return this.onEnded(link, message, nowMs);
+        return this.#onEnded(link, message, nowMs);
       case 'error':
         if (message.code === 'unauthenticated' && link.credential !== undefined) {
-          if (link.welcome === null && this.policy.mayRetryLogin(link.credential, nowMs))
-            return this.drop(link, message.message, nowMs);
-          this.options.credentials?.refused(link.credential, message.message);
-          return this.drop(link, null, nowMs);
+          if (link.welcome === null && this.#policy.mayRetryLogin(link.credential, nowMs))
+            return this.#drop(link, message.message, nowMs);
+          this.#options.credentials?.refused(link.credential, message.message);
+          return this.#drop(link, null, nowMs);
         }
-        this.drop(link, `${message.code}: ${message.message}`, nowMs);
-        if (message.code === 'wrong-cluster') this.onOtherCluster(message.message);
+        this.#drop(link, `${message.code}: ${message.message}`, nowMs);
+        if (message.code === 'wrong-cluster') this.#onOtherCluster(message.message);
         return;
       case 'view':
-        if (this.policy.isBehind(message.view)) this.outbox.push(...link.askStatus(nowMs));
+        if (this.#policy.isBehind(message.view)) this.#outbox.push(...link.askStatus(nowMs));
         return;
       case 'status':
         link.onStatus(message.row, nowMs);
-        return this.policy.learn(message.row.epoch, message.row.members);
+        return this.#policy.learn(message.row.epoch, message.row.members);
       case 'reply':
       case 'notice':
         return;
     }
   }
 
-  private onChanges(link: Link, message: Extract<ServerMessage, { type: 'changes' }>, nowMs: number): void {
-    const watch = this.watches.get(message.watch);
+  #onChanges(link: Link, message: Extract<ServerMessage, { type: 'changes' }>, nowMs: number): void {
+    const watch = this.#watches.get(message.watch);
     if (watch === undefined) return;
     const decoded = decodeChanges(message.body);
-    if (!decoded.ok) return this.drop(link, decoded.error.message, nowMs);
+    if (!decoded.ok) return this.#drop(link, decoded.error.message, nowMs);
     watch.misses = 0;
     watch.credit -= 1;
     watch.unfinished.push(...decoded.value);
     // Deliver only complete positions, so that a consumer that resumes after one has seen all of it.
     const through = message.through ?? lastComplete(watch.unfinished);
-    if (through === null) return this.grant(message.watch, watch);
+    if (through === null) return this.#grant(message.watch, watch);
     // An older node does not report schema changes, so any command may have been one.
-    if (link.version < watchProgressVersion) this.reportAltered(message.watch);
+    if (link.version < watchProgressVersion) this.#reportAltered(message.watch);
     const changes = complete(watch, through);
-    if (changes.length === 0 && watch.isQuiet) this.grant(message.watch, watch);
-    else this.deliver(message.watch, watch, changes);
+    if (changes.length === 0 && watch.isQuiet) this.#grant(message.watch, watch);
+    else this.#deliver(message.watch, watch, changes);
   }
 
-  private onProgress({ through, watches, altered }: Extract<ServerMessage, { type: 'progress' }>): void {
+  #onProgress({ through, watches, altered }: Extract<ServerMessage, { type: 'progress' }>): void {
     for (const number of watches) {
-      const watch = this.watches.get(number);
+      const watch = this.#watches.get(number);
       if (watch === undefined || through <= watch.through) continue;
       watch.misses = 0;
       const changes = complete(watch, through);
-      if (changes.length > 0) this.deliver(number, watch, changes);
-      else this.reportProgress(number, watch);
+      if (changes.length > 0) this.#deliver(number, watch, changes);
+      else this.#reportProgress(number, watch);
     }
-    for (const number of altered) this.reportAltered(number);
+    for (const number of altered) this.#reportAltered(number);
   }
 
   /** Progress takes no credit, so it waits for a consumer that has batches left. */
-  private reportProgress(number: WatchId, watch: Watch): void {
-    if (!watch.isQuiet && watch.untaken === 0 && watch.through > watch.reported) this.deliver(number, watch, none);
+  #reportProgress(number: WatchId, watch: Watch): void {
+    if (!watch.isQuiet && watch.untaken === 0 && watch.through > watch.reported) this.#deliver(number, watch, none);
   }
 
-  private reportAltered(number: WatchId): void {
-    const watch = this.watches.get(number);
+  #reportAltered(number: WatchId): void {
+    const watch = this.#watches.get(number);
     if (watch?.isQuiet !== true) return;
-    this.outputs.push({ type: 'changes', watch: number, changes: none, through: watch.reported, isAltered: true });
+    this.#outputs.push({ type: 'changes', watch: number, changes: none, through: watch.reported, isAltered: true });
   }
 
-  private deliver(number: WatchId, watch: Watch, changes: readonly WatchedChange[]): void {
+  #deliver(number: WatchId, watch: Watch, changes: readonly WatchedChange[]): void {
     watch.reported = watch.through;
     watch.untaken += 1;
-    this.outputs.push({ type: 'changes', watch: number, changes, through: watch.through });
+    this.#outputs.push({ type: 'changes', watch: number, changes, through: watch.through });
   }
 
-  private onEnded(link: Link, ended: Extract<ServerMessage, { type: 'watch-ended' }>, nowMs: number): void {
-    const watch = this.watches.get(ended.watch);
+  #onEnded(link: Link, ended: Extract<ServerMessage, { type: 'watch-ended' }>, nowMs: number): void {
+    const watch = this.#watches.get(ended.watch);
     if (watch === undefined) return;
-    if (ended.reason === 'denied') return this.fail(ended.watch, permissionDenied(ended.message));
+    if (ended.reason === 'denied') return this.#fail(ended.watch, permissionDenied(ended.message));
     // The tenant and the filter's columns existed when the watch began. A lagging replica may lack them, so try the
     // others.
     const isEarly = ended.reason === 'gone' && ended.oldest === null;
     // During an upgrade, another node may already have the feature.
-    const missing = ended.reason === 'invalid' ? this.finder.ofWatch(watch.body, link.version) : null;
-    if (ended.reason === 'elsewhere' || ((isEarly || missing) && ++watch.misses < this.policy.routeCount(nowMs))) {
+    const missing = ended.reason === 'invalid' ? this.#finder.ofWatch(watch.body, link.version) : null;
+    if (ended.reason === 'elsewhere' || ((isEarly || missing) && ++watch.misses < this.#policy.routeCount(nowMs))) {
       link.leaveFor = ended.message;
       return;
     }
-    if (ended.reason === 'gone') return this.fail(ended.watch, resync(ended.message, ended.oldest));
+    if (ended.reason === 'gone') return this.#fail(ended.watch, resync(ended.message, ended.oldest));
     const refused = failure('ProtocolError', 'not-applied', `The cluster refused the watch: ${ended.message}`);
-    if (missing !== null) return this.fail(ended.watch, withMissingFeature(refused, missing));
-    if (link.version < watchProgressVersion && this.watches.size > olderWatchesMax) {
+    if (missing !== null) return this.#fail(ended.watch, withMissingFeature(refused, missing));
+    if (link.version < watchProgressVersion && this.#watches.size > olderWatchesMax) {
       const why = `This node allows ${olderWatchesMax} watches per client. Close some, or upgrade it to release 0.3.0.`;
-      return this.fail(ended.watch, failure('Overloaded', 'not-applied', why));
+      return this.#fail(ended.watch, failure('Overloaded', 'not-applied', why));
     }
-    this.fail(ended.watch, refused);
+    this.#fail(ended.watch, refused);
   }
 
   /** If another cluster answers at every endpoint, this one was restored, and its positions no longer apply. */
-  private onOtherCluster(message: string): void {
-    this.otherClusters += 1;
-    if (this.otherClusters < this.policy.list().length) return;
-    for (const number of [...this.watches.keys()])
-      this.fail(number, resync(`${message}. If the cluster was restored, connect a new client`, null));
+  #onOtherCluster(message: string): void {
+    this.#otherClusters += 1;
+    if (this.#otherClusters < this.#policy.list().length) return;
+    for (const number of [...this.#watches.keys()])
+      this.#fail(number, resync(`${message}. If the cluster was restored, connect a new client`, null));
   }
 
-  private fail(watch: WatchId, why: CallFailure): void {
-    this.watches.delete(watch);
-    this.outputs.push({ type: 'watch-failed', watch, failure: why });
+  #fail(watch: WatchId, why: CallFailure): void {
+    this.#watches.delete(watch);
+    this.#outputs.push({ type: 'watch-failed', watch, failure: why });
   }
 }
 

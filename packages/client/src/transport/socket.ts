@@ -28,6 +28,18 @@ export interface Platform {
   readonly crc32: Crc32;
   /** The origin of the web page, which nodes check against `allowedOrigins`; null outside a page. */
   readonly origin: string | null;
+  /** Follows a `tls.ca` function. Absent in a browser, which uses its own trust store. */
+  readonly followAuthorities?: (read: () => unknown) => ChangingAuthorities;
+}
+
+/** The authorities that a `tls.ca` function supplies. */
+export interface ChangingAuthorities {
+  /** Why the function's current result is not in use, or null. */
+  readonly problem: string | null;
+  /** True until a call has succeeded. */
+  readonly isEmpty: boolean;
+  /** Makes each dial trust the current authorities. Without any, a dial fails: it never falls back to the system's. */
+  dialling(dial: Platform['dial']): Platform['dial'];
 }
 
 /** The longest that a timeout is extended for DNS: three unresponsive servers, each tried twice for 5 s. */

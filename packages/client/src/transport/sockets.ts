@@ -7,56 +7,56 @@ export type SocketOutput = Extract<SessionOutput, { readonly type: 'connect' | '
 
 /** Carries out a session's connection outputs on real sockets, and reports their events as inputs. */
 export class Sockets {
-  private readonly platform: Platform;
-  private readonly report: (input: SocketInput) => void;
-  private readonly open = new Map<ConnectionNumber, Socket>();
-  private readonly closing = new Set<Promise<void>>();
+  readonly #platform: Platform;
+  readonly #report: (input: SocketInput) => void;
+  readonly #open = new Map<ConnectionNumber, Socket>();
+  readonly #closing = new Set<Promise<void>>();
 
   constructor(platform: Platform, report: (input: SocketInput) => void) {
-    this.platform = platform;
-    this.report = report;
+    this.#platform = platform;
+    this.#report = report;
   }
 
   execute(output: SocketOutput): void {
     const { connection } = output;
-    if (output.type === 'connect') return this.dial(connection, output.endpoint);
-    const socket = this.open.get(connection);
+    if (output.type === 'connect') return this.#dial(connection, output.endpoint);
+    const socket = this.#open.get(connection);
     if (socket === undefined) return;
-    if (output.type === 'disconnect') return this.end(connection, socket);
+    if (output.type === 'disconnect') return this.#end(connection, socket);
     socket.send(output.frame);
     if (socket.unsentBytes() <= unsentBytesMax) return;
-    this.end(connection, socket);
+    this.#end(connection, socket);
     const reason = `the send buffer exceeded ${unsentBytesMax} bytes`;
-    this.platform.defer(() => this.report({ type: 'disconnected', connection, reason }));
+    this.#platform.defer(() => this.#report({ type: 'disconnected', connection, reason }));
   }
 
-  private end(connection: ConnectionNumber, socket: Socket): void {
-    this.open.delete(connection);
+  #end(connection: ConnectionNumber, socket: Socket): void {
+    this.#open.delete(connection);
     const gone = socket.close();
-    this.closing.add(gone);
-    void gone.then(() => this.closing.delete(gone));
+    this.#closing.add(gone);
+    void gone.then(() => this.#closing.delete(gone));
   }
 
   /** Resolves when every socket that is closing has closed. */
   async closed(): Promise<void> {
-    await Promise.all(this.closing);
+    await Promise.all(this.#closing);
   }
 
-  private dial(connection: ConnectionNumber, endpoint: string): void {
-    const current = (): boolean => this.open.has(connection);
-    const socket = this.platform.dial(endpoint, {
+  #dial(connection: ConnectionNumber, endpoint: string): void {
+    const current = (): boolean => this.#open.has(connection);
+    const socket = this.#platform.dial(endpoint, {
       onOpen: () => {
-        if (current()) this.report({ type: 'connected', connection });
+        if (current()) this.#report({ type: 'connected', connection });
       },
       onFrame: (frame) => {
-        if (current()) this.report({ type: 'frame', connection, frame });
+        if (current()) this.#report({ type: 'frame', connection, frame });
       },
       onClose: (reason) => {
         if (!current()) return;
-        this.open.delete(connection);
-        this.report({ type: 'disconnected', connection, reason });
+        this.#open.delete(connection);
+        this.#report({ type: 'disconnected', connection, reason });
       },
     });
-    this.open.set(connection, socket);
+    this.#open.set(connection, socket);
   }
 }

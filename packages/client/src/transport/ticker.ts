@@ -5,39 +5,39 @@ import type { Platform } from './socket.ts';
  * process, the frames that arrived meanwhile are handled before any timeout.
  */
 export class Ticker {
-  private readonly defer: Platform['defer'];
-  private readonly tick: () => void;
-  private timer: ReturnType<typeof setTimeout> | null = null;
+  readonly #defer: Platform['defer'];
+  readonly #tick: () => void;
+  #timer: ReturnType<typeof setTimeout> | null = null;
   /** The delay of that timer; 0 once its tick is due. */
-  private delayMs = 0;
-  private isStopped = false;
+  #delayMs = 0;
+  #isStopped = false;
 
   constructor(defer: Platform['defer'], tick: () => void) {
-    this.defer = defer;
-    this.tick = tick;
+    this.#defer = defer;
+    this.#tick = tick;
   }
 
   /** Requests a tick, unless `delayMs` is null. A pending tick is replaced only by one with a shorter delay. */
   set(delayMs: number | null): void {
-    if (delayMs === null || this.isStopped) return;
-    if (this.timer !== null) {
-      if (delayMs >= this.delayMs) return;
-      clearTimeout(this.timer);
+    if (delayMs === null || this.#isStopped) return;
+    if (this.#timer !== null) {
+      if (delayMs >= this.#delayMs) return;
+      clearTimeout(this.#timer);
     }
-    this.delayMs = delayMs;
+    this.#delayMs = delayMs;
     const fire = (): void => {
-      if (this.isStopped) return;
-      this.timer = null;
-      this.tick();
+      if (this.#isStopped) return;
+      this.#timer = null;
+      this.#tick();
     };
-    this.timer = setTimeout(() => {
-      this.delayMs = 0;
-      this.defer(fire);
+    this.#timer = setTimeout(() => {
+      this.#delayMs = 0;
+      this.#defer(fire);
     }, delayMs);
   }
 
   stop(): void {
-    this.isStopped = true;
-    if (this.timer !== null) clearTimeout(this.timer);
+    this.#isStopped = true;
+    if (this.#timer !== null) clearTimeout(this.#timer);
   }
 }

@@ -34,23 +34,23 @@ export interface WatchDriverOptions {
 
 /** Runs a watch session with a socket and a timer. The session makes all protocol decisions. */
 export class WatchDriver {
-  private readonly session: Watches;
-  private readonly members: WatchDriverOptions['members'];
-  private readonly sockets: Sockets;
-  private readonly listeners = new Map<WatchId, WatchListener>();
-  private nextWatch = 1;
-  private readonly ticker: Ticker;
-  private isClosed = false;
+  readonly #session: Watches;
+  readonly #members: WatchDriverOptions['members'];
+  readonly #sockets: Sockets;
+  readonly #listeners = new Map<WatchId, WatchListener>();
+  #nextWatch = 1;
+  readonly #ticker: Ticker;
+  #isClosed = false;
 
   constructor({ access, endpoints, reached, cluster, members, timing, finder }: WatchDriverOptions) {
-    this.members = members;
+    this.#members = members;
     const { platform, tokens, requiresTls } = access;
     const { crc32 } = platform;
     const [seed] = crypto.getRandomValues(new Uint32Array(1));
     assert(seed !== undefined, 'getRandomValues returns a seed');
     const codec = createClientCodec({ crc32 });
     const random = seedRandom(seed);
-    this.session = new Watches(
+    this.#session = new Watches(
       {
         endpoints,
         client: randomClientId(),
@@ -66,62 +66,74 @@ export class WatchDriver {
       },
       finder,
     );
-    tokens.subscribe(() => this.input({ type: 'tick' }));
-    this.sockets = new Sockets(platform, (input) => this.input(input));
-    this.ticker = new Ticker(platform.defer, () => this.input({ type: 'tick' }));
+    tokens.subscribe(() => this.#input({ type: 'tick' }));
+    this.#sockets = new Sockets(platform, (input) => this.#input(input));
+    this.#ticker = new Ticker(platform.defer, () => this.#input({ type: 'tick' }));
+  }
+
+  /** Keeps Vue from proxying it, as for `Driver`. */
+  get [Symbol.toStringTag](): string {
+    return 'WatchDriver';
   }
 
   /** Opens a watch after a position, with a `body` from `encodeChangeFilter`. */
   open(body: Uint8Array, after: number, listener: WatchListener): WatchId {
-    const watch = this.nextWatch++;
+    const watch = this.#nextWatch++;
     // The client was closed after the watch's first query was answered.
-    if (this.isClosed) {
+    if (this.#isClosed) {
       listener.closed();
       return watch;
     }
-    this.listeners.set(watch, listener);
-    this.input({ type: 'watch', watch, body, after, members: this.members(), isQuiet: listener.altered !== undefined });
+    this.#listeners.set(watch, listener);
+    this.#input({
+      type: 'watch',
+      watch,
+      body,
+      after,
+      members: this.#members(),
+      isQuiet: listener.altered !== undefined,
+    });
     return watch;
   }
 
   /** The consumer has taken a batch, which frees buffer capacity for another. */
   taken(watch: WatchId): void {
-    this.input({ type: 'taken', watch });
+    this.#input({ type: 'taken', watch });
   }
 
   end(watch: WatchId): void {
-    if (this.listeners.delete(watch)) this.input({ type: 'unwatch', watch });
+    if (this.#listeners.delete(watch)) this.#input({ type: 'unwatch', watch });
   }
 
   async close(): Promise<void> {
-    const listeners = [...this.listeners.values()];
-    this.listeners.clear();
-    this.input({ type: 'close' });
-    this.isClosed = true;
-    this.ticker.stop();
+    const listeners = [...this.#listeners.values()];
+    this.#listeners.clear();
+    this.#input({ type: 'close' });
+    this.#isClosed = true;
+    this.#ticker.stop();
     for (const listener of listeners) listener.closed();
-    await this.sockets.closed();
+    await this.#sockets.closed();
   }
 
-  private input(input: WatchInput): void {
-    if (this.isClosed) return;
-    for (const output of this.session.step(input, performance.now())) this.execute(output);
-    if (input.type !== 'close') this.ticker.set(this.session.tickInMs());
+  #input(input: WatchInput): void {
+    if (this.#isClosed) return;
+    for (const output of this.#session.step(input, performance.now())) this.#execute(output);
+    if (input.type !== 'close') this.#ticker.set(this.#session.tickInMs());
   }
 
-  private execute(output: WatchOutput): void {
+  #execute(output: WatchOutput): void {
     switch (output.type) {
       case 'changes': {
-        const listener = this.listeners.get(output.watch);
+        const listener = this.#listeners.get(output.watch);
         return output.isAltered === true ? listener?.altered?.() : listener?.changes(output.changes, output.through);
       }
       case 'watch-failed': {
-        const listener = this.listeners.get(output.watch);
-        this.listeners.delete(output.watch);
+        const listener = this.#listeners.get(output.watch);
+        this.#listeners.delete(output.watch);
         return listener?.failed(output.failure);
       }
       default:
-        return this.sockets.execute(output);
+        return this.#sockets.execute(output);
     }
   }
 }

@@ -1,6 +1,6 @@
 import { err, ok, type Result } from '@kimberlite/base';
-import { describeError, type Platform, type Socket } from '../transport/socket.ts';
-import { inBackground } from '../transport/timers.ts';
+import { type ChangingAuthorities, describeError, type Platform, type Socket } from './socket.ts';
+import { inBackground } from './timers.ts';
 
 /** Certificates in PEM format. */
 export type Authorities = string | Uint8Array | readonly (string | Uint8Array)[];
@@ -22,24 +22,21 @@ export function parseAuthorities(value: unknown): Result<string, string> {
 }
 
 /** The authorities that a `tls.ca` function returned last. A failed call keeps the previous ones. */
-export class AuthoritySource {
-  /** Why the function's current result is not in use, or null. */
+export class AuthoritySource implements ChangingAuthorities {
   problem: string | null = null;
   private readonly read: () => unknown;
   private ca: string | undefined;
   private reading: Promise<void> | null = null;
-  private readAtMs = Number.NEGATIVE_INFINITY;
+  private readAtMs = -Infinity;
 
   constructor(read: () => unknown) {
     this.read = read;
   }
 
-  /** True until a call has succeeded. */
   get isEmpty(): boolean {
     return this.ca === undefined;
   }
 
-  /** Makes each dial trust the current authorities. Without any, a dial fails: it never falls back to the system's. */
   dialling(dial: Platform['dial']): Platform['dial'] {
     return (endpoint, listener) => {
       let socket: Socket | undefined;
