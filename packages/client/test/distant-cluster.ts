@@ -1,5 +1,12 @@
-import { clientId, clusterId, replicaId, seedRandom, sha256Hasher, view } from '@kimberlite/base';
-import { type ClientMessage, encodeQuery, encodeQueryAnswer, type ServerMessage } from '@kimberlite/wire';
+import { clientId, clusterId, replicaId, seedRandom, sessionNumber, sha256Hasher, view } from '@kimberlite/base';
+import {
+  type ClientMessage,
+  encodeCommand,
+  encodeOutcomes,
+  encodeQuery,
+  encodeQueryAnswer,
+  type ServerMessage,
+} from '@kimberlite/wire';
 import { createClientSession, type SessionOutput, type WatchOutput, WatchSession } from '../src/index.ts';
 import type { Level, SessionInput } from '../src/session/session-types.ts';
 import type { SocketInput } from '../src/transport/sockets.ts';
@@ -22,6 +29,8 @@ export class DistantCluster {
   /** Its primary is replica `view % 3`. A replica that is cut off stays in view 0. */
   view = 0;
   readonly conditions: Condition[] = ['healthy', 'healthy', 'healthy'];
+  /** The op that each replica has applied. A write raises that of the primary only. */
+  readonly applied = [1, 1, 1];
   /** Added to each round trip. */
   noiseMs = (): number => 0;
   /** If set, every replica advertises `front`, where this picks the replica for each connection. */
@@ -62,6 +71,12 @@ export class DistantCluster {
       this.run(60_000, () => this.results.has(call));
       return this.results.get(call);
     };
+    const write = (): void => {
+      const call = ++this.calls;
+      input({ type: 'command', call, packed: encodeCommand({ type: 'CreateTenant', tenantId: call, name: 'new' }) });
+      input({ type: 'flush' });
+      this.run(60_000, () => session.look().pending === 0);
+    };
     /** Reads every 100 ms, and returns the replicas that answered, without repetitions. */
     const readFor = (ms: number, level?: Level): readonly unknown[] => {
       const replicas: unknown[] = [];
@@ -69,7 +84,7 @@ export class DistantCluster {
       return replicas.filter((replica, i) => replica !== replicas[i - 1]);
     };
     read({ type: 'linearizable' });
-    return { session, input, issue, read, readFor };
+    return { session, input, issue, read, readFor, write };
   }
 
   /** Starts a watch session with one watch. */
@@ -154,6 +169,8 @@ export class DistantCluster {
       const [hasQuorum, isCaughtUp] = [condition !== 'cut-off', condition !== 'lagging'];
       const health = { contacts: [], lag: 0, writes: null, hasQuorum, isCaughtUp };
       this.deliver(connection, { type: 'status', row: { ...healthy.row, status, health } });
+    } else if (message.type === 'request') {
+      this.deliver(connection, { type: 'reply', reply: this.apply(replica, message.request) });
     } else if (message.type === 'query') {
       const reply = this.answer(replica, message.query);
       if (reply !== null) this.deliver(connection, { type: 'reply', reply });
@@ -166,6 +183,13 @@ export class DistantCluster {
         message: '',
       });
     }
+  }
+
+  private apply(replica: number, { session, number }: Extract<ClientMessage, { type: 'request' }>['request']): Reply {
+    if (session === 0) return { type: 'registered', session: sessionNumber(1) };
+    const op = ++this.applied[replica];
+    const body = encodeOutcomes([{ ok: true, position: op, op, timestamp: 1, isReplay: false }]);
+    return { type: 'outcome', session, number, op, timestamp: 1, body } as Reply;
   }
 
   private answer(replica: number, { query, level }: Query): Reply | null {
@@ -183,7 +207,7 @@ export class DistantCluster {
     );
     // A primary never considers itself stale.
     const staleness = level.type === 'local' && { staleForUs: isBehind && replica !== known.primary ? 5_000_000 : 0 };
-    return { type: 'answer', query, op: 1, timestamp: 1, body, ...staleness } as Reply;
+    return { type: 'answer', query, op: this.applied[replica], timestamp: 1, body, ...staleness } as Reply;
   }
 
   private viewOf(replica: number) {

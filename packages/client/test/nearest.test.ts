@@ -111,6 +111,22 @@ describe('reads', () => {
     expect(before.filter((link) => cluster.links.has(link))).toEqual([]);
   });
 
+  it('never use a probe that logged in with an earlier token', () => {
+    const cluster = new DistantCluster([60, 30, 4]);
+    cluster.set(1, 'down');
+    const { issue } = cluster.connect();
+    const asked = (type: string): boolean => cluster.received.some((each) => each.replica === 2 && each.type === type);
+    for (let i = 0; i < 2_000 && !asked('status'); i++) {
+      issue(local);
+      cluster.run(1);
+    }
+    expect([asked('status'), asked('query')]).toEqual([true, false]);
+    cluster.token = { ...cluster.token, identityChanges: 1 };
+    issue(local);
+    cluster.run(20);
+    expect(asked('query')).toBe(false);
+  });
+
   it('are cancelled on the near replica, and a close leaves no connection', () => {
     const { cluster, input, issue } = readingNear();
     input({ type: 'abort', call: issue(local) });
@@ -143,6 +159,39 @@ describe('reads', () => {
     const random = seedRandom(seed);
     cluster.noiseMs = () => (randomFloat(random) < 0.1 ? 100 : 5) * randomFloat(random);
     expect(cluster.connect().readFor(60_000)).toEqual([0]);
+  });
+});
+
+describe('a local read', () => {
+  it.each(['write', 'linearizable read'])('is never older than an earlier %s of its client', (earlier) => {
+    const { cluster, read, write } = readingNear();
+    if (earlier === 'write') write();
+    else {
+      cluster.applied[0] += 1;
+      read(linearizable);
+    }
+    expect([read(), read(atLeast)]).toEqual([0, 2]);
+    cluster.applied[2] += 1;
+    expect(read()).toBe(2);
+  });
+
+  it('is never older than an earlier one from another near replica', () => {
+    const { cluster, read, readFor } = readingNear();
+    cluster.applied.splice(0, 3, 2, 1, 2);
+    expect(read()).toBe(2);
+    // Keep the primary's answers from raising the op that the client has seen.
+    cluster.applied[0] = 1;
+    cluster.set(2, 'down');
+    expect(readFor(20_000, atLeast).at(-1)).toBe(1);
+    cluster.applied[0] = 2;
+    expect(read()).toBe(0);
+  });
+
+  it.each(['cut-off', 'down', 'frozen'] as const)('is answered if only the %s primary has the write', (fault) => {
+    const { cluster, readFor, write } = readingNear();
+    write();
+    for (const replica of [0, 1, 2]) cluster.set(replica, replica === 0 ? fault : 'cut-off');
+    expect(readFor(20_000).filter((replica) => typeof replica !== 'number')).toEqual([]);
   });
 });
 

@@ -64,6 +64,8 @@ export interface QueryInFlight {
   readonly call: Call;
   /** The query runs after this request and before any later one; 0 if it need not wait. */
   after: RequestNumber;
+  /** The highest op that the client had seen when it first sent the query. */
+  readonly seenOp: number;
   /** It is awaited on the active link. */
   onWire: boolean;
   /** The link to a nearer replica on which it is awaited instead. */

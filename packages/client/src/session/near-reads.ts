@@ -19,7 +19,8 @@ const staleMaxUs = 1_000_000;
  * that one is not.
  *
  * The near link only ever completes a query with a result. After a refusal, an error, a stale answer or silence, the
- * query goes to the active link, so retries and failures are handled in one place.
+ * query goes to the active link, so retries and failures are handled in one place. So does a `local` query whose answer is
+ * older than a result that the client already had, so that the client reads its own writes.
  */
 export class NearReads {
   /** When the latest weak read was issued. */
@@ -63,14 +64,16 @@ export class NearReads {
       return this.#doubt(link, nowMs);
     }
     const query = flight.queries.get(reply.query);
-    if (query === undefined || (link.strikes > 0 && query.call.level.type === 'local')) return;
+    if (query === undefined) return;
+    const isUsable = query.call.level.type !== 'local' || (link.strikes === 0 && reply.op >= query.seenOp);
     const answer = decodeQueryAnswer(reply.body);
-    if (answer.ok && answer.value.ok) {
+    if (isUsable && answer.ok && answer.value.ok) {
       flight.queries.take(reply.query);
+      flight.noteOp(reply.op);
       const { op, staleForUs = null } = reply;
       return calls.settle(query.call, { type: 'answer', answer: answer.value.value, op, staleForUs });
     }
-    // The replica may not have the table yet, or may run an older release.
+    // The replica may not have the client's latest write or the table yet, or may run an older release.
     query.near = null;
     flight.resendWanted = true;
   }
@@ -119,15 +122,14 @@ export class NearReads {
   }
 
   #maintain(nowMs: number): void {
-    const { links, options, version } = this.#state;
+    const { links, version } = this.#state;
     const { active } = links;
     const link = this.#link;
     const nearest = this.#nearest;
     const quietMs = nowMs - this.readMs;
     if (link !== null) {
       const isRedundant = active !== null && isNoNearer(link, active);
-      const isOutdated = link.credential !== options.credentials?.current();
-      if (isRedundant || isOutdated || link.strikes >= strikesMax || quietMs > idleMs) this.#leave();
+      if (isRedundant || this.#isOutdated(link) || link.strikes >= strikesMax || quietMs > idleMs) this.#leave();
     }
     const current = this.#link ?? active;
     if (current === null || quietMs >= searchMs) return nearest.stop();
@@ -135,10 +137,15 @@ export class NearReads {
     const better = nearest.seek(current, checkMs, nowMs, active?.endpoint);
     if (!better?.welcome) return;
     // A node that was rolled back would reject compact queries.
-    if (better.version < version.known) return better.close();
+    if (better.version < version.known || this.#isOutdated(better)) return better.close();
     this.#leave();
     this.#link = better;
     this.#learn(better.welcome);
+  }
+
+  /** A newer token may stand for another identity, so no read is sent under the old one. */
+  #isOutdated(link: Link): boolean {
+    return link.credential !== this.#state.options.credentials?.current();
   }
 
   /** Hands the unanswered queries to the active link. */

@@ -41,6 +41,7 @@ function onOutcome(state: SessionState, link: Link, reply: Extract<Reply, { type
   if (request === undefined) return;
   state.flight.forget(request);
   state.flight.noteReply(request, nowMs);
+  state.flight.noteOp(reply.op);
   state.links.answered(nowMs - request.sentMs);
   state.refusals.wrote();
   const outcomes = decodeOutcomes(reply.body);
@@ -64,6 +65,7 @@ function onAnswer(state: SessionState, link: Link, reply: Extract<Reply, { type:
   const query = state.flight.queries.take(reply.query);
   if (query === undefined) return;
   state.flight.noteReply(query, nowMs);
+  state.flight.noteOp(reply.op);
   state.refusals.succeeded();
   const answer = decodeQueryAnswer(reply.body);
   if (!answer.ok) {

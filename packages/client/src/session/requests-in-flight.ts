@@ -17,6 +17,7 @@ export class RequestsInFlight {
   roundTripMs = 0;
   readonly #timing: ClientTiming;
   readonly #hasher: Hasher;
+  #seenOp = 0;
   #nextNumber = 1;
   #nextQuery = 1;
   /** The queries that later commands wait for. Some may already be finished. */
@@ -91,7 +92,17 @@ export class RequestsInFlight {
     const after = this.requests.has(last) ? last : noRequest;
     const number = this.#nextQuery++;
     if (call.level.type === 'linearizable') this.#lastIssued = noRequest;
-    const query = { query: number, call, after, onWire: false, near: null, attempts: 0, sentMs: 0, arrivedMs: 0 };
+    const query = {
+      query: number,
+      call,
+      after,
+      seenOp: this.#seenOp,
+      onWire: false,
+      near: null,
+      attempts: 0,
+      sentMs: 0,
+      arrivedMs: 0,
+    };
     this.queries.add(number, query);
     // Prune here too, because a client that never writes does not call `isHeldBack`.
     if (call.isBarrier) this.#barriers = [...this.#barriers.filter((earlier) => this.queries.has(earlier)), number];
@@ -152,6 +163,11 @@ export class RequestsInFlight {
   /** The active connection replied, so abandoned requests no longer count towards its limits. */
   noteAnswer(): void {
     this.#startOver(this.#nextNumber);
+  }
+
+  /** Records the op that an outcome or answer reflects. */
+  noteOp(op: number): void {
+    if (op > this.#seenOp) this.#seenOp = op;
   }
 
   /** Records how long a reply took. After a resend it is unknown which transmission was answered. */
