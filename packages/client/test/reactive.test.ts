@@ -14,6 +14,7 @@ it('a client and a watch work inside reactive state', async () => {
   const table = state.db.tenant(1).table('t');
   await table.insert({ id: 1 });
   expect(await table.get({ id: 1 })).toEqual({ id: 1 });
+  expect(await state.db.tenant(1).transact((tx) => tx.table('t').get({ id: 1 }))).toBeDefined();
   state.watch.close();
   expect(await state.watch.batches().next()).toMatchObject({ done: true });
   await state.db.close();

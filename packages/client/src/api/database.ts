@@ -56,6 +56,14 @@ export class Database implements Executor {
   }
 
   /**
+   * Keeps Vue from proxying it, because `internals` knows it by identity.
+   * @internal
+   */
+  get [Symbol.toStringTag](): string {
+    return 'Database';
+  }
+
+  /**
    * Executes one raw command, and rejects if it fails.
    * @example
    * await db.exec({ type: 'Insert', tenantId: 1, table: 'patients', row: { id: 1, name: 'Ada' } });
