@@ -160,9 +160,11 @@ describe('an export', () => {
     let losses = 1;
     beforeQueries(async ({ table, at }) => {
       if (table !== '$timers' || at === undefined || losses-- <= 0) return;
-      await exec(from, count);
-      await from.advanceTime(60_000);
-      await exec(from, count);
+      // The first write finds the hold idle, and the second ends it.
+      for (const ms of [1_000, 60_000]) {
+        await from.advanceTime(ms);
+        await exec(from, count);
+      }
     });
     expect(await exportTenant()).toContain('and 1 timer');
     expect(readFileSync(path('t.jsonl'), 'utf8')).toContain('"n":2');
