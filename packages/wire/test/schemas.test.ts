@@ -59,6 +59,7 @@ const pinned: Readonly<Record<number, string>> = {
   1: '19ae16653d8315b860034693ff1db8bc',
   2: '3d03f5fec845c040aa2612040561ca27',
   3: '199d49e0527a2a96ff49baf1b8973715',
+  4: '199d49e0527a2a96ff49baf1b8973715',
 };
 
 /** Handshake messages are the same in all versions: a change may only add optional fields. */
