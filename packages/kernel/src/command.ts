@@ -534,6 +534,8 @@ export interface TimerRun {
   readonly transaction: Transaction;
   /** The next due time of a cron schedule, if it has one. */
   readonly nextAt: number | null;
+  /** The handler was stopped, or refused because it had been, so the timer is retried. Ignored before protocol version 4. */
+  readonly isTerminated?: true;
 }
 
 /** Advances background builds by a larger step than other commands do, while clients are idle. */

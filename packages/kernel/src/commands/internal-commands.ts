@@ -16,7 +16,8 @@ function readTimerRun(value: unknown): TimerRun | null {
   const transaction = validateInVersion(value['transaction'], functionsVersion);
   if (!transaction.ok || transaction.value.type !== 'Transaction' || typeof timer !== 'string') return null;
   if (!isNatural(scheduledAt) || !isNatural(dueAt) || !(nextAt === null || isNatural(nextAt))) return null;
-  return { timer, scheduledAt, dueAt, transaction: transaction.value, nextAt };
+  const run = { timer, scheduledAt, dueAt, transaction: transaction.value, nextAt };
+  return value['isTerminated'] === true ? { isTerminated: true, ...run } : run;
 }
 
 function readTimerFired({ runs }: Unknowns): TimerFired | null {
