@@ -18,6 +18,8 @@ export interface FunctionRunnerOptions {
   readonly cooldown?: Cooldown;
   /** Receives each run of a known function, outside the sandbox. */
   readonly observe?: (run: FunctionRun) => void;
+  /** Called inside the sandbox before each run of a known function and its schema. Returns why it must not run, or null. */
+  readonly beforeRun?: (name: string) => string | null;
 }
 
 export interface Call {
@@ -32,6 +34,8 @@ export interface Call {
 export interface Ending {
   readonly result: string;
   readonly failure?: CallFailureKind;
+  /** The function did not run to its end, so a timer tries again. */
+  readonly isTerminated?: true;
 }
 
 export const notRun: Ending = { result: '', failure: 'NotRun' };
@@ -109,6 +113,7 @@ export class FunctionRunner {
   loads = 0;
   private readonly cooldown: Cooldown | undefined;
   private readonly observe: FunctionRunnerOptions['observe'];
+  private readonly beforeRun: FunctionRunnerOptions['beforeRun'];
   private functions: ReadonlyMap<string, Mutation | Query> | null = null;
   /** The runs that `observe` has yet to receive. */
   private finished: FunctionRun[] = [];
@@ -118,11 +123,12 @@ export class FunctionRunner {
   /** The functions whose latest run was terminated in a stall. */
   private readonly stalled = new Set<string>();
 
-  constructor({ sandbox, hasher, cooldown, observe }: FunctionRunnerOptions) {
+  constructor({ sandbox, hasher, cooldown, observe, beforeRun }: FunctionRunnerOptions) {
     this.sandbox = sandbox;
     this.hasher = hasher;
     this.cooldown = cooldown;
     this.observe = observe;
+    this.beforeRun = beforeRun;
   }
 
   /** Replaces the module for all later calls. `problemOfFunctions` must have accepted it. */
@@ -185,6 +191,9 @@ export class FunctionRunner {
     const definition = name === '_schedule' ? scheduleCall : this.find(name);
     if (definition?.kind !== kind) return { result: this.whyMissing(call), failure: 'FunctionNotFound' };
     if (this.cooldown?.holds(call) === true) return notRun;
+    const refusal = this.beforeRun?.(name) ?? null;
+    if (refusal !== null)
+      return { isTerminated: true, ...this.failed(call, { message: refusal, site: definition.site }, 0) };
     const startedMs = this.sandbox.nowMs();
     const session = new Session(reader, recording);
     this.running = { call, site: definition.site, session };
