@@ -98,6 +98,7 @@ export { isRecord } from './values/canonical-json.ts';
 export type { RowView } from './values/row-view.ts';
 export type * from './values/value.ts';
 export type { DueCall } from './commands/run-scheduled.ts';
+export { type RetryingTimers, retryingTimers } from './commands/timer-retries.ts';
 export { hasDueCall } from './commands/timers.ts';
 export { Fork, type ForkedOp } from './fork/fork.ts';
 export { catchUpTenant, type Reader, type Source, StateReader } from './fork/reader.ts';

@@ -150,6 +150,17 @@ export const doneTimerKeptMs = 3_600_000;
 export const failedTimerKeptMs = 604_800_000;
 /** The longest wait before a timer tries its tenant's rate quota again under protocol version 2: a minute. */
 export const timerBackoffUsMax = 60_000_000;
+/** Retries of a timer whose mutation is missing or was terminated. */
+export const timerRetries = {
+  version: 4,
+  /** From the first failed try to the last: a day, so that an operator can react to the warning. */
+  forUs: 86_400_000_000,
+  /** The wait is half the time since the first failed try, within these bounds. A terminated run is costly, so it waits longer. */
+  backoffUsMin: 200_000,
+  backoffUsMax: { missing: 5_000_000, terminated: 30_000_000 },
+  /** A tenant with such timers has its next turn within this time, also after conflicts (`timerBackoffUsMax`) and pauses. */
+  dueWithinUs: 65_000_000,
+} as const;
 /** Maximum time to live, in milliseconds: 100 years. */
 export const ttlMsMax = 3_155_760_000_000;
 /** Outcomes remembered per tenant under protocol version 1, and for the cluster's own commands. A full budget leaves this many. */

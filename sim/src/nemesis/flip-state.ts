@@ -67,8 +67,8 @@ function flip(replica: State, part: FlipPart, pick: number): Gone | 'in-another-
     case 'schema': {
       const table = nth(state.tables, pick);
       const column = table?.columns[1];
-      // The columns of `$timers` are a constant, which all replicas and later runs in this process share.
-      if (column === undefined || table?.name === '$timers') return null;
+      // The columns of an internal table are a constant, which all replicas and later runs in this process share.
+      if (column === undefined || table?.name.startsWith('$')) return null;
       change(column, { nullable: !column.nullable });
       return 'in-another-state';
     }

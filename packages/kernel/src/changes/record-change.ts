@@ -5,7 +5,7 @@ import { changeBytesMax, changeBytesPerTenantDefault, elasticHistory, trimmedChu
 import { Digest, zeroDigest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { changeLogPlain, digestEntity, part } from '../state/entry-digest.ts';
-import { timersTable } from '../state/internal-tables.ts';
+import { isInternalTable } from '../state/internal-tables.ts';
 import { copyChangeLog } from '../state/mutable-copies.ts';
 import { effectiveBudgetBytes, type TableState } from '../state/state.ts';
 import { tenantKey } from '../values/key.ts';
@@ -59,7 +59,7 @@ export const tableDropped: RowChange = {
 
 /** Stores and emits a change that the current command has made. Timers have no history. */
 export function recordChange(draft: Draft, table: TableState, change: RowChange): void {
-  if (table.name !== timersTable) storeChange(draft, table, change, null);
+  if (!isInternalTable(table.name)) storeChange(draft, table, change, null);
 }
 
 /** Stores a change. It is announced by `effect`, or else by its own WriteToLog. */

@@ -22,7 +22,7 @@ import {
   tablePlain,
   tenantPlain,
 } from '../state/entry-digest.ts';
-import { timerColumns, timersTable } from '../state/internal-tables.ts';
+import { internalColumns, isInternalTable } from '../state/internal-tables.ts';
 import { countWindow } from '../state/idempotency.ts';
 import { addOutcome, emptyWindow } from '../state/idempotency-window.ts';
 import { intOfKey, namedKey, tenantKey, utf8Key } from '../values/key.ts';
@@ -151,11 +151,12 @@ function readTable(into: PartialState, key: string, value: Plain): boolean {
   if (table === undefined) return false;
   const { tenantId, name, created } = table;
   if (!isWhole(tenantId) || !isWhole(created)) return false;
-  if (typeof name !== 'string' || !(name === timersTable || isName(name))) return false;
+  if (typeof name !== 'string' || !(isInternalTable(name) || isName(name))) return false;
   const tenant = into.tenants.get(tenantKey(tenantId));
   const columns = readColumns(table['columns']);
   if (tenant === undefined || columns === undefined || key !== namedKey(tenantId, name)) return false;
-  if (name === timersTable && !isSameHash(columnsHash(columns), columnsHash(timerColumns))) return false;
+  const fixed = internalColumns.get(name);
+  if (fixed !== undefined && !isSameHash(columnsHash(columns), columnsHash(fixed))) return false;
   const keyPlaces = readPlaces(table['key'], columns.length);
   if (keyPlaces === undefined) return false;
   const keyNames = keyPlaces.map((place) => (columns[place] as Column).name);
@@ -165,7 +166,7 @@ function readTable(into: PartialState, key: string, value: Plain): boolean {
   const read = newTable({ tenantId, name, columns, keyPlaces, created, lastId });
   read.edit = into.edit;
   into.tables = into.tables.set(key, read, into.edit);
-  if (name !== timersTable) tenant.tables += 1;
+  if (fixed === undefined) tenant.tables += 1;
   admit(into, part.table, key, tablePlain(read), tenantId);
   return true;
 }

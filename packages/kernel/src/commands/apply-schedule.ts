@@ -6,41 +6,15 @@ import { scheduledTooLarge } from '../rejections/reject-delivery.ts';
 import { tenantNotFound } from '../rejections/reject-schema.ts';
 import { within } from '../rejections/stored-rejection.ts';
 import type { Draft } from '../state/draft.ts';
-import { timerColumns, timersTable } from '../state/internal-tables.ts';
-import type { TableState } from '../state/state.ts';
-import { showRow } from '../values/cell.ts';
-import { keyPart } from '../values/key.ts';
+import { retriesTable, timerColumns, timersTable } from '../state/internal-tables.ts';
 import type { Fields } from '../values/packed-fields.ts';
 import { insertRow } from './apply-row.ts';
 import { removeRow } from './write-row.ts';
 import { addTable } from './apply-schema.ts';
+import { findRetry, leaveQueue } from './timer-retries.ts';
+import { readTimer, timerKey, type TimerRow } from './timer-row.ts';
 
 type Failure = KernelError | undefined;
-
-/** A row of `$timers`. */
-export type TimerRow = {
-  readonly timer: string;
-  readonly state: 'pending' | 'done' | 'failed';
-  readonly dueAt: number | null;
-  readonly everyMs: number | null;
-  readonly scheduledAt: number;
-  readonly session: number;
-  readonly runs: number;
-  readonly failures: number;
-  readonly missed: number;
-  readonly lastError?: string | null;
-  readonly transaction: Uint8Array | null;
-};
-
-const timerKey = (timer: string): string => keyPart('text', false, timer);
-
-export function readTimer(table: TableState | undefined, key: string): TimerRow | undefined {
-  const row = table?.rows.get(key);
-  return row && (showRow(timerColumns, row) as TimerRow);
-}
-
-/** Whether a timer's packed `transaction` is a call. That record has one member, and a transaction has two. */
-export const isCall = (transaction: Uint8Array): boolean => transaction[4] === 1;
 
 /** Reports a misspelt table to the caller, who would not see it when the timer fires. */
 function tableProblem(draft: Draft, { tenantId, if: conditions, commands }: Schedule<Fields>): Failure {
@@ -94,7 +68,10 @@ export function applySchedule(draft: Draft, command: Schedule<Fields>): Failure 
   };
   // Timers that keep scheduling each other for the past would otherwise stay ahead of all others.
   const expiresAt = runningTimer === undefined ? dueAt : Math.max(dueAt, timestamp);
+  const mayBeQueued = draft.table(tenantId, retriesTable) !== undefined;
+  const replaced = mayBeQueued ? findRetry(draft, tenantId, readTimer(table, timerKey(timer))) : undefined;
   const failure = insertRow(draft, table, row, { type: 'Upsert', tenantId, table: timersTable, row, expiresAt }, null);
+  if (failure === undefined && replaced !== undefined) leaveQueue(draft, tenantId, replaced);
   draft.result = failure === undefined ? { dueAt, skipped: false } : undefined;
   return failure;
 }
@@ -103,8 +80,11 @@ export function applyCancel(draft: Draft, { tenantId, timer }: Cancel): Failure 
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
   const table = draft.table(tenantId, timersTable);
   const key = timerKey(timer);
-  draft.result = { cancelled: readTimer(table, key)?.state === 'pending' };
+  const cancelled = readTimer(table, key);
+  const retry = findRetry(draft, tenantId, cancelled);
+  draft.result = { cancelled: cancelled?.state === 'pending' };
   const row = table?.rows.get(key);
   if (table !== undefined && row !== undefined) removeRow(draft, table, key, row);
+  if (retry !== undefined) leaveQueue(draft, tenantId, retry);
   return undefined;
 }

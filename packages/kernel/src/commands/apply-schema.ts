@@ -11,7 +11,7 @@ import { eraseTenantNames } from '../state/erase-outcomes.ts';
 import { forgetTimer } from '../state/expiry.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
 import { tablesPerTenantMax, tenantsMax } from '../limits.ts';
-import { timersTable } from '../state/internal-tables.ts';
+import { isInternalTable } from '../state/internal-tables.ts';
 import type { TableParts } from '../state/make-table.ts';
 import { tooMany, tooManyTables, tooManyTenants } from '../rejections/reject-quota.ts';
 import { tableAlreadyExists, tenantAlreadyExists, tenantNotFound } from '../rejections/reject-schema.ts';
@@ -168,13 +168,13 @@ function createBareTable(draft: Draft, command: CreateTable): Failure {
   return undefined;
 }
 
-/** Adds an empty table if its schema fits the quota and the budget. */
-export function addTable(draft: Draft, parts: Omit<TableParts, 'created'>): TableState | KernelError {
+/** Adds an empty table if its schema fits the quota and the budget, or if it `isExempt` from them. */
+export function addTable(draft: Draft, parts: Omit<TableParts, 'created'>, isExempt = false): TableState | KernelError {
   const { tenantId } = parts;
   const table = newTable({ created: draft.position, ...parts });
   table.edit = draft.edit;
   const bytes = digestEntity(entity, part.table, table.key, tablePlain(table));
-  const full = draft.growthProblem(tenantId, bytes);
+  const full = isExempt ? undefined : draft.growthProblem(tenantId, bytes);
   if (full !== undefined) return full;
   draft.tables = draft.tables.set(table.key, table, draft.edit);
   draft.digest.add(entity);
@@ -208,6 +208,6 @@ function removeTable(draft: Draft, table: TableState): void {
   draft.forget();
   draft.count(table.tenantId, -bytes - table.rowBytes, -table.rows.size);
   const tenant = draft.ownTenant(table.tenantId);
-  if (table.name !== timersTable) tenant.tables -= 1;
+  if (!isInternalTable(table.name)) tenant.tables -= 1;
   assert(tenant.tables >= 0 && tenant.rows >= 0 && tenant.usedBytes >= 0, 'tenant usage is never negative');
 }

@@ -2,7 +2,14 @@ import { assert } from '@kimberlite/base';
 import { unpack } from '../codec/packed.ts';
 import type { TimerCall, TimerRun, Transaction } from '../command.ts';
 import type { KernelError } from '../error.ts';
-import { doneTimerKeptMs, failedTimerKeptMs, fairSharesVersion, timerBackoffUsMax, timerWork } from '../limits.ts';
+import {
+  doneTimerKeptMs,
+  failedTimerKeptMs,
+  fairSharesVersion,
+  timerBackoffUsMax,
+  timerRetries,
+  timerWork,
+} from '../limits.ts';
 import { isCrowdedOut } from '../outcome.ts';
 import { invalidInLog } from '../rejections/reject-request.ts';
 import type { Draft } from '../state/draft.ts';
@@ -11,10 +18,11 @@ import { checkTransaction } from '../validation/validate-transaction.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import type { Row } from '../values/value.ts';
 import { setColumns } from './write-row.ts';
-import { isCall, readTimer, type TimerRow } from './apply-schedule.ts';
 import { pauseTimers } from './pause.ts';
 import { alertOfWork } from './quota-alerts.ts';
 import { countCommand, rateWaitUs, timerWaitUs } from './rate-quota.ts';
+import { findRetry, joinQueue, leaveQueue, retriedUntil, type RetryCause } from './timer-retries.ts';
+import { callOf, readTimer, type TimerRow } from './timer-row.ts';
 import { applyTransaction } from './transaction.ts';
 import { beginCommand, spend } from './write-limits.ts';
 
@@ -38,12 +46,6 @@ export interface DueCall {
 /** Gives the run of a due call. Without one, the timer stays due. */
 export type RunOf = (due: DueCall) => TimerRun | undefined;
 
-/** Undefined only if memory is damaged. */
-function callOf(packed: Uint8Array): TimerCall | undefined {
-  const stored = unpack(packed);
-  return stored.ok && isRecord(stored.value) ? (stored.value['call'] as TimerCall | undefined) : undefined;
-}
-
 function run(draft: Draft, transaction: Transaction | undefined): KernelError | undefined {
   if (transaction === undefined) return invalidInLog('commands');
   beginCommand(draft);
@@ -55,6 +57,17 @@ function run(draft: Draft, transaction: Transaction | undefined): KernelError | 
   return error;
 }
 
+/** The columns that record a run. */
+const outcomeOf = ({ timestamp, position }: Draft, timer: TimerRow, error: KernelError | undefined): Row => ({
+  runs: timer.runs + 1,
+  failures: timer.failures + (error === undefined ? 0 : 1),
+  lastRunAt: timestamp,
+  lastPosition: position,
+  // Replicated state holds no error messages.
+  lastError: error?.code ?? null,
+  lastErrorPart: error?.at ?? null,
+});
+
 /** The timer's new columns after a run, and its row's next expiry. */
 function afterRun(
   draft: Draft,
@@ -63,16 +76,8 @@ function afterRun(
   error: KernelError | undefined,
   nextAt: number | null,
 ): [Row, number] {
-  const { timestamp, position } = draft;
-  const outcome = {
-    runs: timer.runs + 1,
-    failures: timer.failures + (error === undefined ? 0 : 1),
-    lastRunAt: timestamp,
-    lastPosition: position,
-    // Replicated state holds no error messages.
-    lastError: error?.code ?? null,
-    lastErrorPart: error?.at ?? null,
-  };
+  const { timestamp } = draft;
+  const outcome = outcomeOf(draft, timer, error);
   if (nextAt !== null) return [{ dueAt: nextAt, ...outcome }, nextAt];
   if (timer.everyMs === null) {
     const [state, keptMs] = error === undefined ? ['done', doneTimerKeptMs] : ['failed', failedTimerKeptMs];
@@ -122,7 +127,7 @@ export function runScheduled(
   if (dueAt === null || packed === null) return 'finished';
   spend(draft, timerWork.timer + Math.ceil(packed.length * timerWork.byte));
   if (waitsForQuota(draft, tenantId, key, Math.max(dueAt, scheduledAt))) return 'handled';
-  const call = isCall(packed) ? callOf(packed) : undefined;
+  const call = callOf(packed);
   if (call !== undefined) {
     draft.runningTimer = { name: timer.timer, repeats: timer.everyMs !== null || call.cron !== undefined };
     const ended = runCall(draft, key, timer, { tenantId, timer: timer.timer, scheduledAt, dueAt, call }, runOf);
@@ -138,7 +143,7 @@ export function runScheduled(
 
 /** A timer is run at most once in a command, so that its name identifies its run. */
 function runCall(draft: Draft, key: string, timer: TimerRow, due: DueCall, runOf: RunOf): 'handled' | 'blocked' {
-  const { tenantId, dueAt } = due;
+  const { tenantId } = due;
   const isRewritten = (): boolean => draft.table(tenantId, timersTable)?.rows.get(key)?.version === draft.position;
   const called = isRewritten() ? undefined : runOf(due);
   if (called === undefined) return 'blocked';
@@ -147,10 +152,36 @@ function runCall(draft: Draft, key: string, timer: TimerRow, due: DueCall, runOf
     const error = run(draft, called.transaction);
     isBlocked = error !== undefined && (error.code === 'Conflict' || isCrowdedOut(error));
     if (error?.code === 'Conflict') noteConflict(draft, key, timer, due);
-    if (!isBlocked && !isRewritten())
-      update(draft, tenantId, key, ...afterRun(draft, timer, dueAt, error, called.nextAt));
+    if (!isBlocked && !isRewritten()) recordCall(draft, key, timer, due, called, error);
   });
   return isBlocked ? 'blocked' : 'handled';
+}
+
+function retryCause(draft: Draft, called: TimerRun, error: KernelError | undefined): RetryCause | undefined {
+  if (draft.version < timerRetries.version) return undefined;
+  if (error?.code === 'FunctionNotFound') return 'missing';
+  return error?.code === 'FunctionFailed' && called.isTerminated === true ? 'terminated' : undefined;
+}
+
+/** Records the outcome of a call. A timer that is retried stays pending and keeps its due time. */
+function recordCall(
+  draft: Draft,
+  key: string,
+  timer: TimerRow,
+  { tenantId, dueAt, call }: DueCall,
+  called: TimerRun,
+  error: KernelError | undefined,
+): void {
+  const retry = findRetry(draft, tenantId, timer);
+  const cause = retryCause(draft, called, error);
+  const until = retriedUntil(draft, retry);
+  if (cause !== undefined && until !== undefined) {
+    update(draft, tenantId, key, outcomeOf(draft, timer, error), until);
+    joinQueue(draft, { tenantId, timer: timer.timer, dueAt, name: call.name, cause }, retry);
+    return;
+  }
+  update(draft, tenantId, key, ...afterRun(draft, timer, dueAt, error, called.nextAt));
+  if (retry !== undefined) leaveQueue(draft, tenantId, retry);
 }
 
 /** A timer keeps its place after one conflict. After more it steps back, so that it cannot block the others for good. */

@@ -17,7 +17,7 @@ import { type KernelState, spentIn, type TableState } from '../state/state.ts';
 import { intOfKey, namedKey } from '../values/key.ts';
 import { expireRow } from '../constraints/cascade.ts';
 import { areTimersPaused, endTurn } from './pause.ts';
-import { isCall, readTimer } from './apply-schedule.ts';
+import { isCall, readTimer } from './timer-row.ts';
 import { type RunOf, runScheduled } from './run-scheduled.ts';
 import { rowsWork, spend } from './write-limits.ts';
 

@@ -100,7 +100,7 @@ function moveCopies(draft: Draft, own: TableState, key: string, old: RowView | n
   if (row !== null) draft.count(own.tenantId, changeCopies(draft, own, key, row, 1));
 }
 
-/** Checks and stores the row in `record`, in place of `old`. `isExempt` skips the byte quota and the budget. */
+/** Checks and stores the row in `record`, in place of `old`. `isExempt` skips the quotas and the budget. */
 export function writeRow(draft: Draft, table: TableState, key: string, old: RowView | null, isExempt = false): Failure {
   const row = record.seal(table.seed, key);
   const entries = table.indexes.length === 0 ? noEntries : newEntries(draft, table, key, row);
@@ -109,7 +109,7 @@ export function writeRow(draft: Draft, table: TableState, key: string, old: RowV
   if (sizeBytes > rowBytesMax) return rowTooLarge(table, 'row', sizeBytes, rowBytesMax);
   const broken = isConstrained(table) ? constraintProblem(draft, table, key, row, old) : undefined;
   if (broken !== undefined) return broken;
-  const tooMany = old === null ? draft.rowsProblem(table.tenantId) : undefined;
+  const tooMany = old === null && !isExempt ? draft.rowsProblem(table.tenantId) : undefined;
   if (tooMany !== undefined) return tooMany;
   const isProjected = table.projections.length > 0;
   const groupsGrowth = isProjected ? projectionsGrowth(draft, table, key, row) : 0;
@@ -163,6 +163,14 @@ export function setColumns(
   const invalid = ownCells.fillSet(table, set);
   ownCells.write(record.begin(draft.position, expiresAt), table, old);
   return invalid ?? writeRow(draft, table, key, old, true);
+}
+
+/** Adds a row for the kernel itself, even if the tenant or the cluster is full. */
+export function addInternalRow(draft: Draft, table: TableState, key: string, row: Row): void {
+  const invalid = ownCells.fillRow(table, row, draft);
+  ownCells.write(record.begin(draft.position, undefined), table, null);
+  const failure = invalid ?? writeRow(draft, table, key, null, true);
+  assert(failure === undefined, 'an internal row fits its table');
 }
 
 /** Moves the expiry of a row that has one. That is no write: the row keeps its version and size, and nothing can reject it. */

@@ -7,7 +7,7 @@ import { canonicalJson, parseCanonicalJson } from '../values/canonical-json.ts';
 import { isDropped, isNullable } from '../values/columns.ts';
 import type { Derived } from '../derived/background-build.ts';
 import { rowKey } from '../derived/index-entry.ts';
-import { timerColumns, timersTable } from '../state/internal-tables.ts';
+import { isInternalTable, timerColumns, timersTable } from '../state/internal-tables.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
 import { newEdit, OrderedMap } from '../collections/ordered-map.ts';
 import type { ProjectionState } from '../derived/projection.ts';
@@ -299,7 +299,7 @@ function* rowsOf(state: Catalogue, name: Catalogued, tenantId: number): Generato
   const prefix = tenantKey(tenantId);
   for (const at = state.tables.ascend(prefix); at.key?.startsWith(prefix) === true; at.next()) {
     const table = at.value;
-    if (table.name === timersTable) continue;
+    if (isInternalTable(table.name)) continue;
     if (name === '$tables') {
       yield [[table.name], table.created, () => tableCells(state, table)];
       continue;

@@ -26,6 +26,25 @@ export const timerColumns: readonly Column[] = [
   column('transaction', 'bytes', true),
 ];
 
+/** The queues of a tenant's timers that wait for another try, created by the first of them. No query reads it. */
+export const retriesTable = '$retries';
+
+/** The first three are the key. */
+export const retryColumns: readonly Column[] = [
+  column('function', 'text'),
+  column('place', 'timestamp'),
+  column('timer', 'text'),
+  column('since', 'timestamp'),
+];
+
+/** The columns of the internal tables that a tenant's state can hold. They have no history, and do not count as tables. */
+export const internalColumns: ReadonlyMap<string, readonly Column[]> = new Map([
+  [timersTable, timerColumns],
+  [retriesTable, retryColumns],
+]);
+
+export const isInternalTable = (name: string): boolean => name === timersTable || name === retriesTable;
+
 /** Exists only in the change log, where each message is an insert. */
 export const messagesTable = '$messages';
 
