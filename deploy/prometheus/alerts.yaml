@@ -45,7 +45,7 @@ groups:
           summary: "{{ $labels.instance }} is isolated or is not catching up; see its /readyz"
           runbook_url: deploy/runbook.md#a-replica-is-behind
       - alert: KimberliteWarning
-        expr: kimberlite_warning{code!~"certificate-expiring|.+-reload-failed|provider-keys-.+"} == 1
+        expr: kimberlite_warning{code!~"certificate-expiring|.+-reload-failed|provider-keys-.+|timers-retrying"} == 1
         for: 1m
         labels: { severity: ticket }
         annotations:
@@ -91,6 +91,14 @@ groups:
         annotations:
           summary: "The nodes run different modules of functions, or one has none"
           runbook_url: deploy/runbook.md#a-function-fails
+      - alert: KimberliteTimersRetrying
+        # Every node reports the same timers. A rollout ends the retries sooner than this.
+        expr: max(kimberlite_timers_retrying) > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $value }} timers wait for a mutation that is missing or was terminated, and fail after 24 hours"
+          runbook_url: deploy/runbook.md#timers-are-retried
       - alert: KimberliteProviderKeysStale
         expr: kimberlite_warning{code="provider-keys-stale"} == 1
         for: 5m

@@ -12,6 +12,7 @@ import { AdminHttp } from './admin/admin-http.ts';
 import { credentialsPath, diagnosticRoutes, loadedCredentials } from './admin/diagnostics/routes.ts';
 import type { NodeParts } from './admin/node-parts.ts';
 import { overviewRoutes } from './admin/overview/routes.ts';
+import { timerWarnings } from './admin/timer-warning.ts';
 import { watchNode } from './admin/watch-node.ts';
 import { backupRoutes } from './backup/routes.ts';
 import { ClientNetwork } from './network/client/client-network.ts';
@@ -474,7 +475,12 @@ class Node {
       },
       members: () => this.members(),
       connections: () => this.connections(),
-      warnings: () => [...this.settings.warnings(), ...this.security.warnings(), ...this.functions.warnings()],
+      warnings: () => [
+        ...this.settings.warnings(),
+        ...this.security.warnings(),
+        ...this.functions.warnings(),
+        ...timerWarnings({ host: this.host, machineName: program?.machine.name }),
+      ],
       describe: () => ({
         ...this.urls(),
         ...this.functions.describe(),

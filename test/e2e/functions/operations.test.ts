@@ -107,6 +107,42 @@ test('three nodes outlast faulty handlers and modules, and report them', async (
   expect((await status()).replicas).toMatchObject(Array(3).fill({ functionsHash: hash, warnings: [] }));
 });
 
+test('a timer outlasts a module without its mutation, and the node warns meanwhile', async () => {
+  const path = join(directoryForTest(), 'app.ts');
+  const save = (kind: string): void =>
+    writeFileSync(
+      path,
+      `import { defineFunctions, mutation, query, z } from 'kimberlite/functions';
+      export default defineFunctions({ ring: ${kind}(z.any(), ({ tx }) => void tx.publish('bell', 1)) });`,
+    );
+  save('mutation');
+  const cluster = await clusterForTest({ nodes: 1, settings: { functions: path } });
+  const deploy = async (kind: string): Promise<void> => {
+    const reloads = (): number => cluster.log(0).split('reloaded the functions').length;
+    const before = reloads();
+    save(kind);
+    process.kill(cluster.pid(0) ?? Number.NaN, 'SIGHUP');
+    await until('the module is reloaded', () => reloads() > before);
+  };
+  const db = await cluster.connect();
+  await db.createTenant({ tenantId: 1, name: 'shop' });
+  await deploy('query');
+  await db.exec({ type: 'Schedule', tenantId: 1, timer: 'bell', afterMs: 1, call: { name: 'ring', input: '1' } });
+  await until('the node logs the warning', () => cluster.log(0).includes('"code":"timers-retrying"'));
+  expect((await cli(['status', ...cluster.flags])).out).toMatch(
+    /\(timers-retrying\): 1 timer waits .* "ring" of tenant 1/,
+  );
+  const metrics = async (): Promise<string> =>
+    (await fetch(`http://127.0.0.1:${cluster.member(0).admin}/metrics`)).text();
+  expect(await metrics()).toContain('kimberlite_timers_retrying 1');
+
+  await deploy('mutation');
+  const timers = db.tenant(1).table('$timers');
+  await until('the timer has run', async () => (await timers.query()).rows[0]?.['state'] === 'done');
+  expect(await metrics()).toContain('kimberlite_timers_retrying 0');
+  expect((await cluster.status(0))?.warnings).toEqual([]);
+});
+
 test('dev reloads an imported file on save, and stops although the module has a timer', async () => {
   const { path, saveLabel } = writeApp();
   const dev = await startDev(directoryForTest(), await freeBasePort(1), ['--nodes', '1', '--functions', path]);

@@ -78,6 +78,7 @@ const help: Readonly<Record<string, string>> = {
   archive_gaps_total: 'gaps that log archives have reported to this node',
   function_runs_total: 'runs of each function, by outcome',
   function_duration_seconds: 'time that each run of a function took',
+  timers_retrying: 'timers that wait for another try, because their mutation is missing or was terminated',
   functions_module: '1 for the hash of the module of functions in use',
   rows_expired_total: 'rows that expired while this replica was the primary',
   rows_expired_late_seconds_total: 'total delay between the expiry time of rows and their deletion',

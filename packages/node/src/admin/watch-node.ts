@@ -3,6 +3,7 @@ import type { DiskStatus } from '@kimberlite/host';
 import type { StatusRow } from '@kimberlite/wire';
 import type { NodeParts } from './node-parts.ts';
 import { stateSize } from './state-size.ts';
+import { retryingTimersOf } from './timer-warning.ts';
 
 /** Gauges by name, each computed from the same source. */
 type Gauges<Source> = Readonly<Record<string, (source: Source) => number | boolean>>;
@@ -73,6 +74,7 @@ function watchCapacity(parts: NodeParts): void {
   metrics.watchGauge('state_bytes', () => stateSize(parts)?.usedBytes ?? null);
   metrics.watchGauge('state_reclaimable_bytes', () => stateSize(parts)?.reclaimableBytes ?? null);
   metrics.watchGauge('state_budget_bytes', () => stateSize(parts)?.budgetBytes ?? null);
+  metrics.watchGauge('timers_retrying', () => retryingTimersOf(parts)?.count ?? 0);
   metrics.watchGauge('heap_limit_bytes', () => heap.limitBytes);
   metrics.watchGauge('heap_live_bytes', () => heap.liveBytes);
   metrics.watchGauge('memory_limit_bytes', () => heap.memoryLimitBytes);
