@@ -22,3 +22,4 @@ export { certificateProblem } from './tls-advice.ts';
 export { withTls } from './tls-url.ts';
 export { parseToken, redactTokens } from './token-text.ts';
 export { formatView, viewInEpoch } from './view-text.ts';
+export { callerKey, slowHandlerMs, TimeShares } from './time-shares.ts';

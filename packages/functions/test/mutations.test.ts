@@ -267,9 +267,10 @@ describe('a faulty handler fails alone, and is reported with its line', () => {
       },
     ]);
     const before = primary.rows('stock');
-    // The first termination is not the handler's fault if this process was starved.
-    const results = [1, 2, 3].flatMap(() => codes(primary.send([call('misbehave', how)])));
-    expect(results.some((code) => code === 'FunctionFailed' || code === 'StateTransitionFailed')).toBe(true);
+    // A termination is not the handler's fault while this process is starved.
+    let code = 'QuotaExceeded';
+    for (let i = 0; i < 10 && code === 'QuotaExceeded'; i++) [code] = codes(primary.send([call('misbehave', how)]));
+    expect(['FunctionFailed', 'StateTransitionFailed']).toContain(code);
     expect(primary.rows('stock')).toEqual(before);
   });
 
@@ -285,7 +286,9 @@ describe('a faulty handler fails alone, and is reported with its line', () => {
 
 test('requests that find no time left wait for a later op, and calls are marked to be sent again', () => {
   let nowMs = 0;
-  const primary = shop(9, { nowMs: () => (nowMs += 6), run: (work) => (work(), 'done') });
+  const primary = shop(9, { nowMs: () => nowMs, run: (work) => (work(), 'done') });
+  const run = primary.runner.run.bind(primary.runner);
+  primary.runner.run = (...given) => ((nowMs += 16), run(...given));
   const expanded = primary.expand([
     primary.request([call('add'), call('add'), call('add')]),
     primary.request([call('count')]),

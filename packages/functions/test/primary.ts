@@ -37,8 +37,8 @@ export class Primary {
   private backupState = this.backup.initial();
   private op = 0;
 
-  constructor(functions, tables, sandbox = untimed, cooldown?) {
-    this.runner = new FunctionRunner({ sandbox, hasher, cooldown, observe: (run) => this.runs.push(run) });
+  constructor(functions, tables, sandbox = untimed) {
+    this.runner = new FunctionRunner({ sandbox, hasher, observe: (run) => this.runs.push(run) });
     this.runner.load(functions);
     this.machine = withFunctions(createKernelStateMachine(), this.runner);
     this.state = this.machine.initial();

@@ -44,6 +44,7 @@ export function cloneReplica<S>(r: Replica<S>): Replica<S> {
     checkpointing: cloneCheckpointing(r.checkpointing),
     members: cloneMembers(r.members),
     versions: cloneVersions(r.versions),
+    shares: r.shares.clone(),
     armed: new Set(r.armed),
     random: { ...r.random },
     out: [...r.out],

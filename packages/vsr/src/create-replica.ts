@@ -10,6 +10,7 @@ import {
   replicasMax,
   rootHeader,
   seedRandom,
+  TimeShares,
   type VersionRange,
 } from '@kimberlite/base';
 import { createCheckpointing } from './checkpoint/state.ts';
@@ -136,6 +137,7 @@ export function createReplica<S>(options: ReplicaOptions<S>): Replica<S> {
     members: createMembers(durable.incarnation, group.epoch),
     versions: createVersions(options.versions ?? ownVersions, durable.foundedIn),
     divergence: createDivergence(durable.quarantined),
+    shares: new TimeShares(),
     now: 0,
     armed: new Set(),
     random: seedRandom(options.seed),

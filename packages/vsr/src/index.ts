@@ -38,7 +38,7 @@ export {
   readMembership,
 } from './protocol/group.ts';
 export type * from './protocol/message.ts';
-export type * from './protocol/state-machine.ts';
+export * from './protocol/state-machine.ts';
 export { clientsWithRunningQueries } from './reads/answers.ts';
 export { decodeSystemOp, systemClient, type SystemOp, systemOpIn } from './protocol/system-op.ts';
 export { defaultTiming, type Timing } from './protocol/timing.ts';

@@ -1,4 +1,4 @@
-import type { ClusterId, Hasher, PrepareHeader, Quorums, RandomState, ReplicaId } from '@kimberlite/base';
+import type { ClusterId, Hasher, PrepareHeader, Quorums, RandomState, ReplicaId, TimeShares } from '@kimberlite/base';
 import type { Checkpointing } from './checkpoint/state.ts';
 import type { ClockState } from './clock/state.ts';
 import type { AuditState, Divergence } from './divergence/state.ts';
@@ -93,6 +93,8 @@ export interface Replica<S> {
   readonly members: Members;
   readonly versions: Versions;
   divergence: Divergence;
+  /** The time that tenants and callers have recently used. The host adds its own work. */
+  readonly shares: TimeShares;
 
   // Bookkeeping of `step`.
   /** The monotonic clock at the start of this step, in microseconds. */

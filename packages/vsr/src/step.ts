@@ -40,7 +40,7 @@ import type { Replica } from './replica.ts';
 import { onPrepare, onPrepareOk, onPrepareTimer } from './replication/handlers.ts';
 import { proposeSystemCommand } from './requests/due-commands.ts';
 import { dropWaiting } from './requests/admission.ts';
-import { onClientRequests, onDueTimer } from './requests/handlers.ts';
+import { onClientRequests, onDueTimer, onRestTimer } from './requests/handlers.ts';
 import { handOver, handOverIfDrained, onStop, onTransfer } from './shutdown/handlers.ts';
 import {
   onCheckpointOffer,
@@ -220,6 +220,8 @@ function onTimer<S>(r: Replica<S>, timer: TimerName): void {
       return onContinueTimer(r);
     case 'due':
       return onDueTimer(r);
+    case 'rest':
+      return onRestTimer(r);
     case 'stop':
       return handOver(r);
     default:

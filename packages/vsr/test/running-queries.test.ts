@@ -60,14 +60,16 @@ test('a long query takes a few slices per step, is answered once, and sees no la
   ]);
 });
 
-test('groups get equal shares however many queries they have, and eight of a group advance at a time', () => {
+test('groups get equal shares however many queries they have, and eight of a caller advance at a time', () => {
   const { ask, steps } = replicaWithLongQueries();
-  for (let id = 1; id <= 20; id++) ask(id, { client: id % 2 === 0 ? 'a' : 'b' });
+  for (let id = 1; id <= 20; id++) ask(id);
+  ask(50, { client: 'b' });
   ask(99, { client: 'd', group: 2 });
   steps(2_000);
   const slices = steps(20);
   expect(slices.filter((id) => id === 99)).toHaveLength(20);
-  expect(new Set(slices)).toEqual(new Set([1, 2, 3, 4, 5, 6, 7, 8, 99]));
+  expect(slices.filter((id) => id === 50)).toHaveLength(10);
+  expect(new Set(slices)).toEqual(new Set([1, 2, 3, 4, 5, 6, 7, 8, 50, 99]));
 });
 
 test('a query of a few slices does not wait for the large ones of its group', () => {

@@ -125,6 +125,7 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
     r.checkpointing.schedule = { op: 0, bytes: 0 };
   }),
   durable: state,
+  shares: same('no world has handlers or costly queries'),
   armed: resetPartly('timers that the world does not explore are taken out', forgetUnexplored),
   members: state,
   state: { kind: 'mutable', text: (r) => r.machine.stateHash(r.state) },

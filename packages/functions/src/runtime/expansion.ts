@@ -8,7 +8,7 @@ import {
   type Recording,
   type TimerRun,
 } from '@kimberlite/kernel';
-import { type ProposedOp, systemClient } from '@kimberlite/vsr';
+import { type ProposedOp, type ProposedRequest, systemClient } from '@kimberlite/vsr';
 import type { Body, KernelStateMachine } from '@kimberlite/wire';
 import { nextCronTime } from './cron.ts';
 import { startBytesMax, startMsMax } from './limits.ts';
@@ -41,7 +41,11 @@ export class Expansion {
   /** The run that a termination belongs to. */
   private current: Ran | null = null;
   private beganMs = 0;
+  /** Null if the sandbox has terminated the work. */
+  private endedMs: number | null = null;
   private resultBytes = 0;
+  /** For each request that has been started, when that was, and the time of its longest handler. */
+  private readonly times: { readonly startedMs: number; longestMs: number }[] = [];
 
   constructor(runner: FunctionRunner, machine: Pick<KernelStateMachine, 'bodyOf'>, op: ProposedOp) {
     this.runner = runner;
@@ -69,9 +73,10 @@ export class Expansion {
   /** Without `mayRunTimers`, due mutations stay due. */
   run(state: KernelState, mayRunTimers: boolean): Uint8Array[] {
     const { runner, op, requests } = this;
-    const terminated = runner.guard(() => this.runAll(new Fork(state, op), mayRunTimers), startMsMax.call);
+    const terminated = runner.guard(() => this.runAll(new Fork(state, op), mayRunTimers), 'mutation', startMsMax.call);
     if (terminated !== null && this.current !== null)
       Object.assign(this.current, { ending: terminated, recording: null });
+    this.reportTimes();
     while (requests[this.started]?.hasCalls === false) this.started += 1;
     const bodies = op.requests.slice(0, this.started).map(({ body }, i) => {
       const request = requests[i] as Request | null;
@@ -80,6 +85,19 @@ export class Expansion {
     });
     runner.report();
     return bodies;
+  }
+
+  private noteHandler(): void {
+    const time = this.times.at(-1);
+    if (time !== undefined) time.longestMs = Math.max(time.longestMs, this.runner.lastRunMs);
+  }
+
+  private reportTimes(): void {
+    const { op, times } = this;
+    if (this.current !== null) this.noteHandler();
+    const endMs = this.endedMs ?? this.runner.sandbox.nowMs();
+    for (const [i, { startedMs, longestMs }] of times.entries())
+      op.spent?.(op.requests[i] as ProposedRequest, (times[i + 1]?.startedMs ?? endMs) - startedMs, longestMs);
   }
 
   private hasTime(fork: Fork, msMax: number): boolean {
@@ -97,7 +115,8 @@ export class Expansion {
     const last = this.requests.findLastIndex((request) => request?.hasCalls !== false);
     for (let i = 0; i <= last; i++) {
       const request = this.requests[i] as Request | null;
-      if (i > 0 && !this.hasTime(fork, startMsMax.request)) return;
+      if (i > 0 && !this.hasTime(fork, startMsMax.request)) break;
+      this.times.push({ startedMs: this.runner.sandbox.nowMs(), longestMs: 0 });
       this.started = i + 1;
       if (request !== null) this.runRequest(fork, request, tenants);
       else
@@ -105,6 +124,7 @@ export class Expansion {
           mayRunTimers && this.hasTimeForTimer(fork) ? this.runTimer(due, recording) : undefined,
         );
     }
+    this.endedMs = this.runner.sandbox.nowMs();
   }
 
   private runRequest(fork: Fork, { body, runs }: Request, tenants: ReadonlySet<number | undefined>): void {
@@ -123,6 +143,8 @@ export class Expansion {
     ran.recording = isRecorded(ending) ? recording : null;
     ran.ending = ending;
     this.resultBytes += ending.result.length;
+    this.current = null;
+    this.noteHandler();
     return ending;
   }
 

@@ -1,5 +1,4 @@
 // `@kimberlite/functions/runtime`: what a node and the simulator need to run functions.
-export { Cooldown } from './cooldown.ts';
 export { problemOfFunctions } from '../define-functions.ts';
 export type { Functions } from '../definition.ts';
 export * from './limits.ts';

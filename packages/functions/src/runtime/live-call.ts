@@ -13,11 +13,19 @@ import {
 } from '@kimberlite/wire';
 import { queriesAheadMax } from './limits.ts';
 import { type Definition, definitionOf, dependenciesOf } from './live-dependencies.ts';
-import { type AskedQuery, type QueryRun, runQueries } from './run-query.ts';
+import { type AskedQuery, type QueryRun, runQueries, type StartedRun, UnfinishedRun } from './run-query.ts';
 import type { FunctionRunner } from './runner.ts';
 
 /** Heap bytes of a call besides its text and its filters. */
 const callBytes = 512;
+
+function toEnd(run: StartedRun): QueryRun {
+  if (!(run instanceof UnfinishedRun)) return run;
+  for (;;) {
+    const ended = run.advance();
+    if (ended !== null) return ended;
+  }
+}
 
 /** A query function that one caller follows. It keeps a checksum of its last result, and nothing of the rows. */
 class FollowedQuery implements LiveCall<KernelState> {
@@ -73,8 +81,8 @@ class FollowedQuery implements LiveCall<KernelState> {
     const asked = ({ call, caller }: FollowedQuery): AskedQuery => ({ state, call, caller });
     const [own, ...others] = runQueries(runner, [asked(this), ...calls.map(asked)]);
     for (const [i, run] of others.entries())
-      (calls[i] as FollowedQuery).ahead = { run, position: state.position, loads: runner.loads };
-    return own;
+      (calls[i] as FollowedQuery).ahead = { run: toEnd(run), position: state.position, loads: runner.loads };
+    return toEnd(own);
   }
 
   postpone(): void {

@@ -113,7 +113,7 @@ export class RanTimer implements Ran {
   logged(): TimerRun {
     const { tenantId, timer, scheduledAt, dueAt } = this.due;
     const { reads = [], commands = [] } = this.recording ?? {};
-    const { failure } = this.ending;
+    const { failure, isTerminated } = this.ending;
     const transaction: Transaction = {
       type: 'Transaction',
       tenantId,
@@ -123,7 +123,7 @@ export class RanTimer implements Ran {
       result: '',
       ...(failure && { failure }),
     };
-    return { timer, scheduledAt, dueAt, transaction, nextAt: this.nextAt };
+    return { timer, scheduledAt, dueAt, transaction, nextAt: this.nextAt, ...(isTerminated && { isTerminated }) };
   }
 }
 

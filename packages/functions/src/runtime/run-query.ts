@@ -1,7 +1,17 @@
 import { type Caller, err, ok, type Result } from '@kimberlite/base';
-import { callFailure, type KernelError, type KernelState, type Source, StateReader } from '@kimberlite/kernel';
+import {
+  callFailure,
+  catchUpTenant,
+  type KernelError,
+  type KernelState,
+  type PresentQuery,
+  queryMemoryBytesMax,
+  type Source,
+} from '@kimberlite/kernel';
 import type { QueryCall } from '@kimberlite/wire';
-import { queriesAheadMax } from './limits.ts';
+import { inlineWorkMax, queriesAheadMax } from './limits.ts';
+import { KnownQueries, PausingReader } from './pausing-reader.ts';
+import { Repeatable } from './repeatable.ts';
 import { type Call, callerOf, type Ending, type FunctionRunner, notRun } from './runner.ts';
 
 export interface AskedQuery {
@@ -9,6 +19,8 @@ export interface AskedQuery {
   readonly state: KernelState;
   readonly call: QueryCall;
   readonly caller: Caller | undefined;
+  /** Receives the time of each run of the handler, for `TimeShares.noteHandler`. */
+  readonly ranHandler?: ((tookMs: number) => void) | undefined;
 }
 
 export interface QueryRun {
@@ -18,37 +30,132 @@ export interface QueryRun {
   readonly sources: readonly Source[];
 }
 
+/** Runs that ask for other rows than the run before them, after which the handler is no longer left. */
+const missesMax = 2;
+
+function callOf({ call: { tenantId, name, input }, caller }: AskedQuery): Call {
+  return { kind: 'query', tenantId, name: name ?? '', input, caller: callerOf(caller) };
+}
+
+function runHandler(runner: FunctionRunner, asked: AskedQuery, reader: PausingReader): Ending {
+  if (asked.call.name === null) return { result: runner.describe() };
+  return runner.run(callOf(asked), reader, null, asked.state.timestamp);
+}
+
+function finished({ tenantId, sources }: PausingReader, { result, failure }: Ending): QueryRun {
+  return { result: failure === undefined ? ok(result) : err(callFailure(tenantId, failure, result)), sources };
+}
+
 /**
- * Runs the first query function, and as many of the following ones as start in time. Entering the
- * sandbox costs far more than a typical handler, so they share one entry.
+ * A query function that needs more steps, because it has not started, was left at a costly query, or gets another attempt. Its
+ * state must stay readable meanwhile.
+ */
+export class UnfinishedRun {
+  private readonly runner: FunctionRunner;
+  private readonly asked: AskedQuery;
+  private readonly known = new KnownQueries();
+  private repeatable: Repeatable | null = null;
+  /** The query at which the last run was left. */
+  private paused: PresentQuery | null = null;
+  private misses = 0;
+
+  /** `left` is the query at which a first run was left. */
+  constructor(runner: FunctionRunner, asked: AskedQuery, left: PresentQuery | null = null) {
+    this.runner = runner;
+    this.asked = asked;
+    if (left !== null) this.startRepeating(left);
+  }
+
+  get memoryBytes(): number {
+    const unfinished = this.runsHandler ? 0 : (this.paused?.memoryBytes ?? 0);
+    return this.known.bytes + unfinished + (this.repeatable?.memoryBytes ?? 0);
+  }
+
+  /** Whether the next `advance` runs the handler. Otherwise it takes about a millisecond. */
+  get runsHandler(): boolean {
+    return this.paused === null || this.paused.answered !== undefined;
+  }
+
+  /** Returns the run once it has ended; it must not be called again then. */
+  advance(): QueryRun | null {
+    if (this.runsHandler) return this.runAgain();
+    this.paused?.advance();
+    return null;
+  }
+
+  /** The first run did not record its times, so the handler runs once more before its query is worth finishing. */
+  private startRepeating(left: PresentQuery): void {
+    this.repeatable = new Repeatable();
+    this.known.add(left);
+  }
+
+  private runAgain(): QueryRun | null {
+    const { runner, asked, known, repeatable } = this;
+    const { state, call } = asked;
+    catchUpTenant(state, call.tenantId);
+    const workMax = this.misses < missesMax ? inlineWorkMax : Number.POSITIVE_INFINITY;
+    const reader = new PausingReader(state, call.tenantId, repeatable && known, workMax);
+    let ending = notRun;
+    const guarded = (): Ending | null =>
+      runner.guard(() => void (ending = runHandler(runner, asked, reader)), 'query', 0);
+    const terminated = repeatable === null ? guarded() : repeatable.run(guarded);
+    ending = terminated ?? ending;
+    if (ending === notRun) ending = this.noteLeft(reader, terminated === null ? reader.paused : null);
+    runner.report();
+    asked.ranHandler?.(runner.lastRunMs);
+    return ending === notRun ? null : finished(reader, ending);
+  }
+
+  private noteLeft(reader: PausingReader, left: PresentQuery | null): Ending {
+    if (left !== null && this.repeatable === null) {
+      this.startRepeating(left);
+      return notRun;
+    }
+    if (left !== null && this.paused !== null && !reader.asked.has(this.paused)) this.misses += 1;
+    this.paused = left;
+    this.known.tidy(left);
+    if (this.known.bytes <= queryMemoryBytesMax) return notRun;
+    const message = `the results of its queries exceed the limit of ${queryMemoryBytesMax} bytes; read less in one call`;
+    return this.runner.failedOutside(callOf(this.asked), message);
+  }
+}
+
+export type StartedRun = QueryRun | UnfinishedRun;
+
+/**
+ * Starts the first query function, and as many of the following ones as start in time. Entering the sandbox costs far more than a
+ * typical handler, so they share one entry.
  */
 export function runQueries(
   runner: FunctionRunner,
   asked: readonly [AskedQuery, ...AskedQuery[]],
-): [QueryRun, ...QueryRun[]] {
-  const runOf = ({ state, call }: AskedQuery) => ({ reader: new StateReader(state, call.tenantId), ending: notRun });
-  const runs: { readonly reader: StateReader; ending: Ending }[] = [];
+  aheadMs: number = queriesAheadMax.ms,
+): [StartedRun, ...StartedRun[]] {
+  const runOf = (query: AskedQuery) => ({
+    query,
+    reader: new PausingReader(query.state, query.call.tenantId),
+    ending: notRun,
+    tookMs: 0,
+  });
+  const runs: ReturnType<typeof runOf>[] = [];
   const runAll = (): void => {
-    const untilMs = runner.sandbox.nowMs() + queriesAheadMax.ms;
+    const untilMs = runner.sandbox.nowMs() + aheadMs;
     for (const query of asked) {
-      const { tenantId, name, input } = query.call;
       const run = runOf(query);
       runs.push(run);
-      if (name === null) run.ending = { result: runner.describe() };
-      else {
-        const call: Call = { kind: 'query', tenantId, name, input, caller: callerOf(query.caller) };
-        run.ending = runner.run(call, run.reader, null, query.state.timestamp);
-      }
+      run.ending = runHandler(runner, query, run.reader);
+      run.tookMs = runner.lastRunMs;
       if (runner.sandbox.nowMs() >= untilMs) return;
     }
   };
-  const terminated = runner.guard(runAll, Math.ceil(queriesAheadMax.ms));
+  const terminated = runner.guard(runAll, 'query', Math.ceil(aheadMs));
   runner.report();
   const last = runs.at(-1) ?? (runs[0] = runOf(asked[0]));
   last.ending = terminated ?? last.ending;
-  const [first, ...others] = runs.map(({ reader: { tenantId, sources }, ending: { result, failure } }) => ({
-    result: failure === undefined ? ok(result) : err(callFailure(tenantId, failure, result)),
-    sources,
-  }));
-  return [first as QueryRun, ...others];
+  last.tookMs = runner.lastRunMs;
+  for (const { query, tookMs } of runs) query.ranHandler?.(tookMs);
+  const [first, ...others] = runs.map(({ query, reader, ending }) =>
+    ending === notRun ? new UnfinishedRun(runner, query, reader.paused) : finished(reader, ending),
+  );
+  return [first as StartedRun, ...others];
 }

@@ -5,9 +5,10 @@ import { z } from 'zod';
 import type { CallTiming, FunctionCaller, MutationContext } from '../context.ts';
 import { mutation } from '../define-functions.ts';
 import { type Functions, type Mutation, type Query, type Rejection, rejectionMark } from '../definition.ts';
-import type { Cooldown } from './cooldown.ts';
-import { handlerMsMax, messageLengthMax, resultLengthMax } from './limits.ts';
+import { Attempts } from './attempts.ts';
+import { handlerMsMax, handlerSlackMs, messageLengthMax, resultLengthMax } from './limits.ts';
 import { parseInput } from './parse-input.ts';
+import { leaving } from './pausing-reader.ts';
 import type { FunctionRun, Sandbox } from './ports.ts';
 import { type Problem, Session } from './session.ts';
 import { Transaction } from './transaction.ts';
@@ -15,7 +16,6 @@ import { Transaction } from './transaction.ts';
 export interface FunctionRunnerOptions {
   readonly sandbox: Sandbox;
   readonly hasher: Hasher;
-  readonly cooldown?: Cooldown;
   /** Receives each run of a known function, outside the sandbox. */
   readonly observe?: (run: FunctionRun) => void;
   /** Called inside the sandbox before each run of a known function and its schema. Returns why it must not run, or null. */
@@ -38,6 +38,14 @@ export interface Ending {
   readonly isTerminated?: true;
 }
 
+interface Running {
+  readonly call: Call;
+  readonly site: string;
+  readonly session: Session;
+  readonly startedMs: number;
+}
+
+/** The call has changed nothing, and must run again. */
 export const notRun: Ending = { result: '', failure: 'NotRun' };
 export const timerCaller: FunctionCaller = Object.freeze({ id: 'timer', role: 'timer', issuer: null });
 
@@ -111,22 +119,21 @@ export class FunctionRunner {
   readonly hasher: Hasher;
   /** The number of modules that have been loaded. */
   loads = 0;
-  private readonly cooldown: Cooldown | undefined;
+  /** The time of the latest run, without entering the sandbox. */
+  lastRunMs = 0;
+  private readonly attempts = new Attempts();
   private readonly observe: FunctionRunnerOptions['observe'];
   private readonly beforeRun: FunctionRunnerOptions['beforeRun'];
   private functions: ReadonlyMap<string, Mutation | Query> | null = null;
   /** The runs that `observe` has yet to receive. */
   private finished: FunctionRun[] = [];
   /** The call whose handler is running, or was when it was terminated. */
-  private running: { readonly call: Call; readonly site: string; readonly session: Session } | null = null;
+  private running: Running | null = null;
   private now: { readonly timestamp: number; readonly date: Date } | null = null;
-  /** The functions whose latest run was terminated in a stall. */
-  private readonly stalled = new Set<string>();
 
-  constructor({ sandbox, hasher, cooldown, observe, beforeRun }: FunctionRunnerOptions) {
+  constructor({ sandbox, hasher, observe, beforeRun }: FunctionRunnerOptions) {
     this.sandbox = sandbox;
     this.hasher = hasher;
-    this.cooldown = cooldown;
     this.observe = observe;
     this.beforeRun = beforeRun;
   }
@@ -149,17 +156,23 @@ export class FunctionRunner {
    * Runs `work`, in which each call must start within `startMs`. If a handler has to be terminated, returns how its call ended.
    * Whatever `work` was changing is then in an unknown state.
    */
-  guard(work: () => void, startMs: number): Ending | null {
-    let end: ReturnType<Sandbox['run']>;
-    let thrown: unknown;
+  guard(work: () => void, kind: Call['kind'], startMs: number): Ending | null {
+    const { sandbox } = this;
+    const enteredMs = sandbox.nowMs();
+    const timeoutMs = Math.max(startMs + handlerMsMax + handlerSlackMs, this.attempts.timeoutMs(kind, enteredMs));
+    let ending: Ending | null = null;
     try {
-      end = this.sandbox.run(work, startMs + handlerMsMax);
+      const end = sandbox.run(work, timeoutMs);
+      if (this.running !== null) {
+        const cpuMs = sandbox.terminatedCpuMs?.() ?? (end === 'stalled' ? 0 : Number.MAX_SAFE_INTEGER);
+        ending = this.terminated(this.running, enteredMs, timeoutMs, cpuMs);
+      }
     } catch (error) {
       // A stack overflow in the middle of a write can leave the fork unusable. Without one, the error is a bug of the node.
       if (this.running === null && this.finished.every(({ outcome }) => outcome !== 'failed')) throw error;
-      [end, thrown] = ['done', error];
+      if (this.running !== null) ending = this.failed(this.running.call, describeError(error, this.running.site), 0);
     }
-    const ending = this.running === null ? null : this.terminated(this.running, end, thrown);
+    if (this.running !== null) this.running.session.isOpen = false;
     this.running = null;
     return ending;
   }
@@ -169,34 +182,29 @@ export class FunctionRunner {
     for (const run of this.finished.splice(0)) this.observe?.(run);
   }
 
-  private terminated(
-    { call, site, session }: NonNullable<FunctionRunner['running']>,
-    end: string,
-    thrown: unknown,
-  ): Ending {
-    session.isOpen = false;
-    if (end !== 'done') this.cooldown?.start(call);
-    // A stall is not the handler's fault, unless it blocks every time.
-    if (end === 'stalled' && !this.stalled.has(call.name)) {
-      this.stalled.add(call.name);
-      return notRun;
-    }
+  /** Only the whole entry has a CPU time, so the handler gets the part that it has had of the wall clock. */
+  private terminated(running: Running, enteredMs: number, timeoutMs: number, cpuMs: number): Ending {
+    const { call, site, session, startedMs } = running;
+    const nowMs = this.sandbox.nowMs();
+    this.lastRunMs = nowMs - startedMs;
+    const ownShare = nowMs > enteredMs ? (nowMs - startedMs - session.databaseMs(nowMs)) / (nowMs - enteredMs) : 1;
+    if (this.attempts.noteTermination(call, { timeoutMs, cpuMs, ownMs: cpuMs * ownShare }, nowMs)) return notRun;
     const message = `the handler ran for more than ${handlerMsMax} ms and was terminated`;
-    return this.failed(call, end === 'done' ? describeError(thrown, site) : { message, site }, handlerMsMax);
+    return { ...this.failed(call, { message, site }, nowMs - startedMs), isTerminated: true };
   }
 
   /** Runs a call inside `guard`. A mutation's reader is its recording. */
   run(call: Call, reader: Reader, recording: Recording | null, timestamp: number): Ending {
     const { kind, name, tenantId } = call;
+    this.lastRunMs = 0;
     const definition = name === '_schedule' ? scheduleCall : this.find(name);
     if (definition?.kind !== kind) return { result: this.whyMissing(call), failure: 'FunctionNotFound' };
-    if (this.cooldown?.holds(call) === true) return notRun;
     const refusal = this.beforeRun?.(name) ?? null;
     if (refusal !== null)
       return { isTerminated: true, ...this.failed(call, { message: refusal, site: definition.site }, 0) };
     const startedMs = this.sandbox.nowMs();
-    const session = new Session(reader, recording);
-    this.running = { call, site: definition.site, session };
+    const session = new Session(reader, recording, this.sandbox.nowMs);
+    this.running = { call, site: definition.site, session, startedMs };
     let ending: Ending | Problem;
     try {
       ending = this.attempt(definition, call, session, timestamp);
@@ -206,13 +214,14 @@ export class FunctionRunner {
     session.isOpen = false;
     ending = session.problem ?? ending;
     const tookMs = this.sandbox.nowMs() - startedMs;
+    this.lastRunMs = tookMs;
     if ('error' in ending) ending = this.endWith(ending, call, definition, tookMs);
     else {
       const outcome =
         ending.failure === undefined ? 'ok' : ending.failure === 'FunctionRejected' ? 'rejected' : 'refused';
       this.finished.push({ name, kind, tenantId, outcome, tookMs });
     }
-    if (this.stalled.size > 0) this.stalled.delete(name);
+    this.attempts.forget(call);
     this.running = null;
     return ending;
   }
@@ -245,6 +254,7 @@ export class FunctionRunner {
   }
 
   private endWith({ error, rejected }: Problem, call: Call, { site }: Mutation | Query, tookMs: number): Ending {
+    if (error === leaving) return notRun;
     if (rejected !== undefined && isCrowdedOut(rejected.error)) return notRun;
     const described = describeError(error, site);
     if (call.name === '_schedule' && rejected?.isWrite !== true)
@@ -265,12 +275,17 @@ export class FunctionRunner {
     return { result: `the function "${name}" failed and changed nothing${reason}`, failure: 'FunctionFailed' };
   }
 
+  /** Reports a failure that no line of the handler has caused. */
+  failedOutside(call: Call, message: string, tookMs = 0): Ending {
+    return this.failed(call, { message, site: this.find(call.name)?.site ?? '' }, tookMs);
+  }
+
   /** Reports a mutation that has run but does not fit into a request. */
   tooLarge(call: Call, bytesMax: number): Ending {
     const message = `its reads, writes and result exceed the limit of ${bytesMax} bytes; write less in one call`;
     const at = this.finished.findIndex(({ name, outcome }) => name === call.name && outcome === 'ok');
     const [counted] = at < 0 ? [] : this.finished.splice(at, 1);
-    return this.failed(call, { message, site: this.find(call.name)?.site ?? '' }, counted?.tookMs ?? 0);
+    return this.failedOutside(call, message, counted?.tookMs);
   }
 
   private whyMissing({ kind, name }: Call): string {

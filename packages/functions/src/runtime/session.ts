@@ -42,8 +42,13 @@ export class Session {
   problem: Problem | null = null;
   isOpen = true;
   private reads = 0;
+  private readonly nowMs: () => number;
+  /** The time in the methods of `tx` that have returned, and the start of one that has not. */
+  private spentMs = 0;
+  private enteredMs: number | null = null;
 
-  constructor(reader: Reader, recording: Recording | null) {
+  constructor(reader: Reader, recording: Recording | null, nowMs: () => number) {
+    this.nowMs = nowMs;
     this.reader = reader;
     this.recording = recording;
   }
@@ -52,12 +57,22 @@ export class Session {
   step<T>(method: () => T): T {
     if (!this.isOpen) throw new Error('tx was used after its handler had returned; handlers must be synchronous');
     if (this.problem !== null) throw this.problem.error;
+    const enteredMs = this.nowMs();
+    this.enteredMs = enteredMs;
     try {
       return method();
     } catch (error) {
       this.problem ??= { error };
       throw error;
+    } finally {
+      this.spentMs += this.nowMs() - enteredMs;
+      this.enteredMs = null;
     }
+  }
+
+  /** The time that the database has taken until `nowMs`, which does not count against the handler. */
+  databaseMs(nowMs: number): number {
+    return this.spentMs + (this.enteredMs === null ? 0 : nowMs - this.enteredMs);
   }
 
   /** The value of a check or a read. */

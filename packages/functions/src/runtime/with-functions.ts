@@ -1,6 +1,6 @@
 import { systemClient } from '@kimberlite/vsr';
 import type { KernelStateMachine } from '@kimberlite/wire';
-import { queryAnswerer } from './answer-query.ts';
+import { queryStarter } from './answer-query.ts';
 import { Expansion } from './expansion.ts';
 import { liveCalls } from './live-call.ts';
 import type { FunctionRunner } from './runner.ts';
@@ -9,7 +9,15 @@ import type { FunctionRunner } from './runner.ts';
 export function withFunctions(machine: KernelStateMachine, runner: FunctionRunner): KernelStateMachine {
   /** Whether timers left no time for the requests of their op. The requests then go first in the next. */
   let wereRequestsPassedOver = false;
-  const answer = queryAnswerer(runner);
+  const start = queryStarter(runner);
+  const answer = (...asked: Parameters<typeof start>): Uint8Array | null => {
+    const started = start(...asked);
+    if (started === null || started instanceof Uint8Array) return started;
+    for (;;) {
+      const body = started.advance();
+      if (body !== null) return body;
+    }
+  };
 
   return {
     ...machine,
@@ -25,6 +33,6 @@ export function withFunctions(machine: KernelStateMachine, runner: FunctionRunne
     },
     query: (state, body, present) => answer(state, body, present) ?? machine.query(state, body, present),
     startQuery: (state, body, present) =>
-      answer(state, body, present) ?? (machine.startQuery ?? machine.query)(state, body, present),
+      start(state, body, present) ?? (machine.startQuery ?? machine.query)(state, body, present),
   };
 }

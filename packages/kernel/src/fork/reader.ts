@@ -1,8 +1,8 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import { checkedKey } from '../commands/apply-row.ts';
 import type { KernelError } from '../error.ts';
-import { Effort } from '../query/effort.ts';
-import { queryPresent } from '../query/query.ts';
+import { Effort, type Steps } from '../query/effort.ts';
+import { type Answered, presentSteps } from '../query/query.ts';
 import type { FollowedRelation, Query, QueryAnswer } from '../query/query-types.ts';
 import { tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
 import { findTenant, type KernelState } from '../state/state.ts';
@@ -42,12 +42,41 @@ export function catchUpTenant(state: KernelState, tenantId: number): void {
   state.idempotency.get(prefix)?.outcomes.catchUp(all);
 }
 
+/** A function's query, which is answered in slices. Its state must be one that later commands leave valid, not a draft. */
+export class PresentQuery {
+  readonly source: Extract<Source, { readonly query: Query }>;
+  /** Undefined until it has finished. */
+  answered: Answered | undefined;
+  private running: { readonly effort: Effort; readonly steps: Steps<Answered> } | null;
+
+  constructor(state: KernelState, query: Query) {
+    const effort = new Effort(false);
+    if (query.with !== undefined) effort.followed = [];
+    this.source = effort.followed === undefined ? { query } : { query, followed: effort.followed };
+    this.running = { effort, steps: presentSteps(effort, state, query) };
+  }
+
+  get memoryBytes(): number {
+    return this.running?.effort.memoryBytes ?? 0;
+  }
+
+  /** Works for about a millisecond, and returns the units of work. */
+  advance(): number {
+    if (this.running === null) return 0;
+    const { effort, steps } = this.running;
+    const { work } = effort;
+    if (effort.startSlice()) this.answered = steps.next().value;
+    if (this.answered !== undefined) this.running = null;
+    return effort.work - work;
+  }
+}
+
 /** Reads a state for a query function. It changes nothing, so it can be abandoned in the middle of any call. */
 export class StateReader implements Reader {
   readonly tenantId: number;
   /** What has been read, in order. Reads that failed are included. */
   readonly sources: Source[] = [];
-  private readonly state: KernelState;
+  protected readonly state: KernelState;
 
   constructor(state: KernelState, tenantId: number) {
     this.state = state;
@@ -71,9 +100,9 @@ export class StateReader implements Reader {
   }
 
   query(query: Query): Result<QueryAnswer, KernelError> {
-    const effort = new Effort(false);
-    if (query.with !== undefined) effort.followed = [];
-    this.sources.push(effort.followed === undefined ? { query } : { query, followed: effort.followed });
-    return queryPresent(effort, this.state, query);
+    const run = new PresentQuery(this.state, query);
+    this.sources.push(run.source);
+    while (run.answered === undefined) run.advance();
+    return run.answered;
   }
 }

@@ -208,8 +208,11 @@ export function queryWith(effort: Effort, state: QueryState, asked: Query, lates
 }
 
 /** Runs a query on the present state, whatever its `at`. Its cursor may come from a page that was read with that `at`. */
+export const presentSteps = (effort: Effort, state: QueryState, asked: Query): Steps<Answered> =>
+  steps(state, asked, null, effort);
+
 export const queryPresent = (effort: Effort, state: QueryState, asked: Query): Answered =>
-  finish(steps(state, asked, null, effort), effort);
+  finish(presentSteps(effort, state, asked), effort);
 
 /** The columns of a query's result, before `select` is applied. Those of paths need the state. */
 export function answerColumns(own: QueryTable, asked: Query, state?: Tables): readonly Column[] {

@@ -1,4 +1,4 @@
-import { Cooldown, FunctionRunner, type Functions } from '@kimberlite/functions/runtime';
+import { FunctionRunner, type Functions } from '@kimberlite/functions/runtime';
 import type { Logger } from '@kimberlite/host';
 import type { StatusWarning } from '@kimberlite/wire';
 import type { NodeMetrics } from '../admin/metrics.ts';
@@ -40,7 +40,6 @@ export class NodeFunctions {
     this.metrics = new FunctionMetrics(metrics);
     this.failures = new FailureLog(logger);
     this.runner = new FunctionRunner({
-      cooldown: new Cooldown(() => performance.now()),
       sandbox: applicationSandbox(),
       hasher: nodeHasher,
       observe: (run) => {

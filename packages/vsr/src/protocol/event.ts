@@ -21,6 +21,7 @@ export type TimerName =
   | 'audit'
   | 'go-on'
   | 'due'
+  | 'rest'
   | 'stop';
 
 /** The clocks as the host read them just before the event. */

@@ -55,6 +55,8 @@ export interface ProposedOp {
   readonly timestamp: number;
   readonly version: number;
   readonly requests: readonly ProposedRequest[];
+  /** Receives the time spent on each request in order, and that of its longest handler. */
+  readonly spent?: (request: ProposedRequest, tookMs: number, longestMs: number) => void;
 }
 
 /** An estimate of what a request costs to apply. It only guides the primary's batching, so it need not be exact. */
@@ -125,6 +127,18 @@ export interface Present<State> {
   readonly latestUs: () => number;
   /** Receives the number of entries that the query examined, as a measure of work. */
   readonly examined: (entries: number) => void;
+  readonly handlers?: Handlers;
+}
+
+/** This many entries take about a millisecond. */
+export const entriesPerMs = 2_000;
+
+/** Paces the handlers of one caller: the parts of its work that cannot be sliced, and may take long. */
+export interface Handlers {
+  /** Whether a handler must not start now. Its query should then return a `RunningQuery`. */
+  mustWait(group: number): boolean;
+  /** Receives the time of each run. It does not replace `Present.examined`. */
+  ran(group: number, tookMs: number): void;
 }
 
 export interface WaitingQuery<State> {
@@ -132,6 +146,7 @@ export interface WaitingQuery<State> {
   readonly state: State;
   readonly body: Uint8Array;
   readonly caller?: Caller | undefined;
+  readonly handlers?: Handlers;
 }
 
 /** A query that is answered in slices. Commands may be applied between them. */
@@ -140,6 +155,8 @@ export interface RunningQuery {
   readonly group: number;
   /** The memory that it holds. The state machine must bound it. */
   readonly memoryBytes: number;
+  /** Whether the next `advance` runs a handler, and so may take longer. It then waits until its caller may start one. */
+  readonly runsHandler?: boolean;
   /** Works for about a millisecond at most, and reports it to `Present.examined`. Returns the answer, or null if not done. */
   advance(): Uint8Array | null;
   /** The answer that reports that the query has exceeded this time limit. */

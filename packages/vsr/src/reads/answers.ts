@@ -1,18 +1,19 @@
 import { type ClientId, nextInTurns, op as toOp, queryQueueMax, timestamp as toTimestamp } from '@kimberlite/base';
 import { latestUs } from '../clock/agreement.ts';
 import { notify, refuseQuery } from '../core/send.ts';
+import { mustRest, SenderHandlers, senderKey } from '../core/shares.ts';
 import { armTimer } from '../core/timers.ts';
 import { branchState } from '../execution/branch.ts';
 import type { ClientQuery, RefusalReason } from '../protocol/client-messages.ts';
 import type { Replica } from '../replica.ts';
 import { describeSessions } from '../sessions/table.ts';
-import type { Present, RunningQuery, WaitingQuery } from '../protocol/state-machine.ts';
-import { RunningAnswers } from './running/state.ts';
+import { entriesPerMs, type Present, type RunningQuery, type WaitingQuery } from '../protocol/state-machine.ts';
+import { type RunningAnswer, RunningAnswers } from './running/state.ts';
 import type { Captured, DueAnswer } from './state.ts';
 
 // A query's cost grows with the entries it examines. A long step would delay heartbeats and cause a failover, so
-// answers are computed in slices. Clients get their first slices round-robin, so a client with many queries delays only
-// itself. Queries that need more slices continue in running/state.ts.
+// answers are computed in slices. Callers that have used less time get their first slices first, and equal ones round-robin,
+// so a caller with many queries delays only itself. Queries that need more slices continue in running/state.ts.
 
 /** Entries examined per step for first slices: a few milliseconds of work. The last slice may exceed it. */
 export const examinedAtOnceMax = 10_000;
@@ -37,19 +38,43 @@ export function answer<S>(r: Replica<S>, query: ClientQuery, at: Captured<S>, ne
   armTimer(r, 'answer', 0);
 }
 
-function asWaiting<S>(due: DueAnswer<S>): WaitingQuery<S> {
-  return { id: due, state: due.at.state, body: due.query.body, caller: due.query.caller };
+function asWaiting<S>(r: Replica<S>, due: DueAnswer<S>): WaitingQuery<S> {
+  const { query, at } = due;
+  return { id: due, state: at.state, body: query.body, caller: query.caller, handlers: new SenderHandlers(r, query) };
 }
 
-/** Gives a query its first slice. */
-export function startAnswer<S>(r: Replica<S>, due: DueAnswer<S>): void {
+/** A query's group is unknown before it starts, so its token decides. Tokens for all tenants share a group. */
+const groupOf = ({ caller }: ClientQuery): number => (typeof caller?.tenantId === 'number' ? caller.tenantId : 0);
+
+export const rankOf = <S>(r: Replica<S>, query: ClientQuery): number =>
+  r.shares.rank(groupOf(query), senderKey(query), r.now / 1000);
+
+/** Charges the caller for the entries since the step's count was `before`. */
+function charge<S>(r: Replica<S>, query: ClientQuery, before: number): void {
+  const tookMs = (r.reading.answering.examined - before) / entriesPerMs;
+  r.shares.charge(groupOf(query), senderKey(query), tookMs, r.now / 1000);
+}
+
+/** Gives a query its first slice. `next` holds the queues of the clients that are served with it. */
+export function startAnswer<S>(
+  r: Replica<S>,
+  due: DueAnswer<S>,
+  next: ReadonlyMap<ClientId, Map<number, DueAnswer<S>>> = r.reading.answering.waiting,
+): void {
+  const before = r.reading.answering.examined;
+  firstSlice(r, due, next);
+  charge(r, due.query, before);
+}
+
+function firstSlice<S>(r: Replica<S>, due: DueAnswer<S>, next: ReadonlyMap<ClientId, Map<number, DueAnswer<S>>>): void {
   const { query, at, takenUs } = due;
   let boundUs: number | undefined;
   const present: Present<S> = {
     state: r.state,
     caller: query.caller,
     id: due,
-    waiting: (countMax) => nextInTurns(r.reading.answering.waiting.values(), countMax).map(asWaiting),
+    waiting: (countMax) => nextInTurns(next.values(), countMax).map((each) => asWaiting(r, each)),
+    handlers: new SenderHandlers(r, query),
     sessions: () => describeSessions(r.clientTable.sessions),
     // Use the time of the capture, because the captured state lacks anything that happened since.
     latestUs: () => (boundUs ??= Math.min(latestUs(r) - (r.now - takenUs), beforeNextUs(r, at))),
@@ -57,36 +82,39 @@ export function startAnswer<S>(r: Replica<S>, due: DueAnswer<S>): void {
       r.reading.answering.examined += entries;
     },
   };
-  const start = (): Uint8Array | RunningQuery =>
-    (r.machine.startQuery ?? r.machine.query)(at.state, query.body, present);
-  const run = start();
+  const run = (r.machine.startQuery ?? r.machine.query)(at.state, query.body, present);
   if (run instanceof Uint8Array) return sendAnswer(r, due, run);
-  const body = run.advance();
+  const body = run.runsHandler === true ? null : run.advance();
   if (body !== null) return sendAnswer(r, due, body);
   const { running } = r.reading.answering;
-  if (!running.hasCapacityFor(run.group)) return refuseQuery(r, query, 'overloaded');
-  // The same state and body need slices again. The closure must not hold the first run, whose memory a restart frees.
-  running.add({ due, run, restart: start as () => RunningQuery, slices: 1 });
+  if (!running.hasCapacityFor(run.group, senderKey(query))) return refuseQuery(r, query, 'overloaded');
+  const start = (): Uint8Array | RunningQuery =>
+    (r.machine.startQuery ?? r.machine.query)(at.state, query.body, present);
+  running.add({ due, caller: senderKey(query), run, start, slices: 1 });
   branchState(r);
   armTimer(r, 'answer', 0);
 }
 
-/** Gives slices to the running queries, until their share of the step is used. */
-export function advanceRunning<S>(r: Replica<S>): void {
+/** Gives slices to the running queries, until their share of the step is used. Returns false if all that remain must rest. */
+export function advanceRunning<S>(r: Replica<S>): boolean {
   const { answering } = r.reading;
   const end = answering.examined + runningExaminedMax;
+  const mayAdvance = ({ run, due }: RunningAnswer<S>): boolean =>
+    run.runsHandler !== true || !mustRest(r, run.group, due.query);
   while (answering.examined < end) {
-    const next = answering.running.next();
-    if (next === undefined) return;
+    const next = answering.running.next(mayAdvance);
+    if (next === undefined) return false;
     const { due, run } = next;
-    answering.examined += 1;
+    const before = answering.examined++;
     const body = r.now - due.takenUs < queryRunMsMax * 1000 ? run.advance() : run.timedOut(queryRunMsMax);
+    charge(r, due.query, before);
     if (body === null) answering.running.noteSlice(next);
     else {
       answering.running.remove(next);
       sendAnswer(r, due, body);
     }
   }
+  return true;
 }
 
 function sendAnswer<S>(r: Replica<S>, { query, at, newestUs }: DueAnswer<S>, body: Uint8Array): void {

@@ -1,13 +1,14 @@
-import { queryQueueBytesMax, queryQueueMax, unreachable } from '@kimberlite/base';
+import { type ClientId, queryQueueBytesMax, queryQueueMax, unreachable } from '@kimberlite/base';
 import { isNormalPrimary } from '../core/role.ts';
 import { notify, refuseQuery } from '../core/send.ts';
+import { awaitRest } from '../core/shares.ts';
 import { armTimer, disarm } from '../core/timers.ts';
 import { mayHaveDiverged } from '../divergence/state.ts';
 import { branchState } from '../execution/branch.ts';
 import type { ClientQuery } from '../protocol/client-messages.ts';
 import type { Replica } from '../replica.ts';
 import { whyNotServing } from '../requests/serving.ts';
-import { advanceRunning, answer, examinedAtOnceMax, startAnswer } from './answers.ts';
+import { advanceRunning, answer, examinedAtOnceMax, rankOf, startAnswer } from './answers.ts';
 import { startRound } from './confirmation.ts';
 import { type DueAnswer, wantRound } from './state.ts';
 import { captureState, orderOf, requestKey } from './waiting-queries.ts';
@@ -116,29 +117,46 @@ function dropStaleOrder<S>(r: Replica<S>): void {
   }
 }
 
-/** Starts deferred queries round-robin until the step's budget is used, then continues the running ones. */
+type Queues<S> = Map<ClientId, Map<number, DueAnswer<S>>>;
+
+/** Starts deferred queries until the step's budget is used, then continues the running ones. */
 export function onAnswerTimer<S>(r: Replica<S>): void {
   disarm(r, 'answer');
-  const { answering } = r.reading;
-  const { waiting } = answering;
-  for (const [client, own] of waiting) {
-    if (answering.examined >= examinedAtOnceMax) break;
-    // Reinserting moves the client to the end of the map, where this loop visits it again.
-    waiting.delete(client);
-    waiting.set(client, own);
-    answerNext(r, own);
-    if (own.size === 0) waiting.delete(client);
+  const { waiting, running } = r.reading.answering;
+  for (const queues of byRank(r)) answerInTurns(r, queues);
+  const mayContinue = advanceRunning(r) && running.size > 0;
+  if (waiting.size > 0 || mayContinue) armTimer(r, 'answer', 0);
+  else if (running.size > 0) awaitRest(r);
+}
+
+/** The queues of the waiting clients, grouped by the time that their callers have used, least first. */
+function byRank<S>(r: Replica<S>): Queues<S>[] {
+  const ranks = new Map<number, Queues<S>>();
+  for (const [client, own] of r.reading.answering.waiting) {
+    const [first] = own.values();
+    const rank = first === undefined ? 0 : rankOf(r, first.query);
+    ranks.set(rank, (ranks.get(rank) ?? new Map()).set(client, own));
   }
-  advanceRunning(r);
-  if (waiting.size + answering.running.size > 0) armTimer(r, 'answer', 0);
+  return [...ranks].sort(([a], [b]) => a - b).map(([, queues]) => queues);
+}
+
+function answerInTurns<S>(r: Replica<S>, queues: Queues<S>): void {
+  const { answering } = r.reading;
+  for (const [client, own] of queues) {
+    if (answering.examined >= examinedAtOnceMax) return;
+    // Reinserting moves the client to the end of the map, where this loop visits it again.
+    for (const map of [queues, answering.waiting]) if (map.delete(client)) map.set(client, own);
+    answerNext(r, own, queues);
+    if (own.size === 0) for (const map of [queues, answering.waiting]) map.delete(client);
+  }
 }
 
 /** Answers a client's oldest unexpired query, and refuses the expired ones before it. */
-function answerNext<S>(r: Replica<S>, own: Map<number, DueAnswer<S>>): void {
+function answerNext<S>(r: Replica<S>, own: Map<number, DueAnswer<S>>, queues: Queues<S>): void {
   for (const [number, due] of own) {
     own.delete(number);
     r.reading.answering.count -= 1;
-    if (r.now - due.takenUs < r.timing.queryTimeoutMs * 1000) return startAnswer(r, due);
+    if (r.now - due.takenUs < r.timing.queryTimeoutMs * 1000) return startAnswer(r, due, queues);
     refuseQuery(r, due.query, 'overloaded');
   }
 }

@@ -15,6 +15,7 @@ import { wantRound } from '../reads/state.ts';
 import type { Replica } from '../replica.ts';
 import { refuseQueued, takeBatch } from '../requests/admission.ts';
 import { considerDue } from '../requests/due-commands.ts';
+import { schedulerRests } from '../requests/expansion.ts';
 import { withSystemOp } from '../requests/op-load.ts';
 import { sentNow } from '../retransmission/policy.ts';
 import { prepareMessage } from './resend.ts';
@@ -43,6 +44,7 @@ export function startPrepares<S>(r: Replica<S>): void {
 function takeOp<S>(r: Replica<S>, timestamp: number): readonly ClientRequest[] {
   const [next] = r.members.queue;
   const command = next?.type === 'command' && next.needsExpansion === true ? next.body : null;
+  if (command !== null && schedulerRests(r)) return takeBatch(r, timestamp);
   // It can involve any group, so it waits for every op.
   if (command !== null && r.head > r.applied) return [];
   const system = takeSystemOp(r, r.head + 1);

@@ -6,7 +6,7 @@ import { decodeBatch, requestBytes } from '../protocol/batch.ts';
 import type { ClientRequest, RefusalReason } from '../protocol/client-messages.ts';
 import { systemClient, systemRequest } from '../protocol/system-op.ts';
 import type { Replica } from '../replica.ts';
-import { canExpand, expandBatch } from './expansion.ts';
+import { canExpand, expandBatch, leastUsedFirst, withoutResting } from './expansion.ts';
 import { takeFairBatch } from './fair-queue.ts';
 import { OpLoad } from './op-load.ts';
 import {
@@ -137,13 +137,15 @@ export function takeBatch<S>(
   command: Uint8Array | null = null,
 ): readonly ClientRequest[] {
   const load = new OpLoad(r.intake.prepared, r.applied);
-  load.holdFor(r.intake.queue);
-  const { batch, rest } = takeFairBatch(r.intake.queue, load);
-  const isExpanded = command !== null || (batch.some((request) => request.load?.needsExpansion) && canExpand(r));
+  const { ready, resting } = withoutResting(r, r.intake.queue);
+  load.holdFor(ready);
+  const { batch: fair, rest } = takeFairBatch(ready, load);
+  const isExpanded = command !== null || (fair.some((request) => request.load?.needsExpansion) && canExpand(r));
+  const batch = isExpanded ? leastUsedFirst(r, fair) : fair;
   const logged = isExpanded ? expandBatch(r, timestamp, command, batch) : batch;
   const taken = logged.length - (command === null ? 0 : 1);
   r.intake.prepared = load.preparedAs(r.head + 1, isExpanded);
-  r.intake.queue = taken === batch.length ? rest : [...batch.slice(taken), ...rest];
+  r.intake.queue = taken === batch.length && resting.length === 0 ? rest : [...batch.slice(taken), ...rest, ...resting];
   for (const request of batch.slice(0, taken)) countQueued(r, admissionOfQueued(r, request), request, -1);
   return load.isGap && logged.length === 0 ? [systemRequest(r.hasher, { type: 'nothing' })] : logged;
 }

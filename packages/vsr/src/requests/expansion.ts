@@ -1,7 +1,8 @@
 import { assert, prepareBodyBytesMax, requestBodyBytesMax, requestsPerPrepareMax } from '@kimberlite/base';
+import { awaitRest, mustRest, type Sent, senderKey } from '../core/shares.ts';
 import { emptyBatchBytes, requestBytes } from '../protocol/batch.ts';
 import type { ClientRequest } from '../protocol/client-messages.ts';
-import type { ProposedRequest } from '../protocol/state-machine.ts';
+import type { ProposedOp, ProposedRequest } from '../protocol/state-machine.ts';
 import { systemClient, systemRequest } from '../protocol/system-op.ts';
 import { isInForce } from '../protocol/version.ts';
 import type { Replica } from '../replica.ts';
@@ -12,6 +13,56 @@ import type { WeighedRequest } from './state.ts';
 
 export const canExpand = <S>(r: Replica<S>): boolean =>
   r.machine.expand !== undefined && isInForce('expanded-requests', r.versions.inForce);
+
+/** Scheduled commands can be of any group, so together they count as one caller. */
+const scheduler: Sent = { client: systemClient };
+
+/** Whether a scheduled command must wait because a handler has been slow. If so, the replica looks again soon. */
+export function schedulerRests<S>(r: Replica<S>): boolean {
+  const rests = mustRest(r, 0, scheduler);
+  if (rests) awaitRest(r);
+  return rests;
+}
+
+/** Sets aside each request whose caller may not start a handler now, with the later requests of its client. */
+export function withoutResting<S>(
+  r: Replica<S>,
+  queue: WeighedRequest[],
+): { readonly ready: WeighedRequest[]; readonly resting: readonly WeighedRequest[] } {
+  if (!r.shares.hasSlowCallers) return { ready: queue, resting: [] };
+  const clients = new Set<string>();
+  const ready: WeighedRequest[] = [];
+  const resting: WeighedRequest[] = [];
+  for (const request of queue) {
+    const { client, load } = request;
+    if (load?.needsExpansion === true && mustRest(r, load.group, request)) clients.add(client);
+    (clients.has(client) ? resting : ready).push(request);
+  }
+  if (resting.length > 0) awaitRest(r);
+  return { ready, resting };
+}
+
+/** An expansion may end before its last request, so the clients whose callers have used less time come first. */
+export function leastUsedFirst<S>(r: Replica<S>, batch: readonly WeighedRequest[]): readonly WeighedRequest[] {
+  const ranks = new Map<string, number>();
+  for (const request of batch) {
+    if (!ranks.has(request.client))
+      ranks.set(request.client, r.shares.rank(request.load?.group ?? 0, senderKey(request), r.now / 1000));
+  }
+  return ranks.size < 2 ? batch : batch.toSorted((a, b) => (ranks.get(a.client) ?? 0) - (ranks.get(b.client) ?? 0));
+}
+
+function charger<S>(r: Replica<S>): NonNullable<ProposedOp['spent']> {
+  // The clock is read once per step.
+  let endMs = r.now / 1000;
+  return (request, tookMs, longestMs) => {
+    const group = request.load?.group ?? 0;
+    const caller = senderKey(request);
+    endMs += tookMs;
+    r.shares.charge(group, caller, tookMs, r.now / 1000);
+    r.shares.noteHandler(group, caller, longestMs, endMs);
+  };
+}
 
 /**
  * The requests to log: the scheduled `command` if there is one, and then as many of the batch as were expanded and fit. There is
@@ -25,8 +76,8 @@ export function expandBatch<S>(
 ): ClientRequest[] {
   const requests: readonly ProposedRequest[] =
     command === null ? batch : [{ client: systemClient, checksum: r.hasher(command), body: command }, ...batch];
-  const bodies =
-    r.machine.expand?.(r.state, { op: r.head + 1, timestamp, version: r.versions.inForce, requests }) ?? [];
+  const op = { op: r.head + 1, timestamp, version: r.versions.inForce, requests, spent: charger(r) };
+  const bodies = r.machine.expand?.(r.state, op) ?? [];
   const logged: ClientRequest[] = [];
   let bytes = emptyBatchBytes;
   for (const body of bodies.slice(0, requestsPerPrepareMax)) {

@@ -1,6 +1,7 @@
 import { requestBodyBytesMax, unreachable } from '@kimberlite/base';
 import { clockVerdict } from '../clock/agreement.ts';
 import { notify, refuseRequest } from '../core/send.ts';
+import { armTimer, disarm } from '../core/timers.ts';
 import type { ClientRequest } from '../protocol/client-messages.ts';
 import { systemClient } from '../protocol/system-op.ts';
 import { wantRound } from '../reads/state.ts';
@@ -83,6 +84,13 @@ function onClientRequest<S>(r: Replica<S>, request: ClientRequest): void {
     default:
       return unreachable(primary);
   }
+}
+
+/** Continues the requests and queries that wait for their caller's rest. */
+export function onRestTimer<S>(r: Replica<S>): void {
+  disarm(r, 'rest');
+  if (r.reading.answering.running.size > 0) armTimer(r, 'answer', 0);
+  startPrepares(r);
 }
 
 export function onDueTimer<S>(r: Replica<S>): void {

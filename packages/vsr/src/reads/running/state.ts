@@ -2,36 +2,50 @@ import { type ClientId, queryQueueMax } from '@kimberlite/base';
 import type { RunningQuery } from '../../protocol/state-machine.ts';
 import type { DueAnswer } from '../state.ts';
 
-/** Queries of one queue that take turns. Later ones wait, which bounds the memory that a burst of them needs. */
-const activePerQueueMax = 8;
+/** One caller's queries that take turns in a queue. Later ones wait, which bounds the memory that a burst of them needs. */
+const activePerCallerMax = 8;
 /** After this many slices, enough for the largest page of rows, a query moves to its group's queue of large queries. */
 const shortSlicesMax = 64;
-/** One group may take half of the capacity. */
-const runningPerGroupMax = queryQueueMax / 2;
 /** While all running queries together hold more bytes than this, only the largest and the small ones advance. */
 const sharedMemoryBytes = 134_217_728;
 const smallMemoryBytes = 1_048_576;
 
 export interface RunningAnswer<S> {
   readonly due: DueAnswer<S>;
-  /** Returns the same query without any progress. */
-  readonly restart: () => RunningQuery;
+  /** The `senderKey` of the query. */
+  readonly caller: string;
+  /** Starts the same query without any progress. It must not hold `run`, whose memory a restart frees. */
+  readonly start: () => Uint8Array | RunningQuery;
   run: RunningQuery;
   slices: number;
 }
 
+/** The running queries of one group and size, by caller. Callers and their active queries are in round-robin order. */
+type Queue<S> = Map<string, RunningAnswer<S>[]>;
+
 const queueName = (group: number, isLarge: boolean): string => `${group}${isLarge ? ' large' : ''}`;
 const queueOf = <S>({ run, slices }: RunningAnswer<S>): string => queueName(run.group, slices > shortSlicesMax);
 
+function moveToEnd<K, V>(map: Map<K, V>, key: K, value: V): void {
+  map.delete(key);
+  map.set(key, value);
+}
+
+/** Drops a query's progress. A function's is kept, because starting it again would run its handler. */
+function restart<S>(answer: RunningAnswer<S>): void {
+  if (answer.run.runsHandler === undefined) answer.run = answer.start() as RunningQuery;
+}
+
 /**
  * Queries that need more than one slice. Each group has a queue for short queries and one for large ones. Queues get equal
- * shares of the slices, however long they are.
+ * shares of the slices, however long they are, and so do the callers in a queue.
  */
 export class RunningAnswers<S> {
   size = 0;
-  /** In round-robin order, as are the active queries at the start of each. */
-  private readonly queues = new Map<string, RunningAnswer<S>[]>();
+  /** In round-robin order. */
+  private readonly queues = new Map<string, Queue<S>>();
   private readonly byClient = new Map<ClientId, Map<number, RunningAnswer<S>>>();
+  private readonly groupSizes = new Map<number, number>();
 
   clients(): Iterable<ClientId> {
     return this.byClient.keys();
@@ -43,34 +57,46 @@ export class RunningAnswers<S> {
   }
 
   all(): RunningAnswer<S>[] {
-    return [...this.queues.values()].flat();
+    return [...this.queues.values()].flatMap((queue) => [...queue.values()].flat());
   }
 
-  hasCapacityFor(group: number): boolean {
-    const length = (isLarge: boolean): number => this.queues.get(queueName(group, isLarge))?.length ?? 0;
-    return this.size < queryQueueMax && length(false) + length(true) < runningPerGroupMax;
+  /** A group may take half of the capacity. The last eighth of that is kept for callers with few queries. */
+  hasCapacityFor(group: number, caller: string): boolean {
+    const own = (isLarge: boolean): number => this.queues.get(queueName(group, isLarge))?.get(caller)?.length ?? 0;
+    const share = own(false) + own(true) < activePerCallerMax ? 1 / 2 : 7 / 16;
+    return this.size < queryQueueMax && (this.groupSizes.get(group) ?? 0) < share * queryQueueMax;
   }
 
   add(answer: RunningAnswer<S>): void {
     const { client, query } = answer.due.query;
-    this.size += 1;
+    this.count(answer, 1);
     this.byClient.set(client, (this.byClient.get(client) ?? new Map()).set(query, answer));
-    const queue = this.queues.get(queueOf(answer)) ?? [];
+    const queue: Queue<S> = this.queues.get(queueOf(answer)) ?? new Map();
+    const own = queue.get(answer.caller) ?? [];
     // A query that has to wait starts afresh, so that it holds no memory meanwhile.
-    if (queue.length >= activePerQueueMax) answer.run = answer.restart();
-    queue.push(answer);
-    this.queues.set(queueOf(answer), queue);
+    if (own.length >= activePerCallerMax) restart(answer);
+    own.push(answer);
+    this.queues.set(queueOf(answer), queue.set(answer.caller, own));
   }
 
   remove(answer: RunningAnswer<S>): void {
     const { client, query } = answer.due.query;
-    const queue = this.queues.get(queueOf(answer)) ?? [];
+    const queue = this.queues.get(queueOf(answer));
+    const own = queue?.get(answer.caller) ?? [];
     const ofClient = this.byClient.get(client);
-    this.size -= 1;
-    queue.splice(queue.indexOf(answer), 1);
+    this.count(answer, -1);
+    own.splice(own.indexOf(answer), 1);
     ofClient?.delete(query);
-    if (queue.length === 0) this.queues.delete(queueOf(answer));
+    if (own.length === 0) queue?.delete(answer.caller);
+    if (queue?.size === 0) this.queues.delete(queueOf(answer));
     if (ofClient?.size === 0) this.byClient.delete(client);
+  }
+
+  private count({ run: { group } }: RunningAnswer<S>, by: number): void {
+    const size = (this.groupSizes.get(group) ?? 0) + by;
+    this.size += by;
+    if (size === 0) this.groupSizes.delete(group);
+    else this.groupSizes.set(group, size);
   }
 
   /** Counts a slice after which the query is still unfinished. */
@@ -81,33 +107,41 @@ export class RunningAnswers<S> {
     if (isMoving) this.add(answer);
   }
 
-  /** The query whose slice is next. Undefined only if there is none. */
-  next(): RunningAnswer<S> | undefined {
-    const largest = this.largestIfShortOfMemory();
+  /** The query whose slice is next, among those that `isReady` accepts. */
+  next(isReady: (answer: RunningAnswer<S>) => boolean = () => true): RunningAnswer<S> | undefined {
+    const { largest, bytes } = this.memory();
+    // Many callers' small queries add up too.
+    const smallBytes = bytes > 2 * sharedMemoryBytes ? 1 : smallMemoryBytes;
     const mayAdvance = (answer: RunningAnswer<S>): boolean =>
-      largest === undefined || answer === largest || answer.run.memoryBytes < smallMemoryBytes;
+      (bytes <= sharedMemoryBytes || answer === largest || answer.run.memoryBytes < smallBytes) && isReady(answer);
     for (const [name, queue] of this.queues) {
-      const active = queue.slice(0, activePerQueueMax);
-      const index = active.findIndex(mayAdvance);
-      const answer = active[index];
-      if (answer === undefined) continue;
-      queue.copyWithin(index, index + 1, active.length)[active.length - 1] = answer;
-      this.queues.delete(name);
-      this.queues.set(name, queue);
-      return answer;
+      for (const [caller, own] of queue) {
+        const active = own.slice(0, activePerCallerMax);
+        const index = active.findIndex(mayAdvance);
+        const answer = active[index];
+        if (answer === undefined) continue;
+        own.copyWithin(index, index + 1, active.length)[active.length - 1] = answer;
+        moveToEnd(queue, caller, own);
+        moveToEnd(this.queues, name, queue);
+        return answer;
+      }
     }
     return undefined;
   }
 
-  private largestIfShortOfMemory(): RunningAnswer<S> | undefined {
+  private memory(): { readonly largest: RunningAnswer<S> | undefined; readonly bytes: number } {
     let largest: RunningAnswer<S> | undefined;
+    let largestBytes = 0;
     let bytes = 0;
     for (const queue of this.queues.values()) {
-      for (const answer of queue.slice(0, activePerQueueMax)) {
-        bytes += answer.run.memoryBytes;
-        if (answer.run.memoryBytes > (largest?.run.memoryBytes ?? 0)) largest = answer;
+      for (const own of queue.values()) {
+        for (let i = 0; i < Math.min(own.length, activePerCallerMax); i++) {
+          const { memoryBytes } = (own[i] as RunningAnswer<S>).run;
+          bytes += memoryBytes;
+          if (memoryBytes > largestBytes) [largest, largestBytes] = [own[i], memoryBytes];
+        }
       }
     }
-    return bytes > sharedMemoryBytes ? largest : undefined;
+    return { largest, bytes };
   }
 }

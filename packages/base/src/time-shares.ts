@@ -1,0 +1,125 @@
+import type { Caller } from './caller.ts';
+
+// Shares a node's time between tenants, and between the callers of a tenant. It affects only the order and timing of work.
+
+/** Recorded use is halved this often. */
+const halfLifeMs = 250;
+/** Uses that differ by less rank equally, so ordinary callers keep their order of arrival. It is 5 to 10% of the node's time. */
+const rankStepMs = 25;
+/** More ranks than one caller can reach. */
+const ranksPerTenant = 1_024;
+/** A handler cannot be interrupted. From this length its caller must rest afterwards. */
+export const slowHandlerMs = 15;
+/** After a slow handler, no handler starts for this part of its time, so that heartbeats and replies go out between two. */
+const pauseShare = 1 / 4;
+const pauseMsMax = 30;
+/** The longest rest, however many callers are slow. */
+const restMsMax = 2_000;
+
+interface Use {
+  usedMs: number;
+  restsUntilMs: number;
+}
+
+interface TenantUse {
+  usedMs: number;
+  readonly callers: Map<string, Use>;
+}
+
+/** Identifies a token's subject across its connections. A caller without one is identified by `otherwise`, such as its client. */
+export const callerKey = (caller: Caller | undefined, otherwise: string): string =>
+  caller === undefined || caller.subject === null ? otherwise : `${caller.issuer ?? ''}\n${caller.subject}`;
+
+/** The recent use of time by each tenant and caller. All times come from one monotonic clock, in milliseconds. */
+export class TimeShares {
+  private readonly tenants = new Map<number, TenantUse>();
+  /** The callers that rest, or have just rested, by tenant. */
+  private readonly slow = new Map<number, Set<Use>>();
+  private pausedUntilMs = 0;
+  private halvedAtMs = 0;
+
+  /** If false, no caller has to wait. */
+  get hasSlowCallers(): boolean {
+    return this.slow.size > 0;
+  }
+
+  /** Records any work that was done for a caller. */
+  charge(tenantId: number, caller: string, tookMs: number, nowMs: number): void {
+    if (tookMs <= 0) return;
+    this.useOf(tenantId, caller, nowMs).usedMs += tookMs;
+    (this.tenants.get(tenantId) as TenantUse).usedMs += tookMs;
+  }
+
+  /** Work of a lower rank goes first. The tenant's use decides, and then the caller's. */
+  rank(tenantId: number, caller: string, nowMs: number): number {
+    this.decay(nowMs);
+    const tenant = this.tenants.get(tenantId);
+    if (tenant === undefined) return 0;
+    const own = Math.floor((tenant.callers.get(caller)?.usedMs ?? 0) / rankStepMs);
+    return Math.floor(tenant.usedMs / rankStepMs) * ranksPerTenant + Math.min(own, ranksPerTenant - 1);
+  }
+
+  /**
+   * Records one run of a handler that ended at `endMs`, without charging it. The rest after a slow one is so long that slow
+   * handlers together take half of the time, in equal parts for each tenant and for each of its callers.
+   */
+  noteHandler(tenantId: number, caller: string, tookMs: number, endMs: number): void {
+    if (tookMs < slowHandlerMs) return;
+    const use = this.useOf(tenantId, caller, endMs);
+    const callers = (this.slow.get(tenantId) ?? new Set()).add(use);
+    this.slow.set(tenantId, callers);
+    const restMs = tookMs * (2 * this.slow.size * callers.size - 1);
+    use.restsUntilMs = endMs + Math.min(restMs, restMsMax);
+    this.pausedUntilMs = Math.max(this.pausedUntilMs, endMs + Math.min(tookMs * pauseShare, pauseMsMax));
+  }
+
+  /** How long the caller's next handler must wait; 0 if it may start. */
+  waitMs(tenantId: number, caller: string, nowMs: number): number {
+    if (!this.hasSlowCallers) return 0;
+    this.decay(nowMs);
+    const restsUntilMs = this.tenants.get(tenantId)?.callers.get(caller)?.restsUntilMs ?? 0;
+    return Math.max(0, Math.max(restsUntilMs, this.pausedUntilMs) - nowMs);
+  }
+
+  clone(): TimeShares {
+    const copy = new TimeShares();
+    copy.pausedUntilMs = this.pausedUntilMs;
+    copy.halvedAtMs = this.halvedAtMs;
+    for (const [tenantId, { usedMs, callers }] of this.tenants) {
+      const copies = new Map([...callers].map(([caller, use]) => [caller, { ...use }]));
+      copy.tenants.set(tenantId, { usedMs, callers: copies });
+      const slow = [...copies.values()].filter(({ restsUntilMs }) => restsUntilMs > 0);
+      if (slow.length > 0) copy.slow.set(tenantId, new Set(slow));
+    }
+    return copy;
+  }
+
+  private useOf(tenantId: number, caller: string, nowMs: number): Use {
+    if (this.tenants.size === 0) this.halvedAtMs = nowMs;
+    this.decay(nowMs);
+    let tenant = this.tenants.get(tenantId);
+    if (tenant === undefined) this.tenants.set(tenantId, (tenant = { usedMs: 0, callers: new Map() }));
+    let use = tenant.callers.get(caller);
+    if (use === undefined) tenant.callers.set(caller, (use = { usedMs: 0, restsUntilMs: 0 }));
+    return use;
+  }
+
+  /** Also forgets idle callers, so the memory is bounded by the callers of the last few seconds. */
+  private decay(nowMs: number): void {
+    const halvings = Math.floor((nowMs - this.halvedAtMs) / halfLifeMs);
+    if (halvings < 1 || this.tenants.size === 0) return;
+    this.halvedAtMs += halvings * halfLifeMs;
+    const factor = 2 ** -halvings;
+    for (const [tenantId, tenant] of this.tenants) {
+      const slow = this.slow.get(tenantId);
+      tenant.usedMs *= factor;
+      for (const [caller, use] of tenant.callers) {
+        use.usedMs *= factor;
+        if (use.restsUntilMs + halfLifeMs / 2 < nowMs && slow?.delete(use) === true) use.restsUntilMs = 0;
+        if (use.usedMs < 1 && slow?.has(use) !== true) tenant.callers.delete(caller);
+      }
+      if (slow?.size === 0) this.slow.delete(tenantId);
+      if (tenant.callers.size === 0 && tenant.usedMs < 1) this.tenants.delete(tenantId);
+    }
+  }
+}

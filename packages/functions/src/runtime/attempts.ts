@@ -1,0 +1,70 @@
+import { handlerMsMax } from './limits.ts';
+import type { Call } from './runner.ts';
+
+// The sandbox terminates by the wall clock, which also counts the database's work and the time in which the process was not
+// scheduled. A call that was terminated before its handler had used its own CPU time therefore gets further attempts.
+
+/** Each attempt may take this much longer. Backups adapt their timeout to the previous gap, so a gradual rise keeps the view. */
+const growth = 1.5;
+const timeoutMsMax = 1_000;
+const attemptsMax = 10;
+/** Attempts in which the process hardly computed. More mean that the handler itself blocks, for example in `execSync`. */
+const idleAttemptsMax = 4;
+const idleShare = 0.05;
+/** The handler's own time in all attempts. It ends an endless loop on a busy host, where no one attempt reaches the limit. */
+const ownMsMax = 2.5 * handlerMsMax;
+/** A call that has not come back by then is forgotten. It exceeds the longest rest of a caller. */
+const keptMs = 5_000;
+
+/** What is known of an attempt that was terminated. */
+export interface Termination {
+  readonly timeoutMs: number;
+  /** The CPU time of the whole attempt, and the handler's own part of it. */
+  readonly cpuMs: number;
+  readonly ownMs: number;
+}
+
+interface Pending {
+  readonly call: Call;
+  attempts: number;
+  idleAttempts: number;
+  ownMs: number;
+  timeoutMs: number;
+  atMs: number;
+}
+
+const isSame = (a: Call, b: Call): boolean =>
+  a.name === b.name && a.tenantId === b.tenantId && a.caller.id === b.caller.id && a.input === b.input;
+
+/** The calls that wait for another attempt. There are few, because each has taken a whole timeout within `keptMs`. */
+export class Attempts {
+  private pending: Pending[] = [];
+
+  /** The longest timeout that a waiting call of this kind needs, or 0. */
+  timeoutMs(kind: Call['kind'], nowMs: number): number {
+    if (this.pending.length === 0) return 0;
+    this.pending = this.pending.filter(({ atMs }) => nowMs - atMs < keptMs);
+    return Math.max(0, ...this.pending.map(({ call, timeoutMs }) => (call.kind === kind ? timeoutMs : 0)));
+  }
+
+  /** Returns whether the call gets another attempt. */
+  noteTermination(call: Call, { timeoutMs, cpuMs, ownMs }: Termination, nowMs: number): boolean {
+    const known = this.pending.find((each) => isSame(each.call, call));
+    const pending = known ?? { call, attempts: 0, idleAttempts: 0, ownMs: 0, timeoutMs, atMs: nowMs };
+    const isIdle = cpuMs < idleShare * timeoutMs;
+    pending.attempts += 1;
+    pending.idleAttempts += isIdle ? 1 : 0;
+    pending.ownMs += ownMs;
+    pending.timeoutMs = isIdle ? timeoutMs : Math.min(Math.ceil(timeoutMs * growth), timeoutMsMax);
+    pending.atMs = nowMs;
+    const isSpent = ownMs >= handlerMsMax || pending.ownMs >= ownMsMax;
+    const mayRepeat = !isSpent && pending.attempts < attemptsMax && pending.idleAttempts < idleAttemptsMax;
+    if (!mayRepeat) this.forget(call);
+    else if (known === undefined) this.pending.push(pending);
+    return mayRepeat;
+  }
+
+  forget(call: Call): void {
+    if (this.pending.length > 0) this.pending = this.pending.filter((each) => !isSame(each.call, call));
+  }
+}

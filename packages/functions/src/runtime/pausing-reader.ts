@@ -1,0 +1,94 @@
+import { ok } from '@kimberlite/base';
+import { type Answered, type KernelState, PresentQuery, type Query, StateReader } from '@kimberlite/kernel';
+import { inlineWorkMax } from './limits.ts';
+
+/** Thrown through a handler to leave it at a costly query. */
+export const leaving = new Error('the query continues outside the handler, which then runs again');
+
+/** Work to plan a query, and to build a row of its answer. The kernel counts neither. */
+const queryWork = 128;
+const rowWork = 8;
+
+const keyOf = (query: Query): string =>
+  JSON.stringify(query, (_, value: unknown) => (value instanceof Uint8Array ? { $bytes: value.join() } : value));
+
+function copyOf(value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return value.map(copyOf);
+  if (value instanceof Uint8Array) return value.slice();
+  const copy: Record<string, unknown> = { ...value };
+  for (const name in copy) if (typeof copy[name] === 'object') copy[name] = copyOf(copy[name]);
+  return copy;
+}
+
+/** An estimate of the heap that a value takes. */
+function bytesOf(value: unknown): number {
+  if (typeof value === 'string' || value instanceof Uint8Array) return 24 + value.length;
+  if (typeof value !== 'object' || value === null) return 8;
+  return Object.values(value).reduce<number>((bytes, member) => bytes + bytesOf(member), 32);
+}
+
+/** The queries of one call, finished or not, which its later runs continue from. */
+export class KnownQueries {
+  /** The heap that the finished ones take. */
+  bytes = 0;
+  private readonly byKey = new Map<string, PresentQuery>();
+  private uncounted: PresentQuery[] = [];
+
+  /** The same query from an earlier run, or else a new one. */
+  find(state: KernelState, query: Query): PresentQuery {
+    return this.byKey.get(keyOf(query)) ?? this.add(new PresentQuery(state, query));
+  }
+
+  add(run: PresentQuery): PresentQuery {
+    this.byKey.set(keyOf(run.source.query), run);
+    this.uncounted.push(run);
+    return run;
+  }
+
+  /** Drops the unfinished queries other than `kept`, and counts the finished ones. A termination may have interrupted one. */
+  tidy(kept: PresentQuery | null): void {
+    for (const run of this.uncounted) {
+      if (run.answered !== undefined) this.bytes += bytesOf(run.answered);
+      else if (run !== kept) this.byKey.delete(keyOf(run.source.query));
+    }
+    this.uncounted = kept === null || kept.answered !== undefined ? [] : [kept];
+  }
+}
+
+/** Reads a state for one run of a query function, and leaves the handler once its queries have taken a few milliseconds. */
+export class PausingReader extends StateReader {
+  /** The query at which the handler was left. */
+  paused: PresentQuery | null = null;
+  /** The queries that were read, if they are kept for later runs. */
+  readonly asked = new Set<PresentQuery>();
+  private readonly known: KnownQueries | null;
+  private workLeft: number;
+
+  constructor(state: KernelState, tenantId: number, known: KnownQueries | null = null, workMax = inlineWorkMax) {
+    super(state, tenantId);
+    this.known = known;
+    this.workLeft = workMax;
+  }
+
+  override query(query: Query): Answered {
+    const run = this.known?.find(this.state, query) ?? new PresentQuery(this.state, query);
+    this.sources.push(run.source);
+    if (this.known !== null) this.asked.add(run);
+    const answered = run.answered ?? this.finish(run);
+    // The handler may change the rows that it gets.
+    return this.known === null || !answered.ok ? answered : ok(copyOf(answered.value) as typeof answered.value);
+  }
+
+  private finish(run: PresentQuery): Answered {
+    while (this.workLeft > 0) {
+      this.workLeft -= queryWork + run.advance();
+      const { answered } = run;
+      if (answered === undefined) continue;
+      if (answered.ok) this.workLeft -= rowWork * answered.value.rows.length;
+      return answered;
+    }
+    this.paused = run;
+    throw leaving;
+  }
+}

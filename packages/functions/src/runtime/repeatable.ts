@@ -1,0 +1,69 @@
+// A query function that was left at a costly query runs again to pick up the result. It only asks the same query if it sees the
+// same times and random numbers, so its later runs repeat the values that the earlier ones drew.
+
+/** The values of one source in order. A busy loop reads the same time very often, so repeats are counted. */
+class Tape {
+  private readonly values: number[] = [];
+  private readonly counts: number[] = [];
+  private at = 0;
+  private used = 0;
+
+  get length(): number {
+    return this.values.length;
+  }
+
+  /** Returns a source that repeats the tape from its start, and then extends it from `draw`. */
+  play(draw: () => number): () => number {
+    const { values, counts } = this;
+    this.at = 0;
+    this.used = 0;
+    return () => {
+      if (this.used === counts[this.at] && this.at + 1 < values.length) {
+        this.at += 1;
+        this.used = 0;
+      }
+      if (this.used === (counts[this.at] ?? 0)) this.extend(draw());
+      this.used += 1;
+      return values[this.at] as number;
+    };
+  }
+
+  private extend(value: number): void {
+    if (this.values[this.at] !== value) {
+      this.at = this.values.push(value) - 1;
+      this.used = 0;
+    }
+    this.counts[this.at] = this.used + 1;
+  }
+}
+
+export class Repeatable {
+  private readonly times = new Tape();
+  private readonly randoms = new Tape();
+
+  get memoryBytes(): number {
+    return 16 * (this.times.length + this.randoms.length);
+  }
+
+  /** Runs `work` with `Date` and `Math.random` replaced. Call it outside the sandbox, whose termination skips `finally`. */
+  run<T>(work: () => T): T {
+    const { Date: realDate } = globalThis;
+    const { now: realNow } = realDate;
+    const { random: realRandom } = Math;
+    const now = this.times.play(realNow);
+    const replaced: DateConstructor = new Proxy(realDate, {
+      construct: (target, given, as) =>
+        Reflect.construct(target, given.length === 0 ? [now()] : given, as === replaced ? target : as),
+    });
+    realDate.now = now;
+    globalThis.Date = replaced;
+    Math.random = this.randoms.play(realRandom);
+    try {
+      return work();
+    } finally {
+      realDate.now = realNow;
+      globalThis.Date = realDate;
+      Math.random = realRandom;
+    }
+  }
+}
