@@ -5,12 +5,10 @@ import { FunctionCalls } from '../src/functions/function-calls.ts';
 // What the client sends, against a scripted driver. packages/functions/test/client.test.ts has a real node.
 
 const answer = (value) => ({ type: 'answer', answer: { rows: [{ json: JSON.stringify(value) }] } });
-const committed = { type: 'outcome', outcome: { position: 1, timestamp: 2 } };
 const failed = (code, details = {}, outcome = 'not-applied') => ({
   type: 'failure',
   failure: { code, message: code, retryable: false, outcome, details },
 });
-const [conflict, crowdedOut] = [failed('Conflict'), failed('QuotaExceeded', { scope: 'batch' })];
 
 /** The last result repeats. */
 function scripted(...results) {
@@ -18,11 +16,9 @@ function scripted(...results) {
   const kinds = { order: 'mutation', list: 'query' };
   const next = async (what) => (sent.push(what), results.length > 1 ? results.shift() : results[0]);
   const driver = {
-    callTimeoutMs: 30_000,
-    command: () => next('command'),
     // In the body, a null follows the list's header and the tenant id.
     query: async (body, level) => (body[2] === 0xc0 ? (sent.push('kinds'), answer(kinds)) : next(level.type)),
-    undecided: async (_packed, _options, decision) => next((await decision) ? 'linearizable' : 'command'),
+    mutation: async (_packed, _options, decision) => next((await decision) ? 'linearizable' : 'command'),
   };
   return { api: createApi(new FunctionCalls(driver, 1)), sent, kinds };
 }
@@ -44,25 +40,8 @@ it('asks for the kinds again after FunctionNotFound', async () => {
 });
 
 it('sends a weak read without asking the primary for the kinds', async () => {
-  const { api, sent } = scripted(crowdedOut, answer(1));
-  expect([await api.list({}, { consistency: 'local' }), sent]).toEqual([1, ['local', 'local']]);
-});
-
-it('sends a mutation again after a conflict or a full batch, but not after another quota', async () => {
-  const { api, sent } = scripted(conflict, crowdedOut, committed, failed('QuotaExceeded', { scope: 'rate' }));
-  expect(await api.order()).toMatchObject({ ok: true });
-  await expect(api.order()).rejects.toMatchObject({ code: 'QuotaExceeded' });
-  expect(sent).toEqual(['kinds', 'command', 'command', 'command', 'command']);
-});
-
-it('stops repeating at the timeout', async () => {
-  const error = {
-    code: 'Timeout',
-    outcome: 'not-applied',
-    retryable: true,
-    message: expect.stringContaining('Conflict'),
-  };
-  await expect(scripted(conflict).api.order({}, { timeoutMs: 30 })).rejects.toMatchObject(error);
+  const { api, sent } = scripted(answer(1));
+  expect([await api.list({}, { consistency: 'local' }), sent]).toEqual([1, ['local']]);
 });
 
 it('marks an unknown outcome as retryable only with an idempotency key', async () => {

@@ -55,7 +55,7 @@ const app = defineFunctions({
     if (how === 'large')
       return tx
         .table(orders)
-        .insertMany(Array.from({ length: 9 }, () => ({ customer: 'x', note: 'x'.repeat(99_000) })));
+        .insertMany(Array.from({ length: 11 }, () => ({ customer: 'x', note: 'x'.repeat(99_000) })));
     if (how === 'recurse') return recurse(tx, 0);
     for (let i = 0; ; i++) {
       if (how === 'writes') tx.table(stock).upsert({ sku: `s${i}`, count: i });

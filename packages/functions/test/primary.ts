@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { protocolVersion } from '@kimberlite/base';
 import { decodeValue, encodeValue } from '@kimberlite/client/internal';
 import { recomputeStateHash, stateHash } from '@kimberlite/kernel';
 import { systemClient } from '@kimberlite/vsr';
@@ -32,6 +33,7 @@ export class Primary {
   readonly runner;
   readonly machine;
   state;
+  version = protocolVersion;
   timestamp = Date.UTC(2030, 0, 1) * 1000;
   private readonly backup = createKernelStateMachine();
   private backupState = this.backup.initial();
@@ -63,7 +65,7 @@ export class Primary {
     const bodies = this.machine.expand(this.state, {
       op: this.op + 1,
       timestamp: this.timestamp,
-      version: 3,
+      version: this.version,
       requests,
     });
     expect(recomputeStateHash(this.state)).toBe(before);
@@ -81,7 +83,7 @@ export class Primary {
 
   /** Applies an op on both replicas, and returns each call's result or error. */
   commit(requests) {
-    const when = { op: ++this.op, timestamp: this.timestamp, session: 1, version: 3 };
+    const when = { op: ++this.op, timestamp: this.timestamp, session: 1, version: this.version };
     const outcomes = requests.flatMap((request) => {
       const applied = this.machine.apply(this.state, { ...when, ...request });
       this.state = applied.state;

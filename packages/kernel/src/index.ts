@@ -105,6 +105,6 @@ export { catchUpTenant, PresentQuery, type Reader, type Source, StateReader } fr
 export type { Recording } from './fork/recording.ts';
 export { mayFollowRelations, ownConditions } from './query/own-conditions.ts';
 export { answerDigest } from './query/result-digest.ts';
-export { callFailure } from './rejections/reject-call.ts';
+export { callFailure, callNotRun } from './rejections/reject-call.ts';
 export { checkPart } from './validation/validate-transaction.ts';
 export { checkRow } from './validation/validate-value.ts';

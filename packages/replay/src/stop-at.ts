@@ -1,6 +1,5 @@
 import type { StateMachine } from '@kimberlite/vsr';
-import { decodeCommands, encodeCommands } from '@kimberlite/wire';
-import type { CommandInput } from '@kimberlite/kernel';
+import { cutCommands } from '@kimberlite/wire';
 
 /** The inclusive end of a replay: a position, or the last op at or before a time. */
 export type Until =
@@ -15,10 +14,8 @@ export function stopAt<S>(machine: StateMachine<S>, position: number): StateMach
     apply: (state, request) => {
       const left = position - machine.position(state);
       if (left <= 0) return { state, reply: new Uint8Array(0), effects: [] };
-      const commands = decodeCommands(request.body);
-      if (!commands.ok || commands.value.length <= left) return machine.apply(state, request);
-      const first = commands.value.slice(0, left) as readonly CommandInput[];
-      return machine.apply(state, { ...request, body: encodeCommands(first) });
+      const body = cutCommands(request.body, left);
+      return machine.apply(state, body === null ? request : { ...request, body });
     },
   };
 }

@@ -26,6 +26,7 @@ export {
   batchOverheadBytes,
   type Body,
   chainCommand,
+  cutCommands,
   compactItemBytesMax,
   decodeCommands,
   decodeQuery,
@@ -42,7 +43,7 @@ export { unpack } from './encoding/msgpack.ts';
 export { packStable } from './encoding/stable-msgpack.ts';
 export { parseJson, parseJsonOrLines, toBase64, toJson } from './encoding/json.ts';
 export { firstRoundedNumber, fitsDouble } from './encoding/json-numbers.ts';
-export { decodeOutcomes, encodeOutcomes } from './client/outcomes.ts';
+export { decodeOutcomes, encodeOutcomes, isHaltedReply } from './client/outcomes.ts';
 export { validate, validateChangeFilter, validateQuery } from '@kimberlite/kernel';
 export { changeDetector, conditionBytes } from './state-machine/kernel-change-feed.ts';
 export { createKernelStateMachine, type KernelStateMachine } from './state-machine/kernel-state-machine.ts';

@@ -173,18 +173,19 @@ export class Driver {
     return this.#call({ type: 'command', call: this.#nextCall++, packed, replyShare, returnsFrom, timeoutMs }, signal);
   }
 
-  /** Queues a command that keeps its place and its timeout until `decision` resolves, with a query to send instead or undefined. */
-  undecided(
+  /** Queues the call of a mutation. With `decision`, it keeps its place and its timeout until that gives a query to send instead, or none. */
+  mutation(
     packed: Uint8Array,
     { signal, timeoutMs }: CallOptions,
-    decision: Promise<Uint8Array | undefined>,
+    decision?: Promise<Uint8Array | undefined>,
   ): Promise<CallResult> {
     const call = this.#nextCall++;
-    void decision.then((query) => {
+    void decision?.then((query) => {
       this.#input({ type: 'decide', call, query });
       this.#scheduleFlush();
     });
-    return this.#call({ type: 'command', call, packed, timeoutMs, isUndecided: true }, signal);
+    const isUndecided = decision !== undefined;
+    return this.#call({ type: 'command', call, packed, timeoutMs, isUndecided, isMutation: true }, signal);
   }
 
   /** With `isBarrier`, later commands wait for the answer. */

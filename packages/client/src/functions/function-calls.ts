@@ -1,15 +1,14 @@
-import { backoffMs, isNatural, isWellFormed, utf8Length } from '@kimberlite/base';
+import { isNatural, isWellFormed, utf8Length } from '@kimberlite/base';
 import { idempotencyIdBytesMax, isName } from '@kimberlite/kernel';
 import { encodeQueryCall, invokeEncoder, pack } from '@kimberlite/wire/client';
 import type { ReadOptions, WriteOptions } from '../calls/call-types.ts';
 import { answerText, cachedEncoders } from '../calls/named-calls.ts';
 import { levelOf } from '../calls/read-results.ts';
 import { retryableWithKey } from '../calls/retryable.ts';
-import { type CallOptions, invalidOption } from '../driver/call-options.ts';
+import { invalidOption } from '../driver/call-options.ts';
 import type { Driver } from '../driver/driver.ts';
-import { type CallFailure, failure, KimberliteError } from '../session/failure.ts';
+import { KimberliteError } from '../session/failure.ts';
 import type { CallResult } from '../session/session-types.ts';
-import { sleep } from '../transport/timers.ts';
 
 export type FunctionOptions = ReadOptions & WriteOptions;
 
@@ -19,8 +18,6 @@ export type Finish<T> = (result: CallResult, isQuery: boolean) => T;
 const optionNames = ['idempotencyKey', 'consistency', 'timeoutMs', 'signal'];
 /** Tenants whose calls a client keeps. A cluster has at most this many. */
 const tenantsMax = 10_000;
-/** The longest pause before a call is sent again. The first repetition does not wait. */
-const pauseMsMax = 100;
 
 const invalid = (message: string): KimberliteError => new KimberliteError(invalidOption(message));
 
@@ -36,10 +33,6 @@ function checkOptions(options: FunctionOptions): void {
   if (typeof key !== 'string' || key === '' || !isWellFormed(key) || utf8Length(key) > idempotencyIdBytesMax)
     throw invalid(`idempotencyKey: must be well-formed text of 1 to ${idempotencyIdBytesMax} bytes`);
 }
-
-/** Such a call changed nothing, and its next run is likely to succeed. */
-const mustRepeat = ({ code, details }: CallFailure): boolean =>
-  code === 'Conflict' || (code === 'QuotaExceeded' && details?.['scope'] === 'batch');
 
 /** Sends one client's calls to one tenant's functions. Inputs and results are encoded text here. */
 export class FunctionCalls {
@@ -65,7 +58,6 @@ export class FunctionCalls {
   call<T>(name: string, input: string, options: FunctionOptions | undefined, finish: Finish<T>): Promise<T> {
     if (options !== undefined) checkOptions(options);
     const given = options ?? {};
-    const untilMs = performance.now() + (given.timeoutMs ?? this.driver.callTimeoutMs);
     // Only a query can be a weak read, which must not wait for the primary to name the kinds.
     let isQuery = (given.consistency ?? 'linearizable') !== 'linearizable' || this.#kinds.get(name);
     const end = (result: CallResult): T => {
@@ -73,20 +65,14 @@ export class FunctionCalls {
       if (result.failure.code === 'FunctionNotFound' && name !== '_schedule') this.#kinds.delete(name);
       return finish(given.idempotencyKey === undefined ? result : retryableWithKey(result), isQuery === true);
     };
-    const settle = (result: CallResult): T | Promise<T> => {
-      if (result.type !== 'failure' || !mustRepeat(result.failure)) return end(result);
-      const again = (timeoutMs: number): Promise<CallResult> =>
-        this.#send(name, input, isQuery === true, { ...given, timeoutMs });
-      return repeat(again, result.failure, untilMs, given).then(end);
-    };
-    if (isQuery !== undefined) return this.#send(name, input, isQuery, given).then(settle);
+    if (isQuery !== undefined) return this.#send(name, input, isQuery, given).then(end);
     const packed = this.#commandBody(name, input, given.idempotencyKey);
     const decision = this.#learnKinds().then(() => {
       // A name that is still unknown is sent as a mutation, and the primary says what is wrong with it.
       isQuery = this.#kinds.get(name) === true;
       return isQuery ? this.queryBody(name, input) : undefined;
     });
-    return this.driver.undecided(packed, given, decision).then(settle);
+    return this.driver.mutation(packed, given, decision).then(end);
   }
 
   /** The body of a query, or of a watch that follows it. */
@@ -95,7 +81,7 @@ export class FunctionCalls {
   }
 
   #send(name: string, input: string, isQuery: boolean, options: FunctionOptions): Promise<CallResult> {
-    if (!isQuery) return this.driver.command(this.#commandBody(name, input, options.idempotencyKey), options);
+    if (!isQuery) return this.driver.mutation(this.#commandBody(name, input, options.idempotencyKey), options);
     this.#check(name);
     return this.driver.query(this.queryBody(name, input), levelOf(options.consistency), options);
   }
@@ -127,27 +113,6 @@ export class FunctionCalls {
         this.#learning = null;
       });
     return this.#learning;
-  }
-}
-
-async function repeat(
-  again: (timeoutMs: number) => Promise<CallResult>,
-  first: CallFailure,
-  untilMs: number,
-  { signal }: CallOptions,
-): Promise<CallResult> {
-  let last = first;
-  for (let repeats = 0; ; repeats++) {
-    const pauseMs = repeats === 0 ? 0 : Math.random() * backoffMs(1, repeats, { maxMs: pauseMsMax });
-    await sleep(Math.min(pauseMs, untilMs - performance.now()), signal);
-    const leftMs = untilMs - performance.now();
-    if (leftMs <= 0) {
-      const text = `The call timed out after ${repeats + 1} attempts; the last ended with: ${last.message}.`;
-      return { type: 'failure', failure: failure('Timeout', 'not-applied', text) };
-    }
-    const result = await again(leftMs);
-    if (result.type !== 'failure' || !mustRepeat(result.failure)) return result;
-    last = result.failure;
   }
 }
 

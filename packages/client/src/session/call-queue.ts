@@ -16,6 +16,8 @@ export class CallQueue {
   #at = 0;
   /** The length at which settled calls are next removed. */
   #sweepAt = sweepMin;
+  /** The calls of a request with mutations. It follows what fits an op, because a request that does not fit costs a round trip. */
+  #callsMax: number = commandsPerRequestMax;
 
   constructor(sizes: ReturnedSizes | undefined) {
     this.sizes = sizes;
@@ -49,14 +51,19 @@ export class CallQueue {
     let bytes = batchOverheadBytes;
     let compactBytes = batchOverheadBytes;
     let hasCompact = false;
+    let hasMutation = false;
     let replyShare = 0;
     for (let at = this.#at; at < this.#items.length && calls.length < commandsPerRequestMax; at++) {
       const call = this.#items[at];
       if (call === undefined || call.type === 'query') break;
       if (!waits(call)) continue;
       if (call.isUndecided && calls.length > 0) break;
-      bytes += call.packed.length;
-      compactBytes += compactItemBytesMax(call.packed);
+      hasMutation ||= call.isMutation;
+      if (hasMutation && calls.length + 1 > this.#callsMax) break;
+      // The first call's chain is counted with the second. A list of one has a shorter header, which leaves space for it.
+      const chainBytes = hasMutation ? ([0, 2][calls.length] ?? 1) : 0;
+      bytes += call.packed.length + chainBytes;
+      compactBytes += compactItemBytesMax(call.packed) + chainBytes;
       hasCompact ||= isCompact(call.packed);
       if ((hasCompact ? compactBytes : bytes) > requestBodyBytesMax) break;
       call.replyShare = this.sizes?.shareOf(call) ?? call.ordinaryShare;
@@ -67,6 +74,11 @@ export class CallQueue {
     }
     assert(calls.length > 0, 'every command fits into a request of its own');
     return calls;
+  }
+  /** Records that only the first `ran` of a request's `sent` calls fitted into their op. */
+  noteFitted(ran: number, sent: number): void {
+    const grown = Math.min(this.#callsMax * 1.03 + 0.25, commandsPerRequestMax);
+    this.#callsMax = ran === sent ? grown : Math.max(1, ran / 2, sent / 4);
   }
   /** The queries that any replica may answer. They need not keep their order. */
   weak(): readonly Call[] {

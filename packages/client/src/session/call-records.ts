@@ -11,6 +11,8 @@ export interface Call {
   packed: Uint8Array;
   /** It may yet become a query. Until that is decided, it holds its place in the queue and is not sent. */
   isUndecided: boolean;
+  /** While it is a command, it is chained, and sent again until it has run. */
+  readonly isMutation: boolean;
   readonly level: Level;
   readonly deadlineMs: number;
   /** No later command is sent until this call is answered. */

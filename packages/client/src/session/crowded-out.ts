@@ -1,4 +1,4 @@
-import type { Outcome } from '@kimberlite/kernel';
+import type { KernelError, Outcome } from '@kimberlite/kernel';
 import type { Call } from './call-records.ts';
 
 // The commands of one op share limits, and a command that exceeds them is rejected without effect. The client can
@@ -7,9 +7,13 @@ import type { Call } from './call-records.ts';
 /** A command with this much `replyShare` is likely to exceed those limits, so later calls wait for its outcome. */
 export const isLarge = ({ replyShare }: Call): boolean => replyShare >= 0.5;
 
-const isCrowdedOut = (outcome: Outcome): boolean =>
-  !outcome.ok && outcome.error.code === 'QuotaExceeded' && outcome.error.scope === 'batch';
+export const isCrowdedOut = (error: KernelError): boolean => error.code === 'QuotaExceeded' && error.scope === 'batch';
 
-/** The index from which all outcomes are such rejections. */
-export const crowdedOutFrom = (outcomes: readonly Outcome[]): number =>
-  outcomes.findLastIndex((outcome) => !isCrowdedOut(outcome)) + 1;
+/** Whether the call has changed nothing, and its next run is likely to succeed. */
+export function mayRepeat({ isMutation }: Call, outcome: Outcome): boolean {
+  if (outcome.ok) return false;
+  const { code, retryable } = outcome.error;
+  // A chained call shares the rejection of a Query before it that has met the limits of the op.
+  const isPassing = code === 'Conflict' || (code === 'StateTransitionFailed' && retryable);
+  return isCrowdedOut(outcome.error) || (isMutation && isPassing);
+}

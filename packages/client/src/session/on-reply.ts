@@ -1,8 +1,9 @@
 import { type RequestNumber, type SessionNumber, unreachable } from '@kimberlite/base';
-import { decodeOutcomes, decodeQueryAnswer } from '@kimberlite/wire/client';
-import type { Call } from './call-records.ts';
+import type { Outcome } from '@kimberlite/kernel';
+import { decodeOutcomes, decodeQueryAnswer, isHaltedReply } from '@kimberlite/wire/client';
+import type { Call, Request } from './call-records.ts';
 import type { Link } from './connections.ts';
-import { crowdedOutFrom } from './crowded-out.ts';
+import { isCrowdedOut, mayRepeat } from './crowded-out.ts';
 import { failure } from './failure.ts';
 import { onDenied, onQueryRefused, onRefused, reject } from './on-refusal.ts';
 import type { Reply } from './refusals.ts';
@@ -39,7 +40,11 @@ export function onReply(state: SessionState, link: Link, reply: Reply, nowMs: nu
 function onOutcome(state: SessionState, link: Link, reply: Extract<Reply, { type: 'outcome' }>, nowMs: number): void {
   const request = reply.session === state.sender.session ? state.flight.requests.get(reply.number) : undefined;
   if (request === undefined) return;
+  const isHalted = isHaltedReply(reply.body);
+  // An earlier request may have calls that must run first. Its reply was lost, and both are sent again.
+  if (isHalted && request !== state.flight.requests.first()) return;
   state.flight.forget(request);
+  if (isHalted) takeBackAfter(state, request);
   state.flight.noteReply(request, nowMs);
   state.flight.noteOp(reply.op);
   state.links.answered(nowMs - request.sentMs);
@@ -52,18 +57,54 @@ function onOutcome(state: SessionState, link: Link, reply: Extract<Reply, { type
     return;
   }
   if (request.replyShare > 0) state.calls.queue.sizes?.learn(calls, outcomes.value, reply.body.length);
-  const end = state.flight.isLastIssued(request) ? crowdedOutFrom(outcomes.value) : calls.length;
-  if (end < calls.length) state.calls.requeue(calls.slice(end));
+  settleCalls(state, link, calls, outcomes.value, isHalted || state.flight.isLastIssued(request));
+}
+
+/** With `isLast`, no later call has taken effect, so the rejected end of the request can be sent again in order. */
+function settleCalls(
+  state: SessionState,
+  link: Link,
+  calls: readonly Call[],
+  outcomes: readonly Outcome[],
+  isLast: boolean,
+): void {
+  const end = isLast ? calls.findLastIndex((call, i) => !mayRepeat(call, outcomes[i] as Outcome)) + 1 : calls.length;
+  const again: Call[] = [];
+  let fitted = calls.length;
   calls.forEach((call, i) => {
-    const outcome = i < end ? outcomes.value[i] : undefined;
-    if (outcome?.ok === true) state.calls.settle(call, { type: 'outcome', outcome });
-    else if (outcome !== undefined) reject(state, link, call, rejection(outcome.error, outcome.position));
+    const outcome = outcomes[i] as Outcome;
+    if (outcome.ok) return state.calls.settle(call, { type: 'outcome', outcome });
+    // Before protocol version 4 nothing is halted, and a mutation is sent again after the calls that have passed it.
+    if (i < end && !(call.isMutation && mayRepeat(call, outcome)))
+      return reject(state, link, call, rejection(outcome.error, outcome.position));
+    if (again.push(call) === 1 && isCrowdedOut(outcome.error)) fitted = i;
   });
+  if (again.length > 0) state.calls.requeue(again);
+  if (state.flight.mayHalt) state.calls.queue.noteFitted(fitted, calls.length);
+}
+
+/** The cluster halts every request that was sent after a halted one, so their calls and the reads among them start again. */
+function takeBackAfter({ flight, sender, calls }: SessionState, halted: Request): void {
+  const again: Call[] = [];
+  for (const request of [...flight.requests.values()]) {
+    flight.forget(request);
+    again.push(...request.calls);
+  }
+  for (const query of [...flight.queries.values()]) {
+    if (query.after < halted.number || query.call.level.type !== 'linearizable') continue;
+    sender.cancel(query);
+    again.push(query.call);
+  }
+  calls.requeue(again);
 }
 
 function onAnswer(state: SessionState, link: Link, reply: Extract<Reply, { type: 'answer' }>, nowMs: number): void {
-  const query = state.flight.queries.take(reply.query);
+  const query = state.flight.queries.get(reply.query);
   if (query === undefined) return;
+  // Without the reply to the request before it, the answer may lack a write that was halted.
+  if (state.flight.mayHalt && query.call.level.type === 'linearizable' && state.flight.requests.has(query.after))
+    return;
+  state.flight.queries.take(reply.query);
   state.flight.noteReply(query, nowMs);
   state.flight.noteOp(reply.op);
   state.refusals.succeeded();
@@ -73,6 +114,11 @@ function onAnswer(state: SessionState, link: Link, reply: Extract<Reply, { type:
       query.call,
       failure('ProtocolError', 'not-applied', `cannot decode the query result: ${answer.error.message}`),
     );
+  }
+  // Release 0.3.0 answers so for a moment after it has terminated a handler.
+  if (!answer.value.ok && isCrowdedOut(answer.value.error)) {
+    state.refusals.pause({ reason: 'overloaded', retryAfterMs: 20 }, nowMs);
+    return state.calls.requeue([query.call]);
   }
   if (!answer.value.ok) return reject(state, link, query.call, rejection(answer.value.error));
   const staleForUs = reply.staleForUs ?? null;

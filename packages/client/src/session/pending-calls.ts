@@ -55,6 +55,7 @@ export class PendingCalls {
       type,
       packed,
       isUndecided: input.type === 'command' && input.isUndecided === true,
+      isMutation: input.type === 'command' && input.isMutation === true,
       level,
       deadlineMs,
       isBarrier,

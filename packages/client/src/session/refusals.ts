@@ -76,7 +76,7 @@ export class Refusals {
     return nowMs - sinceMs >= this.#timing.diskFullMs;
   }
 
-  pause(refusal: Refusal, nowMs: number): void {
+  pause(refusal: Pick<Refusal, 'reason' | 'retryAfterMs'>, nowMs: number): void {
     // Refusals that arrive together have one cause, and count once.
     if (this.isPaused(nowMs)) return;
     const { pauseMaxMs, unsettledMs } = this.#timing;

@@ -1,9 +1,12 @@
 import { assert, type Hasher, type RequestNumber } from '@kimberlite/base';
-import { joinCommands } from '@kimberlite/wire/client';
+import { chainCommand, joinCommands } from '@kimberlite/wire/client';
 import type { Call, Request } from './call-records.ts';
 
+const bodyOf = (calls: readonly Call[]): Uint8Array =>
+  joinCommands(calls.map(({ packed, isMutation }) => (isMutation ? chainCommand(packed) : packed)));
+
 export function makeRequest(number: RequestNumber, calls: readonly Call[], hasher: Hasher): Request {
-  const body = joinCommands(calls.map((call) => call.packed));
+  const body = bodyOf(calls);
   return {
     number,
     calls,
@@ -55,7 +58,7 @@ export const answeredCalls = (request: Request, outcomes: number): readonly Call
 
 function setCalls(request: Request, calls: readonly Call[], hasher: Hasher): void {
   request.calls = calls;
-  request.body = joinCommands(calls.map((call) => call.packed));
+  request.body = bodyOf(calls);
   request.checksum = hasher(request.body);
 }
 

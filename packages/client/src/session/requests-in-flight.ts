@@ -15,6 +15,8 @@ export class RequestsInFlight {
   resendWanted = false;
   /** The round trip of the active link. No reply comes sooner, even after a pause. */
   roundTripMs = 0;
+  /** Whether a request has had a mutation, so that replies may be halted. */
+  mayHalt = false;
   readonly #timing: ClientTiming;
   readonly #hasher: Hasher;
   #seenOp = 0;
@@ -82,6 +84,7 @@ export class RequestsInFlight {
     this.requests.add(request.number, request);
     this.#replyShares += request.replyShare;
     this.#lastIssued = request.number;
+    this.mayHalt ||= calls.some((call) => call.isMutation);
     this.#bytes += request.body.length;
     return request;
   }

@@ -8,7 +8,7 @@ import {
   type Recording,
   type TimerRun,
 } from '@kimberlite/kernel';
-import { type ProposedOp, type ProposedRequest, systemClient } from '@kimberlite/vsr';
+import { isInForce, type ProposedOp, type ProposedRequest, systemClient } from '@kimberlite/vsr';
 import type { Body, KernelStateMachine } from '@kimberlite/wire';
 import { nextCronTime } from './cron.ts';
 import { startBytesMax, startMsMax } from './limits.ts';
@@ -21,6 +21,9 @@ interface Request {
   readonly runs: readonly (Ran | undefined)[];
   readonly hasCalls: boolean;
 }
+
+/** The tenants that an op calls functions of. */
+type Tenants = ReadonlySet<number | undefined>;
 
 /** The endings that rest on what the run has read and written. The others are logged without that. */
 const isRecorded = ({ failure }: Ending): boolean =>
@@ -44,6 +47,8 @@ export class Expansion {
   /** Null if the sandbox has terminated the work. */
   private endedMs: number | null = null;
   private resultBytes = 0;
+  /** The clients whose further requests the log will halt, so that running them would be wasted. */
+  private readonly halted = new Set<string>();
   /** For each request that has been started, when that was, and the time of its longest handler. */
   private readonly times: { readonly startedMs: number; longestMs: number }[] = [];
 
@@ -118,7 +123,7 @@ export class Expansion {
       if (i > 0 && !this.hasTime(fork, startMsMax.request)) break;
       this.times.push({ startedMs: this.runner.sandbox.nowMs(), longestMs: 0 });
       this.started = i + 1;
-      if (request !== null) this.runRequest(fork, request, tenants);
+      if (request !== null) this.runUnlessHalted(fork, request, this.op.requests[i] as ProposedRequest, tenants);
       else
         fork.fireTimers((due, recording) =>
           mayRunTimers && this.hasTimeForTimer(fork) ? this.runTimer(due, recording) : undefined,
@@ -127,14 +132,26 @@ export class Expansion {
     this.endedMs = this.runner.sandbox.nowMs();
   }
 
-  private runRequest(fork: Fork, { body, runs }: Request, tenants: ReadonlySet<number | undefined>): void {
+  private runUnlessHalted(fork: Fork, request: Request, proposed: ProposedRequest, tenants: Tenants): void {
+    const { client, isHalted = this.halted.has(client) } = proposed;
+    if (isHalted || !this.runRequest(fork, request, tenants)) this.halted.add(client);
+  }
+
+  /** Returns false if it has stopped at a call that halts the request. */
+  private runRequest(fork: Fork, { body, runs }: Request, tenants: Tenants): boolean {
+    const mayHalt = isInForce('halted-requests', this.op.version);
     for (const [i, command] of body.commands.entries()) {
       const ran = runs[i];
       if (ran === undefined && 'tenantId' in command && tenants.has(command.tenantId)) fork.apply(command);
       else if (ran === undefined || fork.needsNoRun(ran.call.tenantId, ran.key?.id)) fork.skip(1);
-      else if (!this.hasTime(fork, startMsMax.call)) return;
-      else fork.record(ran.call.tenantId, (recording) => this.runCall(ran, recording).failure === undefined);
+      else {
+        const halts = mayHalt && body.chained?.[i] === true;
+        if (!this.hasTime(fork, startMsMax.call)) return !halts;
+        fork.record(ran.call.tenantId, (recording) => this.runCall(ran, recording).failure === undefined);
+        if (halts && ran.ending === notRun) return false;
+      }
     }
+    return true;
   }
 
   private runCall(ran: Ran, recording: Recording): Ending {

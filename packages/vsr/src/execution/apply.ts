@@ -26,7 +26,7 @@ import type { Replica } from '../replica.ts';
 import { releaseRequest } from '../requests/admission.ts';
 import { createDue } from '../requests/state.ts';
 import { replyOutcome, replySession } from '../sessions/replies.ts';
-import { sessionFacts, sessionRow } from '../sessions/rules.ts';
+import { followsHalt, sessionFacts, sessionRow } from '../sessions/rules.ts';
 import { isIntact, seal, sealedOutcome } from '../sessions/seals.ts';
 import { insertSession, keepOutcome, raiseFloor } from '../sessions/table.ts';
 import { markDeletion, markEarlierDeletions, markErasure } from './mark-erasure.ts';
@@ -165,7 +165,8 @@ function execute<S>(r: Replica<S>, header: PrepareHeader, request: ClientRequest
   const { op, timestamp } = header;
   const { client, session, checksum, body } = request;
   const version = r.versions.inForce;
-  const applied = r.machine.apply(r.state, { op: toOp(op), timestamp, client, session, checksum, body, version });
+  const given = { op: toOp(op), timestamp, client, session, checksum, body, version };
+  const applied = r.machine.apply(r.state, followsHalt(r, request) ? { isHalted: true, ...given } : given);
   r.state = applied.state;
   for (const effect of applied.effects) effects.push(effect);
   if (applied.dueChanged === true) r.intake.due.changed = true;

@@ -14,6 +14,8 @@ export interface AppliedRequest {
    * @default 1
    */
   readonly version?: number;
+  /** Set if the client sent it without knowing that its previous request was halted. None of it may run. */
+  readonly isHalted?: boolean;
 }
 
 export interface Applied<State> {
@@ -44,7 +46,7 @@ export interface DueCommand {
 }
 
 /** A request of the op that the primary is about to prepare. A scheduled command comes from `systemClient`. */
-export interface ProposedRequest extends Pick<AppliedRequest, 'client' | 'checksum' | 'body'> {
+export interface ProposedRequest extends Pick<AppliedRequest, 'client' | 'checksum' | 'body' | 'isHalted'> {
   readonly caller?: Caller | undefined;
   readonly load?: RequestLoad;
 }
@@ -190,6 +192,11 @@ export interface StateMachine<State> {
    * @default the identity function
    */
   readonly restoreReply?: (stored: Uint8Array) => Uint8Array;
+  /**
+   * Whether a `storedReply` is that of a halted request: one whose end the client must send again before anything later. The
+   * requests that the client sent meanwhile are then applied with `isHalted`, and must be halted too.
+   */
+  readonly isHaltedReply?: (stored: Uint8Array) => boolean;
   /**
    * Removes data that was deleted from `state` from a stored reply, or returns the same bytes. The result is replicated
    * and must still tell the client whether its request took effect. Must not throw.

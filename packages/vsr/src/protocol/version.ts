@@ -42,6 +42,8 @@ export const features = {
   'shaped-calls': 3,
   /** The primary may log other bodies than it was sent, and a scheduled command may share its op with requests. */
   'expanded-requests': 3,
+  /** A chained call that must run again halts its request and those that its client has sent after it. */
+  'halted-requests': 4,
   /** A timer whose mutation is missing or was terminated is retried (the kernel's `timerRetries`). */
   'timer-retries': 4,
 } as const satisfies Readonly<Record<string, number>>;

@@ -6,6 +6,7 @@ import type { ProposedOp, ProposedRequest } from '../protocol/state-machine.ts';
 import { systemClient, systemRequest } from '../protocol/system-op.ts';
 import { isInForce } from '../protocol/version.ts';
 import type { Replica } from '../replica.ts';
+import { followsHalt } from '../sessions/rules.ts';
 import type { WeighedRequest } from './state.ts';
 
 // The state machine may replace the bodies of an op's requests before the primary prepares it, such as a call by the writes that
@@ -74,8 +75,8 @@ export function expandBatch<S>(
   command: Uint8Array | null,
   batch: readonly WeighedRequest[],
 ): ClientRequest[] {
-  const requests: readonly ProposedRequest[] =
-    command === null ? batch : [{ client: systemClient, checksum: r.hasher(command), body: command }, ...batch];
+  const requests = batch.map((each): ProposedRequest => (followsHalt(r, each) ? { isHalted: true, ...each } : each));
+  if (command !== null) requests.unshift({ client: systemClient, checksum: r.hasher(command), body: command });
   const op = { op: r.head + 1, timestamp, version: r.versions.inForce, requests, spent: charger(r) };
   const bodies = r.machine.expand?.(r.state, op) ?? [];
   const logged: ClientRequest[] = [];

@@ -99,3 +99,13 @@ export function sessionFacts<S>(
     ...primary,
   };
 }
+
+/**
+ * Whether the request's predecessor was halted. A client that has seen that reply raises its floor past all requests that it
+ * has sent, so a request whose floor still covers the predecessor was sent without knowing.
+ */
+export function followsHalt<S>(r: Replica<S>, { client, session, number, floor }: ClientRequest): boolean {
+  const entry = floor < number ? r.clientTable.sessions.get(client) : undefined;
+  const previous = entry?.session === session ? entry.outcomes.get(number - 1) : undefined;
+  return previous !== undefined && r.machine.isHaltedReply?.(previous.body) === true;
+}

@@ -1,6 +1,6 @@
 import type { Grant } from '@kimberlite/base';
 import type { KernelError } from '@kimberlite/kernel';
-import { decodeOutcomes, encodeOutcomes } from '../client/outcomes.ts';
+import { decodeOutcomes, encodeOutcomes, rewriteReply } from '../client/outcomes.ts';
 
 /** Only the rejection of one of a transaction's reads or writes has `at`. A client needs a quota's `scope` to decide on a retry. */
 function withoutData(error: KernelError): KernelError {
@@ -14,8 +14,12 @@ function withoutData(error: KernelError): KernelError {
 
 /** A token that may only call functions learns the code of a rejected write. The rest of the error can quote other users' rows. */
 export function visibleOutcomes({ role }: Grant, body: Uint8Array): Uint8Array {
-  const outcomes = role === 'call' ? decodeOutcomes(body) : null;
-  if (outcomes?.ok !== true || outcomes.value.every(({ ok }) => ok)) return body;
+  return role === 'call' ? rewriteReply(body, withoutRows) : body;
+}
+
+function withoutRows(body: Uint8Array): Uint8Array {
+  const outcomes = decodeOutcomes(body);
+  if (!outcomes.ok || outcomes.value.every(({ ok }) => ok)) return body;
   return encodeOutcomes(
     outcomes.value.map((outcome) => (outcome.ok ? outcome : { ...outcome, error: withoutData(outcome.error) })),
   );

@@ -106,6 +106,15 @@ export function decodeCommands(body: Uint8Array): Result<readonly unknown[], Wir
   return decoded.ok ? ok(decoded.value.commands.map(asPlain)) : decoded;
 }
 
+/** A body with only the first commands of this one, and their chains. Null if it has no more than that, or is malformed. */
+export function cutCommands(body: Uint8Array, count: number): Uint8Array | null {
+  const decoded = decodeBody(body, true);
+  if (!decoded.ok || decoded.value.commands.length <= count) return null;
+  const chained = chainsOf(decoded.value);
+  const first = decoded.value.commands.slice(0, count).map(asPlain);
+  return pack(first.map((command, i) => (chained?.[i] === true ? [command] : command)));
+}
+
 /**
  * Without `allowsCompact`, a compact body is malformed MessagePack, as it is to a release of protocol version 1. That version
  * hashes these messages, and those of `unpackViews`, if such a body reaches the log.

@@ -28,6 +28,6 @@ export {
   joinCommands,
 } from './commands.ts';
 export { type MissingFeature, needsVersion, newestFeature } from './missing-feature.ts';
-export { decodeOutcomes } from './outcomes.ts';
+export { decodeOutcomes, isHaltedReply } from './outcomes.ts';
 export { pack, unpack } from '../encoding/msgpack.ts';
 export { encodeQueryCall, type QueryCall } from './query-call.ts';

@@ -1,4 +1,4 @@
-import { assert, isNatural, ok, replyBytesMax, type Result } from '@kimberlite/base';
+import { assert, concatBytes, isNatural, ok, replyBytesMax, type Result } from '@kimberlite/base';
 import {
   type CommandResult,
   isQueryAnswer,
@@ -13,6 +13,21 @@ import { type WireError, wireError } from '../wire-error.ts';
 
 // A reply's body holds the outcome of each command of the request, in order. Protocol version 1 keeps these bytes in
 // the session table; stored-reply.ts has the form of later versions.
+
+/** Precedes the outcomes of a halted request, from protocol version 4. In MessagePack it is `false`, which no reply is. */
+const haltMarker = 0xc2;
+
+/** Whether the client must send the rejected end of this request again, and then all that it has sent since. */
+export const isHaltedReply = (body: Uint8Array): boolean => body[0] === haltMarker;
+export const asHalted = (body: Uint8Array): Uint8Array => concatBytes([Uint8Array.of(haltMarker), body]);
+
+/** Changes the outcomes of a reply, and keeps whether it is halted. */
+export function rewriteReply(body: Uint8Array, rewrite: (outcomes: Uint8Array) => Uint8Array): Uint8Array {
+  if (!isHaltedReply(body)) return rewrite(body);
+  const outcomes = body.subarray(1);
+  const rewritten = rewrite(outcomes);
+  return rewritten === outcomes ? body : asHalted(rewritten);
+}
 
 /** Characters of an error's message in a reply that had to be cut. */
 const cutMessageLengthMax = 200;
@@ -45,7 +60,9 @@ export function cutOutcome(outcome: Outcome): Outcome {
  * means that the caller knows they do not fit and has already dropped some.
  */
 export function encodeOutcomes(outcomes: readonly Outcome[], isTooMuch = false): Uint8Array {
-  return encodeOrCut(outcomes, isTooMuch, cutOutcome);
+  const body = encodeOrCut(outcomes, isTooMuch, cutOutcome);
+  // The marker of a halted request must fit too.
+  return body.length < replyBytesMax ? body : encodeOrCut(outcomes, true, cutOutcome);
 }
 
 export function encodeOrCut(outcomes: readonly Outcome[], isTooMuch: boolean, cut: typeof cutOutcome): Uint8Array {
@@ -85,7 +102,7 @@ export { isKernelError };
 
 /** Decodes the outcomes in a reply. Never throws. */
 export function decodeOutcomes(body: Uint8Array): Result<readonly Outcome[], WireError> {
-  const value = unpack(body);
+  const value = unpack(isHaltedReply(body) ? body.subarray(1) : body);
   if (!value.ok) return value;
   if (!Array.isArray(value.value)) return wireError('shape', 'a reply body is not a list of outcomes');
   const run = outcomesOfRun(value.value);

@@ -15,6 +15,7 @@ import {
   beginRestore,
   branchOf,
   budgetUseBytes,
+  callNotRun,
   type ClientCommand,
   decoder,
   type Effect,
@@ -72,7 +73,7 @@ import { isCompact } from '../compact/shapes.ts';
 import { type HeapModel, kernelHeapModel } from './heap-model.ts';
 import { applyFirstCommand, firstCommand } from './finish-restore.ts';
 import { pack } from '../encoding/msgpack.ts';
-import { cutOutcome } from '../client/outcomes.ts';
+import { asHalted, cutOutcome, isHaltedReply } from '../client/outcomes.ts';
 import { encodeVersion1Outcomes } from '../version-1/outcomes.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
 import { explainedReply, isPremature, needsUpgrade } from './premature-commands.ts';
@@ -113,6 +114,15 @@ interface Run {
   deleted: boolean;
   /** Whether a timer was set or cancelled, so that the replica must arm it again. */
   dueChanged: boolean;
+  /** Whether an earlier call of the client must run again, so that no further command may run. */
+  isHalted: boolean;
+}
+
+/** Whether the outcome of a chained command halts its request. A call is logged as a transaction with a result, or as it came. */
+function isHalting(command: LoggedCommand, outcome: Outcome, version: number): boolean {
+  if (outcome.ok || !isInForce('halted-requests', version)) return false;
+  const isCall = command.type === 'Invoke' || (command.type === 'Transaction' && command.result !== undefined);
+  return isCall && (outcome.error.code === 'Conflict' || isCrowdedOut(outcome.error));
 }
 
 const hasStableReplies = ({ version }: Run): boolean => isInForce('stable-replies', version);
@@ -134,16 +144,16 @@ function applyValid(run: Run, commands: readonly LoggedCommand[], when: When, se
   const { op, timestamp } = when;
   const { version, chained } = run;
   const batch = new Batch(run.state, run.outcomes.at(-1));
-  for (let i = 0; i < commands.length; i++) {
+  let i = 0;
+  for (; i < commands.length && !run.isHalted; i++) {
     const command = commands[i] as LoggedCommand;
     const isChained = chained?.[run.outcomes.length] === true;
-    noteOutcome(
-      run,
-      command,
-      batch.apply({ position: first + i, op, timestamp, session, command, version, isChained }),
-    );
+    const outcome = batch.apply({ position: first + i, op, timestamp, session, command, version, isChained });
+    noteOutcome(run, command, outcome);
+    run.isHalted = isChained && isHalting(command, outcome, version);
   }
   run.state = batch.finish();
+  for (; i < commands.length; i++) reject(run, callNotRun(), when);
   for (const effect of batch.effects) {
     const { type } = effect;
     if (type === 'SetTimer' || type === 'CancelTimer') run.dueChanged = true;
@@ -198,13 +208,14 @@ function rejectInvalid(run: Run, error: KernelError, when: When): void {
 function applyAll(run: Run, commands: readonly Result<LoggedCommand, KernelError>[], request: AppliedRequest): void {
   let writes: LoggedCommand[] = [];
   for (const command of commands) {
-    if (command.ok && command.value.type !== 'Query') {
+    if (command.ok && command.value.type !== 'Query' && !run.isHalted) {
       writes.push(command.value);
       continue;
     }
     applyValid(run, writes, request, request.session);
     writes = [];
-    if (!command.ok) rejectInvalid(run, command.error, request);
+    if (run.isHalted) reject(run, callNotRun(), request);
+    else if (!command.ok) rejectInvalid(run, command.error, request);
     else if (command.value.type === 'Query') applyQuery(run, command.value, request, request.session);
   }
   applyValid(run, writes, request, request.session);
@@ -255,15 +266,18 @@ function apply(
     compact: false,
     deleted: false,
     dueChanged: false,
+    isHalted: request.isHalted === true,
   };
   if (logged.ok) applyAll(run, logged.value.commands, request);
   else rejectInvalid(run, invalid(`The request cannot be read: ${logged.error.message}.`), request);
   const hasNewerCommand =
     admitted !== undefined && !isUsable && !isExpanded && logged.ok && logged.value.commands.some((each) => !each.ok);
   const { checkpoint, compact, deleted, dueChanged } = run;
-  const short = isCompactRequest ? encodeOutcomeRun(run.outcomes, isShaped(request.body)) : null;
+  const short = isCompactRequest && !run.isHalted ? encodeOutcomeRun(run.outcomes, isShaped(request.body)) : null;
   const stable =
-    short === null && hasStableReplies(run) ? encodeReply(run.outcomes, isTooMuch(run), run.owners) : undefined;
+    short === null && hasStableReplies(run)
+      ? encodeReply(run.outcomes, isTooMuch(run), run.owners, run.isHalted)
+      : undefined;
   const reply = short ?? stable?.reply ?? encodeVersion1Outcomes(run.outcomes, isTooMuch(run));
   const applied: { -readonly [K in keyof Applied<KernelState>]: Applied<KernelState>[K] } = {
     state: run.state,
@@ -273,7 +287,8 @@ function apply(
   if (stable !== undefined && stable.storedReply !== reply) applied.storedReply = stable.storedReply;
   if (hasNewerCommand) {
     applied.storedReply ??= reply;
-    applied.reply = explainedReply(admitted.commands, logged.value.commands, run.outcomes, isTooMuch(run), version);
+    const explained = explainedReply(admitted.commands, logged.value.commands, run.outcomes, isTooMuch(run), version);
+    applied.reply = run.isHalted ? asHalted(explained) : explained;
   }
   if (checkpoint) applied.checkpoint = true;
   if (compact) applied.compact = true;
@@ -347,6 +362,7 @@ export function createKernelStateMachine({
     },
     weigh: (state, request) => requestLoad(state, admitted.contentOf(request)),
     restoreReply,
+    isHaltedReply,
     eraseReply,
     query: answerQuery,
     startQuery: (state, body, present) => startQuery(state, body, present, heldTimers),

@@ -9,12 +9,20 @@ import {
   withoutKey,
 } from '@kimberlite/kernel';
 import { unpack } from '../encoding/msgpack.ts';
-import { cutOutcome, encodeOutcomes, packedOutcome, unpackedOutcome } from '../client/outcomes.ts';
+import {
+  asHalted,
+  cutOutcome,
+  encodeOutcomes,
+  isHaltedReply,
+  packedOutcome,
+  rewriteReply,
+  unpackedOutcome,
+} from '../client/outcomes.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
 
 // What the session table keeps of a reply from protocol version 2. A reply without rejections or returned rows is stored as it
 // is sent. Any other is stored as a marker byte and the same list, with each error replaced by its kind and arguments, and
-// with the tenant's id after each result that has returned rows.
+// with the tenant's id after each result that has returned rows. That of a halted request has its marker before either form.
 
 /** MessagePack never uses this byte, so no reply on the wire starts with it. */
 const marker = 0xc1;
@@ -43,14 +51,16 @@ export function encodeReply(
   outcomes: readonly Outcome[],
   isTooLarge: boolean,
   owners = noOwners,
+  isHalted = false,
 ): { readonly reply: Uint8Array; readonly storedReply: Uint8Array } {
   const kept = isTooLarge ? outcomes.map(reduced) : outcomes;
   const storedReply = store(kept, owners);
-  if (storedReply.length > replyBytesMax) {
+  if (storedReply.length + (isHalted ? 1 : 0) > replyBytesMax) {
     assert(!isTooLarge, 'the outcomes of a request fit into a reply once results are left out');
-    return encodeReply(outcomes, true, owners);
+    return encodeReply(outcomes, true, owners, isHalted);
   }
-  return { reply: storedReply[0] === marker ? encodeOutcomes(kept) : storedReply, storedReply };
+  const reply = storedReply[0] === marker ? encodeOutcomes(kept) : storedReply;
+  return isHalted ? { reply: asHalted(reply), storedReply: asHalted(storedReply) } : { reply, storedReply };
 }
 
 function readOutcome(item: unknown): Outcome | null {
@@ -72,9 +82,12 @@ function readReply(stored: Uint8Array): { readonly outcomes: readonly Outcome[];
 
 /** The stored reply without the data of deleted tenants. */
 export function eraseReply(state: KernelState, stored: Uint8Array): Uint8Array {
-  const { outcomes: before = [], owners = noOwners } = readReply(stored) ?? {};
+  const isHalted = isHaltedReply(stored);
+  const { outcomes: before = [], owners = noOwners } = readReply(isHalted ? stored.subarray(1) : stored) ?? {};
   const after = before.map((outcome, i) => eraseOutcome(state, outcome, owners.get(i)));
-  return after.every((outcome, i) => outcome === before[i]) ? stored : encodeReply(after, false, owners).storedReply;
+  return after.every((outcome, i) => outcome === before[i])
+    ? stored
+    : encodeReply(after, false, owners, isHalted).storedReply;
 }
 
 /** Damaged bytes pass unchanged: the client refuses them, and the audit finds them. */
@@ -88,8 +101,8 @@ const rebuilt = new WeakMap<Uint8Array, Uint8Array>();
 
 /** The reply to a repeated request. */
 export function restoreReply(stored: Uint8Array): Uint8Array {
-  if (stored[0] !== marker) return stored;
-  const reply = rebuilt.get(stored) ?? rebuildReply(stored);
+  if (stored[isHaltedReply(stored) ? 1 : 0] !== marker) return stored;
+  const reply = rebuilt.get(stored) ?? rewriteReply(stored, rebuildReply);
   rebuilt.set(stored, reply);
   return reply;
 }
