@@ -1,7 +1,7 @@
-import { type Caller, type Grant, unreachable } from '@kimberlite/base';
+import { type Caller, commandsPerRequestMax, type Grant, unreachable } from '@kimberlite/base';
 import { type ClientCommand, isRevoked, type KernelState } from '@kimberlite/kernel';
 import type { ClientMessage } from '../client/client-message.ts';
-import { decodeQuery, readCommands } from '../client/commands.ts';
+import { decodeBody, decodeQuery, readCommands } from '../client/commands.ts';
 import { readQueryCall } from '../client/query-call.ts';
 import type { AdmittedCommands } from '../state-machine/admitted-commands.ts';
 import { relatedCommandDenial, relatedQueryDenial } from './related-tables.ts';
@@ -21,6 +21,8 @@ export type Verdict = Denial | { readonly allowed: true; readonly audit: readonl
 
 /** The part of access control that must understand a state machine's commands and state. */
 export interface AccessPolicy<State> {
+  /** Why the grant rules out a request body that has not been validated, or null. It is cheap whatever the body holds. */
+  readonly screen?: (grant: Grant, body: Uint8Array) => string | null;
   /** A request must have passed `admit`, with its checksum verified. A replica without a state serves nothing. */
   readonly authorize: (grant: Grant, message: ClientMessage, state?: State) => Verdict;
   readonly isRevoked: (state: State, caller: Caller) => boolean;
@@ -48,15 +50,29 @@ function authorizeCommands(grant: Grant, commands: readonly ClientCommand[], sta
   return grant.role === 'admin' ? { allowed: true, audit: commands.filter(needsAdmin).map(auditEntry) } : allowed;
 }
 
+/**
+ * Values that are decoded for a token with the `call` role: more than a request full of calls has, whose inputs are text.
+ * A body with more is denied in any case, and could take half a second to decode.
+ */
+const callRoleValuesMax = 16 * commandsPerRequestMax;
+
+function screen({ role }: Grant, body: Uint8Array): string | null {
+  // Every value takes at least a byte.
+  if (role !== 'call' || body.length <= callRoleValuesMax) return null;
+  const decoding = decodeBody(body, true, true, callRoleValuesMax);
+  if (decoding.ok) return null;
+  return `a token with the call role can only call functions, but this request holds something else (${decoding.error.message})`;
+}
+
 /** An unreadable body names no tenant, so only an unlimited grant gets as far as the validation error. */
-function decoded(body: Uint8Array): unknown {
-  const value = decodeQuery(body);
+function decoded({ role }: Grant, body: Uint8Array): unknown {
+  const value = decodeQuery(body, role === 'call' ? callRoleValuesMax : undefined);
   return value.ok ? value.value : null;
 }
 
 function readDenial(grant: Grant, body: Uint8Array, otherwise: typeof queryDenial): string | null {
   const call = readQueryCall(body);
-  return call === null ? otherwise(grant, decoded(body)) : callDenial(grant, call.tenantId, call.name);
+  return call === null ? otherwise(grant, decoded(grant, body)) : callDenial(grant, call.tenantId, call.name);
 }
 
 export function kernelAccessPolicy(admitted: AdmittedCommands): AccessPolicy<KernelState> {
@@ -88,5 +104,5 @@ export function kernelAccessPolicy(admitted: AdmittedCommands): AccessPolicy<Ker
         return unreachable(message);
     }
   };
-  return { authorize, isRevoked, revocationsVersion: (state) => state.revocations.position };
+  return { screen, authorize, isRevoked, revocationsVersion: (state) => state.revocations.position };
 }

@@ -123,12 +123,13 @@ export function decodeBody(
   body: Uint8Array,
   allowsCompact: boolean,
   allowsShapes = allowsCompact,
+  valuesMax = Number.POSITIVE_INFINITY,
 ): Result<Body<BodyCommand>, WireError> {
   if (body.length > requestBodyBytesMax) {
     return wireError('too-large', `a request body of ${body.length} bytes; at most ${requestBodyBytesMax} are allowed`);
   }
-  if (allowsCompact && isCompact(body)) return readCompactBody(body, allowsShapes);
-  const unpacked = unpackViews(body);
+  if (allowsCompact && isCompact(body)) return readCompactBody(body, allowsShapes, valuesMax);
+  const unpacked = unpackViews(body, valuesMax);
   if (!unpacked.ok) return unpacked;
   const { value, heapBytes } = unpacked.value;
   if (!Array.isArray(value)) return wireError('shape', 'a request body is not a list of commands');
@@ -143,8 +144,8 @@ export function decodeBody(
 export const encodeQuery = (query: Query): Uint8Array => pack(query);
 
 /** Decodes a query body of any form without validating it. Never throws. */
-export function decodeQuery(body: Uint8Array): Result<unknown, WireError> {
-  if (!isCompact(body)) return unpack(body);
+export function decodeQuery(body: Uint8Array, valuesMax?: number): Result<unknown, WireError> {
+  if (!isCompact(body)) return unpack(body, valuesMax);
   const get = isShaped(body) ? null : readCompactGet(body);
   const query = isShaped(body) ? readShapedQuery(body) : get && queryOfGet(get);
   return query === null ? wireError('shape', 'a compact query is malformed') : ok(query);

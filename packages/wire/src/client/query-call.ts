@@ -15,13 +15,15 @@ export interface QueryCall {
 
 /** The MessagePack header of a list with three items. */
 const header = 0x93;
+/** The list and its items. A body with more values is refused before they are decoded. */
+const callValues = 4;
 
 export const encodeQueryCall = ({ tenantId, name, input }: QueryCall): Uint8Array =>
   new Uint8Array(pack([tenantId, name, input]));
 
 /** Null if the body is anything else. Never throws. */
 export function readQueryCall(body: Uint8Array): QueryCall | null {
-  const list = body[0] === header ? unpack(body) : null;
+  const list = body[0] === header ? unpack(body, callValues) : null;
   if (list?.ok !== true) return null;
   const [tenantId, name, input] = list.value as readonly unknown[];
   const isCall = isNatural(tenantId) && (name === null || typeof name === 'string') && typeof input === 'string';

@@ -6,9 +6,10 @@ import { handshakeVersion, openFrame, sealFrame } from '../frame.ts';
 import { valuesPerFrameMax } from '../limits.ts';
 import type { WireError } from '../wire-error.ts';
 import type { ClientCodecOptions } from './client-codec.ts';
+import { parseClientFrame } from './client-frame.ts';
 import type { ClientMessage, ServerMessage } from './client-message.ts';
 import { clientHandshakeSchema, clientMessageSchema } from './client-schemas.ts';
-import { fieldsBytesMax, groupByWeight, parseWith, spread } from './message-lists.ts';
+import { fieldsBytesMax, groupByWeight, spread } from './message-lists.ts';
 import { gatherAnswers, spreadQueries } from './query-batches.ts';
 import { toVersion } from './older-messages.ts';
 
@@ -91,9 +92,9 @@ export function createServerCodec(options: ClientCodecOptions = {}): ServerCodec
       const opened = openFrame(frame, { kind: 'client', crc32: checksum, versions });
       if (!opened.ok) return opened;
       const { version, body } = opened.value;
-      if (version === handshakeVersion) return parseWith(clientHandshakeSchema, body);
+      if (version === handshakeVersion) return parseClientFrame(clientHandshakeSchema, body);
       if (version >= callFramesVersion && isCompact(body)) return unpackCalls(body);
-      return spread(parseWith(clientMessageSchema, body), spreadQueries);
+      return spread(parseClientFrame(clientMessageSchema, body), spreadQueries);
     },
   };
 }

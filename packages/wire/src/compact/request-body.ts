@@ -157,13 +157,18 @@ function readRowCommand(reader: ByteReader, data: DataView, { tenantId, shape }:
 }
 
 /** Deterministic, and never throws. */
-export function readCompactBody(body: Uint8Array, allowsShapes = true): Result<CompactBody, WireError> {
+export function readCompactBody(
+  body: Uint8Array,
+  allowsShapes = true,
+  valuesMax = Number.POSITIVE_INFINITY,
+): Result<CompactBody, WireError> {
   const data = new DataView(body.buffer, body.byteOffset, body.length);
   const calls = allowsShapes && isShaped(body) ? new CallReader(body, data) : null;
   const reader = new ByteReader(body, calls === null ? 1 : 2);
   const shapeLists: (readonly PreparedShape[])[] = [];
   const headings: Heading[] = [];
   const commands: (ClientCommand | Unvalidated)[] = [];
+  let values = 0;
   let heapBytes = body.length;
   let chained: boolean[] | undefined;
   const malformed = () => wireError('shape', `command ${commands.length + 1} of a compact request is malformed`);
@@ -194,8 +199,9 @@ export function readCompactBody(body: Uint8Array, allowsShapes = true): Result<C
     if (tag === msgpackTag) {
       const from = reader.take(reader.u32());
       if (reader.failed) return malformed();
-      const unpacked = unpackViews(body.subarray(from, reader.at));
+      const unpacked = unpackViews(body.subarray(from, reader.at), valuesMax - values);
       if (!unpacked.ok) return unpacked;
+      values += unpacked.value.values;
       heapBytes += unpacked.value.heapBytes;
       commands.push(new Unvalidated(unpacked.value.value));
       continue;

@@ -26,6 +26,8 @@ export interface Unpacked {
   readonly value: unknown;
   /** An estimate of the heap that the value uses. A body of empty maps takes 64 times its length. */
   readonly heapBytes: number;
+  /** The number of values in it, itself and keys included. */
+  readonly values: number;
 }
 
 /** Decodes plain data of at most `valuesMax` values. Byte strings are copies. Never throws. */
@@ -35,7 +37,23 @@ export function unpack(bytes: Uint8Array, valuesMax?: number): Result<unknown, W
 }
 
 /** Like `unpack`, but byte strings are views, which keep `bytes` alive. */
-export const unpackViews = (bytes: Uint8Array): Result<Unpacked, WireError> => unpackWith(bytes, false);
+export const unpackViews = (bytes: Uint8Array, valuesMax?: number): Result<Unpacked, WireError> =>
+  unpackWith(bytes, false, valuesMax);
+
+export interface UnpackedPrefix extends Pick<Unpacked, 'value' | 'values'> {
+  readonly lengthBytes: number;
+}
+
+/** Like `unpack`, for the value that the bytes start with. */
+export function unpackFirst(bytes: Uint8Array, valuesMax: number): Result<UnpackedPrefix, WireError> {
+  const found = scan(bytes, valuesMax);
+  if (typeof found === 'string') return notPlain(found);
+  const { lengthBytes, values } = found;
+  const unpacked = readScanned(bytes, found, true);
+  return unpacked.ok ? ok({ value: unpacked.value.value, lengthBytes, values }) : unpacked;
+}
+
+const notPlain = (problem: string): Result<never, WireError> => wireError('shape', `not plain msgpack: ${problem}`);
 
 function unpackWith(
   bytes: Uint8Array,
@@ -43,14 +61,18 @@ function unpackWith(
   valuesMax = Number.POSITIVE_INFINITY,
 ): Result<Unpacked, WireError> {
   const found = scan(bytes, valuesMax);
-  if (typeof found === 'string') return wireError('shape', `not plain msgpack: ${found}`);
-  const plain = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
-  const { marked, heapBytes } = found;
-  if (marked) return ok({ value: readPlain(plain, copiesBytes), heapBytes });
+  if (typeof found === 'string') return notPlain(found);
+  return found.lengthBytes < bytes.length ? notPlain('bytes follow the value') : readScanned(bytes, found, copiesBytes);
+}
+
+function readScanned(bytes: Uint8Array, found: Scanned, copiesBytes: boolean): Result<Unpacked, WireError> {
+  const plain = new Uint8Array(bytes.buffer, bytes.byteOffset, found.lengthBytes);
+  const { marked, heapBytes, values } = found;
+  if (marked) return ok({ value: readPlain(plain, copiesBytes), heapBytes, values });
   try {
-    return ok({ value: read(plain, copiesBytes), heapBytes });
+    return ok({ value: read(plain, copiesBytes), heapBytes, values });
   } catch (thrown) {
-    return wireError('shape', `not plain msgpack: ${thrown instanceof Error ? thrown.message : 'unreadable'}`);
+    return notPlain(thrown instanceof Error ? thrown.message : 'unreadable');
   }
 }
 
@@ -116,11 +138,13 @@ const objectHeapBytes = 64;
 interface Scanned {
   /** Whether one of its texts begins with U+FEFF. */
   readonly marked: boolean;
+  readonly lengthBytes: number;
+  readonly values: number;
   readonly heapBytes: number;
 }
 
 /**
- * Returns the problem unless the bytes are exactly one plain MessagePack value. Protocol version 1 can hash these
+ * Returns the problem unless the bytes start with a plain MessagePack value. Protocol version 1 can hash these
  * texts.
  */
 function scan(bytes: Uint8Array, valuesMax: number): string | Scanned {
@@ -135,8 +159,8 @@ function scan(bytes: Uint8Array, valuesMax: number): string | Scanned {
   for (;;) {
     while (left[depth] === 0) {
       if (depth === 0) {
-        if (at < bytes.length) return 'bytes follow the value';
-        return { marked, heapBytes: at + values * valueHeapBytes + objects * objectHeapBytes };
+        const heapBytes = at + values * valueHeapBytes + objects * objectHeapBytes;
+        return { marked, lengthBytes: at, values, heapBytes };
       }
       depth--;
     }

@@ -16,6 +16,8 @@ export interface RequestContent {
   readonly commands: readonly ClientCommand[];
   /** The size to estimate costs by: that of the body, or what its shaped calls stand for. */
   readonly bytes: number;
+  /** The heap that the decoded commands take, which grows with the number of their values. */
+  readonly heapBytes: number;
 }
 
 /** A request as its client sent it. */
@@ -65,7 +67,11 @@ export class AdmittedCommands {
   contentOf(request: Sent): RequestContent {
     const known = this.bodyOf(request);
     const { body } = request;
-    return { commands: known.commands, bytes: Math.max(body.length, known.expandedBytes ?? 0) };
+    return {
+      commands: known.commands,
+      bytes: Math.max(body.length, known.expandedBytes ?? 0),
+      heapBytes: known.heapBytes,
+    };
   }
 
   clear(): void {

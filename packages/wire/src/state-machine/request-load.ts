@@ -6,6 +6,8 @@ import type { RequestContent } from './admitted-commands.ts';
 const opWork = bulkWorkMax / 4;
 /** Work for each byte of a request, which every replica decodes and stores. */
 const byteWork = 1 / 32;
+/** The same for each byte of the decoded commands. It decides for a body of very many tiny values. */
+const heapByteWork = 1 / 128;
 
 const tenantOf = (command: ClientCommand | undefined): number => {
   if (command?.type === 'Query') return command.query.tenantId;
@@ -15,10 +17,10 @@ const tenantOf = (command: ClientCommand | undefined): number => {
 export const isInvoke = (command: ClientCommand): command is Invoke => command.type === 'Invoke';
 
 /** A request counts for the tenant of its first call to a function, or else of its first command. */
-export function requestLoad(state: KernelState, { commands, bytes }: RequestContent): RequestLoad {
+export function requestLoad(state: KernelState, { commands, bytes, heapBytes }: RequestContent): RequestLoad {
   const estimate = new WorkEstimate(state);
   for (const command of commands) estimate.add(command);
-  const work = (estimate.work + bytes * byteWork) / opWork;
+  const work = (estimate.work + Math.max(bytes * byteWork, heapBytes * heapByteWork)) / opWork;
   const isBulk = estimate.isBulk || work >= 1;
   const call = commands.find(isInvoke);
   return call === undefined
