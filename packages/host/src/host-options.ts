@@ -9,6 +9,7 @@ import type {
   StatusRow,
   StatusWarning,
 } from '@kimberlite/wire';
+import type { SubjectLimits } from './clients/subject-limits.ts';
 import type { Ports } from './ports.ts';
 import type { DamageStatus } from './monitors/scrub-schedule.ts';
 
@@ -41,6 +42,8 @@ export interface HostOptions<State> {
    * @default 16 MiB
    */
   readonly answerBytesMax?: number;
+  /** Returns the current limits. Without it, subjects have none. */
+  readonly subjectLimits?: () => SubjectLimits;
   readonly ports: Ports;
   /** Called when the log is open, before any op is applied or written. Throwing stops the host. */
   readonly beforeBoot?: (log: { readonly isEmpty: boolean }) => void;
@@ -61,6 +64,10 @@ export interface HostOptions<State> {
 /** Validates a request body before it enters the log. `checksum` has already been verified against the body. */
 export interface Admission {
   readonly admit: (body: Uint8Array, checksum: Checksum) => Result<void, { readonly message: string }>;
+  /** The commands of an admitted request. Without it, a request counts as one call. */
+  readonly bodyOf?: (request: { readonly body: Uint8Array; readonly checksum: Checksum }) => {
+    readonly commands: readonly unknown[];
+  };
   /** Whether the body is in a form that replicas may not apply under the protocol version in force. */
   readonly isPremature?: (body: Uint8Array, versionInForce: number) => boolean;
   /** Whether the body has a command that is valid only under a later protocol version. */

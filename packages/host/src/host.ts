@@ -1,4 +1,4 @@
-import { assert, type RecoveredLog, type ReplicaId } from '@kimberlite/base';
+import { assert, type Caller, type RecoveredLog, type ReplicaId } from '@kimberlite/base';
 import { type Log, type OpenedLog, openLog } from '@kimberlite/log';
 import {
   createReplica,
@@ -193,6 +193,19 @@ export class Host<State> {
 
   receiveClient(connection: ConnectionId, frame: Uint8Array): void {
     this.clients.receive(connection, frame);
+  }
+
+  /**
+   * Like `receiveClient`, one message per step. Each step yields the size of the body that the next one handles. The
+   * caller must finish a connection's frame before it starts the next.
+   */
+  receiveClientInSteps(connection: ConnectionId, frame: Uint8Array): Iterable<number> {
+    return this.clients.receiveInSteps(connection, frame);
+  }
+
+  /** How long the caller's subject must wait here because of its rate of calls; 0 if it need not. */
+  callWaitMs(caller: Caller): number {
+    return this.clients.checks.rates.waitMs(caller);
   }
 
   timerFired(timer: HostTimer): void {

@@ -12,4 +12,12 @@ export { placementTickMs, PrimaryPlacement } from './placement/primary-placement
 export { toleratedLosses } from './monitors/tolerated-losses.ts';
 export { scrubSecondsDefault } from './monitors/scrub-schedule.ts';
 export { upgradeWaitMessage, upgradeWaitUs } from './clients/premature-requests.ts';
+export {
+  CallRates,
+  isLimited,
+  rateMessage,
+  subjectKey,
+  type SubjectLimits,
+  subjectLimitsDefault,
+} from './clients/subject-limits.ts';
 export { type Credentials, revokedMessage } from './clients/access-guard.ts';

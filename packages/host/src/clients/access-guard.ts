@@ -93,6 +93,15 @@ export class AccessGuard<State> {
     return identity === undefined ? claimed : clientId(this.options.hasher(encodeUtf8(claimed + identity)));
   }
 
+  /** A first check of a request, before the cost of validating it. */
+  screen(connection: ConnectionId, body: Uint8Array): string | null {
+    const caller = this.callers.get(connection);
+    if (caller === undefined) return null;
+    const denial = this.policy.screen?.(caller, body) ?? null;
+    if (denial !== null) this.audit.denial(caller, denial);
+    return denial;
+  }
+
   authorize(connection: ConnectionId, message: ClientMessage): Denial | null {
     const caller = this.callers.get(connection);
     if (caller === undefined) return null;

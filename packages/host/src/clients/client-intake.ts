@@ -13,7 +13,6 @@ import {
   type ClientReply,
   type ClientRequest,
   type Event,
-  type Refusal,
   type Replica,
   settledView,
   trustedState,
@@ -34,7 +33,7 @@ import { trackCatchUpProgress } from '../monitors/catch-up-progress.ts';
 import { RequestTimer } from '../monitors/request-timer.ts';
 import type { AppliedOp, ConnectionId, Ports } from '../ports.ts';
 import { LongQueries } from './long-queries.ts';
-import { PrematureRequests } from './premature-requests.ts';
+import { MessageChecks, type RefusalCause } from './message-checks.ts';
 import { Watches } from '../watches/watches.ts';
 
 const requestOf = (
@@ -57,9 +56,11 @@ function errorCodeOf(code: WireErrorCode): ConnectionErrorCode {
   return code === 'version' ? 'wrong-version' : 'bad-frame';
 }
 
-const prematureMessage = 'the request needs a protocol version that is not in force on this replica yet';
-
-type RefusalCause = Omit<Refusal, 'view' | 'primary'>;
+function bodyBytesOf(message: ClientMessage): number {
+  if (message.type === 'request') return message.request.body.length;
+  if (message.type === 'query') return message.query.body.length;
+  return message.type === 'watch' ? message.body.length : 0;
+}
 
 interface Arrival {
   readonly connection: ConnectionId;
@@ -82,6 +83,7 @@ export interface ClientIntakeOptions<State> {
  */
 export class ClientIntake<State> {
   readonly watches: Watches<State>;
+  readonly checks: MessageChecks<State>;
   private readonly intake: ClientIntakeOptions<State>;
   private readonly options: HostOptions<State>;
   private readonly access: AccessGuard<State>;
@@ -97,7 +99,6 @@ export class ClientIntake<State> {
     },
     post: (event) => this.intake.post(event),
   });
-  private readonly premature: PrematureRequests<State>;
   private readonly requestTimer: RequestTimer | undefined;
   private isFlushScheduled = false;
   private arrived: Arrival[] = [];
@@ -109,7 +110,7 @@ export class ClientIntake<State> {
     this.options = host;
     this.access = options.access;
     this.ports = host.ports;
-    this.premature = new PrematureRequests(host.stateMachine, host.ports.journal);
+    this.checks = new MessageChecks({ host, replica, access: options.access });
     this.connections = new Connections(host.answerBytesMax);
     const { clock, metrics } = host.ports;
     this.requestTimer = metrics.observeRequest && new RequestTimer(clock, metrics.observeRequest);
@@ -171,6 +172,11 @@ export class ClientIntake<State> {
   }
 
   receive(connection: ConnectionId, frame: Uint8Array): void {
+    const steps = this.receiveInSteps(connection, frame);
+    while (steps.next().done !== true);
+  }
+
+  *receiveInSteps(connection: ConnectionId, frame: Uint8Array): Generator<number, void> {
     const messages = this.options.codec.decodeClientFrame(frame);
     if (!messages.ok) {
       this.ports.metrics.count('client_frames_bad_total', 1);
@@ -178,6 +184,7 @@ export class ClientIntake<State> {
       return;
     }
     for (const message of messages.value) {
+      yield bodyBytesOf(message);
       if (!this.connections.isOpen(connection)) return;
       this.onClientMessage(connection, message);
     }
@@ -189,7 +196,7 @@ export class ClientIntake<State> {
     if (client === null) {
       return this.disconnect(connection, 'not-greeted', 'the first message of a connection must be a hello');
     }
-    const refusal = this.check(connection, message);
+    const refusal = this.checks.refusal(connection, message);
     if (refusal !== null) return this.refuse(connection, message, refusal);
     switch (message.type) {
       case 'request':
@@ -256,35 +263,6 @@ export class ClientIntake<State> {
     });
   }
 
-  /** Validates and authorizes a message. Replicas do not check it again. */
-  private check(connection: ConnectionId, message: ClientMessage): RefusalCause | null {
-    if (this.replica === undefined && (message.type === 'request' || message.type === 'query')) {
-      return { reason: 'recovering', retryAfterMs: 50 };
-    }
-    if (message.type === 'request' && this.isPremature(message.request)) {
-      // Not `invalid`: the client may have learned of an upgrade that this replica has yet to apply.
-      return { reason: 'recovering', retryAfterMs: 50, message: prematureMessage };
-    }
-    const problem =
-      message.type === 'request' && message.request.number > 0 ? this.checkRequest(message.request) : null;
-    if (problem !== null) return { reason: 'invalid', retryAfterMs: 0, message: problem };
-    const denial = this.access.authorize(connection, message);
-    if (denial === null) return null;
-    const { commands: denied } = denial;
-    return { reason: 'denied', retryAfterMs: 0, message: denial.message, ...(denied && { denied }) };
-  }
-
-  private isPremature({ body }: Omit<ClientRequest, 'client'>): boolean {
-    const { replica } = this;
-    return replica !== undefined && this.premature.includes(body, replica);
-  }
-
-  private checkRequest(request: Omit<ClientRequest, 'client'>): string | null {
-    if (this.options.hasher(request.body) !== request.checksum) return 'the checksum does not match the request body';
-    const checked = this.options.stateMachine.admit(request.body, request.checksum);
-    return checked.ok ? null : checked.error.message;
-  }
-
   private refuse(connection: ConnectionId, message: ClientMessage, cause: RefusalCause): void {
     const { reason, retryAfterMs, ...details } = cause;
     const refusal = { reason, retryAfterMs, ...this.currentView(), ...details };
@@ -298,7 +276,7 @@ export class ClientIntake<State> {
       this.send(connection, {
         type: 'watch-ended',
         watch: message.watch,
-        reason: 'denied',
+        reason: reason === 'denied' ? 'denied' : 'invalid',
         oldest: null,
         message: text,
       });

@@ -1,0 +1,89 @@
+import type { Caller, Role } from '@kimberlite/base';
+
+/** What one subject of a tenant may do on a node, over all its connections. */
+export interface SubjectLimits {
+  /** Commands, queries, calls to functions and new watches. */
+  readonly callsPerSecond: number;
+  readonly liveQueries: number;
+  /** Tokens with another role, or without a subject, have no limits. */
+  readonly roles: readonly Role[];
+}
+
+/**
+ * Only the `call` role is meant for end users; a backend with another role may need a whole node. At this rate, the
+ * 65,536 calls that a client can have pending all start well within their default timeout.
+ */
+export const subjectLimitsDefault: SubjectLimits = { callsPerSecond: 5_000, liveQueries: 8_192, roles: ['call'] };
+
+/** A subject that was idle may make the calls of this much time at once. */
+const burstUs = 4_000_000;
+/** A subject that has used its burst waits this long. With shorter pauses, its resent calls would cost more than its calls. */
+const pauseUs = 500_000;
+/** Subjects whose use is remembered: one for each connection. Beyond this, the least recently active one starts afresh. */
+export const ratedSubjectsMax = 16_384;
+
+export const isLimited = (limits: SubjectLimits, { role, subject }: Caller): boolean =>
+  subject !== null && limits.roles.includes(role);
+
+const keys = new WeakMap<Caller, string>();
+
+/** Equal for all tokens of one subject in one tenant. */
+export function subjectKey(caller: Caller): string {
+  let key = keys.get(caller);
+  if (key === undefined) keys.set(caller, (key = JSON.stringify([caller.tenantId, caller.issuer, caller.subject])));
+  return key;
+}
+
+export const rateMessage = ({ callsPerSecond }: SubjectLimits): string =>
+  `this token's subject has passed its limit of ${callsPerSecond} calls a second; slow down, or raise subjectCallsPerSecond on the nodes`;
+
+export const liveQueriesMessage = ({ liveQueries }: SubjectLimits): string =>
+  `this token's subject has reached its limit of ${liveQueries} live queries; close some, or raise subjectLiveQueries on the nodes`;
+
+interface Use {
+  /** When the calls so far would have ended if they had been made at the allowed rate. */
+  paidUs: number;
+  pausedUntilUs: number;
+}
+
+/** Limits each subject's rate of calls. It remembers only the subjects that have not regained their full burst. */
+export class CallRates {
+  private readonly limits: () => SubjectLimits;
+  private readonly nowUs: () => number;
+  /** The least recently active comes first. */
+  private readonly uses = new Map<string, Use>();
+
+  constructor(limits: () => SubjectLimits, nowUs: () => number) {
+    this.limits = limits;
+    this.nowUs = nowUs;
+  }
+
+  get size(): number {
+    return this.uses.size;
+  }
+
+  /** How long the subject must wait before its next call; 0 if it need not. */
+  waitMs(caller: Caller): number {
+    const use = isLimited(this.limits(), caller) ? this.uses.get(subjectKey(caller)) : undefined;
+    return use === undefined ? 0 : Math.max(0, Math.ceil((use.pausedUntilUs - this.nowUs()) / 1000));
+  }
+
+  /** Counts calls that were admitted. They may overdraw the burst, so a batch of any size can pass. */
+  charge(caller: Caller, calls: number): void {
+    const limits = this.limits();
+    if (!isLimited(limits, caller)) return;
+    const [key, nowUs] = [subjectKey(caller), this.nowUs()];
+    const use = this.uses.get(key) ?? { paidUs: 0, pausedUntilUs: 0 };
+    use.paidUs = Math.max(use.paidUs, nowUs) + (calls * 1_000_000) / limits.callsPerSecond;
+    if (use.paidUs >= nowUs + burstUs) use.pausedUntilUs = use.paidUs - burstUs + pauseUs;
+    if (!this.uses.delete(key)) this.forgetIdle(nowUs);
+    this.uses.set(key, use);
+  }
+
+  private forgetIdle(nowUs: number): void {
+    for (const [key, { paidUs }] of this.uses) {
+      if (paidUs > nowUs && this.uses.size < ratedSubjectsMax) return;
+      this.uses.delete(key);
+    }
+  }
+}
