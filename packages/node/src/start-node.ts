@@ -38,6 +38,9 @@ import { ProcessHeap } from './platform/process-heap.ts';
 import { liveChecks, type NodeCondition, readyChecks, startedChecks } from './admin/readiness.ts';
 import { createAppliedEffects } from './replica-effects.ts';
 import type { RunningNode, StartOptions } from './running-node.ts';
+import { InputScheduler } from './network/client/input-scheduler.ts';
+import { flushCorked } from './network/cork-socket.ts';
+import { PauseNotices } from './network/peer/pause-notices.ts';
 import { SocketBudget } from './network/socket-budget.ts';
 import { NodeTimers } from './platform/timers.ts';
 import { version } from './version.ts';
@@ -104,6 +107,8 @@ class Node {
   private readonly security: NodeSecurity;
   private readonly guard: AdminGuard;
   private readonly peers: PeerNetwork;
+  private readonly pauses: PauseNotices;
+  private readonly inputs: InputScheduler;
   private readonly clients: ClientNetwork;
   private readonly api: HttpApi;
   private readonly admin: AdminHttp;
@@ -152,6 +157,12 @@ class Node {
     });
     this.guard = adminGuard(this.security.authenticator, () => this.host);
     this.peers = this.makePeers(random, inMemory);
+    this.pauses = new PauseNotices({
+      timers: this.timers,
+      broadcast: (pauseMs) => this.peers.announcePause(pauseMs),
+      primary: () => this.host.status()?.primary,
+    });
+    this.inputs = this.makeInputs();
     const access = originCheckOf(this.settings, () => this.members());
     const handshakingMax = this.security.authenticator.isRequired ? unauthenticatedMax : undefined;
     const budget = new SocketBudget('client', this.descriptors.sockets.client, this.logger, handshakingMax);
@@ -372,6 +383,7 @@ class Node {
         this.host.receivePeer(from, frame);
         this.timers.fireBackground();
       },
+      pausing: (from, pauseMs) => this.pauses.received(from, pauseMs),
       exited: (peer) => this.host.peerDown(peer),
       groupMismatch: (message) => {
         if (this.fatal === null) this.identity.refuseToFound(message);
@@ -381,12 +393,33 @@ class Node {
     });
   }
 
+  /** Sends a due heartbeat at once. Call it during work that keeps timers from firing. */
+  private readonly keepHeartbeat = (): void => {
+    if (this.timers.fireIfDue('heartbeat')) flushCorked();
+  };
+
+  private makeInputs(): InputScheduler {
+    const inputs = new InputScheduler({
+      congested: this.keepHeartbeat,
+      beforeLargeStep: (bytes) => {
+        this.keepHeartbeat();
+        this.pauses.announceInput(bytes);
+      },
+      rested: (ms) => this.metrics.count('client_input_rest_seconds_total', ms / 1000),
+    });
+    this.metrics.watchCounter('client_input_seconds_total', () => inputs.totalMs / 1000);
+    return inputs;
+  }
+
   private makeApi(access: OriginCheck, budget: SocketBudget): HttpApi {
     return new HttpApi({
       access,
       budget,
       authenticator: this.security.authenticator,
       isRevoked: (caller) => this.host.access.isRevoked(caller),
+      inputs: this.inputs,
+      subjectLimits: () => this.settings.subjectLimits,
+      callWaitMs: (caller) => this.host.callWaitMs(caller),
       openStream: (isEncrypted) => this.clients.openLocal(isEncrypted),
       capacityProblem: () => this.clients.capacityProblem('serve'),
       versionInForce: () => this.host.status()?.versionInForce ?? 0,
@@ -419,10 +452,11 @@ class Node {
           : runAction(this.actions, route, { meant, own: clusterId }),
       queueBytesMax: clientQueueBytes,
       queueBytesTotalMax: clientQueueBytesTotal,
-      congested: () => this.timers.fireIfDue('heartbeat'),
+      inputs: this.inputs,
+      congested: this.keepHeartbeat,
       opened: (connection) => this.host.clientOpened(connection),
       authenticated: (connection, credentials) => this.host.access.authenticated(connection, credentials),
-      receive: (connection, frame) => this.host.receiveClient(connection, frame),
+      receive: (connection, frame) => this.host.receiveClientInSteps(connection, frame),
       closed: (connection) => this.host.clientClosed(connection),
       logger: this.logger,
       metrics: this.metrics,
@@ -452,6 +486,7 @@ class Node {
       timing: failureTiming(failureTimeoutMs),
       // Refuse a client's queries as overloaded well before its unread replies would disconnect it.
       answerBytesMax: clientQueueBytes / 4,
+      subjectLimits: () => this.settings.subjectLimits,
       // Random, so that no two replicas time out together (pitfall 30: identical jitter seeds).
       seed: randomBytes(4).readUInt32LE(),
       nonce: randomBytes(16).toString('hex'),

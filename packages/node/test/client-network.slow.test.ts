@@ -8,7 +8,14 @@ import { OriginCheck } from '../src/network/origin-check.ts';
 import { ClientLink } from '../src/network/client/client-link.ts';
 import { requestAction } from '../src/admin/action-socket.ts';
 import { ClientNetwork, type ClientNetworkOptions } from '../src/network/client/client-network.ts';
-import { upgradesPerIteration, handshakeTimeoutMs, idleConnectionsMax } from '../src/network/socket-limits.ts';
+import { InputScheduler } from '../src/network/client/input-scheduler.ts';
+import {
+  controlFramesMax,
+  handshakeTimeoutMs,
+  idleConnectionsMax,
+  pipelinedMax,
+  upgradesPerIteration,
+} from '../src/network/socket-limits.ts';
 import { Authenticator } from '../src/security/authenticator.ts';
 import { SocketBudget } from '../src/network/socket-budget.ts';
 import { eventually } from './eventually.ts';
@@ -21,9 +28,11 @@ afterEach(async () => {
   for (const close of closing.splice(0).reverse()) await close();
 });
 
-type Bounds = Partial<Pick<ClientNetworkOptions, 'connectionsMax' | 'queueBytesMax' | 'queueBytesTotalMax'>>;
+type Bounds = Partial<
+  Pick<ClientNetworkOptions, 'connectionsMax' | 'queueBytesMax' | 'queueBytesTotalMax' | 'request'>
+>;
 
-async function server(bounds: Bounds = {}) {
+async function server(bounds: Bounds = {}, steps: () => Iterable<number> = () => []) {
   const logger = new RecordingLogger();
   const metrics = quietMetrics();
   const opened: number[] = [];
@@ -46,7 +55,11 @@ async function server(bounds: Bounds = {}) {
     queueBytesTotalMax: 10_000_000,
     ...bounds,
     opened: (id) => opened.push(id),
-    receive: (from, bytes) => received.push({ from, bytes }),
+    inputs: new InputScheduler(),
+    receive: (from, bytes) => {
+      received.push({ from, bytes });
+      return steps();
+    },
     closed: (id) => closed.push(id),
     logger,
     metrics,
@@ -98,6 +111,43 @@ it('an offer to upgrade to HTTP/2 is served over HTTP/1.1, and the connection st
     await vi.waitUntil(() => received.endsWith(`${body}\r\n0\r\n\r\n`), { timeout: 10_000 });
   }
   expect(received.match(/HTTP\/1.1 \d+/g)).toEqual(['HTTP/1.1 200', 'HTTP/1.1 200']);
+});
+
+it('a connection is not read while its frames wait, and loses none of them', async () => {
+  let isStuck = true;
+  const { port, received } = await server({}, function* () {
+    while (isStuck) yield 0;
+  });
+  const { socket, isOpen } = client(port);
+  await isOpen;
+  const frames = 400;
+  for (let i = 0; i < frames; i++) socket.send(Buffer.alloc(100_000, i));
+  await vi.waitUntil(() => received.length > 0, { timeout: 10_000 });
+  // A node that kept reading would have taken all of it by the time that the queue stops shrinking.
+  let queued = 0;
+  await vi.waitUntil(() => queued === (queued = socket.bufferedAmount), { timeout: 10_000, interval: 200 });
+  expect(queued).toBeGreaterThan(0);
+  isStuck = false;
+  await vi.waitUntil(() => received.length === frames, { timeout: 10_000 });
+  expect(received.map(({ bytes }) => bytes[0])).toEqual(Array.from({ length: frames }, (_, i) => i % 256));
+});
+
+it('a flood of pings ends the connection', async () => {
+  const { port, metrics } = await server();
+  const { socket, isOpen, ended } = client(port);
+  await isOpen;
+  socket.send(Buffer.of(1));
+  for (let i = 0; i < 3 * controlFramesMax; i++) socket.ping();
+  await ended;
+  expect(await sample(metrics, 'kimberlite_client_refusals_total{reason="bad-frame"}')).toBe(1);
+});
+
+it('a flood of pipelined requests ends the connection', async () => {
+  const { port } = await server({ request: () => {} });
+  const socket = connect(port, '127.0.0.1').on('error', () => {});
+  closing.push(() => socket.destroy());
+  socket.resume().write('GET / HTTP/1.1\r\nhost: a\r\n\r\n'.repeat(20 * pipelinedMax.client));
+  await vi.waitUntil(() => socket.destroyed, { timeout: 10_000 });
 });
 
 describe('the client port', () => {

@@ -4,10 +4,12 @@ import { type AddressInfo, connect, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { protocolVersion } from '@kimberlite/base';
 import { Database } from '@kimberlite/client';
+import { subjectLimitsDefault } from '@kimberlite/host';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { ClientPool } from '../src/http-api/client-pool.ts';
 import { HttpApi, type HttpApiOptions } from '../src/http-api/http-api.ts';
 import { bodyBytesMax, bodyBytesTotalMax, commandsMax, requestsMax } from '../src/http-api/limits.ts';
+import { InputScheduler } from '../src/network/client/input-scheduler.ts';
 import { OriginCheck } from '../src/network/origin-check.ts';
 import { SocketBudget } from '../src/network/socket-budget.ts';
 import { Authenticator } from '../src/security/authenticator.ts';
@@ -26,6 +28,9 @@ async function start(changes: Partial<HttpApiOptions> = {}) {
     access: new OriginCheck({ hosts: [], origins: () => ['https://app.example'] }),
     authenticator: new Authenticator({ verifier: null, isRequired: false, logger, metrics }),
     isRevoked: () => false,
+    inputs: new InputScheduler(),
+    subjectLimits: () => subjectLimitsDefault,
+    callWaitMs: () => 0,
     budget: new SocketBudget('client', 100, logger),
     openStream: silentStream,
     capacityProblem: () => null,

@@ -11,6 +11,7 @@ import { exec } from '../src/http-api/exec.ts';
 import { ExecResponse } from '../src/http-api/exec-response.ts';
 import { ResponseBudget } from '../src/http-api/response-budget.ts';
 import { Slots } from '../src/http-api/slots.ts';
+import { accountOf, InputScheduler } from '../src/network/client/input-scheduler.ts';
 
 // `/v1/exec` in front of the real state machine, without sockets or replication.
 
@@ -52,11 +53,14 @@ async function start(version = protocolVersion, budgetBytes = 1e9) {
   };
   const queue = new CommandQueue({ sender, slots: new Slots(1), canChain: () => cluster.version > 2 });
   const post = (body: unknown, key?: string, resize: (bytes: number) => void = () => {}) =>
-    exec(Buffer.from(JSON.stringify(body)), key, {
-      ...{ sender, queue, budget, resize },
-      deadlineMs: performance.now() + 60_000,
-      supportsClaims: async () => cluster.version > 2,
-    });
+    new InputScheduler().run(
+      accountOf(undefined, 1),
+      exec(Buffer.from(JSON.stringify(body)), key, {
+        ...{ sender, queue, budget, resize },
+        deadlineMs: performance.now() + 60_000,
+        supportsClaims: async () => cluster.version > 2,
+      }),
+    );
   await post([
     { type: 'CreateTenant', tenantId: 1, name: 'one' },
     { type: 'CreateTable', ...notes, columns: { id: 'int', text: 'text', n: 'int' }, primaryKey: ['id'] },

@@ -11,7 +11,8 @@ import { type AdminRoute, reply, replyJson } from './admin-route.ts';
 import { type HealthCheck, reportHealth } from './health.ts';
 import { listenOn } from '../network/listen.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
-import { headerBytesMax, livenessTickMs } from '../network/socket-limits.ts';
+import { limitPipelining } from '../network/pipelining.ts';
+import { headerBytesMax, livenessTickMs, pipelinedMax } from '../network/socket-limits.ts';
 
 /** Self-contained HTML pages by path, such as `/`. */
 export type Pages = Readonly<Record<string, string>>;
@@ -58,6 +59,7 @@ export class AdminHttp {
         connectionsCheckingInterval: livenessTickMs,
       },
       (request, response) => {
+        if (request.socket.destroyed) return;
         this.track(request.socket, response);
         this.answer(request, response).catch((error: unknown) => {
           if (!response.headersSent) reply(response, 500, 'text/plain', `${String(error)}\n`);
@@ -67,6 +69,7 @@ export class AdminHttp {
     );
     options.tls?.protect(this.server, 'admin', options.budget);
     options.budget.guard(this.server);
+    limitPipelining(this.server, pipelinedMax.admin);
     // Without a timeout, unread responses would hold their sockets and eventually lock out health checks.
     this.server.setTimeout(options.idleMaxMs ?? idleMaxDefaultMs);
   }

@@ -138,4 +138,7 @@ const fromZero = [
   'authentication_failures_total',
   'anonymous_logins_total',
   'heap_refusals_total',
+  'subject_rate_refusals_total',
+  'subject_live_query_refusals_total',
+  'client_input_rest_seconds_total',
 ] as const;

@@ -1,5 +1,5 @@
-import { frameBytesMax } from '@kimberlite/base';
-import { scrubSecondsDefault } from '@kimberlite/host';
+import { frameBytesMax, roles } from '@kimberlite/base';
+import { scrubSecondsDefault, subjectLimitsDefault } from '@kimberlite/host';
 import { type Address, formatAddress } from '../network/address.ts';
 import { failureTimeoutMsDefault } from './failure-timing.ts';
 import { defaulted, type KeyDefinition, nullable, optional, required } from './key-definition.ts';
@@ -248,6 +248,26 @@ const definitions = {
     help: 'maximum number of client connections',
     // 10,000 clients, plus this node's share of their watch connections.
     default: 16_384,
+    report: asIs,
+  }),
+  subjectCallsPerSecond: defaulted(type.integer('calls', 1, 1_000_000_000), {
+    help: 'calls a second, reads included, that one token subject may make on this node (default 5000)',
+    details: 'see [Limits of a subject](limits.md#limits-of-a-subject)',
+    default: subjectLimitsDefault.callsPerSecond,
+    reloads: true,
+    report: asIs,
+  }),
+  subjectLiveQueries: defaulted(type.integer('live queries', 1, 1_000_000_000), {
+    help: 'live queries that one token subject may have on this node (default 8192)',
+    default: subjectLimitsDefault.liveQueries,
+    reloads: true,
+    report: asIs,
+  }),
+  subjectLimitRoles: defaulted(type.list(type.oneOf(roles), 'roles'), {
+    help: 'roles to which `subjectCallsPerSecond` and `subjectLiveQueries` apply (default call)',
+    default: subjectLimitsDefault.roles,
+    defaultText: '`call`',
+    reloads: true,
     report: asIs,
   }),
   // Null uses the data directory's value. Below the minimum, the state would be written more often than the log.

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Result } from '@kimberlite/base';
-import type { Logger } from '@kimberlite/host';
+import type { Logger, SubjectLimits } from '@kimberlite/host';
 import type { StatusWarning } from '@kimberlite/wire';
 import { truncateUtf8 } from '../network/truncate-utf8.ts';
 import { type ConfigKeyName, keyDefinitions, keyNames } from './config-keys.ts';
@@ -24,6 +24,11 @@ export class LiveSettings {
   constructor(config: NodeConfig, reread?: RereadConfig) {
     this.current = config;
     this.reread = reread;
+  }
+
+  get subjectLimits(): SubjectLimits {
+    const { subjectCallsPerSecond, subjectLiveQueries, subjectLimitRoles } = this.current;
+    return { callsPerSecond: subjectCallsPerSecond, liveQueries: subjectLiveQueries, roles: subjectLimitRoles };
   }
 
   /** Calls `listener` after each reload that changed a key. */

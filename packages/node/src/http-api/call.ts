@@ -1,7 +1,8 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import type { Database, ReadOptions } from '@kimberlite/client';
-import { callFunction } from '@kimberlite/client/embedded';
+import { callFunction, type JsonCallReport } from '@kimberlite/client/embedded';
 import { isName } from '@kimberlite/kernel';
+import type { Steps } from '../network/client/input-scheduler.ts';
 import {
   type Answer,
   errorAnswer,
@@ -14,6 +15,7 @@ import {
 } from './answers.ts';
 import { tooManyResponses } from './exec-response.ts';
 import { keyOf } from './idempotency-key.ts';
+import { largeLengthOf } from './large-json.ts';
 import { smallResponseBytes } from './limits.ts';
 import { parseInput } from './read-body.ts';
 import type { ResponseBudget } from './response-budget.ts';
@@ -77,22 +79,29 @@ export function callTargetOf(
 }
 
 /** A call goes on without its caller, as a command does. */
-export async function call(
+export function* call(
   body: Buffer,
   target: CallTarget,
   header: string | undefined,
   options: CallOptions,
-): Promise<Answer> {
-  const { client, budget, resize, timeoutMs } = options;
-  const input = parseInput(body);
+): Steps<Answer | Promise<Answer>> {
+  const { client, budget, timeoutMs } = options;
+  const input = yield* parseInput(body);
   if (!input.ok) return input.error;
+  yield largeLengthOf(input.value);
   const key = header === undefined ? ok(undefined) : keyOf(header, []);
   if (!key.ok) return key.error;
   // The result of a mutation that has committed is never dropped, so the budget must be checked first.
   if (!budget.allowsGrowth(smallResponseBytes)) return errorAnswer(tooManyResponses);
   const { name, tenantId, consistency } = target;
   const settings = { timeoutMs, idempotencyKey: key.value, ...(consistency && { consistency }) };
-  const report = await callFunction(client, { tenantId, name, input: input.value }, settings);
+  return callFunction(client, { tenantId, name, input: input.value }, settings).then(answering(options));
+}
+
+/** Made outside `call`, whose variables would keep the parsed input alive. */
+const answering = (options: CallOptions) => (report: JsonCallReport) => answerOf(report, options);
+
+function answerOf(report: JsonCallReport, { budget, resize }: CallOptions): Answer {
   if (!report.ok) {
     const { code, message, outcome, retryable, ...details } = report.error;
     const error = reportOf({ code, message, outcome, retryable, details });

@@ -1,9 +1,11 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import type { CommandResult, CommandSender, EncodedCommand } from '@kimberlite/client/embedded';
+import type { Steps } from '../network/client/input-scheduler.ts';
 import { type Answer, errorAnswer, type ErrorReport, notApplied, refusal, reportOf, statusOf } from './answers.ts';
 import type { CommandQueue } from './command-queue.ts';
 import { ExecResponse, tooManyResponses } from './exec-response.ts';
 import { claimsOf, keyOf, withId } from './idempotency-key.ts';
+import { largeLengthOf } from './large-json.ts';
 import { commandsMax } from './limits.ts';
 import { parseBody, tooManyCommands } from './read-body.ts';
 import type { ResponseBudget } from './response-budget.ts';
@@ -20,6 +22,8 @@ export interface ExecOptions {
   readonly deadlineMs: number;
   /** Whether the cluster takes ClaimKey; null if that is still unknown at the deadline. */
   readonly supportsClaims: () => Promise<boolean | null>;
+  /** Called with the number of commands, once it is known. */
+  readonly counted?: (commands: number) => void;
 }
 
 interface Plan {
@@ -32,31 +36,47 @@ interface Plan {
   readonly unclaimedFirst: EncodedCommand | undefined;
 }
 
-function commandsOf(body: Buffer): Result<readonly unknown[], Answer> {
-  const parsed = parseBody(body, true);
+/** Adds the commands in nested lists to `commands`, until there are too many. */
+function* flatten(value: unknown, commands: unknown[]): Steps {
+  if (!Array.isArray(value)) return void commands.push(value);
+  for (const item of value) {
+    if (commands.length > commandsMax) return;
+    if (!Array.isArray(item)) commands.push(item);
+    else {
+      yield 0;
+      yield* flatten(item, commands);
+    }
+  }
+}
+
+function* commandsOf(body: Buffer): Steps<Result<readonly unknown[], Answer>> {
+  const parsed = yield* parseBody(body, true);
   if (!parsed.ok) return parsed;
   if (typeof parsed.value !== 'object' || parsed.value === null) {
     const example = '{"type":"CreateTenant","tenantId":1,"name":"clinic"}';
     return err(refusal(400, 'WrongUsage', `a command must be a JSON object such as ${example}`));
   }
-  const commands: unknown[] = [parsed.value].flat(Number.POSITIVE_INFINITY);
+  const commands: unknown[] = [];
+  yield* flatten(parsed.value, commands);
   return commands.length > commandsMax ? err(tooManyCommands()) : ok(commands);
 }
 
-/** Encodes everything at once, so that the parsed body is garbage while the commands run. */
-function planOf(
+/** Encodes everything first, so that the parsed body is garbage while the commands run. */
+function* planOf(
   body: Buffer,
   header: string | undefined,
-  { sender, budget, resize }: ExecOptions,
-): Result<Plan, Answer> {
-  const given = commandsOf(body);
+  { sender, budget, resize, counted }: ExecOptions,
+): Steps<Result<Plan, Answer>> {
+  const given = yield* commandsOf(body);
   if (!given.ok) return given;
+  counted?.(given.value.length);
   const checkedKey = header === undefined ? ok(undefined) : keyOf(header, given.value);
   if (!checkedKey.ok) return checkedKey;
   const [key, count] = [checkedKey.value, given.value.length];
   const commands: EncodedCommand[] = [];
   const invalid = new Map<number, ErrorReport>();
   for (const [i, command] of given.value.entries()) {
+    yield largeLengthOf(command);
     const keyed = key === undefined ? command : withId(command, count === 1 ? key : `${key}#${i}`);
     const encoded = sender.encode(keyed, count === 1);
     if (encoded.ok) commands.push(encoded.value);
@@ -68,8 +88,10 @@ function planOf(
   if (key === undefined || count < 2) return ok({ response, commands, claims: [], unclaimedFirst: undefined });
   const encodeAll = (all: readonly unknown[]): readonly EncodedCommand[] =>
     all.map((command) => sender.encode(command, false)).flatMap((encoded) => (encoded.ok ? [encoded.value] : []));
+  const claims = encodeAll(yield* claimsOf(key, given.value));
+  yield largeLengthOf(given.value[0]);
   const [unclaimedFirst] = encodeAll([withId(given.value[0], key)]);
-  return ok({ response, commands, claims: encodeAll(claimsOf(key, given.value)), unclaimedFirst });
+  return ok({ response, commands, claims, unclaimedFirst });
 }
 
 interface Claimed {
@@ -132,7 +154,7 @@ async function run({ response, commands, claims, unclaimedFirst }: Plan, options
 }
 
 /** Commands go on without their caller: cancelling them would apply an arbitrary part of an array. */
-export function exec(body: Buffer, idempotencyKey: string | undefined, options: ExecOptions): Promise<Answer> {
-  const plan = planOf(body, idempotencyKey, options);
+export function* exec(body: Buffer, idempotencyKey: string | undefined, options: ExecOptions): Steps<Promise<Answer>> {
+  const plan = yield* planOf(body, idempotencyKey, options);
   return plan.ok ? run(plan.value, options) : Promise.resolve(plan.error);
 }

@@ -2,8 +2,9 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Caller, err, ok, type Result } from '@kimberlite/base';
 import { defaultTiming } from '@kimberlite/client';
-import { type Logger, revokedMessage } from '@kimberlite/host';
+import { type Credentials, type Logger, revokedMessage } from '@kimberlite/host';
 import type { NodeMetrics } from '../admin/metrics.ts';
+import { type Account, accountOf, type InputScheduler, type Steps } from '../network/client/input-scheduler.ts';
 import type { OriginCheck } from '../network/origin-check.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
 import { closeGraceMs, transferTimeoutMs } from '../network/socket-limits.ts';
@@ -19,8 +20,10 @@ import { bodyBytesTotalMax, requestsMax, timeoutMsMax } from './limits.ts';
 import { query } from './query.ts';
 import { bodyProblem, readBody } from './read-body.ts';
 import { ResponseBudget } from './response-budget.ts';
+import { type Share, SubjectQuotas, type SubjectQuotasOptions } from './subject-quotas.ts';
 
-export interface HttpApiOptions extends ClientPoolOptions {
+export interface HttpApiOptions extends ClientPoolOptions, SubjectQuotasOptions {
+  readonly inputs: InputScheduler;
   readonly access: OriginCheck;
   readonly authenticator: Authenticator;
   readonly isRevoked: (caller: Caller) => boolean;
@@ -38,6 +41,14 @@ type Work = { readonly timeoutMs: number } & (
   | { readonly purpose: 'exec' | 'query' }
   | { readonly purpose: 'call'; readonly target: CallTarget }
 );
+
+/** A request whose headers were accepted. */
+interface Admitted {
+  readonly key: ClientKey;
+  readonly work: Work;
+  readonly account: Account;
+  readonly share: Share;
+}
 
 /** One request, from its headers until its response has been sent or its connection has closed. */
 interface Exchange {
@@ -100,6 +111,7 @@ export class HttpApi {
   private readonly pool: ClientPool;
   private readonly responses: ResponseBudget;
   private readonly claims: ClaimSupport;
+  private readonly quotas: SubjectQuotas;
   /** What ends each open exchange of a connection. There are several only if the caller pipelines. */
   private readonly exchanges = new WeakMap<Socket, Set<() => void>>();
   /** The admitted requests. Each resolves when its calls have settled and its exchange has ended. */
@@ -111,10 +123,12 @@ export class HttpApi {
     this.options = options;
     this.pool = new ClientPool(options);
     this.responses = new ResponseBudget(options.unreadBytesMax);
+    this.quotas = new SubjectQuotas(options);
     this.claims = new ClaimSupport(options.versionInForce);
   }
 
   serve(request: IncomingMessage, response: ServerResponse): void {
+    if (request.socket.destroyed) return;
     if (!request.url?.startsWith('/v1/')) {
       response.writeHead(426, { 'content-type': 'text/plain', connection: 'close' }).end(portAdvice);
       return;
@@ -182,22 +196,29 @@ export class HttpApi {
     if (request.method === 'OPTIONS') return this.send(exchange, preflight);
     if (request.method !== 'POST') return refuse(refusal(405, 'WrongUsage', `${path} takes only POST`));
     const token = bearerToken(headers);
-    const caller = await this.login(token, socket);
-    if (!caller.ok) return refuse(caller.error);
-    const problem = bodyProblem(request) ?? this.loadProblem();
+    const login = await this.login(token, socket);
+    if (!login.ok) return refuse(login.error);
+    const holder = login.value?.caller;
+    const caller = login.value?.isVerified === true ? holder : undefined;
+    const problem = this.quotas.admit(caller) ?? bodyProblem(request) ?? this.loadProblem();
     if (problem !== null) return refuse(problem);
-    const work = workOf(purpose, path, search, caller.value);
+    const work = workOf(purpose, path, search, holder);
     if (!work.ok) return refuse(work.error);
     this.options.budget.established(socket);
     const key = { token, purpose, isEncrypted: isEncrypted(socket) };
-    const done = this.run(exchange, key, work.value).then((answer) => this.send(exchange, answer));
-    const finished = Promise.all([done, exchange.ended]).finally(() => this.running.delete(finished));
+    const share = this.quotas.begin(caller);
+    const admitted = { key, work: work.value, account: accountOf(holder, socket), share };
+    const done = this.run(exchange, admitted).then((answer) => this.send(exchange, answer));
+    const finished = Promise.all([done, exchange.ended]).finally(() => {
+      this.running.delete(finished);
+      share.end();
+    });
     this.running.add(finished);
     await finished;
   }
 
   /** Keeps callers without a valid token from taking any capacity. The serving replica checks the token again. */
-  private async login(token: string | undefined, socket: Socket): Promise<Result<Caller | undefined, Answer>> {
+  private async login(token: string | undefined, socket: Socket): Promise<Result<Credentials | undefined, Answer>> {
     const login = await this.options.authenticator.login(token, socket.remoteAddress);
     if (!login.ok) {
       const { code, message } = login.error;
@@ -207,7 +228,7 @@ export class HttpApi {
     }
     const { credentials } = login.value;
     const isRevoked = credentials?.isVerified === true && this.options.isRevoked(credentials.caller);
-    return isRevoked ? err(refusal(401, 'Unauthenticated', revokedMessage)) : ok(credentials?.caller);
+    return isRevoked ? err(refusal(401, 'Unauthenticated', revokedMessage)) : ok(credentials);
   }
 
   private loadProblem(): Answer | null {
@@ -216,13 +237,15 @@ export class HttpApi {
     return refusal(503, 'Overloaded', `this node is running ${requestsMax} HTTP requests; try again shortly`);
   }
 
-  private async run(exchange: Exchange, key: ClientKey, work: Work): Promise<Answer> {
+  private async run(exchange: Exchange, admitted: Admitted): Promise<Answer> {
+    const { key, account, share } = admitted;
     let reserved = 0;
-    const reserve = (bytes: number): boolean => {
-      if (this.bodyBytes + bytes > bodyBytesTotalMax) return false;
+    const reserve = (bytes: number): Answer | null => {
+      if (this.bodyBytes + bytes > bodyBytesTotalMax)
+        return refusal(503, 'Overloaded', 'this node holds too many request bodies; try again shortly');
       this.bodyBytes += bytes;
       reserved += bytes;
-      return true;
+      return share.reserve(bytes);
     };
     try {
       const body = await readBody(exchange.request, reserve);
@@ -230,13 +253,15 @@ export class HttpApi {
       if (this.isStopping) return refusal(503, 'Unavailable', stoppingMessage);
       const lease = await this.pool.lease(key);
       if (!lease.ok) return refusal(503, 'Overloaded', lease.error);
-      return await this.perform(exchange, work, body.value, lease.value).finally(lease.value.release);
+      const steps = this.perform(exchange, admitted, body.value, lease.value);
+      return await this.options.inputs.run(account, steps).finally(lease.value.release);
     } finally {
       this.bodyBytes -= reserved;
     }
   }
 
-  private async perform(exchange: Exchange, work: Work, body: Buffer, lease: Lease): Promise<Answer> {
+  private perform(exchange: Exchange, admitted: Admitted, body: Buffer, lease: Lease): Steps<Answer | Promise<Answer>> {
+    const { work, share } = admitted;
     const { request, signal, resize } = exchange;
     const { client, sender, queue } = lease;
     const budget = this.responses;
@@ -246,7 +271,7 @@ export class HttpApi {
     if (work.purpose === 'call') return call(body, work.target, key, { client, budget, resize, timeoutMs });
     const deadlineMs = performance.now() + timeoutMs;
     const supportsClaims = (): Promise<boolean | null> => this.claims.ask(client, deadlineMs, () => this.isStopping);
-    return exec(body, key, { sender, queue, budget, resize, deadlineMs, supportsClaims });
+    return exec(body, key, { sender, queue, budget, resize, deadlineMs, supportsClaims, counted: share.counted });
   }
 
   private send({ request, response, signal, ended, resize }: Exchange, answer: Answer): void {

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { createHash, type Hash } from 'node:crypto';
 import { err, isNatural, ok, type Result } from '@kimberlite/base';
 import {
   type ClientCommand,
@@ -10,7 +10,9 @@ import {
   validate,
   windowTenant,
 } from '@kimberlite/kernel';
+import type { Steps } from '../network/client/input-scheduler.ts';
 import { type Answer, refusal } from './answers.ts';
+import { largeLengthOf } from './large-json.ts';
 import { commandsMax } from './limits.ts';
 
 // A single command takes the `Idempotency-Key` as its id. For an array, a ClaimKey with a fingerprint of the whole body
@@ -42,6 +44,23 @@ export const withId = (command: unknown, idempotencyId: string): unknown =>
 const sortMembers = (_: string, value: unknown): unknown =>
   isRecord(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value;
 
+/** Hashes `JSON.stringify(value, sortMembers)`, a large value one member at a time. */
+function* hashJson(hash: Hash, value: unknown): Steps {
+  const length = largeLengthOf(value);
+  // Sorting the members of a large object is one step.
+  yield Array.isArray(value) ? 0 : length;
+  if (length === 0) return void hash.update(JSON.stringify(value, sortMembers));
+  const isList = Array.isArray(value);
+  let separator = '';
+  hash.update(isList ? '[' : '{');
+  for (const [name, member] of isList ? value.entries() : Object.entries(sortMembers('', value) as object)) {
+    hash.update(isList ? separator : `${separator}${JSON.stringify(name)}:`);
+    yield* hashJson(hash, member);
+    separator = ',';
+  }
+  hash.update(isList ? ']' : '}');
+}
+
 /** The tenant that remembers a command's id, or 0. The command need not be valid. */
 function tenantOf(command: unknown): readonly number[] {
   if (!takesId(command)) return [];
@@ -51,8 +70,14 @@ function tenantOf(command: unknown): readonly number[] {
 }
 
 /** One claim for each tenant of an array, because each tenant has its own ids. */
-export function claimsOf(key: string, commands: readonly unknown[]): readonly CommandInput[] {
-  const fingerprint = createHash('sha256').update(JSON.stringify(commands, sortMembers)).digest('base64url');
+export function* claimsOf(key: string, commands: readonly unknown[]): Steps<readonly CommandInput[]> {
+  const hash = createHash('sha256').update('[');
+  for (const [i, command] of commands.entries()) {
+    if (i > 0) hash.update(',');
+    yield* hashJson(hash, command);
+  }
+  const fingerprint = hash.update(']').digest('base64url');
+  yield largeLengthOf(commands[0]);
   const first = validate(commands[0]);
   const former = first.ok && first.value.type !== 'Query' && { firstCommandHash: commandHash(first.value).hex() };
   const tenants = new Set(commands.flatMap(tenantOf));

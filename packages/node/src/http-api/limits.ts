@@ -1,10 +1,10 @@
-/** Bytes of one body: the largest command in base64, plus a margin. Parsing more at once would delay heartbeats. */
+/** Bytes of one body: the largest command in base64, plus a margin. */
 export const bodyBytesMax = 4_194_304;
 
 /** Bytes of the bodies of all running requests. */
 export const bodyBytesTotalMax = 16 * bodyBytesMax;
 
-/** Commands in one body. They are validated and encoded in one event-loop iteration. */
+/** Commands in one body. */
 export const commandsMax = 10_000;
 
 /** Requests that run at once on a node, from their login until their response is sent. */

@@ -1,7 +1,9 @@
 import { type CallOptions, type Database, KimberliteError, type QueryInput } from '@kimberlite/client';
 import { isRecord } from '@kimberlite/kernel';
+import type { Steps } from '../network/client/input-scheduler.ts';
 import { type Answer, errorAnswer, jsonAnswer, lengthOf, refusal, reportOf } from './answers.ts';
 import { tooManyResponses } from './exec-response.ts';
+import { largeLengthOf } from './large-json.ts';
 import { parseBody } from './read-body.ts';
 import type { ResponseBudget } from './response-budget.ts';
 
@@ -12,15 +14,20 @@ export interface QueryOptions extends CallOptions {
   readonly resize: (bytes: number) => void;
 }
 
-/** `POST /v1/query`. Not async, so that the parsed body is garbage as soon as the SDK has validated and encoded it. */
-export function query(body: Buffer, { client, budget, resize, signal, timeoutMs }: QueryOptions): Promise<Answer> {
-  const parsed = parseBody(body, false);
+/** `POST /v1/query`. The steps end when the SDK has validated and encoded the query, so the parsed body is garbage then. */
+export function* query(body: Buffer, options: QueryOptions): Steps<Promise<Answer>> {
+  const parsed = yield* parseBody(body, false);
   if (!parsed.ok) return Promise.resolve(parsed.error);
   if (!isRecord(parsed.value)) {
     const example = '{"tenantId":1,"table":"patients"}';
     return Promise.resolve(refusal(400, 'WrongUsage', `a query must be a JSON object such as ${example}`));
   }
-  return client.query(parsed.value as unknown as QueryInput, { signal, timeoutMs }).then(
+  yield largeLengthOf(parsed.value);
+  return send(parsed.value as unknown as QueryInput, options);
+}
+
+function send(input: QueryInput, { client, budget, resize, signal, timeoutMs }: QueryOptions): Promise<Answer> {
+  return client.query(input, { signal, timeoutMs }).then(
     (document) => {
       const answer = jsonAnswer(200, document);
       if (!budget.admits(lengthOf(answer))) return errorAnswer(tooManyResponses);

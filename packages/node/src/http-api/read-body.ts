@@ -1,8 +1,9 @@
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
-import { err, ok, type Result } from '@kimberlite/base';
-import { parseJson, parseJsonOrLines } from '@kimberlite/wire';
+import { err, ok, requestBodyBytesMax, type Result } from '@kimberlite/base';
+import type { Steps } from '../network/client/input-scheduler.ts';
 import { type Answer, refusal } from './answers.ts';
+import { exceedsCompactly, parseJsonInSteps, parseJsonOrLinesInSteps } from './large-json.ts';
 import { bodyBytesMax, commandsMax } from './limits.ts';
 
 const jsonTypes = ['application/json', 'application/x-ndjson', 'application/jsonl'];
@@ -32,10 +33,10 @@ export function bodyProblem({ headers }: IncomingMessage): Answer | null {
   return Number(headers['content-length']) > bodyBytesMax ? tooLarge() : null;
 }
 
-/** `reserve` is asked before each chunk is kept. After a refusal, the rest of the body is discarded. */
+/** `reserve` is asked before each chunk is kept, and returns a refusal or null. After a refusal, the rest of the body is discarded. */
 export function readBody(
   request: IncomingMessage,
-  reserve: (bytes: number) => boolean,
+  reserve: (bytes: number) => Answer | null,
 ): Promise<Result<Buffer, Answer>> {
   return new Promise((resolve) => {
     // One buffer, because a list of chunks would take far more memory than their bytes if each is tiny.
@@ -50,9 +51,8 @@ export function readBody(
       if (needed > bodyBytesMax) return finish(err(tooLarge()));
       if (needed > body.length) {
         const capacity = Math.min(bodyBytesMax, Math.max(needed, 2 * body.length));
-        if (!reserve(capacity - body.length)) {
-          return finish(err(refusal(503, 'Overloaded', 'this node holds too many request bodies; try again shortly')));
-        }
+        const refused = reserve(capacity - body.length);
+        if (refused !== null) return finish(err(refused));
         body = Buffer.concat([body], capacity);
       }
       length += chunk.copy(body, length);
@@ -71,20 +71,24 @@ function textOf(body: Buffer): Result<string, Answer> {
 }
 
 /** Parses the input of a function. An empty body stands for none. */
-export function parseInput(body: Buffer): Result<unknown, Answer> {
+export function* parseInput(body: Buffer): Steps<Result<unknown, Answer>> {
+  if (yield* exceedsCompactly(body, requestBodyBytesMax)) {
+    const message = `the input has more than ${requestBodyBytesMax} bytes of JSON; send a smaller one`;
+    return err(refusal(413, 'RequestTooLarge', message));
+  }
   const text = textOf(body);
   if (!text.ok) return text;
-  const parsed = text.value.trim() === '' ? ok(undefined) : parseJson(text.value);
+  const parsed = text.value.trim() === '' ? ok(undefined) : yield* parseJsonInSteps(text.value);
   return parsed.ok ? parsed : malformed(parsed.error);
 }
 
 /** Parses UTF-8 JSON. With `acceptsLines`, JSON lines are read as an array, as `kimberlite exec` reads them. */
-export function parseBody(body: Buffer, acceptsLines: boolean): Result<unknown, Answer> {
+export function* parseBody(body: Buffer, acceptsLines: boolean): Steps<Result<unknown, Answer>> {
   const decoded = textOf(body);
   if (!decoded.ok) return decoded;
   const text = decoded.value;
   if (text.trim() === '') return malformed('the body is empty; send JSON');
-  const parsed = acceptsLines ? parseJsonOrLines(text, commandsMax + 1) : parseJson(text);
+  const parsed = yield* acceptsLines ? parseJsonOrLinesInSteps(text, commandsMax + 1) : parseJsonInSteps(text);
   if (!parsed.ok) return malformed(parsed.error);
   return Array.isArray(parsed.value) && parsed.value.length > commandsMax ? err(tooManyCommands()) : parsed;
 }

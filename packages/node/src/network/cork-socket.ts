@@ -2,7 +2,8 @@ import type { Duplex } from 'node:stream';
 
 const pending = new Set<Duplex>();
 
-function flush(): void {
+/** Sends what is buffered now. Call it before work that would delay it. */
+export function flushCorked(): void {
   for (const socket of pending) socket.uncork();
   pending.clear();
 }
@@ -13,7 +14,7 @@ function flush(): void {
  */
 export function cork(socket: Duplex): void {
   if (pending.has(socket)) return;
-  if (pending.size === 0) process.nextTick(flush);
+  if (pending.size === 0) process.nextTick(flushCorked);
   pending.add(socket);
   socket.cork();
 }

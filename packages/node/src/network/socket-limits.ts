@@ -18,6 +18,15 @@ export const idleAnonymousMax = 1024;
 /** Client upgrades handled per event-loop iteration. Each takes a fraction of a millisecond. */
 export const upgradesPerIteration = 8;
 
+/** Bytes of a connection's frames that may wait to be handled. Beyond this, it is not read. */
+export const unhandledBytesMax = 65_536;
+
+/** Pings and pongs that a client may send between two liveness checks. Each costs as much as a small call. */
+export const controlFramesMax = 1024;
+
+/** HTTP requests that a connection may pipeline in one event-loop iteration. */
+export const pipelinedMax = { client: 4096, admin: 64 } as const;
+
 /** Peer connections that have not finished their handshake. */
 export const peerHandshakesMax = 64;
 

@@ -12,6 +12,14 @@ interface Armed {
   /** When the platform's timeout expires. It is earlier than `dueMs` if the timer was postponed since. */
   wakeMs: number;
   dueMs: number;
+  /** Set once `allowDelay` has postponed it. */
+  isDelayed?: true;
+}
+
+/** A timer that is due before `untilMs` fires `delayMs` later. */
+interface Allowance {
+  readonly delayMs: number;
+  readonly untilMs: number;
 }
 
 /**
@@ -21,6 +29,7 @@ interface Armed {
 export class NodeTimers implements Timers {
   private readonly armed = new Map<HostTimer, Armed>();
   private readonly fired: (timer: HostTimer) => void;
+  private readonly allowances = new Map<HostTimer, readonly Allowance[]>();
   private closed = false;
   /** No background timer is due before this time. */
   private backgroundDueMs = Number.POSITIVE_INFINITY;
@@ -35,7 +44,12 @@ export class NodeTimers implements Timers {
     const dueMs = nowMs + delayMs;
     const before = this.armed.get(timer);
     // Every heartbeat postpones a timeout. Keep the platform's timer until it comes close enough to wake the process.
-    if (before !== undefined && before.wakeMs < dueMs && before.wakeMs > nowMs + delayMs / 2) {
+    if (
+      before !== undefined &&
+      before.isDelayed !== true &&
+      before.wakeMs < dueMs &&
+      before.wakeMs > nowMs + delayMs / 2
+    ) {
       before.dueMs = dueMs;
       return;
     }
@@ -64,10 +78,30 @@ export class NodeTimers implements Timers {
   private readonly fire = (timer: HostTimer, armed: Armed): void => {
     // The input that was read meanwhile may have reset or cancelled the timer.
     if (this.armed.get(timer) !== armed) return;
+    if (this.allowances.size > 0 && this.delay(timer, armed)) return;
     this.armed.delete(timer);
     this.fired(timer);
     this.fireBackground();
   };
+
+  /** For the next `forMs`, a timeout waits `delayMs` longer than it was set to. That ends early if it fires all the same. */
+  allowDelay(timer: HostTimer, delayMs: number, forMs: number): void {
+    const nowMs = performance.now();
+    const longer = (this.allowances.get(timer) ?? []).filter((each) => each.untilMs > nowMs && each.delayMs > delayMs);
+    this.allowances.set(timer, [...longer, { delayMs, untilMs: nowMs + forMs }]);
+  }
+
+  /** Postpones a due timer and returns true if an allowance says so. */
+  private delay(timer: HostTimer, armed: Armed): boolean {
+    const delayMs = this.allowances.get(timer)?.find(({ untilMs }) => untilMs > armed.dueMs)?.delayMs;
+    if (delayMs === undefined || armed.isDelayed === true) {
+      this.allowances.delete(timer);
+      return false;
+    }
+    armed.isDelayed = true;
+    armed.timeout = setTimeout(() => setImmediate(this.fire, timer, armed), delayMs);
+    return true;
+  }
 
   /** Fires the background timers that are due. Call it when the process is awake for other work. */
   fireBackground(): void {
@@ -77,12 +111,13 @@ export class NodeTimers implements Timers {
     this.backgroundDueMs = Math.min(...dueMs);
   }
 
-  /** Fires a due timer without waiting for the sockets. Never use it for a timeout. */
-  fireIfDue(timer: HostTimer): void {
+  /** Fires a due timer without waiting for the sockets. Never use it for a timeout. Returns whether it fired. */
+  fireIfDue(timer: HostTimer): boolean {
     const handle = this.armed.get(timer);
-    if (handle === undefined || performance.now() < handle.dueMs) return;
+    if (handle === undefined || performance.now() < handle.dueMs) return false;
     this.cancel(timer);
     this.fired(timer);
+    return true;
   }
 
   readonly cancel = (timer: HostTimer): void => {

@@ -5,20 +5,24 @@ import type { Login } from '../../security/authenticator.ts';
 import { closeReason } from '../close-codes.ts';
 import { cork } from '../cork-socket.ts';
 import { plainBytes } from '../peer/peer-link.ts';
-import { clientSilentTicksMax, closeGraceMs } from '../socket-limits.ts';
+import { clientSilentTicksMax, closeGraceMs, controlFramesMax, unhandledBytesMax } from '../socket-limits.ts';
 import { copiedBytesMax, webSocketFrame } from './websocket-frame.ts';
 
 export interface ClientLinkEvents {
   readonly frame: (link: ClientLink, frame: Uint8Array) => void;
   readonly ended: (link: ClientLink) => void;
   readonly badFrame: (link: ClientLink, what: string) => void;
+  /** Called after each read from the socket. */
+  readonly read?: () => void;
 }
 
 const policyViolation = 1008;
+/** Bytes of memory that a waiting frame takes beside its content. */
+const frameOverheadBytes = 512;
 
 /**
  * One client's connection. Once its unread output exceeds a quarter of the limit, reading pauses, so that it can
- * request no more. Above the limit, the owner closes it.
+ * request no more. Above the limit, the owner closes it. Reading also pauses while too many of its frames wait.
  */
 export class ClientLink {
   readonly id: ConnectionId;
@@ -30,6 +34,8 @@ export class ClientLink {
   private readonly queueBytesMax: number;
   private sentBytes = 0;
   private drainedBytes = 0;
+  private unhandledBytes = 0;
+  private controlFrames = 0;
   private silentTicks = 0;
   private closing = false;
 
@@ -51,12 +57,19 @@ export class ClientLink {
       if (isBinary) events.frame(this, plainBytes(data));
       else events.badFrame(this, 'received a text frame; send binary frames');
     });
+    const countControlFrame = (): void => {
+      if (++this.controlFrames !== controlFramesMax + 1) return;
+      events.badFrame(this, `received more than ${controlFramesMax} pings and pongs at once`);
+      this.terminate();
+    };
+    socket.on('ping', countControlFrame).on('pong', countControlFrame);
     // Oversized or malformed frames end here; `close` follows.
     socket.on('error', (error) => events.badFrame(this, error.message));
     socket.on('close', () => events.ended(this));
     // Count raw bytes as a sign of life, because a large message is delivered only when it is complete.
     this.raw.on('data', () => {
       this.silentTicks = 0;
+      events.read?.();
     });
     this.raw.on('drain', () => this.readAgain());
   }
@@ -67,6 +80,25 @@ export class ClientLink {
 
   get waitingBytes(): number {
     return this.socket.bufferedAmount;
+  }
+
+  /** Counts a frame that waits to be handled, until `handled`. */
+  waits(frame: Uint8Array): void {
+    this.unhandledBytes += frame.length + frameOverheadBytes;
+  }
+
+  handled(frame: Uint8Array): void {
+    this.unhandledBytes -= frame.length + frameOverheadBytes;
+    this.readAgain();
+  }
+
+  /** Stops reading while too many frames wait. */
+  holdIfBehind(): void {
+    if (this.isBehind && !this.closing) this.socket.pause();
+  }
+
+  private get isBehind(): boolean {
+    return this.unhandledBytes > unhandledBytesMax;
   }
 
   /** Returns false and sends nothing if the queue already exceeds its limit. */
@@ -105,6 +137,9 @@ export class ClientLink {
     // A connection with traffic in both directions needs no ping.
     const isBusy = this.silentTicks === 0 && this.sentBytes > this.drainedBytes && this.waitingBytes === 0;
     const drained = this.sentBytes - this.socket.bufferedAmount;
+    this.controlFrames = 0;
+    // A connection that is not being read cannot show a sign of life.
+    if (this.isBehind) this.silentTicks = 0;
     if (drained > this.drainedBytes) {
       this.drainedBytes = drained;
       this.silentTicks = 0;
@@ -117,7 +152,7 @@ export class ClientLink {
   }
 
   private readAgain(): void {
-    if (!this.closing && this.socket.isPaused && this.socket.bufferedAmount <= this.queueBytesMax / 4)
-      this.socket.resume();
+    if (this.closing || !this.socket.isPaused || this.isBehind) return;
+    if (this.socket.bufferedAmount <= this.queueBytesMax / 4) this.socket.resume();
   }
 }

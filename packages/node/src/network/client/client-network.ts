@@ -14,9 +14,10 @@ import type { AdminAccess } from '../../admin/admin-access.ts';
 import type { Authenticator, Login } from '../../security/authenticator.ts';
 import type { NodeTls } from '../../security/node-tls.ts';
 import { ClientLogin, limitUntilLogin } from './client-login.ts';
-import { FramePacer } from './frame-pacer.ts';
+import { accountOf, type InputScheduler, largeStepBytes, type Steps } from './input-scheduler.ts';
 import { createLocalPort, isLocal } from './local-socket.ts';
 import { listenOn } from '../listen.ts';
+import { limitPipelining } from '../pipelining.ts';
 import type { NodeMetrics } from '../../admin/metrics.ts';
 import type { PeerForwarding } from '../peer/peer-forwarding.ts';
 import { LogThrottle } from '../../logging/log-throttle.ts';
@@ -29,6 +30,7 @@ import {
   livenessTickMs,
   pingSliceMs,
   pingsPerSlice,
+  pipelinedMax,
   serverSocketOptions,
 } from '../socket-limits.ts';
 import { refuseUpgrade, type Upgrade, WebSocketOrPlainRequest } from '../websocket-upgrade.ts';
@@ -58,8 +60,10 @@ export interface ClientNetworkOptions {
   readonly opened: (connection: ConnectionId) => void;
   /** Called before the first `receive` of a connection that has a token. */
   readonly authenticated: (connection: ConnectionId, credentials: Credentials) => void;
-  readonly receive: (connection: ConnectionId, frame: Uint8Array) => void;
-  /** Called during a burst of frames, when reading the sockets alone can delay timers. */
+  /** Returns the steps that handle a frame. */
+  readonly receive: (connection: ConnectionId, frame: Uint8Array) => Iterable<number>;
+  readonly inputs: InputScheduler;
+  /** Called while sockets are being read, which alone can delay timers. */
   readonly congested?: () => void;
   readonly closed: (connection: ConnectionId) => void;
   readonly logger: Logger;
@@ -88,7 +92,6 @@ export class ClientNetwork implements Clients {
   /** All clients reconnect at once after a failover. Pacing them lets heartbeats and peer messages through. */
   private readonly pendingUpgrades = new WorkSlices((callback) => setImmediate(callback), upgradesPerIteration);
   private readonly refusalThrottle = new LogThrottle();
-  private readonly frames: FramePacer<ConnectionId>;
   private lastId = 0;
   /** Bytes added to large queues since the total was last computed. */
   private uncountedBytes = 0;
@@ -98,13 +101,10 @@ export class ClientNetwork implements Clients {
 
   constructor(options: ClientNetworkOptions) {
     this.options = options;
-    this.frames = new FramePacer((connection, frame) => {
-      const link = this.links.get(connection);
-      if (link !== undefined && this.keepsLogin(link)) options.receive(connection, frame);
-    }, options.congested);
     const server = createServer({ IncomingMessage: WebSocketOrPlainRequest, ...clientServerOptions });
     options.tls?.protect(server, 'client', options.budget);
     options.budget.guard(server);
+    limitPipelining(server, pipelinedMax.client, options.congested);
     server.on('request', options.request);
     server.on('upgrade', (request, socket, head) => this.enqueue(socket, () => this.route({ request, socket, head })));
     this.server = server;
@@ -305,8 +305,9 @@ export class ClientNetwork implements Clients {
         frame: (from, frame) => {
           metrics.count('client_frames_received_total', 1);
           if (from.login === null) login.receive(frame);
-          else this.frames.add(from.id, frame);
+          else this.schedule(from, frame);
         },
+        read: () => this.options.congested?.(),
         badFrame: (from, what) => this.onBadFrame(from, what),
         ended: (from) => this.onEnded(from),
       },
@@ -325,7 +326,20 @@ export class ClientNetwork implements Clients {
     this.takeSlot(socket);
     link.login = login;
     if (login.credentials !== undefined) this.options.authenticated(link.id, login.credentials);
-    for (const frame of frames) this.frames.add(link.id, frame);
+    for (const frame of frames) this.schedule(link, frame);
+  }
+
+  private schedule(link: ClientLink, frame: Uint8Array): void {
+    const account = accountOf(link.login?.credentials?.caller, link);
+    link.waits(frame);
+    // The first step decodes the frame, at a cost that its number of messages bounds.
+    this.options.inputs.add(account, this.handle(link, frame), Math.min(frame.length, largeStepBytes));
+    link.holdIfBehind();
+  }
+
+  private *handle(link: ClientLink, frame: Uint8Array): Steps {
+    if (this.links.has(link.id) && this.keepsLogin(link)) yield* this.options.receive(link.id, frame);
+    link.handled(frame);
   }
 
   /** Closes the connection and returns false if its token has expired or its signing key was removed. */

@@ -21,6 +21,7 @@ export const purposeOf = ({ url }: IncomingMessage): Purpose | undefined =>
 export interface LinkListener {
   readonly accepted: (link: PeerLink, hello: PeerHello, version: number, key: Uint8Array) => void;
   readonly frame?: (link: PeerLink, frame: Uint8Array) => void;
+  readonly pausing?: (pauseMs: number) => void;
   /** `link` is null if the peer's name did not resolve. */
   readonly ended: (link: PeerLink | null, why: PeerLinkEnd) => void;
 }
@@ -98,6 +99,7 @@ export class PeerConnector {
           listener.accepted(link, hello, version, key);
         },
         frame: (frame) => listener.frame?.(link, frame),
+        pausing: (pauseMs) => listener.pausing?.(pauseMs),
         ended: (why) => {
           this.handshaking.delete(link);
           listener.ended(link, why);

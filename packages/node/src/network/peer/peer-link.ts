@@ -2,7 +2,8 @@ import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { WebSocket } from 'ws';
 import { closeCodeOf, closeReason, type PeerRefusal, refusalOfCloseCode } from '../close-codes.ts';
-import { cork } from '../cork-socket.ts';
+import { cork, flushCorked } from '../cork-socket.ts';
+import { decodePauseNotice, encodePauseNotice } from './pause-notices.ts';
 import type { PeerFigures } from './peer-figures.ts';
 import type { HandshakeOptions } from './peer-handshake.ts';
 import { PeerHandshake } from './peer-handshake.ts';
@@ -14,6 +15,8 @@ export interface PeerLinkEvents {
   /** Both sides have accepted: frames may be sent. Not called after `ended`. */
   readonly accepted: (hello: PeerHello, version: number, key: Uint8Array) => void;
   readonly frame: (frame: Uint8Array) => void;
+  /** The peer may be silent for this long. */
+  readonly pausing?: (pauseMs: number) => void;
   /** Called exactly once. `refusal` is set if one side refused the other, and `byThem` if the peer refused. */
   readonly ended: (why: PeerLinkEnd) => void;
 }
@@ -80,6 +83,10 @@ export class PeerLink {
       handshakeTimeoutMs,
     );
     socket.on('message', (data: Buffer, isBinary: boolean) => this.onMessage(data, isBinary));
+    socket.on('ping', (payload) => {
+      const pauseMs = decodePauseNotice(payload.toString());
+      if (pauseMs !== null && this.accepted) this.events.pausing?.(pauseMs);
+    });
     socket.on('pong', () => this.onPong());
     socket.on('error', (error: NodeJS.ErrnoException) => {
       // The first one says why; ending the connection may make another.
@@ -135,6 +142,14 @@ export class PeerLink {
     this.write(frame);
     this.hasSent = true;
     return true;
+  }
+
+  /** Sends a pause notice at once. Its pong is counted, but not timed. */
+  announcePause(pauseMs: number): void {
+    if (!this.accepted) return;
+    this.pings += 1;
+    this.socket.ping(encodePauseNotice(pauseMs));
+    flushCorked();
   }
 
   /** Closes the connection. The close frame carries the refusal, so that both nodes log it. */

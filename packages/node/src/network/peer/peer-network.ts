@@ -43,6 +43,8 @@ export interface PeerNetworkOptions {
   /** For the jitter of reconnect delays. */
   readonly random: RandomState;
   readonly receive: (from: ReplicaId, frame: Uint8Array) => void;
+  /** A peer may be silent for this long. */
+  readonly pausing?: (from: ReplicaId, pauseMs: number) => void;
   /** Without it the node exchanges no profiles. */
   readonly zones?: {
     readonly profile: () => ZoneProfile;
@@ -172,6 +174,10 @@ export class PeerNetwork implements Network {
     if (zones === undefined) return;
     const frame = codec.encodePeerProfile({ ...zones.profile(), sightings: this.locator.sightings() });
     for (const { hello, link } of this.peers) if (hello?.peerAddress !== undefined) link?.send(frame);
+  }
+
+  announcePause(pauseMs: number): void {
+    for (const { link } of this.peers) link?.announcePause(pauseMs);
   }
 
   private onProfile(peer: Peer, frame: Uint8Array): void {
@@ -363,6 +369,7 @@ export class PeerNetwork implements Network {
         this.locator.connected(hello, address);
         this.sendProfile();
       },
+      pausing: (pauseMs) => from && this.options.pausing?.(from.replica, pauseMs),
       frame: (link, frame) => {
         // Drop frames from a replaced connection, so that a sender's frames come from one connection at a time.
         if (from === undefined || from.link !== link) return;

@@ -1,0 +1,211 @@
+import { err, nestingMax, ok, type Result } from '@kimberlite/base';
+import { parseJson, parseJsonOrLines } from '@kimberlite/wire';
+import type { Steps } from '../network/client/input-scheduler.ts';
+
+// Parses JSON of any size in short steps. It finds only the brackets and commas itself, and gives each run of members to
+// `parseJson`, so it accepts the same texts and returns the same values.
+
+/** Characters that are parsed at once, roughly. The costliest content takes a few milliseconds. */
+const pieceLengthDefault = 8_192;
+/** Lists and objects within each other, as `parseJson` allows them. */
+const depthMax = 2 * nestingMax + 1;
+
+const [quote, backslash, comma] = [0x22, 0x5c, 0x2c];
+const [openList, closeList, openObject, closeObject] = [0x5b, 0x5d, 0x7b, 0x7d];
+
+type Container = unknown[] | Record<string, unknown>;
+
+/** The characters that each large list or object took. */
+const lengths = new WeakMap<object, number>();
+
+/** The length of a parsed value's text if it is a list or object of more than one piece, and otherwise 0. */
+export const largeLengthOf = (value: unknown): number =>
+  typeof value === 'object' && value !== null ? (lengths.get(value) ?? 0) : 0;
+
+/** A list or object whose end has not been reached. */
+interface Open {
+  readonly start: number;
+  readonly isList: boolean;
+  /** The members that are parsed so far; null if there are none. */
+  built: Container | null;
+  /** Where the members that are not parsed yet start. */
+  runStart: number;
+  memberStart: number;
+  /** The run follows a member that was parsed by itself, so it must be blank up to the next comma. */
+  followsLarge: boolean;
+}
+
+const isBlank = (text: string): boolean => !/[^ \t\r\n]/.test(text);
+
+/** The index of the quote that ends a string, or the text's length. */
+function stringEnd(text: string, start: number): number {
+  for (let at = start + 1; at < text.length; at++) {
+    const code = text.charCodeAt(at);
+    if (code === quote) return at;
+    if (code === backslash) at++;
+  }
+  return text.length;
+}
+
+class PieceParser {
+  private readonly text: string;
+  private readonly pieceLength: number;
+  private readonly open: Open[] = [];
+  private at = 0;
+  private problem: string | null = null;
+  private result: Result<unknown, string> | null = null;
+
+  constructor(text: string, pieceLength: number) {
+    this.text = text;
+    this.pieceLength = pieceLength;
+  }
+
+  /** Advances by about one piece. Returns null until the end. */
+  step(): Result<unknown, string> | null {
+    const { text, open } = this;
+    const until = Math.min(text.length, this.at + this.pieceLength);
+    for (; this.at < until && this.problem === null && this.result === null; this.at++) {
+      const code = text.charCodeAt(this.at);
+      if (code === openList || code === openObject) this.begin(code === openList);
+      else if (code === quote) this.at = stringEnd(text, this.at);
+      else if (code === comma) this.endMember(open[open.length - 1] as Open);
+      else if (code === closeList || code === closeObject) this.end(code === closeList);
+    }
+    if (this.problem !== null) return err(this.problem);
+    return this.result ?? (this.at < text.length ? null : err('This is not JSON: it ends early'));
+  }
+
+  private unexpected(): void {
+    this.problem ??= `This is not JSON: unexpected text at or before position ${this.at}`;
+  }
+
+  private begin(isList: boolean): void {
+    const first = this.at + 1;
+    this.open.push({ start: this.at, isList, built: null, runStart: first, memberStart: first, followsLarge: false });
+    if (this.open.length > depthMax) this.problem = `This JSON cannot be used: it nests deeper than ${depthMax - 1}.`;
+  }
+
+  private endMember(open: Open): void {
+    if (open.followsLarge || this.at - open.runStart >= this.pieceLength) this.parseRun(open, this.at);
+    open.memberStart = this.at + 1;
+  }
+
+  /** Parses the members up to `end`, where a comma or the closing bracket is. */
+  private parseRun(open: Open, end: number): void {
+    const run = this.text.slice(open.runStart, end);
+    const isEmptyContainer = open.built === null && this.text.charCodeAt(end) !== comma;
+    if (open.followsLarge !== isBlank(run) && !isEmptyContainer) return this.unexpected();
+    const members = this.parsePiece(open.isList ? `[${run}]` : `{${run}}`, open.runStart);
+    if (members === null) return;
+    if (open.built === null) open.built = members;
+    else if (Array.isArray(open.built)) for (const member of members as unknown[]) open.built.push(member);
+    else Object.assign(open.built, members);
+    open.runStart = end + 1;
+    open.followsLarge = false;
+  }
+
+  private parsePiece(piece: string, start: number): Container | null {
+    const parsed = parseJson(piece);
+    if (parsed.ok) return parsed.value as Container;
+    this.problem ??= `After position ${start - 1}: ${parsed.error}`;
+    return null;
+  }
+
+  private end(isList: boolean): void {
+    const open = this.open.pop() as Open;
+    const parent = this.open.at(-1);
+    const length = this.at + 1 - open.start;
+    if (open.isList !== isList) return this.unexpected();
+    // A small value stays in its parent's run.
+    if (parent !== undefined && open.built === null && length < this.pieceLength) return;
+    this.parseRun(open, this.at);
+    if (open.built === null) return;
+    lengths.set(open.built, length);
+    if (parent !== undefined) this.addLarge(parent, open.start, open.built);
+    else if (isBlank(this.text.slice(this.at + 1))) this.result = ok(open.built);
+    else this.problem ??= `This is not JSON: more text follows position ${this.at}`;
+  }
+
+  private addLarge(parent: Open, start: number, value: Container): void {
+    if (parent.followsLarge) return this.unexpected();
+    if (parent.memberStart > parent.runStart) this.parseRun(parent, parent.memberStart - 1);
+    const before = this.text.slice(parent.memberStart, start);
+    if (parent.isList) {
+      if (!isBlank(before)) return this.unexpected();
+      ((parent.built ??= []) as unknown[]).push(value);
+    } else {
+      const [name] = Object.keys(this.parsePiece(`{${before}[]}`, parent.memberStart) ?? {});
+      if (name !== undefined) ((parent.built ??= {}) as Record<string, unknown>)[name] = value;
+    }
+    parent.runStart = this.at + 1;
+    parent.followsLarge = true;
+  }
+}
+
+/** `parseJson` in steps. */
+export function* parseJsonInSteps(text: string, pieceLength = pieceLengthDefault): Steps<Result<unknown, string>> {
+  // Any other text is a single value, or invalid from its start.
+  if (text.length <= pieceLength || !/^[ \t\r\n]*[[{]/.test(text)) return parseJson(text);
+  const parser = new PieceParser(text, pieceLength);
+  for (;;) {
+    const result = parser.step();
+    if (result !== null) return result;
+    yield 0;
+  }
+}
+
+/** `parseJsonOrLines` in steps. */
+export function* parseJsonOrLinesInSteps(
+  text: string,
+  linesMax: number,
+  pieceLength = pieceLengthDefault,
+): Steps<Result<unknown, string>> {
+  if (text.length <= pieceLength) return parseJsonOrLines(text, linesMax);
+  const whole = yield* parseJsonInSteps(text, pieceLength);
+  if (whole.ok) return whole;
+  const values: unknown[] = [];
+  for (const { 0: line, index } of text.matchAll(/\S[^\n]*/g)) {
+    const value = line.length === text.length ? whole : yield* parseJsonInSteps(line, pieceLength);
+    if (!value.ok) {
+      const isOnlyValue = values.length === 0 && value.error.includes('This is not JSON');
+      return isOnlyValue || value === whole ? whole : err(`Line ${lineAt(text, index)}: ${value.error}`);
+    }
+    if (values.push(value.value) >= linesMax) break;
+    yield 0;
+  }
+  return values.length === 0 ? whole : ok(values);
+}
+
+function lineAt(text: string, index: number): number {
+  let line = 1;
+  for (let at = 0; at < index; at++) if (text.charCodeAt(at) === 0x0a) line++;
+  return line;
+}
+
+/** Bytes that `exceedsCompactly` reads in one step. */
+const scanBytes = 131_072;
+
+const isNumberByte = (byte: number): boolean =>
+  (byte >= 0x30 && byte <= 0x39) || byte === 0x2e || byte === 0x2b || byte === 0x2d || (byte | 0x20) === 0x65;
+
+/**
+ * Whether JSON has more than `bytesMax` bytes however it is written: without white space, and with one byte for each
+ * number and escape. It builds no values, and stops at the limit.
+ */
+export function* exceedsCompactly(json: Uint8Array, bytesMax: number): Steps<boolean> {
+  if (json.length <= bytesMax) return false;
+  let [bytes, isInText, isInNumber] = [0, false, false];
+  for (let at = 0; at < json.length; ) {
+    for (const until = Math.min(json.length, at + scanBytes); at < until; at++) {
+      const byte = json[at] as number;
+      const wasInNumber = isInNumber;
+      isInNumber = !isInText && isNumberByte(byte);
+      if (isInText || (byte > 0x20 && !(wasInNumber && isInNumber))) bytes++;
+      if (byte === quote) isInText = !isInText;
+      else if (byte === backslash) at += json[at + 1] === 0x75 ? 5 : 1;
+    }
+    if (bytes > bytesMax) return true;
+    yield 0;
+  }
+  return false;
+}

@@ -1,0 +1,83 @@
+import type { Caller } from '@kimberlite/base';
+import { CallRates, isLimited, rateMessage, subjectKey, type SubjectLimits } from '@kimberlite/host';
+import type { NodeMetrics } from '../admin/metrics.ts';
+import { type Answer, errorAnswer, notApplied } from './answers.ts';
+import { bodyBytesTotalMax, requestsMax } from './limits.ts';
+
+export interface SubjectQuotasOptions {
+  readonly subjectLimits: () => SubjectLimits;
+  /** The wait that this node's replica imposes on a subject, for its calls over all connections. */
+  readonly callWaitMs: (caller: Caller) => number;
+  readonly metrics: NodeMetrics;
+}
+
+/** What a running request holds of its subject's quota. */
+export interface Share {
+  /** Counts bytes of the body. Returns a refusal if they are too many, or null. */
+  readonly reserve: (bytes: number) => Answer | null;
+  /** The request turned out to hold this many calls. */
+  readonly counted: (calls: number) => void;
+  readonly end: () => void;
+}
+
+/** The part of a node's running requests and their bodies that a limited subject may take. */
+const shareMax = 1 / 4;
+const busyRetryMs = 1_000;
+
+const unlimited: Share = { reserve: () => null, counted: () => {}, end: () => {} };
+
+const tooMany = (message: string, retryAfterMs: number): Answer =>
+  errorAnswer({ ...notApplied('QuotaExceeded', message, true), scope: 'rate', retryAfterMs });
+
+const tooBusy = (): Answer =>
+  tooMany("this token's subject has too many running requests on this node; wait for some to end", busyRetryMs);
+
+/**
+ * Refuses the HTTP requests of a subject that is over its limits. The replica that serves a call counts it too, but that
+ * may be another node, and its refusal would only make the request wait.
+ */
+export class SubjectQuotas {
+  private readonly options: SubjectQuotasOptions;
+  private readonly rates: CallRates;
+  /** Of the limited subjects that have running requests. */
+  private readonly running = new Map<string, { requests: number; bytes: number }>();
+
+  constructor(options: SubjectQuotasOptions) {
+    this.options = options;
+    this.rates = new CallRates(options.subjectLimits, () => performance.now() * 1000);
+  }
+
+  /** Counts a request as one call, or returns its refusal. */
+  admit(caller: Caller | undefined): Answer | null {
+    const { subjectLimits, callWaitMs, metrics } = this.options;
+    if (caller === undefined || !isLimited(subjectLimits(), caller)) return null;
+    const waitMs = Math.max(this.rates.waitMs(caller), callWaitMs(caller));
+    if (waitMs > 0) {
+      metrics.count('subject_rate_refusals_total', 1);
+      return tooMany(rateMessage(subjectLimits()), waitMs);
+    }
+    this.rates.charge(caller, 1);
+    return (this.running.get(subjectKey(caller))?.requests ?? 0) < shareMax * requestsMax ? null : tooBusy();
+  }
+
+  begin(caller: Caller | undefined): Share {
+    if (caller === undefined || !isLimited(this.options.subjectLimits(), caller)) return unlimited;
+    const key = subjectKey(caller);
+    const use = this.running.get(key) ?? { requests: 0, bytes: 0 };
+    this.running.set(key, use);
+    use.requests += 1;
+    let ownBytes = 0;
+    return {
+      reserve: (bytes) => {
+        ownBytes += bytes;
+        use.bytes += bytes;
+        return use.bytes <= shareMax * bodyBytesTotalMax ? null : tooBusy();
+      },
+      counted: (calls) => this.rates.charge(caller, Math.max(0, calls - 1)),
+      end: () => {
+        use.bytes -= ownBytes;
+        if (--use.requests === 0) this.running.delete(key);
+      },
+    };
+  }
+}

@@ -1,0 +1,218 @@
+import type { Caller } from '@kimberlite/base';
+import { subjectKey } from '@kimberlite/host';
+
+/** Inputs started in one event-loop iteration. This also bounds the replies that one commit sends. */
+export const inputsPerIteration = 256;
+/** Time for inputs in one event-loop iteration. The step that passes it is the last. */
+export const iterationMs = 5;
+/** Time that one caller gets before the next. */
+const slotMs = 1;
+/** A step on fewer bytes is short whatever they hold. If it takes long, the process was stalled. */
+export const largeStepBytes = 16_384;
+/** After a large step, its caller rests for this multiple of the time beyond `iterationMs`. */
+const restFactor = 3;
+/** Half the time after which a client presumes a silent connection dead. */
+const restMsMax = 1_000;
+/** A caller rests only if another has sent something within this time. */
+const contentionMs = 2_000;
+
+/** Whose time an input uses. The keys are compared by identity. */
+export interface Account {
+  readonly tenant: unknown;
+  readonly caller: unknown;
+}
+
+/** `source` is the connection. It stands for the caller if there is no subject. */
+export const accountOf = (caller: Caller | undefined, source: unknown): Account => ({
+  tenant: caller?.tenantId ?? 'all',
+  caller: caller === undefined || caller.subject === null ? source : subjectKey(caller),
+});
+
+/** The handling of one input. Each step yields the number of bytes that the next one handles at once. */
+export type Steps<T = void> = Generator<number, T>;
+
+export interface InputSchedulerOptions {
+  /** Called whenever inputs may keep timers from firing. */
+  readonly congested?: () => void;
+  /** Called before a step on `largeStepBytes` or more. */
+  readonly beforeLargeStep?: (bytes: number) => void;
+  /** Called with the time that a caller must rest. */
+  readonly rested?: (ms: number) => void;
+}
+
+interface Job {
+  readonly steps: Iterator<number, unknown>;
+  /** The size of the next step. */
+  bytes: number;
+  next: Job | null;
+}
+
+/** One caller's inputs, in order. It exists while it has any, or rests. */
+interface Lane {
+  readonly key: unknown;
+  readonly tenant: Tenant;
+  first: Job | null;
+  last: Job | null;
+}
+
+interface Tenant {
+  readonly key: unknown;
+  readonly lanes: Map<unknown, Lane>;
+  /** The lanes that can run, in round-robin order. */
+  readonly ready: Set<Lane>;
+  /** No large step of any of its callers starts before this time. */
+  restUntilMs: number;
+}
+
+/**
+ * Shares the time for decoding, validating and admitting inputs: round-robin between tenants, and between a tenant's
+ * callers. It bounds that time per event-loop iteration, so that heartbeats and commits go on.
+ *
+ * A step cannot be interrupted, so its caller pays for a long one afterwards, by resting. The senders must bound the
+ * inputs that wait.
+ */
+export class InputScheduler {
+  /** The time that inputs have taken since the start. */
+  totalMs = 0;
+  private readonly options: InputSchedulerOptions;
+  private readonly tenants = new Map<unknown, Tenant>();
+  /** The tenants with a lane that can run, in round-robin order. */
+  private readonly ready = new Set<Tenant>();
+  /** What this iteration has used. Null until it has run a step; after that, the next iteration is scheduled. */
+  private used: { inputs: number; ms: number } | null = null;
+  private isWorking = false;
+  /** The latest caller, and when one last followed a different one. */
+  private latest: unknown;
+  private switchedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: InputSchedulerOptions = {}) {
+    this.options = options;
+  }
+
+  /** Starts at once if no earlier input waits and this iteration has time left. `bytes` is the size of the first step. */
+  add(account: Account, steps: Iterator<number, unknown>, bytes = 0): void {
+    const job: Job = { steps, bytes, next: null };
+    const lane = this.laneOf(account);
+    if (lane.last === null) lane.first = job;
+    else lane.last.next = job;
+    lane.last = job;
+    if (this.latest !== undefined && this.latest !== account.caller) this.switchedMs = performance.now();
+    this.latest = account.caller;
+    this.work();
+  }
+
+  /** Resolves with what the steps return, and rejects if one throws. */
+  run<T>(account: Account, steps: Steps<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      function* settle(): Steps {
+        try {
+          resolve(yield* steps);
+        } catch (error) {
+          reject(error);
+        }
+      }
+      this.add(account, settle());
+    });
+  }
+
+  private laneOf(account: Account): Lane {
+    let tenant = this.tenants.get(account.tenant);
+    if (tenant === undefined) {
+      tenant = { key: account.tenant, lanes: new Map(), ready: new Set(), restUntilMs: 0 };
+      this.tenants.set(account.tenant, tenant);
+    }
+    let lane = tenant.lanes.get(account.caller);
+    if (lane === undefined) {
+      lane = { key: account.caller, tenant, first: null, last: null };
+      tenant.lanes.set(account.caller, lane);
+      this.makeReady(lane);
+    }
+    return lane;
+  }
+
+  private makeReady(lane: Lane): void {
+    lane.tenant.ready.add(lane);
+    this.ready.add(lane.tenant);
+  }
+
+  /** Queues the lane behind the others, or removes it if it is empty. */
+  private requeue(lane: Lane): void {
+    if (lane.first !== null) return this.makeReady(lane);
+    const { tenant } = lane;
+    tenant.lanes.delete(lane.key);
+    if (tenant.lanes.size === 0) this.tenants.delete(tenant.key);
+  }
+
+  private work(): void {
+    if (this.isWorking || this.ready.size === 0) return;
+    if (this.used === null) setImmediate(this.nextIteration);
+    const used = (this.used ??= { inputs: 0, ms: 0 });
+    this.isWorking = true;
+    try {
+      // A tenant that is added again is visited again.
+      for (const tenant of this.ready) {
+        if (used.inputs >= inputsPerIteration || used.ms >= iterationMs) break;
+        this.ready.delete(tenant);
+        const lane = tenant.ready.values().next().value as Lane;
+        tenant.ready.delete(lane);
+        const restMs = this.runSlot(lane, used);
+        if (restMs > 0) this.rest(lane, restMs);
+        else this.requeue(lane);
+        if (tenant.ready.size > 0) this.ready.add(tenant);
+      }
+    } finally {
+      this.isWorking = false;
+    }
+    if (this.ready.size > 0) this.options.congested?.();
+  }
+
+  private readonly nextIteration = (): void => {
+    this.used = null;
+    this.work();
+  };
+
+  /** Returns how long the lane must rest. */
+  private runSlot(lane: Lane, used: { inputs: number; ms: number }): number {
+    const startedMs = performance.now();
+    let nowMs = startedMs;
+    let restMs = 0;
+    while (lane.first !== null && restMs === 0 && nowMs - startedMs < slotMs && used.inputs < inputsPerIteration) {
+      const job = lane.first;
+      const isLarge = job.bytes >= largeStepBytes;
+      if (isLarge && lane.tenant.restUntilMs > nowMs) {
+        restMs = lane.tenant.restUntilMs - nowMs;
+        break;
+      }
+      if (isLarge) this.options.beforeLargeStep?.(job.bytes);
+      const step = job.steps.next();
+      if (step.done === true) {
+        used.inputs += 1;
+        lane.first = job.next;
+        if (job.next === null) lane.last = null;
+      } else job.bytes = step.value;
+      const beforeMs = nowMs;
+      nowMs = performance.now();
+      if (isLarge) restMs = this.charge(lane.tenant, nowMs - beforeMs, nowMs);
+    }
+    used.ms += nowMs - startedMs;
+    this.totalMs += nowMs - startedMs;
+    return restMs;
+  }
+
+  /** The tenant rests too, though less: otherwise its callers could take turns at blocking the node. */
+  private charge(tenant: Tenant, tookMs: number, nowMs: number): number {
+    const overMs = tookMs - iterationMs;
+    if (overMs <= 0 || nowMs - tookMs - this.switchedMs > contentionMs) return 0;
+    tenant.restUntilMs = nowMs + Math.min(restMsMax, overMs);
+    return Math.min(restMsMax, restFactor * overMs);
+  }
+
+  private rest(lane: Lane, ms: number): void {
+    this.options.rested?.(ms);
+    const wake = (): void => {
+      this.requeue(lane);
+      this.work();
+    };
+    setTimeout(wake, Math.ceil(ms)).unref();
+  }
+}
