@@ -146,9 +146,9 @@ export class Bench {
   }
 
   /** Issues a command; the calls are numbered from 1. */
-  command(name: string, timeoutMs?: number): number {
+  command(name: string, timeoutMs?: number, isMutation = false): number {
     const call = ++this.calls;
-    this.input({ type: 'command', call, packed: encodeText(name), ...(timeoutMs === undefined ? {} : { timeoutMs }) });
+    this.input({ type: 'command', call, packed: encodeText(name), isMutation, timeoutMs });
     return call;
   }
   ask(timeoutMs?: number, level: Level = { type: 'linearizable' }, isBarrier = false): number {

@@ -94,3 +94,45 @@ test('nothing is expanded before protocol version 3', () => {
   send('1');
   expect(commit()).toEqual(['11']);
 });
+
+/** Runs only the first request of each op, and reports that client 1's took this long. */
+const costing = (tookMs, longestMs) => ({
+  expand: (_, { requests: [first], spent }) => {
+    spent(first, ...(textOf(first.body)[0] === '1' ? [tookMs, longestMs] : [1, 1]));
+    return [first.body];
+  },
+});
+
+test('a caller rests after a slow handler, while its group and other callers go on', () => {
+  const { node, send, commit } = primary(costing(90, 90));
+  const later = (ms) => (node.later(ms), node.send({ type: 'timer', timer: 'rest' }), commit());
+  for (const client of '1123') send(client);
+  node.later(90);
+  expect(commit()).toEqual(['11', '31']);
+  expect(node.replica.armed.has('rest')).toBe(true);
+  expect(later(25)).toEqual(['11', '31', '21']);
+  expect(later(70)).toEqual(['11', '31', '21', '12']);
+});
+
+test('the calls of a caller that has used less time come first', () => {
+  const { send, commit } = primary(costing(60, 1));
+  for (const client of '11122') send(client);
+  expect(commit()).toEqual(['11', '21', '22', '12', '13']);
+});
+
+test('a request is halted if it was sent without knowing that its predecessor was', () => {
+  const halted = [];
+  const node = alone({
+    ...byteMachine,
+    apply: (state, given) => {
+      halted.push(given.isHalted === true);
+      const halts = given.isHalted || textOf(given.body) === 'a2';
+      return { ...byteMachine.apply(state, given), reply: bytesOf(halts ? 'halted' : 'done') };
+    },
+    isHaltedReply: (stored) => textOf(stored) === 'halted',
+  });
+  const session = register(node, 'a');
+  const floors = [1, 1, 1, 2, 5, 5];
+  node.send({ type: 'client-requests', requests: floors.map((floor, i) => request('a', session, i + 1, floor)) });
+  expect(halted).toEqual([false, false, true, true, false, false]);
+});

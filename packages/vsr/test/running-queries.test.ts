@@ -126,3 +126,41 @@ test('running queries are refused when the state may have diverged, and a clone 
   expect(node.replica.out).toMatchObject([{ reply: { type: 'query-refused', query: 1 } }]);
   expect(steps(2)).toEqual([]);
 });
+
+test("a query waits for its caller's rest without keeping the replica busy, and other callers do not", () => {
+  const node = alone({
+    ...byteMachine,
+    startQuery(_, body, { handlers }) {
+      const run = () => (handlers.ran(1, Number(textOf(body))), body);
+      return handlers.mustWait(1) ? { group: 1, memoryBytes: 0, runsHandler: true, advance: run } : run();
+    },
+  });
+  const ask = (client, query, tookMs) => {
+    const asked = { client: clientOf(client), session: 0, query, after: 0, level: { type: 'local' } };
+    node.send({ type: 'client-queries', queries: [{ ...asked, body: bytesOf(String(tookMs)) } as never] });
+  };
+  const answeredAfter = (ms) => {
+    node.later(ms);
+    for (const timer of ['rest', 'answer'] as const) node.send({ type: 'timer', timer });
+    return node.replies.map(({ query }) => query);
+  };
+  ask('a', 1, 90);
+  ask('a', 2, 90);
+  ask('b', 3, 1);
+  expect(answeredAfter(90)).toEqual([1]);
+  expect(['answer', 'rest'].map((timer) => node.replica.armed.has(timer))).toEqual([false, true]);
+  expect(answeredAfter(25)).toEqual([1, 3]);
+  expect(answeredAfter(70)).toEqual([1, 3, 2]);
+});
+
+test('a tenant with one connection is not outnumbered by a tenant with many', () => {
+  const node = alone({ ...byteMachine, startQuery: (_, body, present) => (present.examined(10_000), body) });
+  const queries = Array.from({ length: 220 }, (_, query) => {
+    const [tenantId, client] = query < 200 ? [1, String(query).padStart(32, '0')] : [2, clientOf('b')];
+    const caller = { tenantId, subject: client, issuer: null };
+    return { client, caller, session: 0, query, after: 0, level: { type: 'local' }, body: bytesOf('') };
+  });
+  node.send({ type: 'client-queries', queries: queries as never });
+  for (let step = 0; step < 45; step++) node.send({ type: 'timer', timer: 'answer' });
+  expect(node.replies.filter(({ query }) => query >= 200)).toHaveLength(20);
+});

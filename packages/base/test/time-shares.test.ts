@@ -1,0 +1,55 @@
+import { expect, test } from 'vitest';
+import { callerKey, TimeShares } from '../src/index.ts';
+
+test('ranks by the tenant first and then by the caller, and forgets old use', () => {
+  const shares = new TimeShares();
+  shares.charge(1, 'heavy', 200, 0);
+  shares.charge(1, 'light', 1, 0);
+  shares.charge(2, 'alone', 100, 0);
+  const ranks = (nowMs) =>
+    [
+      [3, 'new'],
+      [2, 'alone'],
+      [1, 'light'],
+      [1, 'heavy'],
+    ].map(([tenant, caller]) => shares.rank(tenant, caller, nowMs));
+  expect([...new Set(ranks(0))]).toEqual(ranks(0).toSorted((a, b) => a - b));
+  expect(ranks(3_000)).toEqual([0, 0, 0, 0]);
+});
+
+test('slow handlers get at most half of the time, shared by tenants and then by callers', () => {
+  const shares = new TimeShares();
+  const callers = [
+    [1, 'a'],
+    [2, 'b'],
+    [2, 'c'],
+    [2, 'd'],
+  ].map(([tenant, key]) => ({ tenant, key, usedMs: 0 }));
+  const endMs = 60_000;
+  for (let nowMs = 0; nowMs < endMs; nowMs++) {
+    const next = callers.find(({ tenant, key }) => shares.waitMs(tenant, key, nowMs) === 0);
+    if (next === undefined) continue;
+    nowMs += 50;
+    next.usedMs += 50;
+    shares.noteHandler(next.tenant, next.key, 50, nowMs);
+  }
+  const [a, ...others] = callers.map(({ usedMs }) => usedMs / endMs);
+  expect(a).toBeCloseTo(1 / 4, 1);
+  for (const share of others) expect(share).toBeCloseTo(1 / 12, 1);
+  expect([shares.waitMs(1, 'a', 2 * endMs), shares.hasSlowCallers]).toEqual([0, false]);
+});
+
+test('a quick handler delays nothing, and a clone is independent', () => {
+  const shares = new TimeShares();
+  shares.noteHandler(1, 'a', 5, 0);
+  const clone = shares.clone();
+  clone.noteHandler(1, 'a', 40, 0);
+  expect([shares, clone, clone.clone()].map((each) => each.waitMs(1, 'a', 0))).toEqual([0, 40, 40]);
+});
+
+test("a subject's connections are one caller, and those without a subject are not", () => {
+  const keys = [{ subject: 'ada', issuer: null }, { subject: null }, undefined].map(
+    (caller) => new Set(['one', 'two'].map((client) => callerKey(caller, client))).size,
+  );
+  expect(keys).toEqual([1, 2, 2]);
+});
