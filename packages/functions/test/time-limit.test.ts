@@ -151,3 +151,19 @@ describe('the limit of a handler', () => {
     if (share < 0.01) expect(new Set(timeouts).size).toBe(1);
   });
 });
+
+test('a query function can return the largest page of a query', () => {
+  const notes = defineTable('notes', { columns: { id: 'int', text: 'text' }, primaryKey: ['id'] });
+  const app = defineFunctions({
+    all: query(z.any(), ({ tx }) => tx.table(notes).query().rows),
+    euros: query(z.int(), (_, length) => '€'.repeat(length)),
+  });
+  const primary = new Primary(app, [notes]);
+  for (const from of [0, 500]) {
+    const rows = Array.from({ length: 500 }, (_, i) => ({ id: from + i, text: 'x'.repeat(1_500) }));
+    primary.send([{ type: 'InsertMany', tenantId: 1, table: 'notes', rows }]);
+  }
+  expect(primary.ask('all')).toEqual(primary.rows('notes'));
+  expect(primary.ask('euros', 666_000)).toHaveLength(666_000);
+  expect(primary.ask('euros', 667_000).message).toContain('2001002 bytes as JSON, over the limit of 2000000');
+});

@@ -13,7 +13,9 @@ export const startMsMax = { timer: 7, request: 15, call: 30 } as const;
 export const startBytesMax = 1_048_576;
 /** Waiting queries are run ahead, with the one that is being answered, for this long and up to this number. */
 export const queriesAheadMax = { ms: 0.5, count: 31 } as const;
-/** UTF-16 units of a result or of a rejection's details, as JSON. As UTF-8 they fit a reply. */
+/** UTF-16 units of a mutation's result or of a rejection's details, as JSON. As UTF-8 they fit a reply. */
 export const resultLengthMax = 524_288;
+/** Bytes of a query's result as JSON. It fits a reply, and holds the largest page of rows. */
+export const queryResultBytesMax = 2_000_000;
 /** UTF-16 units of an error's message that are logged and returned. */
 export const messageLengthMax = 1_000;

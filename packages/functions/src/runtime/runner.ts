@@ -1,4 +1,4 @@
-import { type Caller, type Hasher, roles } from '@kimberlite/base';
+import { type Caller, type Hasher, roles, utf8Length } from '@kimberlite/base';
 import { encodeValue, toDate } from '@kimberlite/client/internal';
 import { type CallFailureKind, isCrowdedOut, type Reader, type Recording } from '@kimberlite/kernel';
 import { z } from 'zod';
@@ -6,7 +6,7 @@ import type { CallTiming, FunctionCaller, MutationContext } from '../context.ts'
 import { mutation } from '../define-functions.ts';
 import { type Functions, type Mutation, type Query, type Rejection, rejectionMark } from '../definition.ts';
 import { Attempts } from './attempts.ts';
-import { handlerMsMax, handlerSlackMs, messageLengthMax, resultLengthMax } from './limits.ts';
+import { handlerMsMax, handlerSlackMs, messageLengthMax, queryResultBytesMax, resultLengthMax } from './limits.ts';
 import { parseInput } from './parse-input.ts';
 import { leaving } from './pausing-reader.ts';
 import type { FunctionRun, Sandbox } from './ports.ts';
@@ -92,7 +92,16 @@ function describeError(error: unknown, site: string): NonNullable<FunctionRun['e
 const isAsync = (handler: object): boolean => Reflect.get(handler, Symbol.toStringTag) === 'AsyncFunction';
 const returnedPromise = (): TypeError => new TypeError('the handler returned a promise; handlers must be synchronous');
 
-function encodeReturned(returned: unknown): Ending {
+function checkSize(result: string, isOfQuery: boolean): void {
+  if (result.length <= resultLengthMax) return;
+  const [size, unit, limit] = isOfQuery
+    ? [utf8Length(result), 'bytes', queryResultBytesMax]
+    : [result.length, 'characters', resultLengthMax];
+  if (size > limit)
+    throw new RangeError(`the result has ${size} ${unit} as JSON, over the limit of ${limit}; return less`);
+}
+
+function encodeReturned(returned: unknown, kind: Call['kind']): Ending {
   if (typeof (returned as Partial<PromiseLike<unknown>> | null)?.then === 'function') {
     // Its next use of `tx` throws, which must not end the process.
     Promise.resolve(returned).catch(() => undefined);
@@ -105,11 +114,7 @@ function encodeReturned(returned: unknown): Ending {
   } catch (error) {
     throw new TypeError(`the result cannot be sent: ${(error as Error).message}`);
   }
-  if (result.length > resultLengthMax) {
-    throw new RangeError(
-      `the result has ${result.length} characters as JSON, over the limit of ${resultLengthMax}; return less`,
-    );
-  }
+  checkSize(result, kind === 'query' && !isRejected);
   return isRejected ? { result, failure: 'FunctionRejected' } : { result };
 }
 
@@ -209,7 +214,7 @@ export class FunctionRunner {
     try {
       ending = this.attempt(definition, call, session, timestamp);
     } catch (error) {
-      ending = isRejection(error) ? encodeReturned(error) : { error };
+      ending = isRejection(error) ? encodeReturned(error, kind) : { error };
     }
     session.isOpen = false;
     ending = session.problem ?? ending;
@@ -243,7 +248,7 @@ export class FunctionRunner {
     const tx = new Transaction(session, this.find, timestamp);
     const context =
       definition.kind === 'query' ? { tx, caller, tenantId } : { tx, caller, tenantId, now: this.dateOf(timestamp) };
-    return encodeReturned(definition.handler(context as unknown as MutationContext, input.value as never));
+    return encodeReturned(definition.handler(context as unknown as MutationContext, input.value as never), call.kind);
   }
 
   /** The calls of an op share one Date, unless a handler changes it. One that keeps its microseconds is costly to make. */
