@@ -11,6 +11,7 @@ import { lostHeads } from './lost-head.ts';
 import { membership } from './membership.ts';
 import { model } from './model.ts';
 import { published } from './published.ts';
+import { relations } from './relations.ts';
 import { storage } from './storage.ts';
 import { viewChange } from './view-change.ts';
 
@@ -25,6 +26,7 @@ export const canaries: readonly Canary[] = [
   ...data,
   ...constraints,
   ...inFunctions,
+  ...relations,
   ...availability,
   ...model,
   ...membership,

@@ -13,6 +13,8 @@ export type World =
       /** Scripted faults, for a bug that random faults would take too many seeds to trigger. */
       readonly scenario?: Scenario;
     }
+  /** The seed chooses everything, as in a campaign. */
+  | { readonly type: 'ordinary' }
   /** Compares the cost of a command with and without one backup. */
   | { readonly type: 'degraded'; readonly nodes: number; readonly fault: 'dead' | 'stopped' };
 
@@ -113,6 +115,8 @@ export const scenarioWithLostReplica = (steps: Scenario): World => {
   const world = scenario(steps);
   return { ...world, plan: { ...world.plan, weak: [0], broken: [{ replica: 0, how: 'down' }], mendsBroken: false } };
 };
+
+export const ordinary: World = { type: 'ordinary' };
 
 /** Clients that fill the pipeline. */
 export const busy: Partial<WorkloadOptions> = { window: 4, thinkUs: 5_000, readRate: 0.1 };

@@ -1,7 +1,7 @@
 import { type Canary, kernel, plain } from './canary.ts';
 import { withWorkload } from './checkers.ts';
 
-// References and checks (pitfalls 80 and 81). The orders workload finds these.
+// References, checks and alterations (pitfalls 80, 81 and 85). The orders workload finds these.
 
 const inOrders = {
   ...plain,
@@ -53,5 +53,12 @@ export const constraints: readonly Canary[] = [
       kernel('if (!addsChecks && !needsScan(draft, table, alteration))', 'if (!needsScan(draft, table, alteration))'),
     ],
     caughtBy: { kind: 'checks' },
+  },
+  {
+    ...inOrders,
+    id: '85',
+    name: 'a write to a row that a conversion has already copied does not reach the copy',
+    patches: [kernel('alteration.rekeyed.length > 0 && key <= alteration.filled', 'false')],
+    caughtBy: { kind: 'alterations' },
   },
 ];

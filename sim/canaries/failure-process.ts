@@ -17,7 +17,7 @@ interface Terminal {
 const [, , root, id, taskText] = process.argv;
 if (root === undefined || id === undefined || taskText === undefined) throw new Error('give ROOT, CANARY and TASK');
 const { world } = canaryOf(id);
-if (world.type !== 'run')
+if (world.type === 'degraded')
   throw new Error(`canary ${id} compares costs between runs, so it has no single run to inspect`);
 const task = JSON.parse(taskText) as LookTask;
 const built = async (file: string): Promise<unknown> => import(pathToFileURL(join(root, file)).href);
@@ -31,7 +31,7 @@ const { terminalReporter } = (await built('packages/cli/dist/terminal-reporter.j
 };
 
 const options = runOptionsOf(world);
-const { scenario } = world;
+const scenario = options.ploy;
 // A schedule file does not store the scenario, so it comes from the canary.
 const execute: Execute = (seed, of) => executeSeed(seed, scenario === undefined ? of : { ...of, ploy: scenario });
 const terminal = processTerminal();

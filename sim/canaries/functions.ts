@@ -1,7 +1,7 @@
-import { type Canary, functions, kernel, plain, wire } from './canary.ts';
+import { type Canary, functions, kernel, ordinary, plain, wire } from './canary.ts';
 import { withWorkload } from './checkers.ts';
 
-// Transactions that read, and functions (pitfalls 77 to 79). The workload of programs finds these.
+// Transactions that read, and functions (pitfalls 77 to 79, and 86). The workload of programs finds these.
 
 const world = { ...withWorkload({ programRate: 0.8, thinkUs: 10_000 }), seconds: 1.5 };
 const inPrograms = { ...plain, world, seedsMax: 20 } as const;
@@ -51,6 +51,35 @@ export const inFunctions: readonly Canary[] = [
   },
   {
     ...inPrograms,
+    id: '77.5',
+    name: "a mutation's read of an absent row is not logged",
+    patches: [
+      kernel(
+        'const digest = rowDigest(draft, row);',
+        'if (row === undefined) return ok(null);\nconst digest = rowDigest(draft, row);',
+      ),
+    ],
+    caughtBy: { kind: 'serializability', message: 'saw' },
+    world: ordinary,
+  },
+  {
+    ...inPrograms,
+    id: '77.6',
+    name: 'a read of an absent row still holds after the row was inserted',
+    patches: [
+      kernel('return found.value === digest ? undefined', 'return found.value === digest || digest === 0 ? undefined'),
+    ],
+    caughtBy: { kind: 'serializability', message: 'saw' },
+  },
+  {
+    ...inPrograms,
+    id: '77.7',
+    name: 'a mutation commits although one of its writes now returns something else',
+    patches: [kernel('writeDigest(written) === digest ?', 'true ?')],
+    caughtBy: { kind: 'serializability', message: 'saw' },
+  },
+  {
+    ...inPrograms,
     id: '78.1',
     name: "a call commits twice, because its idempotency key is not logged with the run's writes",
     patches: [functions('const id = isRemembered(ending) ? key : undefined;', 'const id = undefined;')],
@@ -91,5 +120,30 @@ export const inFunctions: readonly Canary[] = [
     caughtBy: { kind: 'issue-order' },
     // A query and a later write must be in flight together.
     world: { ...withWorkload({ programRate: 0.8, window: 8, thinkUs: 60_000, bursts: true }), seconds: 1.5 },
+  },
+  {
+    ...inPrograms,
+    id: '86.1',
+    name: 'a mutation that throws keeps the writes and messages that it has made',
+    patches: [
+      kernel(
+        ': draft.atomically(applyParts, command)',
+        ": command.failure === 'FunctionFailed' ? applyParts(draft, command) : draft.atomically(applyParts, command)",
+      ),
+    ],
+    caughtBy: { kind: 'serializability' },
+  },
+  {
+    ...plain,
+    id: '86.2',
+    name: "a timer's rejected transaction keeps its messages",
+    patches: [
+      kernel(
+        'const error = applyTransaction(draft, transaction);',
+        'const error = transaction.commands.map((part) => applyTransaction(draft, { ...transaction, commands: [part] })).find(Boolean);',
+      ),
+    ],
+    caughtBy: { kind: 'timers' },
+    world: withWorkload({ deliveryRate: 0.5 }),
   },
 ];

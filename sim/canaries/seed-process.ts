@@ -23,6 +23,7 @@ type Verdict = Pick<SeedVerdict, 'kind' | 'message'>;
 
 function runWorld(sim: typeof Sim, world: World, seed: number): Verdict {
   switch (world.type) {
+    case 'ordinary':
     case 'run': {
       const { failure } = sim.runSeed(seed, runOptionsOf(world), platformHasher);
       return { kind: failure?.kind ?? null, message: failure?.message ?? '' };

@@ -85,6 +85,8 @@ const stockRunsRate = 0.35;
 const programRunsRate = 0.3;
 /** The share of runs in which clients also write and alter tables with references and checks. */
 const orderRunsRate = 0.25;
+/** The share of runs in which clients also write, query and follow four levels of related tables. */
+const projectRunsRate = 0.4;
 /** The share of runs with clients that watch all changes. */
 const watchersRate = 0.3;
 /** The share of runs with projections. */
@@ -135,8 +137,9 @@ export function planRun(random: RandomState, options: RunOptions): RunPlan {
   const stock = isFree && randomChance(random, stockRunsRate) ? { stockRate: 0.4 } : {};
   const programs = isFree && randomChance(random, programRunsRate) ? { programRate: 0.4 } : {};
   const orders = isFree && randomChance(random, orderRunsRate) ? { orderRate: 0.4 } : {};
+  const projects = isFree && randomChance(random, projectRunsRate) ? { projectRate: 0.4 } : {};
   const extras = { ...transfers, ...leases, ...projections, ...chores, ...jobs, ...deliveries, ...stock, ...programs };
-  const workload = { ...drawn.workload, ...extras, ...orders };
+  const workload = { ...drawn.workload, ...extras, ...orders, ...projects };
   // If the plan was shrunk to fewer nodes, the weak replicas must still be a minority.
   const inside = drawn.weak.filter((replica) => replica < nodes).slice(0, weak.length);
   return {

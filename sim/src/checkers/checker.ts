@@ -13,6 +13,7 @@ import type { Flips } from '../nemesis/memory-flips.ts';
 import type { Call, History } from '../clients/history.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
 import type { ProgramCall } from '../workloads/program-calls.ts';
+import type { ProjectCall } from '../workloads/project-calls.ts';
 import type { StockCall } from '../workloads/stock.ts';
 import type { HeaderClaim, DurableStorage, SegmentRecord } from './durable-bytes.ts';
 
@@ -60,7 +61,9 @@ const checkerNames = [
   'at-least',
   'references',
   'checks',
+  'alterations',
   'serializability',
+  'relations',
 ] as const;
 export type CheckerName = (typeof checkerNames)[number];
 
@@ -193,6 +196,8 @@ export interface Checker {
   readonly stockAnswered?: (call: StockCall) => void;
   /** A call to a function, or a transaction that reads, has ended. */
   readonly programEnded?: (call: ProgramCall) => void;
+  /** A client has received the answer to a call about the related tables. */
+  readonly projectAnswered?: (call: ProjectCall) => void;
   /** A watcher has received a batch of changes, which may be empty. */
   readonly watched?: (batch: ReceivedBatch) => void;
   readonly ended?: (ending: Ending) => void;

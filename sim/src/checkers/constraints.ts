@@ -1,7 +1,18 @@
 import { assert } from '@kimberlite/base';
-import { type KernelState, namedKey, query, type Reference, type Row, toJson, validateQuery } from '@kimberlite/kernel';
+import {
+  type Effect,
+  type KernelState,
+  namedKey,
+  query,
+  type Reference,
+  type Row,
+  showRow,
+  toJson,
+  validateQuery,
+} from '@kimberlite/kernel';
 import { orderChecks, orderTables } from '../workloads/orders.ts';
 import type { Checker, Fail, World } from './checker.ts';
+import type { Ledger } from './ledger.ts';
 
 /** A table's row in `$tables`. */
 interface Listed {
@@ -30,17 +41,67 @@ function brokenRule({ columns, checks }: Listed, row: Row): string | undefined {
   return check === undefined ? column && `the rules of column ${column.name}` : `check ${check}`;
 }
 
+/** The rows according to the changes that the kernel has reported. An alteration reports none, so it must keep every value. */
+class ReportedRows {
+  position = 0;
+  private readonly tables = new Map<string, Map<unknown, Row>>(orderTables.map((table) => [table, new Map()]));
+
+  constructor(ledger: Pick<Ledger, 'onEntry'>, tenantId: number) {
+    ledger.onEntry(({ effects, positionAfter }) => {
+      this.position = positionAfter;
+      for (const effect of effects as readonly Effect[]) {
+        if (effect.type !== 'WriteToLog' || effect.tenantId !== tenantId) continue;
+        const rows = this.tables.get(effect.table);
+        const changed = rows && (effect.after ?? effect.before);
+        if (!changed) continue;
+        const row = showRow(effect.columns, changed);
+        if (effect.after === null) rows.delete(row['id']);
+        else rows.set(row['id'], row);
+      }
+    });
+  }
+
+  /** Describes the first difference. */
+  difference(table: string, rows: readonly Row[]): string | undefined {
+    const reported = this.tables.get(table) ?? new Map<unknown, Row>();
+    if (rows.length !== reported.size) return `${rows.length} rows, but its changes leave ${reported.size}`;
+    for (const row of rows) {
+      const expected = reported.get(row['id']);
+      for (const name in row) {
+        if (row[name] !== expected?.[name])
+          return `${JSON.stringify(row)}, but its changes leave ${JSON.stringify(expected)}`;
+      }
+    }
+    return undefined;
+  }
+}
+
 /**
  * After every request and in every restored state, each row satisfies the constraints that `$tables` lists, and each reference
- * leads to a row. The rows are tested here, without the kernel's code for either.
+ * leads to a row. The rows are tested here, without the kernel's code for either. An alteration loses no write and changes no value.
  */
-export function constraints({ flips }: Pick<World, 'flips'>, tenantId: number, fail: Fail): Checker {
+export function constraints(
+  { flips }: Pick<World, 'flips'>,
+  ledger: Pick<Ledger, 'onEntry'>,
+  tenantId: number,
+  fail: Fail,
+): Checker {
+  const reported = new ReportedRows(ledger, tenantId);
   const check = (replica: number, state: KernelState): void => {
     const listed = rowsOf(state, tenantId, '$tables', { table: { in: orderTables } }) as unknown as readonly Listed[];
     const rows = new Map(listed.map(({ table }) => [table, rowsOf(state, tenantId, table)]));
     for (const schema of listed) {
       const where = (row: Row): string =>
         `at position ${state.position} replica ${replica} has ${JSON.stringify(toJson(row))} in ${schema.table}`;
+      const difference =
+        state.position === reported.position
+          ? reported.difference(schema.table, rows.get(schema.table) ?? [])
+          : undefined;
+      if (difference !== undefined)
+        return fail(
+          'alterations',
+          `at position ${state.position}, ${schema.table} of replica ${replica} has ${difference}`,
+        );
       const { parent } = schema.references;
       const ids = new Set(rows.get(parent?.table ?? '')?.map(({ id }) => id));
       for (const row of rows.get(schema.table) ?? []) {

@@ -1,7 +1,7 @@
 import type { Effect, Fields, JsonValue, LoggedCommand, Schedule } from '@kimberlite/kernel';
 import { firstVersion } from '@kimberlite/vsr';
 import { followedTopic } from '../workloads/deliveries.ts';
-import { programTenants } from '../workloads/programs.ts';
+import { programInbox, programTenants } from '../workloads/programs.ts';
 import type { Checker, Fail } from './checker.ts';
 import type { Ledger, LedgerEntry } from './ledger.ts';
 import { type Due, describe, followers } from './watches.ts';
@@ -45,8 +45,8 @@ interface Pending {
 const byDueTime = (a: Pending, b: Pending): number => a.dueAt - b.dueAt || (a.command.timer < b.command.timer ? -1 : 1);
 
 /**
- * A scheduled transaction runs at the first TimerFired at or after its due time, once, and at no other time. None is left
- * when the cluster is idle.
+ * A scheduled transaction runs at the first TimerFired at or after its due time, once, and at no other time. A rejected one
+ * sends nothing. None is left when the cluster is idle.
  */
 export function timers(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
   const pending = new Map<string, Pending>();
@@ -61,6 +61,8 @@ export function timers(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
         while (next <= timestamp) next += command.everyMs * 1000;
         pending.set(command.timer, { command, dueAt: next });
       }
+      // The workload's deletes are rejected.
+      if (command.commands.some(({ type }) => type === 'Delete')) continue;
       for (const part of command.commands) {
         if (part.type === 'Cancel') pending.delete(part.timer);
         if (part.type === 'Send') sent.push(`${part.inbox} #${part.message}`);
@@ -81,7 +83,9 @@ export function timers(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
       pending.set(part.timer, { command: part, dueAt: timestamp + (part.afterMs ?? part.everyMs ?? 0) * 1000 });
     }
     const ran = (entry.effects as readonly Effect[]).flatMap((effect) =>
-      effect.type === 'SendMessage' && effect.inbox !== undefined ? `${effect.inbox} #${effect.message}` : [],
+      effect.type === 'SendMessage' && effect.inbox !== undefined && effect.inbox !== programInbox
+        ? `${effect.inbox} #${effect.message}`
+        : [],
     );
     if (ran.join() !== expected.join())
       fail('timers', `op ${op} runs the timers [${ran.join()}]; expected [${expected.join()}]`);

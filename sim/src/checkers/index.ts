@@ -24,6 +24,7 @@ import { Disks } from './durable-bytes.ts';
 import { Prepares } from './prepares.ts';
 import { projections } from './projections.ts';
 import { readConfirmation, readOrder } from './reads.ts';
+import { Relations } from './relations.ts';
 import { replacement } from './replacement.ts';
 import { replay } from './replay.ts';
 import { replies } from './replies.ts';
@@ -50,6 +51,7 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
   const positions = trackPositions(ledger);
   const received = trackReceivedRequests();
   const requests = new Requests(received, prepares, commits, ledger, fail);
+  const relations = new Relations(world, ledger, fail);
   const known = { groups, disks, prepares, commits };
   // Created first, so that its listeners check a new epoch before any other checker uses it.
   const epochChecker = epochs(world, known, fail);
@@ -88,10 +90,11 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
     linearizability(operations, fail),
     watches(ledger, simTenant, fail),
     projections(world, simTenant, fail),
-    constraints(world, simTenant, fail),
+    constraints(world, ledger, simTenant, fail),
     jobs(ledger, fail),
     stock(ledger, fail),
     serializability(ledger, fail),
+    relations.checker,
     topics(ledger, fail),
     timers(ledger, fail),
   ];

@@ -4,6 +4,7 @@ import type { Codec, ServerMessage } from '@kimberlite/wire';
 import type { Call } from '../clients/history.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
 import type { ProgramCall } from '../workloads/program-calls.ts';
+import type { ProjectCall } from '../workloads/project-calls.ts';
 import type { StockCall } from '../workloads/stock.ts';
 import type { CrashableDisk } from '../environment/machine.ts';
 import type { ApplyEffects, Checker, Ending, LogLine, MessageType, SuperblockView, World } from './checker.ts';
@@ -44,6 +45,7 @@ function listenersOf(checkers: readonly Checker[]): Listeners {
     returned: of('returned'),
     stockAnswered: of('stockAnswered'),
     programEnded: of('programEnded'),
+    projectAnswered: of('projectAnswered'),
     watched: of('watched'),
     ended: of('ended'),
   };
@@ -255,6 +257,10 @@ export class Observer {
 
   programEnded(call: ProgramCall): void {
     for (const listener of this.listeners.programEnded) listener(call);
+  }
+
+  projectAnswered(call: ProjectCall): void {
+    for (const listener of this.listeners.projectAnswered) listener(call);
   }
 
   watched(batch: ReceivedBatch): void {

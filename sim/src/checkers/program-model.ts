@@ -33,6 +33,7 @@ export interface ModelRun {
   /** The error code of the call. Null if it commits. */
   readonly code: string | null;
   readonly after: TenantModel;
+  readonly messages: readonly number[];
 }
 
 const cellsOf = ({ id, shelf, value }: Item): number[] => [id, shelf, value];
@@ -87,15 +88,21 @@ export function runProgram(
   const items = new Map(before.items);
   const timers = new Map(before.timers);
   const seen: number[][][] = [];
+  const messages: number[] = [];
+  const failed = (code: string): ModelRun => ({ seen, code, after: before, messages: [] });
   for (const step of steps) {
     if (isRead(step)) seen.push(read(items, step));
     else if (step.type === 'schedule') timers.set(step.timer, pendingOf(step, timestamp));
     else if (step.type === 'cancel') timers.delete(step.timer);
-    else if (step.type !== 'reject-if-odd') {
+    else if (step.type === 'send') messages.push(valueToWrite({ salt, seen }));
+    else if (step.type === 'reject-if-odd' || step.type === 'throw-if-odd') {
+      if (seen.flat().length % 2 === 1)
+        return failed(step.type === 'throw-if-odd' ? 'FunctionFailed' : 'FunctionRejected');
+    } else {
       const result = write(items, step, valueToWrite({ salt, seen }));
-      if (typeof result === 'string') return { seen, code: result, after: before };
+      if (typeof result === 'string') return failed(result);
       if (result !== undefined && isMutation) seen.push(result);
-    } else if (seen.flat().length % 2 === 1) return { seen, code: 'FunctionRejected', after: before };
+    }
   }
-  return { seen, code: null, after: { items, timers } };
+  return { seen, code: null, after: { items, timers }, messages };
 }

@@ -1,7 +1,15 @@
 import { decodeValue } from '@kimberlite/client/internal';
 import { type Effect, type Outcome, showRow, type TimerRun, type WriteToLog } from '@kimberlite/kernel';
 import type { ProgramCall } from '../workloads/program-calls.ts';
-import { type Item, itemTable, programTenants, type Trace, traceTable, type WriteStep } from '../workloads/programs.ts';
+import {
+  type Item,
+  itemTable,
+  programTenants,
+  programInbox,
+  type Trace,
+  traceTable,
+  type WriteStep,
+} from '../workloads/programs.ts';
 import type { Checker, Fail } from './checker.ts';
 import { textOf } from './idempotency.ts';
 import type { Ledger, LedgerEntry } from './ledger.ts';
@@ -47,6 +55,8 @@ class Serializability {
   /** By timer and due time: the first op that found it due. */
   private readonly dueSince = new Map<string, number>();
   private readonly notApplied: number[] = [];
+  /** What the model has sent in the current request. */
+  private messages: number[] = [];
 
   constructor(fail: Fail) {
     this.fail = fail;
@@ -70,6 +80,11 @@ class Serializability {
       this.onCommand(entry, entry.commands[index] ?? {}, outcome);
       this.states.push(this.tenants);
     }
+    const sent = (entry.effects as readonly Effect[]).flatMap((effect) =>
+      effect.type === 'SendMessage' && effect.inbox === programInbox ? Number(effect.message) : [],
+    );
+    this.expectSame(() => `the calls up to position ${entry.positionAfter} send`, sent, this.messages);
+    this.messages = [];
     for (const [tenantId, { timers }] of this.tenants) {
       const { op, timestamp } = entry.request;
       for (const [name, { dueAt, mayHaveFailed }] of timers) {
@@ -128,11 +143,16 @@ class Serializability {
       return this.fail('serializability', `call ${program.id} commits twice, at ${first.position} and ${position}`);
     if (timer === undefined) this.commits.set(program.id, { position, trace });
     else this.onTimerRun(tenantId, timer, program.id, timestamp);
-    const { seen, code, after } = runProgram(this.modelOf(tenantId), program, { salt, timestamp, isMutation });
+    const { seen, code, after, messages } = runProgram(this.modelOf(tenantId), program, {
+      salt,
+      timestamp,
+      isMutation,
+    });
     const what = (): string => `${JSON.stringify(program)} commits at position ${position}, but what it saw is`;
     this.expectSame(what, trace.seen, seen);
     this.expectSame(() => `the error of ${JSON.stringify(program)} at position ${position} is`, null, code);
     this.update(tenantId, after);
+    this.messages.push(...messages);
   }
 
   private onTimerRun(tenantId: number, name: string, programId: number, timestamp: number): void {
@@ -174,7 +194,8 @@ class Serializability {
     const { seen, code } = runProgram(state.get(tenantId) ?? emptyTenant, program, run);
     if (end.type === 'outcome' && !end.outcome.ok) this.expectSame(what('has the error'), end.outcome.error.code, code);
     if (end.trace !== undefined) this.expectSame(what('saw'), end.trace.seen, seen);
-    this.notApplied.push(program.id);
+    // A key does not keep the failure of a handler, so the other call with that key may commit.
+    if (!isShared || code !== 'FunctionFailed') this.notApplied.push(program.id);
   }
 
   onEnded(isIdle: boolean): void {
@@ -196,7 +217,7 @@ class Serializability {
 /**
  * Mutations, timers that call one, and transactions that read are strictly serializable in position order.
  *
- * - Each that commits saw what it sees when a model runs it at its position, and makes the model's changes.
+ * - Each that commits saw what it sees when a model runs it at its position, and makes the model's changes and messages.
  * - A rejected call, a query function and a read-only transaction match the model at the position that they report.
  * - No call takes effect before a position that was acknowledged when it began.
  * - A call commits at most once, and a timer once per due time. A timer that waits too long fails as `liveness`.

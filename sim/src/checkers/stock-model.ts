@@ -53,9 +53,9 @@ export interface Prediction {
 }
 
 /** Null is the lowest value. */
-const compare = (a: Cell, b: Cell): number => (a === b ? 0 : a === null || (b !== null && a < b) ? -1 : 1);
+export const compare = (a: Cell, b: Cell): number => (a === b ? 0 : a === null || (b !== null && a < b) ? -1 : 1);
 
-function passes(value: Cell, operator: string, operand: unknown): boolean {
+export function passes(value: Cell, operator: string, operand: unknown): boolean {
   if (operator === 'in') return (operand as readonly Cell[]).includes(value);
   if (operator === 'prefix') return typeof value === 'string' && value.startsWith(operand as string);
   const order = compare(value, operand as Cell);

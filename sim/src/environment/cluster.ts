@@ -47,6 +47,7 @@ import type { RunObserver } from '../report/observer.ts';
 import { Scheduler } from './scheduler.ts';
 import { endpointOf } from '../clients/session-links.ts';
 import type { ProgramCall } from '../workloads/program-calls.ts';
+import type { ProjectCall } from '../workloads/project-calls.ts';
 import type { StockCall } from '../workloads/stock.ts';
 import { Supervisor } from './supervisor.ts';
 import { createTrace, digestText, type Trace } from '../trace.ts';
@@ -319,6 +320,10 @@ export class Cluster {
 
   notifyProgramEnded(call: ProgramCall): void {
     this.observer.programEnded(call);
+  }
+
+  notifyProjectAnswered(call: ProjectCall): void {
+    this.observer.projectAnswered(call);
   }
 
   notifyWatched(batch: ReceivedBatch): void {

@@ -40,10 +40,10 @@ export class Harness {
     this.plan = planRun(new Scheduler(seed).random('plan'), options);
     const { plan } = this;
     const random = new Scheduler(seed).random('functions');
+    const hasFunctions = (plan.workload.programRate ?? plan.workload.projectRate) !== undefined;
     this.cluster = new Cluster({
       ...setup,
-      createStateMachine:
-        plan.workload.programRate === undefined ? undefined : () => machineWithPrograms(random, this.cluster.hasher),
+      createStateMachine: hasFunctions ? () => machineWithPrograms(random, this.cluster.hasher) : undefined,
       nodes: plan.nodes,
       checkpointInterval: plan.checkpointInterval,
       scrubSeconds: plan.scrubSeconds ?? busyScrubSeconds,
@@ -78,6 +78,7 @@ export class Harness {
         answered: (call) => cluster.notifyStockAnswered(call),
       },
       programEnded: (call) => cluster.notifyProgramEnded(call),
+      projectAnswered: (call) => cluster.notifyProjectAnswered(call),
       fail: (kind, message) => this.cluster.fail(kind, message),
     });
     this.nemesis = new Nemesis({

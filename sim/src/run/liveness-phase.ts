@@ -5,6 +5,7 @@ import { endpointOf } from '../clients/session-links.ts';
 import type { Watcher } from '../clients/watcher.ts';
 import { awaitsTimer } from '../workloads/deliveries.ts';
 import { programTenants } from '../workloads/programs.ts';
+import { projectTenant } from '../workloads/project-schema.ts';
 import { simTenant } from '../workloads/workload.ts';
 import { ClusterHealth } from './cluster-health.ts';
 import type { Harness } from './harness.ts';
@@ -70,7 +71,7 @@ function recover(harness: Harness, health: ClusterHealth): void {
   harness.within(rudeSecondsMax, () => !cluster.links.isConnected(rudeClientNumber));
   // The clients have stopped, and their leases and timers are much shorter than the timeout.
   const allExpired = (): boolean =>
-    health.healthy.every(({ state }) => !awaitsTimer(state, [simTenant, ...programTenants]));
+    health.healthy.every(({ state }) => !awaitsTimer(state, [simTenant, projectTenant, ...programTenants]));
   if (!harness.within(patienceSeconds, allExpired)) return reportStall(harness, 'rows remain after their expiry time');
   if (!harness.within(patienceSeconds, () => health.converged()))
     return reportStall(harness, 'the replicas do not converge');

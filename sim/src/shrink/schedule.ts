@@ -60,6 +60,7 @@ const workloadShape: Shape<WorkloadOptions> = objectOf<WorkloadOptions>({
   stockRate: optional(number),
   orderRate: optional(number),
   programRate: optional(number),
+  projectRate: optional(number),
   transferRate: optional(number),
   choresRate: optional(number),
   erasures: optional(flag),

@@ -2,6 +2,7 @@ import { type RandomState, randomChance, randomInt, randomPick } from '@kimberli
 import { type CommandInput, type KernelState, query, type TransactionPartInput } from '@kimberlite/kernel';
 import type { ClusterClient } from '../clients/cluster-client.ts';
 import { onlyPostponed, orderTables } from './orders.ts';
+import { projectTables } from './project-schema.ts';
 
 /** The topic that the run's subscribers read. */
 export const followedTopic = 'news';
@@ -9,13 +10,17 @@ export const followedTopic = 'news';
 /** Short enough that every timer has finished by the time the cluster must be idle. */
 const delayMsMax = 300;
 
+/** The table exists, so a timer with this write is accepted, and rejected only when it runs. */
+const rejectedWrite = { type: 'Delete', table: 'rows', key: { id: 0 } } as const;
+
 /** Whether a row has yet to expire or a timer to run. Finished timers, and rows that a reference keeps, stay for longer than a run lasts. */
 export function awaitsTimer(state: KernelState, tenantIds: readonly number[]): boolean {
   const tables = tenantIds.flatMap((tenantId) => {
     const answer = query(state, { tenantId, table: '$timers' });
     return answer.ok && answer.value.rows.length > 0 ? [answer.value.rows] : [];
   });
-  const kept = tenantIds.flatMap((tenantId) => orderTables.filter((table) => onlyPostponed(state, tenantId, table)));
+  const related = [...orderTables, ...projectTables];
+  const kept = tenantIds.flatMap((tenantId) => related.filter((table) => onlyPostponed(state, tenantId, table)));
   return state.timers.size > tables.length + kept.length || tables.flat().some((row) => row['state'] === 'pending');
 }
 
@@ -55,6 +60,7 @@ export class Deliveries {
       { type: 'Publish', topic: 'other', message },
       { type: 'Schedule', timer, afterMs: randomInt(random, 0, delayMsMax), commands: [this.report(timer)] },
       { type: 'Schedule', timer, afterMs: randomInt(random, 0, 20), commands: [this.report(timer)] },
+      { type: 'Schedule', timer, afterMs: randomInt(random, 0, 20), commands: [this.report(timer), rejectedWrite] },
       { type: 'Cancel', timer },
     ]);
   }

@@ -29,8 +29,9 @@ const schemaChangeRate = 0.1;
 const transactionRate = 0.25;
 /** The share of runs with so many lines that their table is altered in the background. */
 const largeRate = 0.25;
+const largeRows = workRowsMax + 40;
 
-const ttlMsMax = 400;
+export const ttlMsMax = 400;
 
 /** Whether the table has rows that expire, and the kernel has postponed them all. */
 export function onlyPostponed(state: KernelState, tenantId: number, table: string): boolean {
@@ -62,13 +63,21 @@ export class Orders {
   step(client: ClusterClient, done: () => void): void {
     const { created } = this;
     const missing = this.setup[created];
-    client.submit(missing ?? this.command(), (end) => {
+    const command = missing ?? this.command();
+    client.submit(command, (end) => {
       if (missing !== undefined && end.type === 'outcome' && this.created === created) {
         this.isPremature = !end.outcome.ok && end.outcome.error.code === 'InvalidCommand';
         if (!this.isPremature) this.created += 1;
       }
       done();
     });
+    // An alteration has copied the first of many lines when this arrives.
+    if (command.type === 'AlterTable' && command.table === 'lines') client.submit(this.writeToFirstLine(), () => {});
+  }
+
+  private writeToFirstLine(): CommandInput {
+    const set = { amount: randomInt(this.random, 0, 8) };
+    return { type: 'Update', tenantId: this.tenantId, table: 'lines', key: { id: 1 - largeRows }, set };
   }
 
   private reference(table: string) {
@@ -88,7 +97,7 @@ export class Orders {
     });
     if (!randomChance(this.random, largeRate)) return tables;
     // Their keys come first, so that the scan reaches the contended rows only in the background.
-    const rows = Array.from({ length: workRowsMax + 40 }, (_, i) => ({ id: -i, amount: 1, status: 'open' }));
+    const rows = Array.from({ length: largeRows }, (_, i) => ({ id: -i, amount: 1, status: 'open' }));
     return [...tables, { type: 'InsertMany', tenantId, table: 'lines', rows }];
   }
 
@@ -137,6 +146,7 @@ export class Orders {
       { dropReferences: ['parent'], addReferences: this.reference(parent) },
       { change: { status: { values: statuses.slice(0, randomInt(random, 2, 3)) } } },
       { change: { status: { nullable: randomChance(random, 0.5) } } },
+      { change: { amount: { type: 'float' } } },
       { change: { amount: { type: 'float' } } },
     ]);
     return { type: 'AlterTable', tenantId, table: orderTables[level] as string, ...change };

@@ -3,15 +3,15 @@ import { decodeValue, encodeValue } from '@kimberlite/client/internal';
 import {
   answerDigest,
   type CommandInput,
-  isCrowdedOut,
   type Outcome,
   type QueryAnswer,
   type Read,
   type WriteCommandInput,
 } from '@kimberlite/kernel';
 import type { Fail } from '../checkers/checker.ts';
-import type { ClusterClient, CommandEnd } from '../clients/cluster-client.ts';
+import type { ClusterClient } from '../clients/cluster-client.ts';
 import type { Scheduler } from '../environment/scheduler.ts';
+import { isPassing, isTermination, mustRepeat, submitMutation } from './function-calls.ts';
 import {
   isRead,
   itemTable,
@@ -26,6 +26,7 @@ import {
   valueToWrite,
   type WriteStep,
 } from './programs.ts';
+import { Setup } from './setup.ts';
 
 /** A call as its client made it. */
 interface Made {
@@ -56,15 +57,15 @@ export interface ProgramCallsOptions {
   readonly fail: Fail;
 }
 
+type Issue = (ended: () => void) => void;
 type Finish = (end: ProgramEnd) => void;
 
-/** A mutation sees the calls before it, so it is repeated only after a slow op or a failover. More attempts mean that it starves. */
-const mutationAttemptsMax = 30;
 /** A client's transaction can lose any number of races, because the simulated client does not back off. */
 const transactionAttemptsMax = 4;
-/** The share of steps that try again to set up the tenants while the protocol version in force has no functions. */
-const prematureRate = 0.2;
 const keyedRate = 0.15;
+const burstCallsMax = 10;
+/** Shorter than most commits. */
+const overlapUsMax = 1_000;
 
 const table = itemTable;
 
@@ -96,11 +97,6 @@ function commandOf(step: WriteStep, value: number): WriteCommandInput {
   }
 }
 
-const mustRepeat = (end: CommandEnd): boolean =>
-  end.type === 'outcome' &&
-  !end.outcome.ok &&
-  (end.outcome.error.code === 'Conflict' || isCrowdedOut(end.outcome.error));
-
 function endOfMutation(outcome: Outcome): ProgramEnd {
   if (outcome.ok) {
     const json = outcome.result !== undefined && 'row' in outcome.result ? outcome.result.row['json'] : '';
@@ -112,20 +108,14 @@ function endOfMutation(outcome: Outcome): ProgramEnd {
   return { type: 'outcome', outcome, trace: rejection?.details };
 }
 
-const isTermination = ({ code, message }: { readonly code: string; readonly message: string }): boolean =>
-  code === 'FunctionFailed' && message.includes('terminated');
-
 /** Calls mutations and query functions, and runs transactions that read, among plain writes to the same rows. */
 export class ProgramCalls {
   /** The calls that ended without an answer. */
   readonly unanswered: ProgramCall[] = [];
+  readonly setup: Setup;
   private readonly options: ProgramCallsOptions;
   private readonly random: RandomState;
   private readonly programs: Programs;
-  private readonly setup: readonly CommandInput[];
-  /** The number of setup commands that are known to have succeeded. */
-  private created = 0;
-  private isPremature = false;
   private floor = 0;
   /** Calls whose idempotency key is yet to be used again. */
   private readonly keyed: Pick<Made, 'tenantId' | 'program'>[] = [];
@@ -135,22 +125,23 @@ export class ProgramCalls {
     this.random = options.scheduler.random('programs');
     this.programs = new Programs(this.random);
     // The last command succeeds only once the protocol version in force has functions.
-    this.setup = [...setup, { type: 'Transaction', tenantId: programTenants[0] ?? 0, commands: [], result: '' }];
+    const probe: CommandInput = { type: 'Transaction', tenantId: programTenants[0] ?? 0, commands: [], result: '' };
+    this.setup = new Setup([...setup, probe], this.random);
   }
 
-  /** False for most steps while the setup cannot finish, so that the other workloads use them. */
-  takesStep(): boolean {
-    return !this.isPremature || randomChance(this.random, prematureRate);
-  }
-
-  step(client: ClusterClient, onlyReads: boolean, done: () => void): void {
+  /** `isActive` turns false when the client must make no more calls. */
+  step(client: ClusterClient, onlyReads: boolean, isActive: () => boolean, done: () => void): void {
     const { random, programs } = this;
-    if (this.created < this.setup.length) return onlyReads ? done() : this.setUp(client, done);
+    if (!this.setup.isDone) return onlyReads ? done() : this.setup.step(client, done);
     const tenantId = programTenants[randomChance(random, 0.75) ? 0 : 1] ?? 0;
     const kind = randomPick(random, onlyReads ? readerSteps : writerSteps);
     switch (kind) {
       case 'write':
-        return client.submit({ ...commandOf(programs.write(), randomInt(random, 0, 999)), tenantId }, done);
+        return this.write(client, tenantId, programs.write(), done);
+      case 'burst':
+        return this.burst(client, tenantId, isActive, done);
+      case 'race':
+        return this.race(client, tenantId, isActive, done);
       case 'timer': {
         // It needs no expansion, and shares a queue with the timers that do.
         const commands = [{ type: 'Publish', topic: 'other', message: 0 } as const];
@@ -169,20 +160,44 @@ export class ProgramCalls {
     }
   }
 
-  private setUp(client: ClusterClient, done: () => void): void {
-    const { created } = this;
-    const missing = this.setup.slice(created);
-    let waiting = missing.length;
-    for (const [i, command] of missing.entries()) {
-      client.submit(command, (end) => {
-        if (end.type === 'outcome' && this.created === created + i) {
-          const isDone = end.outcome.ok || end.outcome.error.code.endsWith('AlreadyExists');
-          this.isPremature = !isDone;
-          if (isDone) this.created += 1;
-        }
-        if (--waiting === 0) done();
-      });
-    }
+  private write(client: ClusterClient, tenantId: number, step: WriteStep, done: () => void): void {
+    client.submit({ ...commandOf(step, randomInt(this.random, 0, 999)), tenantId }, done);
+  }
+
+  /** Makes the calls without waiting for their outcomes. A short pause puts the next call into a request of its own. */
+  private overlap(calls: readonly Issue[], pauseRate: number, isActive: () => boolean, done: () => void): void {
+    const { random } = this;
+    let waiting = calls.length;
+    const ended = (): void => (--waiting === 0 ? done() : undefined);
+    const issue = (index: number): void => {
+      const call = calls[index];
+      if (call === undefined || !isActive()) return;
+      call(ended);
+      if (!randomChance(random, pauseRate)) return issue(index + 1);
+      this.options.scheduler.after(randomInt(random, 1, overlapUsMax), () => issue(index + 1));
+    };
+    issue(0);
+  }
+
+  /** Mutations among plain writes, some of them for the other tenant. */
+  private burst(client: ClusterClient, mainTenant: number, isActive: () => boolean, done: () => void): void {
+    const { random } = this;
+    const call: Issue = (ended) => {
+      const tenantId = randomChance(random, 0.8) ? mainTenant : randomPick(random, programTenants);
+      if (randomChance(random, 0.6)) this.mutate(client, tenantId, ended);
+      else this.write(client, tenantId, this.programs.write(), ended);
+    };
+    this.overlap(Array<Issue>(randomInt(random, 3, burstCallsMax)).fill(call), 0.4, isActive, done);
+  }
+
+  /** A mutation looks for a row whose insert is in flight. Random programs seldom do, because most rows exist. */
+  private race(client: ClusterClient, tenantId: number, isActive: () => boolean, done: () => void): void {
+    const { remove, insert, program } = this.programs.race();
+    const calls: readonly Issue[] = [
+      (ended) => this.write(client, tenantId, insert, ended),
+      (ended) => this.call(client, { tenantId, program, isShared: false }, ended),
+    ];
+    this.write(client, tenantId, remove, () => this.overlap(calls, 1, isActive, done));
   }
 
   private begin(made: Omit<Made, 'floor'>, done: () => void): Finish {
@@ -207,7 +222,7 @@ export class ProgramCalls {
         return finish({ type: 'read', position, trace: decodeValue(String(rows[0]?.['json'])) as Trace });
       }
       const { error } = end;
-      if (error !== undefined && !isTermination(error) && !isCrowdedOut(error))
+      if (error !== undefined && !isPassing(error))
         this.options.fail('serializability', `query ${program.id} fails with ${error.code}: ${error.message}`);
       finish({ type: error === undefined ? 'unknown' : 'terminated' });
     });
@@ -219,15 +234,16 @@ export class ProgramCalls {
     const { tenantId, program } = again ?? { tenantId: drawnTenant, program: this.programs.mutation() };
     const isShared = again !== undefined || randomChance(random, keyedRate);
     if (isShared && again === undefined) keyed.push({ tenantId, program });
+    this.call(client, { tenantId, program, isShared }, done);
+  }
+
+  private call(client: ClusterClient, made: Omit<Made, 'floor' | 'kind'>, done: () => void): void {
+    const { tenantId, program, isShared } = made;
     const command = { ...invoke(tenantId, program), ...(isShared && { idempotencyId: `program-${program.id}` }) };
-    const finish = this.begin({ kind: 'mutation', tenantId, program, isShared }, done);
-    const send = (attempt: number): void =>
-      client.submit(command, (end) => {
-        if (!mustRepeat(end)) return finish(end.type === 'outcome' ? endOfMutation(end.outcome) : { type: end.type });
-        if (attempt < mutationAttemptsMax) return send(attempt + 1);
-        this.options.fail('liveness', `mutation ${program.id} has not run after ${attempt} attempts`);
-      });
-    send(1);
+    const finish = this.begin({ kind: 'mutation', ...made }, done);
+    submitMutation(client, command, this.options.fail, (end) =>
+      finish(end.type === 'outcome' ? endOfMutation(end.outcome) : { type: end.type }),
+    );
   }
 
   /** As `Tenant.transact` does: the first read fixes the snapshot, and the commit carries every read. */
@@ -266,9 +282,11 @@ export class ProgramCalls {
 
 const readerSteps = ['query', 'snapshot'] as const;
 const writerSteps = [
-  ...Array<'mutation'>(9).fill('mutation'),
+  ...Array<'mutation'>(6).fill('mutation'),
   ...Array<'transaction'>(5).fill('transaction'),
-  ...Array<'write'>(4).fill('write'),
+  ...Array<'write'>(2).fill('write'),
+  ...Array<'race'>(3).fill('race'),
+  'burst',
   'query',
   'timer',
 ] as const;

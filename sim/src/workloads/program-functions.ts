@@ -18,6 +18,7 @@ import {
   itemTable,
   numbersOf,
   type Program,
+  programInbox,
   queryOf,
   type ReadStep,
   repeatsForMs,
@@ -28,6 +29,7 @@ import {
   valueToWrite,
   type WriteStep,
 } from './programs.ts';
+import { projectFunctions } from './project-functions.ts';
 
 /** The share of requests that count for the wrong tenant, in half of the boots. */
 const wrongGroupRate = 0.3;
@@ -75,7 +77,10 @@ function functionsOf(random: RandomState, sandbox: SimSandbox): Functions {
       sandbox.mayTerminate();
       if (step.type === 'reject-if-odd') {
         if (seen.flat().length % 2 === 1) return { trace, isRejected: true };
-      } else if (step.type === 'cancel') context.tx.cancel(step.timer);
+      } else if (step.type === 'throw-if-odd') {
+        if (seen.flat().length % 2 === 1) throw new Error('the number of rows is odd');
+      } else if (step.type === 'send') context.tx.send(programInbox, valueToWrite(trace));
+      else if (step.type === 'cancel') context.tx.cancel(step.timer);
       else if (step.type === 'schedule') schedule(context, step);
       else {
         const found = isRead(step) ? read(context.tx, step) : write(context, step, valueToWrite(trace));
@@ -111,7 +116,7 @@ export function machineWithPrograms(random: RandomState, hasher: Hasher): Kernel
     terminationRate: randomPick(random, [0, 0.005, 0.02]),
   });
   const runner = new FunctionRunner({ sandbox, hasher });
-  runner.load(functionsOf(random, sandbox));
+  runner.load({ ...functionsOf(random, sandbox), ...projectFunctions(sandbox) });
   const machine = withFunctions(createKernelStateMachine(), runner);
   const { weigh } = machine;
   if (weigh === undefined || randomChance(random, 0.5)) return machine;

@@ -11,6 +11,8 @@ export const itemTable = 'items';
 /** Timers and clients' transactions have no result in the log, so they write their `Trace` to this table. */
 export const traceTable = 'traces';
 
+export const programInbox = 'programs';
+
 export type Item = { readonly id: number; readonly shelf: number; readonly value: number };
 
 export type ReadStep =
@@ -39,8 +41,11 @@ export type Step =
   | WriteStep
   | ScheduleStep
   | { readonly type: 'cancel'; readonly timer: string }
-  /** Rejects the call if it has read an odd number of rows. */
-  | { readonly type: 'reject-if-odd' };
+  /** Sends the value that a write would store. */
+  | { readonly type: 'send' }
+  /** These reject the call, or throw, if it has read an odd number of rows. */
+  | { readonly type: 'reject-if-odd' }
+  | { readonly type: 'throw-if-odd' };
 
 export interface Program {
   readonly id: number;
@@ -112,8 +117,17 @@ export class Programs {
     const steps: Step[] = this.some(1, 5, () => (randomChance(random, 0.5) ? this.read() : this.write()));
     if (randomChance(random, 0.25)) steps.push(this.schedule());
     if (randomChance(random, 0.05)) steps.push({ type: 'cancel', timer: randomPick(random, timerNames) });
-    if (randomChance(random, 0.2)) steps.push({ type: 'reject-if-odd' });
+    if (randomChance(random, 0.25)) steps.push({ type: 'send' });
+    if (randomChance(random, 0.3))
+      steps.push({ type: randomPick(random, ['reject-if-odd', 'reject-if-odd', 'throw-if-odd']) });
     return this.of(steps);
+  }
+
+  /** A row to remove and insert again, and a mutation that reads nothing else. */
+  race(): { readonly remove: WriteStep; readonly insert: WriteStep; readonly program: Program } {
+    const id = randomInt(this.random, 1, idMax);
+    const insert = { type: 'insert', id, shelf: randomInt(this.random, 1, shelfMax) } as const;
+    return { remove: { type: 'remove', id }, insert, program: this.of([{ type: 'get', id }, this.safeWrite()]) };
   }
 
   /** A write that cannot be rejected. */

@@ -8,6 +8,7 @@ import { Jobs } from './jobs.ts';
 import { Leases, leaseTable } from './leases.ts';
 import { Orders } from './orders.ts';
 import { type ProgramCall, ProgramCalls } from './program-calls.ts';
+import { type ProjectCall, ProjectCalls } from './project-calls.ts';
 import { createProjections } from './projections.ts';
 import type { Scheduler } from '../environment/scheduler.ts';
 import type { Fail } from '../checkers/checker.ts';
@@ -42,6 +43,8 @@ export interface WorkloadOptions {
   readonly programRate?: number;
   /** The share of a writing client's steps that write or alter tables with references and checks. @default 0 */
   readonly orderRate?: number;
+  /** The share of steps that write or query four levels of related tables. If set, the nodes have functions. */
+  readonly projectRate?: number;
   /** The number of leases that the clients also compete for. @default 0 */
   readonly leases?: number;
   /** Whether one of the tables has projections. @default false */
@@ -107,6 +110,7 @@ export class Workload {
   ready = false;
   running = true;
   readonly programs: ProgramCalls | null;
+  readonly projects: ProjectCalls | null;
   private readonly scheduler: Scheduler;
   private readonly clients: readonly ClusterClient[];
   private readonly options: WorkloadOptions;
@@ -135,6 +139,8 @@ export class Workload {
     readonly stock?: StockPorts;
     /** Required for `programRate`. */
     readonly programEnded?: (call: ProgramCall) => void;
+    /** Required for `projectRate`. */
+    readonly projectAnswered?: (call: ProjectCall) => void;
     readonly fail: Fail;
   }) {
     this.scheduler = options.scheduler;
@@ -151,6 +157,7 @@ export class Workload {
     this.orders = new Orders(simTenant, scheduler.random('orders'));
     this.stock = options.stock === undefined ? null : this.createStock(options.stock);
     this.programs = options.programEnded === undefined ? null : this.createPrograms(options.programEnded, fail);
+    this.projects = options.projectAnswered === undefined ? null : this.createProjects(options.projectAnswered, fail);
     const { leases: count = 0, transferRate, projections = false } = this.options;
     this.leases = count === 0 ? null : new Leases({ scheduler, tenantId: simTenant, count });
     this.setup = [
@@ -181,6 +188,14 @@ export class Workload {
       notify(call);
     };
     return new ProgramCalls({ scheduler: this.scheduler, ended, fail });
+  }
+
+  private createProjects(notify: (call: ProjectCall) => void, fail: Fail): ProjectCalls {
+    const answered = (call: ProjectCall): void => {
+      this.history.countAnswer(call.type);
+      notify(call);
+    };
+    return new ProjectCalls({ random: this.scheduler.random('projects'), answered, fail });
   }
 
   start(): void {
@@ -269,11 +284,16 @@ export class Workload {
       }
       return client.submit(randomPick(random, chores), () => this.continueLane(index, epoch));
     }
+    const { projectRate } = this.options;
+    if (projectRate !== undefined && randomChance(random, projectRate) && this.projects?.setup.takesStep() === true) {
+      return this.projects.step(client, onlyReads(index), () => this.continueLane(index, epoch));
+    }
     if (orderRate !== undefined && !onlyReads(index) && randomChance(random, orderRate) && this.orders.takesStep()) {
       return this.orders.step(client, () => this.continueLane(index, epoch));
     }
-    if (programRate !== undefined && randomChance(random, programRate) && this.programs?.takesStep() === true) {
-      return this.programs.step(client, onlyReads(index), () => this.continueLane(index, epoch));
+    if (programRate !== undefined && randomChance(random, programRate) && this.programs?.setup.takesStep() === true) {
+      const isActive = (): boolean => this.running && this.epochs[index] === epoch;
+      return this.programs.step(client, onlyReads(index), isActive, () => this.continueLane(index, epoch));
     }
     if (stockRate !== undefined && randomChance(random, stockRate) && this.stock?.takesStep() === true) {
       return this.stock.step(client, onlyReads(index), () => this.continueLane(index, epoch));
