@@ -1,6 +1,5 @@
 import { ok } from '@kimberlite/base';
 import { type Answered, type KernelState, PresentQuery, type Query, StateReader } from '@kimberlite/kernel';
-import { inlineWorkMax } from './limits.ts';
 
 /** Thrown through a handler to leave it at a costly query. */
 export const leaving = new Error('the query continues outside the handler, which then runs again');
@@ -65,7 +64,7 @@ export class PausingReader extends StateReader {
   private readonly known: KnownQueries | null;
   private workLeft: number;
 
-  constructor(state: KernelState, tenantId: number, known: KnownQueries | null = null, workMax = inlineWorkMax) {
+  constructor(state: KernelState, tenantId: number, known: KnownQueries | null, workMax: number) {
     super(state, tenantId);
     this.known = known;
     this.workLeft = workMax;

@@ -9,7 +9,7 @@ import {
   type Source,
 } from '@kimberlite/kernel';
 import type { QueryCall } from '@kimberlite/wire';
-import { inlineWorkMax, queriesAheadMax } from './limits.ts';
+import { queriesAheadMax } from './limits.ts';
 import { KnownQueries, PausingReader } from './pausing-reader.ts';
 import { Repeatable } from './repeatable.ts';
 import { type Call, callerOf, type Ending, type FunctionRunner, notRun } from './runner.ts';
@@ -93,7 +93,7 @@ export class UnfinishedRun {
     const { runner, asked, known, repeatable } = this;
     const { state, call } = asked;
     catchUpTenant(state, call.tenantId);
-    const workMax = this.misses < missesMax ? inlineWorkMax : Number.POSITIVE_INFINITY;
+    const workMax = this.misses < missesMax ? runner.inlineWorkMax : Number.POSITIVE_INFINITY;
     const reader = new PausingReader(state, call.tenantId, repeatable && known, workMax);
     let ending = notRun;
     const guarded = (): Ending | null =>
@@ -133,7 +133,7 @@ export function runQueries(
 ): [StartedRun, ...StartedRun[]] {
   const runOf = (query: AskedQuery) => ({
     query,
-    reader: new PausingReader(query.state, query.call.tenantId),
+    reader: new PausingReader(query.state, query.call.tenantId, null, runner.inlineWorkMax),
     ending: notRun,
     tookMs: 0,
   });

@@ -6,7 +6,14 @@ import type { CallTiming, FunctionCaller, MutationContext } from '../context.ts'
 import { mutation } from '../define-functions.ts';
 import { type Functions, type Mutation, type Query, type Rejection, rejectionMark } from '../definition.ts';
 import { Attempts } from './attempts.ts';
-import { handlerMsMax, handlerSlackMs, messageLengthMax, queryResultBytesMax, resultLengthMax } from './limits.ts';
+import {
+  handlerMsMax,
+  handlerSlackMs,
+  inlineWorkMax,
+  messageLengthMax,
+  queryResultBytesMax,
+  resultLengthMax,
+} from './limits.ts';
 import { parseInput } from './parse-input.ts';
 import { leaving } from './pausing-reader.ts';
 import type { FunctionRun, Sandbox } from './ports.ts';
@@ -20,6 +27,8 @@ export interface FunctionRunnerOptions {
   readonly observe?: (run: FunctionRun) => void;
   /** Called inside the sandbox before each run of a known function and its schema. Returns why it must not run, or null. */
   readonly beforeRun?: (name: string) => string | null;
+  /** The work after which a query function is left at its next query. The simulator's tables need a smaller one than the default. */
+  readonly inlineWorkMax?: number;
 }
 
 export interface Call {
@@ -122,6 +131,7 @@ function encodeReturned(returned: unknown, kind: Call['kind']): Ending {
 export class FunctionRunner {
   readonly sandbox: Sandbox;
   readonly hasher: Hasher;
+  readonly inlineWorkMax: number;
   /** The number of modules that have been loaded. */
   loads = 0;
   /** The time of the latest run, without entering the sandbox. */
@@ -136,9 +146,10 @@ export class FunctionRunner {
   private running: Running | null = null;
   private now: { readonly timestamp: number; readonly date: Date } | null = null;
 
-  constructor({ sandbox, hasher, observe, beforeRun }: FunctionRunnerOptions) {
+  constructor({ sandbox, hasher, observe, beforeRun, inlineWorkMax: workMax = inlineWorkMax }: FunctionRunnerOptions) {
     this.sandbox = sandbox;
     this.hasher = hasher;
+    this.inlineWorkMax = workMax;
     this.observe = observe;
     this.beforeRun = beforeRun;
   }
