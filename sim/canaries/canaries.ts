@@ -1,4 +1,5 @@
 import { availability } from './availability.ts';
+import { calls } from './calls.ts';
 import type { Canary } from './canary.ts';
 import { checkers } from './checkers.ts';
 import { constraints } from './constraints.ts';
@@ -27,6 +28,7 @@ export const canaries: readonly Canary[] = [
   ...constraints,
   ...inFunctions,
   ...relations,
+  ...calls,
   ...availability,
   ...model,
   ...membership,

@@ -11,6 +11,7 @@ import type { Applied, AppliedRequest, Effect, Membership, Message, Replica } fr
 import type { ClientMessage, ServerMessage } from '@kimberlite/wire';
 import type { Flips } from '../nemesis/memory-flips.ts';
 import type { Call, History } from '../clients/history.ts';
+import type { SettledCall } from '../clients/sdk-client.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
 import type { ProgramCall } from '../workloads/program-calls.ts';
 import type { ProjectCall } from '../workloads/project-calls.ts';
@@ -37,6 +38,7 @@ const checkerNames = [
   'stale-read',
   'read-confirmation',
   'issue-order',
+  'call-order',
   'honest-outcomes',
   'persistence',
   'nacks',
@@ -192,6 +194,8 @@ export interface Checker {
   readonly muted?: (replica: number, messages: readonly ServerMessage[]) => void;
   readonly journaled?: (replica: number, line: LogLine) => void;
   readonly returned?: (call: Call) => void;
+  /** An SDK client has learnt the position of a call of any workload. */
+  readonly callSettled?: (call: SettledCall) => void;
   /** A client has received the answer to a call about the stock table. */
   readonly stockAnswered?: (call: StockCall) => void;
   /** A call to a function, or a transaction that reads, has ended. */

@@ -1,4 +1,5 @@
 import { trackReceivedRequests } from './received-requests.ts';
+import { callOrder } from './call-order.ts';
 import { calls, trackPositions } from './calls.ts';
 import type { Checker, Fail, World } from './checker.ts';
 import { linearizability } from './client-checkers.ts';
@@ -83,6 +84,7 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
     calls(ledger, positions, fail),
     logOrder(ledger, positions, operations, fail),
     issueOrder(fail),
+    callOrder(world, ledger, fail),
     requests.checker,
     sessionTables(requests, fail),
     onDisks(world, known, fail),

@@ -1,7 +1,7 @@
 import { bytesEqual, protocolVersion, stateHashInterval } from '@kimberlite/base';
-import { type KernelState, type Outcome, stateHash } from '@kimberlite/kernel';
+import { type Effect, isCrowdedOut, type KernelState, type Outcome, stateHash } from '@kimberlite/kernel';
 import { type AppliedRequest, firstVersion } from '@kimberlite/vsr';
-import { createKernelStateMachine, decodeCommands, decodeOutcomes } from '@kimberlite/wire';
+import { createKernelStateMachine, decodeCommands, decodeOutcomes, isHaltedReply } from '@kimberlite/wire';
 import type { Flips } from '../nemesis/memory-flips.ts';
 import type { Checker, Execution, Fail } from './checker.ts';
 
@@ -13,6 +13,7 @@ export interface LedgerEntry {
   readonly request: AppliedRequest;
   readonly reply: Uint8Array;
   readonly effects: readonly unknown[];
+  /** A command that a halted request has left for its client to send again is replaced by `skipped`. */
   readonly commands: readonly unknown[];
   /** One per command. */
   readonly outcomes: readonly Outcome[];
@@ -56,20 +57,27 @@ function replyOf({ request, applied: { reply, storedReply } }: Execution): Uint8
   return request.version === firstVersion ? storedReply : (restoreReply?.(storedReply) ?? storedReply);
 }
 
+const skipped = { type: 'Skipped' } as const;
+
+const isNotRun = (outcome: Outcome | undefined): boolean => outcome?.ok === false && isCrowdedOut(outcome.error);
+
 function entryOf(execution: Execution, index: number, before: number): LedgerEntry {
   const { replica, request } = execution;
   const { state, effects } = execution.applied;
   const reply = replyOf(execution);
-  const commands = decodeCommands(request.body);
-  const outcomes = decodeOutcomes(reply);
+  const [decoded, replied] = [decodeCommands(request.body), decodeOutcomes(reply)];
+  const commands = decoded.ok ? decoded.value : [];
+  const outcomes = replied.ok ? replied.value : [];
   return {
     index,
     replica,
     request,
     reply,
     effects,
-    commands: commands.ok ? commands.value : [],
-    outcomes: outcomes.ok ? outcomes.value : [],
+    commands: isHaltedReply(reply)
+      ? commands.map((command, i) => (isNotRun(outcomes[i]) ? skipped : command))
+      : commands,
+    outcomes,
     position: before + 1,
     positionAfter: state.position,
     digest: state.digest,
@@ -225,6 +233,10 @@ export class Ledger {
     if (entry.positionAfter !== before + count || (entry.commands.length > 0 && count !== entry.commands.length)) {
       const moved = `moves the position from ${before} to ${entry.positionAfter}`;
       this.fail('state-hash', `${describe(entry.request)} ${moved}`);
+    }
+    for (const effect of entry.commands.includes(skipped) ? (entry.effects as readonly Effect[]) : []) {
+      if (effect.type === 'WriteToLog' && entry.commands[effect.position - entry.position] === skipped)
+        this.fail('honest-outcomes', `the command at position ${effect.position} is reported as not run, but writes`);
     }
     entries.push(entry);
     if (!this.firstOf.has(op)) this.firstOf.set(op, entry.index);

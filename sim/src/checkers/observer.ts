@@ -2,6 +2,7 @@ import type { KernelState } from '@kimberlite/kernel';
 import type { StateMachine } from '@kimberlite/vsr';
 import type { Codec, ServerMessage } from '@kimberlite/wire';
 import type { Call } from '../clients/history.ts';
+import type { SettledCall } from '../clients/sdk-client.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
 import type { ProgramCall } from '../workloads/program-calls.ts';
 import type { ProjectCall } from '../workloads/project-calls.ts';
@@ -43,6 +44,7 @@ function listenersOf(checkers: readonly Checker[]): Listeners {
     muted: of('muted'),
     journaled: of('journaled'),
     returned: of('returned'),
+    callSettled: of('callSettled'),
     stockAnswered: of('stockAnswered'),
     programEnded: of('programEnded'),
     projectAnswered: of('projectAnswered'),
@@ -249,6 +251,10 @@ export class Observer {
 
   returned(call: Call): void {
     for (const listener of this.listeners.returned) listener(call);
+  }
+
+  callSettled(call: SettledCall): void {
+    for (const listener of this.listeners.callSettled) listener(call);
   }
 
   stockAnswered(call: StockCall): void {

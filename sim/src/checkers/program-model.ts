@@ -17,7 +17,9 @@ export interface PendingTimer {
   readonly dueAt: number;
   /** A repeating timer ends with its first run from this time on. */
   readonly untilMs: number;
-  /** Set once the log has a terminated run, which used up the due time if the timer was reached. */
+  /** Set once the log has a run whose mutation was missing or terminated. The timer then waits for a retry. */
+  readonly isDelayed?: true;
+  /** Before protocol version 4, such a run used up the due time instead, if the timer was reached. */
   readonly mayHaveFailed?: true;
 }
 

@@ -1,5 +1,6 @@
 import { decodeValue } from '@kimberlite/client/internal';
 import { type Effect, type Outcome, showRow, type TimerRun, type WriteToLog } from '@kimberlite/kernel';
+import { firstVersion, isInForce } from '@kimberlite/vsr';
 import type { ProgramCall } from '../workloads/program-calls.ts';
 import {
   type Item,
@@ -13,7 +14,15 @@ import {
 import type { Checker, Fail } from './checker.ts';
 import { textOf } from './idempotency.ts';
 import type { Ledger, LedgerEntry } from './ledger.ts';
-import { emptyTenant, nextDueAt, rowsOf, runProgram, type TenantModel, write } from './program-model.ts';
+import {
+  emptyTenant,
+  nextDueAt,
+  type PendingTimer,
+  rowsOf,
+  runProgram,
+  type TenantModel,
+  write,
+} from './program-model.ts';
 
 /** The members of a logged command that the checker uses. It never looks at `reads`. */
 interface Logged {
@@ -29,6 +38,9 @@ interface Logged {
 
 /** Ops that may commit while a timer is due. A slow op leaves a timer for a later one, so a few are normal. */
 const overdueOpsMax = 60;
+
+/** The mutations of timers never throw, so they fail only if they are terminated or missing. */
+const passingFailures: ReadonlySet<unknown> = new Set(['FunctionFailed', 'FunctionNotFound']);
 
 /** A write outside a transaction, and its value. */
 function plainWrite({ type, table, row, key, add, where }: Logged): readonly [WriteStep, number] | null {
@@ -87,8 +99,8 @@ class Serializability {
     this.messages = [];
     for (const [tenantId, { timers }] of this.tenants) {
       const { op, timestamp } = entry.request;
-      for (const [name, { dueAt, mayHaveFailed }] of timers) {
-        if (dueAt > timestamp || mayHaveFailed) continue;
+      for (const [name, { dueAt, isDelayed }] of timers) {
+        if (dueAt > timestamp || isDelayed) continue;
         const what = `timer ${name} of tenant ${tenantId}, due at ${dueAt},`;
         const since = this.dueSince.get(what) ?? op;
         this.dueSince.set(what, since);
@@ -115,7 +127,7 @@ class Serializability {
     for (const effect of entry.effects as readonly Effect[]) {
       if (effect.type === 'WriteToLog' && effect.position === position) this.onChange(effect, timestamp);
     }
-    for (const run of runs) if (run.transaction.failure === 'FunctionFailed') this.onTerminated(run);
+    for (const run of runs) if (passingFailures.has(run.transaction.failure)) this.onFailedRun(run, entry);
     for (const [id, stored] of this.stored) {
       const what = (): string => `after position ${position}, the table of tenant ${id} is`;
       this.expectSame(what, rowsOf(stored), rowsOf(this.modelOf(id).items));
@@ -168,11 +180,13 @@ class Serializability {
     this.update(tenantId, { timers });
   }
 
-  private onTerminated({ timer, transaction: { tenantId }, dueAt }: TimerRun): void {
+  private onFailedRun({ timer, transaction: { tenantId }, dueAt }: TimerRun, { request }: LedgerEntry): void {
     const { timers } = this.modelOf(tenantId);
     const pending = timers.get(timer);
     if (pending?.dueAt !== dueAt) return;
-    this.update(tenantId, { timers: new Map(timers).set(timer, { mayHaveFailed: true, ...pending }) });
+    const isRetried = isInForce('timer-retries', request.version ?? firstVersion);
+    const failed: PendingTimer = { isDelayed: true, ...(!isRetried && { mayHaveFailed: true }), ...pending };
+    this.update(tenantId, { timers: new Map(timers).set(timer, failed) });
   }
 
   onCall({ kind, tenantId, program, floor, isShared, end }: ProgramCall): void {
@@ -220,7 +234,8 @@ class Serializability {
  * - Each that commits saw what it sees when a model runs it at its position, and makes the model's changes and messages.
  * - A rejected call, a query function and a read-only transaction match the model at the position that they report.
  * - No call takes effect before a position that was acknowledged when it began.
- * - A call commits at most once, and a timer once per due time. A timer that waits too long fails as `liveness`.
+ * - A call commits at most once, and a timer once per due time. A timer that waits too long, or is dropped because its
+ *   mutation was missing or terminated, fails as `liveness`.
  */
 export function serializability(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
   const checker = new Serializability(fail);

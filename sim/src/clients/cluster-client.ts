@@ -1,4 +1,11 @@
-import type { CommandInput, KernelError, Outcome, Query, QueryAnswer } from '@kimberlite/kernel';
+import {
+  type CommandInput,
+  isCrowdedOut,
+  type KernelError,
+  type Outcome,
+  type Query,
+  type QueryAnswer,
+} from '@kimberlite/kernel';
 import type { ReadLevel } from '@kimberlite/vsr';
 import type { QueryCall } from '@kimberlite/wire';
 
@@ -7,6 +14,12 @@ export type CommandEnd =
   /** `op` is null for a rejection through the SDK, which does not report it. */
   | { readonly type: 'outcome'; readonly op: number | null; readonly outcome: Outcome }
   | { readonly type: 'not-applied' | 'unknown' };
+
+/** Whether the command has changed nothing, and is likely to succeed when it is sent again. */
+export const mustRepeat = (end: CommandEnd): boolean =>
+  end.type === 'outcome' &&
+  !end.outcome.ok &&
+  (end.outcome.error.code === 'Conflict' || isCrowdedOut(end.outcome.error));
 
 export type QueryEnd =
   | { readonly type: 'answer'; readonly op: number; readonly answer: QueryAnswer }

@@ -1,6 +1,6 @@
 import { assert, type ClientId, type Hasher, randomU32 } from '@kimberlite/base';
 import { type CallResult, type ClientSession, createClientSession, type SessionInput } from '@kimberlite/client';
-import type { CommandInput, KernelError, Query } from '@kimberlite/kernel';
+import type { CommandInput, KernelError, Outcome, Query } from '@kimberlite/kernel';
 import type { ReadLevel } from '@kimberlite/vsr';
 import {
   type Codec,
@@ -13,10 +13,22 @@ import {
   type QueryCall,
 } from '@kimberlite/wire';
 import type { ClientLinks } from './client-links.ts';
-import type { ClusterClient, CommandEnd, QueryEnd } from './cluster-client.ts';
+import { type ClusterClient, type CommandEnd, mustRepeat, type QueryEnd } from './cluster-client.ts';
 import { shuffled } from '../random.ts';
 import type { Scheduled, Scheduler } from '../environment/scheduler.ts';
 import { endpointOf, SessionLinks } from './session-links.ts';
+
+/** A command that has an outcome of its own, or a linearizable read of the present. */
+export interface SettledCall {
+  /** Names the client and its boot. */
+  readonly session: string;
+  /** Rises in the order in which the client has issued its calls. */
+  readonly serial: number;
+  readonly issuedUs: number;
+  readonly kind: 'command' | 'mutation' | 'read';
+  readonly call: CommandInput | Query | QueryCall;
+  readonly position: number;
+}
 
 export interface SdkClientOptions {
   readonly scheduler: Scheduler;
@@ -27,6 +39,7 @@ export interface SdkClientOptions {
   readonly nodes: number;
   readonly index: number;
   readonly giveUpUs: number;
+  readonly settled?: (call: SettledCall) => void;
 }
 
 /** Error codes that the client itself produces. Every other code is a rejection by the state machine. */
@@ -81,24 +94,40 @@ export class SdkClient implements ClusterClient {
         : this.session?.acceptsCompact() === true
           ? encodeCompactCommand(command)
           : null;
+    const isMutation = command.type === 'Invoke';
+    const settled = this.issue(isMutation ? 'mutation' : 'command', command);
     this.call(
-      (call) => ({ type: 'command', call, packed: compact ?? encodeCommand(command), timeoutMs }),
-      (result) => done(result === null ? { type: 'unknown' } : endOfCommand(result)),
+      (call) => ({ type: 'command', call, packed: compact ?? encodeCommand(command), timeoutMs, isMutation }),
+      (result) => {
+        const end: CommandEnd = result === null ? { type: 'unknown' } : endOfCommand(result);
+        assert(!isMutation || !mustRepeat(end), 'the session repeats a mutation until it has run');
+        if (end.type === 'outcome' && !mayBeReplay(command, end.outcome)) settled(end.outcome.position);
+        done(end);
+      },
     );
   }
 
   ask(query: Query | QueryCall, done: (end: QueryEnd) => void, level: ReadLevel = { type: 'linearizable' }): void {
     const timeoutMs = this.options.giveUpUs / 1000;
     const packed = 'table' in query ? this.packQuery(query) : encodeQueryCall(query);
+    const settled = level.type === 'linearizable' && !('at' in query) ? this.issue('read', query) : undefined;
     this.call(
       (call) => ({ type: 'query', call, packed, level, timeoutMs }),
       (result) => {
+        if (result?.type === 'answer') settled?.(result.answer.position);
         if (result?.type === 'answer') done({ type: 'answer', op: result.op, answer: result.answer });
         else if (result?.type === 'failure' && !clientCodes.has(result.failure.code))
           done({ type: 'failed', error: errorOf(result.failure) });
         else done({ type: 'failed' });
       },
     );
+  }
+
+  /** Returns the function that reports the position of the next call. */
+  private issue(kind: SettledCall['kind'], call: SettledCall['call']): (position: number) => void {
+    const { index, scheduler, settled } = this.options;
+    const [session, serial, issuedUs] = [`client ${index} in boot ${this.boots}`, this.nextCall, scheduler.nowUs];
+    return (position) => settled?.({ session, serial, issuedUs, kind, call, position });
   }
 
   private packQuery(query: Query): Uint8Array {
@@ -174,6 +203,10 @@ export class SdkClient implements ClusterClient {
     });
   }
 }
+
+/** A replay has the position of the key's first use. A rejection does not say whether it is one. */
+const mayBeReplay = (command: CommandInput, outcome: Outcome): boolean =>
+  outcome.ok ? outcome.isReplay : 'idempotencyId' in command;
 
 function endOfCommand(result: CallResult): CommandEnd {
   if (result.type === 'outcome') return { type: 'outcome', op: result.outcome.op, outcome: result.outcome };

@@ -51,6 +51,7 @@ import type { ProjectCall } from '../workloads/project-calls.ts';
 import type { StockCall } from '../workloads/stock.ts';
 import { Supervisor } from './supervisor.ts';
 import { createTrace, digestText, type Trace } from '../trace.ts';
+import type { SettledCall } from '../clients/sdk-client.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
 
 export type SimulatedStateMachine = StateMachine<KernelState> &
@@ -312,6 +313,10 @@ export class Cluster {
   notifyReturned(call: Call): void {
     this.runObserver?.returned(call);
     this.observer.returned(call);
+  }
+
+  notifyCallSettled(call: SettledCall): void {
+    this.observer.callSettled(call);
   }
 
   notifyStockAnswered(call: StockCall): void {

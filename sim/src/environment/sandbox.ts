@@ -7,6 +7,8 @@ export interface SandboxFaults {
   readonly slowRate: number;
   /** The chance of a termination at each reading of the clock and each `mayTerminate`. */
   readonly terminationRate: number;
+  /** Nothing is terminated once this holds, so that every retry succeeds. */
+  readonly isCalm?: () => boolean;
 }
 
 const slowMs = Object.values(startMsMax);
@@ -32,7 +34,9 @@ export class SimSandbox implements Sandbox {
 
   /** The runner catches what a handler throws. It reads the clock next, which throws again, so the termination gets through. */
   mayTerminate(): void {
-    if (this.phase === 'running' && randomChance(this.random, this.faults.terminationRate)) this.phase = 'terminated';
+    const { terminationRate, isCalm } = this.faults;
+    if (this.phase === 'running' && isCalm?.() !== true && randomChance(this.random, terminationRate))
+      this.phase = 'terminated';
     if (this.phase === 'terminated') throw termination;
   }
 

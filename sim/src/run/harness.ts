@@ -41,9 +41,18 @@ export class Harness {
     const { plan } = this;
     const random = new Scheduler(seed).random('functions');
     const hasFunctions = (plan.workload.programRate ?? plan.workload.projectRate) !== undefined;
+    const createStateMachine = () => {
+      const { scheduler } = this.cluster;
+      return machineWithPrograms({
+        random,
+        scheduler,
+        hasher: this.cluster.hasher,
+        isCalm: () => !this.workload.running,
+      });
+    };
     this.cluster = new Cluster({
       ...setup,
-      createStateMachine: hasFunctions ? () => machineWithPrograms(random, this.cluster.hasher) : undefined,
+      createStateMachine: hasFunctions ? createStateMachine : undefined,
       nodes: plan.nodes,
       checkpointInterval: plan.checkpointInterval,
       scrubSeconds: plan.scrubSeconds ?? busyScrubSeconds,
@@ -55,7 +64,9 @@ export class Harness {
     const { nodes, giveUpUs } = plan;
     this.clients = plan.clients.map((kind, index) => {
       const shared = { scheduler, links, codec, hasher: clusterHasher, nodes, index, giveUpUs };
-      return kind === 'sdk' ? new SdkClient(shared) : new PlainClient({ ...shared, machines, cluster: simCluster });
+      return kind === 'sdk'
+        ? new SdkClient({ ...shared, settled: (call) => cluster.notifyCallSettled(call) })
+        : new PlainClient({ ...shared, machines, cluster: simCluster });
     });
     const { deliveryRate, stockRate } = plan.workload;
     const subscribers = deliveryRate !== undefined ? 2 : stockRate !== undefined ? 1 : 0;

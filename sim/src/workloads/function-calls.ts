@@ -1,22 +1,15 @@
-import { type CommandInput, isCrowdedOut, type KernelError } from '@kimberlite/kernel';
+import type { CommandInput, KernelError } from '@kimberlite/kernel';
 import type { Fail } from '../checkers/checker.ts';
-import type { ClusterClient, CommandEnd } from '../clients/cluster-client.ts';
+import { type ClusterClient, type CommandEnd, mustRepeat } from '../clients/cluster-client.ts';
 
 /** A mutation sees the calls before it, so it is repeated only after a slow op or a failover. More attempts mean that it starves. */
 const mutationAttemptsMax = 30;
 
-export const isTermination = ({ code, message }: Pick<KernelError, 'code' | 'message'>): boolean =>
-  code === 'FunctionFailed' && message.includes('terminated');
+/** Whether the simulated sandbox or a bad release, and not the call, has caused the error. The call has then changed nothing. */
+export const isPassing = ({ code, message }: Pick<KernelError, 'code' | 'message'>): boolean =>
+  code === 'FunctionNotFound' || (code === 'FunctionFailed' && message.includes('terminated'));
 
-/** Whether the simulated sandbox, and not the call, has caused the error. */
-export const isPassing = (error: KernelError): boolean => isTermination(error) || isCrowdedOut(error);
-
-export const mustRepeat = (end: CommandEnd): boolean =>
-  end.type === 'outcome' &&
-  !end.outcome.ok &&
-  (end.outcome.error.code === 'Conflict' || isCrowdedOut(end.outcome.error));
-
-/** Sends a call until it has run, as the SDK's function handles do. */
+/** Sends a call until it has run, as release 0.3.0 of the SDK does. Today's session does that itself. */
 export function submitMutation(
   client: ClusterClient,
   command: Extract<CommandInput, { readonly type: 'Invoke' }>,

@@ -9,9 +9,9 @@ import {
   type WriteCommandInput,
 } from '@kimberlite/kernel';
 import type { Fail } from '../checkers/checker.ts';
-import type { ClusterClient } from '../clients/cluster-client.ts';
+import { type ClusterClient, mustRepeat } from '../clients/cluster-client.ts';
 import type { Scheduler } from '../environment/scheduler.ts';
-import { isPassing, isTermination, mustRepeat, submitMutation } from './function-calls.ts';
+import { isPassing, submitMutation } from './function-calls.ts';
 import {
   isRead,
   itemTable,
@@ -103,7 +103,7 @@ function endOfMutation(outcome: Outcome): ProgramEnd {
     return { type: 'outcome', outcome, trace: decodeValue(String(json)) as Trace | undefined };
   }
   const { error } = outcome;
-  if (isTermination(error)) return { type: 'terminated' };
+  if (isPassing(error)) return { type: 'terminated' };
   const rejection = error.code === 'FunctionRejected' ? (decodeValue(error.json) as { details: Trace }) : undefined;
   return { type: 'outcome', outcome, trace: rejection?.details };
 }

@@ -1,4 +1,4 @@
-import { type Hasher, type RandomState, randomChance, randomPick, randomU32 } from '@kimberlite/base';
+import { type Hasher, type RandomState, randomChance, randomInt, randomPick, randomU32 } from '@kimberlite/base';
 import {
   defineFunctions,
   type Functions,
@@ -12,6 +12,7 @@ import {
 import { FunctionRunner, withFunctions } from '@kimberlite/functions/runtime';
 import { createKernelStateMachine, type KernelStateMachine } from '@kimberlite/wire';
 import { SimSandbox } from '../environment/sandbox.ts';
+import type { Scheduler } from '../environment/scheduler.ts';
 import {
   type Item,
   isRead,
@@ -33,6 +34,10 @@ import { projectFunctions } from './project-functions.ts';
 
 /** The share of requests that count for the wrong tenant, in half of the boots. */
 const wrongGroupRate = 0.3;
+/** In half of the boots, a query function is left after each query, as if its tables were large. */
+const oneQueryWork = 1;
+/** The share of boots with a bad release, and when and for how long it is loaded. */
+const badRelease = { rate: 0.5, afterUsMax: 3_000_000, forUsMax: 400_000 } as const;
 
 function read(tx: QueryTransaction, step: ReadStep): number[][] {
   const items = tx.table(itemTable);
@@ -109,14 +114,41 @@ function functionsOf(random: RandomState, sandbox: SimSandbox): Functions {
   });
 }
 
-/** The table kernel with the functions that run programs. Each boot draws how slow its handlers are, and how often they are terminated. */
-export function machineWithPrograms(random: RandomState, hasher: Hasher): KernelStateMachine {
+export interface ProgramMachineOptions {
+  readonly random: RandomState;
+  readonly scheduler: Scheduler;
+  readonly hasher: Hasher;
+  /** Whether the clients have stopped. */
+  readonly isCalm: () => boolean;
+}
+
+/** Loads a module without any function for a moment, and then rolls it back. */
+function planBadRelease(runner: FunctionRunner, functions: Functions, options: ProgramMachineOptions): void {
+  const { random, scheduler, isCalm } = options;
+  const forUs = randomInt(random, 1, badRelease.forUsMax);
+  scheduler.after(randomInt(random, 1, badRelease.afterUsMax), () => {
+    if (isCalm()) return;
+    runner.load({});
+    scheduler.after(forUs, () => runner.load(functions));
+  });
+}
+
+/** The table kernel with the workloads' functions. Each boot draws how slow its handlers are, and how often they are terminated. */
+export function machineWithPrograms(options: ProgramMachineOptions): KernelStateMachine {
+  const { random, hasher, isCalm } = options;
   const sandbox = new SimSandbox(random, {
     slowRate: randomPick(random, [0, 0.03, 0.15]),
     terminationRate: randomPick(random, [0, 0.005, 0.02]),
+    isCalm,
   });
-  const runner = new FunctionRunner({ sandbox, hasher });
-  runner.load({ ...functionsOf(random, sandbox), ...projectFunctions(sandbox) });
+  const runner = new FunctionRunner({
+    sandbox,
+    hasher,
+    ...(randomChance(random, 0.5) && { inlineWorkMax: oneQueryWork }),
+  });
+  const functions = { ...functionsOf(random, sandbox), ...projectFunctions(sandbox) };
+  runner.load(functions);
+  if (randomChance(random, badRelease.rate)) planBadRelease(runner, functions, options);
   const machine = withFunctions(createKernelStateMachine(), runner);
   const { weigh } = machine;
   if (weigh === undefined || randomChance(random, 0.5)) return machine;

@@ -3,7 +3,7 @@ import { decodeValue, encodeValue } from '@kimberlite/client/internal';
 import type { CommandInput, KernelError, Outcome, Query } from '@kimberlite/kernel';
 import type { Fail } from '../checkers/checker.ts';
 import type { ClusterClient } from '../clients/cluster-client.ts';
-import { isPassing, isTermination, submitMutation } from './function-calls.ts';
+import { isPassing, submitMutation } from './function-calls.ts';
 import { pageOf, type Seen } from './project-functions.ts';
 import { drawProjectSchema, drawSchemaChange, projectTenant as tenantId, taskCounts } from './project-schema.ts';
 import { type ProjectRead, type ProjectStep, ProjectSteps, type ProjectWrite } from './project-steps.ts';
@@ -99,7 +99,7 @@ export class ProjectCalls {
     const draw = (): ProjectStep => (randomChance(random, 0.5) ? this.steps.read() : this.steps.write());
     const steps = [...(randomChance(random, 0.3) ? this.steps.branch() : []), ...this.steps.some(1, 4, draw)];
     submitMutation(client, { type: 'Invoke', tenantId, name: 'edit', input: encodeValue(steps) }, fail, (end) => {
-      if (end.type === 'outcome' && (end.outcome.ok || !isTermination(end.outcome.error)))
+      if (end.type === 'outcome' && (end.outcome.ok || !isPassing(end.outcome.error)))
         this.answered(steps, end.outcome);
       done();
     });

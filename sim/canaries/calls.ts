@@ -1,0 +1,70 @@
+import { type Canary, client, functions, kernel, ordinary, plain, vsr, wire } from './canary.ts';
+import { withWorkload } from './checkers.ts';
+import { projectsWorld } from './relations.ts';
+
+// The order of a client's calls, retried timers, and query functions that run in slices (pitfalls 87 to 89).
+
+const { plan, ...faults } = withWorkload({ programRate: 0.9, thinkUs: 20_000 });
+const inPrograms = {
+  ...plain,
+  world: { ...faults, seconds: 2, plan: { ...plan, clients: ['sdk', 'sdk'] } },
+  seedsMax: 20,
+} as const;
+
+export const calls: readonly Canary[] = [
+  {
+    ...inPrograms,
+    id: '87.1',
+    name: 'the session does not chain its mutations, so later calls pass one that runs again',
+    patches: [client('isMutation ? chainCommand(packed) : packed', 'packed')],
+    caughtBy: { kind: 'call-order' },
+    world: ordinary,
+  },
+  {
+    ...inPrograms,
+    id: '87.2',
+    name: 'a mutation that conflicts does not halt its request',
+    patches: [
+      wire(
+        "(outcome.error.code === 'Conflict' || isCrowdedOut(outcome.error))",
+        'isCrowdedOut(outcome.error)',
+        'function isHalting(',
+      ),
+    ],
+    caughtBy: { kind: 'call-order' },
+  },
+  {
+    ...inPrograms,
+    id: '87.3',
+    name: 'the requests after a halted one run, although their client sends them again',
+    patches: [vsr('r.machine.isHaltedReply?.(previous.body) === true', 'false')],
+    caughtBy: { kind: 'serializability' },
+  },
+  {
+    ...inPrograms,
+    id: '88.1',
+    name: 'a timer whose mutation is missing is dropped',
+    patches: [kernel('if (draft.version < timerRetries.version)', "if (error?.code === 'FunctionNotFound')")],
+    caughtBy: { kind: 'liveness', message: 'has not run although' },
+  },
+  {
+    ...inPrograms,
+    id: '88.2',
+    name: 'a timer whose mutation was terminated is dropped',
+    patches: [kernel('if (draft.version < timerRetries.version)', "if (error?.code === 'FunctionFailed')")],
+    caughtBy: { kind: 'liveness', message: 'has not run although' },
+  },
+  {
+    ...inPrograms,
+    id: '89',
+    name: 'a query function that runs again gets the result of another query of the same table',
+    patches: [
+      functions(
+        'const keyOf = (query) => JSON.stringify(query,',
+        'const keyOf = (query) => JSON.stringify(query.table,',
+      ),
+    ],
+    caughtBy: { kind: 'queries' },
+    world: projectsWorld,
+  },
+];
