@@ -66,6 +66,9 @@ export const watchesPerConnectionMax = 32_768;
 /** The protocol version from which one message reports the progress of many watches. */
 export const watchProgressVersion = 3;
 
+/** The protocol version from which a connection's live queries advance together in rounds. */
+export const liveRoundsVersion = 4;
+
 /**
  * The pause after a live query or a live call has read for `tookMs`. All changes during a pause cost one read, and an expensive read
  * is repeated less often.

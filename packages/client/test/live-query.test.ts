@@ -297,6 +297,16 @@ describe('errors', () => {
     expect(getSnapshot().status).toBe('ready');
   });
 
+  test('any other error is shown once, and ends when its cause does', async () => {
+    const { table, getSnapshot, listener } = await subscribed();
+    table.failures.push(error('TableNotFound'), error('TableNotFound'));
+    table.send(error('TableNotFound'));
+    await pass(4_000);
+    expect(getSnapshot()).toMatchObject({ status: 'failed', rows: [{ id: 1 }], error: { code: 'TableNotFound' } });
+    await pass(4_000);
+    expect([getSnapshot().status, listener.mock.calls.length]).toEqual(['ready', 3]);
+  });
+
   test('a signal ends current and later subscriptions', async () => {
     const controller = new AbortController();
     const { table, getSnapshot } = await subscribed(new FakeTable(), { signal: controller.signal });

@@ -1,98 +1,9 @@
-import { decodeValue, encodeValue } from '@kimberlite/client/internal';
-import {
-  createCodec,
-  createKernelStateMachine,
-  decodeChanges,
-  decodeQueryAnswer,
-  encodeQueryCall,
-} from '@kimberlite/wire';
+import { decodeValue } from '@kimberlite/client/internal';
+import { decodeQueryAnswer, encodeQueryCall } from '@kimberlite/wire';
 import { expect, test } from 'vitest';
-import { Hosts } from '../../host/test/hosts.ts';
-import { hasher } from '../../log/test/harness.ts';
-import { defineFunctions, query, z } from '../src/index.ts';
-import { FunctionRunner, withFunctions } from '../src/runtime/index.ts';
+import { Cluster, moduleOf, put } from './live-cluster.ts';
 
-const codec = createCodec({ hasher });
-const columns = [
-  { name: 'owner', type: 'text', nullable: false },
-  { name: 'secret', type: 'int', nullable: false },
-];
-const put = (owner, secret, tenantId = 1) => ({ type: 'Upsert', tenantId, table: 'vault', row: { owner, secret } });
-const moduleOf = (factor) =>
-  defineFunctions({
-    tens: query(z.any(), ({ tx, caller }) => {
-      const row = tx.table('vault').get({ owner: caller.id });
-      return factor * Math.floor((row?.secret ?? 0) / 10);
-    }),
-    broken: query(z.any(), ({ tx }) => tx.table('hidden').query()),
-    closed: query(z.any(), () => 1, { role: 'admin' }),
-  });
-
-/** Three replicas in virtual time. Each run of `tens` counts as `runMs`, and each entry of the sandbox as `entryMs`. */
-class Cluster {
-  readonly runs = [];
-  readonly runners = [];
-  readonly hosts;
-  entries = 0;
-  private connections = 1;
-
-  constructor(runMs = 0, entryMs = 0) {
-    let spentMs = 0;
-    const sandbox = { nowMs: () => spentMs, run: (work) => (work(), this.entries++, (spentMs += entryMs), 'done') };
-    const timed = ({ handler, ...rest }) => ({
-      ...rest,
-      handler: (...given) => ((spentMs += runMs), handler(...given)),
-    });
-    const stateMachine = (replica) => {
-      this.runners[replica] = new FunctionRunner({ sandbox, hasher, observe: (run) => this.runs.push(run) });
-      this.runners[replica].load({ ...moduleOf(1), tens: timed(moduleOf(1).tens) });
-      return withFunctions(createKernelStateMachine(), this.runners[replica]);
-    };
-    this.hosts = new Hosts({ stateMachine });
-    for (const tenantId of [1, 2]) {
-      const table = { type: 'CreateTable', tenantId, table: 'vault', columns, primaryKey: ['owner'] };
-      this.write({ type: 'CreateTenant', tenantId, name: `t${tenantId}` }, table);
-    }
-  }
-
-  write(...commands) {
-    this.hosts.send(commands);
-    this.hosts.run(100);
-  }
-
-  /** Connects with a token that has only the call role. */
-  user(subject, { replica = this.hosts.primary, tenantId = 1 } = {}) {
-    const connection = ++this.connections;
-    const host = this.hosts.host(replica);
-    const messages = [];
-    const post = (...sent) => host.receiveClient(connection, codec.encodeClientFrame(sent));
-    const times = { issuedAtMs: 0, expiresAtMs: Number.MAX_SAFE_INTEGER };
-    const caller = { subject, role: 'call', tenantId, tables: null, issuer: null, tokenId: null, ...times };
-    this.hosts.sent.set(connection, messages);
-    host.clientOpened(connection);
-    host.access.authenticated(connection, { caller, isVerified: true });
-    post({
-      type: 'hello',
-      protocolVersion: 3,
-      protocolVersionOldest: 1,
-      client: String(connection).repeat(32),
-      cluster: null,
-    });
-    this.hosts.run(1);
-    messages.length = 0;
-    const follow = ({ watch = 1, name = 'tens', input = 0, after = 0, credit = 16, tenant = tenantId } = {}) => {
-      const body = encodeQueryCall({ tenantId: tenant, name, input: encodeValue(input) });
-      post({ type: 'watch', watch, after, credit, body });
-    };
-    const results = () =>
-      messages.map((message) => {
-        if (message.type !== 'changes') return message;
-        const [{ after }] = decodeChanges(message.body).value;
-        return after.error === null ? decodeValue(after.json) : JSON.parse(after.error);
-      });
-    return { client: String(connection).repeat(32), messages, post, follow, results };
-  }
-}
+// Live calls without a set, as clients of protocol version 3 make them.
 
 test('a token with the call role is sent its own new results and nothing else', () => {
   const cluster = new Cluster();
@@ -172,13 +83,14 @@ test('a call does not run while its client can take no result, and a burst of wr
   expect(cluster.runs.length).toBeLessThanOrEqual(2 + 3);
 });
 
-test("a tenant's calls take a quarter of the time, and do not hold up other tenants or connections", () => {
+test("a tenant's calls take half of the time, and do not hold up other tenants or connections", () => {
   const cluster = new Cluster(1);
   const [crowd, ann, other] = [cluster.user('crowd'), cluster.user('ann'), cluster.user('ann', { tenantId: 2 })];
   for (let watch = 0; watch < 2_000; watch++) crowd.follow({ watch });
   cluster.hosts.run(1_000);
-  expect(cluster.runs.length).toBeGreaterThan(250);
-  expect(cluster.runs.length).toBeLessThan(280);
+  // Half of this second, and half of the one that was saved up.
+  expect(cluster.runs.length).toBeGreaterThan(950);
+  expect(cluster.runs.length).toBeLessThan(1_020);
   for (const user of [ann, other]) user.follow();
   cluster.hosts.run(15);
   expect([ann.results(), other.results()]).toEqual([[0], [0]]);
@@ -219,9 +131,13 @@ test('waiting live calls and queries share entries of the sandbox, and each gets
 });
 
 test('a result that was computed ahead is not sent after a later write', () => {
-  const cluster = new Cluster(0, 100);
+  const cluster = new Cluster();
+  const { tens } = moduleOf(1);
+  // The second call runs ahead with the first, and is so slow that its caller then has to rest.
+  const handler = (context, input) => (cluster.spend(input), tens.handler(context, input));
+  cluster.runners[cluster.hosts.primary].load({ tens: { ...tens, handler } });
   const ann = cluster.user('ann');
-  for (const watch of [1, 2]) ann.follow({ watch });
+  for (const [watch, input] of [0, 90].entries()) ann.follow({ watch, input });
   cluster.hosts.run(10);
   expect([ann.results(), cluster.runs.length]).toEqual([[0], 2]);
   cluster.write(put('ann', 10));

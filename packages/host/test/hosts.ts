@@ -42,6 +42,8 @@ export class Hosts {
   hungDisk: number | undefined;
   /** What the clients other than the session's were sent, by connection. */
   readonly sent = new Map<number, ServerMessage[]>();
+  /** The bytes that a client has yet to read, by connection. */
+  readonly unreadBytes = new Map<number, number>();
   nowMs = 1;
   private readonly due = new Map<number, (() => void)[]>();
   private readonly received: ServerMessage[] = [];
@@ -156,7 +158,7 @@ export class Hosts {
           assert(messages.ok, 'a server frame can be decoded');
           (this.sent.get(connection) ?? this.received).push(...messages.value);
         },
-        waitingBytes: () => 0,
+        waitingBytes: (connection) => this.unreadBytes.get(connection) ?? 0,
         close: ignored,
       },
       clock: {

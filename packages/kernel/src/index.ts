@@ -108,3 +108,4 @@ export { answerDigest } from './query/result-digest.ts';
 export { callFailure, callNotRun } from './rejections/reject-call.ts';
 export { checkPart } from './validation/validate-transaction.ts';
 export { checkRow } from './validation/validate-value.ts';
+export { findTenant } from './state/state.ts';

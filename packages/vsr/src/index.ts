@@ -56,3 +56,5 @@ export {
 export { type SessionLimits, smallSessionTable } from './sessions/eviction.ts';
 export { type DivergenceStatus, replicaStatus, type ReplicaStatus } from './status.ts';
 export { step } from './step.ts';
+export { branchState } from './execution/branch.ts';
+export { queryRunMsMax } from './reads/answers.ts';

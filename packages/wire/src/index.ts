@@ -18,7 +18,7 @@ export type * from './overview.ts';
 export type { PeerHello } from './peer/peer-hello.ts';
 export type * from './peer/peer-profile.ts';
 export type { WireError, WireErrorCode } from './wire-error.ts';
-export { decodeQueryAnswer, encodeQueryAnswer, type TypedAnswer } from './client/answers.ts';
+export { decodeQueryAnswer, encodeQueryAnswer, packAnswer, type TypedAnswer } from './client/answers.ts';
 export * from './client/change-feed.ts';
 export { decodeChanges, encodeCallResult, encodeChangeFilter, type WatchedChange } from './client/changes.ts';
 export {
@@ -39,7 +39,7 @@ export {
 export { ByteReader } from './compact/byte-reader.ts';
 export { encodeShapedCommand, encodeShapedQuery } from './compact/shaped-calls.ts';
 export { encodeCompactCommand, encodeCompactGet } from './compact/encode-calls.ts';
-export { unpack } from './encoding/msgpack.ts';
+export { unpack, unpackViews } from './encoding/msgpack.ts';
 export { packStable } from './encoding/stable-msgpack.ts';
 export { parseJson, parseJsonOrLines, toBase64, toJson } from './encoding/json.ts';
 export { firstRoundedNumber, fitsDouble } from './encoding/json-numbers.ts';
@@ -49,6 +49,7 @@ export { changeDetector, conditionBytes } from './state-machine/kernel-change-fe
 export { createKernelStateMachine, type KernelStateMachine } from './state-machine/kernel-state-machine.ts';
 export type { AccessPolicy, Denial } from './access/access-policy.ts';
 export { clusterDenial, mayReceiveNotice } from './access/rules.ts';
+export { relatedQueryDenial } from './access/related-tables.ts';
 export { visibleOutcomes } from './access/visible-outcomes.ts';
 export { encodeQueryCall, type QueryCall, readQueryCall } from './client/query-call.ts';
 export { keyQuery } from './compact/key-query.ts';

@@ -159,15 +159,20 @@ export const clientMessage: fc.Arbitrary<ClientMessage> = fc.oneof(
     type: fc.constant('query' as const),
     query: fc.record({ session, query: natural, after: number, level, body: bytes }),
   }),
-  fc.record({
-    type: fc.constant('watch' as const),
-    watch: natural,
-    after: natural,
-    credit: fc.integer({ min: 1, max: 64 }),
-    body: bytes,
-  }),
+  fc.record(
+    {
+      type: fc.constant('watch' as const),
+      watch: natural,
+      after: natural,
+      credit: fc.integer({ min: 1, max: 64 }),
+      body: bytes,
+      set: natural,
+    },
+    { requiredKeys: ['type', 'watch', 'after', 'credit', 'body'] },
+  ),
   fc.record({ type: fc.constant('watch-more' as const), watch: natural, credit: fc.integer({ min: 1, max: 64 }) }),
   fc.record({ type: fc.constant('unwatch' as const), watch: natural }),
+  fc.record({ type: fc.constant('live-next' as const), set: natural, after: natural, credit: fc.nat(64) }),
   fc.constant({ type: 'status' as const }),
 );
 
@@ -221,6 +226,8 @@ export const serverMessage: fc.Arbitrary<ServerMessage> = fc.oneof(
     watches: fc.array(natural),
     altered: fc.array(natural),
   }),
+  fc.record({ type: fc.constant('live-result' as const), watch: natural, body: bytes }),
+  fc.record({ type: fc.constant('live-round' as const), set: natural, position: natural }),
   fc.record({ type: fc.constant('notice' as const), position: natural, notice: text, message: text }),
   fc.record({
     type: fc.constant('watch-ended' as const),

@@ -58,8 +58,8 @@ const frameOf = (rule: Rule): z.ZodType => z.array(toZod(rule)).max(messagesPerF
 const pinned: Readonly<Record<number, string>> = {
   1: '19ae16653d8315b860034693ff1db8bc',
   2: '3d03f5fec845c040aa2612040561ca27',
-  3: '199d49e0527a2a96ff49baf1b8973715',
-  4: '199d49e0527a2a96ff49baf1b8973715',
+  3: 'c91acbf2a2a958731f15a94950f06c9c',
+  4: 'c91acbf2a2a958731f15a94950f06c9c',
 };
 
 /** Handshake messages are the same in all versions: a change may only add optional fields. */

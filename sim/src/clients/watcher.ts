@@ -72,8 +72,8 @@ export class Watcher {
     for (const output of this.session.step(input, scheduler.nowUs / 1000)) {
       if (output.type === 'connect') this.tried.add(output.endpoint);
       if (output.type === 'watch-failed') failed(output.failure.message);
-      else if (output.type !== 'changes') this.connections.execute(output);
-      else {
+      else if ('connection' in output) this.connections.execute(output);
+      else if (output.type === 'changes') {
         this.through = output.through;
         this.tried.clear();
         onBatch({ watcher: index, topic, through: output.through, changes: output.changes });

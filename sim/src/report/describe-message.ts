@@ -147,6 +147,8 @@ function describeClientMessage(message: ClientMessage): MessageSummary {
       return summary('query', type, { detail: `${message.query}` });
     case 'watch':
       return summary('query', type, { detail: `${message.watch}: after position ${message.after}` });
+    case 'live-next':
+      return summary('query', type, { detail: `set ${message.set}: at position ${message.after} or later` });
     case 'watch-more':
     case 'unwatch':
       return summary('query', type, { detail: `${message.watch}` });
@@ -203,6 +205,10 @@ function describeServerMessage(message: ServerMessage): MessageSummary {
       });
     case 'progress':
       return summary('reply', type, { detail: `${message.watches.join()}: through position ${message.through}` });
+    case 'live-result':
+      return summary('reply', type, { detail: `${message.watch}` });
+    case 'live-round':
+      return summary('reply', type, { detail: `set ${message.set}: at position ${message.position}` });
     case 'watch-ended':
       return summary('reply', type, { detail: `${message.watch}: ${message.reason}, ${message.message}` });
     case 'status':

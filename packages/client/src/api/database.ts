@@ -1,6 +1,13 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import type { ChangeFilter, CommandInput, Nulls, Query, QueryInput, Quotas, Row } from '@kimberlite/kernel';
-import { encodeCommand, encodeQuery, validate, validateQuery, type WatchedChange } from '@kimberlite/wire/client';
+import {
+  encodeCommand,
+  encodeQuery,
+  type TypedAnswer,
+  validate,
+  validateQuery,
+  type WatchedChange,
+} from '@kimberlite/wire/client';
 import { awaitTimestamp } from '../calls/await-timestamp.ts';
 import type { ExecResult, QueryResult, ReadOptions, WriteOptions, WriteResult } from '../calls/call-types.ts';
 import { checkCommand, checkWriteOptions } from '../calls/command-guards.ts';
@@ -52,6 +59,8 @@ export class Database implements Executor {
       nulls,
       watch: (...args) => this.openWatch(...args),
       subscribe: (...args) => this.subscribe(...args),
+      encodeLive: (query) => encodeQuery(validQuery(convertInput(query, this.conversion))),
+      rowsOf: (answer) => this.rowsOf(answer),
     });
   }
 
@@ -120,22 +129,27 @@ export class Database implements Executor {
     let packed = this.driver.encodeShortQuery(converted);
     let isOfTime = false;
     if (packed === null) {
-      const valid = validateQuery(converted);
-      if (!valid.ok) throw new KimberliteError(rejection(valid.error));
-      packed = encodeQuery(valid.value);
-      isOfTime = valid.value.at !== undefined && 'timestamp' in valid.value.at;
+      const valid = validQuery(converted);
+      packed = encodeQuery(valid);
+      isOfTime = valid.at !== undefined && 'timestamp' in valid.at;
     }
     const level = levelOf(options.consistency);
     const askOnce = (): Promise<CallResult> => this.driver.query(packed, level, options, isBarrier);
     const { answer, staleForUs } = answerOf(await (isOfTime ? awaitTimestamp(askOnce) : askOnce()));
     const { cursor, position, timestamp, plan } = answer;
-    const rows =
-      this.ints === 'bigint' ? answer.rows.map((row) => withBigints(row, answer.types, answer.related)) : answer.rows;
-    const found: { -readonly [K in keyof QueryResult]: QueryResult[K] } = { rows, position, timestamp };
+    const found: { -readonly [K in keyof QueryResult]: QueryResult[K] } = {
+      rows: this.rowsOf(answer),
+      position,
+      timestamp,
+    };
     if (cursor !== undefined) found.cursor = cursor;
     if (plan !== undefined) found.plan = plan;
     if (options.consistency === 'local') found.staleForUs = staleForUs;
     return found;
+  }
+
+  private rowsOf({ rows, types, related }: TypedAnswer): readonly Row[] {
+    return this.ints === 'bigint' ? rows.map((row) => withBigints(row, types, related)) : rows;
   }
 
   /**
@@ -246,7 +260,8 @@ export class Database implements Executor {
       packed = encoded.value;
     }
     const share = replyShare(input);
-    const sent = this.driver.command(packed, options, share, share > 0 ? returnsFrom(input) : undefined);
+    const { tenantId } = input as { readonly tenantId?: number };
+    const sent = this.driver.command(packed, options, share, share > 0 ? returnsFrom(input) : undefined, tenantId);
     const hasId = idempotencyKey !== undefined || ('idempotencyId' in input && input.idempotencyId !== undefined);
     return hasId ? sent.then(retryableWithKey) : sent;
   }
@@ -271,6 +286,12 @@ const barrierMs = 15_000;
 
 const isList = (value: CommandInput | readonly CommandInput[]): value is readonly CommandInput[] =>
   Array.isArray(value);
+
+function validQuery(query: unknown): Query {
+  const valid = validateQuery(query);
+  if (!valid.ok) throw new KimberliteError(rejection(valid.error));
+  return valid.value;
+}
 
 function writeResult(result: CallResult): WriteResult {
   const settled = orThrow(result);

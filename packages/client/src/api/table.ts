@@ -35,6 +35,7 @@ import type {
 import { type LiveQuery, liveQuery } from '../live/live-query.ts';
 import type { LiveOptions } from '../live/live-types.ts';
 import type { TableWatchOptions, Watch } from '../watch/watch.ts';
+import { tableRounds } from './table-rounds.ts';
 import { convertResult } from './write-results.ts';
 
 type ScanQuery = Omit<TableQueryInput, 'cursor' | 'explain'>;
@@ -270,6 +271,7 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
         name,
         query: (asked, read) => this.read(asked, read),
         watch: (watched) => this.watch(nulls === undefined ? watched : { nulls, ...watched }),
+        rounds: tableRounds({ database, tenantId, name, mapping: this.mapping }, input),
       },
       input,
       options,

@@ -1,4 +1,5 @@
-import type { ChangeFilter, Nulls } from '@kimberlite/kernel';
+import type { ChangeFilter, Nulls, QueryInput, Row } from '@kimberlite/kernel';
+import type { TypedAnswer } from '@kimberlite/wire/client';
 import type { TableDriver } from '../driver/table-driver.ts';
 import type { Subscription, Watch, WatchOptions } from '../watch/watch.ts';
 import type { Executor } from './executor.ts';
@@ -11,6 +12,10 @@ export interface Internals {
   readonly nulls: Nulls;
   readonly watch: (filter: ChangeFilter, options: WatchOptions, mapping: RowMapping) => Watch;
   readonly subscribe: <M>(filter: ChangeFilter, options?: WatchOptions) => Subscription<M>;
+  /** The body of a live query. Throws if the query is invalid. */
+  readonly encodeLive: (query: QueryInput) => Uint8Array;
+  /** The rows of an answer, as `query` returns them. */
+  readonly rowsOf: (answer: TypedAnswer) => readonly Row[];
 }
 
 export const internals = new WeakMap<Executor, Internals>();

@@ -32,6 +32,11 @@ type CallInput = Extract<SessionInput, { type: 'command' | 'query' }>;
 interface Waiter {
   readonly settle: (result: CallResult) => void;
   readonly abortLink: AbortLink | null;
+  /** The tenant that a command writes to. Null for a read that may overtake other calls. */
+  readonly tenantId: number | undefined | null;
+  readonly untilMs: number;
+  /** Set while the result waits for the client's live queries. */
+  held: CallResult | null;
 }
 
 /** The interval between checks of the connect timeout. */
@@ -45,6 +50,7 @@ export class Driver {
   readonly #sockets: Sockets;
   readonly #waiters = new NumberMap<Waiter>();
   readonly #aborts = new AbortWatch((call) => {
+    if (this.#waiters.get(call)?.held) return this.#watching?.release(call);
     this.#input({ type: 'abort', call });
     this.#scheduleFlush();
   });
@@ -114,7 +120,8 @@ export class Driver {
     const finder = this.#finder;
     const { endpoints, cluster, connectedTo: reached } = this.look();
     const members = (): SessionView['members'] => this.look().members;
-    this.#watching ??= new WatchDriver({ access, endpoints, reached, cluster, members, timing, finder });
+    const released = (call: number): void => this.#settle(call);
+    this.#watching ??= new WatchDriver({ access, endpoints, reached, cluster, members, timing, finder, released });
     return this.#watching;
   }
 
@@ -164,19 +171,23 @@ export class Driver {
     return this.#timing.callTimeoutMs ?? defaultTiming.callTimeoutMs;
   }
 
+  /** With a `tenantId`, the result waits until the client's live queries of that tenant include the write. */
   command(
     packed: Uint8Array,
     { signal, timeoutMs }: CallOptions,
     replyShare = 0,
     returnsFrom?: string,
+    tenantId?: number,
   ): Promise<CallResult> {
-    return this.#call({ type: 'command', call: this.#nextCall++, packed, replyShare, returnsFrom, timeoutMs }, signal);
+    const call = this.#nextCall++;
+    return this.#call({ type: 'command', call, packed, replyShare, returnsFrom, timeoutMs }, signal, tenantId);
   }
 
   /** Queues the call of a mutation. With `decision`, it keeps its place and its timeout until that gives a query to send instead, or none. */
   mutation(
     packed: Uint8Array,
     { signal, timeoutMs }: CallOptions,
+    tenantId: number,
     decision?: Promise<Uint8Array | undefined>,
   ): Promise<CallResult> {
     const call = this.#nextCall++;
@@ -185,17 +196,27 @@ export class Driver {
       this.#scheduleFlush();
     });
     const isUndecided = decision !== undefined;
-    return this.#call({ type: 'command', call, packed, timeoutMs, isUndecided, isMutation: true }, signal);
+    return this.#call({ type: 'command', call, packed, timeoutMs, isUndecided, isMutation: true }, signal, tenantId);
   }
 
   /** With `isBarrier`, later commands wait for the answer. */
   query(packed: Uint8Array, level: Level, { signal, timeoutMs }: CallOptions, isBarrier = false): Promise<CallResult> {
-    return this.#call({ type: 'query', call: this.#nextCall++, packed, level, isBarrier, timeoutMs }, signal);
+    const order = level.type === 'linearizable' ? undefined : null;
+    return this.#call({ type: 'query', call: this.#nextCall++, packed, level, isBarrier, timeoutMs }, signal, order);
+  }
+
+  /** The linearizable read at which a live query starts. It must not wait behind writes that wait for that live query. */
+  startQuery(packed: Uint8Array, signal: AbortSignal): Promise<CallResult> {
+    return this.#call({ type: 'query', call: this.#nextCall++, packed, level: { type: 'linearizable' } }, signal, null);
   }
 
   /** A weak read for the SDK's own purposes, which stays on the connection of the other calls. */
   pinnedQuery(packed: Uint8Array, level: Level, { signal, timeoutMs }: CallOptions): Promise<CallResult> {
-    return this.#call({ type: 'query', call: this.#nextCall++, packed, level, isPinned: true, timeoutMs }, signal);
+    return this.#call(
+      { type: 'query', call: this.#nextCall++, packed, level, isPinned: true, timeoutMs },
+      signal,
+      null,
+    );
   }
 
   /** Settles what is pending, closes the sockets, and leaves nothing that keeps the process alive. */
@@ -211,7 +232,7 @@ export class Driver {
     await Promise.all([this.#sockets.closed(), this.#watching?.close()]);
   }
 
-  #call(input: CallInput, signal: AbortSignal | undefined): Promise<CallResult> {
+  #call(input: CallInput, signal: AbortSignal | undefined, tenantId: Waiter['tenantId']): Promise<CallResult> {
     if (!isSignal(signal)) {
       return Promise.resolve({ type: 'failure', failure: invalidOption(`signal: ${signalRule}`) });
     }
@@ -224,8 +245,10 @@ export class Driver {
     }
     return new Promise((settle) => {
       const abortLink = signal === undefined ? null : this.#aborts.watch(signal, input.call);
-      this.#waiters.add(input.call, { settle, abortLink });
-      this.#input(input);
+      const nowMs = performance.now();
+      const untilMs = nowMs + (input.timeoutMs ?? this.callTimeoutMs);
+      this.#waiters.add(input.call, { settle, abortLink, tenantId, untilMs, held: null });
+      this.#input(input, nowMs);
       this.#scheduleFlush();
     });
   }
@@ -239,19 +262,16 @@ export class Driver {
     });
   }
 
-  #input(input: SessionInput): void {
-    for (const output of this.session.step(input, performance.now())) this.#execute(output);
+  #input(input: SessionInput, nowMs = performance.now()): void {
+    for (const output of this.session.step(input, nowMs)) this.#execute(output);
     if (this.#closed === null) this.#ticker.set(this.session.tickInMs());
   }
 
   #execute(output: SessionOutput): void {
     switch (output.type) {
-      case 'settled': {
-        const waiter = this.#waiters.take(output.call);
-        if (waiter?.abortLink) this.#aborts.forget(waiter.abortLink);
-        waiter?.settle(output.result);
+      case 'settled':
+        if (!this.#hold(output.call, output.result)) this.#settle(output.call, output.result);
         return;
-      }
       case 'connect':
       case 'disconnect':
       case 'send':
@@ -262,6 +282,27 @@ export class Driver {
       case 'notice':
         return this.#onNotice(output.notice);
     }
+  }
+
+  /** Makes a result wait for the live queries, or for earlier results that do. A call that was given up keeps no order. */
+  #hold(call: number, result: CallResult): boolean {
+    const watching = this.#watching;
+    const waiter = watching && this.#waiters.get(call);
+    if (!waiter || waiter.tenantId === null) return false;
+    if (result.type === 'failure' && ['Timeout', 'Aborted'].includes(result.failure.code)) return false;
+    const { tenantId, untilMs } = waiter;
+    const isWrite = result.type === 'outcome' && tenantId !== undefined;
+    const written = isWrite ? { tenantId, position: result.outcome.position } : undefined;
+    if (!watching.holds(written?.tenantId)) return false;
+    waiter.held = result;
+    watching.hold(call, written, untilMs - performance.now());
+    return true;
+  }
+
+  #settle(call: number, result?: CallResult): void {
+    const waiter = this.#waiters.take(call);
+    if (waiter?.abortLink) this.#aborts.forget(waiter.abortLink);
+    waiter?.settle(result ?? (waiter.held as CallResult));
   }
 }
 

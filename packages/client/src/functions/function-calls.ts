@@ -72,7 +72,7 @@ export class FunctionCalls {
       isQuery = this.#kinds.get(name) === true;
       return isQuery ? this.queryBody(name, input) : undefined;
     });
-    return this.driver.mutation(packed, given, decision).then(end);
+    return this.driver.mutation(packed, given, this.tenantId, decision).then(end);
   }
 
   /** The body of a query, or of a watch that follows it. */
@@ -81,7 +81,8 @@ export class FunctionCalls {
   }
 
   #send(name: string, input: string, isQuery: boolean, options: FunctionOptions): Promise<CallResult> {
-    if (!isQuery) return this.driver.mutation(this.#commandBody(name, input, options.idempotencyKey), options);
+    if (!isQuery)
+      return this.driver.mutation(this.#commandBody(name, input, options.idempotencyKey), options, this.tenantId);
     this.#check(name);
     return this.driver.query(this.queryBody(name, input), levelOf(options.consistency), options);
   }

@@ -1,11 +1,12 @@
 import type { KernelError } from '@kimberlite/kernel';
 import type { WatchedChange } from '@kimberlite/wire/client';
-import { answerOf, levelOf } from '../calls/read-results.ts';
+import { answerText } from '../calls/named-calls.ts';
+import { answerOf } from '../calls/read-results.ts';
 import { invalidOption } from '../driver/call-options.ts';
 import { liveOptionsProblem } from '../live/live-options.ts';
 import { type Follow, LiveStore } from '../live/live-store.ts';
-import type { LiveOptions } from '../live/live-types.ts';
-import { restarting } from '../live/restarting.ts';
+import type { LiveOptions, RoundSource } from '../live/live-types.ts';
+import { inRounds } from '../live/rounds.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';
 import { Watch } from '../watch/watch.ts';
@@ -13,7 +14,7 @@ import type { FunctionCalls } from './function-calls.ts';
 import { decodeFailure } from './results.ts';
 import { decodeValue } from './values.ts';
 
-/** The state of a live call. After a failure, `value` holds the last result, if there was one. */
+/** The state of a live call. While it fails, `value` holds the last result, if there was one. */
 export type LiveCallSnapshot<T> =
   | { readonly status: 'loading'; readonly value?: undefined; readonly error?: undefined }
   | { readonly status: 'ready'; readonly value: T; readonly position: number; readonly error?: undefined }
@@ -30,7 +31,8 @@ const loading = { status: 'loading' } as const;
  * The current result of a query function and each later one, across reconnects and failovers. Iterate with `for await`, or pass
  * {@link subscribe} and {@link getSnapshot} to React's `useSyncExternalStore`.
  *
- * All iterators and subscribers share one watch. Without any, a live call holds nothing open.
+ * A client's live queries of one tenant always show one position, and include the client's writes once those have resolved. All
+ * iterators and subscribers share one watch. Without any, a live call holds nothing open.
  */
 export class LiveCall<T> implements AsyncIterable<T> {
   private readonly store: LiveStore<EncodedResult, LiveCallSnapshot<T>>;
@@ -53,7 +55,7 @@ export class LiveCall<T> implements AsyncIterable<T> {
 
   /**
    * Calls `listener` whenever the snapshot changes, and returns a function that unsubscribes. The first subscriber
-   * starts the call, and the last one to leave stops it.
+   * starts the call, and the last one to leave stops it. After an error, it recovers once the cause is gone.
    * @example
    * const { status, value, error } = useSyncExternalStore(live.subscribe, live.getSnapshot);
    */
@@ -71,29 +73,42 @@ export class LiveCall<T> implements AsyncIterable<T> {
   }
 }
 
+const errorOf = (error: KernelError): KimberliteError => new KimberliteError(decodeFailure(rejection(error)));
+
 function resultOf({ position, after }: WatchedChange): EncodedResult {
   const error = after?.['error'];
-  if (typeof error === 'string') throw new KimberliteError(decodeFailure(rejection(JSON.parse(error) as KernelError)));
+  if (typeof error === 'string') throw errorOf(JSON.parse(error) as KernelError);
   return { json: String(after?.['json']), position };
 }
 
 /**
- * Creates the live call behind a query function's `live`. A replica runs the function only once it has reached the watch's
- * position, which starts at a linearizable read and advances with each result. So results never go back in time.
+ * Creates the live call behind a query function's `live`.
  * @throws `InvalidCommand` for an unknown option
  */
 export function liveCall<T>(calls: FunctionCalls, name: string, input: string, options: LiveOptions = {}): LiveCall<T> {
   const problem = liveOptionsProblem(options);
   if (problem !== null) throw new KimberliteError(invalidOption(problem));
-  const { driver } = calls;
+  const { driver, tenantId } = calls;
   const body = calls.queryBody(name, input);
-  const follow: Follow<EncodedResult> = (publish, stopped) =>
-    restarting(async (signal) => {
-      // This read runs no handler.
-      const { answer } = answerOf(await driver.query(calls.queryBody(null, ''), levelOf(), { signal }));
-      const start = Promise.resolve({ driver: driver.watches(), body, after: answer.position });
-      for await (const change of new Watch(start, (change) => change, signal))
-        if (!signal.aborted) publish(resultOf(change));
-    }, stopped);
-  return new LiveCall<T>(follow, options.signal);
+  // This query runs no handler.
+  const startBody = calls.queryBody(null, '');
+  const source: RoundSource<EncodedResult> = {
+    driver,
+    tenantId,
+    body,
+    startBody,
+    resultOf: (answer, position) => ({ json: String(answerText(answer)), position }),
+    errorOf,
+  };
+  // A node without rounds sends each result as a change.
+  const asWatch: Follow<EncodedResult> = async (sink, signal) => {
+    const { answer } = answerOf(await driver.startQuery(startBody, signal));
+    const start = Promise.resolve({ driver: driver.watches(), body, after: answer.position });
+    for await (const change of new Watch(start, (change) => change, signal))
+      if (!signal.aborted) sink.ready(resultOf(change))();
+  };
+  return new LiveCall<T>(
+    inRounds(() => source, asWatch),
+    options.signal,
+  );
 }

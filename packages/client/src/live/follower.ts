@@ -5,6 +5,7 @@ import { KimberliteError } from '../session/failure.ts';
 import { sleep } from '../transport/timers.ts';
 import { onAltered } from '../watch/watch.ts';
 import type { Changes, LiveQueryInput, LiveSource } from './live-types.ts';
+import { checkOnePage } from './one-page.ts';
 import { restarting } from './restarting.ts';
 import { fingerprint } from './stable-rows.ts';
 
@@ -16,8 +17,6 @@ const catchUpMs = 1_000;
 const schemaCheckMs = 5_000;
 /** Between reads of a projection whose table the token may not watch. */
 const pollMs = 1_000;
-/** The `limit` of a query that has none. */
-const limitDefault = 1_000;
 
 interface Schema {
   /** The source table of a projection; null for a table. */
@@ -30,7 +29,8 @@ interface Schema {
 }
 
 /**
- * Publishes the query's result after each change that may affect it, until `signal` aborts. Rejects on a permanent error.
+ * Follows a query on a node without rounds. It publishes the result after each change that may affect it, until `signal` aborts.
+ * Rejects on a permanent error.
  *
  * Every result comes from a query, and the watch only signals when to repeat it. A result is therefore always a committed
  * state, and the client needs no copy of the kernel's rules for conditions, order and aggregates.
@@ -107,7 +107,7 @@ class Attempt<R, Query extends LiveQueryInput> {
       { ...query, explain: true },
       { signal, consistency, timeoutMs: readTimeoutMs },
     );
-    if (result.cursor !== undefined && result.rows.length < (query.limit ?? limitDefault)) throw incomplete(result);
+    checkOnePage(query, result);
     this.position = result.position;
     const related = result.plan?.related ?? [];
     if (related.join() !== this.related.join()) this.related = related;
@@ -190,12 +190,3 @@ class Attempt<R, Query extends LiveQueryInput> {
     };
   }
 }
-
-/** Later pages would come from other states, so a live result must fit in the first. */
-const incomplete = ({ rows }: QueryResult<unknown>): KimberliteError =>
-  new KimberliteError({
-    code: 'QueryTooExpensive',
-    message: `a live query must fit in one page, but this one reached the size limit after ${rows.length} rows; lower its limit or select fewer columns`,
-    retryable: false,
-    outcome: 'not-applied',
-  });

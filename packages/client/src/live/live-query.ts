@@ -6,6 +6,7 @@ import { follow } from './follower.ts';
 import { liveOptionsProblem } from './live-options.ts';
 import { type Follow, LiveStore } from './live-store.ts';
 import type { LiveOptions, LiveQueryInput, LiveResult, LiveSnapshot, LiveSource } from './live-types.ts';
+import { inRounds } from './rounds.ts';
 import { StableRows } from './stable-rows.ts';
 
 const loading = { status: 'loading', rows: [] } as const;
@@ -14,7 +15,8 @@ const loading = { status: 'loading', rows: [] } as const;
  * The current result of a query and each later one, across reconnects and failovers. Iterate with `for await`, or pass
  * {@link subscribe} and {@link getSnapshot} to React's `useSyncExternalStore`.
  *
- * All iterators and subscribers share one watch per table that it reads. Without any, a live query holds nothing open.
+ * A client's live queries of one tenant always show one position, and include the client's writes once those have resolved. All
+ * iterators and subscribers share one watch. Without any, a live query holds nothing open.
  */
 export class LiveQuery<R = Row> implements AsyncIterable<LiveResult<R>> {
   private readonly store: LiveStore<QueryResult<R>, LiveSnapshot<R>>;
@@ -37,7 +39,7 @@ export class LiveQuery<R = Row> implements AsyncIterable<LiveResult<R>> {
 
   /**
    * Calls `listener` whenever the snapshot changes, and returns a function that unsubscribes. The first subscriber
-   * starts the query, and the last one to leave stops it.
+   * starts the query, and the last one to leave stops it. After an error, it recovers once the cause is gone.
    * @example
    * const { status, rows, error } = useSyncExternalStore(live.subscribe, live.getSnapshot);
    */
@@ -48,7 +50,7 @@ export class LiveQuery<R = Row> implements AsyncIterable<LiveResult<R>> {
 
   /**
    * Yields the current result, then the latest one whenever it differs. A slow loop skips results. The loop ends when the
-   * client closes, and throws a {@link KimberliteError} on a permanent failure.
+   * client closes, and throws a {@link KimberliteError} if the query fails.
    */
   [Symbol.asyncIterator](): AsyncGenerator<LiveResult<R>, undefined> {
     return this.store.iterate((result) => result);
@@ -67,7 +69,10 @@ export function liveQuery<R, Query extends LiveQueryInput>(
 ): LiveQuery<R> {
   const problem = problemOf(source.name, query, options);
   if (problem !== null) throw new KimberliteError(invalidOption(problem));
-  return new LiveQuery<R>((publish, signal) => follow(source, query, publish, signal), options.signal, query);
+  const { rounds } = source;
+  const inClient: Follow<QueryResult<R>> = (sink, signal) =>
+    follow(source, query, (result) => sink.ready(result)(), signal);
+  return new LiveQuery<R>(rounds === undefined ? inClient : inRounds(rounds, inClient), options.signal, query);
 }
 
 const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>

@@ -1,8 +1,31 @@
-import { failure, KimberliteError } from '../session/failure.ts';
+import { backoffMs } from '@kimberlite/base';
+import { type ErrorCode, failure, KimberliteError } from '../session/failure.ts';
+import { inBackground, type Timer } from '../transport/timers.ts';
 import { onLeave } from '../watch/on-leave.ts';
+import { fingerprint } from './stable-rows.ts';
 
-/** Publishes each result until `signal` aborts. Rejects on a permanent error. */
-export type Follow<Result> = (publish: (result: Result) => void, signal: AbortSignal) => Promise<void>;
+/** Each method changes the snapshot, and returns a function that notifies the subscribers. */
+export interface Sink<Result> {
+  readonly ready: (result: Result) => () => void;
+  readonly failed: (error: unknown) => () => void;
+  /** There is no current result. */
+  readonly loading: () => () => void;
+}
+
+/** Shows each result until `signal` aborts. Rejects on an error that ends it. */
+export type Follow<Result> = (sink: Sink<Result>, signal: AbortSignal) => Promise<void>;
+
+/** Errors that no change of the data or the module can end. After any other, following starts again with these delays. */
+const finalCodes: readonly ErrorCode[] = [
+  'Closed',
+  'Aborted',
+  'InvalidCommand',
+  'RequestTooLarge',
+  'Unauthenticated',
+  'PermissionDenied',
+];
+const retryMs = 1_000;
+const retryMsMax = 10_000;
 
 interface Status {
   readonly status: 'loading' | 'ready' | 'failed';
@@ -31,10 +54,12 @@ export class LiveStore<Result, Snapshot extends Status> {
   snapshot: Snapshot;
   private readonly options: LiveStoreOptions<Result, Snapshot>;
   private readonly subscribers = new Set<Subscriber>();
-  /** Stops following. Null while there are no subscribers, and after a failure. */
+  /** Stops following. Null while there are no subscribers, and after a final error. */
   private running: AbortController | null = null;
   /** False while the snapshot is left over from earlier subscribers. */
   private isCurrent = false;
+  /** Times that following has ended with an error since the last result. */
+  private failures = 0;
 
   constructor(options: LiveStoreOptions<Result, Snapshot>) {
     this.options = options;
@@ -87,6 +112,7 @@ export class LiveStore<Result, Snapshot extends Status> {
     return () => {
       if (!this.subscribers.delete(subscriber) || this.subscribers.size > 0) return;
       this.stop();
+      this.failures = 0;
       // The next subscriber tries again, as after an error boundary resets.
       if (this.snapshot.status === 'failed') this.snapshot = this.options.loading;
     };
@@ -95,17 +121,27 @@ export class LiveStore<Result, Snapshot extends Status> {
   private start(): void {
     const running = new AbortController();
     const { signal } = running;
+    const { options } = this;
+    let retry: Timer | undefined;
     const fail = (error: unknown): void => {
-      if (!signal.aborted) this.fail(error);
+      if (signal.aborted) return;
+      const notify = this.sink.failed(error);
+      if (finalCodes.includes(this.snapshot.error?.code as ErrorCode)) this.stop();
+      else retry = inBackground(follow, backoffMs(retryMs, this.failures++, { maxMs: retryMsMax }));
+      notify();
     };
+    const follow = (): void => void options.follow(this.sink, signal).catch(fail);
     const aborted = (): void =>
       fail(new KimberliteError(failure('Aborted', 'not-applied', 'The caller aborted the live query.')));
     this.running = running;
     // Deferred, so that a listener never runs before `subscribe` has returned.
-    if (this.options.signal?.aborted === true) return queueMicrotask(aborted);
-    this.options.signal?.addEventListener('abort', aborted);
-    signal.addEventListener('abort', () => this.options.signal?.removeEventListener('abort', aborted));
-    this.options.follow((result) => this.publish(result), signal).catch(fail);
+    if (options.signal?.aborted === true) return queueMicrotask(aborted);
+    options.signal?.addEventListener('abort', aborted);
+    signal.addEventListener('abort', () => {
+      clearTimeout(retry);
+      options.signal?.removeEventListener('abort', aborted);
+    });
+    follow();
   }
 
   private stop(): void {
@@ -114,24 +150,31 @@ export class LiveStore<Result, Snapshot extends Status> {
     this.isCurrent = false;
   }
 
-  private publish(result: Result): void {
-    const snapshot = this.options.ready(result, this.snapshot);
-    this.isCurrent = true;
-    this.show(snapshot);
-  }
+  private readonly sink: Sink<Result> = {
+    ready: (result) => {
+      const snapshot = this.options.ready(result, this.snapshot);
+      this.isCurrent = true;
+      this.failures = 0;
+      return this.show(snapshot);
+    },
+    failed: (cause) => {
+      const error =
+        cause instanceof KimberliteError
+          ? cause
+          : new KimberliteError(failure('ProtocolError', 'not-applied', String(cause)));
+      const last = this.snapshot;
+      return this.show(last.error && isSameError(last.error, error) ? last : this.options.failed(error, last));
+    },
+    loading: () => this.show(this.snapshot.status === 'ready' ? this.options.loading : this.snapshot),
+  };
 
-  private fail(cause: unknown): void {
-    const error =
-      cause instanceof KimberliteError
-        ? cause
-        : new KimberliteError(failure('ProtocolError', 'not-applied', String(cause)));
-    this.stop();
-    this.show(this.options.failed(error, this.snapshot));
-  }
-
-  private show(snapshot: Snapshot): void {
+  private show(snapshot: Snapshot): () => void {
     const isChanged = snapshot !== this.snapshot;
     this.snapshot = snapshot;
+    return () => this.notify(isChanged);
+  }
+
+  private notify(isChanged: boolean): void {
     for (const subscriber of [...this.subscribers]) {
       const { notify, isIterator } = subscriber;
       try {
@@ -145,3 +188,6 @@ export class LiveStore<Result, Snapshot extends Status> {
     }
   }
 }
+
+const textOf = ({ code, message, details }: KimberliteError): string => fingerprint([code, message, details]);
+const isSameError = (a: KimberliteError, b: KimberliteError): boolean => textOf(a) === textOf(b);

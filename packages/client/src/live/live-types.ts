@@ -1,6 +1,8 @@
-import type { Row } from '@kimberlite/kernel';
+import type { KernelError, Row } from '@kimberlite/kernel';
+import type { TypedAnswer } from '@kimberlite/wire/client';
 import type { QueryResult, ReadOptions } from '../calls/call-types.ts';
 import type { Executor } from '../calls/executor.ts';
+import type { Driver } from '../driver/driver.ts';
 import type { KimberliteError } from '../session/failure.ts';
 import type { ChangeBatch } from '../watch/watch.ts';
 
@@ -23,7 +25,7 @@ export interface LiveResult<R = Row> {
   readonly error?: undefined;
 }
 
-/** The state of a live query. After a failure, `rows` holds the last result. */
+/** The state of a live query. While it fails, `rows` holds the last result. */
 export type LiveSnapshot<R = Row> =
   | { readonly status: 'loading'; readonly rows: readonly R[]; readonly error?: undefined }
   | LiveResult<R>
@@ -33,6 +35,18 @@ export type LiveSnapshot<R = Row> =
 export interface LiveQueryInput {
   readonly where?: unknown;
   readonly limit?: number | undefined;
+}
+
+/** A query or a query function that a node runs in rounds. */
+export interface RoundSource<Result> {
+  readonly driver: Driver;
+  readonly tenantId: number;
+  readonly body: Uint8Array;
+  /** A cheap query that the same token may make, for the position at which to start. */
+  readonly startBody: Uint8Array;
+  /** Converts an answer. It may throw a `KimberliteError`. */
+  readonly resultOf: (answer: TypedAnswer, position: number) => Result;
+  readonly errorOf: (error: KernelError) => KimberliteError;
 }
 
 /** The table or projection that a live query reads. */
@@ -45,6 +59,8 @@ export interface LiveSource<R, Query extends LiveQueryInput> {
   readonly query: (query: Query, options: ReadOptions) => Promise<QueryResult<R>>;
   /** The table's `watch`. It must apply the same rules to `where` as `query` does. */
   readonly watch: (options: LiveWatchOptions<Query>) => Changes;
+  /** Lets a node run the query. Without it, the client repeats the query itself, as it does with older nodes. */
+  readonly rounds?: (() => RoundSource<QueryResult<R>>) | undefined;
 }
 
 export interface LiveWatchOptions<Query extends LiveQueryInput> {

@@ -58,6 +58,8 @@ function onMessage(state: SessionState, link: Link, message: ServerMessage, nowM
     // Watches have connections of their own (see `watch-session.ts`).
     case 'changes':
     case 'progress':
+    case 'live-result':
+    case 'live-round':
     case 'watch-ended':
       return;
     default:

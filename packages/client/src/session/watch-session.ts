@@ -1,12 +1,19 @@
 import {
   backoffMs,
   type ClusterId,
+  liveRoundsVersion,
   randomInt,
   speaks,
   watchesPerConnectionMax,
   watchProgressVersion,
 } from '@kimberlite/base';
-import { type ClientMessage, decodeChanges, type ServerMessage, type WatchedChange } from '@kimberlite/wire/client';
+import {
+  type ClientMessage,
+  decodeChanges,
+  decodeQueryAnswer,
+  type ServerMessage,
+  type WatchedChange,
+} from '@kimberlite/wire/client';
 import { permissionDenied } from './denial.ts';
 import { type CallFailure, failure } from './failure.ts';
 import { type ClientTiming, defaultTiming, idleTickMs, watchMessagesMax } from './limits.ts';
@@ -17,6 +24,8 @@ import { complete, lastComplete, none, type Watch } from './open-watch.ts';
 import { StallDetector } from './process-stall.ts';
 import { ReconnectPolicy } from './reconnect-policy.ts';
 import type { ConnectionNumber } from './session-types.ts';
+import { HeldCalls } from './watch-held-calls.ts';
+import { LiveSets } from './watch-live-sets.ts';
 import type { WatchId, WatchInput, WatchOutput, WatchSessionOptions } from './watch-types.ts';
 
 const tooMany = `A client can have at most ${watchesPerConnectionMax} open watches. Close or share some, or connect another client.`;
@@ -39,7 +48,7 @@ const silencesMax = 2;
 const silencesKeptMs = 60_000;
 
 /**
- * One client's watches as a pure state machine, using a separate connection to one replica. Each watch tracks its
+ * One client's watches and live queries as a pure state machine, using a separate connection to one replica. Each watch tracks its
  * position, so it resumes on another replica without gaps or duplicates. Applications use `Table.watch`.
  */
 export class Watches {
@@ -47,6 +56,11 @@ export class Watches {
   readonly #timing: ClientTiming;
   readonly #policy: ReconnectPolicy;
   readonly #watches = new Map<WatchId, Watch>();
+  readonly #live = new LiveSets(
+    (message) => this.#outbox.push(message),
+    (output) => this.#outputs.push(output),
+  );
+  readonly #held = new HeldCalls(this.#live, (output) => this.#outputs.push(output));
   #outputs: WatchOutput[] = [];
   #outbox: ClientMessage[] = [];
   #link: Link | null = null;
@@ -91,6 +105,7 @@ export class Watches {
   step(input: WatchInput, nowMs: number): readonly WatchOutput[] {
     if (!('connection' in input && this.#nearest.take(input, this.#cluster, nowMs))) this.#take(input, nowMs);
     if (input.type !== 'close') this.#maintain(nowMs);
+    this.#held.settle(nowMs);
     this.#link?.send(this.#outbox);
     this.#outbox = [];
     const outputs = this.#outputs;
@@ -100,16 +115,28 @@ export class Watches {
 
   /** Returns the milliseconds until a `tick` is due, or null if none is needed. */
   tickInMs(): number | null {
-    return this.#watches.size === 0 && this.#link === null ? null : idleTickMs;
+    return this.#count === 0 && this.#link === null ? null : Math.min(idleTickMs, this.#held.dueInMs);
+  }
+
+  /** Whether a settled call must pass through `hold`. Give the tenant if the call has written. */
+  holds(tenantId?: number): boolean {
+    return this.#held.hasAny || (tenantId !== undefined && this.#live.has(tenantId));
+  }
+
+  get #count(): number {
+    return this.#watches.size + this.#live.size;
   }
 
   #take(input: WatchInput, nowMs: number): void {
     switch (input.type) {
+      case 'live':
       case 'watch': {
-        const { watch: number, body, after, isQuiet = false } = input;
-        if (this.#watches.size >= watchesPerConnectionMax)
+        const { watch: number, body } = input;
+        if (this.#count >= watchesPerConnectionMax)
           return this.#fail(number, failure('Overloaded', 'not-applied', tooMany));
         if (this.#link === null) this.#policy.learn(0, input.members ?? []);
+        if (input.type === 'live') return this.#live.add(number, input.tenantId, body);
+        const { after, isQuiet = false } = input;
         const watch = {
           body,
           through: after,
@@ -124,10 +151,16 @@ export class Watches {
         if (this.#link?.welcome) this.#ask(number, watch);
         return;
       }
+      case 'live-start':
+        return this.#live.start(input.watch, input.after);
+      case 'hold':
+        return this.#held.add(input.call, input.written, input.waitMs, nowMs);
+      case 'release':
+        return this.#held.releaseThrough(input.call);
       case 'taken':
         return this.#onTaken(input.watch);
       case 'unwatch':
-        if (!this.#watches.delete(input.watch)) return;
+        if (!this.#watches.delete(input.watch) && !this.#live.delete(input.watch)) return;
         if (this.#link?.welcome) this.#outbox.push({ type: 'unwatch', watch: input.watch });
         return;
       case 'connected':
@@ -143,7 +176,9 @@ export class Watches {
         return;
       case 'close':
         this.#watches.clear();
-        return this.#hangUp();
+        this.#hangUp();
+        for (const watch of this.#live.ids()) this.#live.delete(watch);
+        return;
     }
   }
 
@@ -152,7 +187,7 @@ export class Watches {
     const link = this.#link;
     const timing = this.#timing;
     const lostMs = this.#stalls.lostMs(nowMs);
-    if (this.#watches.size === 0) {
+    if (this.#count === 0) {
       if (link?.welcome && this.#options.nearest) this.#lastEndpoint = link.endpoint;
       return this.#hangUp();
     }
@@ -193,17 +228,15 @@ export class Watches {
     if ([...this.#watches.values()].some(({ misses }) => misses > 0)) return better.close();
     this.#drop(link, null, nowMs);
     this.#link = better;
-    this.#askAll();
+    this.#askAll(better);
   }
 
   #dial(nowMs: number): void {
     const { credentials } = this.#options;
     const problem = credentials?.request() ?? null;
     // A token function that fails may work again, so only a refusal ends the watches.
-    if (problem !== null && credentials?.isProblemTemporary?.() !== true) {
-      for (const watch of this.#watches.keys())
-        this.#fail(watch, failure('Unauthenticated', 'not-applied', `${problem}.`));
-    }
+    if (problem !== null && credentials?.isProblemTemporary?.() !== true)
+      this.#failAll(failure('Unauthenticated', 'not-applied', `${problem}.`));
     if (credentials?.current() === null) return;
     const endpoint = this.#lastEndpoint ?? this.#policy.next(null, nowMs);
     this.#lastEndpoint = undefined;
@@ -218,6 +251,7 @@ export class Watches {
     this.#nearest.stop();
     this.#link?.close();
     this.#link = null;
+    this.#live.disconnected();
     this.#outbox = [];
   }
 
@@ -231,12 +265,15 @@ export class Watches {
     if (reason !== null) this.#policy.failed(link.endpoint, reason, nowMs);
     this.#link = null;
     this.#outbox = [];
+    this.#live.disconnected();
     // The next replica sends an incomplete position again from its start.
     for (const watch of this.#watches.values()) watch.unfinished = [];
   }
 
-  #askAll(): void {
+  #askAll({ version }: Link): void {
     for (const [number, watch] of this.#watches) this.#ask(number, watch);
+    const upgraded = this.#live.connected(version >= liveRoundsVersion);
+    for (const watch of upgraded) this.#fail(watch, resync('the node was upgraded', null));
   }
 
   #ask(number: WatchId, watch: Watch): void {
@@ -282,11 +319,20 @@ export class Watches {
         this.#otherClusters = 0;
         this.#unwelcomed = 0;
         this.#policy.welcomed(link.endpoint, message, nowMs);
-        return this.#askAll();
+        return this.#askAll(link);
       case 'changes':
         return this.#onChanges(link, message, nowMs);
       case 'progress':
         return this.#onProgress(message);
+      case 'live-result': {
+        const answer = decodeQueryAnswer(message.body);
+        if (!answer.ok) return this.#drop(link, answer.error.message, nowMs);
+        return this.#live.onResult(message.watch, answer.value);
+      }
+      case 'live-round':
+        // A live query that this replica has ended is no longer part of its rounds.
+        if (link.leaveFor === undefined) this.#live.onRound(message.set, message.position);
+        return;
       case 'watch-ended':
         return this.#onEnded(link, message, nowMs);
       case 'error':
@@ -360,19 +406,24 @@ export class Watches {
 
   #onEnded(link: Link, ended: Extract<ServerMessage, { type: 'watch-ended' }>, nowMs: number): void {
     const watch = this.#watches.get(ended.watch);
-    if (watch === undefined) return;
+    if (watch === undefined && !this.#live.includes(ended.watch)) return;
     if (ended.reason === 'denied') return this.#fail(ended.watch, permissionDenied(ended.message));
+    if (ended.reason === 'elsewhere') {
+      link.leaveFor = ended.message;
+      return;
+    }
+    const refused = failure('ProtocolError', 'not-applied', `The cluster refused the watch: ${ended.message}`);
+    if (watch === undefined) return this.#fail(ended.watch, refused);
     // The tenant and the filter's columns existed when the watch began. A lagging replica may lack them, so try the
     // others.
     const isEarly = ended.reason === 'gone' && ended.oldest === null;
     // During an upgrade, another node may already have the feature.
     const missing = ended.reason === 'invalid' ? this.#finder.ofWatch(watch.body, link.version) : null;
-    if (ended.reason === 'elsewhere' || ((isEarly || missing) && ++watch.misses < this.#policy.routeCount(nowMs))) {
+    if ((isEarly || missing) && ++watch.misses < this.#policy.routeCount(nowMs)) {
       link.leaveFor = ended.message;
       return;
     }
     if (ended.reason === 'gone') return this.#fail(ended.watch, resync(ended.message, ended.oldest));
-    const refused = failure('ProtocolError', 'not-applied', `The cluster refused the watch: ${ended.message}`);
     if (missing !== null) return this.#fail(ended.watch, withMissingFeature(refused, missing));
     if (link.version < watchProgressVersion && this.#watches.size > olderWatchesMax) {
       const why = `This node allows ${olderWatchesMax} watches per client. Close some, or upgrade it to release 0.3.0.`;
@@ -385,13 +436,18 @@ export class Watches {
   #onOtherCluster(message: string): void {
     this.#otherClusters += 1;
     if (this.#otherClusters < this.#policy.list().length) return;
-    for (const number of [...this.#watches.keys()])
-      this.#fail(number, resync(`${message}. If the cluster was restored, connect a new client`, null));
+    this.#failAll(resync(`${message}. If the cluster was restored, connect a new client`, null));
+  }
+
+  #failAll(why: CallFailure): void {
+    for (const watch of [...this.#watches.keys(), ...this.#live.ids()]) this.#fail(watch, why);
   }
 
   #fail(watch: WatchId, why: CallFailure): void {
-    this.#watches.delete(watch);
+    // The failure comes first, because removing a live query can deliver a round that waited for it.
     this.#outputs.push({ type: 'watch-failed', watch, failure: why });
+    this.#watches.delete(watch);
+    this.#live.delete(watch);
   }
 }
 

@@ -1,8 +1,9 @@
-import type { ClientId, ClusterId, RandomState } from '@kimberlite/base';
-import type { ClientCodec, MemberAddress, WatchedChange } from '@kimberlite/wire/client';
+import type { ClientId, ClusterId, RandomState, Result } from '@kimberlite/base';
+import type { KernelError } from '@kimberlite/kernel';
+import type { ClientCodec, MemberAddress, TypedAnswer, WatchedChange } from '@kimberlite/wire/client';
 import type { CallFailure } from './failure.ts';
 import type { ClientTiming } from './limits.ts';
-import type { SessionInput, SessionOptions, SessionOutput } from './session-types.ts';
+import type { CallId, SessionInput, SessionOptions, SessionOutput } from './session-types.ts';
 
 /** Identifies a watch. The caller chooses it and must not reuse it. */
 export type WatchId = number;
@@ -23,6 +24,15 @@ export interface WatchSessionOptions extends Pick<SessionOptions, 'credentials' 
   readonly reached?: string | null;
 }
 
+/** Where a write has committed. */
+export interface Written {
+  readonly tenantId: number;
+  readonly position: number;
+}
+
+/** A live query's result or error. Its position is that of its round. */
+export type LiveAnswer = Result<TypedAnswer, KernelError>;
+
 /** An event for {@link WatchSession.step}. */
 export type WatchInput =
   /**
@@ -40,7 +50,25 @@ export type WatchInput =
     }
   /** The consumer took a batch, which frees buffer capacity for another. */
   | { readonly type: 'taken'; readonly watch: WatchId }
+  /** Adds a live query, with a `body` from `encodeQuery` or `encodeQueryCall`. Writes wait for it from now on. */
+  | {
+      readonly type: 'live';
+      readonly watch: WatchId;
+      readonly tenantId: number;
+      readonly body: Uint8Array;
+      readonly members?: readonly MemberAddress[];
+    }
+  /** Starts a live query. `after` is the position of a linearizable read that was made after adding it. */
+  | { readonly type: 'live-start'; readonly watch: WatchId; readonly after: number }
+  /** Ends a watch or a live query. */
   | { readonly type: 'unwatch'; readonly watch: WatchId }
+  /**
+   * Holds back the result of a call until the calls held before it are released, and the live queries include what it has `written`.
+   * It is released after `waitMs` at the latest, and after 2 s if that is sooner.
+   */
+  | { readonly type: 'hold'; readonly call: CallId; readonly written?: Written | undefined; readonly waitMs: number }
+  /** Releases a held call, and those before it, at once. */
+  | { readonly type: 'release'; readonly call: CallId }
   | Extract<SessionInput, { readonly type: 'connected' | 'disconnected' | 'frame' | 'tick' | 'close' }>;
 
 /** An action or result for the caller of {@link WatchSession.step} to handle. */
@@ -55,4 +83,18 @@ export type WatchOutput =
       /** Only for a quiet watch: its table's definition may have changed. This is not a batch, and needs no `taken`. */
       readonly isAltered?: true;
     }
+  /**
+   * The tenant's live queries have advanced to `position`: those in `results` have a new result, and the others that have had one are
+   * unchanged. Show all results before notifying anyone.
+   */
+  | {
+      readonly type: 'live-round';
+      readonly tenantId: number;
+      readonly position: number;
+      readonly results: readonly { readonly watch: WatchId; readonly result: LiveAnswer }[];
+    }
+  /** The node is too old for this live query. It stays added, and fails with `Resync` once a newer node is connected. */
+  | { readonly type: 'live-unsupported'; readonly watch: WatchId }
+  /** Ends a `hold`. `isLate` means that the live queries do not include the write yet. */
+  | { readonly type: 'released'; readonly call: CallId; readonly isLate: boolean }
   | { readonly type: 'watch-failed'; readonly watch: WatchId; readonly failure: CallFailure };

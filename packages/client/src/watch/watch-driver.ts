@@ -1,11 +1,11 @@
 import { assert, type ClusterId, seedRandom } from '@kimberlite/base';
 import { createClientCodec, type MemberAddress, type WatchedChange } from '@kimberlite/wire/client';
 import type { Access } from '../access/access.ts';
-import type { CallFailure } from '../session/failure.ts';
+import { type CallFailure, failure } from '../session/failure.ts';
 import type { ClientTiming } from '../session/limits.ts';
 import type { FeatureFinder } from '../session/missing-feature.ts';
 import { Watches } from '../session/watch-session.ts';
-import type { WatchId, WatchInput, WatchOutput } from '../session/watch-types.ts';
+import type { LiveAnswer, WatchId, WatchInput, WatchOutput, Written } from '../session/watch-types.ts';
 import { randomClientId } from '../transport/random-client-id.ts';
 import { Sockets } from '../transport/sockets.ts';
 import { Ticker } from '../transport/ticker.ts';
@@ -20,6 +20,18 @@ export interface WatchListener {
   readonly closed: () => void;
 }
 
+/** Receives the events of one live query. */
+export interface LiveListener {
+  /**
+   * Takes the result of a round, or null if other live queries have advanced before its first one. It must run no code of the
+   * application, and returns a function that does.
+   */
+  readonly show: (result: LiveAnswer | null, position: number) => () => void;
+  /** The node is too old for rounds. */
+  readonly unsupported: () => void;
+  readonly failed: (why: CallFailure) => void;
+}
+
 export interface WatchDriverOptions {
   readonly access: Access;
   readonly endpoints: readonly string[];
@@ -30,7 +42,11 @@ export interface WatchDriverOptions {
   readonly members: () => readonly MemberAddress[];
   readonly timing: Partial<ClientTiming>;
   readonly finder: FeatureFinder;
+  /** Ends a `hold`. */
+  readonly released: (call: number) => void;
 }
+
+const closedFailure = (): CallFailure => failure('Closed', 'not-applied', 'The client was closed.');
 
 /** Runs a watch session with a socket and a timer. The session makes all protocol decisions. */
 export class WatchDriver {
@@ -38,11 +54,18 @@ export class WatchDriver {
   readonly #members: WatchDriverOptions['members'];
   readonly #sockets: Sockets;
   readonly #listeners = new Map<WatchId, WatchListener>();
+  readonly #live = new Map<WatchId, LiveListener>();
+  /** The tenants of the live queries that no round has reached yet. */
+  readonly #joining = new Map<WatchId, number>();
+  readonly #released: WatchDriverOptions['released'];
+  /** The outputs that run code of the application, in order. That code may cause further ones. */
+  #events: WatchOutput[] = [];
   #nextWatch = 1;
   readonly #ticker: Ticker;
   #isClosed = false;
 
-  constructor({ access, endpoints, reached, cluster, members, timing, finder }: WatchDriverOptions) {
+  constructor({ access, endpoints, reached, cluster, members, timing, finder, released }: WatchDriverOptions) {
+    this.#released = released;
     this.#members = members;
     const { platform, tokens, requiresTls } = access;
     const { crc32 } = platform;
@@ -101,8 +124,35 @@ export class WatchDriver {
     this.#input({ type: 'taken', watch });
   }
 
+  /** Adds a live query, which waits for `start`. */
+  addLive(tenantId: number, body: Uint8Array, listener: LiveListener): WatchId {
+    const watch = this.#nextWatch++;
+    this.#live.set(watch, listener);
+    this.#joining.set(watch, tenantId);
+    this.#input({ type: 'live', watch, tenantId, body, members: this.#members() });
+    return watch;
+  }
+
+  start(watch: WatchId, after: number): void {
+    this.#input({ type: 'live-start', watch, after });
+  }
+
+  /** Whether a settled call must pass through `hold`. Give the tenant if the call has written. */
+  holds(tenantId: number | undefined): boolean {
+    return !this.#isClosed && (this.#events.length > 0 || this.#session.holds(tenantId));
+  }
+
+  hold(call: number, written: Written | undefined, waitMs: number): void {
+    this.#input({ type: 'hold', call, written, waitMs });
+  }
+
+  release(call: number): void {
+    this.#input({ type: 'release', call });
+  }
+
   end(watch: WatchId): void {
-    if (this.#listeners.delete(watch)) this.#input({ type: 'unwatch', watch });
+    this.#joining.delete(watch);
+    if (this.#listeners.delete(watch) || this.#live.delete(watch)) this.#input({ type: 'unwatch', watch });
   }
 
   async close(): Promise<void> {
@@ -112,28 +162,54 @@ export class WatchDriver {
     this.#isClosed = true;
     this.#ticker.stop();
     for (const listener of listeners) listener.closed();
+    for (const listener of this.#live.values()) listener.failed(closedFailure());
     await this.#sockets.closed();
   }
 
   #input(input: WatchInput): void {
     if (this.#isClosed) return;
-    for (const output of this.#session.step(input, performance.now())) this.#execute(output);
+    const isNested = this.#events.length > 0;
+    for (const output of this.#session.step(input, performance.now())) {
+      if ('connection' in output) this.#sockets.execute(output);
+      else this.#events.push(output);
+    }
     if (input.type !== 'close') this.#ticker.set(this.#session.tickInMs());
+    if (isNested) return;
+    try {
+      for (const event of this.#events) this.#dispatch(event);
+    } finally {
+      this.#events = [];
+    }
   }
 
-  #execute(output: WatchOutput): void {
+  #dispatch(output: WatchOutput): void {
     switch (output.type) {
       case 'changes': {
         const listener = this.#listeners.get(output.watch);
         return output.isAltered === true ? listener?.altered?.() : listener?.changes(output.changes, output.through);
       }
       case 'watch-failed': {
-        const listener = this.#listeners.get(output.watch);
-        this.#listeners.delete(output.watch);
+        const listener = this.#listeners.get(output.watch) ?? this.#live.get(output.watch);
+        for (const held of [this.#listeners, this.#live, this.#joining]) held.delete(output.watch);
         return listener?.failed(output.failure);
       }
+      case 'live-round':
+        return this.#showRound(output);
+      case 'live-unsupported':
+        return this.#live.get(output.watch)?.unsupported();
+      case 'released':
+        return this.#released(output.call);
       default:
-        return this.#sockets.execute(output);
     }
+  }
+
+  /** Every snapshot changes before any listener runs. */
+  #showRound({ tenantId, position, results }: Extract<WatchOutput, { type: 'live-round' }>): void {
+    const shown: { readonly watch: WatchId; readonly result: LiveAnswer | null }[] = [...results];
+    for (const { watch } of results) this.#joining.delete(watch);
+    for (const [watch, tenant] of this.#joining) {
+      if (tenant === tenantId && this.#joining.delete(watch)) shown.push({ watch, result: null });
+    }
+    for (const notify of shown.map(({ watch, result }) => this.#live.get(watch)?.show(result, position))) notify?.();
   }
 }

@@ -3,6 +3,7 @@ import {
   type KernelState,
   namedKey,
   type Query,
+  queryTables,
   relatedTablesOf,
   type Row,
   type Source,
@@ -15,19 +16,6 @@ import { PageRanges } from './live-pages.ts';
 
 /** Each filter is compiled and indexed again after every run. More queries of one table than this share one filter. */
 const filtersPerTableMax = 8;
-
-/** Compared by identity. */
-export type Definition = object | number | undefined;
-
-/**
- * Changes when reads of `name` may give other results although the change log has nothing for them. A system table has no
- * change log, so any command counts.
- */
-export function definitionOf(state: KernelState, tenantId: number, name: string): Definition {
-  if (name.startsWith('$')) return state.position;
-  const key = namedKey(tenantId, name);
-  return state.tables.get(key)?.columns ?? state.projections.get(key)?.created;
-}
 
 export interface Dependencies {
   /** The tables, projections and system tables that were read, and the tables of those projections. */
@@ -64,6 +52,14 @@ function conditionsOf({ keys, conditions }: TableReads): readonly Where[] | null
   if (conditions.some(isEmpty)) return null;
   const queried = conditions.length > filtersPerTableMax ? [{ or: conditions }] : conditions;
   return keys.length === 0 ? queried : [keysCondition(keys), ...queried];
+}
+
+/** The dependencies of a run with a read that may have failed or not finished, so that its conditions say nothing. */
+export function wholeTablesOf(state: KernelState, tenantId: number, sources: readonly Source[]): Dependencies {
+  const read = sources.flatMap((source) => ('key' in source ? source.table : queryTables(state, source.query)));
+  const tables = new Set(read.map((name) => state.projections.get(namedKey(tenantId, name))?.table ?? name));
+  const filters = [...tables].filter((table) => !table.startsWith('$')).map((table) => ({ tenantId, table }));
+  return { names: [...new Set([...read, ...tables])], filters };
 }
 
 /**

@@ -9,6 +9,7 @@ import {
   view,
 } from '@kimberlite/base';
 import {
+  branchState,
   type ClientQuery,
   type ClientReply,
   type ClientRequest,
@@ -123,6 +124,11 @@ export class ClientIntake<State> {
         const booted = replica();
         return booted === undefined ? null : trustedState(booted);
       },
+      branch: () => {
+        const booted = replica();
+        if (booted !== undefined) branchState(booted);
+      },
+      shares: () => replica()?.shares,
       keepsUp: trackCatchUpProgress(replica),
       versionOf: (connection) => this.connections.versionOf(connection),
       send: (connection, message) => this.connections.send(connection, message),
@@ -219,6 +225,8 @@ export class ClientIntake<State> {
         return this.watches.open(connection, message, this.access.holderOf(connection));
       case 'watch-more':
         return this.watches.more(connection, message.watch, message.credit);
+      case 'live-next':
+        return this.watches.nextRound(connection, message.set, message.after, message.credit);
       case 'unwatch':
         return this.watches.close(connection, message.watch);
       case 'status':

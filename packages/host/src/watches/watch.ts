@@ -8,19 +8,18 @@ export interface Watch<State> {
   readonly number: number;
   /** Watches with the same filter share their batches. It is the checksum of the filter, or a live call, which shares nothing. */
   readonly filter: Checksum | LiveCall<State>;
-  /** Set if the watch follows a query function. It is then sent results instead of changes. */
+  /** Set if the watch follows a query or a query function. It is then sent results instead of changes. */
   readonly call: LiveCall<State> | null;
   /** Each run of a live call replaces it. */
   reader: ChangeReader<State>;
-  /** When the pause after a live call's last run ends, on the monotonic clock. */
-  pausedUntilMs: number;
   /**
    * - `joining`: waits for a sweep.
    * - `swept`: is in `sweep`.
    * - `parked`: had a batch that the client could not take, and waits for credit or for its connection to drain.
    * - `stale`: a live call that waits for its next run.
+   * - `resting`: a live call that ignores changes for a while after a costly failure.
    */
-  status: 'joining' | 'swept' | 'parked' | 'stale' | 'closed';
+  status: 'joining' | 'swept' | 'parked' | 'stale' | 'resting' | 'closed';
   sweep: WatchHolder<State> | null;
   /** Every change up to here has been sent. The watch's sweep may be further. */
   place: ChangePlace;
@@ -28,7 +27,7 @@ export interface Watch<State> {
   reported: number;
   /** The position of the last change that was sent. The client holds changes back until their position is reported. */
   lastSent: number;
-  /** The number of messages that the client can still take. */
+  /** The number of messages that the client can still take. For a live call, its set counts them. */
   credit: number;
   /** The reader's schema version at the last review. */
   schemaVersion: number;

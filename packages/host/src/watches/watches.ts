@@ -1,15 +1,25 @@
-import { assert, type Caller, type Hasher, livePauseMs, ok } from '@kimberlite/base';
+import {
+  assert,
+  type Caller,
+  err,
+  type Hasher,
+  liveRoundsVersion,
+  ok,
+  type Result,
+  type TimeShares,
+} from '@kimberlite/base';
 import type {
   ChangeFeed,
+  ChangeReader,
   ChangesGone,
+  LiveCall,
   ServerMessage,
-  WaitingCalls,
   WatchEnded,
   WatchRequest,
   Working,
 } from '@kimberlite/wire';
 import type { ConnectionId, Ports } from '../ports.ts';
-import { CallQueue } from './call-queue.ts';
+import { LiveSets } from './live-sets.ts';
 import { ProgressReport } from './progress.ts';
 import { TopicWatches } from './topic-watches.ts';
 import type { Watch, WatchOutlet } from './watch.ts';
@@ -24,8 +34,6 @@ const reviewedMax = 4_096;
 const waitingBytesMax = 1_048_576;
 /** The interval at which such a connection is checked. */
 const drainMs = 25;
-/** The interval at which paused live calls are checked. */
-const callTickMs = 10;
 /** The interval of reviews, which report progress and schema changes. */
 const reviewIntervalMs = 1_000;
 /** Consecutive intervals in which this replica may lag before it sends its watchers elsewhere. */
@@ -39,6 +47,10 @@ export interface WatchesOptions<State> {
   readonly feed: ChangeFeed<State> & { readonly position: (state: State) => number };
   /** The applied state; null while it is not loaded or not trusted. */
   readonly state: () => State | null;
+  /** Keeps the applied state cheap to read while later commands are applied. */
+  readonly branch: () => void;
+  /** The replica's record of the time that callers use. Undefined until it has booted. */
+  readonly shares: () => TimeShares | undefined;
   /** Whether this replica keeps up with the cluster's commits. Called once per interval. */
   readonly keepsUp: () => boolean;
   /** The protocol version of a connection. */
@@ -59,8 +71,7 @@ export class Watches<State> {
   private readonly options: WatchesOptions<State>;
   private readonly byConnection = new Map<ConnectionId, Watcher<State>>();
   private readonly byTopic = new Map<string, TopicWatches<State>>();
-  /** The stale live calls of each topic. The `live-call` timer is set while there is an entry. */
-  private readonly callQueues = new Map<string, CallQueue<State>>();
+  private readonly live: LiveSets<State>;
   /** The topics with work, in round-robin order. A review takes a slot as null. */
   private readonly busy = new Set<string | null>();
   /** The connections with watches that wait for the client to read. */
@@ -88,7 +99,7 @@ export class Watches<State> {
       if (this.congested.size === 0) this.options.ports.timers.set('watch-drain', drainMs);
       this.congested.add(watch.connection);
     },
-    rerun: (watch) => this.enqueue(watch),
+    rerun: (watch) => this.live.changed(watch),
     endUnfit: (watch, message) => this.end(watch, 'gone', null, message),
     lose: (watch, gone) => this.end(watch, 'gone', gone.oldest, lostMessage(watch.place.through, gone)),
   };
@@ -96,21 +107,42 @@ export class Watches<State> {
   constructor(options: WatchesOptions<State>) {
     this.options = options;
     this.memory = new WatchMemory(options.ports.heap?.limitBytes ?? 0);
+    this.live = new LiveSets({
+      position: options.feed.position,
+      nowMs: () => options.ports.clock.read().monotonicUs / 1_000,
+      setTimer: (afterMs) => options.ports.timers.set('live-call', afterMs),
+      send: options.send,
+      branch: options.branch,
+      shares: options.shares,
+      isCongested: (connection) => this.isCongested(connection),
+      activate: (topic) => this.activate(topic),
+      wake: (topic) => this.wake(topic),
+      join: (watch) => this.join(watch),
+      filterBytesMax: (watch) => this.memory.callAllowance(this.watcherOf(watch).filterBytes, watch.reader.topic),
+      replaceReader: (watch, reader) => this.replaceReader(watch, reader),
+    });
   }
 
   get hasAny(): boolean {
     return this.count > 0;
   }
 
-  open(connection: ConnectionId, { watch: number, after, credit, body }: WatchRequest, caller?: Caller): void {
+  /** The live queries of the caller's subject on this node. */
+  liveCountOf(caller: Caller): number {
+    return this.live.countOf(caller);
+  }
+
+  open(connection: ConnectionId, request: WatchRequest, caller?: Caller): void {
+    const { watch: number, after, credit, body } = request;
     this.close(connection, number);
-    const { feed } = this.options;
-    const call = feed.liveCalls?.open(body, caller) ?? null;
-    const reader = call === null ? feed.watch(body) : ok(call.reader);
+    const opened = this.liveCallOf(connection, request, caller);
+    if (!opened.ok) return this.refuse(connection, number, opened.error.message);
+    const call = opened.value;
+    const reader = call === null ? this.options.feed.watch(body) : ok(call.reader);
     if (!reader.ok) return this.refuse(connection, number, reader.error.message);
     const watcher = this.byConnection.get(connection) ?? { watches: new Map<number, Watch<State>>(), filterBytes: 0 };
     const { heapBytes, topic } = reader.value;
-    const problem = this.memory.problem(watcher, topic, heapBytes);
+    const problem = this.memory.problem(watcher, topic, heapBytes) ?? this.live.problem(connection, request.set, topic);
     if (problem !== null) return this.refuse(connection, number, problem);
     const watch: Watch<State> = {
       connection,
@@ -118,7 +150,6 @@ export class Watches<State> {
       filter: call ?? this.options.hasher(body),
       call,
       reader: reader.value,
-      pausedUntilMs: 0,
       status: 'joining',
       sweep: null,
       place: { through: after, taken: 0 },
@@ -133,17 +164,38 @@ export class Watches<State> {
     this.byConnection.set(connection, watcher);
     this.memory.add(topic, heapBytes);
     this.count += 1;
-    this.start(watch);
+    if (call === null) this.join(watch);
+    else this.live.add(watch, call, request, caller);
     this.arm();
+  }
+
+  /** Null for a watch of changes. */
+  private liveCallOf(
+    connection: ConnectionId,
+    { set, body }: WatchRequest,
+    caller: Caller | undefined,
+  ): Result<LiveCall<State> | null, { readonly message: string }> {
+    const { liveCalls } = this.options.feed;
+    const follower = this.live.followerOf(connection, caller);
+    if (set === undefined) return ok(liveCalls?.openSingle(body, follower) ?? null);
+    if (this.options.versionOf(connection) < liveRoundsVersion)
+      return err({ message: `a set of live queries needs protocol version ${liveRoundsVersion}` });
+    return liveCalls?.open(body, follower) ?? err({ message: "this node's state machine has no live queries" });
+  }
+
+  /** The client wants a round of a set at `after` or later, and can take `credit` more. */
+  nextRound(connection: ConnectionId, set: number, after: number, credit: number): void {
+    this.live.next(connection, set, after, credit);
   }
 
   /** The client can take more messages. */
   more(connection: ConnectionId, number: number, credit: number): void {
     const watch = this.byConnection.get(connection)?.watches.get(number);
     if (watch === undefined) return;
+    if (watch.call !== null) return this.live.more(watch, credit);
     watch.credit += credit;
     this.reviewedPosition = null;
-    if (watch.status === 'parked') this.start(watch);
+    if (watch.status === 'parked') this.join(watch);
   }
 
   close(connection: ConnectionId, number: number): void {
@@ -156,8 +208,8 @@ export class Watches<State> {
     this.memory.remove(watch.reader.topic, watch.reader.heapBytes);
     this.count -= 1;
     watch.sweep?.delete(watch);
-    if (watch.status === 'stale') this.callQueues.get(watch.reader.topic)?.delete(watch);
     watch.status = 'closed';
+    this.live.delete(watch);
     // The topic removes a sweep that has become empty.
     this.wake(watch.reader.topic);
   }
@@ -168,12 +220,14 @@ export class Watches<State> {
 
   topicsChanged(topics: ReadonlySet<string>): void {
     for (const topic of topics) this.wake(topic);
+    this.live.applied();
   }
 
   /** Does one event-loop iteration's share of the pending work. */
   runSlice(): void {
     if (this.busy.size === 0) return;
     const state = this.options.state();
+    if (state === null) this.live.abandonRounds();
     let work = 0;
     // Without a state, only a review can run. The topics keep their work.
     for (const slot of state === null ? [null] : this.busy) {
@@ -181,62 +235,40 @@ export class Watches<State> {
       this.busy.delete(slot);
       work += 1 + (slot === null || state === null ? this.continueReview() : this.continueSlot(slot, state));
     }
+    this.live.keepCaptured();
     if (state === null ? this.review !== null : this.busy.size > 0) this.options.schedule();
   }
 
   private continueSlot(name: string, state: State): number {
-    return this.continueTopic(name, state) + this.continueCalls(name, state);
+    return this.continueTopic(name, state) + this.live.work(name, state, slotWork);
   }
 
-  private continueCalls(name: string, state: State): number {
-    const queue = this.callQueues.get(name);
-    if (queue === undefined) return 0;
-    const nowMs = this.nowMs();
-    const work = queue.work(nowMs, this.options.feed.position(state), slotWork, (watch, waiting) =>
-      this.runCall(watch, state, waiting),
-    );
-    if (queue.isBusy(nowMs)) this.busy.add(name);
-    return work;
-  }
-
-  /** Sends a live call's result if it is new, and starts to look for changes to what it has read. Returns the milliseconds. */
-  private runCall(watch: Watch<State>, state: State, waiting: WaitingCalls<State>): number {
-    const { call, connection } = watch;
+  private watcherOf({ connection }: Watch<State>): Watcher<State> {
     const watcher = this.byConnection.get(connection);
-    assert(call !== null && watcher !== undefined, 'a stale watch is an open live call');
-    if (!this.outlet.canSend(watch)) {
-      call.postpone();
-      this.outlet.park(watch);
-      return 0;
-    }
+    assert(watcher !== undefined, 'a live call that runs is open');
+    return watcher;
+  }
+
+  /** Gives a live call the reader of its latest run. Ends it and returns false if there is no memory for that. */
+  private replaceReader(watch: Watch<State>, reader: ChangeReader<State>): boolean {
+    const watcher = this.watcherOf(watch);
     const { topic, heapBytes } = watch.reader;
-    const { body, reader, tookMs } = call.run(state, this.memory.callAllowance(watcher.filterBytes, topic), waiting);
     const addedBytes = reader.heapBytes - heapBytes;
     const problem = addedBytes > 0 ? this.memory.sizeProblem(watcher.filterBytes, topic, addedBytes) : null;
     if (problem !== null) {
       this.end(watch, 'invalid', null, problem);
-      return tookMs;
+      return false;
     }
     this.memory.remove(topic, heapBytes);
     this.memory.add(topic, reader.heapBytes);
     watcher.filterBytes += addedBytes;
     watch.reader = reader;
-    watch.place = { through: this.options.feed.position(state), taken: 0 };
-    watch.pausedUntilMs = this.nowMs() + livePauseMs(tookMs);
-    if (body !== null) this.outlet.send(watch, body, watch.place.through);
-    this.join(watch);
-    return tookMs;
+    return true;
   }
 
   /** The `live-call` timer has fired. */
   resumeCalls(): void {
-    const nowMs = this.nowMs();
-    for (const [name, queue] of this.callQueues) {
-      queue.tick();
-      if (queue.isBusy(nowMs)) this.activate(name);
-      else if (queue.isSettled(nowMs)) this.callQueues.delete(name);
-    }
-    if (this.callQueues.size > 0) this.options.ports.timers.set('live-call', callTickMs);
+    this.live.tick();
   }
 
   private continueTopic(name: string, state: State): number {
@@ -266,7 +298,7 @@ export class Watches<State> {
       const watches = this.byConnection.get(connection)?.watches;
       if (watches !== undefined && this.isCongested(connection)) continue;
       this.congested.delete(connection);
-      for (const watch of watches?.values() ?? []) if (watch.status === 'parked' && watch.credit > 0) this.start(watch);
+      for (const watch of watches?.values() ?? []) if (watch.status === 'parked' && watch.credit > 0) this.join(watch);
     }
     if (this.congested.size > 0) this.options.ports.timers.set('watch-drain', drainMs);
   }
@@ -275,9 +307,10 @@ export class Watches<State> {
   check(): void {
     this.isArmed = false;
     const state = this.options.state();
+    if (state === null) this.live.abandonRounds();
     this.laggingIntervals = this.options.keepsUp() && state !== null ? 0 : this.laggingIntervals + 1;
     const codeVersion = this.options.feed.liveCalls?.codeVersion() ?? 0;
-    if (codeVersion !== this.codeVersion) this.reviewedPosition = null;
+    if (codeVersion !== this.codeVersion || this.live.hasRetries) this.reviewedPosition = null;
     this.codeVersion = codeVersion;
     if (this.laggingIntervals >= laggingIntervalsMax) this.review = this.dismissAll();
     else if (state !== null && this.options.feed.position(state) !== this.reviewedPosition) {
@@ -323,17 +356,12 @@ export class Watches<State> {
 
   /** Returns the work. */
   private reviewWatch(state: State, watch: Watch<State>, report: ProgressReport<State>): number {
+    if (watch.call !== null) return this.live.review(watch, state);
     if (watch.sweep === null) return 0.1;
     const { through } = watch.sweep.placeOf(watch);
     const position = this.options.feed.position(state);
     // A replica that lags behind the watcher has an older table.
     if (through > position) return 0.1;
-    if (watch.call !== null) {
-      if (!watch.call.isOutdated(state)) return 1;
-      watch.sweep.delete(watch);
-      this.enqueue(watch);
-      return 8;
-    }
     const schemaVersion = watch.reader.schemaVersion(state);
     const isAltered = schemaVersion !== watch.schemaVersion;
     if (isAltered) {
@@ -355,24 +383,6 @@ export class Watches<State> {
     if (this.isArmed || this.count === 0) return;
     this.isArmed = true;
     this.options.ports.timers.set('watch', reviewIntervalMs);
-  }
-
-  private nowMs(): number {
-    return this.options.ports.clock.read().monotonicUs / 1_000;
-  }
-
-  private start(watch: Watch<State>): void {
-    if (watch.call === null) this.join(watch);
-    else this.enqueue(watch);
-  }
-
-  private enqueue(watch: Watch<State>): void {
-    const name = watch.reader.topic;
-    if (this.callQueues.size === 0) this.options.ports.timers.set('live-call', callTickMs);
-    const queue = this.callQueues.get(name) ?? new CallQueue<State>();
-    this.callQueues.set(name, queue);
-    queue.add(watch);
-    this.activate(name);
   }
 
   private join(watch: Watch<State>): void {

@@ -91,12 +91,14 @@ export function kernelAccessPolicy(admitted: AdmittedCommands): AccessPolicy<Ker
           queryDenial(grant, query) ?? (state === undefined ? null : relatedQueryDenial(grant, query, state));
         return verdictOf(readDenial(grant, message.query.body, denialOf));
       }
+      // Each run of a live query checks the tables that it reaches through references.
       case 'watch':
-        return verdictOf(readDenial(grant, message.body, watchDenial));
+        return verdictOf(readDenial(grant, message.body, message.set === undefined ? watchDenial : queryDenial));
       // These concern only the caller's own connection. Every client needs the member list that `status` carries.
       case 'hello':
       case 'watch-more':
       case 'unwatch':
+      case 'live-next':
       case 'cancel-query':
       case 'status':
         return allowed;

@@ -60,37 +60,67 @@ export interface ChangeRouting<State> {
   readonly slice: (state: State, from: ChangePlace) => RoutedSlice<State> | null;
 }
 
-/** One run of a live call. */
+/** A finished run of a live call. */
 export interface LiveRun<State> {
-  /** The result for the client, or null if it equals that of the previous run. */
+  /** The result or error for the client, or null if it equals that of the previous run. */
   readonly body: Uint8Array | null;
   /** Selects the changes that may lead to another result. Its batches are never sent. */
   readonly reader: ChangeReader<State>;
+  /** Whether it failed for a reason that may pass without a change, such as a time limit. */
+  readonly needsRetry: boolean;
+  /** The time of its own work in all slices. */
   readonly tookMs: number;
 }
 
-/** The calls that will run next. They may share the fixed costs of a run. */
-export type WaitingCalls<State> = (countMax: number) => LiveCall<State>[];
+/** One slice of a run. */
+export interface LiveSlice<State> {
+  /** Null while the run needs more slices. */
+  readonly run: LiveRun<State> | null;
+  /** How long the slice took, with the calls that ran ahead in it. */
+  readonly tookMs: number;
+  /** Heap bytes that the unfinished run holds. */
+  readonly memoryBytes: number;
+}
 
-/** A query function that one caller follows. */
+export interface LiveContext<State> {
+  /** The state to read. It must be the same for every slice of a run. */
+  readonly state: State;
+  /** Whether it is the replica's newest. */
+  readonly isNewest: boolean;
+  /** The reader's conditions take at most about this, and select more changes than necessary if they would take more. */
+  readonly filterBytesMax: number;
+  /** The calls that will run next on the same state. They may share the fixed costs of a run. */
+  readonly waiting: (countMax: number) => LiveCall<State>[];
+  /** Set to the time limit once the run has exceeded it. The run then ends with an error. */
+  readonly exceededMs?: number | undefined;
+}
+
+/** A query or a query function that one caller follows. */
 export interface LiveCall<State> {
+  readonly tenantId: number;
   /** Stands for the call until its first run, and selects nothing. */
   readonly reader: ChangeReader<State>;
-  /**
-   * Runs the function on the replica's newest state. The reader's conditions take at most about `filterBytesMax`, and select more
-   * changes than necessary if they would take more.
-   */
-  readonly run: (state: State, filterBytesMax: number, waiting: WaitingCalls<State>) => LiveRun<State>;
-  /** Frees the result of a run that was made ahead, because the client cannot take it now. */
-  readonly postpone: () => void;
+  /** Starts or continues a run, for about a millisecond or one run of a handler. */
+  readonly advance: (context: LiveContext<State>) => LiveSlice<State>;
+  /** Drops an unfinished run. */
+  readonly cancel: () => void;
   /** Whether the last result may be out of date for a reason that is no change, such as an altered table or new code. */
   readonly isOutdated: (state: State) => boolean;
 }
 
-/** What a state machine with query functions offers to watchers. */
+/** The client of a live call. */
+export interface Follower {
+  readonly caller: Caller | undefined;
+  /** Receives the time of each run of a handler. */
+  readonly ranHandler: (tenantId: number, tookMs: number) => void;
+}
+
+/** What a state machine with live queries offers to watchers. */
 export interface LiveCalls<State> {
-  /** Null if the body of a watch does not call a function. Never throws. */
-  readonly open: (body: Uint8Array, caller: Caller | undefined) => LiveCall<State> | null;
+  /** A member of a set, whose results are encoded as answers. Never throws. */
+  readonly open: (body: Uint8Array, follower: Follower) => Result<LiveCall<State>, { readonly message: string }>;
+  /** For a watch without a set, whose results are encoded as changes. Null if the body does not call a function. Never throws. */
+  readonly openSingle: (body: Uint8Array, follower: Follower) => LiveCall<State> | null;
   /** A number that changes when the functions are replaced. */
   readonly codeVersion: () => number;
 }

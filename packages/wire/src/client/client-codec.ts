@@ -41,6 +41,7 @@ function clientWeight(message: ClientMessage): number {
     case 'status':
     case 'watch-more':
     case 'unwatch':
+    case 'live-next':
     case 'cancel-query':
       return fieldsBytesMax;
     default:

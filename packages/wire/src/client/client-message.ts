@@ -28,6 +28,11 @@ export type ClientMessage =
   /** Allows the node to send `credit` more messages for a watch. */
   | { readonly type: 'watch-more'; readonly watch: number; readonly credit: number }
   | { readonly type: 'unwatch'; readonly watch: number }
+  /**
+   * Asks a set of live queries for a round at position `after` or later, unless it has sent one, and allows it `credit` more rounds.
+   * Since protocol version 4.
+   */
+  | { readonly type: 'live-next'; readonly set: number; readonly after: number; readonly credit: number }
   /** Asks for the row that `kimberlite status` prints. */
   | { readonly type: 'status' };
 
@@ -42,6 +47,12 @@ export interface WatchRequest {
   readonly credit: number;
   /** The filter, encoded by `encodeChangeFilter`. */
   readonly body: Uint8Array;
+  /**
+   * Makes the watch a live query, whose body is a query or a call to a query function. The live queries of one set must belong to
+   * one tenant, and advance together in rounds at `after` or later. `credit` counts rounds, and only that of the set's first watch
+   * is used. Since protocol version 4.
+   */
+  readonly set?: number;
 }
 
 /** Where a replica of the cluster can be reached, as far as the answering node knows. */
@@ -193,6 +204,10 @@ export type ServerMessage =
       readonly watches: readonly number[];
       readonly altered: readonly number[];
     }
+  /** A live query's new result or error, encoded as a query's answer at position 0. Since protocol version 4. */
+  | { readonly type: 'live-result'; readonly watch: number; readonly body: Uint8Array }
+  /** Ends a round: the last result that was sent for each live query of the set holds at `position`. Since protocol version 4. */
+  | { readonly type: 'live-round'; readonly set: number; readonly position: number }
   | WatchEnded
   | { readonly type: 'status'; readonly row: StatusRow }
   /** An unsolicited notice, delivered at most once. */

@@ -26,8 +26,8 @@ const textsBytesMax = 65_536;
 const valueWeight = frameBytesMax / valuesPerFrameMax;
 
 function serverWeight(message: ServerMessage): number {
-  if (message.type === 'view') return fieldsBytesMax;
-  if (message.type === 'changes') return fieldsBytesMax + message.body.length;
+  if (message.type === 'view' || message.type === 'live-round') return fieldsBytesMax;
+  if (message.type === 'changes' || message.type === 'live-result') return fieldsBytesMax + message.body.length;
   if (message.type === 'progress')
     return fieldsBytesMax + valueWeight * (message.watches.length + message.altered.length);
   if (message.type === 'watch-ended') return fieldsBytesMax + 3 * message.message.length;

@@ -210,6 +210,8 @@ const serverMessages = [
     message: messageText,
   }),
   object({ type: literal('progress'), through: natural, watches: watchNumbers, altered: watchNumbers }),
+  object({ type: literal('live-result'), watch: natural, body: bytes }),
+  object({ type: literal('live-round'), set: natural, position: natural }),
   error,
   object({ type: literal('notice'), position: natural, notice: messageText, message: messageText }),
 ] as const;

@@ -1,0 +1,33 @@
+import type { QueryInput } from '@kimberlite/kernel';
+import type { QueryResult } from '../calls/call-types.ts';
+import { internals } from '../calls/internals.ts';
+import type { LiveQueryInput, RoundSource } from '../live/live-types.ts';
+import { checkOnePage } from '../live/one-page.ts';
+import { KimberliteError } from '../session/failure.ts';
+import { rejection } from '../session/rejection.ts';
+import type { Target } from './target.ts';
+
+/** How a node runs a table's live query. The function throws if the query is invalid. Undefined for an application's own executor. */
+export function tableRounds<R>(
+  { database, tenantId, name, mapping }: Target,
+  input: LiveQueryInput,
+): (() => RoundSource<QueryResult<R>>) | undefined {
+  const own = internals.get(database);
+  if (own === undefined) return undefined;
+  const query = { ...input, tenantId, table: name } as QueryInput;
+  return () => ({
+    driver: own.driver,
+    tenantId,
+    body: own.encodeLive(mapping?.input(query) ?? query),
+    // Every token of the tenant may ask for the table with the empty name.
+    startBody: own.encodeLive({ tenantId, table: '$tables', where: { table: '' } }),
+    resultOf: (answer, position) => {
+      const found = own.rowsOf(answer);
+      const rows = (mapping === undefined ? found : found.map(mapping.output(query))) as readonly R[];
+      const result = { ...answer, rows, position };
+      checkOnePage(input, result);
+      return result;
+    },
+    errorOf: (error) => new KimberliteError(rejection(error)),
+  });
+}

@@ -1,0 +1,59 @@
+import { requestBodyBytesMax } from '@kimberlite/base';
+import { answerOf } from '../calls/read-results.ts';
+import { failure, KimberliteError } from '../session/failure.ts';
+import type { LiveListener } from '../watch/watch-driver.ts';
+import type { Follow, Sink } from './live-store.ts';
+import type { RoundSource } from './live-types.ts';
+import { restarting } from './restarting.ts';
+
+/**
+ * Follows a query in the rounds of its tenant's live queries, or with `older` while the node has none. A replica starts a round only
+ * once it has reached the position of a linearizable read and of every earlier round, so results never go back in time.
+ */
+export function inRounds<Result>(source: () => RoundSource<Result>, older: Follow<Result>): Follow<Result> {
+  return (sink, stopped) => restarting((signal) => join(source(), older, sink, signal), stopped);
+}
+
+function join<Result>(
+  source: RoundSource<Result>,
+  older: Follow<Result>,
+  sink: Sink<Result>,
+  signal: AbortSignal,
+): Promise<void> {
+  const { driver, tenantId, body, startBody } = source;
+  if (body.length > requestBodyBytesMax) {
+    const text = `The live query has ${body.length} bytes, but the limit is ${requestBodyBytesMax}. Make its input smaller.`;
+    throw new KimberliteError(failure('RequestTooLarge', 'not-applied', text));
+  }
+  const watches = driver.watches();
+  return new Promise((resolve, reject) => {
+    const fallBack = (): void => void older(sink, signal).then(resolve, reject);
+    const watch = watches.addLive(tenantId, body, {
+      show: showIn(sink, source),
+      unsupported: fallBack,
+      // The client has no watch left.
+      failed: (why) => (why.code === 'Overloaded' ? fallBack() : reject(new KimberliteError(why))),
+    });
+    signal.addEventListener('abort', () => {
+      watches.end(watch);
+      resolve();
+    });
+    driver
+      .startQuery(startBody, signal)
+      .then((result) => watches.start(watch, answerOf(result).answer.position))
+      .catch(reject);
+  });
+}
+
+/** The node runs a query again that failed with a retryable error, so that is not shown. */
+const showIn =
+  <Result>(sink: Sink<Result>, { resultOf, errorOf }: RoundSource<Result>): LiveListener['show'] =>
+  (result, position) => {
+    if (result === null || (!result.ok && result.error.retryable)) return sink.loading();
+    try {
+      if (!result.ok) throw errorOf(result.error);
+      return sink.ready(resultOf(result.value, position));
+    } catch (error) {
+      return sink.failed(error);
+    }
+  };

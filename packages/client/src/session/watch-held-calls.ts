@@ -1,0 +1,78 @@
+import type { CallId } from './session-types.ts';
+import type { LiveSets } from './watch-live-sets.ts';
+import type { WatchOutput, Written } from './watch-types.ts';
+
+/** The longest that a committed write waits for the client's live queries. It outlasts a failover. */
+const waitMsMax = 2_000;
+
+interface HeldCall {
+  readonly call: CallId;
+  readonly written: Written | undefined;
+  readonly untilMs: number;
+  /** Whether it may wait for all of `waitMsMax`. */
+  readonly isPatient: boolean;
+}
+
+/** The settled calls that wait, in order, until the client's live queries include their writes. */
+export class HeldCalls {
+  /** Milliseconds from the last `settle` until a wait may end. */
+  dueInMs = Infinity;
+  readonly #live: LiveSets;
+  readonly #emit: (output: WatchOutput) => void;
+  readonly #calls = new Map<CallId, HeldCall>();
+  /** No wait ends earlier. */
+  #dueMs = Infinity;
+
+  constructor(live: LiveSets, emit: (output: WatchOutput) => void) {
+    this.#live = live;
+    this.#emit = emit;
+  }
+
+  get hasAny(): boolean {
+    return this.#calls.size > 0;
+  }
+
+  add(call: CallId, written: Written | undefined, waitMs: number, nowMs: number): void {
+    const untilMs = nowMs + Math.min(waitMs, waitMsMax);
+    this.#calls.set(call, { call, written, untilMs, isPatient: waitMs >= waitMsMax });
+    this.#dueMs = Math.min(this.#dueMs, untilMs);
+    if (written !== undefined) this.#live.expect(written);
+  }
+
+  /** Releases a call, and those before it to keep the order. */
+  releaseThrough(call: CallId): void {
+    for (const held of this.#calls.values()) {
+      if (!this.#calls.has(call)) return;
+      this.#release(held);
+    }
+  }
+
+  /** Releases the calls that need not or may not wait any longer. */
+  settle(nowMs: number): void {
+    if (this.#dueMs <= nowMs) this.#expire(nowMs);
+    for (const held of this.#calls.values()) {
+      const { written } = held;
+      if (written !== undefined && this.#live.lacks(written) && this.#live.isKeepingUp(written)) break;
+      this.#release(held);
+    }
+    if (!this.hasAny) this.#dueMs = Infinity;
+    this.dueInMs = this.#dueMs - nowMs;
+  }
+
+  #expire(nowMs: number): void {
+    this.#dueMs = Infinity;
+    for (const { call, written, untilMs, isPatient } of this.#calls.values()) {
+      if (untilMs > nowMs) {
+        this.#dueMs = Math.min(this.#dueMs, untilMs);
+        continue;
+      }
+      if (isPatient && written !== undefined) this.#live.giveUp(written);
+      this.releaseThrough(call);
+    }
+  }
+
+  #release({ call, written }: HeldCall): void {
+    this.#calls.delete(call);
+    this.#emit({ type: 'released', call, isLate: written !== undefined && this.#live.lacks(written) });
+  }
+}

@@ -1,0 +1,209 @@
+import type { ClientMessage } from '@kimberlite/wire/client';
+import type { LiveAnswer, WatchId, WatchOutput, Written } from './watch-types.ts';
+
+/** Rounds that a replica may send ahead of the client. It is granted more once half have arrived. */
+const roundsMax = 8;
+
+interface LiveQuery {
+  readonly set: LiveSet;
+  readonly body: Uint8Array;
+  isStarted: boolean;
+  /** Whether a round has delivered a result for it. */
+  isShown: boolean;
+  /** Whether it was reported as unsupported. */
+  isUnsupported: boolean;
+}
+
+/** The live queries of one tenant. */
+interface LiveSet {
+  readonly tenantId: number;
+  size: number;
+  /** The position of the last delivered round. */
+  position: number;
+  /** Later rounds must be at this position or after it. It covers earlier rounds, first reads and the client's writes. */
+  floor: number;
+  /** The position of the client's latest write, and of the latest that was released without waiting for its round. */
+  written: number;
+  late: number;
+  /** The position of the round that was requested on this connection. */
+  asked: number;
+  /** Rounds since the last grant of credit. */
+  taken: number;
+  /** The position of the latest round that has ended on this connection, until it is delivered. */
+  ended: number | null;
+  /** The undelivered results of ended rounds, and those of the round that has not ended. */
+  readonly results: Map<WatchId, LiveAnswer>;
+  readonly incoming: Map<WatchId, LiveAnswer>;
+  /** The live queries whose shown result came from an earlier connection. This replica's rounds say nothing about it. */
+  readonly unconfirmed: Set<WatchId>;
+}
+
+/** A client's live queries. It collects the results of each tenant until a round ends, so that they all belong to one position. */
+export class LiveSets {
+  readonly #queries = new Map<WatchId, LiveQuery>();
+  readonly #sets = new Map<number, LiveSet>();
+  readonly #send: (message: ClientMessage) => void;
+  readonly #emit: (output: WatchOutput) => void;
+  #isConnected = false;
+  /** Whether the latest connection has rounds. */
+  #hasRounds = true;
+
+  constructor(send: (message: ClientMessage) => void, emit: (output: WatchOutput) => void) {
+    this.#send = send;
+    this.#emit = emit;
+  }
+
+  get size(): number {
+    return this.#queries.size;
+  }
+
+  ids(): WatchId[] {
+    return [...this.#queries.keys()];
+  }
+
+  includes(watch: WatchId): boolean {
+    return this.#queries.has(watch);
+  }
+
+  has(tenantId: number): boolean {
+    return this.#sets.has(tenantId);
+  }
+
+  add(watch: WatchId, tenantId: number, body: Uint8Array): void {
+    const set = this.#sets.get(tenantId) ?? {
+      tenantId,
+      size: 0,
+      position: 0,
+      floor: 0,
+      written: 0,
+      late: 0,
+      asked: 0,
+      taken: 0,
+      ended: null,
+      results: new Map(),
+      incoming: new Map(),
+      unconfirmed: new Set(),
+    };
+    set.size += 1;
+    this.#sets.set(tenantId, set);
+    this.#queries.set(watch, { set, body, isStarted: false, isShown: false, isUnsupported: false });
+  }
+
+  start(watch: WatchId, after: number): void {
+    const query = this.#queries.get(watch);
+    if (query === undefined) return;
+    query.isStarted = true;
+    query.set.floor = Math.max(query.set.floor, after);
+    if (this.#isConnected) this.#open(watch, query);
+  }
+
+  delete(watch: WatchId): boolean {
+    const set = this.#queries.get(watch)?.set;
+    if (set === undefined) return false;
+    for (const held of [this.#queries, set.results, set.incoming, set.unconfirmed]) held.delete(watch);
+    if (--set.size === 0) this.#sets.delete(set.tenantId);
+    else this.#deliver(set);
+    return true;
+  }
+
+  /** Opens the live queries on a new connection. Returns those that were unsupported and can now be added again. */
+  connected(hasRounds: boolean): WatchId[] {
+    const upgraded: WatchId[] = [];
+    this.#isConnected = true;
+    this.#hasRounds = hasRounds;
+    for (const [watch, query] of this.#queries) {
+      if (query.isShown) query.set.unconfirmed.add(watch);
+      if (query.isUnsupported && hasRounds) upgraded.push(watch);
+      else if (query.isStarted) this.#open(watch, query);
+    }
+    return upgraded;
+  }
+
+  disconnected(): void {
+    this.#isConnected = false;
+    for (const set of this.#sets.values()) {
+      set.asked = 0;
+      set.taken = 0;
+      set.ended = null;
+      set.results.clear();
+      set.incoming.clear();
+    }
+  }
+
+  onResult(watch: WatchId, result: LiveAnswer): void {
+    this.#queries.get(watch)?.set.incoming.set(watch, result);
+  }
+
+  onRound(tenantId: number, position: number): void {
+    const set = this.#sets.get(tenantId);
+    if (set === undefined) return;
+    for (const [watch, result] of set.incoming) {
+      set.results.set(watch, result);
+      set.unconfirmed.delete(watch);
+    }
+    set.incoming.clear();
+    set.ended = position;
+    set.taken += 1;
+    this.#deliver(set);
+    this.#ask(set);
+  }
+
+  /** Requests a round that includes a write. */
+  expect({ tenantId, position }: Written): void {
+    const set = this.#sets.get(tenantId);
+    if (set === undefined) return;
+    set.written = Math.max(set.written, position);
+    set.floor = Math.max(set.floor, position);
+    this.#ask(set);
+  }
+
+  lacks({ tenantId, position }: Written): boolean {
+    return (this.#sets.get(tenantId)?.position ?? position) < position;
+  }
+
+  /** Whether it is worth waiting for a round. Live queries that are stuck must not slow down every write. */
+  isKeepingUp({ tenantId }: Written): boolean {
+    const set = this.#sets.get(tenantId);
+    return this.#hasRounds && set !== undefined && set.position >= set.late;
+  }
+
+  /** The round for this write has not come in time. */
+  giveUp({ tenantId, position }: Written): void {
+    const set = this.#sets.get(tenantId);
+    if (set !== undefined) set.late = position;
+  }
+
+  #open(watch: WatchId, query: LiveQuery): void {
+    const { set, body } = query;
+    if (this.#hasRounds) {
+      this.#send({ type: 'watch', watch, after: set.floor, credit: roundsMax, body, set: set.tenantId });
+    } else if (!query.isUnsupported) {
+      query.isUnsupported = true;
+      this.#emit({ type: 'live-unsupported', watch });
+    }
+  }
+
+  #deliver(set: LiveSet): void {
+    const { tenantId, ended: position } = set;
+    if (position === null || set.unconfirmed.size > 0) return;
+    const results = [...set.results].map(([watch, result]) => {
+      (this.#queries.get(watch) as LiveQuery).isShown = true;
+      return { watch, result };
+    });
+    set.results.clear();
+    set.ended = null;
+    set.position = position;
+    set.floor = Math.max(set.floor, position);
+    this.#emit({ type: 'live-round', tenantId, position, results });
+  }
+
+  /** One request is outstanding at a time, so a burst of writes shares a few rounds. */
+  #ask(set: LiveSet): void {
+    const reached = set.ended ?? set.position;
+    const needsRound = set.written > reached && set.asked <= reached;
+    if (!this.#isConnected || !this.#hasRounds || (!needsRound && set.taken < roundsMax / 2)) return;
+    if (needsRound) set.asked = set.written;
+    this.#send({ type: 'live-next', set: set.tenantId, after: set.asked, credit: set.taken });
+    set.taken = 0;
+  }
+}

@@ -1,0 +1,46 @@
+import { findTenant, type KernelState, namedKey } from '@kimberlite/kernel';
+
+/** Its parts are compared by identity. */
+type Definition = readonly unknown[];
+
+/** Every round checks every live call, and most of them read the same few tables. */
+const known = new WeakMap<KernelState, Map<string, Definition>>();
+
+/**
+ * Changes when reads of `name` may give other results although the change log has nothing for them. A system table has no
+ * change log, so any command counts.
+ */
+function definitionOf(state: KernelState, tenantId: number, name: string, key: string): Definition {
+  if (name.startsWith('$')) return [state.position];
+  const table = state.tables.get(key);
+  if (table !== undefined) return [table.columns, table.references, table.referrers.join()];
+  return [state.projections.get(key)?.created, findTenant(state, tenantId)?.created];
+}
+
+/** The definitions of the names that a run has read. */
+export class Definitions {
+  private readonly tenantId: number;
+  private readonly read: readonly { readonly name: string; readonly key: string; readonly definition: Definition }[];
+
+  constructor(state: KernelState, tenantId: number, names: readonly string[]) {
+    this.tenantId = tenantId;
+    this.read = names.map((name) => {
+      const key = namedKey(tenantId, name);
+      return { name, key, definition: this.lookUp(state, name, key) };
+    });
+  }
+
+  differIn(state: KernelState): boolean {
+    return this.read.some(({ name, key, definition }) =>
+      this.lookUp(state, name, key).some((part, i) => part !== definition[i]),
+    );
+  }
+
+  private lookUp(state: KernelState, name: string, key: string): Definition {
+    let definitions = known.get(state);
+    if (definitions === undefined) known.set(state, (definitions = new Map()));
+    let definition = definitions.get(key);
+    if (definition === undefined) definitions.set(key, (definition = definitionOf(state, this.tenantId, name, key)));
+    return definition;
+  }
+}

@@ -1,0 +1,68 @@
+import { type Caller, err, replyBytesMax } from '@kimberlite/base';
+import {
+  answerTypes,
+  type KernelError,
+  type KernelState,
+  PresentQuery,
+  type Query,
+  type QueryAnswer,
+  queryTooSlow,
+} from '@kimberlite/kernel';
+import { encodeQueryAnswer, type LiveContext, packAnswer, relatedQueryDenial } from '@kimberlite/wire';
+import { type Ended, Followed } from './live-followed.ts';
+import type { FunctionRunner } from './runner.ts';
+
+/** A validated query on a table or a projection that one caller follows. */
+export class FollowedQuery extends Followed {
+  private readonly query: Query;
+  private readonly caller: Caller | undefined;
+  private running: PresentQuery | null = null;
+
+  constructor(runner: FunctionRunner, query: Query, inputBytes: number, caller: Caller | undefined) {
+    super(runner, query.tenantId, inputBytes);
+    this.query = query;
+    this.caller = caller;
+  }
+
+  protected get memoryBytes(): number {
+    return this.running?.memoryBytes ?? 0;
+  }
+
+  protected step({ state, exceededMs }: LiveContext<KernelState>): Ended | null {
+    const { query, caller, tenantId } = this;
+    if (exceededMs !== undefined) return this.failed(queryTooSlow({ tenantId, name: query.table }, exceededMs));
+    // The schema may have gained a reference since the last run.
+    const message = this.running === null && caller !== undefined ? relatedQueryDenial(caller, query, state) : null;
+    if (message !== null) return this.failed({ code: 'PermissionDenied', message, retryable: false, tenantId });
+    const running = (this.running ??= new PresentQuery(state, query));
+    this.timed(() => running.advance());
+    const { answered, source } = running;
+    if (answered === undefined) return null;
+    if (!answered.ok) return this.failed(answered.error);
+    const answer = this.encode(state, answered.value);
+    return answer.length > replyBytesMax ? this.tooLarge(answer.length) : { answer, error: null, sources: [source] };
+  }
+
+  cancel(): void {
+    this.running = null;
+    this.runMs = 0;
+  }
+
+  /** The client needs to know only whether there is a cursor, whose text could differ between equal results. */
+  private encode(state: KernelState, { rows, cursor }: QueryAnswer): Uint8Array {
+    const { types, related } = answerTypes(state, this.query);
+    const answer = { rows, position: 0, timestamp: 0, ...(cursor !== undefined && { cursor: '' }) };
+    return new Uint8Array(packAnswer(answer, types, related));
+  }
+
+  private tooLarge(bytes: number): Ended {
+    const { tenantId, table } = this.query;
+    const message = `a live query must fit in one page, but this one has ${bytes} bytes; lower its limit or select fewer columns`;
+    const exceeded = { bound: 'queryReplyBytesMax', limit: replyBytesMax, suggestedIndex: [] } as const;
+    return this.failed({ code: 'QueryTooExpensive', message, retryable: false, tenantId, table, ...exceeded });
+  }
+
+  private failed(error: KernelError): Ended {
+    return { answer: encodeQueryAnswer(err(error)), error, sources: [{ query: this.query }] };
+  }
+}

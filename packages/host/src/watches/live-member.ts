@@ -1,0 +1,47 @@
+import type { TimeShares } from '@kimberlite/base';
+import type { ChangeReader, LiveCall, ServerMessage } from '@kimberlite/wire';
+import type { ConnectionId } from '../ports.ts';
+import type { Watch } from './watch.ts';
+
+/** A live call in its set. Times are on the monotonic clock. */
+export interface LiveMember<State> {
+  readonly watch: Watch<State>;
+  readonly call: LiveCall<State>;
+  /** It is new, outdated or due for a retry, so the next round runs it whatever the change log says. */
+  mustRun: boolean;
+  /** Consecutive runs that need a retry. */
+  failures: number;
+  /** When it runs again after such a run, even without a change. */
+  retryAtMs: number;
+  /** When its status `resting` ends. */
+  restUntilMs: number;
+}
+
+/** What live calls need from the watches and the replica. */
+export interface LivePorts<State> {
+  readonly position: (state: State) => number;
+  readonly nowMs: () => number;
+  /** Requests a call of `LiveSets.tick`. */
+  readonly setTimer: (afterMs: number) => void;
+  readonly send: (connection: ConnectionId, message: ServerMessage) => void;
+  /** Keeps the applied state cheap to read while later commands are applied. */
+  readonly branch: () => void;
+  readonly shares: () => TimeShares | undefined;
+  readonly isCongested: (connection: ConnectionId) => boolean;
+  /** Requests a call of `LiveSets.work` for a topic. */
+  readonly activate: (topic: string) => void;
+  /** Makes a topic's sweeps read up to the applied state. */
+  readonly wake: (topic: string) => void;
+  /** Starts to look for changes after the watch's place. */
+  readonly join: (watch: Watch<State>) => void;
+  readonly filterBytesMax: (watch: Watch<State>) => number;
+  /** Returns false if it has ended the watch instead. */
+  readonly replaceReader: (watch: Watch<State>, reader: ChangeReader<State>) => boolean;
+}
+
+/** Takes a member out of its sweep, and makes the next round run it. */
+export function invalidate<State>(member: LiveMember<State>): void {
+  member.watch.sweep?.delete(member.watch);
+  member.watch.status = 'stale';
+  member.mustRun = true;
+}

@@ -1,0 +1,186 @@
+import { nextInTurns, slowHandlerMs } from '@kimberlite/base';
+import type { LiveCall } from '@kimberlite/wire';
+import type { LivePorts } from './live-member.ts';
+import type { LiveSet } from './live-set.ts';
+import type { RunMemory } from './run-memory.ts';
+
+/** One tenant's live calls may take this share of the time. The rest is left for writes and for other tenants. */
+const timeShare = 0.5;
+/** The share is saved up for this long, so that a burst of calls runs at once. */
+const savedMsMax = 1_000;
+const workPerMs = 1_000;
+/** Work to find out whether a set or a caller can take a step. */
+const checkWork = 0.2;
+
+/** The sets of one tenant that have work. Callers take turns, as do the sets of one caller. */
+export class LiveQueue<State> {
+  private readonly tenantId: number;
+  private readonly ports: LivePorts<State>;
+  private readonly memory: RunMemory<LiveSet<State>>;
+  private readonly captured: (set: LiveSet<State>) => void;
+  /** When the steps so far are covered by the tenant's share of the time. */
+  private coveredMs = Number.NEGATIVE_INFINITY;
+  /** The sets that may be able to take a step, by caller. */
+  private readonly ready = new Map<string, Set<LiveSet<State>>>();
+  /** Those callers, in round-robin order. One that has to wait for time is in `throttled` instead. */
+  private readonly turns = new Set<string>();
+  private readonly throttled = new Set<string>();
+  /** Sets that wait for their pause, their connection, memory or a position. */
+  private readonly waiting = new Set<LiveSet<State>>();
+  /** The lowest position that one of them waits for. */
+  private neededPosition = Number.POSITIVE_INFINITY;
+  private needsCheck = false;
+
+  /** `captured` is called for a set that has started a round. */
+  constructor(
+    tenantId: number,
+    ports: LivePorts<State>,
+    memory: RunMemory<LiveSet<State>>,
+    captured: (set: LiveSet<State>) => void,
+  ) {
+    this.tenantId = tenantId;
+    this.ports = ports;
+    this.memory = memory;
+    this.captured = captured;
+  }
+
+  /** Whether `work` has something to do now. */
+  get isBusy(): boolean {
+    return this.turns.size > 0 || this.needsCheck;
+  }
+
+  /** Whether a set waits for this replica to apply more ops. */
+  get isBehind(): boolean {
+    return this.neededPosition < Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether a new queue would behave the same. */
+  isSettled(nowMs: number): boolean {
+    return this.coveredMs <= nowMs - savedMsMax && this.ready.size === 0 && this.waiting.size === 0;
+  }
+
+  add(set: LiveSet<State>): void {
+    const { caller } = set.identity;
+    this.waiting.delete(set);
+    this.ready.set(caller, (this.ready.get(caller) ?? new Set<LiveSet<State>>()).add(set));
+    if (!this.throttled.has(caller)) this.turns.add(caller);
+  }
+
+  delete(set: LiveSet<State>): void {
+    const { caller } = set.identity;
+    const sets = this.ready.get(caller);
+    this.waiting.delete(set);
+    if (sets?.delete(set) !== true || sets.size > 0) return;
+    this.ready.delete(caller);
+    this.turns.delete(caller);
+    this.throttled.delete(caller);
+  }
+
+  /** Time has passed, so what waits may be able to go on. Returns whether there is work. */
+  tick(): boolean {
+    this.needsCheck = this.waiting.size > 0 || this.throttled.size > 0;
+    return this.isBusy;
+  }
+
+  abandonRounds(): void {
+    for (const sets of [this.waiting, ...this.ready.values()]) {
+      for (const set of sets) {
+        set.abandonRound();
+        this.memory.note(set, 0);
+      }
+    }
+  }
+
+  /** Takes steps for about `workMax`, and returns the work. */
+  work(state: State, workMax: number): number {
+    const position = this.ports.position(state);
+    let work = this.needsCheck || position >= this.neededPosition ? this.check(position) : 0;
+    // Each caller has at most one turn, so that the sweeps advance before a set that waits for them tries again.
+    for (let turns = this.turns.size; turns > 0 && work < workMax; turns--) {
+      const [caller] = this.turns;
+      if (caller === undefined) break;
+      this.turns.delete(caller);
+      this.turns.add(caller);
+      work += this.takeTurn(caller, state, workMax - work);
+    }
+    return work;
+  }
+
+  /** Returns the work. */
+  private check(position: number): number {
+    const nowMs = this.ports.nowMs();
+    const work = checkWork * (this.waiting.size + this.throttled.size);
+    this.needsCheck = false;
+    this.neededPosition = Number.POSITIVE_INFINITY;
+    for (const caller of this.throttled) {
+      if (this.mayRun(caller, nowMs) && this.throttled.delete(caller)) this.turns.add(caller);
+    }
+    for (const set of this.waiting) {
+      set.expireRound(nowMs);
+      if (set.round === null) this.memory.note(set, 0);
+      if (this.canStep(set, nowMs, position)) this.add(set);
+    }
+    return work;
+  }
+
+  private canStep(set: LiveSet<State>, nowMs: number, position: number): boolean {
+    if (set.neededPosition > position) this.neededPosition = Math.min(this.neededPosition, set.neededPosition);
+    return set.canStep(nowMs, position) && this.memory.mayAdvance(set);
+  }
+
+  /** Steps the caller's next set until its round ends or has to wait. Returns the work. */
+  private takeTurn(caller: string, state: State, workMax: number): number {
+    const nowMs = this.ports.nowMs();
+    const position = this.ports.position(state);
+    const [set] = this.ready.get(caller) ?? [];
+    if (set === undefined) return checkWork;
+    // A repair can take the replica back to an earlier state, which no sweep would leave soon.
+    if (set.round !== null && set.round.position > position) set.abandonRound();
+    if (!this.mayRun(caller, nowMs)) {
+      this.turns.delete(caller);
+      this.throttled.add(caller);
+      return checkWork;
+    }
+    const others = (countMax: number): LiveCall<State>[] => this.upcoming(set, countMax, nowMs, position);
+    const hadRound = set.round !== null;
+    const canStep = set.hasWork && this.canStep(set, nowMs, position);
+    let work = checkWork;
+    while (canStep && work < workMax + checkWork) {
+      const tookMs = set.step(state, nowMs, others);
+      if (tookMs === null) break;
+      work += tookMs * workPerMs;
+      this.charge(caller, tookMs, nowMs);
+      if (set.round === null) break;
+    }
+    if (!hadRound && set.round !== null) this.captured(set);
+    this.memory.note(set, set.hasWork ? (set.round?.memoryBytes ?? 0) : 0);
+    this.delete(set);
+    if (set.hasWork && canStep) this.add(set);
+    else if (set.hasWork) this.waiting.add(set);
+    return work;
+  }
+
+  private mayRun(caller: string, nowMs: number): boolean {
+    return this.coveredMs <= nowMs && (this.ports.shares()?.waitMs(this.tenantId, caller, nowMs) ?? 0) === 0;
+  }
+
+  /** A longer step was a stall of the process, or a slow handler. That one's caller rests, so the others need not pay for it. */
+  private charge(caller: string, tookMs: number, nowMs: number): void {
+    const chargedMs = Math.min(tookMs, slowHandlerMs);
+    this.coveredMs = Math.max(this.coveredMs, nowMs - savedMsMax) + chargedMs / timeShare;
+    this.ports.shares()?.charge(this.tenantId, caller, chargedMs, nowMs);
+  }
+
+  /** The calls that other sets are about to run on the newest state. */
+  private upcoming(own: LiveSet<State>, countMax: number, nowMs: number, position: number): LiveCall<State>[] {
+    const sets = nextInTurns([this.turns], countMax).flatMap((caller) =>
+      this.mayRun(caller, nowMs) ? (this.ready.get(caller) ?? new Set<LiveSet<State>>()) : [],
+    );
+    const calls: LiveCall<State>[] = [];
+    for (const set of nextInTurns(sets, countMax)) {
+      if (set === own || !set.hasWork || !set.canStep(nowMs, position)) continue;
+      for (const { call } of set.upcoming(countMax - calls.length, position)) calls.push(call);
+    }
+    return calls;
+  }
+}

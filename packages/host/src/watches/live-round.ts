@@ -1,0 +1,73 @@
+import { invalidate, type LiveMember } from './live-member.ts';
+
+/** Members that one step checks. */
+const checkedMax = 2_048;
+
+/**
+ * Brings the members of a set to one state. It first finds those whose last result may not hold there, which are then run in order.
+ * Members that join the set later wait for the next round.
+ */
+export class LiveRound<State> {
+  readonly state: State;
+  readonly position: number;
+  /** The time of the longest finished run. */
+  longestRunMs: number | null = null;
+  /** When the current run started, and when the round last did anything. */
+  runStartedMs: number | null = null;
+  steppedMs: number;
+  /** Heap bytes that the current run holds. */
+  memoryBytes = 0;
+  private readonly members: readonly LiveMember<State>[];
+  private checked = 0;
+  private readonly due: LiveMember<State>[] = [];
+  private finished = 0;
+
+  constructor(state: State, position: number, members: Iterable<LiveMember<State>>, nowMs: number) {
+    this.state = state;
+    this.position = position;
+    this.members = [...members];
+    this.steppedMs = nowMs;
+  }
+
+  get isChecked(): boolean {
+    return this.checked === this.members.length;
+  }
+
+  /** Checks further members, and returns their number. It stops at one whose sweep has not reached the round's position. */
+  check(): number {
+    const first = this.checked;
+    for (; !this.isChecked && this.checked - first < checkedMax; this.checked++) {
+      const member = this.members[this.checked] as LiveMember<State>;
+      const { watch, call } = member;
+      if (watch.status === 'closed') continue;
+      if (!member.mustRun && call.isOutdated(this.state)) invalidate(member);
+      // A change that made the member stale may be later than this round.
+      const isKnown = (watch.sweep?.placeOf(watch) ?? watch.place).through >= this.position;
+      if (!member.mustRun && (isKnown || watch.status === 'resting')) continue;
+      if (watch.status !== 'stale') break;
+      this.due.push(member);
+    }
+    return this.checked - first;
+  }
+
+  /** The member that runs now, or undefined at the end of the round. */
+  current(): LiveMember<State> | undefined {
+    while (this.due[this.finished]?.watch.status === 'closed') this.next();
+    return this.due[this.finished];
+  }
+
+  /** The members that run after the current one. */
+  following(countMax: number): readonly LiveMember<State>[] {
+    return this.due
+      .slice(this.finished + 1, this.finished + 1 + countMax)
+      .filter(({ watch }) => watch.status !== 'closed');
+  }
+
+  /** Ends the current run. */
+  next(tookMs = 0): void {
+    this.finished += 1;
+    this.longestRunMs = Math.max(this.longestRunMs ?? 0, tookMs);
+    this.runStartedMs = null;
+    this.memoryBytes = 0;
+  }
+}

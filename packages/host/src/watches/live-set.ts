@@ -1,0 +1,197 @@
+import { backoffMs, livePauseMs, nextInTurns } from '@kimberlite/base';
+import { queryRunMsMax } from '@kimberlite/vsr';
+import type { LiveCall, LiveRun } from '@kimberlite/wire';
+import type { ConnectionId } from '../ports.ts';
+import type { LiveMember, LivePorts } from './live-member.ts';
+import { LiveRound } from './live-round.ts';
+
+/** The first and the longest delay before a failed call runs again without a change. */
+const retryMs = { first: 1_000, max: 30_000 } as const;
+/** A call that failed after this long ignores changes for a while, because each further failure would hold up its whole set. */
+const costlyMs = 50;
+/** That while is this multiple of the run's time. */
+const restFactor = 10;
+/** The time to check one member, and the least that a step and a slice of a run count for. */
+const checkMs = 0.0002;
+const stepMsMin = 0.002;
+const sliceMsMin = 0.02;
+
+export interface LiveSetIdentity {
+  readonly connection: ConnectionId;
+  /** The client's number for it. Null for the single call of a watch without a set, which is sent no ends of rounds. */
+  readonly number: number | null;
+  readonly topic: string;
+  readonly tenantId: number;
+  /** The sets of one caller share its time. */
+  readonly caller: string;
+}
+
+/** The live calls of one connection and tenant, which advance together from one position to the next. */
+export class LiveSet<State> {
+  readonly identity: LiveSetIdentity;
+  readonly members = new Set<LiveMember<State>>();
+  /** The members that wait for a run. */
+  readonly stale = new Set<LiveMember<State>>();
+  round: LiveRound<State> | null = null;
+  /** The rounds that the client can still take. */
+  credit: number;
+  private readonly ports: LivePorts<State>;
+  /** No round starts before this position, so results never go back in time. */
+  private floor = 0;
+  /** The position of the last round that the client was sent, and the one that it waits for. */
+  private sent = 0;
+  private wanted = 0;
+  /** Whether results were sent since the end of the last round. */
+  private hasResults = false;
+  private hasNewMember = false;
+  private pausedUntilMs = 0;
+
+  constructor(identity: LiveSetIdentity, credit: number, ports: LivePorts<State>) {
+    this.identity = identity;
+    this.credit = credit;
+    this.ports = ports;
+  }
+
+  add(member: LiveMember<State>): void {
+    this.members.add(member);
+    this.stale.add(member);
+    this.floor = Math.max(this.floor, member.watch.place.through);
+    this.hasNewMember = true;
+  }
+
+  delete(member: LiveMember<State>): void {
+    this.members.delete(member);
+    this.stale.delete(member);
+    member.call.cancel();
+  }
+
+  /** The client waits for a round at this position or later. */
+  want(position: number): void {
+    this.wanted = Math.max(this.wanted, position);
+    this.floor = Math.max(this.floor, position);
+  }
+
+  /** Whether it will take a step without a further change or message. */
+  get hasWork(): boolean {
+    if (this.members.size === 0 || this.credit <= 0) return false;
+    return this.round !== null || this.stale.size > 0 || this.hasResults || this.wanted > this.sent;
+  }
+
+  /** The position that the replica must reach before the next step. */
+  get neededPosition(): number {
+    return this.round === null ? this.floor : 0;
+  }
+
+  /** A client that waits for a round or for a first result skips the pause. */
+  canStep(nowMs: number, position: number): boolean {
+    if (position < this.neededPosition || this.ports.isCongested(this.identity.connection)) return false;
+    return this.round !== null || this.pausedUntilMs <= nowMs || this.hasNewMember || this.wanted > this.sent;
+  }
+
+  /** Members that are likely to run on the newest state, which is at `position`. */
+  upcoming(countMax: number, position: number): LiveMember<State>[] {
+    return this.round === null || this.round.position === position ? nextInTurns([this.stale], countMax) : [];
+  }
+
+  /** Frees the state of an unfinished round. The next one runs the members that this one did not. */
+  abandonRound(): void {
+    if (this.round === null) return;
+    this.round.current()?.call.cancel();
+    this.round = null;
+    for (const member of this.members) if (member.watch.status === 'stale') this.stale.add(member);
+  }
+
+  /** Abandons a round whose client has stopped reading. */
+  expireRound(nowMs: number): void {
+    if (this.round !== null && nowMs - this.round.steppedMs > queryRunMsMax) this.abandonRound();
+  }
+
+  /**
+   * Starts or continues a round. Returns the milliseconds, or null if it has to wait for a sweep. `others` gives the calls of other sets that will run on
+   * the `newest` state.
+   */
+  step(newest: State, nowMs: number, others: (countMax: number) => LiveCall<State>[]): number | null {
+    const round = this.roundAt(newest, nowMs);
+    round.steppedMs = nowMs;
+    if (!round.isChecked) {
+      const count = round.check();
+      if (count > 0) return stepMsMin + count * checkMs;
+      this.ports.wake(this.identity.topic);
+      return null;
+    }
+    const member = round.current();
+    const tookMs = member === undefined ? stepMsMin : this.advance(round, member, newest, nowMs, others);
+    if (round.current() === undefined) this.end(round, nowMs);
+    return tookMs;
+  }
+
+  private roundAt(newest: State, nowMs: number): LiveRound<State> {
+    if (this.round !== null) return this.round;
+    this.floor = this.ports.position(newest);
+    this.hasNewMember = false;
+    return (this.round = new LiveRound(newest, this.floor, this.members, nowMs));
+  }
+
+  private advance(
+    round: LiveRound<State>,
+    member: LiveMember<State>,
+    newest: State,
+    nowMs: number,
+    others: (countMax: number) => LiveCall<State>[],
+  ): number {
+    const waiting = (countMax: number): LiveCall<State>[] => {
+      const own = round.following(countMax).map(({ call }) => call);
+      return round.position === this.ports.position(newest) ? [...own, ...others(countMax - own.length)] : own;
+    };
+    round.runStartedMs ??= nowMs;
+    const slice = member.call.advance({
+      state: round.state,
+      isNewest: round.state === newest,
+      filterBytesMax: this.ports.filterBytesMax(member.watch),
+      waiting,
+      exceededMs: nowMs - round.runStartedMs > queryRunMsMax ? queryRunMsMax : undefined,
+    });
+    round.memoryBytes = slice.memoryBytes;
+    if (slice.run !== null) {
+      this.finish(round, member, slice.run, nowMs);
+      round.next(slice.run.tookMs);
+    }
+    return Math.max(slice.tookMs, sliceMsMin);
+  }
+
+  /** Sends a member's result if it is new, and starts to look for changes to what it has read. */
+  private finish(round: LiveRound<State>, member: LiveMember<State>, run: LiveRun<State>, nowMs: number): void {
+    const { watch } = member;
+    if (!this.ports.replaceReader(watch, run.reader)) return;
+    this.stale.delete(member);
+    member.mustRun = false;
+    watch.place = { through: round.position, taken: 0 };
+    if (run.body !== null) this.send(watch.number, run.body, round.position);
+    const restMs = run.needsRetry && run.tookMs >= costlyMs ? restFactor * run.tookMs : 0;
+    const delayMs = Math.max(restMs, backoffMs(retryMs.first, member.failures, { maxMs: retryMs.max }));
+    member.failures = run.needsRetry ? member.failures + 1 : 0;
+    member.retryAtMs = run.needsRetry ? nowMs + delayMs : Number.POSITIVE_INFINITY;
+    member.restUntilMs = nowMs + restMs;
+    if (restMs > 0) watch.status = 'resting';
+    else this.ports.join(watch);
+  }
+
+  private send(watch: number, body: Uint8Array, through: number): void {
+    const { connection, number } = this.identity;
+    this.hasResults = true;
+    if (number === null) this.ports.send(connection, { type: 'changes', watch, through, body });
+    else this.ports.send(connection, { type: 'live-result', watch, body });
+  }
+
+  /** A round without results is sent only on request, so a client does not learn of changes that it cannot see. */
+  private end({ position, longestRunMs }: LiveRound<State>, nowMs: number): void {
+    const { connection, number } = this.identity;
+    this.round = null;
+    if (longestRunMs !== null) this.pausedUntilMs = nowMs + livePauseMs(longestRunMs);
+    if (!this.hasResults && this.wanted <= this.sent) return;
+    this.hasResults = false;
+    this.sent = position;
+    this.credit -= 1;
+    if (number !== null) this.ports.send(connection, { type: 'live-round', set: number, position });
+  }
+}

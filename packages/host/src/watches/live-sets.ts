@@ -1,0 +1,201 @@
+import { type Caller, callerKey } from '@kimberlite/base';
+import type { Follower, LiveCall, WatchRequest } from '@kimberlite/wire';
+import type { ConnectionId } from '../ports.ts';
+import { invalidate, type LiveMember, type LivePorts } from './live-member.ts';
+import { LiveQueue } from './live-queue.ts';
+import { LiveSet } from './live-set.ts';
+import { RunMemory } from './run-memory.ts';
+import type { Watch } from './watch.ts';
+
+/** The interval at which waiting sets are checked. */
+const tickMs = 10;
+
+interface Membership<State> {
+  readonly set: LiveSet<State>;
+  readonly member: LiveMember<State>;
+  /** Null without a token. */
+  readonly subject: string | null;
+}
+
+const subjectOf = ({ issuer, tenantId, subject }: Caller): string => JSON.stringify([issuer, tenantId, subject]);
+const keyOf = (connection: ConnectionId, set: number): string => `${connection}/${set}`;
+
+/** The live calls of all connections, in their sets. */
+export class LiveSets<State> {
+  private readonly ports: LivePorts<State>;
+  private readonly byWatch = new Map<Watch<State>, Membership<State>>();
+  /** The sets that have a number. */
+  private readonly byKey = new Map<string, LiveSet<State>>();
+  private readonly countBySubject = new Map<string, number>();
+  /** The sets with work, by topic. The timer is set while there is an entry. */
+  private readonly queues = new Map<string, LiveQueue<State>>();
+  /** The topics with a set that waits for this replica to reach a position. */
+  private readonly behind = new Set<string>();
+  /** The members whose last run needs a retry. */
+  private readonly failing = new Set<LiveMember<State>>();
+  private readonly memory = new RunMemory<LiveSet<State>>();
+  /** The sets that have started a round on the newest state since the last `keepCaptured`. */
+  private capturing: LiveSet<State>[] = [];
+
+  constructor(ports: LivePorts<State>) {
+    this.ports = ports;
+  }
+
+  /** Whether reviews are needed even if nothing is committed. */
+  get hasRetries(): boolean {
+    return this.failing.size > 0;
+  }
+
+  countOf(caller: Caller): number {
+    return this.countBySubject.get(subjectOf(caller)) ?? 0;
+  }
+
+  /** Why a call of this topic cannot join the set, or null. */
+  problem(connection: ConnectionId, number: number | undefined, topic: string): string | null {
+    const set = number === undefined ? undefined : this.byKey.get(keyOf(connection, number));
+    if (set === undefined || set.identity.topic === topic) return null;
+    return `set ${number} holds live queries of another tenant; use one set for each tenant`;
+  }
+
+  /** A slow handler makes its caller rest, in live calls as in other calls. */
+  followerOf(connection: ConnectionId, caller: Caller | undefined): Follower {
+    const ranHandler = (tenantId: number, tookMs: number): void =>
+      this.ports.shares()?.noteHandler(tenantId, callerKey(caller, String(connection)), tookMs, this.ports.nowMs());
+    return { caller, ranHandler };
+  }
+
+  add(watch: Watch<State>, call: LiveCall<State>, request: WatchRequest, caller: Caller | undefined): void {
+    const { connection } = watch;
+    const { set: number = null, credit } = request;
+    const subject = caller === undefined ? null : subjectOf(caller);
+    const { topic } = watch.reader;
+    const identity = {
+      connection,
+      number,
+      topic,
+      tenantId: call.tenantId,
+      caller: callerKey(caller, String(connection)),
+    };
+    const set =
+      (number === null ? undefined : this.byKey.get(keyOf(connection, number))) ??
+      new LiveSet(identity, credit, this.ports);
+    if (number !== null) this.byKey.set(keyOf(connection, number), set);
+    const member = { watch, call, mustRun: true, failures: 0, retryAtMs: Number.POSITIVE_INFINITY, restUntilMs: 0 };
+    watch.status = 'stale';
+    this.byWatch.set(watch, { set, member, subject });
+    this.count(subject, 1);
+    set.add(member);
+    this.enqueue(set);
+  }
+
+  /** Does nothing for a watch of changes. */
+  delete(watch: Watch<State>): void {
+    const membership = this.byWatch.get(watch);
+    if (membership === undefined) return;
+    const { set, member, subject } = membership;
+    this.byWatch.delete(watch);
+    this.failing.delete(member);
+    this.count(subject, -1);
+    set.delete(member);
+    if (set.members.size > 0) return;
+    const { connection, number, topic } = set.identity;
+    if (number !== null) this.byKey.delete(keyOf(connection, number));
+    this.queues.get(topic)?.delete(set);
+    this.memory.note(set, 0);
+  }
+
+  next(connection: ConnectionId, number: number, after: number, credit: number): void {
+    const set = this.byKey.get(keyOf(connection, number));
+    if (set === undefined) return;
+    set.credit += credit;
+    set.want(after);
+    this.enqueue(set);
+  }
+
+  /** The client can take more results of a call without a set. */
+  more(watch: Watch<State>, credit: number): void {
+    const set = this.byWatch.get(watch)?.set;
+    if (set === undefined) return;
+    set.credit += credit;
+    this.enqueue(set);
+  }
+
+  /** Takes over a watch that has left its sweep, because its result may have changed. */
+  changed(watch: Watch<State>): void {
+    const membership = this.byWatch.get(watch);
+    if (membership === undefined) return;
+    watch.status = 'stale';
+    membership.set.stale.add(membership.member);
+    this.enqueue(membership.set);
+  }
+
+  /** Looks for the reasons to run a call that are no change. Returns the work. */
+  review(watch: Watch<State>, state: State): number {
+    const member = this.byWatch.get(watch)?.member;
+    if (member === undefined || watch.status === 'stale') return 0.1;
+    const nowMs = member.failures > 0 ? this.ports.nowMs() : 0;
+    if (member.retryAtMs <= nowMs || member.call.isOutdated(state)) {
+      invalidate(member);
+      this.changed(watch);
+      return 8;
+    }
+    if (watch.status === 'resting' && member.restUntilMs <= nowMs) this.ports.join(watch);
+    return 1;
+  }
+
+  /** The replica has applied an op. */
+  applied(): void {
+    for (const topic of this.behind) this.ports.activate(topic);
+  }
+
+  /** The timer has fired. */
+  tick(): void {
+    const nowMs = this.ports.nowMs();
+    for (const [topic, queue] of this.queues) {
+      if (queue.isSettled(nowMs)) this.queues.delete(topic);
+      else if (queue.tick()) this.ports.activate(topic);
+    }
+    if (this.queues.size > 0) this.ports.setTimer(tickMs);
+  }
+
+  /** Continues a topic's rounds for about `workMax`, and returns the work. */
+  work(topic: string, state: State, workMax: number): number {
+    const queue = this.queues.get(topic);
+    const work = queue?.work(state, workMax) ?? 0;
+    if (queue?.isBusy === true) this.ports.activate(topic);
+    if (queue?.isBehind === true) this.behind.add(topic);
+    else this.behind.delete(topic);
+    return work;
+  }
+
+  /** Call it before the replica applies anything more: unfinished rounds go on reading their states. */
+  keepCaptured(): void {
+    if (this.capturing.length === 0) return;
+    if (this.capturing.some(({ round }) => round !== null)) this.ports.branch();
+    this.capturing = [];
+  }
+
+  /** The states that rounds have captured are no longer trusted. */
+  abandonRounds(): void {
+    for (const queue of this.queues.values()) queue.abandonRounds();
+  }
+
+  private enqueue(set: LiveSet<State>): void {
+    if (!set.hasWork) return;
+    const { topic, tenantId } = set.identity;
+    if (this.queues.size === 0) this.ports.setTimer(tickMs);
+    const queue =
+      this.queues.get(topic) ??
+      new LiveQueue(tenantId, this.ports, this.memory, (started) => this.capturing.push(started));
+    this.queues.set(topic, queue);
+    queue.add(set);
+    this.ports.activate(topic);
+  }
+
+  private count(subject: string | null, added: number): void {
+    if (subject === null) return;
+    const count = (this.countBySubject.get(subject) ?? 0) + added;
+    if (count > 0) this.countBySubject.set(subject, count);
+    else this.countBySubject.delete(subject);
+  }
+}
