@@ -1,4 +1,5 @@
 import { err, ok } from '@kimberlite/base';
+import { initialState } from '@kimberlite/kernel';
 import type { Completion, Disk } from '@kimberlite/log';
 import { foundingGroup } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
@@ -55,7 +56,7 @@ test('waiting requests are counted at every stage, and reclaimable bytes apart f
     execution: { stateLoaded: true },
     intake: { queuedCount: 7 },
     reading: { queries: { size: 1 }, positionQueries: { size: 2 }, answering },
-    state: { accounting: 2, budgetBytes: 100, usedBytes: 60, spareOutcomeBytes: 40, changeBytes: 0 },
+    state: { ...initialState(), accounting: 2, budgetBytes: 100, usedBytes: 60, spareOutcomeBytes: 40, changeBytes: 0 },
   });
   expect(await samples(metrics, 'requests_waiting')).toEqual(['{kind="write"} 7', '{kind="read"} 15']);
   expect(await samples(metrics, 'state(_reclaimable)?_bytes')).toEqual([' 60', ' 40']);
