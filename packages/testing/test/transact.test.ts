@@ -424,3 +424,10 @@ describe('an idempotency key', () => {
     expect(await balanceOf(shop, 1)).toBe(100);
   });
 });
+
+test('exec accepts a transaction that has a result and no commands', async () => {
+  const { tenantId } = await openShop();
+  expect(await node.exec({ type: 'Transaction', tenantId, result: 'done' })).toMatchObject({
+    result: { row: { json: 'done' } },
+  });
+});

@@ -10,10 +10,13 @@ export const rowShare = 1 / rowsPerRequest;
 /** Written rows per request. Each may return a generated key. */
 const keysPerRequest = 10_000;
 
+/** A transaction with a `result` is valid without commands. */
+const partsOf = ({ commands = [] }: Extract<CommandInput, { readonly type: 'Transaction' }>) => commands;
+
 /** The fraction of a request's returned rows to reserve for a valid command. From 1, it is sent alone. */
 export function replyShare(command: CommandInput): number {
   if (command.type === 'Transaction') {
-    return command.commands.reduce((share, part) => share + replyShare(part as CommandInput), 0);
+    return partsOf(command).reduce((share, part) => share + replyShare(part as CommandInput), 0);
   }
   const isReturning = 'returning' in command && command.returning !== undefined;
   if (command.type === 'InsertMany') return command.rows.length / (isReturning ? rowsPerRequest : keysPerRequest);
@@ -24,7 +27,7 @@ export function replyShare(command: CommandInput): number {
 
 /** Identifies the tables whose rows a valid command returns. Undefined if it has no `returning`. */
 export function returnsFrom(command: CommandInput): string | undefined {
-  const parts = command.type === 'Transaction' ? command.commands : [command];
+  const parts = command.type === 'Transaction' ? partsOf(command) : [command];
   const tables = parts.flatMap((part) => ('returning' in part && part.returning !== undefined ? part.table : []));
   return tables.length > 0 && 'tenantId' in command ? [command.tenantId, ...new Set(tables)].join() : undefined;
 }
