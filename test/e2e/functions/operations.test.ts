@@ -135,6 +135,11 @@ test('a timer outlasts a module without its mutation, and the node warns meanwhi
   const metrics = async (): Promise<string> =>
     (await fetch(`http://127.0.0.1:${cluster.member(0).admin}/metrics`)).text();
   expect(await metrics()).toContain('kimberlite_timers_retrying 1');
+  const exported = await cli(['export', ...cluster.flags]);
+  expect(exported).toMatchObject({
+    out: expect.stringContaining('"bell"'),
+    err: expect.not.stringContaining('missed'),
+  });
 
   await deploy('mutation');
   const timers = db.tenant(1).table('$timers');

@@ -189,7 +189,7 @@ class TimerExport {
       tenantId,
       table: '$timers',
       where: { or: [{ state: 'pending' }, { lastError: 'FunctionNotFound' }] },
-      select: ['timer', 'dueAt', 'everyMs', 'lastError', 'transaction'],
+      select: ['timer', 'dueAt', 'everyMs', 'lastRunAt', 'lastError', 'transaction'],
       // Without a snapshot, a repeating timer would move through that order and be read again.
       ...(this.at !== undefined && { orderBy: ['dueAt'] }),
       limit: pageTimers,
@@ -200,7 +200,9 @@ class TimerExport {
       cursor = page.cursor;
       const schedules: Promise<Row>[] = [];
       for (const row of page.rows) {
-        if (row['lastError'] === 'FunctionNotFound') this.withoutFunction.add(tenantId, row['timer']);
+        // A timer that is being retried keeps its due time, so its run is exported.
+        const isRetried = row['dueAt'] !== null && Number(row['lastRunAt']) >= Number(row['dueAt']);
+        if (row['lastError'] === 'FunctionNotFound' && !isRetried) this.withoutFunction.add(tenantId, row['timer']);
         if (row['transaction'] === null) continue;
         const schedule = scheduleOf(row);
         if (tablesOf(schedule).every((table) => this.primaryKeys.has(`${tenantId}/${String(table)}`))) {
