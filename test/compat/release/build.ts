@@ -13,6 +13,7 @@ interface Modules {
   'backup/directory/whole-log': typeof import('../../../packages/backup/src/directory/whole-log.ts');
   'client/index': typeof import('@kimberlite/client');
   'client/machine/index': typeof import('@kimberlite/client/machine');
+  'functions/runtime/index': typeof import('../../../packages/functions/src/runtime/index.ts');
   'kernel/index': typeof import('@kimberlite/kernel');
   'node/index': typeof import('@kimberlite/node');
   'node/admin/metrics': typeof import('../../../packages/node/src/admin/metrics.ts');

@@ -12,6 +12,7 @@ import { createCluster, type TestCluster } from '../../support/cluster.ts';
 import { temporaryDirectory } from '../../support/files.ts';
 import { until } from '../../support/wait.ts';
 import { readEntries } from '../golden/golden-text.ts';
+import { keyedTransfer, ticksOf, writeBank } from './bank.ts';
 import { currentBuild } from './build.ts';
 import { Fixtures, unpackDirectory } from './fixtures.ts';
 import { expectSameFrames, unwrap } from './frames.ts';
@@ -19,7 +20,7 @@ import { runGeneratedCases } from './generated.ts';
 import { releases } from './releases.ts';
 import { traceReplay } from './replay.ts';
 import { listServed } from './surface.ts';
-import { readChanges, readRows } from './workload.ts';
+import { altered, bankTenantId, readChanges, readRows } from './workload.ts';
 
 // A failure here means that the code broke compatibility. Gate the change behind a protocol version; keep the fixtures.
 
@@ -44,6 +45,7 @@ async function start(node: TestCluster): Promise<void> {
 const released: Readonly<Record<number, { commands: number; codes: number }>> = {
   1: { commands: 20, codes: 23 },
   2: { commands: 29, codes: 24 },
+  3: { commands: 31, codes: 32 },
 };
 
 /** From version 2 a rejection is stored without its wording. */
@@ -67,6 +69,7 @@ describe.each(releases)('release $name', (release) => {
     name === 'server' ? unwrap(codec.decodeServerFrame(bytes)) : [],
   );
 
+  const functions = protocol >= 3 && { functions: writeBank(path('bank.mjs')) };
   const createNode = (name: string, settings: Record<string, string> = {}): Promise<TestCluster> =>
     createCluster({ nodes: 1, directory: path(name), settings });
 
@@ -101,8 +104,8 @@ describe.each(releases)('release $name', (release) => {
     expect(runGeneratedCases(currentBuild, protocol)).toEqual(readEntries(fixtures.text('generated.txt')));
   });
 
-  test.each(fixtures.copies)('the %s verifies with the same report', async (name) => {
-    const { code, out } = await cli(['verify', path(name), '--json']);
+  test.each(fixtures.copies)('the copy "%s" verifies with the same report', async (name) => {
+    const { code, out } = await cli(['verify', path(name), ...fixtures.flagsFor(name), '--json']);
     expect({ code, report: JSON.parse(out) }).toMatchObject({
       code: 0,
       report: JSON.parse(fixtures.text(`${name}-verify.txt`)),
@@ -111,12 +114,31 @@ describe.each(releases)('release $name', (release) => {
 
   describe('a node on the released data directory', () => {
     let node: TestCluster;
+    let openedAtUs: number;
     beforeAll(async () => {
-      node = await createNode('opened', { clusterId });
+      openedAtUs = Date.now() * 1000;
+      node = await createNode('opened', { clusterId, ...functions });
       unpackDirectory(fixtures.text('directory.txt'), path('opened', 'node-0'));
       await start(node);
     });
     afterAll(() => node?.close());
+
+    test.runIf(protocol >= 3)('runs the overdue calls of timers, and finishes the alteration', async () => {
+      await using db = await connect({ endpoints: node.endpoints });
+      for (const timer of ['overdue call', 'overdue cron'])
+        await until(`${timer} has run`, async () => (await ticksOf(db, 8, timer)) === 1);
+      const where = { timer: { prefix: 'overdue ' }, lastRunAt: { gte: openedAtUs } };
+      expect((await db.query({ tenantId: 8, table: '$timers', where, orderBy: ['timer'] })).rows).toMatchObject([
+        { state: 'done', runs: 1 },
+        { state: 'pending', runs: 1 },
+      ]);
+      const { rows, ...table } = altered;
+      const sum = async () => (await db.query({ ...table, aggregates: { sum: { sum: 'price' } } })).rows;
+      await expect.poll(sum, { timeout: 60_000 }).toEqual([{ sum: String(2 * rows) }]);
+      await expect(db.exec({ type: 'Insert', ...table, row: { id: -1, price: '-0.5' } })).rejects.toMatchObject({
+        code: 'CheckViolation',
+      });
+    });
 
     test('has the same rows and history, and accepts writes', async () => {
       await using db = await connect({ endpoints: node.endpoints });
@@ -130,6 +152,18 @@ describe.each(releases)('release $name', (release) => {
       }
       // This tenant exists only in the log after the last checkpoint.
       await db.deleteTenant(8);
+    });
+
+    test.runIf(protocol >= 3)('replays a call by its key, and keeps to the constraints', async () => {
+      await using db = await connect({ endpoints: node.endpoints });
+      expect(await keyedTransfer(db, bankTenantId)).toMatchObject({ ok: true, result: 1 });
+      const bank = db.tenant(bankTenantId);
+      const api = bank.functions();
+      await expect(api.open({ id: 4, email: 'ZOË1@example.com' })).rejects.toMatchObject({ code: 'UniqueViolation' });
+      await expect(api.transfer({ from: 1, to: 2, amount: '1000' })).rejects.toMatchObject({ code: 'CheckViolation' });
+      expect(await api.transfer({ from: 1, to: 2, amount: '1' })).toMatchObject({ result: 3 });
+      await bank.table('accounts').delete({ id: 1 });
+      expect(await api.summary({})).toEqual({ total: '123456789012345678901235.5', entries: 0 });
     });
 
     test('sends a released client its original reply on a retry, and no status field that it would refuse', async () => {
@@ -161,12 +195,14 @@ describe.each(releases)('release $name', (release) => {
     });
   });
 
-  test.each(fixtures.copies.slice(1))('the %s restores to the same rows', async (copy) => {
+  test.each(fixtures.copies.slice(1))('the copy "%s" restores to the same rows', async (copy) => {
     const name = `restored-${copy}`;
     const node = await createNode(name);
     onTestFinished(() => node.close());
     rmSync(path(name, 'node-0'), { recursive: true });
-    expect(await cli(['restore', path(copy), '--config', path(name, 'node-0.json')])).toMatchObject({
+    expect(
+      await cli(['restore', path(copy), ...fixtures.flagsFor(copy), '--config', path(name, 'node-0.json')]),
+    ).toMatchObject({
       code: 0,
     });
     await start(node);
@@ -175,7 +211,7 @@ describe.each(releases)('release $name', (release) => {
   });
 
   test('the export imports to the same rows and exports to the same commands', async () => {
-    const node = await createNode('imported');
+    const node = await createNode('imported', { ...functions });
     onTestFinished(() => node.close());
     await start(node);
     const endpoints = ['--endpoints', node.endpoints.join()];
@@ -184,10 +220,12 @@ describe.each(releases)('release $name', (release) => {
     });
     await using db = await connect({ endpoints: node.endpoints });
     const withoutVersion = (row: string): string => row.replace(/"\$version":\d+/, '');
-    // An export has neither timers nor revocations.
+    // An export has no revocations, and its timers are scheduled anew.
     const isExported = (row: string): boolean => !/"(timer|revokedAt)":/.test(row);
     const comparable = (rows: readonly string[]): string[] => rows.filter(isExported).map(withoutVersion);
     expect(comparable(await readRows(db, protocol))).toEqual(comparable(fixtures.lines('rows.txt')));
-    expect((await cli(['export', ...endpoints])).out).toBe(fixtures.text('export.jsonl'));
+    // Each export has keys of its own for its timers.
+    const withoutKeys = (text: string): string => text.replace(/exported-timers:\w+/g, '');
+    expect(withoutKeys((await cli(['export', ...endpoints])).out)).toBe(withoutKeys(fixtures.text('export.jsonl')));
   });
 });

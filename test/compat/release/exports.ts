@@ -6,7 +6,18 @@ import { temporaryDirectory } from '../../support/files.ts';
 import type { Build } from './build.ts';
 
 /** Packages whose interfaces are options, results and JSON documents. Elsewhere only classes have their members listed. */
-const packagesWithPublicFields = ['client', 'client/machine', 'auth', 'testing', 'machine', 'cli', 'node', 'wire'];
+const packagesWithPublicFields = [
+  'client',
+  'client/machine',
+  'client/functions',
+  'functions',
+  'auth',
+  'testing',
+  'machine',
+  'cli',
+  'node',
+  'wire',
+];
 
 async function publicMembers(checker: Checker, symbol: Declared): Promise<string[]> {
   const names: string[] = [];
@@ -16,7 +27,7 @@ async function publicMembers(checker: Checker, symbol: Declared): Promise<string
     ...(await checker.getPropertiesOfType(await checker.getDeclaredTypeOfSymbol(symbol))),
   ]) {
     const declaration = await member.declarations[0]?.resolve();
-    if (declaration === undefined) continue;
+    if (declaration === undefined || member.name.endsWith('#private')) continue;
     if ('modifierFlags' in declaration && Number(declaration.modifierFlags) & ModifierFlags.Private) continue;
     // The compiler names a well-known symbol `__@asyncDispose@123`, with a number that varies.
     names.push(member.name.replace(/^__@(\w+)@\d+$/, '[$1]'));
@@ -51,6 +62,7 @@ export async function listExports({ root }: Build): Promise<string[]> {
   const folders = [
     ...readdirSync(join(root, 'packages')).map((name) => ({ name, dist: join(root, 'packages', name, 'dist') })),
     { name: 'client/machine', dist: join(root, 'packages/client/dist/machine') },
+    { name: 'client/functions', dist: join(root, 'packages/client/dist/functions') },
     { name: 'sim', dist: join(root, 'sim/dist') },
   ];
   const entryOf = ({ dist }: { readonly dist: string }): string => join(dist, 'index.d.ts');

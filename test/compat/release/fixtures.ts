@@ -15,7 +15,17 @@ export class Fixtures {
   constructor({ id, protocol }: Release) {
     this.id = id;
     this.clusterId = `${id}0`.repeat(4);
-    this.copies = ['directory', 'backup', ...(protocol >= 2 ? ['archive'] : [])];
+    this.copies = [
+      'directory',
+      'backup',
+      ...(protocol >= 2 ? ['archive'] : []),
+      ...(protocol >= 3 ? ['encrypted'] : []),
+    ];
+  }
+
+  /** The flags that a command needs to read one of the copies. */
+  flagsFor(copy: string): string[] {
+    return copy === 'encrypted' ? ['--key-file', this.path('encrypted-key.txt')] : [];
   }
 
   path(name: string): string {

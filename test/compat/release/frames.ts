@@ -25,7 +25,8 @@ export function describeFrame(build: Build, sender: string, bytes: Uint8Array): 
     if (message.type === 'reply' && message.reply.type === 'answer') {
       return { ...message.reply, body: unwrap(wire.decodeQueryAnswer(message.reply.body)) };
     }
-    return message.type === 'query'
+    // The call of a query function stays as bytes.
+    return message.type === 'query' && !wire.readQueryCall?.(message.query.body)
       ? { ...message.query, body: unwrap(wire.decodeQuery(message.query.body)) }
       : message;
   };

@@ -111,6 +111,72 @@ const casesFromVersion2: typeof cases = {
   'message too large': [message(300_000)],
 };
 
+const child = (name: string, parent: string, onDelete: string) => ({
+  ...table(name),
+  columns: { id: 'int', n: 'int?', note: { type: 'text', default: 'kept' } },
+  references: { parent: { columns: ['n'], table: parent, onDelete } },
+});
+const rowsIn = (name: string, length: number, from = 0) => ({ ...rows(length, from), table: name });
+const alter = (members: object) => ({ type: 'AlterTable', ...at, ...members });
+const deleteFirst = { type: 'Delete', ...at, key: { id: 0 } };
+const callTimer = (id: number, rest: object = {}) => ({
+  type: 'Schedule',
+  tenantId: 1,
+  timer: `t${id}`,
+  afterMs: 1000,
+  call: { name: 'f', input: '' },
+  ...rest,
+});
+/** The run of a timer that was scheduled in the first request. */
+const timerRun = (id: number, transaction: object) => ({
+  timer: `t${id}`,
+  scheduledAt: 1000,
+  dueAt: 1_001_000,
+  nextAt: null,
+  transaction: { type: 'Transaction', tenantId: 1, result: '', ...transaction },
+});
+const failing = (failure: string) => ({ failure });
+
+const casesFromVersion3: typeof cases = {
+  'cascade over several levels': [
+    insert(0),
+    ...[child('a', 't', 'cascade'), child('b', 'a', 'cascade'), child('c', 'b', 'setNull')],
+    ...['a', 'b', 'c'].map((name) => rowsIn(name, 500)),
+    deleteFirst,
+  ],
+  'cascade too large': [
+    insert(0),
+    child('a', 't', 'cascade'),
+    rowsIn('a', 6000),
+    wait(1),
+    rowsIn('a', 6000, 6000),
+    deleteFirst,
+  ],
+  'expiry of a parent': [expiring(0), child('a', 't', 'restrict'), rowsIn('a', 1), ...waits(3, 40_000), deleteFirst],
+  'background change of a type': [rows(3000), alter({ change: { n: { type: 'decimal' } } }), insert(-1)],
+  'background reference': [
+    rows(3000),
+    alter({ addReferences: { parent: { columns: ['n'], table: 't' } } }),
+    { ...insert(-1), row: { id: -1, n: -2 } },
+  ],
+  'background check that fails': [rows(3000), insert(5000), alter({ addChecks: { small: { n: { lt: 1 } } } })],
+  'runs of timers': [
+    ...many(4, (i) => callTimer(i)),
+    callTimer(4, { everyMs: 100 }),
+    callTimer(5),
+    {
+      ...wait(1500),
+      runs: [
+        timerRun(0, { commands: [part(0)] }),
+        ...['FunctionNotFound', 'FunctionFailed', 'FunctionRejected', 'FunctionNotFound', 'Conflict'].map(
+          (failure, i) => timerRun(i + 1, failing(failure)),
+        ),
+      ],
+    },
+    { type: 'Query', query: { tenantId: 1, table: '$timers', select: ['state', 'runs', 'missed', 'lastError'] } },
+  ],
+};
+
 const commandsPerRequest = 512;
 
 function runCase(build: Build, version: number, steps: readonly object[]): Omit<Entry, 'name'> {
@@ -138,11 +204,13 @@ function runCase(build: Build, version: number, steps: readonly object[]): Omit<
     if ('waitMs' in step) {
       flush();
       timestamp += Number(step.waitMs) * 1000;
-      apply([{ type: 'TimerFired' }], systemClient);
+      apply([{ type: 'TimerFired', ...('runs' in step && { runs: step.runs }) }], systemClient);
     } else batch.push(step);
   }
   flush();
   const { reply, storedReply = reply } = apply(steps.slice(-1));
+  const isUnfinished = version >= 3 && Boolean(machine.unfinished?.(state));
+  const unfinished = isUnfinished ? sha256Hasher(concatBytes([...machine.encode(state)])) : undefined;
   for (let work = machine.unfinished?.(state); work; work = machine.unfinished?.(state)) apply(work, systemClient);
   const stateHash = machine.stateHash(state);
   if (version === 1) return { says: show({ op, stateHash, reply: wire.decodeOutcomes(reply) }), bytes: reply };
@@ -150,11 +218,16 @@ function runCase(build: Build, version: number, steps: readonly object[]): Omit<
   const [outcome] = unwrap(wire.decodeOutcomes(reply));
   const [replies, checkpoint] = [stored, [...machine.encode(state)]].map((parts) => sha256Hasher(concatBytes(parts)));
   const last = outcome?.ok === false ? { code: outcome.error.code } : { result: outcome?.result };
-  return { says: show({ op, position: state.position, stateHash, replies, checkpoint, last }), bytes: storedReply };
+  return {
+    says: show({ op, position: state.position, stateHash, replies, checkpoint, unfinished, last }),
+    bytes: storedReply,
+  };
 }
 
 export const runGeneratedCases = (build: Build, version: number): Entry[] =>
-  Object.entries(version === 1 ? cases : { ...cases, ...casesFromVersion2 }).map(([name, steps]) => ({
-    name,
-    ...runCase(build, version, steps),
-  }));
+  Object.entries({ ...cases, ...(version >= 2 && casesFromVersion2), ...(version >= 3 && casesFromVersion3) }).map(
+    ([name, steps]) => ({
+      name,
+      ...runCase(build, version, steps),
+    }),
+  );

@@ -4,12 +4,13 @@ import { onTestFinished } from 'vitest';
 import { spawnCli } from '../../support/cli.ts';
 import { until } from '../../support/wait.ts';
 import { writeEntries } from '../golden/golden-text.ts';
+import { writeBank } from './bank.ts';
 import { packDirectory } from './fixtures.ts';
 import { recordFrames } from './frames.ts';
 import type { Recorder } from './recorder.ts';
 import { traceReplay } from './replay.ts';
 import { listServed } from './surface.ts';
-import { overdue, readChanges, readRows, runWorkload } from './workload.ts';
+import { alteration, overdue, overdueCalls, readChanges, readRows, runWorkload } from './workload.ts';
 
 async function recordClient(recorder: Recorder, node: ProcessCluster): Promise<void> {
   const { build, release } = recorder;
@@ -23,20 +24,43 @@ async function recordClient(recorder: Recorder, node: ProcessCluster): Promise<v
 }
 
 /** Follows the log until one more write is archived. */
-async function recordArchive(recorder: Recorder, node: ProcessCluster, path: string): Promise<void> {
-  const follower = spawnCli(['backup', '--follow', path, ...node.flags], { bin: recorder.build.bin });
+async function recordArchive(recorder: Recorder, node: ProcessCluster, path: string, copy: string): Promise<void> {
+  const key = recorder.fixtures.flagsFor(copy);
+  if (key[1] !== undefined) recorder.cli('backup', '--new-key', key[1]);
+  const follower = spawnCli(['backup', '--follow', path, ...key, ...node.flags], { bin: recorder.build.bin });
   onTestFinished(() => void follower.child.kill('SIGKILL'));
   await follower.prints('base');
-  const archived = '{"type":"CreateTenant","tenantId":9,"name":"archived"}';
+  const archived = JSON.stringify({
+    type: 'CreateTenant',
+    tenantId: 7 + recorder.fixtures.copies.indexOf(copy),
+    name: 'archived',
+  });
   const [{ position }] = JSON.parse(recorder.cli('exec', archived, '--json', ...node.flags));
-  await until('the write is archived', () => JSON.parse(recorder.cli('verify', path, '--json')).position >= position);
+  await until(
+    'the write is archived',
+    () => JSON.parse(recorder.cli('verify', path, ...key, '--json')).position >= position,
+  );
   follower.child.kill('SIGINT');
   await follower.ended;
 }
 
+async function recordAlteration({ build }: Recorder, node: ProcessCluster): Promise<void> {
+  await using db = await build.load('client/index').connect({ endpoints: node.endpoints });
+  const [filling, altering] = alteration();
+  await db.exec(filling);
+  const [, checkpoint] = await db.exec(altering);
+  await until(
+    'the checkpoint is durable',
+    async () => checkpoint?.ok === true && (await node.status(0))?.checkpoint === checkpoint.op,
+  );
+}
+
 export async function recordTables(recorder: Recorder, directory: string): Promise<void> {
   const { build, fixtures, release } = recorder;
-  const settings = { clusterId: fixtures.clusterId };
+  const settings = {
+    clusterId: fixtures.clusterId,
+    ...(release.protocol >= 3 && { functions: writeBank(`${directory}.mjs`) }),
+  };
   const node = await ProcessCluster.create({ bin: build.bin, nodes: 1, directory, settings });
   onTestFinished(() => node.close());
   const exec = (command: object): string => recorder.cli('exec', JSON.stringify(command), ...node.flags);
@@ -47,7 +71,7 @@ export async function recordTables(recorder: Recorder, directory: string): Promi
   recorder.write('export.jsonl', recorder.cli('export', ...node.flags));
   recorder.cli('backup', pathOf('directory'), pathOf('backup'));
   recorder.writeLines('replay.txt', (await traceReplay(build, pathOf('backup'))).hashes);
-  if (release.protocol >= 2) await recordArchive(recorder, node, pathOf('archive'));
+  for (const copy of fixtures.copies.slice(2)) await recordArchive(recorder, node, pathOf(copy), copy);
 
   // A second checkpoint trims the log, so the directory can be opened only through a checkpoint.
   await recorder.checkpoint(node);
@@ -55,11 +79,14 @@ export async function recordTables(recorder: Recorder, directory: string): Promi
     exec({ type: 'Compact' });
     await until('the deleted tenants are erased', () => node.logTail(0).includes('erasure complete'));
   }
+  if (release.protocol >= 3) await recordAlteration(recorder, node);
   exec({ type: 'CreateTenant', tenantId: 8, name: 'after the checkpoint' });
-  if (release.protocol >= 2) exec(overdue);
+  // The CLI can take seconds to start.
+  if (release.protocol >= 3) exec([...overdueCalls((Date.now() + 10_000) * 1000), overdue]);
+  else if (release.protocol >= 2) exec(overdue);
   await node.signal(0, 'SIGKILL');
   for (const name of fixtures.copies) {
     recorder.write(`${name}.txt`, packDirectory(pathOf(name)));
-    recorder.write(`${name}-verify.txt`, recorder.cli('verify', pathOf(name), '--json'));
+    recorder.write(`${name}-verify.txt`, recorder.cli('verify', pathOf(name), ...fixtures.flagsFor(name), '--json'));
   }
 }

@@ -50,7 +50,7 @@ export async function listNames(build: Build): Promise<string[]> {
   return lines.sort();
 }
 
-const documents = ['/overview', '/events', '/endpoints', '/diagnostics'];
+const documents = ['/overview', '/events', '/endpoints', '/diagnostics', '/credentials'];
 const pages = ['/', '/replay', '/livez', '/readyz', '/startupz', '/status', '/metrics', ...documents];
 /** Probing these on a single node changes neither its data nor its members. */
 const actions = [
@@ -66,6 +66,9 @@ const calls = [
   ['/v1/exec', { type: 'Query', query }],
   ['/v1/exec', [{ type: 'Query', query }]],
   ['/v1/exec', { type: 'DeleteTenant', tenantId: 404 }],
+  ['/v1/call/summary?tenantId=6', {}],
+  ['/v1/call/transfer?tenantId=6', { from: 404, to: 404, amount: '1' }],
+  ['/v1/call/missing?tenantId=6', {}],
 ] as const;
 
 /** The paths of a document's fields, `depth` levels deep. A list counts as its first item. */

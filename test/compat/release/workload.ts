@@ -4,10 +4,13 @@ import { toJson } from '@kimberlite/wire';
 import { expect } from 'vitest';
 import { allRejections, before, rejections } from '../../../packages/kernel/test/rejections.ts';
 import { show } from '../golden/golden-text.ts';
+import { bankTables, runBankWorkload, tickTimer } from './bank.ts';
 
 // The calls that were recorded in the fixtures.
 
 const tenantId = 7;
+/** From protocol version 3. */
+export const bankTenantId = 6;
 const at = { tenantId, table: 'values' } as const;
 const resetBudget: CommandInput = { type: 'SetBudget', budgetBytes: 100_000_000 };
 /** Rejections that need more commands or characters than this would bloat the fixtures. `generated.ts` covers them. */
@@ -118,13 +121,42 @@ export const overdue: CommandInput = {
   commands: [publish],
 };
 
+/** From protocol version 3, timers that call a mutation are overdue too. */
+export const overdueCalls = (atUs: number): CommandInput[] => [
+  ...bankTables(8).slice(-1),
+  tickTimer(8, 'overdue call', atUs),
+  tickTimer(8, 'overdue cron', atUs, '0 0 29 2 *'),
+];
+
+/** More rows than one command alters. */
+export const altered = { tenantId: 5, table: 'prices', rows: 1100 } as const;
+
+/** Two requests. The second starts an alteration and takes a checkpoint in the same op, so the checkpoint holds it unfinished. */
+export function alteration(): readonly [CommandInput[], CommandInput[]] {
+  const { rows, ...table } = altered;
+  const change = { change: { price: { type: 'decimal' } }, addChecks: { known: { price: { gte: 0 } } } } as const;
+  return [
+    [
+      { type: 'CreateTenant', tenantId: table.tenantId, name: 'altered' },
+      { type: 'SetRetention', tenantId: table.tenantId, retainBytes: 0 },
+      { type: 'CreateTable', ...table, columns: { id: 'int', price: { type: 'int', default: 2 } }, primaryKey: ['id'] },
+      { type: 'InsertMany', ...table, rows: Array.from({ length: rows }, (_, id) => ({ id })) },
+    ],
+    [{ type: 'AlterTable', ...table, ...change }, { type: 'Checkpoint' }],
+  ];
+}
+
 async function provokeRejections(db: Database, version: number): Promise<void> {
   await db.exec(before);
   for (const [code, commands] of Object.values(version === 1 ? rejections : allRejections).flatMap((byCode) =>
     Object.entries(byCode),
   )) {
+    // A node runs a call before the kernel can reject it.
+    if (commands.at(-1)?.type === 'Invoke') continue;
     if (commands.length > provokingCommandsMax || show(toJson(commands)).length > provokingCharactersMax) continue;
-    expect((await db.exec(commands)).at(-1)).toMatchObject({ error: { code } });
+    // The SDK of 0.3.0 needs `commands` in every transaction.
+    const sent = commands.map((each) => ('failure' in each ? { commands: [], ...each } : each));
+    expect((await db.exec(sent)).at(-1)).toMatchObject({ error: { code } });
     if (code === 'QuotaExceeded') await db.exec(resetBudget);
     else if (commands.length > 1) await db.exec([{ type: 'DeleteTenant', tenantId: 1 }, ...before]);
   }
@@ -134,6 +166,7 @@ const isCheckpoint = ({ type }: CommandInput): boolean => type === 'Checkpoint';
 
 export async function runWorkload(db: Database, version: number): Promise<void> {
   await provokeRejections(db, version);
+  if (version >= 3) await runBankWorkload(db, bankTenantId);
   if (version === 1) for (const command of [...accepted, { type: 'Compact' } as const]) await db.exec(command);
   // From version 2 a Compact would erase the start of the log, which the backup needs. The checkpoint comes last, so that
   // it holds every kind of state.
@@ -173,10 +206,21 @@ const queriesFromVersion2: readonly QueryInput[] = [
   { tenantId: 0, table: '$revocations' },
 ];
 
+const inBank = (table: string, more: object = {}): QueryInput => ({ tenantId: bankTenantId, table, ...more });
+
+const queriesFromVersion3: readonly QueryInput[] = [
+  inBank('accounts', { with: { owner: true, entries: true } }),
+  inBank('owners', { where: { email: { eq: 'ZOË1@EXAMPLE.COM', ignoreCase: true } } }),
+  inBank('entries', { where: { 'account.kind': 'current' }, aggregates: { total: { sum: 'amount' } } }),
+  inBank('$timers', { where: { state: 'pending' } }),
+];
+
 /** The rows that the workload leaves, read by key, by index, grouped and through the projection. */
 export async function readRows(db: Database, version: number): Promise<string[]> {
   const answers = await Promise.all(
-    [...queries, ...(version === 1 ? [] : queriesFromVersion2)].map((query) => db.query(query)),
+    [...queries, ...(version >= 2 ? queriesFromVersion2 : []), ...(version >= 3 ? queriesFromVersion3 : [])].map(
+      (query) => db.query(query),
+    ),
   );
   return answers.flatMap(({ rows }) => rows.map(showValue));
 }
