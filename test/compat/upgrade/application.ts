@@ -2,6 +2,7 @@ import type { Database, Lock, Table, Tenant, Watch } from '@kimberlite/client';
 import { expect } from 'vitest';
 import { until } from '../../support/wait.ts';
 import type { Build } from '../release/build.ts';
+import { BankUser } from './bank-user.ts';
 
 const timeoutMs = 120_000;
 const writers = 4;
@@ -19,6 +20,7 @@ export class Application {
   private readonly rows: Table;
   private readonly watch: Watch;
   private readonly heldLock: Lock;
+  private bank: BankUser | undefined;
   private nextId = 0;
   private lastToken = 0;
   private stopped = false;
@@ -31,6 +33,11 @@ export class Application {
     for (const table of ['rows', 'expiring', 'retried']) await tenant.createTable(table, schema);
     const application = new Application(db, tenant, await tenant.lock('held throughout', { ttlMs: 60_000 }));
     if (version >= 2) application.repeat(await application.jobRunner());
+    if (version >= 3) {
+      const bank = await BankUser.start(db, tenantId);
+      application.bank = bank;
+      application.repeat(() => bank.round());
+    }
     return application;
   }
 
@@ -75,11 +82,13 @@ export class Application {
     expect(this.heldLock.lost.reason).toBeUndefined();
     expect(await this.tenant.table('_locks').get({ name: this.heldLock.name })).not.toBeNull();
     await this.heldLock.release();
+    await this.bank?.check();
   }
 
   async close(): Promise<void> {
     this.stopped = true;
     this.watch.close();
+    this.bank?.close();
     await this.db.close();
   }
 

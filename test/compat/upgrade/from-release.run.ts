@@ -4,6 +4,7 @@ import { ProcessCluster } from '@kimberlite/drill';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
 import { temporaryDirectory } from '../../support/files.ts';
 import { until } from '../../support/wait.ts';
+import { writeBank } from '../release/bank.ts';
 import { type Build, buildRelease, currentBuild } from '../release/build.ts';
 import { releases } from '../release/releases.ts';
 import { Application } from './application.ts';
@@ -38,7 +39,10 @@ describe.each(releases)('from release $name', (released) => {
       bin: release.bin,
       nodes: 3,
       directory: scratch.path,
-      settings: { checkpointInterval },
+      settings: {
+        checkpointInterval,
+        ...(released.protocol >= 3 && { functions: writeBank(join(scratch.path, 'bank.mjs')) }),
+      },
     });
     cluster.startAll();
     await cluster.converged(timeoutMs);

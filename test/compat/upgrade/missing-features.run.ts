@@ -10,7 +10,7 @@ import { connectShop } from '../release/machine.ts';
 import { releases } from '../release/releases.ts';
 import { install, makePrimary, replicas, stepsOn, timeoutMs, untilInForce } from './steps.ts';
 
-// The current SDK and CLI use newer features on a cluster of 0.1.0, and then on one with a node of each release.
+// The current SDK and CLI use newer features on a cluster of 0.1.0, and then on one that mixes 0.1.0, 0.2.0 and this build.
 
 const at = { tenantId: 1, table: 't' } as const;
 const needs = expect.stringContaining('needs protocol version 2 (release 0.2.0 or later)');
@@ -127,7 +127,7 @@ step('a cluster of 0.1.0: the CLI names the release', async () => {
   expect(backup.out).toContain('network backups need release 0.2.0');
 });
 
-step('a node of each release: every primary gives the same explanation', async () => {
+step('nodes of three releases: every primary gives the same explanation', async () => {
   await install(cluster, 1, builds[1]);
   await install(cluster, 2, currentBuild);
   for (const primary of replicas) {

@@ -1,12 +1,13 @@
-import { concatBytes, sha256Hasher } from '@kimberlite/base';
-import type { Command, KernelState } from '@kimberlite/kernel';
+import { sha256Hasher } from '@kimberlite/base';
+import type { Command } from '@kimberlite/kernel';
 import { type AppliedRequest, systemClient } from '@kimberlite/vsr';
-import { encodeCommands, type KernelStateMachine } from '@kimberlite/wire';
+import { encodeCommands } from '@kimberlite/wire';
 import { expect, test } from 'vitest';
 import { Draw } from '../../../packages/kernel/test/histories/draw.ts';
 import { type Build, buildRelease, currentBuild } from '../release/build.ts';
 import { unwrap } from '../release/frames.ts';
 import { releases } from '../release/releases.ts';
+import { Side } from './side.ts';
 
 // Applies random histories of several tenants to a released state machine and to this one, under the release's protocol
 // version: timers, expiries, rate quotas, bulk writes, messages and history trimming. DIFFERENTIAL_HISTORIES sets how many.
@@ -94,40 +95,6 @@ function someRequest(draw: Draw, position: number): object[] {
       [1, () => [{ type: 'DeleteTenant' }, ...setUp(tenantId)]],
     ])
     .map((command) => ({ ...command, tenantId }));
-}
-
-class Side {
-  readonly machine: KernelStateMachine;
-  state: KernelState;
-
-  constructor(build: Build) {
-    this.machine = build.load('wire/index').createKernelStateMachine();
-    this.state = this.machine.initial();
-  }
-
-  /** Returns what replicas store or compare after the request. */
-  apply(request: AppliedRequest) {
-    const { state, reply, storedReply = reply } = this.machine.apply(this.state, request);
-    this.state = state;
-    return {
-      reply,
-      compared: {
-        stored: sha256Hasher(storedReply),
-        hash: this.machine.stateHash(state),
-        bytes: this.machine.sizeBytes?.(state),
-      },
-    };
-  }
-
-  checkpoint(): Uint8Array {
-    return concatBytes([...this.machine.encode(this.state)]);
-  }
-
-  load(checkpoint: Uint8Array): void {
-    const decoder = this.machine.decoder();
-    unwrap(decoder.push(checkpoint));
-    this.state = unwrap(decoder.finish());
-  }
 }
 
 function compare(release: Build, version: number, seed: number, seen: Set<string>): void {

@@ -1,0 +1,41 @@
+import { concatBytes, sha256Hasher } from '@kimberlite/base';
+import type { KernelState } from '@kimberlite/kernel';
+import type { AppliedRequest } from '@kimberlite/vsr';
+import type { KernelStateMachine } from '@kimberlite/wire';
+import type { Build } from '../release/build.ts';
+import { unwrap } from '../release/frames.ts';
+
+/** The state machine of one build, with its state. */
+export class Side {
+  readonly machine: KernelStateMachine;
+  state: KernelState;
+
+  constructor(build: Build) {
+    this.machine = build.load('wire/index').createKernelStateMachine();
+    this.state = this.machine.initial();
+  }
+
+  /** Returns what replicas store or compare after the request. */
+  apply(request: AppliedRequest) {
+    const { state, reply, storedReply = reply } = this.machine.apply(this.state, request);
+    this.state = state;
+    return {
+      reply,
+      compared: {
+        stored: sha256Hasher(storedReply),
+        hash: this.machine.stateHash(state),
+        bytes: this.machine.sizeBytes?.(state),
+      },
+    };
+  }
+
+  checkpoint(): Uint8Array {
+    return concatBytes([...this.machine.encode(this.state)]);
+  }
+
+  load(checkpoint: Uint8Array): void {
+    const decoder = this.machine.decoder();
+    unwrap(decoder.push(checkpoint));
+    this.state = unwrap(decoder.finish());
+  }
+}
