@@ -231,7 +231,8 @@ async function directory(): Promise<{ readonly files: string; readonly says: str
       .filter((file) => /^(superblock|segment-|headers-|checkpoint-)/.test(file))
       .sort()
       .map((file) => sparseFile(file, new Uint8Array(readFileSync(join(data, file)))));
-    return { files: writeFiles(files), says: `${show({ cluster: id, replica, stateHash, stateHashOp, position })}\n` };
+    const says = { cluster: id, position, replica, stateHash, stateHashOp };
+    return { files: writeFiles(files), says: `${JSON.stringify(says, null, 2)}\n` };
   } finally {
     await cluster.close();
     temporary.remove();
