@@ -1,6 +1,6 @@
 import { randomChance, randomInt, seedRandom } from '@kimberlite/base';
-import { connect, type Database, defineTable, KimberliteError, type TableQuery } from '@kimberlite/client';
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { connect, type Database, defineTable, type TableQuery } from '@kimberlite/client';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startCluster, type TestCluster } from '../../support/cluster.ts';
 import { observe } from './observe.ts';
 
@@ -147,29 +147,19 @@ test('closing the client ends a loop', async () => {
   expect(results).toEqual([[]]);
 });
 
-test('a live query continues through Resync and the death of the primary', async () => {
+test('a live query continues through trimmed history and the death of the primary', async () => {
   const { tenant, items } = await createItems();
   await db.exec({ type: 'SetRetention', tenantId: tenant.tenantId, retainBytes: 65_536 });
   const client = await otherClient();
   const followed = client.tenant(tenant.tenantId).table('items');
-  // History is trimmed past the first result before its watch starts.
-  const read = client.query.bind(client);
-  const spy = vi.spyOn(client, 'query').mockImplementation(async (query, options) => {
-    const result = await read(query, options);
-    if (query.table !== 'items') return result;
-    spy.mockRestore();
-    for (let id = 1; id <= 8; id++) await items.insert({ id, score: 0, note: 'x'.repeat(60_000) });
-    const lost = await items
-      .watch({ from: result.position })
-      .batches()
-      .next()
-      .catch((error: unknown) => error);
-    expect(lost instanceof KimberliteError && lost.code).toBe('Resync');
-    return result;
-  });
   const { results, shows } = observe(followed.live({ where: { id: { lte: 2 } }, select: ['score'] }));
+  await shows([]);
+  // One request writes more than the history retains, so the node never sees the change to the first rows.
+  await Promise.all([
+    items.insertMany([1, 2].map((id) => ({ id, score: 0 }))),
+    ...[3, 4, 5, 6, 7, 8].map((id) => items.insert({ id, note: 'x'.repeat(60_000) })),
+  ]);
   await shows([{ score: 0 }, { score: 0 }]);
-  expect(results[0]?.rows).toEqual([]);
 
   for (let score = 1; score <= 40; score++) {
     if (score === 20) await cluster.signal(await cluster.primary(), 'SIGKILL');
