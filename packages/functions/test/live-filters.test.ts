@@ -28,11 +28,8 @@ function primaryWith(rows) {
 /** Runs the reads as a live call, then applies the command. Tells whether the filters matched and the result changed. */
 function effectOf(primary, reads, command, filterBytesMax = 262_144) {
   const { machine } = primary;
-  const body = encodeQueryCall({ tenantId: 1, name: 'read', input: encodeValue(reads) });
-  const call = machine.liveCalls.open(body, { ranHandler: () => {} }).value;
-  const finish = () =>
-    call.advance({ state: primary.state, isNewest: true, filterBytesMax, waiting: () => [] }).run ?? finish();
-  const { reader } = finish();
+  const call = machine.liveCalls.open(encodeQueryCall({ tenantId: 1, name: 'read', input: encodeValue(reads) }));
+  const { reader } = call.run(primary.state, filterBytesMax, () => []);
   expect(primary.runs.at(-1)).toMatchObject({ outcome: 'ok' });
   const from = { through: primary.state.position, taken: 0 };
   const routing = machine.routing(reader);
@@ -43,7 +40,7 @@ function effectOf(primary, reads, command, filterBytesMax = 262_144) {
   while (!step.done) step = routed.next();
   return {
     isMatched: step.value.has(reader),
-    isChanged: finish().body !== null,
+    isChanged: call.run(primary.state, filterBytesMax, () => []).body !== null,
   };
 }
 

@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { startCluster } from '../../support/cluster.ts';
 import { temporaryDirectory } from '../../support/files.ts';
 
@@ -67,7 +67,8 @@ test('every kind of write is in the live queries when it resolves, and calls res
     (id) => api.add(id),
     (id) => left.insert({ id }),
     (id) => tenant.transaction((tx) => void tx.table('left').insert({ id })),
-    (id) => tenant.transact(async (tx) => void ((await tx.table('left').get({ id })) ?? tx.table('left').insert({ id }))),
+    (id) =>
+      tenant.transact(async (tx) => void ((await tx.table('left').get({ id })) ?? tx.table('left').insert({ id }))),
   ];
   let count = 0;
   for (const write of [...writes, ...writes]) {
@@ -76,7 +77,13 @@ test('every kind of write is in the live queries when it resolves, and calls res
   }
   const order = [];
   const other = (await newTenant()).tenant.table('left');
-  const calls = [api.add(100), other.insert({ id: 1 }), left.get({ id: 100 }), left.insert({ id: 100 }), left.insert({ id: 101 })];
+  const calls = [
+    api.add(100),
+    other.insert({ id: 1 }),
+    left.get({ id: 100 }),
+    left.insert({ id: 100 }),
+    left.insert({ id: 101 }),
+  ];
   await Promise.allSettled(calls.map((call, i) => call.finally(() => order.push(i))));
   expect(order).toEqual([0, 1, 2, 3, 4]);
 });
@@ -87,7 +94,9 @@ test('a subscriber sees an error, and the result again once the row, the table o
     writeFileSync(functions, source(title));
     for (const { replica } of cluster.members) await cluster.signal(replica, 'SIGHUP');
   };
-  const shown = [api.title.live(7), api.count.live('late'), tenant.table('late').live()].map((live) => subscribed(live));
+  const shown = [api.title.live(7), api.count.live('late'), tenant.table('late').live()].map((live) =>
+    subscribed(live),
+  );
   const shows = (expected) => expect.poll(() => shown.map((show) => show()), wait).toEqual(expected);
   await shows(['FunctionRejected', 'FunctionFailed', 'TableNotFound']);
   await api.add(7);
@@ -107,6 +116,24 @@ test('a write resolves although it makes a live handler loop, and the next one f
   await expect.poll(show, wait).toBe('FunctionFailed');
   await api.add(2);
   await expect.poll(show, wait).toBe('free');
+});
+
+test('a lock is taken and renewed while writes wait for a live query that does not start', async () => {
+  const { tenant } = await newTenant();
+  await (await tenant.lock('warm')).release();
+  const client = await cluster.connect({ timeoutMs: 90_000 });
+  const own = client.tenant(tenant.tenantId);
+  const startQuery = vi.spyOn(client.driver, 'startQuery').mockReturnValue(new Promise(() => {}));
+  const hold = vi.spyOn(client.driver.watches(), 'hold');
+  const show = subscribed(own.table('left').live());
+  const lock = await own.lock('job', { ttlMs: 6_000 });
+  const version = async () =>
+    (await tenant.table('_locks').get({ name: 'job' }, { select: ['$version'] })).$version;
+  await expect.poll(version, wait).toBeGreaterThan(lock.token);
+  expect(hold).not.toHaveBeenCalled();
+  await own.table('left').insert({ id: 1 });
+  expect([show(), startQuery.mock.calls.length, hold.mock.calls.length]).toEqual(['loading', 1, 1]);
+  await client.close();
 });
 
 test('live queries show committed states together and in order while each node is killed in turn', async () => {

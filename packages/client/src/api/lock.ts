@@ -1,4 +1,4 @@
-import { type CallOptions, durationRule, invalidOption, isDuration } from '../driver/call-options.ts';
+import { type CallOptions, durationRule, invalidOption, isDuration, urgent } from '../driver/call-options.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
 import { randomClientId } from '../transport/random-client-id.ts';
 import { inBackground, sleep, type Timer, timerMsMax } from '../transport/timers.ts';
@@ -145,7 +145,8 @@ export class Lock {
     const { tenant, name, holder, ttlMs } = this;
     const askedMs = performance.now();
     try {
-      const options = { signal: this.ended.signal, timeoutMs: ttlMs };
+      // A slow live query must not delay the confirmation, or the lock would count as lost.
+      const options = { signal: this.ended.signal, timeoutMs: ttlMs, [urgent]: true };
       await changeOf(tenant, { name, holder }, (rows) => rows.update({ name }, { holder }, { ttlMs }), options);
       if (!this.ended.signal.aborted) this.confirmed(askedMs);
     } catch (error) {
@@ -204,7 +205,8 @@ export async function acquireLock(tenant: LockTenant, name: string, options: Loc
   do {
     const askedMs = performance.now();
     try {
-      const { position } = await rows.insert({ name, holder }, { ...inTime(), ttlMs });
+      const urgently = { ...inTime(), ttlMs, [urgent]: true };
+      const { position } = await rows.insert({ name, holder }, urgently);
       const lock = new Lock(tenant, { name, holder, token: position, ttlMs }, askedMs);
       // The TTL may have elapsed before the reply arrived, and the caller would then miss the `lost` event.
       if (!lock.lost.aborted) return lock;

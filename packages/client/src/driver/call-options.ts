@@ -14,6 +14,10 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+/** Marks the options of a write whose result is urgent, and so waits neither for live queries nor for earlier results. */
+export const urgent = Symbol('urgent');
+export type InternalCallOptions = CallOptions & { readonly [urgent]?: true };
+
 export const isDuration = (value: unknown): value is number => typeof value === 'number' && value >= 0;
 export const durationRule = 'must be a non-negative number of milliseconds, or Infinity';
 

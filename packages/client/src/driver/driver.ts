@@ -23,7 +23,16 @@ import { Sockets } from '../transport/sockets.ts';
 import { Ticker } from '../transport/ticker.ts';
 import { WatchDriver } from '../watch/watch-driver.ts';
 import { type AbortLink, AbortWatch } from './abort-watch.ts';
-import { type CallOptions, durationRule, invalidOption, isDuration, isSignal, signalRule } from './call-options.ts';
+import {
+  type CallOptions,
+  durationRule,
+  type InternalCallOptions,
+  invalidOption,
+  isDuration,
+  isSignal,
+  signalRule,
+  urgent,
+} from './call-options.ts';
 
 type Settled = Exclude<CallResult, { type: 'failure' }>;
 
@@ -32,7 +41,7 @@ type CallInput = Extract<SessionInput, { type: 'command' | 'query' }>;
 interface Waiter {
   readonly settle: (result: CallResult) => void;
   readonly abortLink: AbortLink | null;
-  /** The tenant that a command writes to. Null for a read that may overtake other calls. */
+  /** The tenant that a command writes to. Null for a call that may overtake other calls. */
   readonly tenantId: number | undefined | null;
   readonly untilMs: number;
   /** Set while the result waits for the client's live queries. */
@@ -174,13 +183,17 @@ export class Driver {
   /** With a `tenantId`, the result waits until the client's live queries of that tenant include the write. */
   command(
     packed: Uint8Array,
-    { signal, timeoutMs }: CallOptions,
+    { signal, timeoutMs, [urgent]: isUrgent }: InternalCallOptions,
     replyShare = 0,
     returnsFrom?: string,
     tenantId?: number,
   ): Promise<CallResult> {
     const call = this.#nextCall++;
-    return this.#call({ type: 'command', call, packed, replyShare, returnsFrom, timeoutMs }, signal, tenantId);
+    return this.#call(
+      { type: 'command', call, packed, replyShare, returnsFrom, timeoutMs },
+      signal,
+      isUrgent ? null : tenantId,
+    );
   }
 
   /** Queues the call of a mutation. With `decision`, it keeps its place and its timeout until that gives a query to send instead, or none. */
