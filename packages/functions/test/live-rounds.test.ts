@@ -110,9 +110,9 @@ test('a costly failure does not run at every change, and recovers without one', 
   for (let n = 1; n <= 8; n++) cluster.write(put('ann', n));
   expect(ann.rounds().at(-1)).toEqual(['FunctionFailed', 8]);
   expect(cluster.runs.filter(({ name }) => name === 'flaky')).toHaveLength(1);
-  cluster.hosts.run(2_000);
+  cluster.hosts.run(5_000);
   isBroken = false;
-  cluster.hosts.run(8_000);
+  cluster.hosts.run(10_000);
   expect(ann.rounds().at(-1)).toEqual(['well', 8]);
 });
 

@@ -9,20 +9,20 @@ const unsupported = 'a live query cannot read a system table, or have at, cursor
 
 /** Lets watchers follow queries and the runner's query functions. */
 export const liveCalls = (runner: FunctionRunner): LiveCalls<KernelState> => ({
-  open: (body, follower) => {
+  openInSet: (body, caller, ranHandler) => {
     const call = readQueryCall(body);
-    if (call !== null) return ok(new FollowedFunction(runner, call, follower, false));
+    if (call !== null) return ok(new FollowedFunction(runner, call, { caller, ranHandler }, false));
     const decoded = unpackViews(body);
     if (!decoded.ok) return decoded;
     const query = validateQuery(decoded.value.value);
     if (!query.ok) return query;
     const { table, at, cursor, explain } = query.value;
     if (table.startsWith('$') || (at ?? cursor ?? explain) !== undefined) return err({ message: unsupported });
-    return ok(new FollowedQuery(runner, query.value, decoded.value.heapBytes, follower.caller));
+    return ok(new FollowedQuery(runner, query.value, decoded.value.heapBytes, caller));
   },
-  openSingle: (body, follower) => {
+  open: (body, caller, ranHandler) => {
     const call = readQueryCall(body);
-    return call && new FollowedFunction(runner, call, follower, true);
+    return call && new FollowedFunction(runner, call, { caller, ranHandler }, true);
   },
   codeVersion: () => runner.loads,
 });

@@ -7,6 +7,7 @@ import {
   type LiveContext,
   type LiveRun,
   type LiveSlice,
+  type WaitingCalls,
 } from '@kimberlite/wire';
 import { Definitions } from './live-definitions.ts';
 import { dependenciesOf, wholeTablesOf } from './live-dependencies.ts';
@@ -50,7 +51,7 @@ export abstract class Followed implements LiveCall<KernelState> {
   /** Works for one slice. Returns null if the run needs more. */
   protected abstract step(context: LiveContext<KernelState>): Ended | null;
 
-  abstract cancel(): void;
+  abstract postpone(): void;
 
   advance(context: LiveContext<KernelState>): LiveSlice<KernelState> {
     const { sandbox } = this.runner;
@@ -58,6 +59,13 @@ export abstract class Followed implements LiveCall<KernelState> {
     const ended = this.step(context);
     const run = ended && this.finish(ended, context);
     return { run, tookMs: sandbox.nowMs() - startedMs, memoryBytes: this.memoryBytes };
+  }
+
+  run(state: KernelState, filterBytesMax: number, waiting: WaitingCalls<KernelState>): LiveRun<KernelState> {
+    for (;;) {
+      const { run } = this.advance({ state, isNewest: true, filterBytesMax, waiting });
+      if (run !== null) return run;
+    }
   }
 
   isOutdated(state: KernelState): boolean {
@@ -77,7 +85,7 @@ export abstract class Followed implements LiveCall<KernelState> {
     { state, filterBytesMax }: LiveContext<KernelState>,
   ): LiveRun<KernelState> {
     const { tenantId, runMs: tookMs } = this;
-    this.cancel();
+    this.postpone();
     // A rejection is the handler's own answer, after reads that all succeeded.
     const isAnswered = error === null || error.code === 'FunctionRejected';
     const { names, filters } = isAnswered

@@ -1,6 +1,12 @@
-import { err, ok } from '@kimberlite/base';
+import { type Caller, err, ok } from '@kimberlite/base';
 import { catchUpTenant, type KernelState, queryTooSlow } from '@kimberlite/kernel';
-import { encodeCallResult, encodeQueryAnswer, type Follower, type LiveContext, type QueryCall } from '@kimberlite/wire';
+import {
+  encodeCallResult,
+  encodeQueryAnswer,
+  type LiveContext,
+  type QueryCall,
+  type RanHandler,
+} from '@kimberlite/wire';
 import { queriesAheadMax } from './limits.ts';
 import { type Ended, Followed } from './live-followed.ts';
 import { type AskedQuery, type QueryRun, runQueries, type StartedRun, UnfinishedRun } from './run-query.ts';
@@ -8,6 +14,12 @@ import type { FunctionRunner } from './runner.ts';
 
 /** Waiting calls run ahead for this long. On a busy machine, entering the sandbox alone can take as much. */
 const aheadMs = 4;
+
+/** The client of a live call. */
+interface Follower {
+  readonly caller: Caller | undefined;
+  readonly ranHandler: RanHandler | undefined;
+}
 
 /** A query function that one caller follows. */
 export class FollowedFunction extends Followed {
@@ -51,7 +63,7 @@ export class FollowedFunction extends Followed {
     };
   }
 
-  cancel(): void {
+  postpone(): void {
     this.started = null;
     this.runMs = 0;
   }
@@ -72,7 +84,7 @@ export class FollowedFunction extends Followed {
       (next): next is FollowedFunction => next instanceof FollowedFunction && next.started === null,
     );
     if (!isNewest) catchUpTenant(state, this.tenantId);
-    this.cancel();
+    this.postpone();
     const runs = runQueries(runner, [this.asked(state), ...others.map((next) => next.asked(state))], aheadMs);
     for (const [i, run] of runs.entries())
       (others[i - 1] ?? this).started = { run, position: state.position, loads: runner.loads };
@@ -84,7 +96,7 @@ export class FollowedFunction extends Followed {
     const ranHandler = (tookMs: number): void => {
       // The later runs of an unfinished call are timed with their slices.
       if (this.started === null) this.runMs += tookMs;
-      follower.ranHandler(call.tenantId, tookMs);
+      follower.ranHandler?.(call.tenantId, tookMs);
     };
     return { state, call, caller: follower.caller, ranHandler };
   }

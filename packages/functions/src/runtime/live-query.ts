@@ -43,7 +43,7 @@ export class FollowedQuery extends Followed {
     return answer.length > replyBytesMax ? this.tooLarge(answer.length) : { answer, error: null, sources: [source] };
   }
 
-  cancel(): void {
+  postpone(): void {
     this.running = null;
     this.runMs = 0;
   }

@@ -32,6 +32,8 @@ export interface LivePorts<State> {
   readonly activate: (topic: string) => void;
   /** Makes a topic's sweeps read up to the applied state. */
   readonly wake: (topic: string) => void;
+  /** Requests the next review, even if nothing is committed until then. */
+  readonly needReview: () => void;
   /** Starts to look for changes after the watch's place. */
   readonly join: (watch: Watch<State>) => void;
   readonly filterBytesMax: (watch: Watch<State>) => number;

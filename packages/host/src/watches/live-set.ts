@@ -62,7 +62,7 @@ export class LiveSet<State> {
   delete(member: LiveMember<State>): void {
     this.members.delete(member);
     this.stale.delete(member);
-    member.call.cancel();
+    member.call.postpone();
   }
 
   /** The client waits for a round at this position or later. */
@@ -96,7 +96,7 @@ export class LiveSet<State> {
   /** Frees the state of an unfinished round. The next one runs the members that this one did not. */
   abandonRound(): void {
     if (this.round === null) return;
-    this.round.current()?.call.cancel();
+    this.round.current()?.call.postpone();
     this.round = null;
     for (const member of this.members) if (member.watch.status === 'stale') this.stale.add(member);
   }
@@ -172,6 +172,7 @@ export class LiveSet<State> {
     member.failures = run.needsRetry ? member.failures + 1 : 0;
     member.retryAtMs = run.needsRetry ? nowMs + delayMs : Number.POSITIVE_INFINITY;
     member.restUntilMs = nowMs + restMs;
+    if (run.needsRetry) this.ports.needReview();
     if (restMs > 0) watch.status = 'resting';
     else this.ports.join(watch);
   }

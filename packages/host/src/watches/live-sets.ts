@@ -1,5 +1,5 @@
 import { type Caller, callerKey } from '@kimberlite/base';
-import type { Follower, LiveCall, WatchRequest } from '@kimberlite/wire';
+import type { LiveCall, RanHandler, WatchRequest } from '@kimberlite/wire';
 import type { ConnectionId } from '../ports.ts';
 import { invalidate, type LiveMember, type LivePorts } from './live-member.ts';
 import { LiveQueue } from './live-queue.ts';
@@ -31,19 +31,12 @@ export class LiveSets<State> {
   private readonly queues = new Map<string, LiveQueue<State>>();
   /** The topics with a set that waits for this replica to reach a position. */
   private readonly behind = new Set<string>();
-  /** The members whose last run needs a retry. */
-  private readonly failing = new Set<LiveMember<State>>();
   private readonly memory = new RunMemory<LiveSet<State>>();
   /** The sets that have started a round on the newest state since the last `keepCaptured`. */
   private capturing: LiveSet<State>[] = [];
 
   constructor(ports: LivePorts<State>) {
     this.ports = ports;
-  }
-
-  /** Whether reviews are needed even if nothing is committed. */
-  get hasRetries(): boolean {
-    return this.failing.size > 0;
   }
 
   countOf(caller: Caller): number {
@@ -58,10 +51,9 @@ export class LiveSets<State> {
   }
 
   /** A slow handler makes its caller rest, in live calls as in other calls. */
-  followerOf(connection: ConnectionId, caller: Caller | undefined): Follower {
-    const ranHandler = (tenantId: number, tookMs: number): void =>
-      this.ports.shares()?.noteHandler(tenantId, callerKey(caller, String(connection)), tookMs, this.ports.nowMs());
-    return { caller, ranHandler };
+  handlerTimesOf(connection: ConnectionId, caller: Caller | undefined): RanHandler {
+    const key = callerKey(caller, String(connection));
+    return (tenantId, tookMs) => this.ports.shares()?.noteHandler(tenantId, key, tookMs, this.ports.nowMs());
   }
 
   add(watch: Watch<State>, call: LiveCall<State>, request: WatchRequest, caller: Caller | undefined): void {
@@ -94,7 +86,6 @@ export class LiveSets<State> {
     if (membership === undefined) return;
     const { set, member, subject } = membership;
     this.byWatch.delete(watch);
-    this.failing.delete(member);
     this.count(subject, -1);
     set.delete(member);
     if (set.members.size > 0) return;
@@ -139,6 +130,7 @@ export class LiveSets<State> {
       this.changed(watch);
       return 8;
     }
+    if (member.failures > 0) this.ports.needReview();
     if (watch.status === 'resting' && member.restUntilMs <= nowMs) this.ports.join(watch);
     return 1;
   }

@@ -117,6 +117,9 @@ export class Watches<State> {
       isCongested: (connection) => this.isCongested(connection),
       activate: (topic) => this.activate(topic),
       wake: (topic) => this.wake(topic),
+      needReview: () => {
+        this.reviewedPosition = null;
+      },
       join: (watch) => this.join(watch),
       filterBytesMax: (watch) => this.memory.callAllowance(this.watcherOf(watch).filterBytes, watch.reader.topic),
       replaceReader: (watch, reader) => this.replaceReader(watch, reader),
@@ -176,11 +179,14 @@ export class Watches<State> {
     caller: Caller | undefined,
   ): Result<LiveCall<State> | null, { readonly message: string }> {
     const { liveCalls } = this.options.feed;
-    const follower = this.live.followerOf(connection, caller);
-    if (set === undefined) return ok(liveCalls?.openSingle(body, follower) ?? null);
+    const ranHandler = this.live.handlerTimesOf(connection, caller);
+    if (set === undefined) return ok(liveCalls?.open(body, caller, ranHandler) ?? null);
     if (this.options.versionOf(connection) < liveRoundsVersion)
       return err({ message: `a set of live queries needs protocol version ${liveRoundsVersion}` });
-    return liveCalls?.open(body, follower) ?? err({ message: "this node's state machine has no live queries" });
+    return (
+      liveCalls?.openInSet(body, caller, ranHandler) ??
+      err({ message: "this node's state machine has no live queries" })
+    );
   }
 
   /** The client wants a round of a set at `after` or later, and can take `credit` more. */
@@ -310,7 +316,7 @@ export class Watches<State> {
     if (state === null) this.live.abandonRounds();
     this.laggingIntervals = this.options.keepsUp() && state !== null ? 0 : this.laggingIntervals + 1;
     const codeVersion = this.options.feed.liveCalls?.codeVersion() ?? 0;
-    if (codeVersion !== this.codeVersion || this.live.hasRetries) this.reviewedPosition = null;
+    if (codeVersion !== this.codeVersion) this.reviewedPosition = null;
     this.codeVersion = codeVersion;
     if (this.laggingIntervals >= laggingIntervalsMax) this.review = this.dismissAll();
     else if (state !== null && this.options.feed.position(state) !== this.reviewedPosition) {

@@ -82,6 +82,9 @@ export interface LiveSlice<State> {
   readonly memoryBytes: number;
 }
 
+/** The calls that will run next on the same state. They may share the fixed costs of a run. */
+export type WaitingCalls<State> = (countMax: number) => LiveCall<State>[];
+
 export interface LiveContext<State> {
   /** The state to read. It must be the same for every slice of a run. */
   readonly state: State;
@@ -89,8 +92,7 @@ export interface LiveContext<State> {
   readonly isNewest: boolean;
   /** The reader's conditions take at most about this, and select more changes than necessary if they would take more. */
   readonly filterBytesMax: number;
-  /** The calls that will run next on the same state. They may share the fixed costs of a run. */
-  readonly waiting: (countMax: number) => LiveCall<State>[];
+  readonly waiting: WaitingCalls<State>;
   /** Set to the time limit once the run has exceeded it. The run then ends with an error. */
   readonly exceededMs?: number | undefined;
 }
@@ -102,25 +104,27 @@ export interface LiveCall<State> {
   readonly reader: ChangeReader<State>;
   /** Starts or continues a run, for about a millisecond or one run of a handler. */
   readonly advance: (context: LiveContext<State>) => LiveSlice<State>;
-  /** Drops an unfinished run. */
-  readonly cancel: () => void;
+  /** Makes a whole run on the replica's newest state, without a pause. */
+  readonly run: (state: State, filterBytesMax: number, waiting: WaitingCalls<State>) => LiveRun<State>;
+  /** Drops a run that is unfinished or was made ahead. */
+  readonly postpone: () => void;
   /** Whether the last result may be out of date for a reason that is no change, such as an altered table or new code. */
   readonly isOutdated: (state: State) => boolean;
 }
 
-/** The client of a live call. */
-export interface Follower {
-  readonly caller: Caller | undefined;
-  /** Receives the time of each run of a handler. */
-  readonly ranHandler: (tenantId: number, tookMs: number) => void;
-}
+/** Receives the time of each run of a handler. */
+export type RanHandler = (tenantId: number, tookMs: number) => void;
 
 /** What a state machine with live queries offers to watchers. */
 export interface LiveCalls<State> {
-  /** A member of a set, whose results are encoded as answers. Never throws. */
-  readonly open: (body: Uint8Array, follower: Follower) => Result<LiveCall<State>, { readonly message: string }>;
   /** For a watch without a set, whose results are encoded as changes. Null if the body does not call a function. Never throws. */
-  readonly openSingle: (body: Uint8Array, follower: Follower) => LiveCall<State> | null;
+  readonly open: (body: Uint8Array, caller: Caller | undefined, ranHandler?: RanHandler) => LiveCall<State> | null;
+  /** For a member of a set, whose results are encoded as answers. Never throws. */
+  readonly openInSet: (
+    body: Uint8Array,
+    caller: Caller | undefined,
+    ranHandler?: RanHandler,
+  ) => Result<LiveCall<State>, { readonly message: string }>;
   /** A number that changes when the functions are replaced. */
   readonly codeVersion: () => number;
 }
