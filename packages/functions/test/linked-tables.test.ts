@@ -1,4 +1,5 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { PageTree } from '../../kernel/src/pages/page-tree.ts';
 import { defineFunctions, defineSchema, defineTable, mutation, query, z } from '../src/index.ts';
 import { call, Primary } from './primary.ts';
 
@@ -47,4 +48,27 @@ test('a call that reads a dropped column fails and writes nothing', () => {
   const results = [primary.ask('get', 1), primary.ask('thread', at), ...primary.send([call('post', 2)])];
   expect(results).toMatchObject([failure, failure, failure]);
   expect(primary.rows('posts')).toHaveLength(1);
+});
+
+test.each([
+  ['cascade', ['parentId', 'id']],
+  ['cascade', ['id']],
+  ['setNull', ['id']],
+])("a mutation's %s takes a few steps per row, with the key %s", (onDelete, primaryKey) => {
+  const remove = mutation(z.int(), ({ tx }, id) => void tx.table('parents').delete({ id }));
+  const primary = new Primary(defineFunctions({ remove }), []);
+  const columns = { id: 'int', parentId: onDelete === 'cascade' ? 'int' : 'int?' };
+  const references = { parent: { columns: ['parentId'], table: 'parents', onDelete } };
+  const rows = Array.from({ length: 500 }, (_, id) => ({ id, parentId: 1 }));
+  primary.send([
+    { type: 'CreateTable', tenantId: 1, table: 'parents', columns: { id: 'int' }, primaryKey: ['id'] },
+    { type: 'CreateTable', tenantId: 1, table: 'children', columns, primaryKey, references },
+    { type: 'Insert', tenantId: 1, table: 'parents', row: { id: 1 } },
+    { type: 'InsertMany', tenantId: 1, table: 'children', rows },
+  ]);
+  const steps = vi.spyOn(Object.getPrototypeOf(new PageTree().seek('', true)), 'next');
+  onTestFinished(() => steps.mockRestore());
+  expect(primary.send([call('remove', 1)])).toEqual([undefined]);
+  expect(steps.mock.calls.length).toBeLessThan(20 * rows.length);
+  expect(primary.rows('children').filter(({ parentId }) => parentId === 1)).toEqual([]);
 });

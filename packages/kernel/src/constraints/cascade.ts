@@ -9,7 +9,7 @@ import type { TableState } from '../state/state.ts';
 import type { RowView } from '../values/row-view.ts';
 import { shownKeyOf } from '../values/shown-key.ts';
 import type { Column, Row } from '../values/value.ts';
-import { firstChildKey, keyPartsOf, linkedTable } from './relations.ts';
+import { type Child, firstChild, keyPartsOf, linkedTable } from './relations.ts';
 import { allReferences, type StoredReference } from './schema.ts';
 
 type Failure = KernelError | undefined;
@@ -79,7 +79,7 @@ export class Cascade {
   /** The children may still be deleted, or their parent inserted again, before the savepoint ends. */
   private restrict({ table, parts, shown }: Removed, childKey: string, reference: StoredReference): void {
     const { draft } = this;
-    const hasChild = (): boolean => firstChildKey(draft, linkedTable(draft, childKey), reference, parts) !== undefined;
+    const hasChild = (): boolean => firstChild(draft, linkedTable(draft, childKey), reference, parts) !== undefined;
     if (!hasChild()) return;
     draft.defer(() =>
       linkedTable(draft, table.key).rows.has(parts.join('')) || !hasChild()
@@ -90,10 +90,11 @@ export class Cascade {
 
   private changeChildren(queue: Removed[], parent: Removed, childKey: string, reference: StoredReference): Failure {
     const { draft } = this;
-    for (;;) {
+    for (let found: Child | undefined; ; ) {
       const child = linkedTable(draft, childKey);
-      const key = firstChildKey(draft, child, reference, parent.parts);
-      if (key === undefined) return undefined;
+      found = firstChild(draft, child, reference, parent.parts, found);
+      if (found === undefined) return undefined;
+      const { key } = found;
       const old = child.rows.get(key);
       assert(old !== undefined, 'an index entry leads to a row');
       this.work += rowsWork(child, 1, old.countedBytes(draft.accounting));

@@ -3,7 +3,7 @@ import { keyPartAt } from '../derived/index-entry.ts';
 import type { KernelError } from '../error.ts';
 import { ambiguousRelation } from '../rejections/reject-constraint.ts';
 import type { IndexState, KernelState, TableState } from '../state/state.ts';
-import { namedKey, nullPart } from '../values/key.ts';
+import { afterPrefix, namedKey, nullPart } from '../values/key.ts';
 import type { Column, StoredRow } from '../values/value.ts';
 import type { StoredReference } from './schema.ts';
 
@@ -63,23 +63,33 @@ export const childPrefix = (
   parentParts: readonly string[],
 ): string => parentParts.map((part, i) => (columns[places[i] as number]?.nullable ? `\u0001${part}` : part)).join('');
 
-/** The key of the first row that refers to the parent with these key parts. */
-export function firstChildKey(
+/** A row that refers to a parent, and its entry in the rows or the index that it was found in. */
+export interface Child {
+  readonly key: string;
+  readonly entry: string;
+}
+
+/**
+ * The first row that refers to the parent with these key parts, or the first from an earlier child on. A fork only hides deleted
+ * entries, so a search passes over all of them within its bounds.
+ */
+export function firstChild(
   { indexes }: Pick<KernelState, 'indexes'>,
   child: TableState,
   reference: StoredReference,
   parentParts: readonly string[],
-): string | undefined {
+  from?: Child,
+): Child | undefined {
   const prefix = childPrefix(child, reference, parentParts);
   const name = referenceIndexName(child, reference.places);
   if (name === null) {
-    const { key } = child.rows.ascend(prefix);
-    return key?.startsWith(prefix) ? key : undefined;
+    const { key } = child.rows.ascend(from?.entry ?? prefix, afterPrefix(prefix));
+    return key?.startsWith(prefix) ? { key, entry: key } : undefined;
   }
   const index = indexes.get(namedKey(child.tenantId, name));
   assert(index !== undefined, 'a reference has its index');
-  const at = index.entries.ascend(prefix);
-  return at.key?.startsWith(prefix) ? at.value : undefined;
+  const at = index.entries.ascend(from?.entry ?? prefix, afterPrefix(prefix));
+  return at.key?.startsWith(prefix) ? { key: at.value, entry: at.key } : undefined;
 }
 
 /** A reference as seen from one of its tables. */
