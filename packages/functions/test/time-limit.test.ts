@@ -87,14 +87,15 @@ describe('the limit of a handler', () => {
   function host(share) {
     const termination = Symbol('termination');
     const timeouts = [];
-    let [nowMs, endMs] = [0, Infinity];
+    let [nowMs, beganMs, endMs] = [0, 0, Infinity];
     const sandbox = {
       nowMs: () => {
         if (nowMs >= endMs) throw termination;
         return nowMs;
       },
-      terminatedCpuMs: () => timeouts.at(-1) * share,
+      cpuMs: () => (nowMs - beganMs) * share,
       run: (work, timeoutMs) => {
+        beganMs = nowMs;
         endMs = nowMs + timeouts[timeouts.push(timeoutMs) - 1];
         try {
           return (work(), 'done');
@@ -132,6 +133,12 @@ describe('the limit of a handler', () => {
     const used = [...timeouts];
     return { results: [written, primary.ask('read')].map((result) => result.code ?? result), timeouts: used };
   }
+
+  test('does not take a stall of the host for a slow handler, unless it comes every time', () => {
+    const { sandbox, spend } = host(0.125);
+    const primary = new Primary(defineFunctions({ read: query(z.any(), () => spend(5)) }), [], sandbox);
+    expect([1, 2, 3].map(() => (primary.ask('read'), primary.runner.lastRunMs))).toEqual([5, 5, 40]);
+  });
 
   test("leaves out the database's work", () => {
     expect(attempts(1, 80, 300).results).toEqual(['done', 'done']);

@@ -4,9 +4,10 @@ import type { Call } from './runner.ts';
 // The sandbox terminates by the wall clock, which also counts the database's work and the time in which the process was not
 // scheduled. A call that was terminated before its handler had used its own CPU time therefore gets further attempts.
 
-/** Each attempt may take this much longer. Backups adapt their timeout to the previous gap, so a gradual rise keeps the view. */
-const growth = 1.5;
-const timeoutMsMax = 1_000;
+/** How much longer the next attempt may take. It grows faster if the database took most of the time, because that work has limits. */
+const growth = { own: 1.5, database: 3 } as const;
+/** The longest pause that a node can announce to its peers. */
+const timeoutMsMax = 2_000;
 const attemptsMax = 10;
 /** Attempts in which the process hardly computed. More mean that the handler itself blocks, for example in `execSync`. */
 const idleAttemptsMax = 4;
@@ -55,7 +56,8 @@ export class Attempts {
     pending.attempts += 1;
     pending.idleAttempts += isIdle ? 1 : 0;
     pending.ownMs += ownMs;
-    pending.timeoutMs = isIdle ? timeoutMs : Math.min(Math.ceil(timeoutMs * growth), timeoutMsMax);
+    const factor = ownMs < cpuMs / 2 ? growth.database : growth.own;
+    pending.timeoutMs = isIdle ? timeoutMs : Math.min(Math.ceil(timeoutMs * factor), timeoutMsMax);
     pending.atMs = nowMs;
     const isSpent = ownMs >= handlerMsMax || pending.ownMs >= ownMsMax;
     const mayRepeat = !isSpent && pending.attempts < attemptsMax && pending.idleAttempts < idleAttemptsMax;

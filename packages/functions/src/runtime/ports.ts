@@ -7,8 +7,8 @@ export interface Sandbox {
    * terminated although the process was not computing for most of that time.
    */
   readonly run: (work: () => void, timeoutMs: number) => 'done' | 'timed-out' | 'stalled';
-  /** The CPU time of the last run that was terminated. Without it, `stalled` means none and `timed-out` more than any limit. */
-  readonly terminatedCpuMs?: () => number;
+  /** The CPU time since the latest `run` began. Without it, `stalled` means none and `timed-out` more than any limit. */
+  readonly cpuMs?: () => number;
 }
 
 /** One run of a handler. A call that meets a conflict or a failover has several. */

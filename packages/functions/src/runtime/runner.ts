@@ -1,4 +1,4 @@
-import { type Caller, type Hasher, roles, utf8Length } from '@kimberlite/base';
+import { type Caller, type Hasher, roles, slowHandlerMs, utf8Length } from '@kimberlite/base';
 import { encodeValue, toDate } from '@kimberlite/client/internal';
 import { type CallFailureKind, isCrowdedOut, type Reader, type Recording } from '@kimberlite/kernel';
 import { z } from 'zod';
@@ -27,6 +27,8 @@ export interface FunctionRunnerOptions {
   readonly observe?: (run: FunctionRun) => void;
   /** Called inside the sandbox before each run of a known function and its schema. Returns why it must not run, or null. */
   readonly beforeRun?: (name: string) => string | null;
+  /** Called before a further attempt, which may block the process for this long. */
+  readonly mayBlock?: (timeoutMs: number) => void;
   /** The work after which a query function is left at its next query. The simulator's tables need a smaller one than the default. */
   readonly inlineWorkMax?: number;
 }
@@ -134,11 +136,14 @@ export class FunctionRunner {
   readonly inlineWorkMax: number;
   /** The number of modules that have been loaded. */
   loads = 0;
-  /** The time of the latest run, without entering the sandbox. */
+  /** The time of the latest run, without entering the sandbox and without stalls of the host. */
   lastRunMs = 0;
   private readonly attempts = new Attempts();
+  /** For each function, how many of its runs in a row were slow. */
+  private readonly slowRuns = new Map<string, number>();
   private readonly observe: FunctionRunnerOptions['observe'];
   private readonly beforeRun: FunctionRunnerOptions['beforeRun'];
+  private readonly mayBlock: FunctionRunnerOptions['mayBlock'];
   private functions: ReadonlyMap<string, Mutation | Query> | null = null;
   /** The runs that `observe` has yet to receive. */
   private finished: FunctionRun[] = [];
@@ -146,12 +151,20 @@ export class FunctionRunner {
   private running: Running | null = null;
   private now: { readonly timestamp: number; readonly date: Date } | null = null;
 
-  constructor({ sandbox, hasher, observe, beforeRun, inlineWorkMax: workMax = inlineWorkMax }: FunctionRunnerOptions) {
+  constructor({
+    sandbox,
+    hasher,
+    observe,
+    beforeRun,
+    mayBlock,
+    inlineWorkMax: workMax = inlineWorkMax,
+  }: FunctionRunnerOptions) {
     this.sandbox = sandbox;
     this.hasher = hasher;
     this.inlineWorkMax = workMax;
     this.observe = observe;
     this.beforeRun = beforeRun;
+    this.mayBlock = mayBlock;
   }
 
   /** Replaces the module for all later calls. `problemOfFunctions` must have accepted it. */
@@ -175,12 +188,14 @@ export class FunctionRunner {
   guard(work: () => void, kind: Call['kind'], startMs: number): Ending | null {
     const { sandbox } = this;
     const enteredMs = sandbox.nowMs();
-    const timeoutMs = Math.max(startMs + handlerMsMax + handlerSlackMs, this.attempts.timeoutMs(kind, enteredMs));
+    const wantedMs = this.attempts.timeoutMs(kind, enteredMs);
+    const timeoutMs = Math.max(startMs + handlerMsMax + handlerSlackMs, wantedMs);
+    if (wantedMs > 0) this.mayBlock?.(timeoutMs);
     let ending: Ending | null = null;
     try {
       const end = sandbox.run(work, timeoutMs);
       if (this.running !== null) {
-        const cpuMs = sandbox.terminatedCpuMs?.() ?? (end === 'stalled' ? 0 : Number.MAX_SAFE_INTEGER);
+        const cpuMs = sandbox.cpuMs?.() ?? (end === 'stalled' ? 0 : Number.MAX_SAFE_INTEGER);
         ending = this.terminated(this.running, enteredMs, timeoutMs, cpuMs);
       }
     } catch (error) {
@@ -230,7 +245,7 @@ export class FunctionRunner {
     session.isOpen = false;
     ending = session.problem ?? ending;
     const tookMs = this.sandbox.nowMs() - startedMs;
-    this.lastRunMs = tookMs;
+    this.lastRunMs = this.withoutStall(name, tookMs);
     if ('error' in ending) ending = this.endWith(ending, call, definition, tookMs);
     else {
       const outcome =
@@ -240,6 +255,17 @@ export class FunctionRunner {
     this.attempts.forget(call);
     this.running = null;
     return ending;
+  }
+
+  /** A busy host makes any run slow now and then. A function that is slow every time without computing blocks the process itself. */
+  private withoutStall(name: string, tookMs: number): number {
+    if (tookMs < slowHandlerMs) {
+      if (this.slowRuns.size > 0) this.slowRuns.delete(name);
+      return tookMs;
+    }
+    const slowRuns = (this.slowRuns.get(name) ?? 0) + 1;
+    this.slowRuns.set(name, slowRuns);
+    return slowRuns >= 3 ? tookMs : Math.min(tookMs, this.sandbox.cpuMs?.() ?? tookMs);
   }
 
   private attempt(definition: Mutation | Query, call: Call, session: Session, timestamp: number): Ending {

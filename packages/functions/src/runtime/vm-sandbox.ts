@@ -11,21 +11,23 @@ const cpuUsage: typeof process.cpuUsage = (Reflect.get(process, 'threadCpuUsage'
 export function vmSandbox(): Sandbox {
   const context = createContext({ work: null });
   const script = new Script('work()');
-  let cpuMs = 0;
+  let before = cpuUsage();
+  const cpuMs = (): number => {
+    const { user, system } = cpuUsage(before);
+    return (user + system) / 1000;
+  };
   return {
     nowMs: () => performance.now(),
-    terminatedCpuMs: () => cpuMs,
+    cpuMs,
     run: (work, timeoutMs) => {
-      const before = cpuUsage();
+      before = cpuUsage();
       context['work'] = work;
       try {
         script.runInContext(context, { timeout: timeoutMs, displayErrors: false });
         return 'done';
       } catch (error) {
         if ((error as { readonly code?: unknown } | null)?.code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;
-        const { user, system } = cpuUsage(before);
-        cpuMs = (user + system) / 1000;
-        return cpuMs < computingShareMin * timeoutMs ? 'stalled' : 'timed-out';
+        return cpuMs() < computingShareMin * timeoutMs ? 'stalled' : 'timed-out';
       } finally {
         context['work'] = null;
       }
