@@ -57,6 +57,18 @@ test('what arrives while a full bulk op is applied gets ahead of the next', () =
   expect(commit()).toEqual(['', 'a', '1']);
 });
 
+test('the next bulk op is prepared once that has committed, but waits for nothing later', () => {
+  const { node, send, inFlight } = primary({ 1: bulk(1, 1), a: ordinary(2, 0.01) });
+  send('11');
+  node.finishWrite();
+  send('a');
+  node.finishWrite();
+  expect(inFlight()).toBe(1);
+  send('a');
+  node.finishWrite();
+  expect(inFlight()).toBe(2);
+});
+
 test('small bulk requests share ops, and need no gap between them', () => {
   const { send, commit } = primary({ 1: bulk(1, 0.01) });
   for (const client of '1111') send(client);

@@ -100,7 +100,11 @@ export class OpLoad {
   /** The pipeline with this op. */
   preparedAs(op: number, isExpanded = false): readonly PreparedLoad[] {
     const { pipeline, ordinary, bulkWork } = this;
-    const bulk = this.isGap ? 'gap' : bulkWork >= fullWorkMin ? 'full' : this.bulk.size > 0 ? 'some' : 'none';
+    // The next bulk op waits for what arrived during the last. Its prepare then tells the backups that those ops are committed.
+    // Otherwise the backups would apply them together with it, and their watchers would wait for two bulk ops.
+    const followsGap = ordinary.size > 0 && pipeline.some(({ bulk }) => bulk === 'gap');
+    const isAwaited = this.bulk.size > 0 || followsGap;
+    const bulk = this.isGap ? 'gap' : bulkWork >= fullWorkMin ? 'full' : isAwaited ? 'some' : 'none';
     if (bulk === 'none' && ordinary.size === 0 && !isExpanded) return pipeline;
     const bulkGroups = this.bulk.size > 0 && { bulkGroups: [...this.bulk.keys()] };
     return [...pipeline, { op, bulk, ordinary, ...bulkGroups, ...(isExpanded && { isExpanded }) }];
