@@ -13,6 +13,7 @@ import {
   partitionPrimary,
   slowNetwork,
 } from './scenarios/network.ts';
+import { noisyFunctions } from './scenarios/noisy-tenant/function-noise.ts';
 import { judgeDisturbance, noisyTenant } from './scenarios/noisy-tenant/noisy-tenant.ts';
 import { rollingRestart, rollingUpgrade } from './scenarios/restarts.ts';
 import type { RiggedInject } from './scenarios/rigged.ts';
@@ -90,7 +91,7 @@ export const scenarios = {
   ...rigged(
     'noisy-tenant',
     noisyTenant({ scale: 10, judge: judgeDisturbance }),
-    {},
+    { functions: noisyFunctions },
     "flood the cluster from one tenant, and measure another's delays",
   ),
 } as const satisfies Record<string, Scenario>;

@@ -6,6 +6,7 @@ import { afterAll, describe, expect, it, vi } from 'vitest';
 import type { Inject } from '../../../packages/drill/src/faults.ts';
 import { Rig } from '../../../packages/drill/src/rig/rig.ts';
 import { drillCluster } from '../../../packages/drill/src/scenario.ts';
+import { noisyFunctions } from '../../../packages/drill/src/scenarios/noisy-tenant/function-noise.ts';
 import { noisyTenant } from '../../../packages/drill/src/scenarios/noisy-tenant/noisy-tenant.ts';
 import { acknowledgesEarly, patchedCopy, readsWithoutRound, shippedBin } from './patched-copy.ts';
 
@@ -46,14 +47,14 @@ describe('a drill passes, with evidence of its fault', () => {
 
 it('noisy-tenant drains its backlog, loses no message and measures every delay', async () => {
   const options = short({ clients: 1, concurrency: 2 });
-  const rig = await Rig.create({}, options);
+  const rig = await Rig.create({ functions: noisyFunctions }, options);
   rig.cluster.startAll();
   // The delays depend on the machine, so they are not judged here.
   const fault = noisyTenant({ scale: 0.05, judge: () => [] });
   const inject: Inject = async (stage, round) => ({ kind: 'noisy', ...(await fault({ ...stage, rig }, round)) });
   const drill = drillCluster({ name: 'noisy', inject }, rig.cluster, { ...options, rig, tenantId: 1 });
   const evidence =
-    /51 timers, 500 expiries, [1-9]\d* applied and [1-9]\d* rejected .* 50 subscriptions.* timer [1-9]\d* ms, lock [1-9]/;
+    /51 timers, 500 expiries, [1-9]\d* applied and [1-9]\d* rejected .* 50 subscriptions, [1-9]\d* slow, [1-9]\d* failing and [1-9]\d* oversized.* timer [1-9]\d* ms, lock [1-9]/;
   expect(await drill.finally(() => rig.close())).toMatchObject({
     verdict: 'pass',
     problems: [],

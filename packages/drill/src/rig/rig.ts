@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events';
-import { existsSync, realpathSync } from 'node:fs';
+import { existsSync, realpathSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { connect, type Database } from '@kimberlite/client';
 import { ProcessCluster, type ProcessClusterOptions } from '../process-cluster.ts';
@@ -15,6 +15,8 @@ export interface Setup {
   readonly preload?: boolean;
   /** Whether the nodes start with the build `from`. */
   readonly startsOlder?: boolean;
+  /** The JavaScript of the nodes' module of functions. */
+  readonly functions?: string;
   readonly settings?: ProcessClusterOptions['settings'];
   readonly nodeSettings?: ProcessClusterOptions['nodeSettings'];
 }
@@ -67,6 +69,9 @@ export class Rig {
     const network = new Network();
     const machines = new Machines(directory);
     const routes = { peers: { peer: network.routePeer }, clients: { client: network.routeClient } };
+    const functions = resolve(directory, 'functions.mjs');
+    if (setup.functions !== undefined) writeFileSync(functions, setup.functions);
+    const settings = { ...setup.settings, ...(setup.functions !== undefined && { functions }) };
     try {
       const cluster = await ProcessCluster.create({
         ...options,
@@ -74,7 +79,7 @@ export class Rig {
         bin: from ?? bin,
         ...(setup.proxies && { routes: routes[setup.proxies] }),
         ...(setup.preload && { environment: machines.environment }),
-        ...(setup.settings && { settings: setup.settings }),
+        settings,
         ...(setup.nodeSettings && { nodeSettings: setup.nodeSettings }),
       });
       return new Rig({ cluster, network, machines, bin, from });

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { KimberliteError, type Subscription, type Table, type Tenant } from '@kimberlite/client';
 import { awaitSign } from '../../evidence.ts';
 import { repeat, type RiggedStage } from '../rigged.ts';
+import { FunctionNoise } from './function-noise.ts';
 
 /** What an ordinary busy tenant has. */
 const usual = {
@@ -17,6 +18,7 @@ type Sizes = Record<keyof typeof usual, number>;
 const rowsPerWrite = 5_000;
 const subscriptionsPerClient = 1_000;
 const callsAtOnce = 1_000;
+const timedWrites = 7;
 const publishEveryMs = 10;
 /** The least time between the start of the last preparations and the moment at which everything falls due. */
 const leadMsMin = 1_000;
@@ -41,26 +43,28 @@ const forEach = (count: number, call: (i: number) => Promise<unknown>): Promise<
 const countRows = async (table: Table, where = {}): Promise<number> =>
   Number((await table.query({ where, aggregates: { n: 'count' } })).rows[0]?.['n']);
 
-/** A tenant whose timers and expiries all fall due at once, while it writes in bulk and feeds many subscriptions. */
+/** A tenant whose timers and expiries all fall due at once, while it writes in bulk, feeds many subscriptions and misuses functions. */
 export class Noise {
   private readonly stage: RiggedStage;
   private readonly tenant: Tenant;
   private readonly sizes: Sizes;
   private readonly subscriptions: Subscription[] = [];
   private readonly seen = { applied: 0, rejected: 0, published: 0, received: 0 };
+  private readonly functions: FunctionNoise;
   private failure: unknown;
 
   /** `tenant` must be empty. `scale` multiplies the usual sizes. */
   constructor(stage: RiggedStage, tenant: Tenant, scale: number) {
     this.stage = stage;
     this.tenant = tenant;
+    this.functions = new FunctionNoise(stage, tenant.tenantId);
     this.sizes = Object.fromEntries(
       Object.entries(usual).map(([name, size]) => [name, Math.ceil(size * scale)]),
     ) as Sizes;
   }
 
-  /** Returns when the timers and expiries fall due, in milliseconds since 1970. */
-  async prepare(): Promise<number> {
+  /** Returns when the timers and expiries fall due, in milliseconds since 1970, and the result of `timeBulkWrite`. */
+  async prepare(): Promise<{ readonly dueMs: number; readonly bulkWriteMs: number }> {
     const { tenant, sizes } = this;
     for (const table of ['items', 'sessions', 'counters', 'imports']) {
       await tenant.createTable(table, { columns: { id: 'int', n: 'int', text: 'text' }, primaryKey: ['id'] });
@@ -71,10 +75,27 @@ export class Noise {
     await inSlices(sizes.tableRows, rowsPerWrite, (from, count) =>
       tenant.table('items').insertMany(rowsFrom(from, count)),
     );
+    const fillMs = Date.now() - began;
+    const bulkWriteMs = await this.timeBulkWrite();
     // What follows takes about three times as long as filling that table.
-    const dueMs = Date.now() + leadMsMin + 4 * (Date.now() - began);
+    const dueMs = Date.now() + leadMsMin + 4 * fillMs;
     await this.setBacklog(dueMs * 1000);
-    return dueMs;
+    return { dueMs, bulkWriteMs };
+  }
+
+  /**
+   * The median time of the largest bulk write and a small write after it, which commits once a backup has applied the
+   * first. No scheduling can spare another tenant this wait, because a command is applied in one piece.
+   */
+  private async timeBulkWrite(): Promise<number> {
+    const timesMs: number[] = [];
+    for (const n of range(timedWrites)) {
+      const began = performance.now();
+      await this.tenant.table('items').updateWhere({}, { n: -1 - n });
+      await this.tenant.table('counters').upsert({ id: 1, n, text: '' });
+      timesMs.push(performance.now() - began);
+    }
+    return timesMs.sort((a, b) => a - b)[timedWrites >> 1] as number;
   }
 
   private async setBacklog(at: number): Promise<void> {
@@ -150,7 +171,7 @@ export class Noise {
     return writes[kind % writes.length]?.() ?? Promise.resolve();
   }
 
-  /** Starts the bulk writes and messages. The result stops them. */
+  /** Starts the bulk writes, messages and function calls. The result stops them. */
   async start(): Promise<() => Promise<unknown>> {
     const { rig } = this.stage;
     const writers = await Promise.all(range(this.sizes.bulkWriters).map(() => this.connect()));
@@ -166,7 +187,8 @@ export class Noise {
       }),
     );
     stops.push(repeat(rig, 1, (time) => this.publish(time).then(() => sleep(publishEveryMs))));
-    return () => Promise.all(stops.map((stop) => stop()));
+    const stopCalls = await this.functions.start();
+    return () => Promise.all([...stops, stopCalls].map((stop) => stop()));
   }
 
   /** Waits until every timer has run and every row has expired. */
@@ -191,6 +213,6 @@ export class Noise {
     }
     const due = `${sizes.timers + sizes.costlyTimers} timers, ${sizes.expiries} expiries`;
     const bulk = `${seen.applied} applied and ${seen.rejected} rejected bulk writes`;
-    return `${due}, ${bulk} and ${sizes.subscriptions} subscriptions`;
+    return `${due}, ${bulk}, ${sizes.subscriptions} subscriptions, ${this.functions.describe()}`;
   }
 }

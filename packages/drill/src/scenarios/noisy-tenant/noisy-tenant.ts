@@ -7,6 +7,8 @@ import { Noise } from './noise.ts';
 /** What the quiet tenant saw beside the noise. */
 export interface Disturbance {
   readonly delays: Delays;
+  /** What one bulk write took on this host, before the noise. */
+  readonly bulkWriteMs: number;
   readonly isLockLost: boolean;
   readonly viewChanges: number;
 }
@@ -19,11 +21,19 @@ export interface NoisyTenantOptions {
 }
 
 const delayMsMax = 500;
+/** A timer takes a commit and a delivery. Each can wait for a bulk write, which takes twice as long on busy cores. */
+const bulkWritesMax = 4;
 
-export const judgeDisturbance = ({ delays, isLockLost, viewChanges }: Disturbance): readonly string[] => [
+/** The limit grows on a host that is too slow for the usual one. */
+const delayLimitMs = (bulkWriteMs: number): number => Math.max(delayMsMax, Math.ceil(bulkWritesMax * bulkWriteMs));
+
+export const judgeDisturbance = ({ delays, bulkWriteMs, isLockLost, viewChanges }: Disturbance): readonly string[] => [
   ...Object.entries(delays)
-    .filter(([, ms]) => ms >= delayMsMax)
-    .map(([kind, ms]) => `a ${kind} of the quiet tenant was ${Math.ceil(ms)} ms late (limit ${delayMsMax} ms)`),
+    .filter(([, ms]) => ms >= delayLimitMs(bulkWriteMs))
+    .map(
+      ([kind, ms]) =>
+        `a ${kind} of the quiet tenant was ${Math.ceil(ms)} ms late (limit ${delayLimitMs(bulkWriteMs)} ms)`,
+    ),
   ...(isLockLost ? ['the quiet tenant lost a lock that it was renewing'] : []),
   ...(viewChanges > 0 ? [`the view changed ${viewChanges} time(s)`] : []),
 ];
@@ -46,7 +56,7 @@ async function warmUp(stage: RiggedStage, scale: number): Promise<void> {
   await remove();
 }
 
-/** One tenant floods the cluster with timers, expiries, bulk writes and subscriptions. Another must hardly notice. */
+/** One tenant floods the cluster with timers, expiries, bulk writes, subscriptions and function calls. Another must hardly notice. */
 export const noisyTenant =
   ({ scale, judge }: NoisyTenantOptions): RiggedInject =>
   async (stage) => {
@@ -57,7 +67,7 @@ export const noisyTenant =
     const quiet = await createTenant(stage, stage.tenantId + 2, 'quiet');
     const noise = new Noise(stage, noisy.tenant, scale);
     const neighbour = new Neighbour(stage.rig, quiet.tenant);
-    const dueMs = await noise.prepare();
+    const { dueMs, bulkWriteMs } = await noise.prepare();
     const before = await answering(stage);
     const stopNeighbour = await neighbour.start();
     await sleepUntil(stage, performance.now() + dueMs - Date.now());
@@ -71,12 +81,13 @@ export const noisyTenant =
       const { delays } = neighbour;
       const viewChanges = highestView(await answering(stage)) - highestView(before);
       const worst = Object.entries(delays).map(([kind, ms]) => `${kind} ${Math.ceil(ms)} ms`);
-      const problems = [...judge({ delays, isLockLost, viewChanges })];
+      const problems = [...judge({ delays, bulkWriteMs, isLockLost, viewChanges })];
       const beside = await noise.finish().catch((error: Error) => {
         problems.push(error.message);
         return 'the noise';
       });
-      found = `beside ${beside}, the quiet tenant's longest delays: ${worst.join(', ')}; view changes: ${viewChanges}`;
+      const limit = `limit ${delayLimitMs(bulkWriteMs)} ms, as one bulk write takes ${Math.ceil(bulkWriteMs)} ms`;
+      found = `beside ${beside}, the quiet tenant's longest delays: ${worst.join(', ')} (${limit}); view changes: ${viewChanges}`;
       if (problems.length > 0) throw new Error([...problems, found].join('; '));
       await Promise.all([noisy.remove(), quiet.remove()]);
     };
