@@ -3,7 +3,12 @@ import { parseJson, parseJsonOrLines } from '@kimberlite/wire';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { claimsOf } from '../src/http-api/idempotency-key.ts';
-import { exceedsCompactly, parseJsonInSteps, parseJsonOrLinesInSteps } from '../src/http-api/large-json.ts';
+import {
+  bytesAtLeast,
+  exceedsCompactly,
+  parseJsonInSteps,
+  parseJsonOrLinesInSteps,
+} from '../src/http-api/large-json.ts';
 import type { Steps } from '../src/network/client/input-scheduler.ts';
 
 function finish<T>(steps: Steps<T>): { value: T; steps: number } {
@@ -75,6 +80,11 @@ test('a long list takes many steps, and an error names its place', () => {
   expect(finish(parseJsonOrLinesInSteps(lines, 10)).value).toMatchObject({
     error: expect.stringMatching(/^Line 3: After position \d+: .*1e400/),
   });
+});
+
+test('the size of a large value is known to be at least its names and commas', () => {
+  const parsed = finish(parseJsonInSteps('[{"ab": "text", "\\u0063": [1, 2]}]', 2)).value;
+  expect(parsed.ok && bytesAtLeast(parsed.value)).toBe(5);
 });
 
 test('JSON counts as too large only if its shortest form is', () => {

@@ -1,4 +1,4 @@
-import { err, ok, type Result } from '@kimberlite/base';
+import { err, ok, type Result, type Role } from '@kimberlite/base';
 import type { CommandResult, CommandSender, EncodedCommand } from '@kimberlite/client/embedded';
 import type { Steps } from '../network/client/input-scheduler.ts';
 import { type Answer, errorAnswer, type ErrorReport, notApplied, refusal, reportOf, statusOf } from './answers.ts';
@@ -7,7 +7,7 @@ import { ExecResponse, tooManyResponses } from './exec-response.ts';
 import { claimsOf, keyOf, withId } from './idempotency-key.ts';
 import { largeLengthOf } from './large-json.ts';
 import { commandsMax } from './limits.ts';
-import { parseBody, tooManyCommands } from './read-body.ts';
+import { parseBody, roleProblem, sizeProblem, tooManyCommands } from './read-body.ts';
 import type { ResponseBudget } from './response-budget.ts';
 
 // `POST /v1/exec`, from the body to the answer.
@@ -15,6 +15,8 @@ import type { ResponseBudget } from './response-budget.ts';
 export interface ExecOptions {
   readonly sender: CommandSender;
   readonly queue: CommandQueue;
+  /** Of a verified token. */
+  readonly role?: Role | undefined;
   readonly budget: ResponseBudget;
   /** Sets the size with which the budget counts this response. */
   readonly resize: (bytes: number) => void;
@@ -65,17 +67,26 @@ function* commandsOf(body: Buffer): Steps<Result<readonly unknown[], Answer>> {
 function* planOf(
   body: Buffer,
   header: string | undefined,
-  { sender, budget, resize, counted }: ExecOptions,
+  { sender, budget, resize, counted, role }: ExecOptions,
 ): Steps<Result<Plan, Answer>> {
   const given = yield* commandsOf(body);
   if (!given.ok) return given;
   counted?.(given.value.length);
+  for (const command of given.value) {
+    const denied = roleProblem(role, command);
+    if (denied !== null) return err(denied);
+  }
   const checkedKey = header === undefined ? ok(undefined) : keyOf(header, given.value);
   if (!checkedKey.ok) return checkedKey;
   const [key, count] = [checkedKey.value, given.value.length];
   const commands: EncodedCommand[] = [];
   const invalid = new Map<number, ErrorReport>();
   for (const [i, command] of given.value.entries()) {
+    const tooLarge = sizeProblem(command);
+    if (tooLarge !== null) {
+      invalid.set(i, tooLarge);
+      continue;
+    }
     yield largeLengthOf(command);
     const keyed = key === undefined ? command : withId(command, count === 1 ? key : `${key}#${i}`);
     const encoded = sender.encode(keyed, count === 1);
@@ -89,6 +100,7 @@ function* planOf(
   const encodeAll = (all: readonly unknown[]): readonly EncodedCommand[] =>
     all.map((command) => sender.encode(command, false)).flatMap((encoded) => (encoded.ok ? [encoded.value] : []));
   const claims = encodeAll(yield* claimsOf(key, given.value));
+  if (invalid.has(0)) return ok({ response, commands, claims, unclaimedFirst: undefined });
   yield largeLengthOf(given.value[0]);
   const [unclaimedFirst] = encodeAll([withId(given.value[0], key)]);
   return ok({ response, commands, claims, unclaimedFirst });

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { type Caller, err, ok, type Result } from '@kimberlite/base';
+import { type Caller, err, ok, type Result, type Role } from '@kimberlite/base';
 import { defaultTiming } from '@kimberlite/client';
 import { type Credentials, type Logger, revokedMessage } from '@kimberlite/host';
 import type { NodeMetrics } from '../admin/metrics.ts';
@@ -47,6 +47,8 @@ interface Admitted {
   readonly key: ClientKey;
   readonly work: Work;
   readonly account: Account;
+  /** Of a verified token. */
+  readonly role: Role | undefined;
   readonly share: Share;
 }
 
@@ -207,7 +209,7 @@ export class HttpApi {
     this.options.budget.established(socket);
     const key = { token, purpose, isEncrypted: isEncrypted(socket) };
     const share = this.quotas.begin(caller);
-    const admitted = { key, work: work.value, account: accountOf(holder, socket), share };
+    const admitted = { key, work: work.value, account: accountOf(holder, socket), role: caller?.role, share };
     const done = this.run(exchange, admitted).then((answer) => this.send(exchange, answer));
     const finished = Promise.all([done, exchange.ended]).finally(() => {
       this.running.delete(finished);
@@ -261,17 +263,17 @@ export class HttpApi {
   }
 
   private perform(exchange: Exchange, admitted: Admitted, body: Buffer, lease: Lease): Steps<Answer | Promise<Answer>> {
-    const { work, share } = admitted;
+    const { work, role, share } = admitted;
     const { request, signal, resize } = exchange;
     const { client, sender, queue } = lease;
     const budget = this.responses;
     const { timeoutMs } = work;
-    if (work.purpose === 'query') return query(body, { client, budget, resize, signal, timeoutMs });
+    if (work.purpose === 'query') return query(body, { client, role, budget, resize, signal, timeoutMs });
     const key = request.headers['idempotency-key']?.toString();
     if (work.purpose === 'call') return call(body, work.target, key, { client, budget, resize, timeoutMs });
     const deadlineMs = performance.now() + timeoutMs;
     const supportsClaims = (): Promise<boolean | null> => this.claims.ask(client, deadlineMs, () => this.isStopping);
-    return exec(body, key, { sender, queue, budget, resize, deadlineMs, supportsClaims, counted: share.counted });
+    return exec(body, key, { sender, queue, role, budget, resize, deadlineMs, supportsClaims, counted: share.counted });
   }
 
   private send({ request, response, signal, ended, resize }: Exchange, answer: Answer): void {

@@ -14,6 +14,7 @@ import type { Steps } from '../network/client/input-scheduler.ts';
 import { type Answer, refusal } from './answers.ts';
 import { largeLengthOf } from './large-json.ts';
 import { commandsMax } from './limits.ts';
+import { sizeProblem } from './read-body.ts';
 
 // A single command takes the `Idempotency-Key` as its id. For an array, a ClaimKey with a fingerprint of the whole body
 // takes it first, and the commands have the ids KEY#0, KEY#1 and so on. So every other body meets the key before it runs.
@@ -44,21 +45,39 @@ export const withId = (command: unknown, idempotencyId: string): unknown =>
 const sortMembers = (_: string, value: unknown): unknown =>
   isRecord(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value;
 
+/** Characters that are hashed in one step. */
+const hashedLength = 4_096;
+
+const isIndex = (name: string): boolean => String(Number(name) >>> 0) === name && name !== '4294967295';
+
+/** The order that `sortMembers` gives a large object. As in any object, array indexes stay in front. */
+function* sortedNames(record: object): Steps<readonly string[]> {
+  yield largeLengthOf(record);
+  const names = Object.keys(record);
+  yield largeLengthOf(record);
+  const indexes = names.findIndex((name) => !isIndex(name));
+  return indexes < 0 ? names : names.slice(0, indexes).concat(names.slice(indexes).sort());
+}
+
 /** Hashes `JSON.stringify(value, sortMembers)`, a large value one member at a time. */
 function* hashJson(hash: Hash, value: unknown): Steps {
-  const length = largeLengthOf(value);
-  // Sorting the members of a large object is one step.
-  yield Array.isArray(value) ? 0 : length;
-  if (length === 0) return void hash.update(JSON.stringify(value, sortMembers));
+  yield 0;
+  if (largeLengthOf(value) === 0) return void hash.update(JSON.stringify(value, sortMembers));
   const isList = Array.isArray(value);
-  let separator = '';
-  hash.update(isList ? '[' : '{');
-  for (const [name, member] of isList ? value.entries() : Object.entries(sortMembers('', value) as object)) {
-    hash.update(isList ? separator : `${separator}${JSON.stringify(name)}:`);
-    yield* hashJson(hash, member);
+  const members = value as Readonly<Record<string | number, unknown>>;
+  let [text, separator] = [isList ? '[' : '{', ''];
+  for (const name of isList ? value.keys() : yield* sortedNames(members)) {
+    const member = members[name];
+    const isLarge = largeLengthOf(member) > 0;
+    text += isList ? separator : `${separator}${JSON.stringify(name)}:`;
     separator = ',';
+    if (!isLarge) text += JSON.stringify(member, sortMembers);
+    if (!isLarge && text.length < hashedLength) continue;
+    hash.update(text);
+    text = '';
+    yield* isLarge ? hashJson(hash, member) : [0];
   }
-  hash.update(isList ? ']' : '}');
+  hash.update(text + (isList ? ']' : '}'));
 }
 
 /** The tenant that remembers a command's id, or 0. The command need not be valid. */
@@ -78,7 +97,8 @@ export function* claimsOf(key: string, commands: readonly unknown[]): Steps<read
   }
   const fingerprint = hash.update(']').digest('base64url');
   yield largeLengthOf(commands[0]);
-  const first = validate(commands[0]);
+  const first = validate(sizeProblem(commands[0]) === null ? commands[0] : null);
+  yield largeLengthOf(commands[0]);
   const former = first.ok && first.value.type !== 'Query' && { firstCommandHash: commandHash(first.value).hex() };
   const tenants = new Set(commands.flatMap(tenantOf));
   return [...tenants].map((tenantId) => ({ type: 'ClaimKey', tenantId, idempotencyId: key, fingerprint, ...former }));

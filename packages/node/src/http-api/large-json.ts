@@ -10,22 +10,40 @@ const pieceLengthDefault = 8_192;
 /** Lists and objects within each other, as `parseJson` allows them. */
 const depthMax = 2 * nestingMax + 1;
 
-const [quote, backslash, comma] = [0x22, 0x5c, 0x2c];
+const [quote, backslash, comma, colon, letterU] = [0x22, 0x5c, 0x2c, 0x3a, 0x75];
 const [openList, closeList, openObject, closeObject] = [0x5b, 0x5d, 0x7b, 0x7d];
 
 type Container = unknown[] | Record<string, unknown>;
 
-/** The characters that each large list or object took. */
-const lengths = new WeakMap<object, number>();
+/** Counts of what a text holds. */
+interface Size {
+  readonly length: number;
+  readonly commas: number;
+  /** Characters of its members' names. */
+  readonly names: number;
+}
+
+/** Of each large list or object. */
+const sizes = new WeakMap<object, Size>();
+
+const sizeOf = (value: unknown): Size | undefined =>
+  typeof value === 'object' && value !== null ? sizes.get(value) : undefined;
 
 /** The length of a parsed value's text if it is a list or object of more than one piece, and otherwise 0. */
-export const largeLengthOf = (value: unknown): number =>
-  typeof value === 'object' && value !== null ? (lengths.get(value) ?? 0) : 0;
+export const largeLengthOf = (value: unknown): number => sizeOf(value)?.length ?? 0;
+
+/** A lower bound on the number of values within a parsed value. */
+export const valuesAtLeast = (value: unknown): number => sizeOf(value)?.commas ?? 0;
+
+/** A lower bound on the bytes that a parsed value counts for in a request, in any encoding. */
+export const bytesAtLeast = (value: unknown): number => valuesAtLeast(value) + (sizeOf(value)?.names ?? 0);
 
 /** A list or object whose end has not been reached. */
 interface Open {
   readonly start: number;
   readonly isList: boolean;
+  readonly commasBefore: number;
+  readonly namesBefore: number;
   /** The members that are parsed so far; null if there are none. */
   built: Container | null;
   /** Where the members that are not parsed yet start. */
@@ -37,21 +55,15 @@ interface Open {
 
 const isBlank = (text: string): boolean => !/[^ \t\r\n]/.test(text);
 
-/** The index of the quote that ends a string, or the text's length. */
-function stringEnd(text: string, start: number): number {
-  for (let at = start + 1; at < text.length; at++) {
-    const code = text.charCodeAt(at);
-    if (code === quote) return at;
-    if (code === backslash) at++;
-  }
-  return text.length;
-}
-
 class PieceParser {
   private readonly text: string;
   private readonly pieceLength: number;
   private readonly open: Open[] = [];
   private at = 0;
+  private commas = 0;
+  private names = 0;
+  /** Characters of the latest string. */
+  private stringLength = 0;
   private problem: string | null = null;
   private result: Result<unknown, string> | null = null;
 
@@ -67,7 +79,8 @@ class PieceParser {
     for (; this.at < until && this.problem === null && this.result === null; this.at++) {
       const code = text.charCodeAt(this.at);
       if (code === openList || code === openObject) this.begin(code === openList);
-      else if (code === quote) this.at = stringEnd(text, this.at);
+      else if (code === quote) this.skipString();
+      else if (code === colon) this.names += this.stringLength;
       else if (code === comma) this.endMember(open[open.length - 1] as Open);
       else if (code === closeList || code === closeObject) this.end(code === closeList);
     }
@@ -75,19 +88,39 @@ class PieceParser {
     return this.result ?? (this.at < text.length ? null : err('This is not JSON: it ends early'));
   }
 
+  /** Moves to the quote that ends a string, or to the end of the text. */
+  private skipString(): void {
+    const { text } = this;
+    let [at, length] = [this.at + 1, 0];
+    for (let code = 0; at < text.length && (code = text.charCodeAt(at)) !== quote; length++)
+      at += code !== backslash ? 1 : text.charCodeAt(at + 1) === letterU ? 6 : 2;
+    this.at = at;
+    this.stringLength = length;
+  }
+
   private unexpected(): void {
     this.problem ??= `This is not JSON: unexpected text at or before position ${this.at}`;
   }
 
   private begin(isList: boolean): void {
-    const first = this.at + 1;
-    this.open.push({ start: this.at, isList, built: null, runStart: first, memberStart: first, followsLarge: false });
+    const [start, first, commasBefore, namesBefore] = [this.at, this.at + 1, this.commas, this.names];
+    this.open.push({
+      start,
+      isList,
+      commasBefore,
+      namesBefore,
+      built: null,
+      runStart: first,
+      memberStart: first,
+      followsLarge: false,
+    });
     if (this.open.length > depthMax) this.problem = `This JSON cannot be used: it nests deeper than ${depthMax - 1}.`;
   }
 
   private endMember(open: Open): void {
     if (open.followsLarge || this.at - open.runStart >= this.pieceLength) this.parseRun(open, this.at);
     open.memberStart = this.at + 1;
+    this.commas += 1;
   }
 
   /** Parses the members up to `end`, where a comma or the closing bracket is. */
@@ -120,7 +153,7 @@ class PieceParser {
     if (parent !== undefined && open.built === null && length < this.pieceLength) return;
     this.parseRun(open, this.at);
     if (open.built === null) return;
-    lengths.set(open.built, length);
+    sizes.set(open.built, { length, commas: this.commas - open.commasBefore, names: this.names - open.namesBefore });
     if (parent !== undefined) this.addLarge(parent, open.start, open.built);
     else if (isBlank(this.text.slice(this.at + 1))) this.result = ok(open.built);
     else this.problem ??= `This is not JSON: more text follows position ${this.at}`;
@@ -202,7 +235,7 @@ export function* exceedsCompactly(json: Uint8Array, bytesMax: number): Steps<boo
       isInNumber = !isInText && isNumberByte(byte);
       if (isInText || (byte > 0x20 && !(wasInNumber && isInNumber))) bytes++;
       if (byte === quote) isInText = !isInText;
-      else if (byte === backslash) at += json[at + 1] === 0x75 ? 5 : 1;
+      else if (byte === backslash) at += json[at + 1] === letterU ? 5 : 1;
     }
     if (bytes > bytesMax) return true;
     yield 0;

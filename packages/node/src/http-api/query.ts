@@ -1,14 +1,17 @@
+import type { Role } from '@kimberlite/base';
 import { type CallOptions, type Database, KimberliteError, type QueryInput } from '@kimberlite/client';
 import { isRecord } from '@kimberlite/kernel';
 import type { Steps } from '../network/client/input-scheduler.ts';
 import { type Answer, errorAnswer, jsonAnswer, lengthOf, refusal, reportOf } from './answers.ts';
 import { tooManyResponses } from './exec-response.ts';
 import { largeLengthOf } from './large-json.ts';
-import { parseBody } from './read-body.ts';
+import { parseBody, roleProblem, sizeProblem } from './read-body.ts';
 import type { ResponseBudget } from './response-budget.ts';
 
 export interface QueryOptions extends CallOptions {
   readonly client: Database;
+  /** Of a verified token. */
+  readonly role: Role | undefined;
   readonly budget: ResponseBudget;
   /** Sets the size with which the budget counts this response. */
   readonly resize: (bytes: number) => void;
@@ -22,6 +25,10 @@ export function* query(body: Buffer, options: QueryOptions): Steps<Promise<Answe
     const example = '{"tenantId":1,"table":"patients"}';
     return Promise.resolve(refusal(400, 'WrongUsage', `a query must be a JSON object such as ${example}`));
   }
+  const denied = roleProblem(options.role, parsed.value);
+  if (denied !== null) return Promise.resolve(denied);
+  const tooLarge = sizeProblem(parsed.value);
+  if (tooLarge !== null) return Promise.resolve(errorAnswer(tooLarge));
   yield largeLengthOf(parsed.value);
   return send(parsed.value as unknown as QueryInput, options);
 }

@@ -1,9 +1,15 @@
 import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
-import { err, ok, requestBodyBytesMax, type Result } from '@kimberlite/base';
+import { err, ok, requestBodyBytesMax, type Result, type Role } from '@kimberlite/base';
 import type { Steps } from '../network/client/input-scheduler.ts';
-import { type Answer, refusal } from './answers.ts';
-import { exceedsCompactly, parseJsonInSteps, parseJsonOrLinesInSteps } from './large-json.ts';
+import { type Answer, type ErrorReport, notApplied, refusal } from './answers.ts';
+import {
+  bytesAtLeast,
+  exceedsCompactly,
+  parseJsonInSteps,
+  parseJsonOrLinesInSteps,
+  valuesAtLeast,
+} from './large-json.ts';
 import { bodyBytesMax, commandsMax } from './limits.ts';
 
 const jsonTypes = ['application/json', 'application/x-ndjson', 'application/jsonl'];
@@ -91,6 +97,22 @@ export function* parseBody(body: Buffer, acceptsLines: boolean): Steps<Result<un
   const parsed = yield* acceptsLines ? parseJsonOrLinesInSteps(text, commandsMax + 1) : parseJsonInSteps(text);
   if (!parsed.ok) return malformed(parsed.error);
   return Array.isArray(parsed.value) && parsed.value.length > commandsMax ? err(tooManyCommands()) : parsed;
+}
+
+/** A call to a function has five members, and its input is text. */
+const callValuesMax = 64;
+
+/** Refuses a large command or query that the role cannot allow, before the cost of validating and encoding it. */
+export const roleProblem = (role: Role | undefined, parsed: unknown): Answer | null =>
+  role === 'call' && valuesAtLeast(parsed) > callValuesMax
+    ? refusal(403, 'PermissionDenied', 'a token with the call role can only call functions; use /v1/call/NAME')
+    : null;
+
+/** Refuses a command or query that cannot fit a request, before the cost of validating and encoding it. */
+export function sizeProblem(parsed: unknown): ErrorReport | null {
+  if (bytesAtLeast(parsed) <= requestBodyBytesMax) return null;
+  const message = `The command or query has more than ${requestBodyBytesMax} bytes, which is the limit. Split it into smaller ones.`;
+  return notApplied('RequestTooLarge', message);
 }
 
 export const tooManyCommands = (): Answer =>
