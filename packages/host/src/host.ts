@@ -1,4 +1,4 @@
-import { assert, type Caller, type RecoveredLog, type ReplicaId } from '@kimberlite/base';
+import { assert, type Caller, callerKey, type RecoveredLog, type ReplicaId } from '@kimberlite/base';
 import { type Log, type OpenedLog, openLog } from '@kimberlite/log';
 import {
   createReplica,
@@ -201,6 +201,12 @@ export class Host<State> {
    */
   receiveClientInSteps(connection: ConnectionId, frame: Uint8Array): Iterable<number> {
     return this.clients.receiveInSteps(connection, frame);
+  }
+
+  /** Counts time that a subject's inputs took, so that the handlers of other callers go first. */
+  chargeInput(caller: Caller, tookMs: number): void {
+    if (this.replica === undefined || caller.tenantId === 'all') return;
+    this.replica.shares.charge(caller.tenantId, callerKey(caller, ''), tookMs, this.replica.now / 1000);
   }
 
   /** How long the caller's subject must wait here because of its rate of calls; 0 if it need not. */

@@ -405,6 +405,7 @@ class Node {
         this.keepHeartbeat();
         this.pauses.announceInput(bytes);
       },
+      used: (holder, ms) => this.host.chargeInput(holder, ms),
       rested: (ms) => this.metrics.count('client_input_rest_seconds_total', ms / 1000),
     });
     this.metrics.watchCounter('client_input_seconds_total', () => inputs.totalMs / 1000);

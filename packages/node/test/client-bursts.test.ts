@@ -142,8 +142,8 @@ describe('a pause notice', () => {
 
   test('is sent for large inputs only, and is bounded', () => {
     const { notices, sent } = node();
-    for (const kibibytes of [1, 63, 128, 128, 64, 1024, 4096]) notices.announceInput(kibibytes * 1024);
-    expect(sent).toEqual([128, 1024, 2000]);
+    for (const kibibytes of [1, 63, 128, 128, 64, 512, 4096]) notices.announceInput(kibibytes * 1024);
+    expect(sent).toEqual([256, 1024, 2000]);
     const payloads = [encodePauseNotice(128), encodePauseNotice(1e6), '', 'pause -1', 'pause'];
     expect(payloads.map(decodePauseNotice)).toEqual([128, 2000, null, null, null]);
   });

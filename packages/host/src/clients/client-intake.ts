@@ -111,7 +111,8 @@ export class ClientIntake<State> {
     this.options = host;
     this.access = options.access;
     this.ports = host.ports;
-    this.checks = new MessageChecks({ host, replica, access: options.access });
+    const liveCountOf = (caller: Caller): number => this.watches.liveCountOf(caller);
+    this.checks = new MessageChecks({ host, replica, liveCountOf, access: options.access });
     this.connections = new Connections(host.answerBytesMax);
     const { clock, metrics } = host.ports;
     this.requestTimer = metrics.observeRequest && new RequestTimer(clock, metrics.observeRequest);

@@ -1,11 +1,18 @@
 import { type Caller, requestBodyBytesMax } from '@kimberlite/base';
 import type { ClientRequest, Refusal, Replica } from '@kimberlite/vsr';
-import type { ClientMessage, WatchRequest } from '@kimberlite/wire';
+import { type ClientMessage, readQueryCall, type WatchRequest } from '@kimberlite/wire';
 import type { HostOptions } from '../host-options.ts';
 import type { ConnectionId } from '../ports.ts';
 import type { AccessGuard } from './access-guard.ts';
 import { PrematureRequests } from './premature-requests.ts';
-import { CallRates, rateMessage, type SubjectLimits, subjectLimitsDefault } from './subject-limits.ts';
+import {
+  CallRates,
+  isLimited,
+  liveQueriesMessage,
+  rateMessage,
+  type SubjectLimits,
+  subjectLimitsDefault,
+} from './subject-limits.ts';
 
 export type RefusalCause = Omit<Refusal, 'view' | 'primary'>;
 
@@ -16,6 +23,8 @@ export interface MessageChecksOptions<State> {
   readonly host: HostOptions<State>;
   /** Undefined until it has booted. */
   readonly replica: () => Replica<State> | undefined;
+  /** The live queries of the caller's subject on this node. */
+  readonly liveCountOf: (caller: Caller) => number;
 }
 
 const prematureMessage = 'the request needs a protocol version that is not in force on this replica yet';
@@ -82,12 +91,19 @@ export class MessageChecks<State> {
   }
 
   /** A watch counts towards the rate, but is not refused for it, because released clients would not send it again. */
-  private watchRefusal({ body }: WatchRequest, caller: Caller | undefined): RefusalCause | null {
-    if (caller !== undefined && this.rates.waitMs(caller) === 0) this.rates.charge(caller, 1);
-    if (body.length <= requestBodyBytesMax) return null;
-    return invalid(
-      `the live query or watch has ${body.length} bytes, but the limit is ${requestBodyBytesMax}; send a smaller input`,
-    );
+  private watchRefusal({ body, set }: WatchRequest, caller: Caller | undefined): RefusalCause | null {
+    if (body.length > requestBodyBytesMax) {
+      return invalid(
+        `the live query or watch has ${body.length} bytes, but the limit is ${requestBodyBytesMax}; send a smaller input`,
+      );
+    }
+    const limits = this.limits();
+    if (caller === undefined || !isLimited(limits, caller)) return null;
+    if (this.rates.waitMs(caller) === 0) this.rates.charge(caller, 1);
+    if (this.options.liveCountOf(caller) < limits.liveQueries) return null;
+    if (set === undefined && readQueryCall(body) === null) return null;
+    this.options.host.ports.metrics.count('subject_live_query_refusals_total', 1);
+    return invalid(liveQueriesMessage(limits));
   }
 
   private denial(connection: ConnectionId, message: ClientMessage): RefusalCause | null {

@@ -20,12 +20,14 @@ const contentionMs = 2_000;
 export interface Account {
   readonly tenant: unknown;
   readonly caller: unknown;
+  readonly holder?: Caller | undefined;
 }
 
-/** `source` is the connection. It stands for the caller if there is no subject. */
+/** `source` is the connection. It stands for the caller unless the token names a subject in one tenant. */
 export const accountOf = (caller: Caller | undefined, source: unknown): Account => ({
   tenant: caller?.tenantId ?? 'all',
-  caller: caller === undefined || caller.subject === null ? source : subjectKey(caller),
+  caller: caller === undefined || caller.subject === null || caller.tenantId === 'all' ? source : subjectKey(caller),
+  holder: caller,
 });
 
 /** The handling of one input. Each step yields the number of bytes that the next one handles at once. */
@@ -36,6 +38,8 @@ export interface InputSchedulerOptions {
   readonly congested?: () => void;
   /** Called before a step on `largeStepBytes` or more. */
   readonly beforeLargeStep?: (bytes: number) => void;
+  /** Called when a token's holder has used up a slot. */
+  readonly used?: (holder: Caller, ms: number) => void;
   /** Called with the time that a caller must rest. */
   readonly rested?: (ms: number) => void;
 }
@@ -51,6 +55,7 @@ interface Job {
 interface Lane {
   readonly key: unknown;
   readonly tenant: Tenant;
+  readonly holder: Caller | undefined;
   first: Job | null;
   last: Job | null;
 }
@@ -123,7 +128,7 @@ export class InputScheduler {
     }
     let lane = tenant.lanes.get(account.caller);
     if (lane === undefined) {
-      lane = { key: account.caller, tenant, first: null, last: null };
+      lane = { key: account.caller, tenant, holder: account.holder, first: null, last: null };
       tenant.lanes.set(account.caller, lane);
       this.makeReady(lane);
     }
@@ -194,8 +199,10 @@ export class InputScheduler {
       nowMs = performance.now();
       if (isLarge) restMs = this.charge(lane.tenant, nowMs - beforeMs, nowMs);
     }
-    used.ms += nowMs - startedMs;
-    this.totalMs += nowMs - startedMs;
+    const tookMs = nowMs - startedMs;
+    used.ms += tookMs;
+    this.totalMs += tookMs;
+    if (tookMs >= slotMs && lane.holder !== undefined) this.options.used?.(lane.holder, tookMs);
     return restMs;
   }
 

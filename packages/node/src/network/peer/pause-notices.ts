@@ -7,8 +7,9 @@ import type { NodeTimers } from '../../platform/timers.ts';
 
 /** The smallest input that is announced. */
 const announcedBytesMin = 65_536;
-/** The pause allowed for each byte: twice what the costliest content takes on a slow host. */
-const pauseMsPerByte = 1 / 1024;
+/** The pause allowed for each byte: more than the costliest content takes on a slow host. */
+const pauseMsPerByte = 2 / 1024;
+/** Below the three seconds after which a peer closes a silent connection. */
 const pauseMsMax = 2_000;
 /** How long a notice holds. The request may wait in the queue before it is applied. */
 export const noticeMs = 3_000;
