@@ -42,6 +42,13 @@ test("a subject's tokens share its rate, and no other caller is affected", () =>
   for (const changes of [...others, ...unlimited]) expect(rates.waitMs(callerOf(changes))).toBe(0);
 });
 
+test('calls that did not run are given back', () => {
+  const { rates } = ratesOf(100);
+  rates.charge(callerOf(), 500);
+  rates.refund(callerOf(), 499);
+  expect(rates.waitMs(callerOf())).toBe(0);
+});
+
 test('idle subjects are forgotten, and the number of busy ones is bounded', () => {
   const { rates, clock } = ratesOf(100);
   for (let i = 0; i < ratedSubjectsMax + 10; i++) rates.charge(callerOf({ subject: `user-${i}` }), 1);

@@ -53,3 +53,4 @@ export { relatedQueryDenial } from './access/related-tables.ts';
 export { visibleOutcomes } from './access/visible-outcomes.ts';
 export { encodeQueryCall, type QueryCall, readQueryCall } from './client/query-call.ts';
 export { keyQuery } from './compact/key-query.ts';
+export { countNotRun } from './client/not-run.ts';

@@ -1,7 +1,8 @@
 import { connectFunctions } from '@kimberlite/client/functions';
 import { defineFunctions, mutation, query, z } from '@kimberlite/functions';
-import { encodeQueryCall } from '@kimberlite/wire';
+import { encodeCommands, encodeQueryCall } from '@kimberlite/wire';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { request } from '../../support/raw-client.ts';
 import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
 import { until } from '../../support/wait.ts';
 
@@ -62,10 +63,11 @@ test('calls over the rate are slowed, and keep their order', async () => {
 
 test("calls on a connection use up the subject's rate for HTTP too, and no other subject's", async () => {
   const [token, other] = [await tokenOf('busy'), await tokenOf('calm')];
-  const api = await apiOf(await tokenOf('busy'));
-  await api.length([]);
-  // One request overdraws the burst by six seconds.
-  await Promise.all(range(10 * callsPerSecond).map(() => api.add('no number').catch(() => {})));
+  const raw = await cluster.hello(await tokenOf('busy'));
+  await raw.next('welcome');
+  // One request overdraws the burst by six seconds, although it is denied.
+  raw.send([request(1, 1, encodeCommands(range(10 * callsPerSecond).map(() => ({ type: 'Checkpoint' }))))]);
+  expect((await raw.next('reply')).reply.refusal.reason).toBe('denied');
   const refused = await post('call/length', token, '[]');
   expect(refused).toMatchObject({
     status: 429,

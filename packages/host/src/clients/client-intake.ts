@@ -326,6 +326,7 @@ export class ClientIntake<State> {
     const connection = this.connections.connectionOf(client);
     if (connection === undefined) return;
     if (reply.type === 'outcome' && !this.connections.admitOutcome(connection, reply.session, reply.number)) return;
+    if (reply.type === 'outcome') this.checks.replied(connection, reply.body);
     const tooMuch =
       reply.type === 'answer' &&
       !this.connections.admitAnswer(connection, reply.body.length, this.ports.clients.waitingBytes(connection));

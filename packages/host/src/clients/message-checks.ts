@@ -1,6 +1,6 @@
 import { type Caller, requestBodyBytesMax } from '@kimberlite/base';
 import type { ClientRequest, Refusal, Replica } from '@kimberlite/vsr';
-import { type ClientMessage, readQueryCall, type WatchRequest } from '@kimberlite/wire';
+import { type ClientMessage, countNotRun, readQueryCall, type WatchRequest } from '@kimberlite/wire';
 import type { HostOptions } from '../host-options.ts';
 import type { ConnectionId } from '../ports.ts';
 import type { AccessGuard } from './access-guard.ts';
@@ -59,6 +59,14 @@ export class MessageChecks<State> {
       (message.type === 'request' ? this.requestRefusal(connection, message.request, replica) : null) ??
       this.denial(connection, message)
     );
+  }
+
+  /** Call it with the outcomes of each request. The calls that a halted one did not run count when they are sent again. */
+  replied(connection: ConnectionId, body: Uint8Array): void {
+    const caller = this.options.access.callerOf(connection);
+    const notRun = caller !== undefined && isLimited(this.limits(), caller) ? countNotRun(body) : 0;
+    // One always counts, so that no request is free.
+    if (caller !== undefined && notRun > 1) this.rates.refund(caller, notRun - 1);
   }
 
   /** Counts one call unless it is refused. Every release of the client resends such calls in order, after the pause. */

@@ -80,6 +80,15 @@ export class CallRates {
     this.uses.set(key, use);
   }
 
+  /** Takes back calls that were counted but did not run. The client will send them again. */
+  refund(caller: Caller, calls: number): void {
+    const use = this.uses.get(subjectKey(caller));
+    if (use === undefined) return;
+    const us = (calls * 1_000_000) / this.limits().callsPerSecond;
+    use.paidUs -= us;
+    use.pausedUntilUs -= us;
+  }
+
   private forgetIdle(nowUs: number): void {
     for (const [key, { paidUs }] of this.uses) {
       if (paidUs > nowUs && this.uses.size < ratedSubjectsMax) return;
