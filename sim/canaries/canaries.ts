@@ -7,6 +7,7 @@ import { data } from './data.ts';
 import { divergence } from './divergence.ts';
 import { execution } from './execution.ts';
 import { inFunctions } from './functions.ts';
+import { liveQueries } from './live-queries.ts';
 import { liveness } from './liveness.ts';
 import { lostHeads } from './lost-head.ts';
 import { membership } from './membership.ts';
@@ -29,6 +30,7 @@ export const canaries: readonly Canary[] = [
   ...inFunctions,
   ...relations,
   ...calls,
+  ...liveQueries,
   ...availability,
   ...model,
   ...membership,

@@ -3,7 +3,12 @@ import { withWorkload } from './checkers.ts';
 
 // Cascades, and queries of related tables and of the past (pitfalls 82 to 84). The workload of projects finds these.
 
-export const projectsWorld: World = { ...withWorkload({ projectRate: 0.9, thinkUs: 20_000 }), seconds: 2 };
+const busyProjects = withWorkload({ projectRate: 0.9, thinkUs: 20_000 });
+export const projectsWorld: World = {
+  ...busyProjects,
+  seconds: 2,
+  plan: { ...busyProjects.plan, clients: ['sdk', 'sdk', 'plain'] },
+};
 const inProjects = { ...plain, world: projectsWorld, seedsMax: 20 } as const;
 
 const setsNull = 'Object.fromEntries(nulls), old.expiresAt)';

@@ -34,6 +34,7 @@ function runPhases(harness: Harness, options: RunOptions): void {
   const { cluster, workload, nemesis } = harness;
   if (!startCluster(harness)) return reportStall(harness, 'a healthy cluster did not start');
   for (const watcher of harness.watchers) watcher.start(simTenant);
+  for (const client of harness.liveClients) client.start();
   harness.viewChangesBefore = cluster.progress.counts.viewChanges;
   const scenario = runFaultPhase(harness, options.ploy);
   if (cluster.failure !== null) return;

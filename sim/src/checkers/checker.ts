@@ -11,6 +11,7 @@ import type { Applied, AppliedRequest, Effect, Membership, Message, Replica } fr
 import type { ClientMessage, ServerMessage } from '@kimberlite/wire';
 import type { Flips } from '../nemesis/memory-flips.ts';
 import type { Call, History } from '../clients/history.ts';
+import type { LiveEvent } from '../clients/live-client.ts';
 import type { SettledCall } from '../clients/sdk-client.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
 import type { ProgramCall } from '../workloads/program-calls.ts';
@@ -66,6 +67,7 @@ const checkerNames = [
   'alterations',
   'serializability',
   'relations',
+  'live-queries',
 ] as const;
 export type CheckerName = (typeof checkerNames)[number];
 
@@ -146,6 +148,11 @@ export interface World {
   readonly flips: Flips;
 }
 
+export interface Awaited {
+  readonly client: number;
+  readonly problem: string;
+}
+
 /** A line from a replica's logger. */
 export interface LogLine {
   readonly message: string;
@@ -204,6 +211,9 @@ export interface Checker {
   readonly projectAnswered?: (call: ProjectCall) => void;
   /** A watcher has received a batch of changes, which may be empty. */
   readonly watched?: (batch: ReceivedBatch) => void;
+  readonly liveEvent?: (client: number, event: LiveEvent) => void;
+  /** What clients have yet to receive from a cluster that has converged. The run waits for it, and fails if it does not come. */
+  readonly awaited?: () => readonly Awaited[];
   readonly ended?: (ending: Ending) => void;
 }
 

@@ -15,6 +15,7 @@ import { Groups } from './groups.ts';
 import { idempotency } from './idempotency.ts';
 import { jobs } from './jobs.ts';
 import { Ledger } from './ledger.ts';
+import { liveQueries } from './live-queries.ts';
 import { issueOrder, logOrder } from './log-order.ts';
 import { nackRules } from './nacks.ts';
 import { logTrim } from './log-trim.ts';
@@ -97,6 +98,7 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
     stock(ledger, fail),
     serializability(ledger, fail),
     relations.checker,
+    liveQueries(relations, fail),
     topics(ledger, fail),
     timers(ledger, fail),
   ];

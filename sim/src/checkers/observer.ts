@@ -2,13 +2,14 @@ import type { KernelState } from '@kimberlite/kernel';
 import type { StateMachine } from '@kimberlite/vsr';
 import type { Codec, ServerMessage } from '@kimberlite/wire';
 import type { Call } from '../clients/history.ts';
+import type { LiveEvent } from '../clients/live-client.ts';
 import type { SettledCall } from '../clients/sdk-client.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
 import type { ProgramCall } from '../workloads/program-calls.ts';
 import type { ProjectCall } from '../workloads/project-calls.ts';
 import type { StockCall } from '../workloads/stock.ts';
 import type { CrashableDisk } from '../environment/machine.ts';
-import type { ApplyEffects, Checker, Ending, LogLine, MessageType, SuperblockView, World } from './checker.ts';
+import type { ApplyEffects, Awaited, Checker, Ending, LogLine, MessageType, SuperblockView, World } from './checker.ts';
 import { eachHeaderRecord, eachRecord } from './durable-bytes.ts';
 import { emptySuperblock, type WatchableDisk, watchDisk } from './superblocks.ts';
 
@@ -49,6 +50,8 @@ function listenersOf(checkers: readonly Checker[]): Listeners {
     programEnded: of('programEnded'),
     projectAnswered: of('projectAnswered'),
     watched: of('watched'),
+    liveEvent: of('liveEvent'),
+    awaited: of('awaited'),
     ended: of('ended'),
   };
 }
@@ -271,6 +274,14 @@ export class Observer {
 
   watched(batch: ReceivedBatch): void {
     for (const listener of this.listeners.watched) listener(batch);
+  }
+
+  liveEvent(client: number, event: LiveEvent): void {
+    for (const listener of this.listeners.liveEvent) listener(client, event);
+  }
+
+  awaited(): readonly Awaited[] {
+    return this.listeners.awaited.flatMap((listener) => listener());
   }
 
   ended(ending: Ending): void {

@@ -100,6 +100,11 @@ export class Relations {
     };
   }
 
+  /** The end of the log. */
+  get position(): number {
+    return this.states.length - 1;
+  }
+
   /** Undefined if no replica has executed the position. */
   tablesAt(position: number): Tables | undefined {
     return this.states[position]?.tables;

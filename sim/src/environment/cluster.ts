@@ -28,7 +28,7 @@ import {
   createKernelStateMachine,
   type MemberAddress,
 } from '@kimberlite/wire';
-import type { Checker, Ending, Fail, Failure, FailureKind, World } from '../checkers/checker.ts';
+import type { Awaited, Checker, Ending, Fail, Failure, FailureKind, World } from '../checkers/checker.ts';
 import { Observer } from '../checkers/observer.ts';
 import { ClientLinks } from '../clients/client-links.ts';
 import { SimClock } from './clock.ts';
@@ -51,6 +51,7 @@ import type { ProjectCall } from '../workloads/project-calls.ts';
 import type { StockCall } from '../workloads/stock.ts';
 import { Supervisor } from './supervisor.ts';
 import { createTrace, digestText, type Trace } from '../trace.ts';
+import type { LiveEvent } from '../clients/live-client.ts';
 import type { SettledCall } from '../clients/sdk-client.ts';
 import type { ReceivedBatch } from '../clients/watcher.ts';
 
@@ -333,6 +334,14 @@ export class Cluster {
 
   notifyWatched(batch: ReceivedBatch): void {
     this.observer.watched(batch);
+  }
+
+  notifyLiveEvent(client: number, event: LiveEvent): void {
+    this.observer.liveEvent(client, event);
+  }
+
+  get awaited(): readonly Awaited[] {
+    return this.observer.awaited();
   }
 
   notifyEnded(ending: Ending): void {

@@ -1,9 +1,11 @@
 import type { Hasher } from '@kimberlite/base';
 import { createCheckers } from '../checkers/index.ts';
 import type { ClusterClient } from '../clients/cluster-client.ts';
+import { LiveClient, type LiveEvent } from '../clients/live-client.ts';
 import { PlainClient } from '../clients/plain-client.ts';
 import { readAnywhere } from '../clients/read-anywhere.ts';
-import { SdkClient } from '../clients/sdk-client.ts';
+import { SdkClient, type SettledCall } from '../clients/sdk-client.ts';
+import type { WatchDriverOptions } from '../clients/watch-driver.ts';
 import { Watcher } from '../clients/watcher.ts';
 import { Cluster } from '../environment/cluster.ts';
 import { simCluster } from '../environment/format-machines.ts';
@@ -17,6 +19,8 @@ import { Workload } from '../workloads/workload.ts';
 
 /** Runs are short, so by default the scrubber starts two seconds after a boot and then runs continuously. */
 const busyScrubSeconds = 2;
+/** Two are enough for the calls of one to run ahead with those of the other. */
+const liveClientsMax = 2;
 
 /** The cluster, clients and fault injector of one run, and the event loop that drives them. */
 export class Harness {
@@ -24,6 +28,7 @@ export class Harness {
   readonly cluster: Cluster;
   readonly clients: readonly ClusterClient[];
   readonly watchers: readonly Watcher[];
+  readonly liveClients: readonly LiveClient[];
   readonly workload: Workload;
   readonly nemesis: Nemesis;
   /** Called after every event and every injected fault. */
@@ -62,17 +67,23 @@ export class Harness {
     const { scheduler, links, codec, hasher: clusterHasher } = cluster;
     const machines = (): number => cluster.nodes;
     const { nodes, giveUpUs } = plan;
+    const connected = { scheduler, links, codec, hasher: clusterHasher, nodes };
+    this.liveClients = this.createLiveClients(connected);
     this.clients = plan.clients.map((kind, index) => {
-      const shared = { scheduler, links, codec, hasher: clusterHasher, nodes, index, giveUpUs };
-      return kind === 'sdk'
-        ? new SdkClient({ ...shared, settled: (call) => cluster.notifyCallSettled(call) })
-        : new PlainClient({ ...shared, machines, cluster: simCluster });
+      const shared = { ...connected, index, giveUpUs };
+      if (kind === 'plain') return new PlainClient({ ...shared, machines, cluster: simCluster });
+      const live = this.liveClients.find((each) => each.index === index);
+      const settled = (call: SettledCall): void => {
+        cluster.notifyCallSettled(call);
+        live?.settled(call);
+      };
+      return new SdkClient({ ...shared, settled });
     });
     const { deliveryRate, stockRate } = plan.workload;
     const subscribers = deliveryRate !== undefined ? 2 : stockRate !== undefined ? 1 : 0;
     const topics = [...Array<undefined>(plan.watchers ?? 0), ...Array<string>(subscribers).fill(followedTopic)];
     this.watchers = topics.map((topic, i) => {
-      const shared = { scheduler, links, codec, hasher: clusterHasher, nodes, index: plan.clients.length + i };
+      const shared = { ...connected, index: plan.clients.length + i };
       const failed = (why: string): void =>
         cluster.fail('watch', `the watch of watcher ${shared.index} failed: ${why}`);
       return new Watcher({ ...shared, topic, onBatch: (batch) => cluster.notifyWatched(batch), failed });
@@ -97,6 +108,20 @@ export class Harness {
       workload: this.workload,
       plan,
       script: options.script,
+    });
+  }
+
+  /** In runs with the related tables, the first SDK clients have live queries. */
+  private createLiveClients(connected: Omit<WatchDriverOptions, 'index'>): LiveClient[] {
+    const { clients, workload } = this.plan;
+    const indexes = clients.flatMap((kind, index) =>
+      kind === 'sdk' && workload.projectRate !== undefined ? index : [],
+    );
+    const acknowledged = (): number | null => this.workload.projects?.acknowledged ?? null;
+    const isRunning = (): boolean => this.workload.running;
+    return indexes.slice(0, liveClientsMax).map((index) => {
+      const report = (event: LiveEvent): void => this.cluster.notifyLiveEvent(index, event);
+      return new LiveClient({ ...connected, index, acknowledged, isRunning, report });
     });
   }
 

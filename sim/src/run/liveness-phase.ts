@@ -1,7 +1,9 @@
 import { defaultTiming } from '@kimberlite/client';
 import { membersOf } from '@kimberlite/vsr';
+import type { LiveClient } from '../clients/live-client.ts';
 import { rudeClientNumber } from '../clients/misbehaving-clients.ts';
 import { endpointOf } from '../clients/session-links.ts';
+import type { WatchDriver } from '../clients/watch-driver.ts';
 import type { Watcher } from '../clients/watcher.ts';
 import { awaitsTimer } from '../workloads/deliveries.ts';
 import { programTenants } from '../workloads/programs.ts';
@@ -35,6 +37,7 @@ export function runLivenessPhase(harness: Harness): void {
   recover(harness, health);
   if (!isOver() && plan.finalBlackout) blackout(harness, health);
   if (!isOver()) expectWatched(harness, health);
+  if (!isOver()) expectLiveResults(harness, health);
   if (!isOver()) expectIdle(harness, health);
   if (cluster.failure !== null) return;
   // A cluster that has stopped permanently is judged only by what its clients saw.
@@ -127,17 +130,36 @@ function blackout(harness: Harness, health: ClusterHealth): void {
 
 /** Every watcher must eventually receive every change. */
 function expectWatched(harness: Harness, health: ClusterHealth): void {
-  const [first] = health.healthy;
-  const position = first === undefined ? 0 : first.machine.position(first.state);
+  const position = positionOf(health);
   const late = (): readonly Watcher[] => harness.watchers.filter(({ through }) => through < position);
   if (!harness.within(harness.plan.patienceSeconds, () => late().length === 0)) {
-    const endpoints = membersOf(harness.cluster.group).map(endpointOf);
-    // Excuse a watcher whose known endpoints all left the cluster while it was disconnected.
-    const stuck = late().find(({ tried }) => tried.size === 0 || endpoints.some((endpoint) => tried.has(endpoint)));
+    const stuck = late().find(({ driver }) => !isStranded(harness, driver));
     if (stuck !== undefined)
       reportStall(harness, `a watcher has received changes up to position ${stuck.through} of ${position}`);
   }
-  for (const watcher of harness.watchers) watcher.stop();
+  for (const watcher of harness.watchers) watcher.driver.stop();
+}
+
+/** Every live query must become current without a request, and a write must then be released in time. */
+function expectLiveResults(harness: Harness, health: ClusterHealth): void {
+  const { cluster, liveClients, plan } = harness;
+  const position = positionOf(health);
+  const reachable = (): readonly LiveClient[] => liveClients.filter(({ driver }) => !isStranded(harness, driver));
+  if (!harness.within(plan.patienceSeconds, () => cluster.awaited.length === 0)) {
+    const stuck = cluster.awaited.find(({ client }) => reachable().some(({ index }) => index === client));
+    if (stuck !== undefined) reportStall(harness, `in the end, ${stuck.problem}`);
+  } else if (!harness.within(plan.patienceSeconds, () => liveClients.every((client) => client.confirms(position)))) {
+    if (reachable().some((client) => !client.confirms(position)))
+      reportStall(harness, `a client's live queries never reach its write at position ${position}`);
+  }
+  for (const { driver } of liveClients) driver.stop();
+}
+
+const positionOf = ({ healthy: [first] }: ClusterHealth): number => first?.machine.position(first.state) ?? 0;
+
+/** Whether the endpoints that a client knows all left the cluster while it was disconnected. */
+function isStranded({ cluster }: Harness, { tried }: WatchDriver): boolean {
+  return tried.size > 0 && !membersOf(cluster.group).some((member) => tried.has(endpointOf(member)));
 }
 
 /** An idle cluster must send few messages, commit nothing and keep its view. Lasts until the minimum run time. */

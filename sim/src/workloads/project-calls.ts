@@ -51,6 +51,11 @@ export class ProjectCalls {
     this.setup = new Setup(drawProjectSchema(options.random), options.random);
   }
 
+  /** The position of the latest acknowledged write, or null before the first. */
+  get acknowledged(): number | null {
+    return this.written?.last ?? null;
+  }
+
   step(client: ClusterClient, onlyReads: boolean, done: () => void): void {
     const { steps } = this;
     const { random } = this.options;

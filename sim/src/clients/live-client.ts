@@ -1,0 +1,182 @@
+import { type RandomState, randomChance, randomInt } from '@kimberlite/base';
+import { decodeValue, encodeValue } from '@kimberlite/client/internal';
+import type { KernelError, QueryAnswer } from '@kimberlite/kernel';
+import { encodeQuery, encodeQueryCall } from '@kimberlite/wire';
+import { pageOf, type Seen } from '../workloads/project-functions.ts';
+import { projectTenant as tenantId } from '../workloads/project-schema.ts';
+import { type ProjectQuery, type ProjectRead, ProjectSteps } from '../workloads/project-steps.ts';
+import type { SettledCall } from './sdk-client.ts';
+import { WatchDriver, type WatchDriverOptions, type WatchResult } from './watch-driver.ts';
+
+export type LiveResult = { readonly seen: readonly Seen[] } | { readonly error: KernelError };
+
+/** What a client has done with its live queries, or has received for them. */
+export type LiveEvent =
+  /** A single query is followed as by release 0.3.0 of the SDK: on its own, outside the rounds. */
+  | {
+      readonly type: 'added';
+      readonly watch: number;
+      readonly steps: readonly ProjectRead[];
+      readonly after: number;
+      readonly isSingle: boolean;
+    }
+  | { readonly type: 'removed' | 'unsupported'; readonly watch: number }
+  | { readonly type: 'round'; readonly position: number; readonly results: ReadonlyMap<number, LiveResult> }
+  | { readonly type: 'single'; readonly position: number; readonly watch: number; readonly result: LiveResult }
+  /** The SDK would now resolve the client's write at `position`. */
+  | { readonly type: 'released'; readonly position: number; readonly isLate: boolean; readonly waitedMs: number }
+  | { readonly type: 'failed'; readonly message: string };
+
+export interface LiveClientOptions extends WatchDriverOptions {
+  /** The position of the latest acknowledged write to the related tables, or null before the first. */
+  readonly acknowledged: () => number | null;
+  readonly isRunning: () => boolean;
+  readonly report: (event: LiveEvent) => void;
+}
+
+/** How long the SDK holds back a write for the client's live queries. */
+export const holdMsMax = 2_000;
+/** The first of a client's live queries stays for the whole run, and the last is a single one. */
+const queriesPerClient = 6;
+/** A client replaces one of its live queries within this time. */
+const replaceUsMax = 400_000;
+
+interface Followed {
+  readonly watch: number;
+  /** Null for a query function. */
+  readonly query: ProjectQuery | null;
+  isUnsupported: boolean;
+}
+
+function resultOf(query: ProjectQuery | null, { rows, cursor }: Pick<QueryAnswer, 'rows' | 'cursor'>): LiveResult {
+  if (query !== null) return { seen: [pageOf(query, rows, cursor !== undefined)] };
+  const { json, error } = rows[0] ?? {};
+  return typeof error === 'string' ? { error: JSON.parse(error) } : { seen: decodeValue(String(json)) as Seen[] };
+}
+
+/** The live queries of one SDK client: changing queries and query functions on the related tables. */
+export class LiveClient {
+  readonly index: number;
+  readonly driver: WatchDriver;
+  private readonly options: LiveClientOptions;
+  private readonly random: RandomState;
+  private readonly steps: ProjectSteps;
+  private readonly slots: (Followed | undefined)[] = [];
+  private readonly held = new Map<number, { readonly position: number; readonly sinceUs: number }>();
+  private lastId = 0;
+  /** The highest position that was held and then released in time. */
+  private included = 0;
+
+  constructor(options: LiveClientOptions) {
+    this.options = options;
+    this.index = options.index;
+    this.random = options.scheduler.random(`live client ${options.index}`);
+    this.steps = new ProjectSteps(this.random);
+    this.driver = new WatchDriver(options, this.random, (result) => this.onResult(result));
+  }
+
+  start(): void {
+    const { scheduler, isRunning } = this.options;
+    if (!isRunning()) return;
+    const replaced = randomInt(this.random, 1, queriesPerClient - 1);
+    for (let slot = 0; slot < queriesPerClient; slot++)
+      if (slot === replaced || this.slots[slot] === undefined) this.follow(slot);
+    scheduler.after(randomInt(this.random, 1, replaceUsMax), () => this.start());
+  }
+
+  /** Receives the calls of the client's other session. */
+  settled({ kind, call, position }: SettledCall): void {
+    if (kind !== 'read' && 'tenantId' in call && call.tenantId === tenantId) this.hold(position);
+  }
+
+  /** Whether a write at this position has been released in time. Until then, it keeps one waiting. */
+  confirms(position: number): boolean {
+    if (this.included >= position || this.slots.some((followed) => followed?.isUnsupported)) return true;
+    if (this.held.size === 0) this.hold(position);
+    return false;
+  }
+
+  private hold(position: number): void {
+    const call = ++this.lastId;
+    this.held.set(call, { position, sinceUs: this.options.scheduler.nowUs });
+    this.driver.input({ type: 'hold', call, written: { tenantId, position }, waitMs: holdMsMax });
+  }
+
+  private follow(slot: number): void {
+    const { driver, steps: draw } = this;
+    const { acknowledged, report } = this.options;
+    const after = acknowledged();
+    if (after === null) return;
+    const isSingle = slot === queriesPerClient - 1;
+    const query = isSingle || randomChance(this.random, 0.6) ? null : draw.query();
+    const steps = query === null ? draw.some(1, 2, () => draw.read()) : [{ type: 'query', query } as const];
+    const body =
+      query === null
+        ? encodeQueryCall({ tenantId, name: 'view', input: encodeValue(steps) })
+        : encodeQuery({ tenantId, ...query });
+    const [old, watch] = [this.slots[slot], ++this.lastId];
+    this.slots[slot] = { watch, query, isUnsupported: false };
+    report({ type: 'added', watch, steps, after, isSingle });
+    driver.input(isSingle ? { type: 'watch', watch, body, after } : { type: 'live', watch, tenantId, body });
+    if (!isSingle) driver.input({ type: 'live-start', watch, after });
+    if (old === undefined) return;
+    report({ type: 'removed', watch: old.watch });
+    driver.input({ type: 'unwatch', watch: old.watch });
+  }
+
+  private find(watch: number): Followed | undefined {
+    return this.slots.find((followed) => followed?.watch === watch);
+  }
+
+  private onResult(output: WatchResult): void {
+    const { scheduler, report } = this.options;
+    switch (output.type) {
+      case 'live-round': {
+        const results = output.results.map(({ watch, result }): [number, LiveResult] => [
+          watch,
+          result.ok ? resultOf(this.find(watch)?.query ?? null, result.value) : { error: result.error },
+        ]);
+        return report({ type: 'round', position: output.position, results: new Map(results) });
+      }
+      case 'changes': {
+        const { watch, changes } = output;
+        for (const { position, after } of changes)
+          report({ type: 'single', position, watch, result: resultOf(null, { rows: [after ?? {}] }) });
+        return void scheduler.after(0, () => this.driver.input({ type: 'taken', watch }));
+      }
+      case 'released':
+        return this.onReleased(output.call, output.isLate);
+      case 'live-unsupported':
+        return this.onUnsupported(output.watch);
+      case 'watch-failed':
+        return this.onFailed(output.watch, output.failure.message);
+    }
+  }
+
+  private onReleased(call: number, isLate: boolean): void {
+    const { scheduler, report } = this.options;
+    const [first] = this.held;
+    if (first?.[0] !== call) return report({ type: 'failed', message: `write ${call} is released out of order` });
+    const { position, sinceUs } = first[1];
+    this.held.delete(call);
+    if (!isLate) this.included = Math.max(this.included, position);
+    report({ type: 'released', position, isLate, waitedMs: Math.round((scheduler.nowUs - sinceUs) / 1000) });
+  }
+
+  private onUnsupported(watch: number): void {
+    const followed = this.find(watch);
+    if (followed !== undefined) followed.isUnsupported = true;
+    this.options.report({ type: 'unsupported', watch });
+  }
+
+  /** The session ends an unsupported query once it has reached a newer node, so that the SDK starts it again. */
+  private onFailed(watch: number, message: string): void {
+    const { scheduler, report } = this.options;
+    const slot = this.slots.findIndex((followed) => followed?.watch === watch);
+    if (this.slots[slot]?.isUnsupported !== true)
+      return report({ type: 'failed', message: `live query ${watch} ends: ${message}` });
+    this.slots[slot] = undefined;
+    report({ type: 'removed', watch });
+    scheduler.after(0, () => this.follow(slot));
+  }
+}
