@@ -45,14 +45,14 @@ export const calls: readonly Canary[] = [
     id: '88.1',
     name: 'a timer whose mutation is missing is dropped',
     patches: [kernel('if (draft.version < timerRetries.version)', "if (error?.code === 'FunctionNotFound')")],
-    caughtBy: { kind: 'liveness', message: 'has not run although' },
+    caughtBy: { kind: 'timers', message: 'is not retried' },
   },
   {
     ...inPrograms,
     id: '88.2',
     name: 'a timer whose mutation was terminated is dropped',
     patches: [kernel('if (draft.version < timerRetries.version)', "if (error?.code === 'FunctionFailed')")],
-    caughtBy: { kind: 'liveness', message: 'has not run although' },
+    caughtBy: { kind: 'timers', message: 'is not retried' },
   },
   {
     ...inPrograms,

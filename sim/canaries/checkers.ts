@@ -110,4 +110,26 @@ export const checkers: readonly Canary[] = [
     caughtBy: { kind: 'timers' },
     world: withWorkload({ deliveryRate: 0.5 }),
   },
+  {
+    ...plain,
+    id: '44b.11',
+    name: 'an inbox receives the messages of other inboxes',
+    patches: [kernel("[{ inbox }, channelOf('inbox', inbox)]", "[{ topic: null }, channelOf('inbox', inbox)]")],
+    caughtBy: { kind: 'topics' },
+    world: withWorkload({ deliveryRate: 0.5 }),
+  },
+  {
+    ...plain,
+    id: '44b.12',
+    name: 'a filtered watch misses the change by which a row leaves its filter',
+    patches: [
+      kernel(
+        '(before !== null && matcher.matches(before)) || (after',
+        '(after === null && matcher.matches(before)) || (after',
+        'matcherFor(',
+      ),
+    ],
+    caughtBy: { kind: 'watch' },
+    world: { ...faults('client-cut'), plan: { watchers: 3, clients: ['sdk', 'sdk'] } },
+  },
 ];

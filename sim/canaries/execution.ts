@@ -44,8 +44,8 @@ const shortHistory: readonly Patch[] = [
   kernel('recentUs: 10_000_000', 'recentUs: 0'),
   kernel('bytesPerDataByte: 4', 'bytesPerDataByte: 0'),
   sim(
-    'failed(output.failure.message);',
-    "output.failure.code === 'Resync' ? (this.through = Number.POSITIVE_INFINITY) : failed(output.failure.message);",
+    'failed(result.failure.message);',
+    "result.failure.code === 'Resync' ? (this.through = Number.POSITIVE_INFINITY) : failed(result.failure.message);",
   ),
 ];
 

@@ -26,7 +26,7 @@ function judge(log, ...calls): string[] {
     log.forEach(([command, outcome], op) =>
       listener({ request: { op, timestamp: op * 1_000 }, commands: [command], outcomes: [outcome], effects: [] }),
     );
-  const checker = serializability({ onEntry }, (kind, message) => void failures.push(`${kind}: ${message}`));
+  const checker = serializability({}, { onEntry }, (kind, message) => void failures.push(`${kind}: ${message}`));
   for (const call of calls) checker.programEnded(call);
   checker.ended({ replicas: [{}] });
   return failures;

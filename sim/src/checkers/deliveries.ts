@@ -1,6 +1,6 @@
-import type { Effect, Fields, JsonValue, LoggedCommand, Schedule } from '@kimberlite/kernel';
+import type { Effect, Fields, JsonValue, LoggedCommand, Row, Schedule } from '@kimberlite/kernel';
 import { firstVersion } from '@kimberlite/vsr';
-import { followedTopic } from '../workloads/deliveries.ts';
+import { followedInbox, followedTopic } from '../workloads/deliveries.ts';
 import { programInbox, programTenants } from '../workloads/programs.ts';
 import type { Checker, Fail } from './checker.ts';
 import type { Ledger, LedgerEntry } from './ledger.ts';
@@ -21,20 +21,28 @@ function* appliedParts({
   }
 }
 
-/** A subscriber receives each committed message of its topic once and in order, and nothing else. */
+/** A subscriber receives each committed message of its topic or inbox once and in order, and nothing else. */
 export function topics(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
-  const due: Due[] = [];
+  const due = { topic: [] as Due[], inbox: [] as Due[] };
+  const dueAt = (position: number, after: Row): Due => ({
+    position,
+    text: describe({ position, change: 'insert', before: null, after }),
+  });
   ledger.onEntry((entry) => {
+    // Only timers send to an inbox, and the `timers` checker judges these effects.
+    for (const effect of entry.effects as readonly Effect[]) {
+      if (effect.type !== 'SendMessage' || effect.inbox !== followedInbox) continue;
+      due.inbox.push(dueAt(effect.position, { topic: null, inbox: followedInbox, message: Number(effect.message) }));
+    }
     for (const [part, position] of appliedParts(entry)) {
       if (part.type !== 'Publish') continue;
       if (entry.request.version === firstVersion)
         fail('topics', `protocol version 1 accepts a message at position ${position}`);
       if (part.topic !== followedTopic) continue;
-      const after = { topic: part.topic, inbox: null, message: part.message as JsonValue };
-      due.push({ position, text: describe({ position, change: 'insert', after }) });
+      due.topic.push(dueAt(position, { topic: part.topic, inbox: null, message: part.message as JsonValue }));
     }
   });
-  return followers('topics', followedTopic, due, fail);
+  return followers('topics', due, fail);
 }
 
 interface Pending {

@@ -96,7 +96,7 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
     constraints(world, ledger, simTenant, fail),
     jobs(ledger, fail),
     stock(ledger, fail),
-    serializability(ledger, fail),
+    serializability(world, ledger, fail),
     relations.checker,
     liveQueries(relations, fail),
     topics(ledger, fail),

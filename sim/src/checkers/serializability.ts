@@ -1,5 +1,13 @@
 import { decodeValue } from '@kimberlite/client/internal';
-import { type Effect, type Outcome, showRow, type TimerRun, type WriteToLog } from '@kimberlite/kernel';
+import {
+  type Effect,
+  type KernelState,
+  type Outcome,
+  query,
+  showRow,
+  type TimerRun,
+  type WriteToLog,
+} from '@kimberlite/kernel';
 import { firstVersion, isInForce } from '@kimberlite/vsr';
 import type { ProgramCall } from '../workloads/program-calls.ts';
 import {
@@ -11,7 +19,7 @@ import {
   traceTable,
   type WriteStep,
 } from '../workloads/programs.ts';
-import type { Checker, Fail } from './checker.ts';
+import type { Checker, Fail, World } from './checker.ts';
 import { textOf } from './idempotency.ts';
 import type { Ledger, LedgerEntry } from './ledger.ts';
 import {
@@ -189,6 +197,19 @@ class Serializability {
     this.update(tenantId, { timers: new Map(timers).set(timer, failed) });
   }
 
+  /** A timer that waits for a retry keeps its due time. Most are replaced before the end of the run would show that one is missing. */
+  onState(state: KernelState): void {
+    if (state.position !== this.states.length - 1) return;
+    for (const [tenantId, { timers }] of this.tenants) {
+      for (const [timer, { dueAt, isDelayed, mayHaveFailed }] of timers) {
+        if (!isDelayed || mayHaveFailed) continue;
+        const found = query(state, { tenantId, table: '$timers', where: { timer, state: 'pending', dueAt } });
+        if (found.ok && found.value.rows.length === 1) continue;
+        this.fail('timers', `timer ${timer} of tenant ${tenantId} is not retried for its due time ${dueAt}`);
+      }
+    }
+  }
+
   onCall({ kind, tenantId, program, floor, isShared, end }: ProgramCall): void {
     if (end.type !== 'read' && end.type !== 'outcome') {
       if (end.type !== 'unknown' && !isShared) this.notApplied.push(program.id);
@@ -234,14 +255,17 @@ class Serializability {
  * - Each that commits saw what it sees when a model runs it at its position, and makes the model's changes and messages.
  * - A rejected call, a query function and a read-only transaction match the model at the position that they report.
  * - No call takes effect before a position that was acknowledged when it began.
- * - A call commits at most once, and a timer once per due time. A timer that waits too long, or is dropped because its
- *   mutation was missing or terminated, fails as `liveness`.
+ * - A call commits at most once, and a timer once per due time. A timer that waits too long fails as `liveness`, and one
+ *   that is not retried after its mutation was missing or terminated as `timers`.
  */
-export function serializability(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
+export function serializability({ flips }: Pick<World, 'flips'>, ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
   const checker = new Serializability(fail);
   ledger.onEntry((entry) => checker.onEntry(entry));
   return {
     name: 'serializability',
+    executed: ({ replica, applied }) => {
+      if (!flips.has(replica)) checker.onState(applied.state);
+    },
     programEnded: (call) => checker.onCall(call),
     ended: ({ replicas }) => checker.onEnded(replicas.length > 0),
   };

@@ -1,18 +1,30 @@
 import { encodeChangeFilter, type WatchedChange } from '@kimberlite/wire';
+import { followedInbox, followedTopic } from '../workloads/deliveries.ts';
 import { WatchDriver, type WatchDriverOptions, type WatchResult } from './watch-driver.ts';
+
+/** The rows of this table enter and leave the filter as different clients write them. */
+export const filtered = { table: 'rows', prefix: 'c0' } as const;
+
+/** What a watcher can follow in the workload's tenant. */
+const filters = {
+  changes: { table: null },
+  filtered: { table: filtered.table, where: { value: { prefix: filtered.prefix } } },
+  topic: { table: null, topic: followedTopic },
+  inbox: { table: null, inbox: followedInbox },
+} as const;
+export type Feed = keyof typeof filters;
 
 /** One batch that a watcher received: every new change up to position `through`. */
 export interface ReceivedBatch {
   readonly watcher: number;
-  readonly topic?: string | undefined;
+  readonly feed: Feed;
   readonly through: number;
   readonly changes: readonly WatchedChange[];
 }
 
 /** Watchers are numbered after the workload's clients. */
 export interface WatcherOptions extends WatchDriverOptions {
-  /** Subscribes to this topic instead of watching rows. */
-  readonly topic?: string | undefined;
+  readonly feed: Feed;
   readonly onBatch: (batch: ReceivedBatch) => void;
   /** Called if the watch ends, which must not happen in a run. */
   readonly failed: (message: string) => void;
@@ -21,7 +33,7 @@ export interface WatcherOptions extends WatchDriverOptions {
 /** How long a slow watcher takes to consume a batch. */
 const slowUs = 400_000;
 
-/** Watches every change of the workload's tenant from the beginning, using the SDK's watch session. */
+/** Follows a feed from the beginning, using the SDK's watch session. */
 export class Watcher {
   readonly driver: WatchDriver;
   private readonly options: WatcherOptions;
@@ -36,17 +48,16 @@ export class Watcher {
   }
 
   start(tenantId: number): void {
-    const { topic } = this.options;
-    const body = encodeChangeFilter({ tenantId, table: null, ...(topic !== undefined && { topic }) });
+    const body = encodeChangeFilter({ tenantId, ...filters[this.options.feed] });
     this.driver.input({ type: 'watch', watch: 1, after: 0, body });
   }
 
   private onResult(result: WatchResult): void {
-    const { scheduler, index, topic, onBatch, failed } = this.options;
+    const { scheduler, index, feed, onBatch, failed } = this.options;
     if (result.type === 'watch-failed') failed(result.failure.message);
     if (result.type !== 'changes') return;
     this.through = result.through;
-    onBatch({ watcher: index, topic, through: result.through, changes: result.changes });
+    onBatch({ watcher: index, feed, through: result.through, changes: result.changes });
     // Every other watcher is slow.
     scheduler.after(index % 2 === 0 ? 0 : slowUs, () => this.driver.input({ type: 'taken', watch: 1 }));
   }

@@ -6,14 +6,13 @@ import { PlainClient } from '../clients/plain-client.ts';
 import { readAnywhere } from '../clients/read-anywhere.ts';
 import { SdkClient, type SettledCall } from '../clients/sdk-client.ts';
 import type { WatchDriverOptions } from '../clients/watch-driver.ts';
-import { Watcher } from '../clients/watcher.ts';
+import { type Feed, Watcher } from '../clients/watcher.ts';
 import { Cluster } from '../environment/cluster.ts';
 import { simCluster } from '../environment/format-machines.ts';
 import { Scheduler } from '../environment/scheduler.ts';
 import { Nemesis } from '../nemesis/nemesis.ts';
 import type { RunOptions } from '../options.ts';
 import { planRun, type RunPlan } from '../plan.ts';
-import { followedTopic } from '../workloads/deliveries.ts';
 import { machineWithPrograms } from '../workloads/program-functions.ts';
 import { Workload } from '../workloads/workload.ts';
 
@@ -21,6 +20,13 @@ import { Workload } from '../workloads/workload.ts';
 const busyScrubSeconds = 2;
 /** Two are enough for the calls of one to run ahead with those of the other. */
 const liveClientsMax = 2;
+
+/** What each watcher and subscriber of a run follows. */
+function feedsOf({ watchers = 0, workload: { deliveryRate, stockRate } }: RunPlan): readonly Feed[] {
+  const rows = Array.from({ length: watchers }, (_, i): Feed => (i === 2 ? 'filtered' : 'changes'));
+  if (deliveryRate !== undefined) return [...rows, 'topic', 'topic', 'inbox'];
+  return stockRate === undefined ? rows : [...rows, 'topic'];
+}
 
 /** The cluster, clients and fault injector of one run, and the event loop that drives them. */
 export class Harness {
@@ -79,16 +85,14 @@ export class Harness {
       };
       return new SdkClient({ ...shared, settled });
     });
-    const { deliveryRate, stockRate } = plan.workload;
-    const subscribers = deliveryRate !== undefined ? 2 : stockRate !== undefined ? 1 : 0;
-    const topics = [...Array<undefined>(plan.watchers ?? 0), ...Array<string>(subscribers).fill(followedTopic)];
-    this.watchers = topics.map((topic, i) => {
+    const feeds = feedsOf(plan);
+    this.watchers = feeds.map((feed, i) => {
       const shared = { ...connected, index: plan.clients.length + i };
       const failed = (why: string): void =>
         cluster.fail('watch', `the watch of watcher ${shared.index} failed: ${why}`);
-      return new Watcher({ ...shared, topic, onBatch: (batch) => cluster.notifyWatched(batch), failed });
+      return new Watcher({ ...shared, feed, onBatch: (batch) => cluster.notifyWatched(batch), failed });
     });
-    const index = plan.clients.length + topics.length;
+    const index = plan.clients.length + feeds.length;
     this.workload = new Workload({
       scheduler,
       clients: this.clients,

@@ -6,6 +6,8 @@ import { projectTables } from './project-schema.ts';
 
 /** The topic that the run's subscribers read. */
 export const followedTopic = 'news';
+/** The inbox of one of the timers, which a client reads. */
+export const followedInbox = 'once-1';
 
 /** Short enough that every timer has finished by the time the cluster must be idle. */
 const delayMsMax = 300;
