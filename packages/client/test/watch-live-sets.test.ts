@@ -18,6 +18,7 @@ class Bench {
     endpoints: ['ws://a:1', 'ws://b:1'],
     client: 'c'.repeat(32),
     cluster: null,
+    nearest: true,
     random: seedRandom(1),
   });
   nowMs = 0;
@@ -84,6 +85,7 @@ class Bench {
     this.step({ type: 'tick' });
   }
 
+  takeStatusRequests = () => this.sent.splice(0).filter(({ type }) => type === 'status').length;
   takeSent = () => this.sent.splice(0).filter(({ type }) => type !== 'status' && type !== 'hello');
   takeSeen = () => this.seen.splice(0);
 }
@@ -195,4 +197,16 @@ test('an older node is sent no live query and holds up no write, and a newer one
   expect([bench.takeSent(), bench.takeSeen()]).toEqual([[], ['live-unsupported 1', 'late 1']]);
   bench.reconnect(4);
   expect(bench.takeSeen()).toEqual(['watch-failed 1']);
+});
+
+test('does not measure its replica while that runs a new live query', () => {
+  const bench = new Bench(1);
+  bench.follow(2);
+  for (let i = 0; i < 120; i++) {
+    bench.pass(100);
+    bench.receive(round(5));
+  }
+  const whileLoading = bench.takeStatusRequests();
+  bench.receive(result(2, 0), round(5));
+  expect([whileLoading, bench.takeStatusRequests()]).toEqual([0, 1]);
 });

@@ -42,6 +42,8 @@ interface LiveSet {
 export class LiveSets {
   readonly #queries = new Map<WatchId, LiveQuery>();
   readonly #sets = new Map<number, LiveSet>();
+  /** The live queries that this connection has yet to send a result for. */
+  readonly #unanswered = new Set<WatchId>();
   readonly #send: (message: ClientMessage) => void;
   readonly #emit: (output: WatchOutput) => void;
   #isConnected = false;
@@ -55,6 +57,10 @@ export class LiveSets {
 
   get size(): number {
     return this.#queries.size;
+  }
+
+  get isLoading(): boolean {
+    return this.#unanswered.size > 0;
   }
 
   ids(): WatchId[] {
@@ -100,7 +106,8 @@ export class LiveSets {
   delete(watch: WatchId): boolean {
     const set = this.#queries.get(watch)?.set;
     if (set === undefined) return false;
-    for (const held of [this.#queries, set.results, set.incoming, set.unconfirmed]) held.delete(watch);
+    for (const held of [this.#queries, this.#unanswered, set.results, set.incoming, set.unconfirmed])
+      held.delete(watch);
     if (--set.size === 0) this.#sets.delete(set.tenantId);
     else this.#deliver(set);
     return true;
@@ -121,6 +128,7 @@ export class LiveSets {
 
   disconnected(): void {
     this.#isConnected = false;
+    this.#unanswered.clear();
     for (const set of this.#sets.values()) {
       set.asked = 0;
       set.taken = 0;
@@ -131,6 +139,7 @@ export class LiveSets {
   }
 
   onResult(watch: WatchId, result: LiveAnswer): void {
+    this.#unanswered.delete(watch);
     this.#queries.get(watch)?.set.incoming.set(watch, result);
   }
 
@@ -176,6 +185,7 @@ export class LiveSets {
   #open(watch: WatchId, query: LiveQuery): void {
     const { set, body } = query;
     if (this.#hasRounds) {
+      this.#unanswered.add(watch);
       this.#send({ type: 'watch', watch, after: set.floor, credit: roundsMax, body, set: set.tenantId });
     } else if (!query.isUnsupported) {
       query.isUnsupported = true;

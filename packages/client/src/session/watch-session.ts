@@ -218,7 +218,8 @@ export class Watches {
     const lacksMembers = this.#policy.isIncomplete() && nowMs - this.#askedMs > 10 * timing.resendMs;
     if (lacksMembers) this.#askedMs = nowMs;
     if (lacksMembers || quietMs >= timeoutMs) this.#outbox.push(...link.askStatus(nowMs));
-    if (this.#options.nearest) this.#moveNearer(link, nowMs);
+    // A replica that runs new live queries seems far away, and a move would start them all again.
+    if (this.#options.nearest && !this.#live.isLoading) this.#moveNearer(link, nowMs);
   }
 
   #moveNearer(link: Link, nowMs: number): void {
