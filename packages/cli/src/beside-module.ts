@@ -1,23 +1,26 @@
 import { inspect } from 'node:util';
-import { catchApplicationErrors } from '@kimberlite/node';
+import { containApplication } from '@kimberlite/node';
 import type { Context } from './context.ts';
 import { line } from './terminal.ts';
 
 /** Lets the command's output drain. */
 const exitAfterMs = 500;
 
-/** Runs a command that loads a module of functions only to check it. The module's timers and sockets neither end nor prolong it. */
+/** Runs a command that loads an application's module only to check it. The module's timers and sockets neither end nor prolong it. */
 export async function besideModule<T>({ terminal }: Context, command: () => Promise<T>): Promise<T> {
-  catchApplicationErrors(
-    () => {},
-    (error) => {
+  containApplication({
+    report: () => {},
+    end: (error) => {
       line(terminal.err, inspect(error));
       process.exit(1);
     },
-  );
+    warn: (message) => line(terminal.err, message),
+  });
+  const { exitCode } = process;
   try {
     return await command();
   } finally {
+    process.exitCode = exitCode;
     setTimeout(() => process.exit(), exitAfterMs).unref();
   }
 }

@@ -4,7 +4,7 @@ import { explainProblems, type ConfigProblem } from './config/config-problem.ts'
 import type { NodeConfig } from './config/config.ts';
 import type { RereadConfig } from './config/live-settings.ts';
 import type { Pages } from './admin/admin-http.ts';
-import { catchApplicationErrors } from './modules/application-code.ts';
+import { containApplication } from './containment/contain-application.ts';
 import { descriptorProblems } from './network/descriptor-limit.ts';
 import { tuneV8 } from './platform/v8-options.ts';
 import { ListenError } from './network/listen.ts';
@@ -33,6 +33,9 @@ const samePressMs = 200;
 /** The third signal exits at once. The second is usually from an operator who did not see the first take effect. */
 const forceExitAtSignal = 3;
 
+/** How many of a module's late errors are printed before the node has a logger. */
+const earlyFaultsMax = 5;
+
 const stopSignals = ['SIGINT', 'SIGTERM'] as const;
 
 /**
@@ -50,7 +53,8 @@ export async function runNode(options: RunOptions): Promise<number> {
   // Handle signals before starting, so that one that arrives while the ports open still stops the node cleanly.
   const { requested, release: releaseStop } = watchForStop();
   let node: RunningNode | undefined;
-  if (config.functions !== undefined) endOnOwnErrors(() => node, complain);
+  const runsApplication = config.functions !== undefined || config.machine !== undefined;
+  if (runsApplication) endOnOwnErrors(() => node, complain);
   const starting = startNode({ config, rereadConfig, ...(pages === undefined ? {} : { pages }) });
   const releaseReload = reloadOnHangup(starting);
   const release = (): void => {
@@ -65,8 +69,8 @@ export async function runNode(options: RunOptions): Promise<number> {
     complain(error.message);
     return 1;
   }
-  if (config.functions === undefined) endOnUnexpected(node.journal, config.machine !== undefined);
-  else reloadOnRequest(node);
+  if (!runsApplication) endOnUnexpected(node.journal);
+  if (config.functions !== undefined) reloadOnRequest(node);
   void node.opened.then(() => announce(node, config, say));
   const removed = node.left.then(() => 'removed from the cluster: stopping');
   const end = await Promise.race([requested, removed, node.failed]);
@@ -152,26 +156,27 @@ function exitWith(logger: Logger, error: unknown): never {
   process.exit(1);
 }
 
-function endOnUnexpected(logger: Logger, runsMachine: boolean): void {
+function endOnUnexpected(logger: Logger): void {
   const end = (error: unknown): void => exitWith(logger, error);
-  process.on('uncaughtException', end);
-  // With a custom machine, the purity guard reports them.
-  if (!runsMachine) process.on('unhandledRejection', end);
+  process.on('uncaughtException', end).on('unhandledRejection', end);
 }
 
-/** Only logs what the functions leave behind, because the same call would otherwise end each new primary in turn. */
+/** Only logs what the application leaves behind, because the same call would otherwise end each new primary in turn. */
 function endOnOwnErrors(current: () => RunningNode | undefined, complain: (line: string) => void): void {
-  catchApplicationErrors(
-    (error) => {
+  let earlyFaults = 0;
+  containApplication({
+    report: (fault) => {
       const node = current();
-      if (node === undefined) complain(`a timer or promise of the functions module failed: ${inspect(error)}`);
-      else node.reportUncaught(error);
+      if (node !== undefined) node.reportLate(fault);
+      else if (++earlyFaults <= earlyFaultsMax)
+        complain(`a timer or promise of the module failed: ${fault.stack ?? fault.message}`);
     },
-    (error) => {
+    end: (error) => {
       const node = current();
       if (node !== undefined) exitWith(node.journal, error);
       complain(inspect(error));
       process.exit(1);
     },
-  );
+    warn: complain,
+  });
 }

@@ -4,6 +4,7 @@ import type { Clock, Logger } from '@kimberlite/host';
 import type { Pages } from './admin/admin-http.ts';
 import type { NodeConfig } from './config/config.ts';
 import type { RereadConfig } from './config/live-settings.ts';
+import type { LateFault } from './containment/contain-application.ts';
 import type { LoadedMachine } from './machine/load-machine.ts';
 import type { Address } from './network/address.ts';
 
@@ -84,8 +85,8 @@ export interface RunningNode {
   readonly reload: () => Promise<void>;
   /** Reloads only the module that the `functions` key names. Resolves with null if there is none, and never rejects. */
   readonly reloadFunctions: () => Promise<Reloaded | null>;
-  /** Logs an error of a timer or promise that the functions have left behind. */
-  readonly reportUncaught: (error: unknown) => void;
+  /** Logs an error of a callback that the functions or the machine have left behind. */
+  readonly reportLate: (fault: LateFault) => void;
   /**
    * Hands over the primary role (waiting up to `stopGraceMs`), finishes HTTP requests (up to 1 s), closes the ports (up to 2 s) and releases the data
    * directory.

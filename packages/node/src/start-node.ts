@@ -21,6 +21,7 @@ import { allowsClientPortActions, type NodeConfig } from './config/config.ts';
 import { failureTiming } from './config/failure-timing.ts';
 import { LiveSettings } from './config/live-settings.ts';
 import { authModeOf } from './config/security-config.ts';
+import { Refusals } from './containment/refusals.ts';
 import { type DataDirectory, openDataDirectory } from './storage/data-directory.ts';
 import { type DescriptorPlan, planDescriptors } from './network/descriptor-limit.ts';
 import { formatInMemory } from './format-node.ts';
@@ -30,6 +31,7 @@ import { createLogger, NodeLogger } from './logging/logger.ts';
 import { chooseStateMachine } from './machine/choose-state-machine.ts';
 import { type LoadedMachine, loadMachine } from './machine/load-machine.ts';
 import { claimForMachine } from './machine/machine-marker.ts';
+import { withWatchedQueries } from './machine/machine-queries.ts';
 import { ReplayGuard } from './machine/replay-guard.ts';
 import { NodeMetrics } from './admin/metrics.ts';
 import { PeerNetwork } from './network/peer/peer-network.ts';
@@ -98,6 +100,8 @@ class Node {
   private readonly heap = new ProcessHeap();
   private readonly codec = createCodec({ crc32: nodeCrc32, hasher: nodeHasher });
   private readonly functions: NodeFunctions;
+  private readonly refusals: Refusals;
+  private readonly runsMachine: boolean;
   private readonly wipedPeerCheck: WipedPeerCheck;
   private readonly timers: NodeTimers;
   private readonly descriptors: DescriptorPlan;
@@ -136,7 +140,9 @@ class Node {
     this.bound = { client: config.client, peer: config.peer, admin: config.admin };
     this.logger =
       logger ?? createLogger({ level: config.logLevel, replica: config.replica, position: () => this.host.status() });
-    this.functions = new NodeFunctions(functions, this.logger, this.metrics);
+    this.runsMachine = program !== null;
+    this.refusals = new Refusals(inMemory ? null : directory.path, this.logger);
+    this.functions = new NodeFunctions(functions, this.logger, this.metrics, this.refusals);
     const random = seedRandom(randomBytes(4).readUInt32LE());
     let fail: (error: Error) => void = () => {};
     this.failed = new Promise((resolve) => {
@@ -176,7 +182,8 @@ class Node {
       this.logger.write('error', `the replica cannot continue: ${error.message}`, { stack: error.stack });
       fail(error);
     };
-    const hostOptions = this.makeHostOptions(program, inMemory, options.clock ?? createClock());
+    const watched = program && withWatchedQueries(program, this.refusals);
+    const hostOptions = this.makeHostOptions(watched, inMemory, options.clock ?? createClock());
     this.host = new Host(this.replayGuard?.protect(hostOptions) ?? hostOptions);
     const { host, wipedPeerCheck } = this;
     const machine = program === null ? undefined : { name: program.machine.name, version: program.machine.version };
@@ -269,6 +276,7 @@ class Node {
     const dataDir = this.directory.path;
     const about = { cluster: clusterId, replicas: replicas.map(formatAddress), dataDir, endpoint, adminUrl, version };
     this.logger.write('info', `replica ${replica} of ${replicas.length} is starting`, { ...about, pid: process.pid });
+    this.refusals.announce();
     return {
       ...this.bound,
       endpoint,
@@ -280,10 +288,12 @@ class Node {
       failed: this.failed,
       reload: async () => {
         this.settings.reload(this.logger);
+        if (this.runsMachine) this.refusals.clear();
         await Promise.all([this.security.reload(), this.functions.reload()]);
       },
       reloadFunctions: () => this.functions.reload(),
-      reportUncaught: (error) => this.functions.failures.uncaught(error),
+      reportLate: (fault) =>
+        this.functions.failures.late(fault, this.runsMachine ? 'the machine' : 'the functions module'),
       stop: () => (this.stopping ??= this.stop()),
     };
   }
@@ -515,6 +525,7 @@ class Node {
         ...this.settings.warnings(),
         ...this.security.warnings(),
         ...this.functions.warnings(),
+        ...this.refusals.warnings(),
         ...timerWarnings({ host: this.host, machineName: program?.machine.name }),
       ],
       describe: () => ({

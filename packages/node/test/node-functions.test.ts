@@ -3,7 +3,7 @@ import type { FunctionRun } from '@kimberlite/functions/runtime';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { FailureLog } from '../src/functions/failure-log.ts';
 import { FunctionMetrics } from '../src/functions/function-metrics.ts';
-import { placeOf } from '../src/modules/application-code.ts';
+import { placeOf } from '../src/containment/places.ts';
 import { quietMetrics, RecordingLogger, sample } from './records.ts';
 
 const run = (name: string, outcome: FunctionRun['outcome']): FunctionRun => ({

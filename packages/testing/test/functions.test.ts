@@ -18,6 +18,7 @@ const app = defineFunctions({
   me: query(z.object({}), ({ caller }) => caller),
   copy: mutation(z.object({}), ({ tx }) => void tx.table(holds).insert(tx.table(holds).query().rows[0])),
   clear: mutation(z.object({}), () => {}, { role: 'admin' }),
+  exit: mutation(z.object({}), () => void process.abort()),
   broken: mutation(z.object({}), () => {
     throw new Error('no seats configured');
   }),
@@ -104,4 +105,15 @@ test.each([
   ['a plain function', { hold: () => {} }, 'function "hold" is invalid'],
 ])('%s is refused', async (_, functions, message) => {
   await expect(startDatabase({ functions } as TestDatabaseOptions)).rejects.toThrow(message);
+});
+
+test("a handler cannot end the test's process, which keeps its own methods and listeners", async () => {
+  const members = () => [process.abort, process.on, Array.from, ...process.listeners('uncaughtException')];
+  const before = members();
+  const db = await startDatabase({ functions: app, onLog: () => {} });
+  onTestFinished(() => db.close());
+  await db.createTenant({ tenantId: 1, name: 'cinema' });
+  const expected = { code: 'FunctionFailed', message: expect.stringContaining('process.abort() would end the node') };
+  await expect(db.tenant(1).functions<typeof app>().exit({})).rejects.toMatchObject(expected);
+  expect(members()).toEqual(before);
 });

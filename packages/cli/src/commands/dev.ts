@@ -58,7 +58,8 @@ export function addDev(program: Command, context: Context): void {
           verbose: flags.verbose === true,
           afterwards: 'the data is kept',
         });
-      process.exitCode = await (flags.functions === undefined ? run() : besideModule(context, run));
+      const loadsModule = flags.functions !== undefined || flags.machine !== undefined;
+      process.exitCode = await (loadsModule ? besideModule(context, run) : run());
     });
   examples(command, [
     ['run three nodes on ports 7001 to 7003', 'kimberlite dev'],

@@ -60,7 +60,9 @@ function parse(text: string): LogLine | null {
 /** Shows an error of the application's code as a stack trace does, so that terminals and editors can open the place. */
 function showFailure({ msg, fields }: LogLine, colors: Colors): string {
   const { function: name, tenantId, error, site, callers, omitted } = fields;
-  const subject = name === undefined ? msg : `${name} failed for tenant ${tenantId}`;
+  const failed =
+    tenantId === undefined ? `a timer or promise of ${name} failed` : `${name} failed for tenant ${tenantId}`;
+  const subject = name === undefined ? msg : failed;
   const more = omitted === undefined ? '' : ` (${omitted} earlier failures are not shown)`;
   const places = [site ?? [], callers ?? []].flat().map((place) => `\n    at ${escapeControls(String(place))}`);
   return `${colors.red(escapeControls(`${subject}: ${error}`))}${colors.dim(more + places.join(''))}`;
@@ -79,7 +81,7 @@ export function showLine(
   if (parsed.level < levelMin) return null;
   // `dev` reports a failed reload itself, once for all nodes.
   if (parsed.fields['code'] === 'functions-reload-failed' && levelMin > 0) return null;
-  if (/^a (function|timer or promise of the functions module) failed$/.test(parsed.msg))
+  if (/^a (function|timer or promise of the (functions module|machine)) failed$/.test(parsed.msg))
     return `${who} ${showFailure(parsed, colors)}`;
   const { name } = parsed;
   const level = parsed.level >= 50 ? colors.red(name) : parsed.level >= 40 ? colors.yellow(name) : colors.dim(name);

@@ -42,8 +42,10 @@ export function answerAsk(
     const given = input === null ? undefined : parseInput(input);
     const run = (...context: QueryContext[]): unknown =>
       Reflect.apply(query, undefined, [readOnlyValue(machine, held), given, ...context]);
-    const value = withContext(run, query.length, { caller: queryCaller(holder, caller) });
-    return answer(requireSynchronous(value, 'the query'));
+    const context = { caller: queryCaller(holder, caller) };
+    const runAndAnswer = (): Uint8Array =>
+      answer(requireSynchronous(withContext(run, query.length, context), 'the query'));
+    return program.guardQuery?.(name, runAndAnswer) ?? runAndAnswer();
   } catch (error) {
     return encodeQueryAnswer(err(rejectionOf('failed', `the query failed: ${describeThrown(error, 'message')}`)));
   }

@@ -11,6 +11,8 @@ export interface Program {
   readonly machine: AnyMachine;
   /** Runs the application's code, and makes it throw if it reads a clock or uses randomness. */
   readonly guard: <T>(run: () => T) => T;
+  /** Runs a query, or throws to refuse it. Queries run on one replica, so they need not be deterministic. */
+  readonly guardQuery?: <T>(name: string, run: () => T) => T;
 }
 
 /** The version in force and its state. */

@@ -1,6 +1,7 @@
 import { type FunctionRun, messageLengthMax } from '@kimberlite/functions/runtime';
 import type { Logger } from '@kimberlite/host';
-import { applicationPlaces, placeOf } from '../modules/application-code.ts';
+import type { LateFault } from '../containment/contain-application.ts';
+import { applicationPlaces, placeOf, placesOf } from '../containment/places.ts';
 
 /** Each function may log this many failures in this time, so that a hot one neither fills the disk nor hides the others. */
 const linesMax = 5;
@@ -13,7 +14,7 @@ interface Window {
 
 /** Logs the failures of an application's code. Its own text stays out of `msg` and `stack`, of which `sysdump` copies parts. */
 export class FailureLog {
-  /** By function. Errors outside any call share the empty name. */
+  /** By function. Its late errors have a window of their own. */
   private readonly windows = new Map<string, Window>();
   private readonly logger: Logger;
 
@@ -29,15 +30,13 @@ export class FailureLog {
     this.logger.write('warn', 'a function failed', { ...fields, ...admitted });
   }
 
-  /** Logs an error of a timer or promise that a handler or the module has left behind. */
-  uncaught(error: unknown): void {
-    const admitted = this.admit('');
+  /** Logs an error of a callback that a handler or a module has left behind. The error of a socket has no frame of its creator. */
+  late({ owner, message, stack }: LateFault, module: string): void {
+    const admitted = this.admit(`late ${owner?.name ?? ''}`);
     if (admitted === null) return;
-    const isError = error instanceof Error;
-    const text = isError ? String(error.message) : typeof error === 'object' ? 'not an Error' : String(error);
-    const [site] = applicationPlaces(isError ? error.stack : undefined);
-    const fields = { error: text.slice(0, messageLengthMax), site, ...admitted };
-    this.logger.write('warn', 'a timer or promise of the functions module failed', fields);
+    const site = applicationPlaces(stack)[0] ?? placeOf(owner?.site ?? '') ?? placesOf(stack)[0];
+    const fields = { function: owner?.name, error: message.slice(0, messageLengthMax), site, ...admitted };
+    this.logger.write('warn', `a timer or promise of ${module} failed`, fields);
   }
 
   /** Lets the failures of a new module show at once. */

@@ -2,7 +2,9 @@ import { FunctionRunner, type Functions } from '@kimberlite/functions/runtime';
 import type { Logger } from '@kimberlite/host';
 import type { StatusWarning } from '@kimberlite/wire';
 import type { NodeMetrics } from '../admin/metrics.ts';
-import { applicationSandbox } from '../modules/application-code.ts';
+import { enter, Owner } from '../containment/application-code.ts';
+import { applicationSandbox } from '../containment/application-sandbox.ts';
+import type { Refusals } from '../containment/refusals.ts';
 import { ModuleError } from '../modules/load-module.ts';
 import { truncateUtf8 } from '../network/truncate-utf8.ts';
 import { nodeHasher } from '../platform/checksums.ts';
@@ -31,24 +33,37 @@ export class NodeFunctions {
   readonly metrics: FunctionMetrics;
   readonly failures: FailureLog;
   private readonly logger: Logger;
+  private readonly refusals: Refusals;
+  private owners: ReadonlyMap<string, Owner> = new Map();
+  /** Owns the functions that the runner defines itself. */
+  private readonly builtIn = new Owner('the functions module');
   private module: { readonly path: string; readonly hash: string } | null = null;
   private warning: StatusWarning | null = null;
   private reloading: Promise<Reloaded | null> = Promise.resolve(null);
 
-  constructor(source: FunctionSource, logger: Logger, metrics: NodeMetrics) {
+  constructor(source: FunctionSource, logger: Logger, metrics: NodeMetrics, refusals: Refusals) {
+    this.refusals = refusals;
     this.logger = logger;
     this.metrics = new FunctionMetrics(metrics);
     this.failures = new FailureLog(logger);
     this.runner = new FunctionRunner({
       sandbox: applicationSandbox(),
       hasher: nodeHasher,
+      beforeRun: (name) => {
+        const owner = this.owners.get(name) ?? this.builtIn;
+        enter(owner);
+        return refusals.reason(owner);
+      },
       observe: (run) => {
         this.metrics.add(run);
         if (run.error !== undefined) this.failures.failed(run, run.error);
       },
     });
     if (source.functions !== undefined) this.use(source.functions);
-    if ('path' in source) this.module = { path: source.path, hash: source.hash };
+    if ('path' in source) {
+      this.module = { path: source.path, hash: source.hash };
+      refusals.start(source.hash, [...this.owners.values()]);
+    }
     metrics.watchLabelled('functions_module', 'hash', () => (this.module === null ? [] : [[this.module.hash, 1]]));
   }
 
@@ -71,6 +86,8 @@ export class NodeFunctions {
     try {
       const { functions, hash, files } = await loadFunctions(path);
       this.use(functions);
+      this.refusals.clear();
+      this.refusals.watch(hash, [...this.owners.values()]);
       this.module = { path, hash };
       this.warning = null;
       this.logger.write('info', 'reloaded the functions', { hash, previous });
@@ -85,6 +102,9 @@ export class NodeFunctions {
   }
 
   private use(functions: Functions): void {
+    this.owners = new Map(
+      Object.entries(functions).map(([name, { site }]) => [name, new Owner('the functions module', name, site)]),
+    );
     this.runner.load(functions);
     this.metrics.load(functions);
     this.failures.reset();

@@ -1,8 +1,9 @@
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync, realpathSync, statSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import type { AnyMachine } from '@kimberlite/machine';
 import { holdState, type Program, problemOfMachine, versionsOf } from '@kimberlite/machine/runtime';
-import { type LoadedModule, loadModule } from '../modules/load-module.ts';
+import { noteApplicationFile } from '../containment/places.ts';
+import { type LoadedModule, loadAs, loadModule } from '../modules/load-module.ts';
 import { isTypeScript } from '../modules/resolve-import.ts';
 import { nodeHasher } from '../platform/checksums.ts';
 import { StartError } from '../start-error.ts';
@@ -26,7 +27,9 @@ async function importModule(path: string): Promise<Pick<LoadedModule, 'exports' 
     throw new StartError(`the machine ${path} is not a file; give the path of its JavaScript or TypeScript module`);
   }
   try {
-    return { exports: await import(pathToFileURL(path).href), hash: nodeHasher(readFileSync(path)).slice(0, 12) };
+    noteApplicationFile(realpathSync(path));
+    const exports = await loadAs('the machine', () => import(pathToFileURL(path).href));
+    return { exports, hash: nodeHasher(readFileSync(path)).slice(0, 12) };
   } catch (error) {
     throw new StartError(`the machine ${path} cannot be imported: ${messageOf(error)}`);
   }

@@ -1,8 +1,14 @@
 import crypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
+import { Owner, runAs } from '../containment/application-code.ts';
+import { isContained } from '../containment/contain-application.ts';
+import { type Replace, trapExits } from '../containment/exit-traps.ts';
 
 // The guard is active wherever a machine runs, not only in `dev`. A command that one process rejects and another accepts would
 // make replicas and replays differ.
+
+/** Owns whatever a machine's commands leave behind. */
+const { task } = new Owner('the machine');
 
 let isGuarding = false;
 let isInstalled = false;
@@ -18,9 +24,6 @@ function check(what: string, fix: string): void {
   violation ??= new Error(`${what} is not deterministic; ${fix}`);
   throw violation;
 }
-
-/** Replaces a member of a global object. */
-type Replace = (owner: object, name: string, value: unknown) => void;
 
 /** Makes each of these functions of `owner` throw while the guard is active. */
 function trap(replace: Replace, owner: object, prefix: string, names: readonly string[], fix: string): void {
@@ -64,6 +67,7 @@ function setTraps(replace: Replace): void {
   trap(replace, globalThis.crypto, 'crypto.', ['getRandomValues', 'randomUUID'], useInput);
   trap(replace, crypto, 'crypto.', ['randomBytes', 'randomFillSync', 'randomInt', 'randomUUID'], useInput);
   trap(replace, globalThis, '', ['setTimeout', 'setInterval', 'fetch'], useEffect);
+  trapExits(replace, (message) => (isGuarding ? (violation ??= new Error(message)) : null));
   syncBuiltinESMExports();
 }
 
@@ -72,6 +76,7 @@ export function installPurityGuard(): void {
   if (isInstalled) return;
   isInstalled = true;
   setTraps(Reflect.set);
+  if (isContained()) return;
   // A promise that `apply` leaves behind fails on every replica and in every replay, so it must not end the process.
   process.on('unhandledRejection', (reason) => {
     process.emitWarning(
@@ -85,7 +90,7 @@ export function guard<T>(run: () => T): T {
   const before = isGuarding;
   isGuarding = true;
   try {
-    const result = run();
+    const result = runAs(task, run);
     if (violation !== null) throw violation;
     return result;
   } finally {

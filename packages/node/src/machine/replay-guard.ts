@@ -1,5 +1,6 @@
 import type { HostOptions, Logger } from '@kimberlite/host';
 import { MemoryDamage, Preview, ReplayMismatch } from '@kimberlite/vsr';
+import { nextTermination } from '../containment/contain-application.ts';
 import type { DataDirectory } from '../storage/data-directory.ts';
 import type { LoadedMachine } from './load-machine.ts';
 import { readMachineMarker } from './machine-marker.ts';
@@ -41,7 +42,9 @@ export class ReplayGuard {
     const { directory, machine, marks, logger } = this;
     // The host refuses the data of another machine.
     if (readMachineMarker(directory.path) !== machine.machine.name) return;
-    await checkReplay({ directory: directory.path, disk: directory.disk, machine, marks, logger });
+    const checked = checkReplay({ directory: directory.path, disk: directory.disk, machine, marks, logger });
+    // The check only reads, and the host compares the marks again.
+    await Promise.race([checked, nextTermination()]);
   }
 
   /** Call it when the replica fails. Returns the error to report. */

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { Owner, runAs } from '../containment/application-code.ts';
 import { nodeHasher } from '../platform/checksums.ts';
 import { StartError } from '../start-error.ts';
 import { isFile } from './resolve-import.ts';
@@ -38,6 +39,22 @@ function explain(error: unknown, files: readonly string[]): string {
   return place === undefined ? error.message : `${error.message} (${place[1]}:${place[2]})`;
 }
 
+/** Runs `load` as the application's code. Rejects if it takes too long or has to be terminated. */
+export function loadAs<T>(module: Owner['module'], load: () => Promise<T>): Promise<T> {
+  const owner = new Owner(module);
+  let timer: NodeJS.Timeout | undefined;
+  return new Promise<T>((resolve, reject) => {
+    owner.failLoad = reject;
+    timer = setTimeout(() => reject(new Error(`it was still awaiting after ${loadMsMax} ms`)), loadMsMax);
+    // The module's pending microtasks finish first, because the termination of one would discard the caller's too.
+    const later = (settle: (value: never) => void) => (value: unknown) => void setImmediate(settle, value as never);
+    runAs(owner.task, load).then(later(resolve), later(reject));
+  }).finally(() => {
+    owner.failLoad = null;
+    clearTimeout(timer);
+  });
+}
+
 /**
  * Runs a TypeScript or JavaScript module with all rights of this process. Each call reads and runs the module and its own imports
  * again, and writes nothing. Packages resolve from the importing file, and load once per process.
@@ -54,18 +71,12 @@ export async function loadModule(path: string, subject = 'the module'): Promise<
   const [{ ModuleGraph }, { ready }] = await Promise.all([import('./module-graph.ts'), import('./compile.ts')]);
   await ready;
   const graph = new ModuleGraph(runMsMax);
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_resolve, reject) => {
-    timer = setTimeout(() => reject(new Error(`it was still awaiting after ${loadMsMax} ms`)), loadMsMax);
-  });
   try {
-    const exports = await Promise.race([graph.load(entry), late]);
+    const exports = await loadAs(subject === 'the machine' ? subject : 'the functions module', () => graph.load(entry));
     const hash = nodeHasher(Buffer.from(JSON.stringify(graph.sources))).slice(0, 12);
     return { exports, hash, files: [...graph.files] };
   } catch (error) {
     const files = [...graph.files];
     throw new ModuleError(`${subject} ${path} cannot be imported: ${explain(error, files)}`, files);
-  } finally {
-    clearTimeout(timer);
   }
 }

@@ -4,8 +4,9 @@ import { dirname } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { Script } from 'node:vm';
+import { applicationSandbox } from '../containment/application-sandbox.ts';
+import { noteApplicationFile } from '../containment/places.ts';
 import { decodeTextFile } from '../platform/text-file.ts';
-import { applicationSandbox, noteApplicationFile } from './application-code.ts';
 import { type Compiled, compile, hooks } from './compile.ts';
 import { candidatesOf, isFile, isPath, resolveImport } from './resolve-import.ts';
 

@@ -8,7 +8,7 @@ const filesMax = 10_000;
 
 /** The names that a node creates. Other files are only counted, because their names may say anything. */
 const ownFile =
-  /^(unfinished-)?(superblock|lock|machine-name|state-marks|(addresses|peers|provider-keys)\.json|[a-z]+-\d+\.(wal|ckp))$/;
+  /^(unfinished-)?(superblock|lock|machine-name|crashed-functions|state-marks|(addresses|peers|provider-keys)\.json|[a-z]+-\d+\.(wal|ckp))$/;
 
 async function describeFile(path: string, name: string): Promise<object[]> {
   // A running node removes files at any time.

@@ -1,0 +1,44 @@
+// The main thread publishes what it is running in shared memory, which the watchdog's thread samples. That takes no system call,
+// unless the watchdog has to be woken.
+
+/** The index of each word of {@link activity}. */
+export const words = {
+  /** One of {@link kinds}. */
+  kind: 0,
+  /** The id of the owner whose code is running, or 0. */
+  owner: 1,
+  /** Changes whenever the main thread makes progress in the application's code. */
+  serial: 2,
+  /** How long it may take to do so. */
+  limitMs: 3,
+  /** 1 while the watchdog waits to be woken. */
+  isAsleep: 4,
+  /** 1 from the watchdog's interrupt until the main thread has handled it. */
+  isInterrupting: 5,
+  /** 1 if the main thread wants the next interrupt soon. */
+  isUrgent: 6,
+  /** One of {@link steps}. */
+  termination: 7,
+} as const;
+
+/** The node's own code, a call that the node has made into the application, or a callback that the application has left behind. */
+export const kinds = { node: 0, call: 1, late: 2 } as const;
+
+/** How the main thread has the watchdog terminate it. */
+export const steps = { none: 0, asked: 1, sending: 2 } as const;
+
+export const activity: Int32Array = new Int32Array(new SharedArrayBuffer(4 * Object.keys(words).length));
+
+export function publishOwner(id: number): void {
+  activity[words.owner] = id;
+  Atomics.add(activity, words.serial, 1);
+}
+
+export function publishActivity(kind: number, ownerId: number, limitMs: number): void {
+  activity[words.kind] = kind;
+  activity[words.limitMs] = limitMs;
+  publishOwner(ownerId);
+  if (activity[words.isAsleep] === 0) return;
+  Atomics.store(activity, words.isAsleep, 0);
+  Atomics.notify(activity, words.isAsleep);
+}

@@ -1,0 +1,94 @@
+import { createHook } from 'node:async_hooks';
+import { installAllocationTraps } from './allocation-traps.ts';
+import { currentTask, type Owner, type Resource, runAs, taskKey } from './application-code.ts';
+import { installExitTraps } from './exit-traps.ts';
+import { LateBudget } from './late-budget.ts';
+import { isTermination, LateCallbacks } from './late-callbacks.ts';
+import { adopt } from './late-resources.ts';
+import { describeThrown, isApplicationPlace, placesOf } from './places.ts';
+import { containProcessListeners } from './process-listeners.ts';
+import { watchdog } from './watchdog.ts';
+
+/** An error of the application's code outside any call. The node carries on after it. */
+export interface LateFault {
+  /** Undefined if only the stack shows that it is the application's. */
+  readonly owner: Owner | undefined;
+  readonly message: string;
+  readonly stack: string | undefined;
+}
+
+export interface ContainOptions {
+  readonly report: (fault: LateFault) => void;
+  /** Receives each uncaught error of the node itself, and must end the process. */
+  readonly end: (error: unknown) => void;
+  readonly warn: (message: string) => void;
+}
+
+const stackOverflow = 'Maximum call stack size exceeded';
+
+let isInstalled = false;
+
+/** Whether {@link containApplication} handles this process's uncaught errors. */
+export const isContained = (): boolean => isInstalled;
+
+const waitingForTermination: (() => void)[] = [];
+
+/** Resolves after the next termination, which may have discarded the microtasks of whatever had just called the application. */
+export const nextTermination = (): Promise<void> => new Promise((resolve) => waitingForTermination.push(resolve));
+
+/** Node runs a few callbacks outside any resource, such as those of a `FinalizationRegistry`. */
+function wasThrownByApplication(stack: string | undefined): boolean {
+  const [innermost] = placesOf(stack);
+  return innermost !== undefined && isApplicationPlace(innermost);
+}
+
+function catchErrors({ report, end }: ContainOptions): void {
+  const terminated = (fault: LateFault): void => {
+    report(fault);
+    for (const resolve of waitingForTermination.splice(0)) resolve();
+  };
+  const handle = (owner: Owner | undefined, error: unknown): void => {
+    const fault = { owner, ...describeThrown(error) };
+    if (owner === undefined && !wasThrownByApplication(fault.stack)) runAs(null, () => end(error));
+    // A termination may have interrupted a write to the stream of the log.
+    else if (isTermination(error)) runAs(null, () => setImmediate(terminated, fault));
+    else runAs(null, () => report(fault));
+  };
+  process.on('uncaughtException', (error) => handle(currentTask()?.owner, error));
+  process.on('unhandledRejection', (error, promise) => {
+    // The hook cannot run at the very end of the stack. The promises further out have owners, and report the overflow.
+    if (!(taskKey in promise) && describeThrown(error).message === stackOverflow) return;
+    handle((promise as Resource)[taskKey]?.owner, error);
+  });
+}
+
+/**
+ * Keeps an application's errors, exits and late callbacks from ending or hanging this process. It changes the process for good, so
+ * only the process's main task may call it, before it loads the application's module.
+ */
+export function containApplication(options: ContainOptions): void {
+  if (isInstalled) return;
+  isInstalled = true;
+  const report = (owner: Owner, error: unknown): void => {
+    const fault = { owner, ...describeThrown(error) };
+    runAs(null, () => options.report(fault));
+  };
+  const resourceOptions = { budget: new LateBudget(), report };
+  const late = new LateCallbacks(resourceOptions.budget, watchdog);
+  watchdog.interrupted = late.interrupted;
+  watchdog.start((error) =>
+    options.warn(`endless loops in timers and promises will not be terminated: ${describeThrown(error).message}`),
+  );
+  catchErrors(options);
+  installExitTraps();
+  installAllocationTraps();
+  containProcessListeners(report);
+  createHook({
+    init: (_id, type, _trigger, resource: Resource) => {
+      const task = currentTask();
+      if (task !== undefined) adopt(type, resource, task, resourceOptions);
+      else if (type === 'PROMISE') resource[taskKey] = undefined;
+    },
+    before: late.before,
+  }).enable();
+}

@@ -1,0 +1,61 @@
+/** Late callbacks together may use this share of the node's time. */
+const timeShare = 0.25;
+/** They may exceed the share by this much, which bounds a burst of timers. */
+const debtMsMax = 25;
+/** One callback that could not be interrupted must not hold the others back for long. */
+const chargeMsMax = 1_000;
+/** Callbacks that may wait. Each holds a closure and a timer, so they take some tens of megabytes. */
+export const waitingMax = 100_000;
+
+/** Delays the application's timers while its late callbacks have used more than their share of the time. */
+export class LateBudget {
+  private debtMs = 0;
+  private paidAtMs = 0;
+  /** Oldest first, from index `next`. */
+  private waiting: (() => void)[] = [];
+  private next = 0;
+
+  charge(usedMs: number): void {
+    this.debtMs = Math.min(chargeMsMax, this.currentDebtMs() + usedMs);
+  }
+
+  /** Whether a callback may run now, without overtaking any. */
+  get isOpen(): boolean {
+    return this.waiting.length === 0 && this.currentDebtMs() < debtMsMax;
+  }
+
+  /**
+   * Calls `start` when its turn has come. It must run the callback in the next tick. Call it as the node.
+   * @returns False if too many are waiting.
+   */
+  postpone(start: () => void): boolean {
+    if (this.waiting.length - this.next >= waitingMax) return false;
+    if (this.waiting.push(start) === 1) this.wait();
+    return true;
+  }
+
+  private currentDebtMs(): number {
+    const nowMs = performance.now();
+    this.debtMs = Math.max(0, this.debtMs - (nowMs - this.paidAtMs) * timeShare);
+    this.paidAtMs = nowMs;
+    return this.debtMs;
+  }
+
+  private wait(): void {
+    setTimeout(() => this.drain(), Math.max(1, (this.currentDebtMs() - debtMsMax) / timeShare));
+  }
+
+  private drain(): void {
+    const start = this.waiting[this.next];
+    if (start === undefined || this.currentDebtMs() >= debtMsMax) {
+      this.waiting = this.waiting.slice(this.next);
+      this.next = 0;
+      if (start !== undefined) this.wait();
+      return;
+    }
+    this.next += 1;
+    start();
+    // By then the callback has run and has been charged.
+    process.nextTick(() => this.drain());
+  }
+}

@@ -1,0 +1,144 @@
+import { activity, kinds, publishActivity, publishOwner, words } from './activity.ts';
+import { currentTask, isInsideCall, type Owner, runAs, type Task } from './application-code.ts';
+import type { LateBudget } from './late-budget.ts';
+import { threadCpuMs } from './thread-time.ts';
+import { sampleMs, type Watchdog } from './watchdog.ts';
+
+// A late callback has no code of the node beneath it on the stack, so it can be terminated without harm to the replica. The limits
+// count this thread's CPU time, so that a paused or starved process terminates no harmless callback.
+
+/** How long one owner's callbacks may run in one iteration of the event loop. A primary that is silent for 200 ms is replaced. */
+export const lateMsMax = 100;
+/** For this long after a termination, the owner has the shorter limit. */
+const probation = { lastsMs: 60_000, limitMs: 30 } as const;
+/** The limit while a module or package loads. A package whose load was terminated stays broken until a restart. */
+export const loadingMsMax = 15_000;
+/** A termination waits for this many interrupts to find a safe place. */
+const retriesMax = 100;
+
+/** Frames that are changing the lists of timers and hooks, which the node shares. */
+const unsafeFrame = /^.*\n.*node:(timers|internal\/(timers|priority_queue|linkedlist))|emitInitNative|emitHook/;
+/** Frames that load a package or a part of Node, such as `fetch`. */
+const loadingFrame = /node:internal\/(bootstrap\/realm|modules\/)/;
+/** Innermost frames that block without using the CPU. */
+const blockingFrame = /^.*\n.*(Atomics\.wait|Sync )/;
+const framesMax = 100;
+/** As arguments, these take 128 KiB of the stack. V8 needs 40 KiB to compile a function. */
+const stackProbe: readonly unknown[] = Array.from({ length: 16_384 });
+
+const terminations = new WeakSet<object>();
+
+/** Whether the error reports a terminated callback. Unlike `instanceof`, it runs no code of a thrown value. */
+export const isTermination = (error: unknown): boolean => terminations.has(error as object);
+
+/** What one owner has used in this iteration of the event loop. */
+interface Usage {
+  runningMs: number;
+  loadingMs: number;
+  retries: number;
+  /** The thread's CPU time at the last interrupt. */
+  cpuMs: number;
+}
+
+/** Times the application's late callbacks, and terminates those that keep the event loop from turning. */
+export class LateCallbacks {
+  private readonly budget: LateBudget;
+  private readonly watchdog: Watchdog;
+  private readonly usages = new Map<Owner, Usage>();
+  private running: Task | undefined;
+  private startedMs = 0;
+  private isTurnOpen = false;
+
+  constructor(budget: LateBudget, watchdog: Watchdog) {
+    this.budget = budget;
+    this.watchdog = watchdog;
+  }
+
+  /** Call it before each callback of this thread. The application's callback is charged until the next one starts. */
+  readonly before = (): void => {
+    if (isInsideCall()) return;
+    const task = currentTask();
+    if (task === undefined && this.running === undefined) return;
+    const nowMs = performance.now();
+    if (this.running?.owner.failLoad === null) this.budget.charge(nowMs - this.startedMs);
+    this.running = task;
+    this.startedMs = nowMs;
+    publishActivity(task === undefined ? kinds.node : kinds.late, task?.owner.id ?? 0, lateMsMax);
+    if (this.isTurnOpen || task === undefined) return;
+    runAs(null, () => setImmediate(this.closeTurn));
+    this.isTurnOpen = true;
+  };
+
+  private readonly closeTurn = (): void => {
+    this.isTurnOpen = false;
+    activity[words.isUrgent] = 0;
+    if (this.usages.size > 0) this.usages.clear();
+  };
+
+  /** The watchdog calls it on top of whatever is running. */
+  readonly interrupted = (): void => {
+    const task = currentTask();
+    if (task === undefined || isInsideCall() || !hasStackLeft()) return;
+    const { owner } = task;
+    publishOwner(owner.id);
+    // The first interrupt follows the watchdog's second sample.
+    const usage = this.usages.get(owner) ?? { runningMs: sampleMs, loadingMs: 0, retries: 0, cpuMs: threadCpuMs() };
+    this.usages.set(owner, usage);
+    const frames = this.interruptedFrames();
+    const isLoading = owner.failLoad !== null || loadingFrame.test(frames);
+    const limitMs = isLoading ? loadingMsMax : limitOf(owner);
+    const account = isLoading ? 'loadingMs' : 'runningMs';
+    usage[account] += takeElapsedMs(usage, frames);
+    if (usage[account] < limitMs) return;
+    activity[words.isUrgent] = 1;
+    if (unsafeFrame.test(frames) && ++usage.retries <= retriesMax) return;
+    this.usages.delete(owner);
+    const error = new Error(`it ran for more than ${limitMs} ms without a pause and was terminated`);
+    error.stack = `${error.message}\n${frames}`;
+    this.terminate(task, error);
+  };
+
+  /** The first line is the watchdog's expression. */
+  private interruptedFrames(): string {
+    const { stackTraceLimit, prepareStackTrace } = Error;
+    const holder = { stack: '' };
+    Object.assign(Error, { stackTraceLimit: framesMax, prepareStackTrace: undefined });
+    Error.captureStackTrace(holder, this.watchdog.onInterrupt);
+    const { stack } = holder;
+    Object.assign(Error, { stackTraceLimit, prepareStackTrace });
+    return stack.slice(stack.indexOf('\n') + 1);
+  }
+
+  private terminate(task: Task, error: Error): void {
+    if (!this.watchdog.terminate()) return;
+    terminations.add(error);
+    task.terminations += 1;
+    task.owner.terminatedAtMs = performance.now();
+    // V8 discards the pending microtasks, so the load's promise has to be rejected later.
+    const { failLoad } = task.owner;
+    if (failLoad !== null) runAs(null, () => setImmediate(failLoad, error));
+    // As after an uncaught error, this emits `uncaughtException` and resets Node's stack of async ids. Node aborts without that.
+    Reflect.get(process, '_fatalException').call(process, error);
+  }
+}
+
+/** A termination that overflowed the stack halfway would let the callback go on without its owner. */
+function hasStackLeft(): boolean {
+  try {
+    Reflect.apply(() => {}, undefined, stackProbe);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+const limitOf = ({ terminatedAtMs }: Owner): number =>
+  performance.now() - terminatedAtMs < probation.lastsMs ? probation.limitMs : lateMsMax;
+
+/** What to charge for the time since the last interrupt. A long gap is a garbage collection, or a system call. */
+function takeElapsedMs(usage: Usage, frames: string): number {
+  const cpuMs = threadCpuMs();
+  const usedMs = Math.min(cpuMs - usage.cpuMs, 3 * sampleMs);
+  usage.cpuMs = cpuMs;
+  return blockingFrame.test(frames) ? Math.max(usedMs, sampleMs) : usedMs;
+}

@@ -1,0 +1,98 @@
+import { AsyncResource } from 'node:async_hooks';
+import { type Owner, type Resource, runAs, type Task, taskKey } from './application-code.ts';
+import { type LateBudget, waitingMax } from './late-budget.ts';
+
+// Wraps the callbacks that the application schedules, so that they can be delayed and cancelled. The fields are those of Node's
+// `Timeout`, `Immediate` and `TickObject`, which covers every way to create one.
+
+type Callback = (this: unknown, ...args: unknown[]) => void;
+
+interface Scheduled extends Resource {
+  /** Null once the timer has been cleared. */
+  _onTimeout?: Callback | null;
+  _onImmediate?: Callback;
+  callback?: Callback;
+  runInAsyncScope?: Callback;
+}
+
+export interface LateResourceOptions {
+  readonly budget: LateBudget;
+  readonly report: (owner: Owner, error: unknown) => void;
+}
+
+const runInTick = (task: Task, run: () => void): void => runAs(task, () => process.nextTick(run));
+
+function postpone({ budget, report }: LateResourceOptions, task: Task, run: () => void): boolean {
+  // As the node's own code, this cannot be terminated halfway.
+  return runAs(null, () => {
+    if (budget.postpone(AsyncResource.bind(() => runInTick(task, run)))) return true;
+    report(
+      task.owner,
+      new Error(`a timer was dropped, because ${waitingMax} others are overdue; do less work in timers`),
+    );
+    return false;
+  });
+}
+
+function adoptTimer(timer: Scheduled, parent: Task, options: LateResourceOptions): void {
+  const task: Task = { owner: parent.owner, isTimer: true, terminations: 0 };
+  const { _onTimeout: callback } = timer;
+  // A callback that sets its next timer and then loops would otherwise go on like an interval.
+  const isStopped = (): boolean => task.terminations > 0 || (parent.isTimer && parent.terminations > 0);
+  let isWaiting = false;
+  timer[taskKey] = task;
+  timer._onTimeout = (...args) => {
+    const run = (): void => {
+      isWaiting = false;
+      if (isStopped()) clearTimeout(timer as NodeJS.Timeout);
+      else if (timer._onTimeout !== null) callback?.apply(timer, args);
+    };
+    if (isWaiting) return;
+    if (options.budget.isOpen) return run();
+    isWaiting = postpone(options, task, run);
+  };
+}
+
+/** A termination inside Node's loop over the immediates would lose the node's own, so it belongs to the node and only starts a tick. */
+function adoptImmediate(immediate: Scheduled, task: Task, options: LateResourceOptions): void {
+  const { _onImmediate: callback } = immediate;
+  const { terminations } = task;
+  immediate._onImmediate = (...args) => {
+    if (task.terminations !== terminations) return;
+    const run = (): void => callback?.apply(immediate, args);
+    if (options.budget.isOpen || task.owner.failLoad !== null) runInTick(task, run);
+    else postpone(options, task, run);
+  };
+}
+
+/** A chain of ticks that forks would outlive the termination of one. */
+function adoptTick(tick: Scheduled, task: Task): void {
+  const { callback } = tick;
+  const { terminations } = task;
+  tick.callback = (...args) => {
+    if (task.terminations === terminations) callback?.(...args);
+  };
+}
+
+/** `queueMicrotask` leaves its resource before Node reports the error, which would then look like the node's. */
+function adoptMicrotask(microtask: Scheduled, { owner }: Task, { report }: LateResourceOptions): void {
+  const { runInAsyncScope } = microtask;
+  microtask.runInAsyncScope = (...args) => {
+    try {
+      runInAsyncScope?.apply(microtask, args);
+    } catch (error) {
+      report(owner, error);
+    }
+  };
+}
+
+/** Gives a new asynchronous resource to the task that has created it. */
+export function adopt(type: string, resource: Resource, task: Task, options: LateResourceOptions): void {
+  // A timer that is refreshed is announced again.
+  if (resource[taskKey] !== undefined) return;
+  if (type === 'Timeout') return adoptTimer(resource, task, options);
+  if (type === 'Immediate') return adoptImmediate(resource, task, options);
+  resource[taskKey] = task;
+  if (type === 'TickObject') adoptTick(resource, task);
+  else if (type === 'Microtask') adoptMicrotask(resource, task, options);
+}
