@@ -8,8 +8,8 @@ import { type LateBudget, waitingMax } from './late-budget.ts';
 type Callback = (this: unknown, ...args: unknown[]) => void;
 
 interface Scheduled extends Resource {
-  /** Null once the timer has been cleared. */
-  _onTimeout?: Callback | null;
+  /** Null or undefined once the timer has been cleared. */
+  _onTimeout?: Callback | null | undefined;
   _onImmediate?: Callback;
   callback?: Callback;
   runInAsyncScope?: Callback;
@@ -41,16 +41,22 @@ function adoptTimer(timer: Scheduled, parent: Task, options: LateResourceOptions
   const isStopped = (): boolean => task.terminations > 0 || (parent.isTimer && parent.terminations > 0);
   let isWaiting = false;
   timer[taskKey] = task;
-  timer._onTimeout = (...args) => {
+  const onTimeout: Callback = (...args) => {
     const run = (): void => {
       isWaiting = false;
       if (isStopped()) clearTimeout(timer as NodeJS.Timeout);
-      else if (timer._onTimeout !== null) callback?.apply(timer, args);
+      else if (timer._onTimeout) callback?.apply(timer, args);
     };
     if (isWaiting) return;
     if (options.budget.isOpen) return run();
     isWaiting = postpone(options, task, run);
+    // Node 24 removes the callback of a timer that has fired, after which clearing it would leave no trace.
+    if (isWaiting) runAs(null, () => process.nextTick(restore));
   };
+  const restore = (): void => {
+    timer._onTimeout = onTimeout;
+  };
+  restore();
 }
 
 /** A termination inside Node's loop over the immediates would lose the node's own, so it belongs to the node and only starts a tick. */
