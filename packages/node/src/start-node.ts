@@ -142,7 +142,9 @@ class Node {
       logger ?? createLogger({ level: config.logLevel, replica: config.replica, position: () => this.host.status() });
     this.runsMachine = program !== null;
     this.refusals = new Refusals(inMemory ? null : directory.path, this.logger);
-    this.functions = new NodeFunctions(functions, this.logger, this.metrics, this.refusals);
+    this.functions = new NodeFunctions(functions, this.logger, this.metrics, this.refusals, (ms) =>
+      this.pauses.announce(ms),
+    );
     const random = seedRandom(randomBytes(4).readUInt32LE());
     let fail: (error: Error) => void = () => {};
     this.failed = new Promise((resolve) => {

@@ -41,7 +41,14 @@ export class NodeFunctions {
   private warning: StatusWarning | null = null;
   private reloading: Promise<Reloaded | null> = Promise.resolve(null);
 
-  constructor(source: FunctionSource, logger: Logger, metrics: NodeMetrics, refusals: Refusals) {
+  /** `mayBlock` is called before a handler that may block the process for this many milliseconds. */
+  constructor(
+    source: FunctionSource,
+    logger: Logger,
+    metrics: NodeMetrics,
+    refusals: Refusals,
+    mayBlock?: (ms: number) => void,
+  ) {
     this.refusals = refusals;
     this.logger = logger;
     this.metrics = new FunctionMetrics(metrics);
@@ -49,6 +56,7 @@ export class NodeFunctions {
     this.runner = new FunctionRunner({
       sandbox: applicationSandbox(),
       hasher: nodeHasher,
+      mayBlock: (ms) => mayBlock?.(ms),
       beforeRun: (name) => {
         const owner = this.owners.get(name) ?? this.builtIn;
         enter(owner);
