@@ -147,6 +147,19 @@ test('subscribers share the call, and a slow loop skips to the latest result', a
   unsubscribe();
 });
 
+test('live calls that start together share one read for their position', async () => {
+  const { tenantId } = await shop();
+  const client = await connect({ endpoints: [db.endpoint] });
+  const api = client.tenant(tenantId).functions();
+  const startQuery = vi.spyOn(client.driver, 'startQuery');
+  const lives = Array.from({ length: 150 }, (_, lt) => api.cheap.live(lt));
+  const loading = () => lives.filter((live) => live.getSnapshot().status === 'loading').length;
+  for (const live of lives) live.subscribe(() => {});
+  await vi.waitFor(() => expect(loading()).toBe(0), 60_000);
+  expect(new Set(startQuery.mock.results.map(({ value }) => value)).size).toBe(1);
+  await client.close();
+});
+
 test('carries the largest result, and ends on abort and when the client closes', async () => {
   const { tenantId } = await shop();
   const client = await connect({ endpoints: [db.endpoint] });

@@ -80,7 +80,7 @@ test('every kind of write is in the live queries when it resolves, and calls res
   const calls = [
     api.add(100),
     other.insert({ id: 1 }),
-    left.get({ id: 100 }),
+    left.delete({ id: 1 }),
     left.insert({ id: 100 }),
     left.insert({ id: 101 }),
   ];
@@ -90,9 +90,9 @@ test('every kind of write is in the live queries when it resolves, and calls res
 
 test('a subscriber sees an error, and the result again once the row, the table or the module is there', async () => {
   const { tenant, api } = await newTenant();
-  const deploy = async (title) => {
+  const deploy = (title) => {
     writeFileSync(functions, source(title));
-    for (const { replica } of cluster.members) await cluster.signal(replica, 'SIGHUP');
+    for (const { replica } of cluster.members) process.kill(cluster.pid(replica) ?? Number.NaN, 'SIGHUP');
   };
   const shown = [api.title.live(7), api.count.live('late'), tenant.table('late').live()].map((live) =>
     subscribed(live),
@@ -102,9 +102,9 @@ test('a subscriber sees an error, and the result again once the row, the table o
   await api.add(7);
   await tenant.createTable('late', definition);
   await shows([7, 0, 0]);
-  await deploy('row.name.length');
+  deploy('row.name.length');
   await shows(['FunctionFailed', 0, 0]);
-  await deploy('row.id');
+  deploy('row.id');
   await shows([7, 0, 0]);
 });
 
@@ -127,8 +127,7 @@ test('a lock is taken and renewed while writes wait for a live query that does n
   const hold = vi.spyOn(client.driver.watches(), 'hold');
   const show = subscribed(own.table('left').live());
   const lock = await own.lock('job', { ttlMs: 6_000 });
-  const version = async () =>
-    (await tenant.table('_locks').get({ name: 'job' }, { select: ['$version'] })).$version;
+  const version = async () => (await tenant.table('_locks').get({ name: 'job' }, { select: ['$version'] })).$version;
   await expect.poll(version, wait).toBeGreaterThan(lock.token);
   expect(hold).not.toHaveBeenCalled();
   await own.table('left').insert({ id: 1 });

@@ -71,6 +71,7 @@ export class Driver {
   readonly #timing: Partial<ClientTiming>;
   readonly #finder: FeatureFinder;
   #watching: WatchDriver | null = null;
+  readonly #startQueries = new Map<string, Promise<CallResult>>();
 
   readonly #onNotice: (notice: Notice) => void;
 
@@ -218,9 +219,23 @@ export class Driver {
     return this.#call({ type: 'query', call: this.#nextCall++, packed, level, isBarrier, timeoutMs }, signal, order);
   }
 
-  /** The linearizable read at which a live query starts. It must not wait behind writes that wait for that live query. */
-  startQuery(packed: Uint8Array, signal: AbortSignal): Promise<CallResult> {
-    return this.#call({ type: 'query', call: this.#nextCall++, packed, level: { type: 'linearizable' } }, signal, null);
+  /**
+   * The linearizable read at which a live query starts. Those that start together share one. It must not wait behind writes that wait
+   * for them.
+   */
+  startQuery(packed: Uint8Array): Promise<CallResult> {
+    const key = packed.join();
+    let read = this.#startQueries.get(key);
+    if (read === undefined) {
+      read = this.#call(
+        { type: 'query', call: this.#nextCall++, packed, level: { type: 'linearizable' } },
+        undefined,
+        null,
+      );
+      this.#startQueries.set(key, read);
+      queueMicrotask(() => this.#startQueries.delete(key));
+    }
+    return read;
   }
 
   /** A weak read for the SDK's own purposes, which stays on the connection of the other calls. */
@@ -256,6 +271,8 @@ export class Driver {
     if (input.timeoutMs !== undefined && !isDuration(input.timeoutMs)) {
       return Promise.resolve({ type: 'failure', failure: invalidOption(`timeoutMs: ${durationRule}`) });
     }
+    // A live query that starts after this write must not share an earlier read.
+    if (input.type === 'command' && this.#startQueries.size > 0) this.#startQueries.clear();
     return new Promise((settle) => {
       const abortLink = signal === undefined ? null : this.#aborts.watch(signal, input.call);
       const nowMs = performance.now();

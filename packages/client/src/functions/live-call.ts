@@ -102,7 +102,7 @@ export function liveCall<T>(calls: FunctionCalls, name: string, input: string, o
   };
   // A node without rounds sends each result as a change.
   const asWatch: Follow<EncodedResult> = async (sink, signal) => {
-    const { answer } = answerOf(await driver.startQuery(startBody, signal));
+    const { answer } = answerOf(await driver.startQuery(startBody));
     const start = Promise.resolve({ driver: driver.watches(), body, after: answer.position });
     for await (const change of new Watch(start, (change) => change, signal))
       if (!signal.aborted) sink.ready(resultOf(change))();
