@@ -21,7 +21,6 @@ import {
   messagesPerFrameMax,
   type ServerMessage,
 } from '../src/index.ts';
-import { valuesPerFrameMax } from '../src/limits.ts';
 import { packFrameBody } from '../src/encoding/msgpack.ts';
 import { clientMessage, peerHello, peerMessage, serverMessage } from './arbitraries.ts';
 
@@ -123,7 +122,7 @@ describe('round trips', () => {
 
   it('a frame that expands to too many messages is refused', () => {
     const run = { type: 'queries', session: 1, after: 0, level: { type: 'local' } };
-    const pairs = Array.from({ length: 5000 }, (_, i) => [i, new Uint8Array(0)]);
+    const pairs = Array.from({ length: 4097 }, (_, i) => [i, new Uint8Array(0)]);
     const frame = sealFrame(
       'client',
       protocolVersion,
@@ -132,7 +131,7 @@ describe('round trips', () => {
     );
     const decoded = codec.decodeClientFrame(frame);
     expect(decoded).toMatchObject({ ok: false, error: { code: 'shape' } });
-    expect(decoded.ok ? '' : decoded.error.message).toContain('10000');
+    expect(decoded.ok ? '' : decoded.error.message).toContain('8194');
   });
 
   it('a frame is refused with only its first invalid message', () => {
@@ -370,7 +369,7 @@ describe('bounds', () => {
     const hostile = sealFrame('client', protocolVersion, packFrameBody(new Array(1_000_000).fill({})), zlibCrc32);
     expect(codec.decodeClientFrame(hostile)).toEqual({
       ok: false,
-      error: { code: 'shape', message: `not plain msgpack: it has more than ${valuesPerFrameMax} values` },
+      error: { code: 'shape', message: `a frame must be a list of at most ${messagesPerFrameMax} messages` },
     });
   });
 });
