@@ -168,7 +168,7 @@ export const rejections: { readonly [Code in Exclude<KernelErrorCode, ClientErro
     ],
   },
   Conflict: {
-    when: 'What a transaction read has changed since. `transact` and mutations run again, and fail with it only at their timeout.',
+    when: 'What a transaction read has changed since. Mutations run again. So does `transact`, which fails with it only at its timeout.',
     by: [
       {
         type: 'Transaction',
