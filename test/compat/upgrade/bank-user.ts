@@ -21,7 +21,9 @@ export class BankUser {
     for (const command of bankTables(tenantId)) await db.exec(command);
     const tenant = db.tenant(tenantId);
     for (const id of [1, 2]) await tenant.functions().open({ id, email: `${id}@example.com` });
-    await tenant.schedule('seconds', { cron: '* * * * * *' }, 'tick', { timer: 'seconds' });
+    // `tenant.schedule` would run a handler, and on a busy machine the first use of cron exceeds the time limit of 0.3.0.
+    const call = { name: 'tick', input: '{"timer":"seconds"}', cron: '* * * * * *' };
+    await db.exec({ type: 'Schedule', tenantId, timer: 'seconds', at: Date.now() * 1000, call });
     return new BankUser(db, tenant);
   }
 
