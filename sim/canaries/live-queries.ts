@@ -34,6 +34,7 @@ export const liveQueries: readonly Canary[] = [
         `conditions.push(JSON.parse(JSON.stringify(pages.conditionOf(source.query, hasPaths)).replaceAll('"lte"', '"lt"')));`,
       ),
     ],
+    fast: true,
   },
   {
     ...inLive,
@@ -46,7 +47,6 @@ export const liveQueries: readonly Canary[] = [
     id: '90.4',
     name: 'a live page in descending order follows the rows at the other end',
     patches: [functions('isDescending ? { gt: value } : { lt: value }', '{ lt: value }')],
-    fast: true,
   },
   {
     ...inLive,
