@@ -64,7 +64,7 @@ export const calls: readonly Canary[] = [
         'const keyOf = (query) => JSON.stringify(query.table,',
       ),
     ],
-    caughtBy: { kind: 'queries' },
+    caughtBy: { kind: 'live-queries', message: 'newly sent' },
     world: projectsWorld,
   },
 ];

@@ -116,7 +116,7 @@ export const inFunctions: readonly Canary[] = [
     ...inPrograms,
     id: '79.2',
     name: 'a query function reads the newest state, not the one that was captured for it',
-    patches: [functions('askedBy(present, state, call)', 'askedBy(present, present.state, call)')],
+    patches: [functions('askedBy(present, state, call)', 'askedBy(present, (state = present.state), call)')],
     caughtBy: { kind: 'issue-order' },
     // A query and a later write must be in flight together.
     world: { ...withWorkload({ programRate: 0.8, window: 8, thinkUs: 60_000, bursts: true }), seconds: 1.5 },

@@ -36,8 +36,8 @@ import { projectFunctions } from './project-functions.ts';
 const wrongGroupRate = 0.3;
 /** In half of the boots, a query function is left after each query, as if its tables were large. */
 const oneQueryWork = 1;
-/** The share of boots with a bad release, and when and for how long it is loaded. */
-const badRelease = { rate: 0.5, afterUsMax: 3_000_000, forUsMax: 400_000 } as const;
+/** The chance of one more bad release in a boot, and when and for how long it is loaded. */
+const badRelease = { rate: 0.6, afterUsMax: 2_000_000, forUsMax: 400_000 } as const;
 
 function read(tx: QueryTransaction, step: ReadStep): number[][] {
   const items = tx.table(itemTable);
@@ -122,14 +122,18 @@ export interface ProgramMachineOptions {
   readonly isCalm: () => boolean;
 }
 
-/** Loads a module without any function for a moment, and then rolls it back. */
+/** May load a module without any function for a moment, and then rolls it back. */
 function planBadRelease(runner: FunctionRunner, functions: Functions, options: ProgramMachineOptions): void {
   const { random, scheduler, isCalm } = options;
+  if (!randomChance(random, badRelease.rate)) return;
   const forUs = randomInt(random, 1, badRelease.forUsMax);
   scheduler.after(randomInt(random, 1, badRelease.afterUsMax), () => {
     if (isCalm()) return;
     runner.load({});
-    scheduler.after(forUs, () => runner.load(functions));
+    scheduler.after(forUs, () => {
+      runner.load(functions);
+      planBadRelease(runner, functions, options);
+    });
   });
 }
 
@@ -148,7 +152,7 @@ export function machineWithPrograms(options: ProgramMachineOptions): KernelState
   });
   const functions = { ...functionsOf(random, sandbox), ...projectFunctions(sandbox) };
   runner.load(functions);
-  if (randomChance(random, badRelease.rate)) planBadRelease(runner, functions, options);
+  planBadRelease(runner, functions, options);
   const machine = withFunctions(createKernelStateMachine(), runner);
   const { weigh } = machine;
   if (weigh === undefined || randomChance(random, 0.5)) return machine;
