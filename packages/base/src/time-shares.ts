@@ -19,6 +19,8 @@ const restMsMax = 2_000;
 interface Use {
   usedMs: number;
   restsUntilMs: number;
+  /** Until when the caller is known to wait, for its own rest or that of all slow callers. */
+  waitsUntilMs: number;
 }
 
 interface TenantUse {
@@ -36,6 +38,8 @@ export class TimeShares {
   /** The callers that rest, or have just rested, by tenant. */
   private readonly slow = new Map<number, Set<Use>>();
   private pausedUntilMs = 0;
+  /** Slow callers wait until then, however many they are. */
+  private slowUntilMs = 0;
   private halvedAtMs = 0;
 
   /** If false, no caller has to wait. */
@@ -64,12 +68,14 @@ export class TimeShares {
    * handlers together take half of the time, in equal parts for each tenant and for each of its callers.
    */
   noteHandler(tenantId: number, caller: string, tookMs: number, endMs: number): void {
-    if (tookMs < slowHandlerMs) return;
+    if (tookMs < slowHandlerMs) return this.noteQuick(tenantId, caller, endMs);
     const use = this.useOf(tenantId, caller, endMs);
     const callers = (this.slow.get(tenantId) ?? new Set()).add(use);
     this.slow.set(tenantId, callers);
     const restMs = tookMs * (2 * this.slow.size * callers.size - 1);
     use.restsUntilMs = endMs + Math.min(restMs, restMsMax);
+    use.waitsUntilMs = use.restsUntilMs;
+    this.slowUntilMs = Math.max(this.slowUntilMs, endMs + tookMs);
     this.pausedUntilMs = Math.max(this.pausedUntilMs, endMs + Math.min(tookMs * pauseShare, pauseMsMax));
   }
 
@@ -77,13 +83,22 @@ export class TimeShares {
   waitMs(tenantId: number, caller: string, nowMs: number): number {
     if (!this.hasSlowCallers) return 0;
     this.decay(nowMs);
-    const restsUntilMs = this.tenants.get(tenantId)?.callers.get(caller)?.restsUntilMs ?? 0;
-    return Math.max(0, Math.max(restsUntilMs, this.pausedUntilMs) - nowMs);
+    const use = this.tenants.get(tenantId)?.callers.get(caller);
+    if (use === undefined || use.restsUntilMs === 0) return Math.max(0, this.pausedUntilMs - nowMs);
+    use.waitsUntilMs = Math.max(use.restsUntilMs, this.slowUntilMs);
+    return Math.max(0, use.waitsUntilMs - nowMs);
+  }
+
+  private noteQuick(tenantId: number, caller: string, nowMs: number): void {
+    const slow = this.slow.get(tenantId);
+    const use = slow && this.tenants.get(tenantId)?.callers.get(caller);
+    if (use !== undefined && use.restsUntilMs <= nowMs && slow?.delete(use) === true) use.restsUntilMs = 0;
   }
 
   clone(): TimeShares {
     const copy = new TimeShares();
     copy.pausedUntilMs = this.pausedUntilMs;
+    copy.slowUntilMs = this.slowUntilMs;
     copy.halvedAtMs = this.halvedAtMs;
     for (const [tenantId, { usedMs, callers }] of this.tenants) {
       const copies = new Map([...callers].map(([caller, use]) => [caller, { ...use }]));
@@ -100,7 +115,7 @@ export class TimeShares {
     let tenant = this.tenants.get(tenantId);
     if (tenant === undefined) this.tenants.set(tenantId, (tenant = { usedMs: 0, callers: new Map() }));
     let use = tenant.callers.get(caller);
-    if (use === undefined) tenant.callers.set(caller, (use = { usedMs: 0, restsUntilMs: 0 }));
+    if (use === undefined) tenant.callers.set(caller, (use = { usedMs: 0, restsUntilMs: 0, waitsUntilMs: 0 }));
     return use;
   }
 
@@ -115,7 +130,7 @@ export class TimeShares {
       tenant.usedMs *= factor;
       for (const [caller, use] of tenant.callers) {
         use.usedMs *= factor;
-        if (use.restsUntilMs + halfLifeMs / 2 < nowMs && slow?.delete(use) === true) use.restsUntilMs = 0;
+        if (use.waitsUntilMs + halfLifeMs < nowMs && slow?.delete(use) === true) use.restsUntilMs = 0;
         if (use.usedMs < 1 && slow?.has(use) !== true) tenant.callers.delete(caller);
       }
       if (slow?.size === 0) this.slow.delete(tenantId);

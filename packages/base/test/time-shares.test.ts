@@ -39,6 +39,20 @@ test('slow handlers get at most half of the time, shared by tenants and then by 
   expect([shares.waitMs(1, 'a', 2 * endMs), shares.hasSlowCallers]).toEqual([0, false]);
 });
 
+test('any number of slow callers leave half of the time', () => {
+  const shares = new TimeShares();
+  const callers = Array.from({ length: 60 }, (_, i) => String(i));
+  let usedMs = 0;
+  for (let nowMs = 0; nowMs < 60_000; nowMs += 5) {
+    const [next] = callers.filter((caller) => shares.waitMs(1, caller, nowMs) === 0);
+    if (next === undefined) continue;
+    callers.push(...callers.splice(callers.indexOf(next), 1));
+    shares.noteHandler(1, next, 90, (nowMs += 90));
+    if (nowMs > 20_000) usedMs += 90;
+  }
+  expect(usedMs / 40_000).toBeCloseTo(0.5, 1);
+});
+
 test('a quick handler delays nothing, and a clone is independent', () => {
   const shares = new TimeShares();
   shares.noteHandler(1, 'a', 5, 0);

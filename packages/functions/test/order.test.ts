@@ -48,11 +48,23 @@ describe('a chained call that conflicts', () => {
   function afterConflict(version, chain = (command) => [command]) {
     const primary = new Primary(functions, [notes]);
     primary.version = version;
-    const commands = [upsert(2, 'before'), chain(call('save', { text: 'mine' })), upsert(3, 'after'), upsert(4, 'after')];
+    const commands = [
+      upsert(2, 'before'),
+      chain(call('save', { text: 'mine' })),
+      upsert(3, 'after'),
+      upsert(4, 'after'),
+    ];
     const [request] = primary.expand([primary.request(commands)]);
     primary.send([upsert(1, 'theirs')]);
     const apply = (more = {}) =>
-      primary.machine.apply(primary.state, { op: 9, timestamp: primary.timestamp, session: 1, version, ...request, ...more });
+      primary.machine.apply(primary.state, {
+        op: 9,
+        timestamp: primary.timestamp,
+        session: 1,
+        version,
+        ...request,
+        ...more,
+      });
     return { primary, request, apply };
   }
   const codes = (reply) => decodeOutcomes(reply).value.map(({ error }) => error?.scope ?? error?.code ?? 'ok');
@@ -86,4 +98,16 @@ describe('a chained call that conflicts', () => {
     const { reply } = afterConflict(version, chain).apply();
     expect([isHaltedReply(reply), codes(reply)]).toEqual([false, ['ok', 'Conflict', 'ok', 'ok']]);
   });
+});
+
+test('a request that was sent after a halt runs in the same op as the abandoned ones', () => {
+  const primary = new Primary(functions, [notes]);
+  const request = (text, numbers) => ({ ...primary.request([[call('save', { text })]]), ...numbers });
+  const requests = [
+    request('abandoned', { number: 2, floor: 1, isHalted: true }),
+    request('abandoned too', { number: 3, floor: 1 }),
+    request('again', { number: 4, floor: 4 }),
+  ];
+  primary.commit(primary.expand(requests));
+  expect([primary.runs.length, primary.rows('notes')]).toEqual([1, [{ id: 1, text: 'again' }]]);
 });

@@ -153,6 +153,26 @@ test("a query waits for its caller's rest without keeping the replica busy, and 
   expect(answeredAfter(70)).toEqual([1, 3, 2]);
 });
 
+test("handlers that have waited start in the order of their tenants' use, not in turns", () => {
+  const node = alone({
+    ...byteMachine,
+    startQuery: (_, body, { caller, examined }) => ({
+      group: caller.tenantId,
+      memoryBytes: 0,
+      runsHandler: true,
+      reset: () => {},
+      advance: () => (examined(caller.tenantId === 1 ? 180_000 : 10), body),
+    }),
+  });
+  const queries = Array.from({ length: 30 }, (_, query) => {
+    const caller = { tenantId: query < 10 ? 1 : 2, subject: String(query), issuer: null };
+    return { client: clientOf('a'), caller, session: 0, query, after: 0, level: { type: 'local' }, body: bytesOf('') };
+  });
+  node.send({ type: 'client-queries', queries: queries as never });
+  for (let step = 0; step < 2; step++) node.send({ type: 'timer', timer: 'answer' });
+  expect(node.replies.filter(({ query }) => query >= 10)).toHaveLength(20);
+});
+
 test('a tenant with one connection is not outnumbered by a tenant with many', () => {
   const node = alone({ ...byteMachine, startQuery: (_, body, present) => (present.examined(10_000), body) });
   const queries = Array.from({ length: 220 }, (_, query) => {

@@ -35,7 +35,7 @@ class RunningFunction implements RunningQuery {
   readonly group: number;
   private readonly runner: FunctionRunner;
   private readonly asked: AskedQuery;
-  private readonly run: UnfinishedRun;
+  private run: UnfinishedRun;
   private readonly present: Present<KernelState> | undefined;
 
   constructor(
@@ -65,6 +65,10 @@ class RunningFunction implements RunningQuery {
     this.present?.examined(answerEntries);
     charge(this.runner, this.present, startedMs);
     return ended && encode(this.asked.state, ended);
+  }
+
+  reset(): void {
+    if (this.run.memoryBytes > 0) this.run = new UnfinishedRun(this.runner, this.asked);
   }
 
   timedOut(limitMs: number): Uint8Array {

@@ -47,8 +47,8 @@ export class Expansion {
   /** Null if the sandbox has terminated the work. */
   private endedMs: number | null = null;
   private resultBytes = 0;
-  /** The clients whose further requests the log will halt, so that running them would be wasted. */
-  private readonly halted = new Set<string>();
+  /** Each client's latest request that the log will halt. Running those that follow from it would be wasted. */
+  private readonly halted = new Map<string, number>();
   /** For each request that has been started, when that was, and the time of its longest handler. */
   private readonly times: { readonly startedMs: number; longestMs: number }[] = [];
 
@@ -133,8 +133,8 @@ export class Expansion {
   }
 
   private runUnlessHalted(fork: Fork, request: Request, proposed: ProposedRequest, tenants: Tenants): void {
-    const { client, isHalted = this.halted.has(client) } = proposed;
-    if (isHalted || !this.runRequest(fork, request, tenants)) this.halted.add(client);
+    const { client, number = 0, floor = 0, isHalted = floor <= (this.halted.get(client) ?? -1) } = proposed;
+    if (isHalted || !this.runRequest(fork, request, tenants)) this.halted.set(client, number);
   }
 
   /** Returns false if it has stopped at a call that halts the request. */

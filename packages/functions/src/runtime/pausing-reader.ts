@@ -8,8 +8,13 @@ export const leaving = new Error('the query continues outside the handler, which
 const queryWork = 128;
 const rowWork = 8;
 
-const keyOf = (query: Query): string =>
-  JSON.stringify(query, (_, value: unknown) => (value instanceof Uint8Array ? { $bytes: value.join() } : value));
+/** Marks each value that JSON would refuse or confuse with text. */
+function tagged(_: string, value: unknown): unknown {
+  if (value instanceof Uint8Array) return `bytes ${value.join()}`;
+  return typeof value === 'string' || typeof value === 'bigint' ? `${typeof value} ${value}` : value;
+}
+
+const keyOf = (query: Query): string => JSON.stringify(query, tagged);
 
 function copyOf(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;

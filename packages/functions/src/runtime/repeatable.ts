@@ -57,12 +57,14 @@ export class Repeatable {
     });
     realDate.now = now;
     globalThis.Date = replaced;
+    realDate.prototype.constructor = replaced;
     Math.random = this.randoms.play(realRandom);
     try {
       return work();
     } finally {
       realDate.now = realNow;
       globalThis.Date = realDate;
+      realDate.prototype.constructor = realDate;
       Math.random = realRandom;
     }
   }

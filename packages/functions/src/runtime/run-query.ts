@@ -32,6 +32,8 @@ export interface QueryRun {
 
 /** Runs that ask for other rows than the run before them, after which the handler is no longer left. */
 const missesMax = 2;
+/** Each run repeats the earlier ones, so later runs may do up to this many times the work before they are left. */
+const workFactorMax = 5;
 
 function callOf({ call: { tenantId, name, input }, caller }: AskedQuery): Call {
   return { kind: 'query', tenantId, name: name ?? '', input, caller: callerOf(caller) };
@@ -58,6 +60,7 @@ export class UnfinishedRun {
   /** The query at which the last run was left. */
   private paused: PresentQuery | null = null;
   private misses = 0;
+  private reruns = 0;
 
   /** `left` is the query at which a first run was left. */
   constructor(runner: FunctionRunner, asked: AskedQuery, left: PresentQuery | null = null) {
@@ -93,7 +96,10 @@ export class UnfinishedRun {
     const { runner, asked, known, repeatable } = this;
     const { state, call } = asked;
     catchUpTenant(state, call.tenantId);
-    const workMax = this.misses < missesMax ? runner.inlineWorkMax : Number.POSITIVE_INFINITY;
+    const workMax =
+      this.misses < missesMax
+        ? runner.inlineWorkMax * Math.min(++this.reruns, workFactorMax)
+        : Number.POSITIVE_INFINITY;
     const reader = new PausingReader(state, call.tenantId, repeatable && known, workMax);
     let ending = notRun;
     const guarded = (): Ending | null =>

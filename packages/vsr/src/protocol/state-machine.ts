@@ -49,6 +49,9 @@ export interface DueCommand {
 export interface ProposedRequest extends Pick<AppliedRequest, 'client' | 'checksum' | 'body' | 'isHalted'> {
   readonly caller?: Caller | undefined;
   readonly load?: RequestLoad;
+  /** If an earlier request of the op is halted, so is this one, unless its floor is above that one's number. */
+  readonly number?: number;
+  readonly floor?: number;
 }
 
 /** The op that the primary is about to prepare. */
@@ -161,6 +164,8 @@ export interface RunningQuery {
   readonly runsHandler?: boolean;
   /** Works for about a millisecond at most, and reports it to `Present.examined`. Returns the answer, or null if not done. */
   advance(): Uint8Array | null;
+  /** Drops its progress to free its memory. Without it, the replica calls `startQuery` again, which must not run a handler. */
+  reset?(): void;
   /** The answer that reports that the query has exceeded this time limit. */
   timedOut(limitMs: number): Uint8Array;
 }

@@ -99,10 +99,18 @@ function firstSlice<S>(r: Replica<S>, due: DueAnswer<S>, next: ReadonlyMap<Clien
 export function advanceRunning<S>(r: Replica<S>): boolean {
   const { answering } = r.reading;
   const end = answering.examined + runningExaminedMax;
-  const mayAdvance = ({ run, due }: RunningAnswer<S>): boolean =>
-    run.runsHandler !== true || !mustRest(r, run.group, due.query);
+  const mayStart = ({ run, due }: RunningAnswer<S>): boolean => !mustRest(r, run.group, due.query);
+  // Slices are equal, so taking turns shares them. Handlers are not, so the callers that have used the least time go first.
+  let lowestRank = Number.POSITIVE_INFINITY;
+  for (const each of answering.running.active())
+    if (each.run.runsHandler === true && mayStart(each)) lowestRank = Math.min(lowestRank, rankOf(r, each.due.query));
+  const mayAdvance = (each: RunningAnswer<S>): boolean =>
+    each.run.runsHandler !== true || (mayStart(each) && rankOf(r, each.due.query) <= lowestRank);
   while (answering.examined < end) {
-    const next = answering.running.next(mayAdvance);
+    // Those of the lowest rank may be done, or wait for memory that another one holds.
+    const next =
+      answering.running.next(mayAdvance) ??
+      answering.running.next((each) => each.run.runsHandler !== true || mayStart(each));
     if (next === undefined) return false;
     const { due, run } = next;
     const before = answering.examined++;

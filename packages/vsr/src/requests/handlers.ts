@@ -1,6 +1,7 @@
-import { requestBodyBytesMax, unreachable } from '@kimberlite/base';
+import { randomChance, requestBodyBytesMax, unreachable } from '@kimberlite/base';
 import { clockVerdict } from '../clock/agreement.ts';
 import { notify, refuseRequest } from '../core/send.ts';
+import { awaitRest } from '../core/shares.ts';
 import { armTimer, disarm } from '../core/timers.ts';
 import type { ClientRequest } from '../protocol/client-messages.ts';
 import { systemClient } from '../protocol/system-op.ts';
@@ -89,8 +90,11 @@ function onClientRequest<S>(r: Replica<S>, request: ClientRequest): void {
 /** Continues the requests and queries that wait for their caller's rest. */
 export function onRestTimer<S>(r: Replica<S>): void {
   disarm(r, 'rest');
-  if (r.reading.answering.running.size > 0) armTimer(r, 'answer', 0);
-  startPrepares(r);
+  const hasQueries = r.reading.answering.running.size > 0;
+  if (hasQueries) armTimer(r, 'answer', 0);
+  // One slow handler makes the next wait, so requests must not always come first.
+  if (hasQueries && randomChance(r.random, 1 / 2)) awaitRest(r);
+  else startPrepares(r);
 }
 
 export function onDueTimer<S>(r: Replica<S>): void {

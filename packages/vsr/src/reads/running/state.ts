@@ -31,9 +31,9 @@ function moveToEnd<K, V>(map: Map<K, V>, key: K, value: V): void {
   map.set(key, value);
 }
 
-/** Drops a query's progress. A function's is kept, because starting it again would run its handler. */
 function restart<S>(answer: RunningAnswer<S>): void {
-  if (answer.run.runsHandler === undefined) answer.run = answer.start() as RunningQuery;
+  if (answer.run.reset === undefined) answer.run = answer.start() as RunningQuery;
+  else answer.run.reset();
 }
 
 /**
@@ -58,6 +58,11 @@ export class RunningAnswers<S> {
 
   all(): RunningAnswer<S>[] {
     return [...this.queues.values()].flatMap((queue) => [...queue.values()].flat());
+  }
+
+  /** The queries that take turns. */
+  *active(): Generator<RunningAnswer<S>, undefined> {
+    for (const queue of this.queues.values()) for (const own of queue.values()) yield* own.slice(0, activePerCallerMax);
   }
 
   /** A group may take half of the capacity. The last eighth of that is kept for callers with few queries. */
