@@ -38,7 +38,7 @@ export { clusterUri } from '@kimberlite/base';
 export type { LoadedBundle, LoadedCertificate, LoadedCredentials } from './security/loaded-credentials.ts';
 export { checkSecurityFiles } from './security/node-security.ts';
 export { adoptMachine, type LoadedMachine, loadMachine } from './machine/load-machine.ts';
-export { containApplication } from './containment/contain-application.ts';
+export { catchApplicationErrors, containApplication } from './containment/contain-application.ts';
 export { type LoadedModule, loadModule, ModuleError } from './modules/load-module.ts';
 export { type LoadedFunctions, loadFunctions } from './functions/load-functions.ts';
 export { requireMachine, writeMachineMarker } from './machine/machine-marker.ts';

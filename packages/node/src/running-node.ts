@@ -87,6 +87,8 @@ export interface RunningNode {
   readonly reloadFunctions: () => Promise<Reloaded | null>;
   /** Logs an error of a callback that the functions or the machine have left behind. */
   readonly reportLate: (fault: LateFault) => void;
+  /** Like `reportLate`, for an error whose owner is unknown. */
+  readonly reportUncaught: (error: unknown) => void;
   /**
    * Hands over the primary role (waiting up to `stopGraceMs`), finishes HTTP requests (up to 1 s), closes the ports (up to 2 s) and releases the data
    * directory.

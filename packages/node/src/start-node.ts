@@ -25,6 +25,8 @@ import { Refusals } from './containment/refusals.ts';
 import { type DataDirectory, openDataDirectory } from './storage/data-directory.ts';
 import { type DescriptorPlan, planDescriptors } from './network/descriptor-limit.ts';
 import { formatInMemory } from './format-node.ts';
+import type { LateFault } from './containment/contain-application.ts';
+import { describeThrown } from './containment/places.ts';
 import { type FunctionSource, functionSourceOf, NodeFunctions } from './functions/node-functions.ts';
 import { HttpApi } from './http-api/http-api.ts';
 import { createLogger, NodeLogger } from './logging/logger.ts';
@@ -294,8 +296,8 @@ class Node {
         await Promise.all([this.security.reload(), this.functions.reload()]);
       },
       reloadFunctions: () => this.functions.reload(),
-      reportLate: (fault) =>
-        this.functions.failures.late(fault, this.runsMachine ? 'the machine' : 'the functions module'),
+      reportLate: (fault) => this.reportLate(fault),
+      reportUncaught: (error) => this.reportLate({ owner: undefined, ...describeThrown(error) }),
       stop: () => (this.stopping ??= this.stop()),
     };
   }
@@ -409,6 +411,10 @@ class Node {
   private readonly keepHeartbeat = (): void => {
     if (this.timers.fireIfDue('heartbeat')) flushCorked();
   };
+
+  private reportLate(fault: LateFault): void {
+    this.functions.failures.late(fault, this.runsMachine ? 'the machine' : 'the functions module');
+  }
 
   private makeInputs(): InputScheduler {
     const inputs = new InputScheduler({

@@ -99,6 +99,24 @@ test.each([
   expect((await firstFault(name))?.message).toContain('was terminated');
 });
 
+test("a socket's timers run again after one of its callbacks was terminated", async () => {
+  const onData = '() => { if (globalThis.reads++ === 0) for (;;); setTimeout(() => (globalThis.fired = true)); }';
+  const writer = 'setInterval(() => process.stdout.write("x"), 100); setTimeout(process.exit, 5000)';
+  const spawn = `require("node:child_process").spawn(process.execPath, ["-e", ${JSON.stringify(writer)}])`;
+  await run(
+    'reader',
+    `globalThis.reads = 0; setTimeout(() => (globalThis.writer = ${spawn}).stdout.on("data", ${onData}))`,
+  );
+  await holds('globalThis.fired === true');
+  await run(null, 'globalThis.writer.kill()');
+});
+
+test('a flood of short timers is delayed, and none is terminated', async () => {
+  await run('flood', 'globalThis.left = 30_000; for (let i = left; i > 0; i--) setTimeout(() => left--, 5)');
+  await holds('left === 0');
+  expect(faultsOf('flood')).toEqual([]);
+});
+
 test('a terminated callback is reported with its line', async () => {
   await run('located', 'setTimeout(() => {\nfor (;;);\n})');
   expect((await firstFault('located'))?.stack).toMatch(/\/app\/code\.js:[34]:/);

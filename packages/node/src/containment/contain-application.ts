@@ -18,7 +18,7 @@ export interface LateFault {
 }
 
 export interface ContainOptions {
-  readonly report: (fault: LateFault) => void;
+  readonly report: (fault: LateFault, thrown: unknown) => void;
   /** Receives each uncaught error of the node itself, and must end the process. */
   readonly end: (error: unknown) => void;
   readonly warn: (message: string) => void;
@@ -43,16 +43,16 @@ function wasThrownByApplication(stack: string | undefined): boolean {
 }
 
 function catchErrors({ report, end }: ContainOptions): void {
-  const terminated = (fault: LateFault): void => {
-    report(fault);
+  const terminated = (fault: LateFault, error: unknown): void => {
+    report(fault, error);
     for (const resolve of waitingForTermination.splice(0)) resolve();
   };
   const handle = (owner: Owner | undefined, error: unknown): void => {
     const fault = { owner, ...describeThrown(error) };
     if (owner === undefined && !wasThrownByApplication(fault.stack)) runAs(null, () => end(error));
     // A termination may have interrupted a write to the stream of the log.
-    else if (isTermination(error)) runAs(null, () => setImmediate(terminated, fault));
-    else runAs(null, () => report(fault));
+    else if (isTermination(error)) runAs(null, () => setImmediate(terminated, fault, error));
+    else runAs(null, () => report(fault, error));
   };
   process.on('uncaughtException', (error) => handle(currentTask()?.owner, error));
   process.on('unhandledRejection', (error, promise) => {
@@ -71,7 +71,7 @@ export function containApplication(options: ContainOptions): void {
   isInstalled = true;
   const report = (owner: Owner, error: unknown): void => {
     const fault = { owner, ...describeThrown(error) };
-    runAs(null, () => options.report(fault));
+    runAs(null, () => options.report(fault, error));
   };
   const resourceOptions = { budget: new LateBudget(), report };
   const late = new LateCallbacks(resourceOptions.budget, watchdog);
@@ -91,4 +91,9 @@ export function containApplication(options: ContainOptions): void {
     },
     before: late.before,
   }).enable();
+}
+
+/** {@link containApplication} for callers that need only the errors. `end` receives the node's own, and must end the process. */
+export function catchApplicationErrors(report: (error: unknown) => void, end: (error: unknown) => void): void {
+  containApplication({ report: (_, thrown) => report(thrown), end, warn: (message) => process.emitWarning(message) });
 }

@@ -7,7 +7,7 @@ import { sampleMs, type Watchdog } from './watchdog.ts';
 // A late callback has no code of the node beneath it on the stack, so it can be terminated without harm to the replica. The limits
 // count this thread's CPU time, so that a paused or starved process terminates no harmless callback.
 
-/** How long one owner's callbacks may run in one iteration of the event loop. A primary that is silent for 200 ms is replaced. */
+/** How long one task's callbacks may run in one iteration of the event loop. A primary that is silent for 200 ms is replaced. */
 export const lateMsMax = 100;
 /** For this long after a termination, the owner has the shorter limit. */
 const probation = { lastsMs: 60_000, limitMs: 30 } as const;
@@ -31,7 +31,7 @@ const terminations = new WeakSet<object>();
 /** Whether the error reports a terminated callback. Unlike `instanceof`, it runs no code of a thrown value. */
 export const isTermination = (error: unknown): boolean => terminations.has(error as object);
 
-/** What one owner has used in this iteration of the event loop. */
+/** What one task has used in this iteration of the event loop. Many short timers are no fault; the budget delays them. */
 interface Usage {
   runningMs: number;
   loadingMs: number;
@@ -44,7 +44,7 @@ interface Usage {
 export class LateCallbacks {
   private readonly budget: LateBudget;
   private readonly watchdog: Watchdog;
-  private readonly usages = new Map<Owner, Usage>();
+  private readonly usages = new Map<Task, Usage>();
   private running: Task | undefined;
   private startedMs = 0;
   private isTurnOpen = false;
@@ -82,8 +82,8 @@ export class LateCallbacks {
     const { owner } = task;
     publishOwner(owner.id);
     // The first interrupt follows the watchdog's second sample.
-    const usage = this.usages.get(owner) ?? { runningMs: sampleMs, loadingMs: 0, retries: 0, cpuMs: threadCpuMs() };
-    this.usages.set(owner, usage);
+    const usage = this.usages.get(task) ?? { runningMs: sampleMs, loadingMs: 0, retries: 0, cpuMs: threadCpuMs() };
+    this.usages.set(task, usage);
     const frames = this.interruptedFrames();
     const isLoading = owner.failLoad !== null || loadingFrame.test(frames);
     const limitMs = isLoading ? loadingMsMax : limitOf(owner);
@@ -92,7 +92,7 @@ export class LateCallbacks {
     if (usage[account] < limitMs) return;
     activity[words.isUrgent] = 1;
     if (unsafeFrame.test(frames) && ++usage.retries <= retriesMax) return;
-    this.usages.delete(owner);
+    this.usages.delete(task);
     const error = new Error(`it ran for more than ${limitMs} ms without a pause and was terminated`);
     error.stack = `${error.message}\n${frames}`;
     this.terminate(task, error);

@@ -22,23 +22,39 @@ export interface LateResourceOptions {
 
 const runInTick = (task: Task, run: () => void): void => runAs(task, () => process.nextTick(run));
 
-function postpone({ budget, report }: LateResourceOptions, task: Task, run: () => void): boolean {
+/** What to do in the next tick for all the timers that were postponed or dropped in this one. A flood of them must stay cheap. */
+let afterTimers: { readonly restores: (() => void)[]; readonly dropped: Map<Owner, number> } | null = null;
+
+function finishTimers({ report }: LateResourceOptions): void {
+  const { restores = [], dropped = [] } = afterTimers ?? {};
+  afterTimers = null;
+  for (const restore of restores) restore();
+  for (const [owner, count] of dropped) {
+    const text = `${count} timers were dropped, because ${waitingMax} others are overdue; do less work in timers`;
+    report(owner, new Error(text));
+  }
+}
+
+function postpone(options: LateResourceOptions, task: Task, run: () => void, restore?: () => void): boolean {
   // As the node's own code, this cannot be terminated halfway.
   return runAs(null, () => {
-    if (budget.postpone(AsyncResource.bind(() => runInTick(task, run)))) return true;
-    report(
-      task.owner,
-      new Error(`a timer was dropped, because ${waitingMax} others are overdue; do less work in timers`),
-    );
-    return false;
+    // It keeps the application's `AsyncLocalStorage` context.
+    const context = new AsyncResource('LateCallback');
+    const isWaiting = options.budget.postpone(() => context.runInAsyncScope(runInTick, null, task, run));
+    if (afterTimers === null) process.nextTick(finishTimers, options);
+    const { restores, dropped } = (afterTimers ??= { restores: [], dropped: new Map<Owner, number>() });
+    if (!isWaiting) dropped.set(task.owner, (dropped.get(task.owner) ?? 0) + 1);
+    else if (restore !== undefined) restores.push(restore);
+    return isWaiting;
   });
 }
 
 function adoptTimer(timer: Scheduled, parent: Task, options: LateResourceOptions): void {
   const task: Task = { owner: parent.owner, isTimer: true, terminations: 0 };
   const { _onTimeout: callback } = timer;
+  const { terminations } = parent;
   // A callback that sets its next timer and then loops would otherwise go on like an interval.
-  const isStopped = (): boolean => task.terminations > 0 || (parent.isTimer && parent.terminations > 0);
+  const isStopped = (): boolean => task.terminations > 0 || (parent.isTimer && parent.terminations !== terminations);
   let isWaiting = false;
   timer[taskKey] = task;
   const onTimeout: Callback = (...args) => {
@@ -49,9 +65,8 @@ function adoptTimer(timer: Scheduled, parent: Task, options: LateResourceOptions
     };
     if (isWaiting) return;
     if (options.budget.isOpen) return run();
-    isWaiting = postpone(options, task, run);
     // Node 24 removes the callback of a timer that has fired, after which clearing it would leave no trace.
-    if (isWaiting) runAs(null, () => process.nextTick(restore));
+    isWaiting = postpone(options, task, run, restore);
   };
   const restore = (): void => {
     timer._onTimeout = onTimeout;
