@@ -43,6 +43,13 @@ function scheduler() {
 }
 
 describe('the time for inputs', () => {
+  test('an HTTP caller does not rest for competing with the connection that relays its commands', () => {
+    const { add, done, inputs } = scheduler();
+    inputs.add({ tenant: 'A', caller: 'relay', isRelayed: true }, [].values());
+    add('A1 first', [3 * iterationMs], largeStepBytes);
+    expect([done, vi.getTimerCount()]).toEqual([['A1 first'], 0]);
+  });
+
   test("a burst is handled in slices, and a caller's later inputs do not overtake it", async () => {
     const { add, pass, done } = scheduler();
     const names = Array.from({ length: 2.5 * inputsPerIteration }, (_, i) => `A1 ${i}`);

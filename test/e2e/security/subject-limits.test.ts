@@ -107,6 +107,18 @@ test("a subject's live queries are limited over all its connections", async () =
   await until('the refused live query has started', () => live.getSnapshot().status === 'ready');
 });
 
+test('new live queries count towards the rate', async () => {
+  const raw = await cluster.hello(await tokenOf('churner'));
+  await raw.next('welcome');
+  const body = encodeQueryCall({ tenantId: 2, name: 'count', input: 'null' });
+  const churn = (watch) => [
+    { type: 'watch', watch, after: 0, credit: 1, body, set: 2 },
+    { type: 'unwatch', watch },
+  ];
+  raw.send(range(10 * callsPerSecond).flatMap((i) => churn(i + 1)));
+  expect((await raw.next('watch-ended')).message).toContain('subjectCallsPerSecond');
+});
+
 test('an oversized live query ends by itself, and its connection stays open', async () => {
   const body = encodeQueryCall({ tenantId: 2, name: 'length', input: `"${'x'.repeat(2_000_000)}"` });
   const raw = await cluster.hello(await tokenOf('raw'));

@@ -98,7 +98,7 @@ export class MessageChecks<State> {
     return null;
   }
 
-  /** A watch counts towards the rate, but is not refused for it, because released clients would not send it again. */
+  /** A watch counts towards the rate. Only a live query in a set is refused for it, because released clients would not send theirs again. */
   private watchRefusal({ body, set }: WatchRequest, caller: Caller | undefined): RefusalCause | null {
     if (body.length > requestBodyBytesMax) {
       return invalid(
@@ -108,6 +108,7 @@ export class MessageChecks<State> {
     const limits = this.limits();
     if (caller === undefined || !isLimited(limits, caller)) return null;
     if (this.rates.waitMs(caller) === 0) this.rates.charge(caller, 1);
+    else if (set !== undefined) return invalid(this.rateRefusal(caller)?.message ?? rateMessage(limits));
     if (this.options.liveCountOf(caller) < limits.liveQueries) return null;
     if (set === undefined && readQueryCall(body) === null) return null;
     this.options.host.ports.metrics.count('subject_live_query_refusals_total', 1);

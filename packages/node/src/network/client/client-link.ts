@@ -30,7 +30,7 @@ export class ClientLink {
   /** Null until the token in its first frame, or the lack of one, is accepted. */
   login: Login | null = null;
   private readonly socket: WebSocket;
-  private readonly raw: Duplex;
+  readonly raw: Duplex;
   private readonly queueBytesMax: number;
   private sentBytes = 0;
   private drainedBytes = 0;

@@ -330,7 +330,7 @@ export class ClientNetwork implements Clients {
   }
 
   private schedule(link: ClientLink, frame: Uint8Array): void {
-    const account = accountOf(link.login?.credentials?.caller, link);
+    const account = accountOf(link.login?.credentials?.caller, link, isLocal(link.raw));
     link.waits(frame);
     // The first step decodes the frame, at a cost that its number of messages bounds.
     this.options.inputs.add(account, this.handle(link, frame), Math.min(frame.length, largeStepBytes));

@@ -21,13 +21,16 @@ export interface Account {
   readonly tenant: unknown;
   readonly caller: unknown;
   readonly holder?: Caller | undefined;
+  /** Set for what the HTTP API passes on. That caller has been counted at its own connection, and does not compete with itself. */
+  readonly isRelayed?: boolean;
 }
 
 /** `source` is the connection. It stands for the caller unless the token names a subject in one tenant. */
-export const accountOf = (caller: Caller | undefined, source: unknown): Account => ({
+export const accountOf = (caller: Caller | undefined, source: unknown, isRelayed = false): Account => ({
   tenant: caller?.tenantId ?? 'all',
   caller: caller === undefined || caller.subject === null || caller.tenantId === 'all' ? source : subjectKey(caller),
   holder: caller,
+  isRelayed,
 });
 
 /** The handling of one input. Each step yields the number of bytes that the next one handles at once. */
@@ -101,8 +104,10 @@ export class InputScheduler {
     if (lane.last === null) lane.first = job;
     else lane.last.next = job;
     lane.last = job;
-    if (this.latest !== undefined && this.latest !== account.caller) this.switchedMs = performance.now();
-    this.latest = account.caller;
+    if (account.isRelayed !== true) {
+      if (this.latest !== undefined && this.latest !== account.caller) this.switchedMs = performance.now();
+      this.latest = account.caller;
+    }
     this.work();
   }
 
