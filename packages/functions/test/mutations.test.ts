@@ -243,7 +243,9 @@ describe('a faulty handler fails alone, and is reported with its line', () => {
       [call('add'), call('misbehave', how), call('claim', 'a')],
       user('ada'),
     );
-    expect([before, failed.code, after]).toEqual([1, 'FunctionFailed', undefined]);
+    // The large call fills the op, so the client sends the next one again.
+    const [last] = how === 'large' ? primary.send([call('claim', 'a')], user('ada')) : [after];
+    expect([before, failed.code, last]).toEqual([1, 'FunctionFailed', undefined]);
     expect(failed.message).not.toMatch(message);
     expect(primary.rows('stock')).toEqual([
       { sku: 'a', count: 1 },

@@ -6,7 +6,7 @@ import type { RequestContent } from './admitted-commands.ts';
 const opWork = bulkWorkMax / 4;
 /** Work for each byte of a request, which every replica decodes and stores. */
 const byteWork = 1 / 32;
-/** The same for each byte of the decoded commands. It decides for a body of very many tiny values. */
+/** The same for each byte of the decoded commands. It makes a body of very many tiny values a bulk request. */
 const heapByteWork = 1 / 128;
 
 const tenantOf = (command: ClientCommand | undefined): number => {
@@ -20,8 +20,8 @@ export const isInvoke = (command: ClientCommand): command is Invoke => command.t
 export function requestLoad(state: KernelState, { commands, bytes, heapBytes }: RequestContent): RequestLoad {
   const estimate = new WorkEstimate(state);
   for (const command of commands) estimate.add(command);
-  const work = (estimate.work + Math.max(bytes * byteWork, heapBytes * heapByteWork)) / opWork;
-  const isBulk = estimate.isBulk || work >= 1;
+  const work = (estimate.work + bytes * byteWork) / opWork;
+  const isBulk = estimate.isBulk || work >= 1 || heapBytes * heapByteWork >= opWork;
   const call = commands.find(isInvoke);
   return call === undefined
     ? { group: tenantOf(commands[0]), work, isBulk }
