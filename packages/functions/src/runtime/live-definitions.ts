@@ -8,12 +8,12 @@ const known = new WeakMap<KernelState, Map<string, Definition>>();
 
 /**
  * Changes when reads of `name` may give other results although the change log has nothing for them. A system table has no
- * change log, so any command counts.
+ * change log, so any command counts. An index can decide whether a full page has a cursor.
  */
 function definitionOf(state: KernelState, tenantId: number, name: string, key: string): Definition {
   if (name.startsWith('$')) return [state.position];
   const table = state.tables.get(key);
-  if (table !== undefined) return [table.columns, table.references, table.referrers.join()];
+  if (table !== undefined) return [table.columns, table.references, table.referrers.join(), table.indexes.join()];
   return [state.projections.get(key)?.created, findTenant(state, tenantId)?.created];
 }
 
