@@ -34,7 +34,9 @@ it.each([conflict, notRun])('sends everything from a halted call again in order,
   reply(sent[0], [done, done, cause, notRun]);
   expect(names()).toBe('CdeF');
   expect(bench.requests[0]).toMatchObject({ number: sent[2].number + 1, floor: sent[2].number + 1 });
-  expect(bench.queries).toMatchObject([{ after: bench.requests.find((request) => bench.names(request).includes('d')).number }]);
+  expect(bench.queries).toMatchObject([
+    { after: bench.requests.find((request) => bench.names(request).includes('d')).number },
+  ]);
   bench.answer(asked[0]);
   reply(sent[1], [notRun]);
   expect([...bench.settled.keys()]).toEqual([1, 2, 3]);

@@ -3,6 +3,7 @@ import {
   concatBytes,
   type Op,
   replyBytesMax,
+  protocolVersion,
   sha256Hasher,
   type SessionNumber,
   type Timestamp,
@@ -73,7 +74,9 @@ describe('the kernel over bytes', () => {
     for (const { checksum } of requests) expect(own.admit(body, checksum).ok).toBe(true);
     // Under the newest version, a cached request is applied without reading its body.
     const remembered = requests.map((each) => {
-      const [outcome] = outcomesOf(own.apply(own.initial(), { ...each, body: new Uint8Array(), version: 3 }).reply);
+      const [outcome] = outcomesOf(
+        own.apply(own.initial(), { ...each, body: new Uint8Array(), version: protocolVersion }).reply,
+      );
       return outcome?.ok === false && outcome.error.code === 'TenantNotFound';
     });
     expect(remembered).toEqual(requests.map((_, i) => i >= 4));
