@@ -209,11 +209,12 @@ export const rejections: { readonly [Code in Exclude<KernelErrorCode, ClientErro
 export const failures: { readonly [Code in ClientErrorCode]: string } = {
   Timeout: 'The call exceeded `timeoutMs`.',
   Aborted: "The caller's `AbortSignal` fired.",
-  Overloaded: 'A queue in the client or the primary is full.',
+  Overloaded:
+    'A queue in the client or the primary is full, or the call timed out because its subject is over [its rate](limits.md#limits-of-a-subject).',
   DiskFull: 'No majority has free disk space. Reads continue, and writes resume when there is space.',
   SessionEvicted: 'The cluster evicted the session while the call was in flight.',
   Closed: 'The client was closed.',
-  RequestTooLarge: 'One command or query exceeds the request size limit.',
+  RequestTooLarge: 'One command, query or input of a function exceeds the request size limit.',
   ConnectFailed: 'No endpoint answered in time: check the addresses, and `kimberlite status`.',
   Unauthenticated:
     'The token is missing, invalid, expired or revoked, or the token function failed (`details.temporary`). See [tokens and TLS](../guides/sdk.md#tokens-and-tls).',

@@ -18,7 +18,7 @@ function scripted(...results) {
   const driver = {
     // In the body, a null follows the list's header and the tenant id.
     query: async (body, level) => (body[2] === 0xc0 ? (sent.push('kinds'), answer(kinds)) : next(level.type)),
-    mutation: async (_packed, _options, decision) => next((await decision) ? 'linearizable' : 'command'),
+    mutation: async (_packed, _options, _tenantId, decision) => next((await decision) ? 'linearizable' : 'command'),
   };
   return { api: createApi(new FunctionCalls(driver, 1)), sent, kinds };
 }
