@@ -6,7 +6,7 @@ export type ClientErrorCode =
   | 'Timeout'
   /** The caller's AbortSignal fired. */
   | 'Aborted'
-  /** A queue in the client or the primary is full, or the call timed out because its subject is over [its rate](limits.md#limits-of-a-subject). */
+  /** A queue in the client or the primary is full. */
   | 'Overloaded'
   /** The primary's disk is full. Reads continue, and writes resume when there is space. */
   | 'DiskFull'
@@ -14,7 +14,7 @@ export type ClientErrorCode =
   | 'SessionEvicted'
   /** The client was closed. */
   | 'Closed'
-  /** One command, query or input of a function exceeds the request size limit. */
+  /** One command or query exceeds the request size limit. */
   | 'RequestTooLarge'
   /** No endpoint answered in time. */
   | 'ConnectFailed'
