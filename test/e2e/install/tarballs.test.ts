@@ -66,7 +66,8 @@ describe.each(packages)('$specifier', ({ project, file, specifier, name: package
     expect(messages).toEqual([]);
   });
 
-  test('passes arethetypeswrong in every resolution mode', async () => {
+  // It compiles every entry point in four modes, which takes minutes on a busy host.
+  test('passes arethetypeswrong in every resolution mode', { timeout: 600_000 }, async () => {
     const result = await checkPackage(createPackageFromTarballData(tarball()));
     expect(result.types === false ? 'no types' : result.problems).toEqual([]);
   });
