@@ -220,7 +220,7 @@ describe.each(releases)('release $name', (release) => {
     });
     await using db = await connect({ endpoints: node.endpoints });
     const withoutVersion = (row: string): string => row.replace(/"\$version":\d+/, '');
-    // An export has no revocations, and its timers are scheduled anew.
+    // An export has no revocations, and its timers are scheduled again.
     const isExported = (row: string): boolean => !/"(timer|revokedAt)":/.test(row);
     const comparable = (rows: readonly string[]): string[] => rows.filter(isExported).map(withoutVersion);
     expect(comparable(await readRows(db, protocol))).toEqual(comparable(fixtures.lines('rows.txt')));
