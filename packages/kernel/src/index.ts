@@ -55,6 +55,7 @@ export { type PreparedShape, prepareShape } from './shapes/prepare-shape.ts';
 export { CallReader, plainCommand } from './shapes/read-call.ts';
 export { CallWriter } from './shapes/write-call.ts';
 export { cascadeTables, connectedTables } from './constraints/relations.ts';
+export { checkId, columnId, columnTypeId, referenceId } from './constraints/setting-ids.ts';
 export { conversions } from './values/conversions.ts';
 export { namedKey } from './values/key.ts';
 export * from './limits.ts';

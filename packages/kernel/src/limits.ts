@@ -125,6 +125,10 @@ export const timersChangeBytesMax = 2_097_152;
 export const fairSharesVersion = 3;
 /** The first protocol version with transactions that read, and with functions. */
 export const functionsVersion = 3;
+/** The first protocol version in which tables remember replaced settings, and calls carry the `types` of their definitions. */
+export const definitionsVersion = 4;
+/** Replaced settings that a table remembers. A rollback goes back a few releases, and each takes about 23 bytes. */
+export const replacedSettingsMax = 1_024;
 /**
  * From that version, the work of searches beyond the rows that they examine, after which an op starts no further such command.
  * `foundRow` is left out for each match, which is counted when it is written.

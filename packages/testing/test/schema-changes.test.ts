@@ -179,6 +179,67 @@ describe('migrate', () => {
       expect(await tenant.migrate(second)).toEqual(nothing);
     });
 
+    const replace = (n: unknown) => [{ drop: ['n'] }, { add: { n } }];
+    const fallback = (n: number) => ({ type: 'int?', default: n });
+    const check = (gt: number) => ({ c: { id: { gt } } });
+    const reference = (onDelete: string) => ({ r: to('t', 'n', { onDelete }) });
+    test.each<[string, TableDefinition, object[]]>([
+      ['a replaced column', table('t', { n: 'text?' }), replace('int?')],
+      ['a column that has taken its name', table('t', { n: 'text?', m: 'int?' }), [{ rename: { n: 'm', m: 'n' } }]],
+      ['a widened column', table('t', { n: 'int?' }), [{ change: { n: { type: 'decimal' } } }]],
+      ['a parsed column', table('t', { n: 'text?' }), [{ change: { n: { type: 'uuid' } } }]],
+      ['a default', table('t', { n: fallback(1) }), [{ change: { n: { default: 2 } } }]],
+      ['the default of a replaced column', table('t', { n: fallback(1) }), replace(fallback(2))],
+      ['a nullable column', table('t', { n: 'int' }), [{ change: { n: { nullable: true } } }]],
+      ['a required column', table('t', { n: 'int?' }), [{ change: { n: { nullable: false } } }]],
+      [
+        'allowed values',
+        table('t', { n: { type: 'text', values: ['b', 'a'] } }),
+        [{ change: { n: { values: null } } }],
+      ],
+      ['a check', table('t', {}, { checks: check(0) }), [{ dropChecks: ['c'], addChecks: check(5) }]],
+      [
+        'a reference',
+        table('t', { n: 'int?' }, { references: reference('cascade') }),
+        [{ dropReferences: ['r'], addReferences: reference('setNull') }],
+      ],
+    ])('does not undo what alterTable has done: %s', async (_, older, alterations) => {
+      for (const options of [{}, { version: 1 }]) {
+        const tenant = await node.newTenant();
+        await tenant.migrate(older, options);
+        for (const changes of alterations) await tenant.alterTable('t', changes);
+        const altered = await tenant.tables();
+        const left = { ...nothing, kept: expect.arrayContaining([expect.stringContaining('change ')]) };
+        expect(await tenant.migrate(older, { ...options, extraColumns: 'keep' })).toEqual(left);
+        if ('version' in options) expect(await tenant.migrate(older, options)).toEqual(left);
+        else await expect(tenant.migrate(older)).rejects.toMatchObject({ code: 'InvalidCommand' });
+        expect(await tenant.tables()).toEqual(altered);
+      }
+    });
+
+    test('applies a newer definition with keep, and an older one with a new version or step', async () => {
+      const withDefault = (n: number) => table('t', { n: fallback(n) });
+      const steps = [{ name: 'again', table: 't', dropChecks: ['none'] }];
+      for (const options of [{ version: 1 }, { steps }]) {
+        const tenant = await tenantWith(withDefault(1));
+        await tenant.alterTable('t', { change: { n: { default: 2 } } });
+        expect((await tenant.migrate(withDefault(3), { extraColumns: 'keep' })).changes).toHaveLength(1);
+        const { changes } = await tenant.migrate(withDefault(1), options);
+        expect(changes).toContain('change column t.n from int? default 3 to int? default 1');
+      }
+    });
+
+    test('brings back a dropped check only for a caller that does not say it may be older', async () => {
+      const checked = table('t', {}, { checks: check(0) });
+      const tenant = await tenantWith(checked);
+      await tenant.alterTable('t', { dropChecks: ['c'] });
+      expect(await tenant.migrate(checked, { extraColumns: 'keep' })).toMatchObject({
+        ...nothing,
+        kept: { length: 1 },
+      });
+      expect((await tenant.migrate(checked)).changes).toHaveLength(1);
+    });
+
     test('does not let it bring back a renamed column', async () => {
       const [older, newer] = [table('t', { a: 'int?' }), table('t', { b: 'int?' })];
       for (const tenant of [await tenantWith(older), await node.newTenant()]) {

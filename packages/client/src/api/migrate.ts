@@ -29,7 +29,7 @@ export interface MigrateOptions extends CallOptions {
   readonly dryRun?: boolean;
   /**
    * What to do if a table has a column that its definition lacks, or other signs of a newer version of the application: a
-   * step that `steps` lacks, or a setting that has replaced the definition's. `'keep'` leaves them, so that an older
+   * step that `steps` lacks, or a setting that has replaced the definition's, also through `alterTable`. `'keep'` leaves them, so that an older
    * version can start after a newer one.
    * @default 'refuse'
    */
@@ -74,6 +74,15 @@ async function readAll({ database, tenantId, call }: Migrating, table: string, s
   return rows;
 }
 
+async function readReplaced(migrating: Migrating): Promise<Row[]> {
+  try {
+    return await readAll(migrating, '$tables', ['table', 'replaced']);
+  } catch (error) {
+    if (error instanceof KimberliteError && error.code === 'ColumnNotFound') return [];
+    throw error;
+  }
+}
+
 /** The log is read before and after the system tables, because a plan needs both from the same stage of a migration. */
 async function readCatalogue(migrating: Migrating): Promise<Catalogue> {
   const read = (table: string): Promise<Row[]> => readAll(migrating, table);
@@ -81,9 +90,11 @@ async function readCatalogue(migrating: Migrating): Promise<Catalogue> {
     fingerprintOf(log.map(({ name, state, claim }) => [name, state, claim]));
   for (let before: string | undefined; ; ) {
     const [tables, indexes, projections] = await Promise.all([read('$tables'), read('$indexes'), read('$projections')]);
-    if (!tables.some(({ table }) => table === logTable)) return { tables, indexes, projections, log: [] };
+    // It is read last, so that it includes every change that `tables` shows.
+    const replaced = await readReplaced(migrating);
+    if (!tables.some(({ table }) => table === logTable)) return { tables, indexes, projections, replaced, log: [] };
     const log = (await readAll(migrating, logTable, entryColumns)).map(toEntry);
-    if (stageOf(log) === before) return { tables, indexes, projections, log };
+    if (stageOf(log) === before) return { tables, indexes, projections, replaced, log };
     before = stageOf(log);
   }
 }

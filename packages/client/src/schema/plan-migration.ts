@@ -33,6 +33,7 @@ export interface Goal {
 
 interface Planning extends Goal {
   readonly log: readonly Entry[];
+  readonly replaced: Catalogue['replaced'];
   readonly indexes: Map<string, Row>;
   readonly plan: Plan;
   /** The tables that exist at this point of the plan. */
@@ -101,6 +102,20 @@ function whyOutdated(planning: Planning, table: string, steps: readonly Step[], 
     : null;
 }
 
+/**
+ * The settings that the table has lost since the caller's version and steps first reached it. A caller that brings a new version or
+ * step is newer than every change.
+ */
+function replacedLater(planning: Planning, table: string, steps: readonly Step[]): ReadonlySet<number> {
+  const { log, version, replaced } = planning;
+  const keys = steps.map(stepKey);
+  if (version !== undefined) keys.push({ table, kind: 'version', name: String(version) });
+  const entries = keys.map((key) => findEntry(log, key));
+  const since = Math.max(0, ...entries.map((entry) => (entry?.state === 'done' ? entry.$version : Infinity)));
+  const positions = Object.entries(replaced.find((row) => row['table'] === table)?.['replaced'] ?? {});
+  return new Set(positions.flatMap(([id, position]) => (position > since ? Number(id) : [])));
+}
+
 function beginTable(planning: Planning, wanted: WantedTable, row: Row | undefined): PlannedTable {
   const { create } = wanted;
   const { table, primaryKey } = create;
@@ -113,7 +128,8 @@ function beginTable(planning: Planning, wanted: WantedTable, row: Row | undefine
   if ((version ?? 0) > recordedVersion(planning, table))
     record(planning, { table, kind: 'version', name }, { state: 'done' });
   const { plan, indexes } = outdated === null ? planning : { plan: emptyPlan(), indexes: new Map(planning.indexes) };
-  const comparison = { create, shape, indexes, log, plan, steps, keepsNewer, version };
+  const replaced = replacedLater(planning, table, steps);
+  const comparison = { create, shape, indexes, log, plan, steps, keepsNewer, version, replaced };
   return { wanted, comparison, isNew: row === undefined, pending, outdated };
 }
 
@@ -173,7 +189,8 @@ export function planMigration(goal: Goal, catalogue: Catalogue): Plan {
   const rows = new Map(catalogue.tables.map((row) => [String(row['table']), row]));
   const indexes = new Map(catalogue.indexes.map((row) => [String(row['index']), row]));
   const plan = emptyPlan();
-  const planning = { ...goal, log: catalogue.log, indexes, plan, present: new Set(rows.keys()) };
+  const { log, replaced } = catalogue;
+  const planning = { ...goal, log, replaced, indexes, plan, present: new Set(rows.keys()) };
   const tables = goal.wanted.map((wanted) => beginTable(planning, wanted, rows.get(wanted.create.table)));
   for (const step of goal.steps) {
     const table = tables.find(({ pending }) => pending.includes(step));
@@ -205,7 +222,7 @@ export function creationCommands(tenantId: number, definitions: readonly TableDe
     version: undefined,
     keepsNewer: false,
   };
-  const { stages, refused } = planMigration(goal, { tables: [], indexes: [], projections: [], log: [] });
+  const { stages, refused } = planMigration(goal, { tables: [], indexes: [], projections: [], replaced: [], log: [] });
   if (refused.length > 0) throw new KimberliteError(invalidOption(`cannot ${refused[0]}`));
   return stages.flatMap(({ works }) => works.flatMap((work) => (work.kind === 'command' ? work.command : [])));
 }

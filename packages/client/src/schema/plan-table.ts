@@ -1,4 +1,14 @@
-import { type AlterTable, type Column, type ColumnChange, conversions, type CreateIndex } from '@kimberlite/kernel';
+import {
+  type AlterTable,
+  type Column,
+  type ColumnChange,
+  checkId,
+  columnId,
+  columnTypeId,
+  conversions,
+  type CreateIndex,
+  referenceId,
+} from '@kimberlite/kernel';
 import { validate } from '@kimberlite/wire/client';
 import { type EntryKey, findEntry, fingerprintOf } from './migration-log.ts';
 import { filledBy, type Step } from './migration-steps.ts';
@@ -19,6 +29,8 @@ import {
 export interface Comparison extends TablePlanning {
   readonly keepsNewer: boolean;
   readonly version: number | undefined;
+  /** The ids of the settings that a later change than the caller has replaced or removed, whatever made it. */
+  readonly replaced: ReadonlySet<number>;
 }
 
 export type Alterations = Omit<AlterTable, 'type' | 'tenantId' | 'table'>;
@@ -44,6 +56,29 @@ const replacedEntry = ({ create, shape, version = 0, steps }: Comparison, what: 
 const wasReplaced = (comparison: Comparison, what: string, setting: string): boolean =>
   findEntry(comparison.log, replacedEntry(comparison, what, setting)) !== undefined;
 
+/** Whether the caller has said that it may be an older version of the application. */
+const mayBeOlder = ({ keepsNewer, version }: Comparison): boolean => keepsNewer || version !== undefined;
+
+/** Reports a change that would undo a later one, instead of planning it. Returns false for any other change. */
+function leaveLaterChange(
+  comparison: Comparison,
+  what: string,
+  from: string,
+  to: string,
+  ids: readonly number[],
+): boolean {
+  const { plan, keepsNewer, replaced } = comparison;
+  const byMigration = wasReplaced(comparison, what, to);
+  if (!byMigration && !ids.some((id) => replaced.has(id))) return false;
+  const text = `change ${what} from ${from} to ${to}`;
+  if (byMigration ? keepsNewer : mayBeOlder(comparison)) plan.kept.push(text);
+  else
+    plan.refused.push(
+      `${text}: that would undo an earlier ${byMigration ? 'migration' : 'change of the table'}; ${olderVersionFix}`,
+    );
+  return true;
+}
+
 /** Replaces a setting, and records the old one. */
 function planReplacement(
   comparison: Comparison,
@@ -53,17 +88,11 @@ function planReplacement(
   changes: Alterations,
   first: readonly Work[] = [],
 ): void {
-  const { plan } = comparison;
-  const text = `change ${what} from ${from} to ${to}`;
-  if (!wasReplaced(comparison, what, to)) {
-    const entry = replacedEntry(comparison, what, from);
-    plan.stages.push({
-      entry,
-      texts: [text],
-      works: [...first, { kind: 'command', command: alteration(comparison, changes) }],
-    });
-  } else if (comparison.keepsNewer) plan.kept.push(text);
-  else plan.refused.push(`${text}: that would undo an earlier migration; ${olderVersionFix}`);
+  comparison.plan.stages.push({
+    entry: replacedEntry(comparison, what, from),
+    texts: [`change ${what} from ${from} to ${to}`],
+    works: [...first, { kind: 'command', command: alteration(comparison, changes) }],
+  });
 }
 
 /** Why `migrate` does not make this change, as a remedy. */
@@ -128,12 +157,12 @@ function planColumn(comparison: Comparison, column: Column): void {
   const from = describeColumn(current);
   if (from === to) return;
   const problem = changeProblem(comparison, current, wanted);
+  const ids = [columnId(column), columnTypeId(column.name, column.type)];
+  if ((problem === null || mayBeOlder(comparison)) && leaveLaterChange(comparison, what, from, to, ids)) return;
   const change = { [column.name]: columnChange(current, column) };
   const fills = current.nullable && !wanted.nullable ? fillsOf(comparison.steps, column.name, column) : [];
   const refill = { kind: 'require', table: tableNow(comparison), column: column.name, fills } as const;
   if (problem === null) planReplacement(comparison, what, from, to, { change }, fills.length > 0 ? [refill] : []);
-  else if (comparison.keepsNewer && wasReplaced(comparison, what, to))
-    plan.kept.push(`change ${what} from ${from} to ${to}`);
   else plan.refused.push(`change ${what} from ${from} to ${to}: ${problem}`);
 }
 
@@ -172,11 +201,17 @@ function planConstraint(
   what: string,
   from: string | undefined,
   to: string,
+  id: number,
   add: Alterations,
   drop: Alterations,
 ): void {
-  if (from === undefined) comparison.plan.stages.push(commandStage(`add ${what} ${to}`, alteration(comparison, add)));
-  else if (from !== to) planReplacement(comparison, what, from, to, { ...add, ...drop });
+  const { plan, replaced } = comparison;
+  if (from === to) return;
+  if (from !== undefined) {
+    if (!leaveLaterChange(comparison, what, from, to, [id]))
+      planReplacement(comparison, what, from, to, { ...add, ...drop });
+  } else if (replaced.has(id) && mayBeOlder(comparison)) plan.kept.push(`add ${what} ${to}`);
+  else plan.stages.push(commandStage(`add ${what} ${to}`, alteration(comparison, add)));
 }
 
 /** Constraints that the definition does not mention stay, as indexes do. */
@@ -186,13 +221,29 @@ export function planConstraints(comparison: Comparison): void {
     const current = shape.references.get(name);
     const [from, to] = [current && describeReference(current), describeReference(reference)];
     const what = `reference ${create.table}.${name}`;
-    planConstraint(comparison, what, from, to, { addReferences: { [name]: reference } }, { dropReferences: [name] });
+    planConstraint(
+      comparison,
+      what,
+      from,
+      to,
+      referenceId(name, reference),
+      { addReferences: { [name]: reference } },
+      { dropReferences: [name] },
+    );
   }
   const columns = columnShapes(create.columns);
   for (const [name, where] of Object.entries(create.checks ?? {})) {
     const current = shape.checks.get(name);
     const [from, to] = [current && describeCheck(columns, current), describeCheck(columns, where)];
     const what = `check ${create.table}.${name}`;
-    planConstraint(comparison, what, from, to, { addChecks: { [name]: where } }, { dropChecks: [name] });
+    planConstraint(
+      comparison,
+      what,
+      from,
+      to,
+      checkId(name, where),
+      { addChecks: { [name]: where } },
+      { dropChecks: [name] },
+    );
   }
 }

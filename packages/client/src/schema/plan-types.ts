@@ -9,6 +9,8 @@ export interface Catalogue {
   readonly indexes: readonly Row[];
   readonly projections: readonly Row[];
   readonly log: readonly Entry[];
+  /** The `table` and `replaced` of `$tables`. Empty if the node is older than that column. */
+  readonly replaced: readonly Row[];
 }
 
 /** A table as it is when a step runs. */

@@ -5,6 +5,7 @@ import { beginCopies, makeAlteration } from '../constraints/rewrite.ts';
 import {
   type AlterationFailure,
   allReferences,
+  type ReplacedSetting,
   type StoredCheck,
   type StoredReference,
   withSchema,
@@ -86,14 +87,20 @@ function readFailure(value: unknown): AlterationFailure | null | undefined {
     : undefined;
 }
 
+function readReplaced(value: unknown = []): readonly ReplacedSetting[] | undefined {
+  const isSetting = (item: unknown): boolean => Array.isArray(item) && item.length === 2 && item.every(isNatural);
+  return Array.isArray(value) && value.every(isSetting) ? value : undefined;
+}
+
 /** The table with its constraints and its alteration. Undefined if they are invalid. */
 export function readConstraints(bare: TableState, value: Plain): TableState | undefined {
   const table = isRecord(value) ? readSchema(bare, bare.columns, value) : undefined;
   if (table === undefined || !isRecord(value)) return undefined;
   const alteration = readAlteration(table, value['alteration']);
   const lastFailure = readFailure(value['lastFailure']);
-  if (alteration === undefined || lastFailure === undefined) return undefined;
-  const read = { ...table, alteration, lastFailure };
+  const replaced = readReplaced(value['replaced']);
+  if (alteration === undefined || lastFailure === undefined || replaced === undefined) return undefined;
+  const read = { ...table, alteration, lastFailure, replaced };
   // Accept only the canonical encoding, because equal states must have equal bytes.
   return bytesEqual(pack(constraintsPlain(read) ?? null), pack(value)) ? read : undefined;
 }

@@ -1,7 +1,7 @@
 import { assert } from '@kimberlite/base';
 import { fill, isUnfinished, rowsAtOnce } from '../derived/background-build.ts';
 import type { KernelError } from '../error.ts';
-import { alterationBytesPerRow, schemaBytesMax } from '../limits.ts';
+import { alterationBytesPerRow, definitionsVersion, schemaBytesMax } from '../limits.ts';
 import { alterationProblem, type Violation } from '../rejections/build-problem.ts';
 import { existingRowViolation } from '../rejections/reject-constraint.ts';
 import { rowTooLarge } from '../rejections/reject-row.ts';
@@ -17,6 +17,7 @@ import { shownKeyOf } from '../values/shown-key.ts';
 import { alteredViolation, referenceViolation } from './enforce.ts';
 import { referenceIndexes, relink } from './links.ts';
 import { linkedTable } from './relations.ts';
+import { replacedAfter } from './replaced-settings.ts';
 import {
   beginCopies,
   changeCopies,
@@ -90,6 +91,9 @@ function replaceTable(draft: Draft, table: TableState, altered: TableState): Fai
   return relink(draft, table);
 }
 
+const replacedBy = ({ version, position }: Draft, table: TableState, next: TableState): TableState['replaced'] =>
+  version >= definitionsVersion ? replacedAfter(table, next, position) : table.replaced;
+
 /** Whether existing rows could violate the new columns and references, or must be stored differently. */
 function needsScan(draft: Draft, table: TableState, alteration: Alteration): boolean {
   const { target, added, convertsRows, rekeyed } = alteration;
@@ -106,7 +110,8 @@ export function alterSchema(draft: Draft, table: TableState, altered: TableState
   const tooLarge = sizeProblem(draft, table, altered);
   if (tooLarge !== undefined) return tooLarge;
   const alteration = makeAlteration(table, altered, draft.position);
-  if (!addsChecks && !needsScan(draft, table, alteration)) return replaceTable(draft, table, altered);
+  if (!addsChecks && !needsScan(draft, table, alteration))
+    return replaceTable(draft, table, { ...altered, replaced: replacedBy(draft, table, altered) });
   return draft.atomically(() => {
     const failure = replaceTable(draft, table, { ...table, alteration });
     const started = linkedTable(draft, table.key);
@@ -170,7 +175,8 @@ function finish(draft: Draft, table: TableState, { target, convertsRows, indexes
     index.entries = copy.entries;
     index.entryBytes = copy.entryBytes;
   }
-  const failure = replaceTable(draft, table, { ...table, ...schema, rows, rowBytes, digest });
+  const replaced = replacedBy(draft, table, target);
+  const failure = replaceTable(draft, table, { ...table, ...schema, replaced, rows, rowBytes, digest });
   assert(failure === undefined, 'the end of an alteration adds no index');
 }
 

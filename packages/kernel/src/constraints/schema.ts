@@ -31,6 +31,9 @@ export interface Schema {
   readonly checks: readonly StoredCheck[];
 }
 
+/** A column, reference or check that a table no longer has (see `setting-ids.ts`), and the position at which it lost it. */
+export type ReplacedSetting = readonly [id: number, position: number];
+
 /** An AlterTable that is still checking or rewriting rows. The table keeps its old schema until that is done. */
 export interface Alteration {
   /** Position of the command. */

@@ -4,7 +4,7 @@ import { columnNames } from '../values/columns.ts';
 import { decodeCursor, type Place } from './cursor.ts';
 import type { KernelError } from '../error.ts';
 import { namedKey } from '../values/key.ts';
-import { queryLimitDefault } from '../limits.ts';
+import { definitionsVersion, queryLimitDefault } from '../limits.ts';
 import { ownPlaces } from './joined-table.ts';
 import type { Access, Order } from './routes.ts';
 import { compileWhere, type Predicate } from './where-operators.ts';
@@ -18,7 +18,7 @@ import {
 } from '../rejections/reject-query.ts';
 import { columnNotFound, jsonHasNoOrder, tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
 import { findTenant, type KernelState, type QueryTable } from '../state/state.ts';
-import { revocationsTable, sessionsTable, systemTable, visibleTimers } from './system-tables.ts';
+import { revocationsTable, sessionsTable, systemTable, tablesWithReplaced, visibleTimers } from './system-tables.ts';
 import { isSystemTable, selectsTimerWork } from '../validation/validate-query.ts';
 
 // Resolves the names in a query to places in its table.
@@ -69,6 +69,12 @@ export function findTable(state: QueryState, query: Query): Result<QueryTable, K
   const anyTenant = tenantId === 0 && name === '$tenants';
   if (!anyTenant && findTenant(state, tenantId) === undefined) return err(tenantNotFound(tenantId));
   if (selectsTimerWork(query, state.version ?? protocolVersion)) return ok(visibleTimers(state, tenantId, true));
+  if (
+    system === '$tables' &&
+    query.select?.includes('replaced') &&
+    (state.version ?? protocolVersion) >= definitionsVersion
+  )
+    return ok(tablesWithReplaced(state, tenantId));
   if (system !== null) return ok(systemTable(state, system, tenantId));
   const key = namedKey(tenantId, name);
   const table = state.tables.get(key);

@@ -3,6 +3,7 @@ import { makeTable, type TableParts } from '../state/make-table.ts';
 import { toJson } from '../values/cell.ts';
 import { historyBytes, oldestChangeUs } from '../changes/change-log.ts';
 import { isReferenceIndex } from '../constraints/relations.ts';
+import { showReplaced } from '../constraints/replaced-settings.ts';
 import { canonicalJson, parseCanonicalJson } from '../values/canonical-json.ts';
 import { isDropped, isNullable } from '../values/columns.ts';
 import type { Derived } from '../derived/background-build.ts';
@@ -335,6 +336,16 @@ export function systemTable(state: Catalogue, name: Catalogued, tenantId: number
   const [since, newer] = newerColumns[name];
   const columns = [...schemas[name], ...(version >= since ? newer : [])];
   return fill({ tenantId, name, columns, keyPlaces: [0], created: 0 }, rowsOf(state, name, tenantId));
+}
+
+/** `$tables` with the column `replaced`, which only a query that selects it by name sees. */
+export function tablesWithReplaced(state: Catalogue, tenantId: number): QueryTable {
+  const columns = [...schemas.$tables, ...constraintColumns, column('replaced', 'json')];
+  const rows = [...rowsOf(state, '$tables', tenantId)].map(([key, version, make]): RowToBe => {
+    const table = state.tables.get(namedKey(tenantId, key[0] as string)) as TableState;
+    return [key, version, () => [...make(), canonicalJson(showReplaced(table))]];
+  });
+  return fill({ tenantId, name: '$tables', columns, keyPlaces: [0], created: 0 }, rows);
 }
 
 const sessionRow = (of: SessionInfo): RowToBe => {

@@ -85,11 +85,13 @@ const listsPlain = ({ references, checks }: TableState): PlainRecord => ({
 
 /** Undefined if the table has no such entry. */
 export function constraintsPlain(table: TableState): Plain | undefined {
-  const { references, checks, alteration, lastFailure } = table;
-  if (references.length + checks.length === 0 && alteration === null && lastFailure === null) return undefined;
+  const { references, checks, alteration, lastFailure, replaced } = table;
+  if (references.length + checks.length + replaced.length === 0 && alteration === null && lastFailure === null)
+    return undefined;
   return {
     ...listsPlain(table),
     ...(lastFailure && { lastFailure: { ...lastFailure } }),
+    ...(replaced.length > 0 && { replaced }),
     ...(alteration && {
       alteration: {
         created: alteration.created,

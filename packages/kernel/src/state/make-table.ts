@@ -83,6 +83,7 @@ export function makeTable<Rows>(parts: TableParts, rows: Rows): TableState<Rows>
     referrers: [],
     alteration: null,
     lastFailure: null,
+    replaced: [],
     indexes: [],
     projections: [],
     rows,

@@ -43,6 +43,7 @@ export const copyTable = (table: TableState, edit: Edit): TableState => ({
   referrers: table.referrers,
   alteration: table.alteration,
   lastFailure: table.lastFailure,
+  replaced: table.replaced,
   indexes: table.indexes,
   projections: table.projections,
   rows: table.rows,

@@ -1,5 +1,11 @@
 import type { ChangeLog } from '../changes/change-log.ts';
-import type { Alteration, AlterationFailure, StoredCheck, StoredReference } from '../constraints/schema.ts';
+import type {
+  Alteration,
+  AlterationFailure,
+  ReplacedSetting,
+  StoredCheck,
+  StoredReference,
+} from '../constraints/schema.ts';
 import type { ValueRules } from '../constraints/value-rules.ts';
 import type { Derived, Unfinished } from '../derived/background-build.ts';
 import { Digest } from './digest.ts';
@@ -92,6 +98,8 @@ export interface TableState<Rows = RowMap> {
   alteration: Alteration | null;
   /** The latest alteration that failed in the background. It stays, so that a client that waits for it learns why. */
   readonly lastFailure: AlterationFailure | null;
+  /** The settings that alterations have replaced or removed, oldest first. */
+  readonly replaced: readonly ReplacedSetting[];
   /** Keys of its indexes in state, ascending. */
   indexes: readonly string[];
   /** Keys of its projections in state, ascending. */

@@ -46,6 +46,8 @@ export const features = {
   'halted-requests': 4,
   /** A timer whose mutation is missing or was terminated is retried (the kernel's `timerRetries`). */
   'timer-retries': 4,
+  /** Tables remember replaced settings, and calls may carry `types` (the kernel's `definitionsVersion`). */
+  definitions: 4,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

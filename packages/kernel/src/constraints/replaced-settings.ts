@@ -1,0 +1,47 @@
+import { replacedSettingsMax } from '../limits.ts';
+import type { Where } from '../query/query-types.ts';
+import { digestOf } from '../query/result-digest.ts';
+import type { TableState } from '../state/state.ts';
+import { isDropped } from '../values/columns.ts';
+import type { Column, ColumnType } from '../values/value.ts';
+import type { ReplacedSetting, Schema } from './schema.ts';
+import { checkId, columnId, columnTypeId, referenceId } from './setting-ids.ts';
+
+// A table remembers the settings that it no longer has, so that `migrate` can tell an older definition from a newer one.
+
+/** Stands for a column by its place, which shows that its drop was recorded. */
+const placeId = (place: number): number => digestOf(['place', place]);
+
+function settingIds({ columns, references, checks }: Schema): readonly number[] {
+  return [
+    ...columns.flatMap((column, place) => (isDropped(column) ? [] : [columnId(column), placeId(place)])),
+    ...references.map(({ name, places, table, onDelete, inverse }) => {
+      const names = places.map((place) => (columns[place] as Column).name);
+      return referenceId(name, { columns: names, table, onDelete, ...(inverse !== null && { inverse }) });
+    }),
+    ...checks.map(({ name, where }) => checkId(name, where.value() as Where)),
+  ];
+}
+
+/** The table's replaced settings once it has the schema `next`, oldest first. */
+export function replacedAfter(table: TableState, next: Schema, position: number): readonly ReplacedSetting[] {
+  const kept = new Set(settingIds(next));
+  const gone = new Set(settingIds(table).filter((id) => !kept.has(id)));
+  const earlier = table.replaced.filter(([id]) => !gone.has(id) && !kept.has(id));
+  return [...earlier, ...[...gone].map((id) => [id, position] as const)].slice(-replacedSettingsMax);
+}
+
+/**
+ * The `replaced` of `$tables`: positions by id. A column that was dropped before protocol version 4 has left only its type, and any
+ * column after it may have taken its name.
+ */
+export function showReplaced({ replaced, columns, created }: TableState): Readonly<Record<string, number>> {
+  const shown = new Map(replaced);
+  const droppedTypes = new Set<ColumnType>();
+  for (const [place, column] of columns.entries()) {
+    if (!isDropped(column)) {
+      for (const type of droppedTypes) if (type !== column.type) shown.set(columnTypeId(column.name, type), created);
+    } else if (!shown.has(placeId(place))) droppedTypes.add(column.type);
+  }
+  return Object.fromEntries(shown);
+}
