@@ -125,6 +125,8 @@ export const timersChangeBytesMax = 2_097_152;
 export const fairSharesVersion = 3;
 /** The first protocol version with transactions that read, and with functions. */
 export const functionsVersion = 3;
+/** The first protocol version in which a uuid column can be searched with any text. */
+export const uuidSearchVersion = 4;
 /** The first protocol version in which tables remember replaced settings, and calls carry the `types` of their definitions. */
 export const definitionsVersion = 4;
 /** Replaced settings that a table remembers. A rollback goes back a few releases, and each takes about 23 bytes. */

@@ -23,6 +23,54 @@ test('a uuid is stored in lower case, and sorts by its bytes', () => {
     expect(kernel.refuse('Insert', 't', { row: { id } }).message).toContain('is not a UUID');
 });
 
+test('from version 4, a uuid column is searched like text but still stores only uuids', () => {
+  const kernel = new ConstrainedKernel();
+  kernel.version = 4;
+  kernel.create('t', { id: 'uuid', n: 'int?' });
+  kernel.do('InsertMany', 't', { rows: [...'0ab'].map((digit) => ({ id: uuid(digit) })) });
+  for (const [id, digits] of [
+    [{ prefix: 'AA' }, 'a'],
+    [{ prefix: 'guest' }, ''],
+    [{ contains: 'B-b' }, 'b'],
+    [{ prefix: 'Bb', ignoreCase: true }, 'b'],
+    ['guest', ''],
+    [{ ne: 'guest' }, '0ab'],
+    [{ in: ['', uuid('A')] }, 'a'],
+    [{ gt: '' }, '0ab'],
+    [{ gte: 'A', lt: 'b' }, 'a'],
+  ])
+    expect(kernel.ids('t', { id }), JSON.stringify(id)).toEqual([...digits].map(uuid));
+  const key = { id: 'Guest' };
+  expect(kernel.refuse('Delete', 't', { key })).toMatchObject({ code: 'RowNotFound', key });
+  expect(kernel.refuse('Delete', 't', { key: { id: 1 } }).code).toBe('TypeMismatch');
+  for (const write of [{}, { merge: true }])
+    expect(kernel.refuse('Upsert', 't', { row: key, ...write }).message).toContain('is not a UUID');
+  kernel.do('AlterTable', 't', { addChecks: { c: { not: { id: { prefix: 'f' } } } } });
+  kernel.restart();
+  expect(kernel.refuse('Insert', 't', { row: { id: uuid('f') } }).code).toBe('CheckViolation');
+});
+
+test.each([3, 4])('commands search a uuid column by the rules of version %i', (version) => {
+  const kernel = new ConstrainedKernel();
+  kernel.version = version;
+  kernel.create('t', { id: 'uuid' });
+  kernel.create('u', { tId: 'uuid' }, { references: { t: { columns: ['tId'], table: 't' } } });
+  const where = { id: { prefix: 'a' } };
+  const absent = [{ table: 't', key: { id: 'guest' }, exists: false }];
+  const commands = [{ type: 'Insert', table: 't', row: { id: uuid('b') } }];
+  const outcomes = [
+    kernel.try('DeleteWhere', 't', { where }),
+    kernel.try('DeleteWhere', 'u', { where: { 't.id': { contains: 'a' } } }),
+    kernel.try('AlterTable', 't', { addChecks: { c: { id: { ne: '' } } } }),
+    kernel.try('CreateTable', 'v', { columns: { id: 'uuid' }, primaryKey: ['id'], checks: { c: where } }),
+    kernel.try('CreateProjection', 't', { projection: 'p', where, groupBy: [], aggregates: { n: 'count' } }),
+    kernel.run({ type: 'Transaction', tenantId: 1, if: absent, commands }),
+  ];
+  expect(outcomes.map((outcome) => outcome.ok || outcome.error.code)).toEqual(
+    Array(6).fill(version === 3 ? 'TypeMismatch' : true),
+  );
+});
+
 test('text becomes a uuid and back, unless it is none or two values become equal', () => {
   const kernel = new ConstrainedKernel();
   kernel.create('t', { v: 'text' });

@@ -25,7 +25,7 @@ export interface Comparison<V, Null = never> extends Equality<V | Null> {
   readonly gte?: V;
 }
 
-/** Operators for a text column. */
+/** Operators for a text or uuid column. */
 export interface TextComparison<V = string, Null = never> extends Comparison<V, Null> {
   /** Starts with this text. */
   readonly prefix?: string;
@@ -61,7 +61,7 @@ export type ConditionOf<Column> =
       ? Scalar | readonly JsonValue[] | JsonComparison<JsonValue | Written<Column>>
       :
           | Written<Column>
-          | (TypeOf<Column> extends 'text'
+          | (TypeOf<Column> extends 'text' | 'uuid'
               ? TextComparison<Written<Column>, NullOf<Column>>
               : TypeOf<Column> extends 'bytes'
                 ? BytesComparison<NullOf<Column>>

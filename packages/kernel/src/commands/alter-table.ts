@@ -153,7 +153,7 @@ export function alterTable(draft: Draft, command: AlterTable): Failure {
   if (table === undefined) return draft.missingTable(command.tenantId, command.table);
   if (table.alteration !== null) return tableBusy(table, table.alteration.created);
   const schema = alteredSchema(draft, table, command);
-  const altered = schema.ok ? withSchema(table, schema.value) : schema;
+  const altered = schema.ok ? withSchema(table, schema.value, draft.version) : schema;
   return altered.ok ? alterSchema(draft, table, altered.value, command.addChecks !== undefined) : altered.error;
 }
 

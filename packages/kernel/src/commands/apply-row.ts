@@ -1,4 +1,4 @@
-import { assert } from '@kimberlite/base';
+import { assert, protocolVersion } from '@kimberlite/base';
 import type { Delete, Expiring, Increment, Insert, InsertMany, RowCommand, Update, Upsert } from '../command.ts';
 import { Cascade } from '../constraints/cascade.ts';
 import { keyPartAt, rowKey } from '../derived/index-entry.ts';
@@ -50,7 +50,7 @@ function writeAndReturn(
 
 /** The stored row with the key of this one. If the key is invalid or incomplete, inserting the row reports that. */
 function findMerged(table: TableState, row: Fields): Existing | undefined {
-  const key = keyCells.keyOf(table, row, true);
+  const key = keyCells.keyOf(table, row, 0, true);
   const old = typeof key === 'string' && key.length <= keyBytesMax ? table.rows.get(key) : undefined;
   return old && { key: key as string, old };
 }
@@ -152,8 +152,8 @@ function deleteReferenced(draft: Draft, table: TableState, existing: Existing, r
 }
 
 /** The key that the fields name, or why no row can have it. */
-export function checkedKey(table: TableState, fields: Fields): string | KernelError {
-  const key = keyCells.keyOf(table, fields);
+export function checkedKey(table: TableState, fields: Fields, version: number = protocolVersion): string | KernelError {
+  const key = keyCells.keyOf(table, fields, version);
   return typeof key === 'string' ? (keyProblem(table, key) ?? key) : key;
 }
 
@@ -163,7 +163,7 @@ function applyToExisting(
   command: Update<Fields> | Delete<Fields> | Increment<Fields>,
   returned: Returned,
 ): Failure {
-  const key = checkedKey(table, command.key);
+  const key = checkedKey(table, command.key, draft.version);
   if (typeof key !== 'string') return key;
   const old = table.rows.get(key);
   if (old === undefined) return rowNotFound(table, shownKey(table, command.key));

@@ -77,7 +77,7 @@ export function readProblem(
   }
   const table = draft.table(tenantId, name);
   if (table === undefined) return draft.missingTable(tenantId, name);
-  const key = checkedKey(table, fields);
+  const key = checkedKey(table, fields, draft.version);
   if (typeof key !== 'string') return key;
   const row = table.rows.get(key);
   if (version !== undefined) return (row?.version ?? 0) === version ? undefined : conflict(tenantId, name);

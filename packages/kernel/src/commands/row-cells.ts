@@ -11,13 +11,13 @@ import {
 import { columnNotFound } from '../rejections/reject-schema.ts';
 import type { Draft } from '../state/draft.ts';
 import type { TableState } from '../state/state.ts';
-import { toCell } from '../values/cell.ts';
 import { columnRules } from '../values/column-rules.ts';
 import { columnNames, isDropped } from '../values/columns.ts';
 import { keyPart } from '../values/key.ts';
 import { type Fields, PackedFields, packedEnd, packedValue } from '../values/packed-fields.ts';
 import { isJsonTag, writeJsonCell } from '../values/packed-json.ts';
 import { packedKeyPart, type RowView } from '../values/row-view.ts';
+import { soughtCell } from '../values/sought-cell.ts';
 import type { Cell, Column, Row, Value } from '../values/value.ts';
 import { generatedCell } from './generated-columns.ts';
 
@@ -125,7 +125,8 @@ export class RowCells {
     return unknown;
   }
 
-  private take(table: TableState, place: number, index: number): Failure {
+  /** `soughtIn` is the protocol version if the cell is only looked up, and 0 if it is stored. */
+  private take(table: TableState, place: number, index: number, soughtIn = 0): Failure {
     const column = table.columns[place] as Column;
     const at = given.starts[index] as number;
     if (this.packed !== null && staysPacked(column, this.packed.data.getUint8(at))) {
@@ -134,7 +135,7 @@ export class RowCells {
     }
     const value = given.value(index);
     if (value === null && !column.nullable) return notNullViolation(table, column.name);
-    const cell = value === null ? null : toCell(column.type, value);
+    const cell = value === null ? null : soughtCell(column.type, value, soughtIn);
     if (cell === undefined) return wrongValueType(table, column, value);
     this.cells[place] = cell;
     return undefined;
@@ -177,7 +178,7 @@ export class RowCells {
   }
 
   /** The key that the fields name. They must be exactly the primary key's columns, unless they are a row. */
-  keyOf(table: TableState, fields: Fields, isRow = false): string | KernelError {
+  keyOf(table: TableState, fields: Fields, version: number, isRow = false): string | KernelError {
     this.open(table, fields);
     const { keyPlaces, columns } = table;
     let key = '';
@@ -191,7 +192,7 @@ export class RowCells {
         ? keyColumnMissing(column.name)
         : index < 0
           ? undefined
-          : this.take(table, place, index);
+          : this.take(table, place, index, version);
       if (failure !== undefined) return failure;
       const at = this.offsets[place] as number;
       key +=

@@ -24,7 +24,7 @@ import { within } from '../rejections/stored-rejection.ts';
 function objection(draft: Draft, tenantId: number, condition: Precondition<Fields>): KernelError | undefined {
   const table = draft.table(tenantId, condition.table);
   if (table === undefined) return draft.missingTable(tenantId, condition.table);
-  const key = checkedKey(table, condition.key);
+  const key = checkedKey(table, condition.key, draft.version);
   if (typeof key !== 'string') return key;
   const row = table.rows.get(key);
   const { exists, version, where } = condition;

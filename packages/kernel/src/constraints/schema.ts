@@ -65,9 +65,10 @@ export interface AlterationFailure {
 export function withSchema(
   table: TableState,
   { columns, references, checks }: Schema,
+  version?: number,
 ): Result<TableState, KernelError> {
   const altered = { ...table, ...columnLayout(columns, table.keyPlaces), references, checks };
-  const rules = compileRules(altered);
+  const rules = compileRules(altered, version);
   return rules.ok ? ok({ ...altered, rules: rules.value, digest: table.digest.copy() }) : err(rules.error);
 }
 

@@ -45,13 +45,13 @@ function countPasses(predicate: Predicate, passes: Map<number, number>): Map<num
 }
 
 /** Null if the table has no such constraints. As in SQL, a check holds unless it is false: a null makes it unknown. */
-export function compileRules(table: TableState): Result<ValueRules | null, KernelError> {
+export function compileRules(table: TableState, version?: number): Result<ValueRules | null, KernelError> {
   const { columns, defaults } = table;
   const required = columns.flatMap((column, place) => (column.required ? place : []));
   const listed = columns.flatMap(({ values }, place) => (values ? { place, values: new Set(values) } : []));
   const checks: CompiledCheck[] = [];
   for (const { name, where } of table.checks) {
-    const predicate = compileWhere(table, withSqlNulls({ not: where.value() as Where }));
+    const predicate = compileWhere(table, withSqlNulls({ not: where.value() as Where }), version);
     if (!predicate.ok) return predicate;
     checks.push({ name, places: placesIn(predicate.value), opposite: predicate.value });
   }

@@ -37,7 +37,7 @@ export class Recording implements Reader {
     const { draft, tenantId } = this;
     const table = draft.table(tenantId, name);
     if (table === undefined) return err(draft.missingTable(tenantId, name));
-    const key = checkedKey(table, fields);
+    const key = checkedKey(table, fields, draft.version);
     if (typeof key !== 'string') return err(key);
     const row = table.rows.get(key);
     const digest = rowDigest(draft, row);

@@ -42,7 +42,7 @@ function compilePath(tables: RelatedTables, table: QueryTable, name: string, giv
   const problem = pathProblem(tables.state, path, 'column');
   if (problem !== undefined) return err(problem);
   if (path.steps.length === 0) return undefined;
-  const predicate = compileCondition(path.table, path.rest, given);
+  const predicate = compileCondition(path.table, path.rest, given, tables.state.version);
   return predicate.ok ? ok(through(tables, table, path.steps, predicate.value, acceptsNull(path, given))) : predicate;
 }
 

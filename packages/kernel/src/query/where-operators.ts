@@ -10,6 +10,7 @@ import { isJsonValue, isRecord } from '../values/canonical-json.ts';
 import { kindOf, toCell } from '../values/cell.ts';
 import { columnNames } from '../values/columns.ts';
 import { keyPart, keyPrefix } from '../values/key.ts';
+import { isSoughtAsText, soughtCell } from '../values/sought-cell.ts';
 import type { Cell, Column, JsonValue, Value } from '../values/value.ts';
 import { type Comparable, comparableOf, compareValues } from './comparable.ts';
 import { type DecodedTest, foldCase, operandsOf } from './decoded-test.ts';
@@ -91,7 +92,11 @@ export const decodesCells = (predicate: Predicate): boolean =>
   'place' in predicate ? predicate.kind === 'decoded' : predicate.parts.some(decodesCells);
 
 /** Undefined if the column's type does not take the value. Every column can be compared with null. */
-const cellOf = ({ type }: Column, value: Value): Cell | undefined => (value === null ? null : toCell(type, value));
+const cellOf = ({ column, version }: Target, value: Value): Cell | undefined =>
+  value === null ? null : soughtCell(column.type, value, version);
+
+const hasSubstrings = ({ column: { type }, version }: Target): boolean =>
+  columnRules[type].hasSubstrings || isSoughtAsText(type, version);
 
 function operandOf({ type, nullable }: Column, cell: Cell): string {
   if (type === 'json') return cell === null ? '' : (cell as string);
@@ -101,9 +106,10 @@ function operandOf({ type, nullable }: Column, cell: Cell): string {
 const isFraction = ({ column, version }: Target, value: Value): value is number =>
   version > 1 && column.type === 'int' && typeof value === 'number' && !Number.isInteger(value);
 
-function compilePrefix({ table, place, column }: Target, value: Value): Compiled {
-  const cell = cellOf(column, value);
-  if (!columnRules[column.type].hasSubstrings || cell === undefined || cell === null) {
+function compilePrefix(target: Target, value: Value): Compiled {
+  const { table, place, column } = target;
+  const cell = cellOf(target, value);
+  if (!hasSubstrings(target) || cell === undefined || cell === null) {
     return err(wrongPrefixType(table, column.name, kindOf(value)));
   }
   const operand = keyPrefix(column.nullable, cell as string | Uint8Array);
@@ -127,7 +133,7 @@ function compileIn(target: Target, given: readonly Value[]): Compiled {
   const values = new Map<string, Comparable>();
   for (const value of given) {
     if (isFraction(target, value)) continue;
-    const cell = cellOf(column, value);
+    const cell = cellOf(target, value);
     if (cell === undefined) return err(wrongValueType(table, column, value));
     const operand = operandOf(column, cell);
     // Null matches nothing in a column that is never null, but its empty operand would be the range of all keys.
@@ -147,7 +153,7 @@ function compileComparison(target: Target, operator: Test['operator'], value: Va
     const none: Predicate = { kind: 'in', place, operands: [], values: [] };
     return ok(operator === 'eq' ? none : not(none));
   }
-  const cell = cellOf(column, value);
+  const cell = cellOf(target, value);
   if (cell === undefined) return err(wrongValueType(table, column, value));
   return ok({
     kind: 'test',
@@ -158,11 +164,16 @@ function compileComparison(target: Target, operator: Test['operator'], value: Va
   });
 }
 
-function decodedOperand({ column, ignoreCase }: Target, operator: Operator, value: Value): JsonValue | undefined {
+function decodedOperand(
+  { column, ignoreCase, version }: Target,
+  operator: Operator,
+  value: Value,
+): JsonValue | undefined {
   if (columnRules[column.type].cell === 'bytes') {
     const cell = toCell('bytes', value);
     return cell === undefined ? undefined : (comparableOf('bytes', cell) as string);
   }
+  if (typeof value === 'string' && column.type === 'uuid') return soughtCell('uuid', value, version) as string;
   if (typeof value === 'string') return ignoreCase ? foldCase(value) : value;
   if (operator === 'prefix') return undefined;
   if (column.type === 'json') return isJsonValue(value) ? value : undefined;
@@ -171,8 +182,8 @@ function decodedOperand({ column, ignoreCase }: Target, operator: Operator, valu
 
 function compileDecoded(target: Target, operator: Operator, given: unknown): Compiled {
   const { table, place, column, steps, ignoreCase } = target;
-  const { hasSubstrings, cell } = columnRules[column.type];
-  if (column.type !== 'json' && (!hasSubstrings || (ignoreCase && cell !== 'text'))) {
+  const { cell } = columnRules[column.type];
+  if (column.type !== 'json' && (!hasSubstrings(target) || (ignoreCase && cell !== 'text'))) {
     return err(wrongOperator(table, column.name, column.type, ignoreCase ? 'ignoreCase' : operator));
   }
   const operands: JsonValue[] = [];
@@ -242,9 +253,14 @@ function groupOf(kind: Group['kind'], compiled: readonly Compiled[]): Compiled {
 }
 
 /** Compiles a validated condition on one column, or on a path into it. */
-export function compileCondition(table: Readable, name: string, given: unknown): Compiled {
+export function compileCondition(
+  table: Readable,
+  name: string,
+  given: unknown,
+  version: number = protocolVersion,
+): Compiled {
   const parts: Compiled[] = [];
-  compileColumn(table, name, given, protocolVersion, parts);
+  compileColumn(table, name, given, version, parts);
   return groupOf('and', parts);
 }
 

@@ -15,10 +15,10 @@ function keyRow({ keyPlaces, columns }: TableState, cellOf: (column: Column, pla
   return shown;
 }
 
-/** A valid primary key, as rejections show it. */
+/** A primary key that was looked up, as rejections show it. */
 export function shownKey(table: TableState, key: Fields): Row {
   const row = rowOfFields(key);
-  return keyRow(table, ({ name, type }) => toCell(type, row[name] as Value) as Cell);
+  return keyRow(table, ({ name, type }) => (toCell(type, row[name] as Value) ?? row[name]) as Cell);
 }
 
 /** The primary key of a stored row, as rejections show it. */

@@ -1,0 +1,14 @@
+import { uuidSearchVersion } from '../limits.ts';
+import { toCell } from './cell.ts';
+import type { Cell, ColumnType, Value } from './value.ts';
+
+/** Whether a column of this type is searched like text, in lower case. */
+export const isSoughtAsText = (type: ColumnType, version: number): boolean =>
+  type === 'uuid' && version >= uuidSearchVersion;
+
+/** The cell to compare stored ones with. Unlike a stored uuid, it may be any text, which then equals no row's value. */
+export function soughtCell(type: ColumnType, value: Value, version: number): Cell | undefined {
+  const cell = toCell(type, value);
+  if (cell !== undefined || typeof value !== 'string' || !isSoughtAsText(type, version)) return cell;
+  return value.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
+}
