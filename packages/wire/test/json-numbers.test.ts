@@ -16,6 +16,9 @@ test.each([
   '0.10000000000000001',
   '1.9999999999999998E23',
   '5e-324',
+  '1.000000000000000056e-01',
+  // C's print of 600.000030517578125, which is a tie.
+  '600.00003051757812',
 ])('%s is accepted', (number) => {
   expect(parseJson(`{"a":[${number}]}`)).toEqual({ ok: true, value: { a: [Number(number)] } });
 });

@@ -3,6 +3,9 @@
 /** Significant digits that identify every double. C's `%.17g` and some JSON libraries always print this many. */
 const doubleDigitsMax = 17;
 
+/** The most that `toPrecision` prints. */
+const printedDigitsMax = 100;
+
 /** A number without an exponent that is no longer than this always survives. */
 const safeLengthMax = 15;
 
@@ -20,7 +23,8 @@ function decimalOf(number: string): readonly [digits: string, exponent: number] 
 
 /**
  * Whether a double keeps the value of a JSON number: it is printed with that value again. A fraction may also be the
- * double's own first 16 or 17 digits, such as 0.10000000000000001. An integer may not, because it may be an id.
+ * double's own first 16 or 17 digits, such as 0.10000000000000001, or more with an exponent, as NumPy prints them. An
+ * integer may not, because it may be an id.
  */
 export function fitsDouble(number: string): boolean {
   const value = Number(number);
@@ -32,7 +36,11 @@ export function fitsDouble(number: string): boolean {
     return other[0] === digits && other[1] === exponent;
   };
   if (isSameAs(String(value))) return true;
-  return /[.eE]/.test(number) && digits.length <= doubleDigitsMax && isSameAs(value.toPrecision(digits.length));
+  const digitsMax = /[eE]/.test(number) ? printedDigitsMax : number.includes('.') ? doubleDigitsMax : 0;
+  if (digits.length > digitsMax) return false;
+  // C rounds a tie to the even digit, and `toPrecision` rounds it up.
+  const isTie = /[02468]$/.test(digits) && decimalOf(value.toPrecision(printedDigitsMax))[0] === `${digits}5`;
+  return isTie || isSameAs(value.toPrecision(digits.length));
 }
 
 /** The index after the string that opens at `start`. */
