@@ -19,8 +19,7 @@ const list = (text: string, before: readonly string[] = []): readonly string[] =
   ...text.split(',').map((part) => part.trim()),
 ];
 
-function pair(flag: string, text: string, example: string): readonly [string, string] {
-  const at = text.lastIndexOf('=');
+function pair(flag: string, text: string, example: string, at = text.lastIndexOf('=')): readonly [string, string] {
   if (at <= 0 || at === text.length - 1)
     throw new UsageFailure(`${flag} takes pairs such as ${example}, not "${text}".`);
   return [text.slice(0, at).trim(), text.slice(at + 1).trim()];
@@ -51,6 +50,11 @@ function addTableFlags(command: Command): void {
     .optionsGroup('Rows:')
     .option('--table <name>', 'import plain rows into this table')
     .option('--tenant <n>', "select the table's tenant (default: the one that has the table)", lineNumber('--tenant'))
+    .option(
+      '--with <table=file>',
+      'also import this file, for tables that refer to each other; repeatable',
+      (text, before: Pairs<string> = []) => [...before, pair('--with', text, 'staff=staff.csv', text.indexOf('='))],
+    )
     .option('--create', 'create the tenant, table and columns that are missing')
     .option('--primary-key <a,b>', 'use this key for a new table (default: a unique id column, or row numbers)', list)
     .option('--dry-run', 'check the file and show its columns and first rows, without writing')
@@ -79,7 +83,10 @@ function addFileFlags(command: Command): void {
     .addOption(new Option('--no-header', "read CSV without column names, in the table's order").conflicts('headerLine'))
     .option('--first-line <n>', 'skip CSV rows before this line', lineNumber('--first-line'))
     .option('--last-line <n>', 'skip CSV rows after this line', lineNumber('--last-line'))
-    .option('--allow-short-rows', 'treat values that a CSV row lacks as empty');
+    .option('--allow-short-rows', 'treat values that a CSV row lacks as empty')
+    .option('--keep-empty-rows', 'import CSV rows that have no values')
+    .option('--keep-spaces', 'keep the spaces around unquoted CSV text')
+    .option('--keep-apostrophes', "keep the apostrophe of CSV text such as '=1+1");
 }
 
 function addValueFlags(command: Command): void {
@@ -128,7 +135,8 @@ export function refuseRowFlags(command: Command): void {
     throw new UsageFailure(`${given.long} applies to a file of rows. Name their table with --table.`);
 }
 
-export function checkNames({ table, rename = [] }: RowFlags): void {
+export function checkNames({ table, with: others = [], rename = [] }: RowFlags): void {
   checkName('--table', table);
+  for (const [other] of others) checkName('--with', other);
   for (const [, column] of rename) checkName('--rename', column);
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { Database } from '@kimberlite/client';
 import type { CommandInput } from '@kimberlite/kernel';
 import { askWhole } from '@kimberlite/tooling';
+import fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { startDatabase, type TestDatabase } from '../../testing/src/index.ts';
 import { run } from './harness.ts';
@@ -197,6 +198,7 @@ describe('an export', () => {
     ['"positive"', '"other"', 'has no check "other"'],
     ['["dev","ops"]', '["dev","ops","qa"]', 'allows ["dev","ops"]'],
     ['"name":"email","type":"text?"', '"name":"email","type":"uuid?"', 'has the type text, not uuid'],
+    ['"name":"email","type":"text?"', '"name":"email","type":"bytes?"', 'has the type text, not bytes'],
     [',"ignoreCase":true', '', 'has ignoreCase true, not false'],
   ])('conflicts with existing tables if %s is %s', async (before, after, message) => {
     await hire(3);
@@ -205,6 +207,55 @@ describe('an export', () => {
     const { error } = JSON.parse((await cli('import copy.jsonl --json')).out);
     expect(error).toMatchObject({ code: 'DefinitionConflict', message: expect.stringContaining(message) });
   });
+});
+
+describe('an export of every type', () => {
+  const columns = {
+    f: 'float?',
+    i: 'int?',
+    s: 'text?',
+    b: 'bytes?',
+    at: 'timestamp?',
+    j: 'json?',
+    d: 'decimal?',
+    ok: 'bool?',
+  };
+  const cell = <T>(values: fc.Arbitrary<T>) => fc.option(values, { freq: 10 });
+  const int64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }).map(String);
+  const row = fc.record({
+    f: cell(fc.oneof(fc.double({ noNaN: true, noDefaultInfinity: true }), int64.map(Number))),
+    i: cell(int64),
+    s: cell(
+      fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom('NULL', '\\N', '1', ' ', "'", '=1', 'Grand total')),
+    ),
+    b: cell(fc.uint8Array().map((bytes) => Buffer.from(bytes).toString('base64'))),
+    at: cell(fc.oneof(int64, fc.maxSafeInteger())),
+    j: cell(fc.jsonValue({ maxDepth: 2 }).filter((value) => !JSON.stringify(value).includes('__proto__'))),
+    d: cell(fc.stringMatching(/^-?[1-9]\d{0,18}(\.\d{1,18})?$/)),
+    ok: cell(fc.boolean()),
+  });
+
+  it('is imported unchanged from JSON lines and from CSV', async () => {
+    const rows = fc.sample(row, { seed: 1, numRuns: 500 }).map((each, id) => ({ id, ...each }));
+    await exec(source, table('t', columns), table('u', columns), insert('t', rows));
+    const original = await rowsOf(source, 't');
+    await exportCopy();
+    await imports();
+    expect(await rowsOf(copy, 't')).toEqual(original);
+    await imports(`export t --tenant ${source} --format csv --out t.csv`);
+    await imports(`import t.csv --tenant ${source} --table u`);
+    expect(await rowsOf(source, 'u')).toEqual(original);
+  });
+});
+
+it('does not take a projection of other rows for the exported one', async () => {
+  const projection = { type: 'CreateProjection', table: 't', projection: 'p', groupBy: [], aggregates: { n: 'count' } };
+  await exec(source, table('t', {}), { ...projection, where: { id: { gt: 1 } } });
+  await exportCopy();
+  await imports();
+  await imports();
+  readdress((text) => text.replace('"gt":1', '"gt":2'));
+  expect((await cli('import copy.jsonl')).err).toContain('has where {"id":{"gt":1}}, not {"id":{"gt":2}}');
 });
 
 describe('a file of rows', () => {
@@ -288,11 +339,57 @@ describe('a file of rows', () => {
     await exec(source, ...company);
     const awards = ['id,staffId', '1,2'];
     expect((await load(awards, '', 'awards')).err).toMatch(/Line 2: .*is empty.*Import table "staff" first/s);
-    expect((await load(['id,leadId', '1,1'], '', 'teams')).err).toContain('--ignore-columns leadId');
+    expect((await load(['id,leadId', '1,1'], '', 'teams')).err).toContain('--with staff=FILE');
     await load(['id,leadId', '1,1'], ' --ignore-columns leadId', 'teams');
     await load(['id,teamId', '1,1'], '', 'staff');
     expect((await load(['id,leadId', '1,1'], ' --on-duplicate replace', 'teams')).code).toBe(0);
     expect((await load(awards, '', 'awards')).err).toMatch(/Line 2: .*Import table "staff" first/s);
+  });
+
+  describe('of a table that requires another, which requires it', () => {
+    const teams = ['id,leadId', ...range(300).map((id) => `${id},${2 * id}`)];
+    const staff = ['id,teamId', ...range(600).map((id) => `${id},${Math.ceil(id / 2)}`)];
+    const loadBoth = (lines: readonly string[], flags = '') => {
+      writeFileSync(path('staff.csv'), lines.join('\n'));
+      return load(teams, ` --with staff=staff.csv${flags}`, 'teams');
+    };
+    const linesOf = async (name: string) => (await rowsOf(source, name, ['*'])).map((row) => Object.values(row).join());
+
+    beforeEach(() =>
+      exec(
+        source,
+        table('teams', { leadId: 'int' }),
+        table('staff', { teamId: 'int' }, { references: { team: to('teams', 'teamId') } }),
+        { type: 'AlterTable', table: 'teams', addReferences: { lead: to('staff', 'leadId') } },
+      ),
+    );
+
+    it('is imported with the other file, as the error advises', async () => {
+      expect((await load(teams, '', 'teams')).err).toContain('import them together: add --with staff=FILE');
+      expect((await loadBoth(staff, ' --dry-run')).err).toContain('600 rows can be read');
+      expect(await linesOf('staff')).toEqual([]);
+      const { out } = await loadBoth(staff, ' --json');
+      expect(JSON.parse(out)).toMatchObject({ imported: 300, with: [{ table: 'staff', imported: 600 }] });
+      expect([await linesOf('teams'), await linesOf('staff')]).toEqual([teams.slice(1), staff.slice(1)]);
+      expect((await load(['id,leadId', '301,601'], '', 'teams')).err).toContain('add --with staff=FILE');
+    });
+
+    it('is checked with it before the first write, and resumes with it', async () => {
+      expect((await loadBoth([...staff, '601,x'])).err).toContain('Line 602');
+      expect(await linesOf('teams')).toEqual([]);
+      expect((await loadBoth(staff.slice(0, -1))).err).toMatch(/Line 301 of in.csv: .*the end of staff.csv/s);
+      expect((await loadBoth(staff, ' --resume')).code).toBe(0);
+      expect([await linesOf('teams'), await linesOf('staff')]).toEqual([teams.slice(1), staff.slice(1)]);
+      expect(readdirSync(directory).sort()).toEqual(['in.csv', 'staff.csv']);
+    });
+  });
+
+  it('says what it stores for a missing value that cannot be null', async () => {
+    await exec(source, table('t', { n: { type: 'int', default: 7 }, s: 'text', other: 'int?' }));
+    const { err } = await load(['id,n,s', '1,1,', '2,,'], ' --on-duplicate replace');
+    expect(err).toMatch(
+      /"n" .*its default for 1 missing value, as on line 3.*"s" .*empty text for 2 .*replaced row.*other/s,
+    );
   });
 
   it('gets generated uuid keys that a resume recognizes', async () => {

@@ -39,8 +39,6 @@ describe('a new column', () => {
     ['4711-1-2', ''],
     ['2024.1.5', ''],
     ['(1) (2)', 'label'],
-    ['0 -0', 'sign'],
-    ['1.5 -0.0', 'sign'],
     ['true TRUE false', 'equal'],
     ['true yes 1', ''],
     ['1 none n/a', '--null'],
@@ -66,6 +64,8 @@ describe('a new column', () => {
     ['2,4 3', [2.4, 3], 'Preis'],
     ['2,4 3', [2.4, 3], 'v', ';'],
     ['2,4 30,12', [2.4, 30.12], 'v', ';'],
+    ['0 -0', [0, 0]],
+    ['1.5 -0.0', [1.5, 0]],
     ['(12.50) (3.00)', [-12.5, -3]],
   ])('reads %s as numbers', async (list, values, header, delimiter) => {
     expect(await column(fileOf(list.split(' '), header, delimiter))).toMatchObject({ values });
@@ -187,6 +187,7 @@ describe('inference keeps what was written, and keeps different values apart', (
     if (type === 'timestamp') return `2024-01-31T10:00:00.${padded(String(value).slice(-6))}Z`;
     if (typeof value === 'boolean') return text.toLowerCase() === String(value) ? text : String(value);
     if (typeof value !== 'number') return String(value);
+    if (text.includes('.') && value.toPrecision(17).replace(/0+$/, '') === text.replace(/0+$/, '')) return text;
     const [whole = '', fraction = ''] = value
       .toLocaleString('en', { useGrouping: false, maximumSignificantDigits: 21 })
       .split('.');

@@ -47,6 +47,7 @@ export function addImport(program: Command, context: Context): void {
     ['see how a file would be read', 'kimberlite import movies.csv --tenant 1 --table movies --create --dry-run'],
     ['create a table from it', 'kimberlite import movies.csv --tenant 1 --table movies --create'],
     ['update rows from JSON', 'kimberlite import changes.json --tenant 1 --table movies --on-duplicate replace'],
+    ['fill two tables that refer to each other', 'kimberlite import teams.csv --table teams --with staff=staff.csv'],
     ['import an export', 'kimberlite import all.jsonl'],
     ['import a compressed file', 'zcat all.jsonl.gz | kimberlite import -'],
   ]);
@@ -83,7 +84,7 @@ const existing = (count: number): string => (count === 0 ? '' : `; ${count} alre
 async function runRows(context: Context, file: ImportFile, flags: Flags & RowFlags): Promise<void> {
   const { terminal } = context;
   checkNames(flags);
-  const result = await importRows(file, {
+  const results = await importRows(file, {
     endpoints: endpointsOf(context, flags),
     flags,
     reporter: terminalReporter(terminal),
@@ -91,8 +92,9 @@ async function runRows(context: Context, file: ImportFile, flags: Flags & RowFla
       if (flags.json !== true) printSummary(terminal, summary, flags);
     },
   });
-  if (flags.json === true) printJson(context, documentOf(result));
-  else printResult(terminal, result);
+  if (flags.json !== true) return results.forEach((result) => printResult(terminal, result));
+  const [first, ...others] = results.map(documentOf);
+  printJson(context, { ...first, ...(others.length > 0 && { with: others }) });
 }
 
 /** Prints the columns if any is new or has another name than its header, and then the notes. */

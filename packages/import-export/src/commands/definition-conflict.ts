@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Column, Command, CreateTable } from '@kimberlite/kernel';
 import { ask, type ColumnShape, type Reader } from '@kimberlite/tooling';
 import { toJson, validate } from '@kimberlite/wire';
+import { isObject } from '../files/json-source.ts';
 
 // An import skips a table, index or projection whose name is taken. That is right only if the existing one serves the same
 // purpose: under another primary key, for example, the imported rows would overwrite each other.
@@ -36,6 +37,14 @@ function definitionOf(command: Command): Definition | null {
 
 const show = (value: unknown): string => JSON.stringify(value);
 
+/** A `where` without optional `eq`s, and without the punctuation of JSON paths, which the cluster respells. */
+function comparable(where: unknown): unknown {
+  if (Array.isArray(where)) return where.map(comparable);
+  if (!isObject(where)) return where;
+  const members = Object.entries(where).map(([name, member]) => [name.replaceAll(/[.[\]"']/g, ''), comparable(member)]);
+  return members.length === 1 && 'eq' in where ? members[0]?.[1] : Object.fromEntries(members);
+}
+
 /** How a table's references or checks differ from those that a file names. `isRequired` makes a missing one a difference. */
 function namedConflict(existing: Row, kind: 'reference' | 'check', wanted: Row, isRequired: boolean): string | null {
   const present = new Map(Object.entries(existing[`${kind}s`] ?? {}));
@@ -53,7 +62,9 @@ function namedConflict(existing: Row, kind: 'reference' | 'check', wanted: Row, 
 /** A rule of a column that the existing one lacks. The cluster would accept the rows without it. */
 function lackedRule({ type, values, generated }: Column, found: ColumnShape): string | null {
   const foundType = found.type.replace('?', '');
-  if ((type === 'decimal' || type === 'uuid') && foundType !== type) return `has the type ${foundType}, not ${type}`;
+  // Text and bytes would take each other's values, as base64.
+  const mustMatch = type === 'decimal' || type === 'uuid' || type === 'bytes' || foundType === 'bytes';
+  if (mustMatch && foundType !== type) return `has the type ${foundType}, not ${type}`;
   if (generated === 'uuid' && found.generated !== generated) return 'does not generate uuids';
   if (values === undefined || isDeepStrictEqual(new Set(values), new Set(found.values))) return null;
   return `allows ${found.values === undefined ? 'all values' : show(found.values)}, not ${show(values)}`;
@@ -116,6 +127,11 @@ export async function definitionConflict(client: Reader, command: unknown): Prom
     const found = existing[field] ?? false;
     if (isDeepStrictEqual(found, toJson(wanted))) continue;
     return `the existing ${kind} "${name}" has ${field} ${show(found)}, not ${show(wanted)}; ${fix}`;
+  }
+  if (valid.value.type === 'CreateProjection') {
+    const [found, wanted] = [existing['where'] ?? {}, toJson(valid.value.where ?? {})];
+    if (!isDeepStrictEqual(comparable(found), comparable(wanted)))
+      return `the existing projection "${name}" has where ${show(found)}, not ${show(wanted)}; ${fix}`;
   }
   return valid.value.type === 'CreateTable' ? tableConflict(valid.value, existing) : null;
 }

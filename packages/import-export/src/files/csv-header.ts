@@ -12,8 +12,14 @@ const isLabel = ({ values: [first = '', second = ''] }: CsvLine): boolean =>
   first.startsWith('```') || (first.endsWith(':') && !second.endsWith(':'));
 
 /** Years are common column names. */
+export const isYear = (value: string): boolean => /^(19|20)\d\d$/.test(value);
+
+/** The first value that is no column name. Some programs put apostrophes around values, as in `'40-49'`. */
 export const dataIn = ({ values }: CsvLine): string | undefined =>
-  values.find((value) => looksLikeData(value) && !/^(19|20)\d\d$/.test(value));
+  values.find((value) => {
+    const bare = value.replace(/^'(.*)'$/, '$1');
+    return looksLikeData(bare) && !isYear(bare);
+  });
 
 /** Ignores case, spaces and punctuation. */
 const folded = (name: string): string => name.toLowerCase().replaceAll(/[^\p{L}\p{N}]/gu, '');
@@ -23,6 +29,15 @@ const commonNames = `id key code name firstname lastname fullname surname userna
   status value note notes comment email phone address street city state region country zip postcode company department
   role customer product item sku price amount quantity qty date time age url
   nr nummer vorname nachname bezeichnung artikel kunde straße ort stadt plz land preis menge betrag datum`.split(/\s+/);
+
+const namesOf = (columns: readonly string[]): ReadonlySet<string> =>
+  new Set([...commonNames, ...columns].map(folded).filter((name) => name !== ''));
+
+/** Whether at least half of a line's values are columns of the table or common names. */
+export function hasKnownNames(line: CsvLine, columns: readonly string[]): boolean {
+  const names = namesOf(columns);
+  return line.values.filter((value) => names.has(folded(value))).length * 2 >= filled(line);
+}
 
 /** Values of a title that is as wide as the table. A longer line above an empty one is taken for the header. */
 const titleValuesMax = 3;
@@ -49,7 +64,7 @@ class HeaderSearch {
     this.lines = lines.filter((line) => filled(line) > 0);
     this.afterEmpty = new Set(lines.filter((_, i) => used[i - 1] === 0));
     this.width = Math.min(commonWidth, Math.max(...used));
-    this.names = new Set([...commonNames, ...columns].map(folded).filter((name) => name !== ''));
+    this.names = namesOf(columns);
   }
 
   find(): CsvLine | undefined {

@@ -1,5 +1,6 @@
 import { CliFailure, fail } from '@kimberlite/tooling';
 import { dataIn, filled, findHeader } from './csv-header.ts';
+import { headerNotes } from './csv-header-notes.ts';
 import { type CsvDialect, type CsvLine, csvLines, type EscapeStyle } from './csv-lines.ts';
 import { dumpLines } from './dump-lines.ts';
 import { quoted } from './field.ts';
@@ -15,11 +16,18 @@ export interface CsvFlags {
   readonly firstLine?: number;
   readonly lastLine?: number;
   readonly allowShortRows?: boolean;
+  readonly keepSpaces?: boolean;
+  readonly keepApostrophes?: boolean;
+  readonly keepEmptyRows?: boolean;
 }
 
 export interface CsvLayout extends CsvDialect {
   /** Null with --no-header. */
   readonly header: CsvLine | null;
+  /** The line at which parsing starts. */
+  readonly from: number;
+  /** What was guessed about the header. */
+  readonly notes: readonly string[];
   /** The number of values in a row. */
   readonly width: number;
   /** True if the file quotes only some values, so that quotes mark a value as text. */
@@ -98,14 +106,14 @@ function checkedHeader(shape: Shape, { headerLine, escapes = 'none' }: CsvFlags,
 /** Finds the delimiter and the header from the start of a file. `columns` are those of the table, if it exists. */
 export async function detectLayout(sample: string, flags: CsvFlags, columns: readonly string[]): Promise<CsvLayout> {
   const quotes = flags.quotes !== false;
-  const { escapes = 'none' } = flags;
+  const { escapes = 'none', keepSpaces = false } = flags;
   const declared = /^"?sep=([^\r\n"])"?[,;\t]*[\r\n]/i.exec(sample)?.[1];
   const given = flags.delimiter ?? declared;
   const hasHeader = flags.header !== false;
   const from = (hasHeader ? flags.headerLine : flags.firstLine) ?? (declared === undefined ? 1 : 2);
   const shapes: Shape[] = [];
   for (const delimiter of given === undefined ? delimiters : [given]) {
-    shapes.push(shapeOf(delimiter, await sampleLines(sample, { delimiter, quotes, escapes }, from)));
+    shapes.push(shapeOf(delimiter, await sampleLines(sample, { delimiter, quotes, escapes, keepSpaces }, from)));
   }
   // Databases separate with tabs by default. The commas of a dump with one column are text, unless all lines agree.
   const isEven = ({ lines, width }: Shape): boolean =>
@@ -118,5 +126,7 @@ export async function detectLayout(sample: string, flags: CsvFlags, columns: rea
   const quotesMarkText = header !== null && header.values.length === 1 ? hasBare(header) : rows.some(hasBare);
   const hasEmptyText = quotesMarkText || (header !== null && hasBare(header));
   const width = header?.values.length ?? shape.width;
-  return { delimiter: shape.delimiter, quotes, escapes, header, width, quotesMarkText, hasEmptyText };
+  const notes = header === null || flags.headerLine !== undefined ? [] : headerNotes(header, shape.lines, columns);
+  const dialect = { delimiter: shape.delimiter, quotes, escapes, keepSpaces };
+  return { header, from: header?.line ?? from, notes, width, quotesMarkText, hasEmptyText, ...dialect };
 }

@@ -12,6 +12,8 @@ export interface CsvLine {
   readonly values: readonly string[];
   /** Which values were quoted; null if none was. */
   readonly quoted: readonly boolean[] | null;
+  /** The values with the spaces around the unquoted ones. Absent if there are no such spaces. */
+  readonly padded?: readonly string[] | undefined;
   /** Set for a database dump, which marks null itself and whose text is never trimmed or protected. */
   readonly fields?: readonly Field[];
 }
@@ -51,25 +53,41 @@ function closingQuote(raw: string, from: number): number {
   return at === -1 ? raw.length : at;
 }
 
+function withoutLineEnd(text: string): string {
+  const rest = text.endsWith('\n') ? text.slice(0, -1) : text;
+  return rest.endsWith('\r') ? rest.slice(0, -1) : rest;
+}
+
+/** An unquoted value as written. The parser's source text has U+FFFD in place of a no-break space that it trimmed. */
+function withSpaces(source: string, parsed: string): string {
+  const [text, rest] = [withoutLineEnd(source), withoutLineEnd(parsed)];
+  return text.length === rest.length
+    ? rest
+    : text.slice(0, text.length - rest.length).replaceAll('\ufffd', '\u00a0') + rest;
+}
+
 /**
  * Finds the quoted values of a record in its source text. The parser reports quoting only through a callback for each
  * value, which is several times slower.
  */
-function withQuoting(line: number, record: readonly string[], raw: string, delimiter: string): CsvLine {
+function withQuoting(line: number, record: readonly string[], raw: string, dialect: CsvDialect): CsvLine {
+  const { delimiter, keepSpaces } = dialect;
   const endOfValue = (from: number): number => {
     const at = raw.indexOf(delimiter, from);
     return at === -1 ? raw.length : at;
   };
   const quoted: boolean[] = [];
+  const padded: string[] = [];
   let at = 0;
-  const values = record.map((value) => {
+  const values = record.map((value, i) => {
     const end = endOfValue(at);
-    // The parser's source text has U+FFFD in place of a trimmed no-break space.
-    const start = at + raw.slice(at, end).search(/[^\s\ufffd]|$/);
+    const from = at;
+    const start = keepSpaces ? at : at + raw.slice(at, end).search(/[^\s\ufffd]|$/);
     if (raw[start] !== '"') {
       quoted.push(false);
       at = end + 1;
-      return value.trimEnd();
+      padded[i] = withSpaces(raw.slice(from, end), value);
+      return value.trim();
     }
     const close = closingQuote(raw, start);
     at = endOfValue(close) + 1;
@@ -78,9 +96,19 @@ function withQuoting(line: number, record: readonly string[], raw: string, delim
     if (isQuoted) return raw.slice(start + 1, close).replaceAll('""', '"');
     // `"Weird" Al` is plain text. Across lines, such a value has swallowed other rows.
     if (/[\r\n]/.test(value)) throw unclosedQuote(line);
+    padded[i] = withSpaces(raw.slice(from, at - 1), raw.slice(start, at - 1));
     return raw.slice(start, at - 1).trimEnd();
   });
-  return { line, values, quoted };
+  const isPadded = padded.some((text, i) => text !== values[i]);
+  return { line, values, quoted, padded: isPadded ? values.map((value, i) => padded[i] ?? value) : undefined };
+}
+
+function withoutQuoting(line: number, record: readonly string[], raw: string, { delimiter }: CsvDialect): CsvLine {
+  const values = record.map((value) => value.trim());
+  const length = values.reduce((sum, value) => sum + value.length + 1, -1);
+  if (withoutLineEnd(raw).length === length) return { line, values, quoted: null, padded: undefined };
+  const padded = raw.split(delimiter).map((source, i) => withSpaces(source, record[i] ?? ''));
+  return { line, values, quoted: null, padded };
 }
 
 function parseFailure(error: unknown, line: number): unknown {
@@ -104,20 +132,23 @@ export interface CsvDialect {
   readonly quotes: boolean;
   /** The database whose backslash escapes the file has. */
   readonly escapes: EscapeStyle;
+  /** True if spaces around an unquoted value belong to it. */
+  readonly keepSpaces: boolean;
 }
 
 /** Parses CSV text from `firstLine` on. Records before a syntax error are yielded before it is thrown. */
 export async function* csvLines(
   text: AsyncIterable<string> | Iterable<string>,
-  { delimiter, quotes }: CsvDialect,
+  dialect: CsvDialect,
   firstLine = 1,
 ): AsyncGenerator<readonly CsvLine[]> {
+  const { delimiter, quotes, keepSpaces } = dialect;
   const parser = parse({
     delimiter,
     quote: quotes ? '"' : false,
     record_delimiter: ['\r\n', '\n', '\r'],
     raw: true,
-    ltrim: true,
+    ltrim: !keepSpaces,
     relax_quotes: true,
     relax_column_count: true,
     max_record_size: recordBytesMax,
@@ -131,11 +162,7 @@ export async function* csvLines(
     try {
       for (const { record, raw } of parsed.splice(0)) {
         const hasQuotes = quotes && raw.includes('"');
-        lines.push(
-          hasQuotes
-            ? withQuoting(line, record, raw, delimiter)
-            : { line, values: record.map((v) => v.trimEnd()), quoted: null },
-        );
+        lines.push((hasQuotes ? withQuoting : withoutQuoting)(line, record, raw, dialect));
         line += 1 + (hasQuotes ? (raw.trimEnd().match(lineEnds)?.length ?? 0) : 0);
       }
     } finally {

@@ -1,10 +1,10 @@
-import { fail } from '@kimberlite/tooling';
+import { counted, fail } from '@kimberlite/tooling';
 import { looksLikeData } from './csv-header.ts';
 import { type CsvFlags, type CsvLayout, parserOf } from './csv-layout.ts';
 import type { CsvLine } from './csv-lines.ts';
 import { restoreText } from './csv-text.ts';
-import { Bare, type Field, type FileRecord, quoted, type RecordSource } from './field.ts';
-import { isTotalsLabel } from './totals.ts';
+import { Bare, type Field, type FileRecord, quoted, type RecordSource, type TextChange } from './field.ts';
+import { checkTotals, closingRowsMax } from './totals.ts';
 
 /** Rows that show whether a column holds numbers. */
 const unitsSampleRows = 20;
@@ -29,18 +29,24 @@ function checkWidth(
   throw fail('NotCsv', `Line ${line} has ${count}, but the file has ${width} columns.`, fix + orDump);
 }
 
-function fieldsOf({ values, quoted }: CsvLine, { width, delimiter, quotesMarkText, hasEmptyText }: CsvLayout): Field[] {
+function recordOf({ line, values, quoted, padded }: CsvLine, layout: CsvLayout, flags: CsvFlags): FileRecord {
+  const { width, delimiter, quotesMarkText, hasEmptyText, keepSpaces } = layout;
   const fields: Field[] = [];
-  for (let i = 0; i < width; i++) {
-    const value = values[i] ?? '';
-    const text = restoreText(value);
-    const isQuoted = quoted?.[i] === true;
+  let changes: TextChange[] | undefined;
+  for (let place = 0; place < width; place++) {
+    const trimmed = values[place] ?? '';
+    const written = padded?.[place] ?? trimmed;
+    const value = keepSpaces ? written : trimmed;
+    const text = flags.keepApostrophes === true ? value : restoreText(value);
+    if (value !== written) (changes ??= []).push({ place, removed: 'spaces', written });
+    if (text !== value) (changes ??= []).push({ place, removed: 'apostrophe', written });
+    const isQuoted = quoted?.[place] === true;
     // A value that contains the delimiter has to be quoted, so its quotes say nothing about its type.
     const isText = isQuoted && ((quotesMarkText && !value.includes(delimiter)) || value !== value.trim());
     if (value === '') fields.push(isQuoted && hasEmptyText ? '' : null);
-    else fields.push(isText || text !== value ? text : new Bare(value));
+    else fields.push(isText || text !== value ? text : new Bare(trimmed, value));
   }
-  return fields;
+  return { line, fields, changes };
 }
 
 /** A row of units has words above columns of numbers, and no number of its own. */
@@ -60,16 +66,38 @@ function refuseUnits([first, ...others]: readonly CsvLine[]): void {
   );
 }
 
-function refuseTotals(last: CsvLine | undefined, { quotesMarkText }: CsvLayout): void {
-  const at = last?.values.findIndex((value) => value !== '') ?? -1;
-  const label = last?.values[at] ?? '';
-  if (last === undefined || !isTotalsLabel(label) || !last.values.some(looksLikeData)) return;
-  if (quotesMarkText && last.quoted?.[at] === true) return;
-  throw fail(
-    'AmbiguousRow',
-    `Line ${last.line} looks like a row of totals: it starts with ${quoted(label)}.`,
-    `Pass --last-line ${last.line - 1} to skip it, or --last-line ${last.line} to import it.`,
-  );
+/** Finds the lines that are skipped although they may be rows, and the rows that may be headers. */
+class LineNotes {
+  private readonly layout: CsvLayout;
+  private emptyRows = 0;
+  private firstEmpty = 0;
+  /** Empty lines since the latest row. Those at the end of a file are no rows. */
+  private emptyLines = 0;
+  private repeatedHeader = 0;
+
+  constructor(layout: CsvLayout) {
+    this.layout = layout;
+  }
+
+  observe({ line, values }: CsvLine, isRow: boolean): void {
+    const { width, header } = this.layout;
+    if (isRow) {
+      this.emptyRows += this.emptyLines;
+      this.emptyLines = 0;
+      if (header?.values.every((name, i) => name === values[i]) === true) this.repeatedHeader ||= line;
+    } else if (values.length === width) {
+      this.firstEmpty ||= line;
+      if (width === 1) this.emptyLines += 1;
+      else this.emptyRows += 1;
+    }
+  }
+
+  notes(): readonly string[] {
+    const { emptyRows, firstEmpty, repeatedHeader } = this;
+    const empty = `Skipped ${counted(emptyRows, 'row')} without values, such as line ${firstEmpty}; --keep-empty-rows imports them.`;
+    const repeated = `Line ${repeatedHeader} repeats the header and is read as a row; remove it, or pass --last-line ${repeatedHeader - 1}.`;
+    return [...(emptyRows > 0 ? [empty] : []), ...(repeatedHeader > 0 ? [repeated] : [])];
+  }
 }
 
 /** The rows of a CSV file. `names` are the column names of a file without a header. */
@@ -85,29 +113,42 @@ export function csvSource(
   const { firstLine = 1, lastLine = Infinity } = flags;
   // A dump has no rows of units or totals, and a row of empty values is data.
   const isDump = layout.escapes !== 'none';
+  const isInRange = ({ line }: CsvLine): boolean => line !== header?.line && line >= firstLine && line <= lastLine;
+  const isEmptyRow = ({ values, quoted, padded }: CsvLine): boolean =>
+    (values.length === width &&
+      (isDump || flags.keepEmptyRows === true || (layout.keepSpaces && padded !== undefined))) ||
+    (layout.quotesMarkText && quoted !== null);
   const isRow = (line: CsvLine): boolean =>
-    line.line !== header?.line &&
-    line.line >= firstLine &&
-    line.line <= lastLine &&
-    (!isBlank(line) || (isDump ? line.values.length === width : layout.quotesMarkText && line.quoted !== null)) &&
+    (!isBlank(line) || isEmptyRow(line)) &&
     !(width > 1 && line.values.length === 1 && /^(```|\x1a)$/.test(line.values[0] ?? ''));
+  async function* rows(lineNotes?: LineNotes): AsyncGenerator<readonly CsvLine[]> {
+    for await (const group of parserOf(layout)(text(), layout, layout.from)) {
+      const lines = group.filter(isInRange);
+      if (lineNotes !== undefined) for (const line of lines) lineNotes.observe(line, isRow(line));
+      yield lines.filter(isRow);
+      if ((group.at(-1)?.line ?? 0) >= lastLine) return;
+    }
+  }
+  /** Null until the file has been read to its end. */
+  let notes: readonly string[] | null = null;
   async function* read(): AsyncGenerator<readonly FileRecord[]> {
+    const lineNotes = notes === null ? new LineNotes(layout) : undefined;
     const first: CsvLine[] = [];
-    let last: CsvLine | undefined;
-    for await (const group of parserOf(layout)(text(), layout, header?.line ?? firstLine)) {
-      const lines = group.filter(isRow);
+    let last: readonly CsvLine[] = [];
+    for await (const lines of rows(lineNotes)) {
       if (!isDump && flags.firstLine === undefined && first.length < unitsSampleRows) {
         first.push(...lines.slice(0, unitsSampleRows));
         refuseUnits(first);
       }
-      for (const line of lines) {
-        checkWidth(line, layout, needed, last);
-        last = line;
-      }
-      yield lines.map((line) => ({ line: line.line, fields: line.fields ?? fieldsOf(line, layout) }));
-      if ((group.at(-1)?.line ?? 0) >= lastLine) return;
+      for (const [i, line] of lines.entries()) checkWidth(line, layout, needed, lines[i - 1] ?? last.at(-1));
+      last = [...last, ...lines.slice(-closingRowsMax)].slice(-closingRowsMax);
+      yield lines.map((line) =>
+        line.fields === undefined ? recordOf(line, layout, flags) : { line: line.line, fields: line.fields },
+      );
     }
-    if (!isDump && flags.lastLine === undefined) refuseTotals(last, layout);
+    if (lineNotes === undefined) return;
+    const mayHaveTotals = !isDump && flags.lastLine === undefined;
+    notes = [...lineNotes.notes(), ...(mayHaveTotals ? await checkTotals(last, layout.quotesMarkText, rows) : [])];
   }
-  return { headers, delimiter, read };
+  return { headers, delimiter, read, notes: () => [...layout.notes, ...(notes ?? [])] };
 }

@@ -2,8 +2,9 @@ import { isUtf8 } from 'node:buffer';
 import { type CliFailure, fail, UsageFailure } from '@kimberlite/tooling';
 import iconv from 'iconv-lite';
 import { refusingBinary, signatureBytes } from './binary-formats.ts';
+import { quoted } from './field.ts';
 import type { Input } from './input.ts';
-import { wideEncodingOf } from './transcode.ts';
+import { decodingCheck, wideEncodingOf } from './transcode.ts';
 
 // Decoding uses iconv-lite because Node 20's TextDecoder reads Windows-1252 as Latin-1, which loses € and curly quotes.
 
@@ -22,27 +23,54 @@ function completeLength(bytes: Uint8Array): number {
   return bytes.length;
 }
 
+/** Bytes of an unfinished line that wait for the next chunk. */
+const heldBytesMax = 65_536;
+
 const utf8Sequence = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}/;
-/** Bytes that Windows-1252 does not define, or more non-ASCII letters in a row than Western languages have. */
-const notWestern = /[\x81\x8d\x8f\x90\x9d]|[\xc0-\xff]{4}|[\x80-\xff]{6}/;
+/**
+ * Bytes that Windows-1252 does not define, more non-ASCII letters in a row than Western languages have, or one of `³¹¾Ÿ`
+ * inside a word, where Central European encodings have letters.
+ */
+const notWestern =
+  /[\x81\x8d\x8f\x90\x9d]|[\xc0-\xff]{4}|[\x80-\xff]{6}|[a-z\xe0-\xff][\xb3\xb9\xbe\x9f][a-z\xe0-\xff]{2}/;
+
+/** The encoding that is most often mistaken for Windows-1252. */
+const rival = 'windows-1250';
+const decodeBytes = (latin1: string, encoding: string): string => iconv.decode(Buffer.from(latin1, 'latin1'), encoding);
+const isDisputed = (word: string): boolean => decodeBytes(word, rival) !== decodeBytes(word, 'windows-1252');
+
+/** Lines that are searched for a word that the two encodings read differently. */
+const searchedLinesMax = 10_000;
 
 /** The first line with each kind of byte. */
 interface Evidence {
   invalid?: number;
   utf8?: number;
   foreign?: number;
+  /** The bytes of a word that is not ASCII, preferably a disputed one. */
+  example?: { readonly line: number; readonly word: string; readonly isDisputed: boolean };
 }
 
 async function gatherEvidence(input: Input): Promise<Evidence> {
   const found: Evidence = {};
-  let line = 1;
+  let [line, searched] = [1, 0];
+  const findExample = (part: string, at: number): void => {
+    if (found.example?.isDisputed === true || searched++ >= searchedLinesMax) return;
+    const words = part.match(/[A-Za-z\x80-\xff]+/g)?.filter((word) => /[\x80-\xff]/.test(word)) ?? [];
+    const disputed = words.find(isDisputed);
+    if (disputed !== undefined) found.example = { line: at, word: disputed, isDisputed: true };
+    found.example ??= { line: at, word: words[0] ?? '', isDisputed: false };
+  };
   const examine = (bytes: Buffer): void => {
     const text = bytes.toString('latin1');
     const isPlain = isUtf8(bytes) && (found.utf8 !== undefined || !utf8Sequence.test(text));
     for (const [i, part] of isPlain ? [] : text.split('\n').entries()) {
       if (!/[\x80-\xff]/.test(part)) continue;
       if (isUtf8(Buffer.from(part, 'latin1'))) found.utf8 ??= line + i;
-      else found.invalid ??= line + i;
+      else {
+        found.invalid ??= line + i;
+        findExample(part, line + i);
+      }
       if (notWestern.test(part)) found.foreign ??= line + i;
     }
     for (let at = text.indexOf('\n'); at !== -1; at = text.indexOf('\n', at + 1)) line += 1;
@@ -50,7 +78,9 @@ async function gatherEvidence(input: Input): Promise<Evidence> {
   let rest = Buffer.alloc(0);
   for await (const chunk of input.chunks()) {
     const bytes = Buffer.concat([rest, chunk]);
-    const length = completeLength(bytes);
+    // Whole lines, so that no word is cut.
+    const length =
+      bytes.length - bytes.lastIndexOf('\n') > heldBytesMax ? completeLength(bytes) : bytes.lastIndexOf('\n') + 1;
     examine(bytes.subarray(0, length));
     rest = bytes.subarray(length);
   }
@@ -61,22 +91,40 @@ async function gatherEvidence(input: Input): Promise<Evidence> {
 const notUtf8 = (line: number, rest: string, fix: string): CliFailure =>
   fail('NotText', `Line ${line} is not UTF-8 text${rest}.`, fix);
 
+function guessNote({ line, word, isDisputed }: NonNullable<Evidence['example']>): string {
+  const other = isDisputed ? `; ${rival} gives ${quoted(decodeBytes(word, rival))}` : '';
+  const example = `${quoted(decodeBytes(word, 'windows-1252'))} on line ${line}`;
+  return `The file is not UTF-8, and is read as windows-1252, which gives ${example}${other}. --encoding can change that.`;
+}
+
+/** Reads the file to its end, so that a byte which the encoding lacks is found before the first write. */
+async function checkDecodes(input: Input, encoding: string): Promise<void> {
+  const check = decodingCheck(encoding);
+  for await (const text of decode(input.chunks(), encoding)) check(text);
+}
+
 /** Determines a file's encoding. It reads the whole file, because the first accent may be on the last line. */
-export async function detectEncoding(input: Input, given: string | undefined): Promise<string> {
+export async function detectEncoding(
+  input: Input,
+  given: string | undefined,
+): Promise<{ readonly encoding: string; readonly notes: readonly string[] }> {
   let head = Buffer.alloc(0);
   for await (const chunk of refusingBinary(input.chunks())) {
     head = Buffer.concat([head, chunk]);
     if (head.length >= signatureBytes) break;
   }
   const known = given ?? wideEncodingOf(head);
-  if (known !== null && known !== 'utf-8') return known;
-  const { invalid, utf8, foreign } = await gatherEvidence(input);
-  if (invalid === undefined) return 'utf-8';
-  const name = 'Name its encoding with --encoding, such as windows-1252, windows-1251, shift_jis or gbk.';
+  if (known !== null && known !== 'utf-8') {
+    await checkDecodes(input, known);
+    return { encoding: known, notes: [] };
+  }
+  const { invalid, utf8, foreign, example } = await gatherEvidence(input);
+  if (invalid === undefined) return { encoding: 'utf-8', notes: [] };
+  const name = 'Name its encoding with --encoding, such as windows-1252, windows-1250, windows-1251, shift_jis or gbk.';
   if (given !== undefined) throw notUtf8(invalid, '', name);
   if (utf8 !== undefined) throw notUtf8(invalid, `, but line ${utf8} is`, `Correct the line. Or: ${name}`);
   if (foreign !== undefined) throw notUtf8(foreign, ', and does not look like Windows-1252', name);
-  return 'windows-1252';
+  return { encoding: 'windows-1252', notes: example === undefined ? [] : [guessNote(example)] };
 }
 
 /** Decodes chunks, and drops a byte order mark. */

@@ -1,9 +1,13 @@
 /** An unquoted CSV value. Its column decides whether it is a number, a date, text or null. */
 export class Bare {
+  /** Without the spaces around it. */
   readonly text: string;
+  /** What a text column stores. */
+  readonly asText: string;
 
-  constructor(text: string) {
+  constructor(text: string, asText = text) {
     this.text = text;
+    this.asText = asText;
   }
 }
 
@@ -28,12 +32,20 @@ export class Numeral {
  */
 export type Field = Bare | Numeral | string | number | bigint | boolean | object | null | undefined;
 
+/** A CSV value that lost the spaces around it, or the apostrophe that protects it in a spreadsheet. */
+export interface TextChange {
+  readonly place: number;
+  readonly removed: 'spaces' | 'apostrophe';
+  readonly written: string;
+}
+
 /** One row of a file. */
 export interface FileRecord {
   /** The line on which it starts, from 1. */
   readonly line: number;
   /** In the order of the file's headers. May be shorter than that list. */
   readonly fields: readonly Field[];
+  readonly changes?: readonly TextChange[] | undefined;
 }
 
 /** The rows of a file, which can be read any number of times. */
@@ -44,6 +56,19 @@ export interface RecordSource {
   readonly delimiter: string | null;
   /** Yields rows in groups, because one promise per row would dominate the run time. */
   readonly read: () => AsyncIterable<readonly FileRecord[]>;
+  /** What was guessed or left out. Complete once all rows have been read. */
+  readonly notes: () => readonly string[];
+}
+
+/** Calls `onGroup` before each group of records. */
+export function observed(source: RecordSource, onGroup: () => void): RecordSource {
+  async function* read(): ReturnType<RecordSource['read']> {
+    for await (const records of source.read()) {
+      onGroup();
+      yield records;
+    }
+  }
+  return { ...source, read };
 }
 
 /** The text of a field that has one, without surrounding spaces. */

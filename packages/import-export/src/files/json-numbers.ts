@@ -1,4 +1,5 @@
-import { fitsFloat, isNegativeZero } from '../values/numbers.ts';
+import { fitsDouble } from '@kimberlite/wire';
+import { isNegativeZero } from '../values/numbers.ts';
 import { Numeral } from './field.ts';
 
 // JSON.parse keeps neither long integers nor the spelling of numbers. These functions find them in valid JSON text.
@@ -10,8 +11,8 @@ export const isJsonNumber = (text: string): boolean => /^-?(?:0|[1-9]\d*)(?:\.\d
 
 export const isLongInteger = (token: string): boolean => /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token));
 
-/** Whether a JSON number has more digits than a float gives back. */
-export const isInexact = (token: string): boolean => !token.startsWith('"') && /\d/.test(token) && !fitsFloat(token);
+/** Whether a JSON number is no float's value. */
+export const isInexact = (token: string): boolean => !token.startsWith('"') && /\d/.test(token) && !fitsDouble(token);
 
 /** Whether a json column cannot store this JSON number as the same number. */
 export const isUnstorable = (token: string): boolean =>

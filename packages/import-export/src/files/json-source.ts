@@ -62,5 +62,5 @@ export function jsonSource(text: () => AsyncIterable<string>, acceptsWrapper: bo
     }
     if (count === 1 && !acceptsWrapper) refuseWrapper(row);
   }
-  return { headers, delimiter: null, read };
+  return { headers, delimiter: null, read, notes: () => [] };
 }

@@ -37,18 +37,26 @@ function isJson(sample: string, path: string | null, { format, delimiter, escape
   return /^\s*(\{\s*["}]|\[\s*[{[\]])/.test(sample) || /\.(jsonl?|ndjson)$/i.test(path ?? '');
 }
 
+const withNotes = (source: RecordSource, notes: readonly string[]): RecordSource => ({
+  ...source,
+  notes: () => [...notes, ...source.notes()],
+});
+
 /** Detects a file's encoding and format. The table's `columns` help to find a CSV header, or stand in for it. */
 export async function openRecords(
   input: Input,
   flags: FileFlags,
   columns: readonly string[],
 ): Promise<{ readonly source: RecordSource; readonly description: string }> {
-  const encoding = await detectEncoding(input, flags.encoding);
+  const { encoding, notes } = await detectEncoding(input, flags.encoding);
   const text = (): AsyncIterable<string> => decode(input.chunks(), encoding);
   const sample = await sampleOf(text());
   if (sample.trim() === '') throw fail('EmptyFile', 'The file is empty.', 'Check the program that wrote it.');
   if (isJson(sample, input.path, flags)) {
-    return { source: jsonSource(text, flags.format !== undefined), description: `JSON in ${encoding}` };
+    const hasRange = flags.firstLine !== undefined || flags.lastLine !== undefined;
+    const ignored = hasRange ? ['All rows are read, because --first-line and --last-line apply only to CSV.'] : [];
+    const source = withNotes(jsonSource(text, flags.format !== undefined), [...notes, ...ignored]);
+    return { source, description: `JSON in ${encoding}` };
   }
   const layout = await detectLayout(sample, flags.format === 'tsv' ? { delimiter: '\t', ...flags } : flags, columns);
   const { delimiter, header, width } = layout;
@@ -58,7 +66,7 @@ export async function openRecords(
   const separator = delimiterNames[delimiter] ?? JSON.stringify(delimiter);
   const where = header === null ? 'no header' : `header on line ${header.line}`;
   return {
-    source: csvSource(text, layout, flags, columns),
+    source: withNotes(csvSource(text, layout, flags, columns), notes),
     description: `${kindNames[layout.escapes]} in ${encoding}, separated by ${separator}, ${where}`,
   };
 }

@@ -1,3 +1,4 @@
+import { fail } from '@kimberlite/tooling';
 import type iconv from 'iconv-lite';
 
 /** UTF-16 or UTF-32 as the start of a file shows it: by a byte order mark, or by the zero bytes of ASCII letters. */
@@ -10,12 +11,32 @@ export function wideEncodingOf(head: Uint8Array): string | null {
   return null;
 }
 
+/**
+ * Returns a check for each piece of decoded text, in order. A decoder gives U+FFFD for bytes that its encoding lacks. In a
+ * Unicode encoding, that character may be the file's own.
+ */
+export function decodingCheck(encoding: string): (text: string) => string {
+  if (/^(utf|ucs|cesu|unicode|gb.?18030)/i.test(encoding)) return (text) => text;
+  let line = 1;
+  return (text) => {
+    const [valid = ''] = text.split('\ufffd', 1);
+    line += valid.split('\n').length - 1;
+    if (valid.length === text.length) return text;
+    throw fail(
+      'NotText',
+      `Line ${line} has bytes that are not ${encoding}.`,
+      'Correct the line, or name another --encoding.',
+    );
+  };
+}
+
 /** Converts a stream to UTF-8 if it is in the given encoding or in UTF-16. Other bytes pass unchanged. */
 export async function* asUtf8(
   input: AsyncIterable<Uint8Array | string>,
   given?: string,
 ): AsyncGenerator<Uint8Array | string> {
   let decoder: ReturnType<typeof iconv.getDecoder> | null | undefined;
+  const checked = decodingCheck(given ?? 'utf');
   for await (const chunk of input) {
     const bytes = Buffer.from(chunk);
     if (decoder === undefined) {
@@ -23,8 +44,8 @@ export async function* asUtf8(
       // Loaded only when needed, because its tables would slow the start of every command.
       decoder = encoding === 'utf-8' ? null : (await import('iconv-lite')).default.getDecoder(encoding);
     }
-    yield decoder === null ? bytes : decoder.write(bytes);
+    yield decoder === null ? bytes : checked(decoder.write(bytes));
   }
-  const rest = decoder?.end() ?? '';
+  const rest = checked(decoder?.end() ?? '');
   if (rest !== '') yield rest;
 }

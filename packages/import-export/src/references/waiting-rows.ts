@@ -38,6 +38,8 @@ interface Step {
   readonly commands: readonly RowCommand[];
 }
 
+type OnRejected = (line: number, error: ErrorReport, table: string) => void;
+
 export interface WaitingOptions {
   readonly client: Pick<Database, 'exec'>;
   readonly linksOf: (tenantId: number, table: string) => TableLinks;
@@ -98,10 +100,7 @@ export class WaitingRows {
    * Writes all rows, parents first. `onRejected` throws to stop, and `onProgress` may.
    * @param onProgress Called with the number of rows that are left, before each batch.
    */
-  async write(
-    onRejected: (line: number, error: ErrorReport) => void,
-    onProgress: (rowsLeft: number) => void,
-  ): Promise<void> {
+  async write(onRejected: OnRejected, onProgress: (rowsLeft: number) => void): Promise<void> {
     let batch: Step[] = [];
     let [bytes, left] = [0, this.size];
     const send = async (): Promise<void> => {
@@ -180,10 +179,7 @@ export class WaitingRows {
     return executeOne(this.options.client, command, { signal: this.options.signal });
   }
 
-  private async sendBatch(
-    steps: readonly Step[],
-    onRejected: (line: number, error: ErrorReport) => void,
-  ): Promise<void> {
+  private async sendBatch(steps: readonly Step[], onRejected: OnRejected): Promise<void> {
     const results = await Promise.all(steps.map((step) => this.send(step)));
     let isThrottled = false;
     for (const [i, step] of steps.entries()) {
@@ -198,7 +194,8 @@ export class WaitingRows {
       if (result.ok) continue;
       const { at, ...error } = result.error;
       const part = Number(/^commands\[(\d+)]/.exec(String(at))?.[1] ?? 0);
-      onRejected(step.entries[part]?.line ?? 0, { ...error, message: error.message.replace(/^commands\[\d+]: /, '') });
+      const message = error.message.replace(/^commands\[\d+]: /, '');
+      onRejected(step.entries[part]?.line ?? 0, { ...error, message }, step.commands[part]?.table ?? '');
     }
   }
 }

@@ -1,4 +1,5 @@
 import type { ColumnType, Value } from '@kimberlite/kernel';
+import { fitsDouble } from '@kimberlite/wire';
 import { Bare, type Field, Numeral, trimmedText } from '../files/field.ts';
 import { fitsFloat, isNegativeZero, looksLikeCode, wholeNumberOf } from '../values/numbers.ts';
 import { Problem } from '../values/problem.ts';
@@ -35,6 +36,8 @@ export class Candidate {
   readonly numberForms: NumberForms;
   /** The values with more digits than a float or a timestamp holds. */
   private readonly rounded = new Tally();
+  /** The first number that is a float printed with more digits than it needs, such as `0.10000000000000001`. */
+  private longFloat: Sample | null = null;
   private readonly jsonChanges = new JsonChanges();
   private readonly truthSpellings = new Collisions();
   private hasPoint = false;
@@ -42,6 +45,9 @@ export class Candidate {
   /** The first midnight without a zone, which is read as a date, and the first date such as `2024.01.31`. */
   private midnight: Sample | null = null;
   private dotted: Sample | null = null;
+  /** The first date such as `01.02.2024`, whose day is assumed to be first, and whether another date shows that. */
+  private dayFirst: Sample | null = null;
+  private provesDayFirst = false;
   private readonly isGuess: boolean;
   private readonly flags: ValueFlags;
 
@@ -100,7 +106,10 @@ export class Candidate {
     const text = numberText(field, this.reading.decimal) ?? '';
     if (this.fraction === null && wholeNumberOf(text) === null) this.fraction = { line, field };
     if (text.includes('.') || text.includes('e') || text.includes('E')) this.hasFloatForm = true;
-    if (!fitsFloat(text)) this.rounded.add(field, line);
+    if (!fitsFloat(text)) {
+      if (fitsDouble(text)) this.longFloat ??= { line, field };
+      else this.rounded.add(field, line);
+    }
     const mayBeLong = text.length > 15 || text.includes('e') || text.includes('E');
     if (mayBeLong && this.beyondDecimal === null && decimalOf(text) === null) this.beyondDecimal = { line, field };
     this.hasPoint ||= text.includes('.');
@@ -115,6 +124,11 @@ export class Candidate {
     if (this.midnight === null && this.flags.timezone === undefined && isBareMidnight(text))
       this.midnight = { line, field };
     if (/^[\d.]+$/.test(text)) this.dotted ??= { line, field };
+    if (this.provesDayFirst || this.flags.dateOrder !== undefined) return;
+    const [, day, month] = /^(\d\d?)\.(\d\d?)\./.exec(text) ?? [];
+    if (day === undefined || Number(day) === Number(month)) return;
+    this.dayFirst ??= { line, field };
+    this.provesDayFirst = Number(day) > 12;
   }
 
   /** Whether the numbers so far make a new column an int. */
@@ -134,10 +148,9 @@ export class Candidate {
 
   /** Why a new column must not have this type although all its values fit, or null. `isExact` stores numbers as decimals. */
   doubt(header: string, file: FileNotation, isExact: boolean): Doubt | null {
-    const { reading, flags, negativeZero, dotted } = this;
+    const { reading, flags, dotted } = this;
     const rounded = isExact || (reading.type === 'float' && this.isWhole()) ? null : this.rounded.first;
     if (rounded !== null) return { reason: `a ${reading.type} would round ${cite(rounded)}` };
-    if (negativeZero !== null) return { reason: `a number would lose the sign of ${cite(negativeZero)}` };
     if (dotted !== null && namesVersion(header) && flags.dateOrder === undefined)
       return { reason: `${cite(dotted)} may be a version` };
     const pair = this.truthSpellings.pair();
@@ -147,12 +160,21 @@ export class Candidate {
 
   /** What a column of `type` changes about the values. An int or decimal column holds every digit. */
   notes(header: string, type: ColumnType): readonly string[] {
-    const { rounded, midnight, negativeZero, reading, flags } = this;
+    const { rounded, midnight, negativeZero, longFloat, dayFirst, reading, flags } = this;
     const limit = type === 'float' ? 'the precision of a float' : 'the precision of a timestamp';
-    const notes = [...this.jsonChanges.notes(reading.isTypeGiven)];
+    const notes = [...this.jsonChanges.notes(reading.isTypeGiven, this.isGuess)];
     if (type !== 'int' && type !== 'decimal' && rounded.first !== null)
       notes.push(`rounds ${rounded.describe('value', `to ${limit}`)}`);
-    if (negativeZero !== null) notes.push(`stores ${cite(negativeZero)} as 0`);
+    if (negativeZero !== null)
+      notes.push(`stores ${cite(negativeZero)} as 0${this.isGuess ? '; --types can keep it as text' : ''}`);
+    if (longFloat !== null && this.isGuess && type === 'float') {
+      const value = Number(numberText(longFloat.field, reading.decimal));
+      notes.push(
+        `reads ${cite(longFloat)} as the float ${value}; --types can make it decimal, which keeps every digit`,
+      );
+    }
+    if (dayFirst !== null && !this.provesDayFirst)
+      notes.push(`reads ${cite(dayFirst)} with the day first; --date-order can change that`);
     if (midnight !== null)
       notes.push(`reads ${cite(midnight)} as a date, which is midnight UTC; --timezone can change that`);
     if (this.isGuess) notes.push(...this.numberForms.notes(header, flags.decimal !== undefined));

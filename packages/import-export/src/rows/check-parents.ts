@@ -1,6 +1,6 @@
 import { askWhole, CliFailure, type Reader } from '@kimberlite/tooling';
 import type { RecordSource } from '../files/field.ts';
-import { type Link, referencesOf } from '../references/table-links.ts';
+import { referencesOf } from '../references/table-links.ts';
 import { convertRow } from './convert-row.ts';
 import type { RowFlags } from './flags.ts';
 import type { ImportPlan } from './plan-import.ts';
@@ -17,26 +17,42 @@ function ancestorsOf(name: string, tables: ReadonlyMap<unknown, Row>): ReadonlyS
   return found;
 }
 
-function advice(table: string, { table: parent, nullable }: Link, tables: ReadonlyMap<unknown, Row>): string {
-  if (!ancestorsOf(parent, tables).has(table)) return `Import table "${parent}" first.`;
-  const cycle = `Tables "${table}" and "${parent}" depend on each other.`;
-  if (nullable === undefined) return `${cycle} Import table "${parent}" first.`;
-  return `${cycle} Import this file with --ignore-columns ${nullable}, then table "${parent}", then this file with --on-duplicate replace.`;
+/** The other tables that lie on a cycle of references with `table`. */
+const cycleOf = (table: string, tables: ReadonlyMap<unknown, Row>): readonly string[] =>
+  [...ancestorsOf(table, tables)].filter((other) => other !== table && ancestorsOf(other, tables).has(table));
+
+/** Maps each table that `table` both needs and is needed by to the advice for a missing parent in it. */
+export type CycleAdvice = ReadonlyMap<unknown, string>;
+
+function cycleAdvice(table: string, tables: ReadonlyMap<unknown, Row>, filled: ReadonlySet<unknown>): CycleAdvice {
+  const missing = cycleOf(table, tables).filter((other) => !filled.has(other));
+  const flags = missing.map((other) => `--with ${other}=FILE`).join(' ');
+  return new Map(
+    missing.map((other) => [
+      other,
+      `Tables "${table}" and "${other}" depend on each other, so import them together: add ${flags}`,
+    ]),
+  );
 }
 
-/** Fails before the first write if a row refers to another table that is empty, as when files are imported in the wrong order. */
+/**
+ * Fails before the first write if a row refers to another table that is empty, as when files are imported in the wrong order.
+ * `filled` are the tables that this import fills.
+ */
 export async function checkParents(
   reader: Reader,
   { source, target, plan, flags }: { source: RecordSource; target: Target; plan: ImportPlan; flags: RowFlags },
-): Promise<void> {
+  filled: ReadonlySet<unknown>,
+): Promise<CycleAdvice> {
   const { tenantId, table } = target;
-  const toOthers = target.links?.links.filter((link) => link.table !== table) ?? [];
-  if (toOthers.length === 0) return;
+  const toOthers = target.links?.links.filter((link) => !filled.has(link.table)) ?? [];
+  if (toOthers.length === 0) return new Map();
   const { rows } = await askWhole(reader, { tenantId, table: '$tables' });
   const tables = new Map(rows.map((row) => [row['table'], row]));
+  const advice = cycleAdvice(table, tables, filled);
   const toEmpty = toOthers.filter((link) => tables.get(link.table)?.['rows'] === 0);
   const columns = plan.columns.filter(({ name }) => toEmpty.some((link) => link.columns.includes(name)));
-  if (columns.length === 0) return;
+  if (columns.length === 0) return advice;
   for await (const records of source.read()) {
     for (const record of records) {
       const row = convertRow(record, columns, flags);
@@ -52,7 +68,8 @@ export async function checkParents(
         child: table,
         parent: link.table,
       };
-      throw new CliFailure(report, advice(table, link, tables));
+      throw new CliFailure(report, `${advice.get(link.table) ?? `Import table "${link.table}" first`}.`);
     }
   }
+  return advice;
 }

@@ -126,7 +126,7 @@ export class ColumnSurvey {
     const text = trimmedText(field);
     if (this.isAscending) this.noteOrder(typeof field === 'number' ? String(field) : text);
     if (isNested(field)) this.hasNested = true;
-    this.isUuid &&= text !== null && canonicalUuid.test(field instanceof Bare ? text : String(field));
+    this.isUuid &&= text !== null && canonicalUuid.test(field instanceof Bare ? field.asText : String(field));
     const isNull = text !== null && isNullWord(text);
     if (isNull) this.nullWords.observe(text, field, line);
     const isJsonGuess = !this.isCsv && this.declared === null;
@@ -227,6 +227,11 @@ export class ColumnSurvey {
     const proof = this.declared === null && type === 'decimal' ? candidate.proofOfDecimal() : null;
     return [
       ...(proof === null ? [] : [`is decimal because a float would round ${cite(proof)}; --types can change that`]),
+      ...(this.declared === null && type === 'uuid' && this.first !== null && !this.isWrapped
+        ? [
+            `is uuid because of values such as ${cite(this.first)}; --types can make it text, which takes other values too`,
+          ]
+        : []),
       ...(this.borrowed === null ? [] : [this.borrowed]),
       ...this.typeNotes(),
       ...candidate.notes(this.header, type),

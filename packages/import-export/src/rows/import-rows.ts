@@ -1,166 +1,126 @@
 import type { Database } from '@kimberlite/client';
 import {
-  CliFailure,
   type Endpoints,
-  type ErrorReport,
-  fail,
-  graceAfter,
   grantOf,
-  isAccessCode,
-  onInterrupt,
+  type Reader,
   type Reporter,
-  reportOf,
   scopedReader,
+  UsageFailure,
   withClient,
 } from '@kimberlite/tooling';
-import type { RecordSource } from '../files/field.ts';
+import { observed } from '../files/field.ts';
 import { type ImportFile, type Input, openInput } from '../files/input.ts';
 import { openRecords } from '../files/open-records.ts';
-import { noteProgress, refuseUnfinishedExport, removeProgress } from '../progress-file.ts';
+import { refuseUnfinishedExport } from '../progress-file.ts';
 import { checkParents } from './check-parents.ts';
 import type { JsonRow } from './convert-row.ts';
-import { createMissing } from './create-missing.ts';
 import type { RowFlags } from './flags.ts';
-import { loadRows, type Stored } from './load-rows.ts';
-import { type ImportPlan, planImport } from './plan-import.ts';
-import { type ResumePoint, resumePoint } from './resume-point.ts';
-import { RowWriter } from './row-writer.ts';
+import { planImport } from './plan-import.ts';
+import { resumePoint } from './resume-point.ts';
 import { type ImportSummary, preview, summaryOf } from './summary.ts';
-import { findTarget, type Target } from './target.ts';
-
-/** Rows between two updates of the progress file. After a crash, a resume compares up to that many with the table. */
-const noteEveryRows = 8_192;
-
-/** An import whose file has been checked. */
-interface Checked {
-  readonly input: Input;
-  readonly source: RecordSource;
-  readonly target: Target;
-  readonly plan: ImportPlan;
-  readonly from: ResumePoint;
-  readonly flags: RowFlags;
-}
+import { findTarget } from './target.ts';
+import { type Checked, writeFiles, type Written } from './write-files.ts';
 
 export interface ImportRowsOptions {
   readonly endpoints: Endpoints;
   readonly flags: RowFlags;
   readonly reporter: Reporter;
-  /** Called after the file is checked and before the first write. */
+  /** Called for each file, after it is checked and before the first write. */
   readonly onChecked: (summary: ImportSummary) => void;
 }
 
 export type RowsResult = { readonly summary: ImportSummary } & (
   | { readonly dryRun: true; readonly preview: readonly JsonRow[] }
-  | { readonly dryRun: false; readonly imported: number; readonly alreadyThere: number }
+  | ({ readonly dryRun: false } & Written)
 );
 
-/** Imports a CSV or JSON file of plain rows. It checks the whole file before it writes anything. */
-export async function importRows(file: ImportFile, options: ImportRowsOptions): Promise<RowsResult> {
-  const { endpoints, flags, reporter, onChecked } = options;
-  const input = await openInput(file);
+interface Opened {
+  readonly name: string;
+  readonly table: string;
+  readonly input: Input;
+}
+
+interface Checking {
+  readonly client: Database;
+  readonly catalogue: Reader;
+  readonly reporter: Reporter;
+  /** The tables that the import fills. */
+  readonly filled: ReadonlySet<string>;
+}
+
+/**
+ * Imports a CSV or JSON file of plain rows, and the files of --with. It checks them all before it writes anything. Returns a
+ * result for each file.
+ */
+export async function importRows(file: ImportFile, options: ImportRowsOptions): Promise<readonly RowsResult[]> {
+  const named = [[options.flags.table, file.name] as const, ...(options.flags.with ?? [])];
+  const opened: Opened[] = [];
   try {
-    if (input.path !== null) refuseUnfinishedExport(input.path, file.name);
-    return await withClient(endpoints, async (client) => {
-      const catalogue = scopedReader(client, grantOf(endpoints));
-      const target = await findTarget(catalogue, flags);
-      const { source, description } = await openRecords(input, flags, target.schema?.columns.map((c) => c.name) ?? []);
-      reporter.note(`Reading ${description}.`);
-      const showCheck = (): void => reporter.progress(() => `checking the file: ${Math.floor(input.share() * 100)}%`);
-      const plan = await planImport(observed(source, showCheck), target, flags, () => versionInForce(client));
-      await checkParents(catalogue, { source, target, plan, flags });
-      const from = await resumePoint(client, { path: input.path, target, plan, flags });
-      reporter.endProgress();
-      const summary = summaryOf(plan, target);
-      onChecked(summary);
-      if (flags.dryRun === true)
-        return { summary, dryRun: true, preview: await preview(source, plan, flags, from.firstKey) };
-      const { imported, alreadyThere } = await write(client, { input, source, target, plan, from, flags }, reporter);
-      return { summary, dryRun: false, imported, alreadyThere: alreadyThere + from.records };
-    });
+    for (const [table, name] of named) {
+      const input = await openInput({ ...file, name });
+      const isRepeated = opened.some(
+        (each) => each.table === table || (each.input.path ?? each.name) === (input.path ?? name),
+      );
+      opened.push({ name, table, input });
+      if (isRepeated) throw new UsageFailure(`--with ${table}=${name} repeats a table or a file. Name each once.`);
+      if (input.path !== null) refuseUnfinishedExport(input.path, name);
+    }
+    return await withClient(options.endpoints, (client) => importOpened(client, opened, options));
   } finally {
-    reporter.endProgress();
-    await input.close();
+    options.reporter.endProgress();
+    for (const { input } of opened) await input.close();
   }
+}
+
+async function importOpened(
+  client: Database,
+  opened: readonly Opened[],
+  options: ImportRowsOptions,
+): Promise<readonly RowsResult[]> {
+  const { endpoints, flags, reporter, onChecked } = options;
+  const catalogue = scopedReader(client, grantOf(endpoints));
+  const checking = { client, catalogue, reporter, filled: new Set(opened.map(({ table }) => table)) };
+  const files: Checked[] = [];
+  for (const each of opened) {
+    const [first] = files;
+    const file = await check(each, first === undefined ? flags : flagsOfOther(first, each.table), checking);
+    onChecked(summaryOf(file.plan, file.target));
+    files.push(file);
+  }
+  const written = flags.dryRun === true ? [] : await writeFiles(client, files, reporter);
+  const results = files.map(async ({ source, plan, target, from, flags: own }, i): Promise<RowsResult> => {
+    const [summary, counts] = [summaryOf(plan, target), written[i]];
+    if (counts !== undefined) return { summary, dryRun: false, ...counts };
+    return { summary, dryRun: true, preview: await preview(source, plan, own, from.firstKey) };
+  });
+  return Promise.all(results);
+}
+
+/** The flags for a file of --with. Those that name columns or lines belong to the first file. */
+function flagsOfOther({ flags, target }: Checked, table: string): RowFlags {
+  const { primaryKey, types, rename, ignoreColumns, headerLine, firstLine, lastLine, ...shared } = flags;
+  return { ...shared, table, tenant: target.tenantId };
+}
+
+async function check(
+  { name, input }: Opened,
+  flags: RowFlags,
+  { client, catalogue, reporter, filled }: Checking,
+): Promise<Checked> {
+  const { path } = input;
+  const target = await findTarget(catalogue, flags);
+  const { source, description } = await openRecords(input, flags, target.schema?.columns.map((c) => c.name) ?? []);
+  reporter.note(`Reading ${filled.size > 1 ? `${name}: ` : ''}${description}.`);
+  const showCheck = (): void => reporter.progress(() => `checking the file: ${Math.floor(input.share() * 100)}%`);
+  const plan = await planImport(observed(source, showCheck), target, flags, () => versionInForce(client));
+  const advice = await checkParents(catalogue, { source, target, plan, flags }, filled);
+  const from = await resumePoint(client, { path, target, plan, flags });
+  reporter.endProgress();
+  return { name, path, source, target, plan, from, flags, advice };
 }
 
 /** It never falls, so the highest that a replica reports is in force. */
 async function versionInForce(client: Database): Promise<number> {
   const { replicas } = await client.status();
   return Math.max(0, ...replicas.map((replica) => (replica.reachable ? replica.versionInForce : 0)));
-}
-
-/** Calls `onGroup` before each group of records. */
-function observed(source: RecordSource, onGroup: () => void): RecordSource {
-  async function* read(): ReturnType<RecordSource['read']> {
-    for await (const records of source.read()) {
-      onGroup();
-      yield records;
-    }
-  }
-  return { ...source, read };
-}
-
-async function write(client: Database, checked: Checked, reporter: Reporter): Promise<RowWriter> {
-  const { input, target, plan, from, flags } = checked;
-  const abort = new AbortController();
-  const signal = graceAfter(abort.signal);
-  const writer = new RowWriter(client, { ...target, primaryKey: plan.primaryKey }, flags, signal);
-  const created = await createMissing(client, target, plan, signal);
-  let [stored, noted]: [Stored, Stored] = [from, from];
-  const note = (): boolean => {
-    noted = stored;
-    return (
-      input.path !== null &&
-      noteProgress(input.path, { ...from, created, records: stored.records, checksum: stored.checksum })
-    );
-  };
-  const onSettled = (now: Stored, isStored: boolean): void => {
-    if (isStored) stored = now;
-    if (stored.records - noted.records >= noteEveryRows) note();
-    reporter.progress(() => `${now.records} of ${plan.rows} rows, ${Math.floor((now.records / plan.rows) * 100)}%`);
-  };
-  const stopIfAborted = (): void => {
-    if (abort.signal.aborted) throw fail('Aborted', 'Interrupted.');
-  };
-  const source = observed(checked.source, stopIfAborted);
-  const release = onInterrupt(() => abort.abort());
-  try {
-    note();
-    await loadRows({ source, plan, flags, firstKey: from.firstKey, seed: from.seed ?? '', from, onSettled }, writer);
-    await writer.writeOrphans((left) => {
-      stopIfAborted();
-      reporter.progress(() => `${left} rows that came before their parents are left`);
-    });
-  } catch (error) {
-    const isNoted = note();
-    throw stopped(error, stored, plan.rows, isNoted || (flags.append !== true && plan.uuidKeys.length === 0));
-  } finally {
-    release();
-    writer.close();
-  }
-  if (input.path !== null) removeProgress(input.path);
-  return writer;
-}
-
-/** Adds to an error how far the import came, and how to finish it. */
-function stopped(error: unknown, { records }: Stored, total: number, canResume: boolean): unknown {
-  const report = reportOf(error);
-  if (report.code === 'FileChanged' || report.code === 'Unexpected') return error;
-  const state =
-    records === 0 ? 'Other rows may have been imported.' : `At least ${records} of ${total} rows are in the table.`;
-  const resume = canResume ? 'repeat the command with --resume' : 'delete the appended rows and start again';
-  if (report.code === 'Aborted') return fail('Interrupted', `Stopped. ${state}`, `To finish, ${resume}.`);
-  return new CliFailure(report, `${state} ${remedyFor(report)} ${resume}.`);
-}
-
-/** The start of a sentence that ends with how to resume. */
-function remedyFor({ code, retryable, outcome, parent, child }: ErrorReport): string {
-  if (code === 'DuplicateKey') return 'Correct the line, or pass --on-duplicate skip or --on-duplicate replace, and';
-  if (code === 'ReferenceViolation' && parent !== undefined) {
-    const load =
-      parent === child ? 'Add the missing row to the end of the file' : `Import table "${String(parent)}" first`;
-    return `${load}, or correct the line, and`;
-  }
-  if (isAccessCode(code)) return 'With a token that allows it,';
-  return retryable === true || outcome === 'unknown' ? 'Once the cluster accepts writes,' : 'Correct it, and';
 }

@@ -108,9 +108,10 @@ function existingKey(file: File, table: string, { columns, primaryKey }: TableSc
   }
   const key = { primaryKey, numberedKey: numbered?.name ?? null };
   const others = absent.filter((column) => column !== numbered).map(({ name }) => name);
+  const also = file.flags.onDuplicate === 'replace' ? ', also where a replaced row has a value' : '';
   return others.length === 0
     ? key
-    : { ...key, note: `Not in the file, and left null or default: ${others.join(', ')}.` };
+    : { ...key, note: `Not in the file, and left null or default${also}: ${others.join(', ')}.` };
 }
 
 /** Finds the first value that is missing although it is needed, or that is not allowed. The survey only counted values. */
@@ -190,7 +191,11 @@ export async function planImport(
   const nullWords = new Set(resolved.flatMap(({ survey }) => survey.wordsReadAsNull()));
   const notes = [
     ...fileNotes,
-    ...resolved.flatMap(({ name, survey }) => survey.notes(nullWords).map((text) => `Column ${quoted(name)} ${text}.`)),
+    ...resolved.flatMap(({ name, survey, changes }, i) =>
+      [...survey.notes(nullWords), ...changes.notes(columns[i] as ColumnPlan)].map(
+        (text) => `Column ${quoted(name)} ${text}.`,
+      ),
+    ),
   ];
   return { columns, primaryKey, numberedKey, uuidKeys, rows, notes: note === undefined ? notes : [...notes, note] };
 }

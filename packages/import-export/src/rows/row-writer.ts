@@ -4,7 +4,7 @@ import type { Database, ExecResult } from '@kimberlite/client';
 import type { CommandInput } from '@kimberlite/kernel';
 import { ask, CliFailure, type ErrorReport, reportOf } from '@kimberlite/tooling';
 import type { TableLinks } from '../references/table-links.ts';
-import { type RowCommand, WaitingRows } from '../references/waiting-rows.ts';
+import type { RowCommand, WaitingRows } from '../references/waiting-rows.ts';
 import type { JsonRow } from './convert-row.ts';
 import type { RowFlags } from './flags.ts';
 
@@ -22,8 +22,14 @@ export interface Batch {
 export interface Destination {
   readonly tenantId: number;
   readonly table: string;
+  /** The file's name for errors, if the import has several files. */
+  readonly file: string | undefined;
   readonly primaryKey: readonly string[];
   readonly links?: TableLinks;
+  /** The tables that this import fills, including this one. A row may wait for a parent in any of them. */
+  readonly filled: ReadonlySet<unknown>;
+  /** The rows of those tables that wait. */
+  readonly orphans: WaitingRows;
 }
 
 /** The wait that a rate quota asks for, or null if the result is something else. */
@@ -32,13 +38,18 @@ function retryAfterMs(result: ExecResult): number | null {
   return typeof wait === 'number' ? wait : null;
 }
 
-function rejection(line: number | undefined, report: ErrorReport): CliFailure {
+/** `file` is given if the import has several. */
+export function rejection(line: number | undefined, report: ErrorReport, file?: string): CliFailure {
   // The cluster's advice is meant for programs.
   const problem = report.message.replace(
     report.code === 'DuplicateKey' ? /; use Update.*$/s : /; insert that row first[^;]*$/,
     '',
   );
-  return new CliFailure({ ...report, message: `Line ${line}: ${problem}`, line });
+  return new CliFailure({
+    ...report,
+    message: `Line ${line}${file === undefined ? '' : ` of ${file}`}: ${problem}`,
+    line,
+  });
 }
 
 /** What an Insert that met a stored row means: the row counts as there, lacks references that were to follow, or conflicts. */
@@ -63,8 +74,7 @@ export class RowWriter {
     this.to = to;
     this.flags = flags;
     this.signal = signal;
-    const links = to.links ?? { primaryKey: to.primaryKey, links: [], defaults: new Map() };
-    this.orphans = new WaitingRows({ client, linksOf: () => links, signal });
+    this.orphans = to.orphans;
   }
 
   async write(batch: Batch): Promise<void> {
@@ -76,17 +86,6 @@ export class RowWriter {
   async flush(): Promise<void> {
     while (this.inFlight.length > 0) await this.settleOldest();
     this.isThrottled = false;
-  }
-
-  /** Writes the rows that waited for their parents. Call it after the last `flush`. `onProgress` may throw to stop. */
-  async writeOrphans(onProgress: (rowsLeft: number) => void): Promise<void> {
-    await this.orphans.write((line, error) => {
-      throw rejection(line, error);
-    }, onProgress);
-  }
-
-  close(): void {
-    this.orphans.close();
   }
 
   private commandOf(row: JsonRow): RowCommand {
@@ -119,8 +118,9 @@ export class RowWriter {
   private settleRow(command: RowCommand, line: number, result: ExecResult, duplicate: Duplicate | undefined): void {
     const { orphans, flags } = this;
     const report = result.ok ? null : reportOf(result.error);
-    const isOrphan = report?.code === 'ReferenceViolation' && report['parent'] === this.to.table;
-    if (report !== null && !isOrphan && (duplicate ?? 'conflict') === 'conflict') throw rejection(line, report);
+    const isOrphan = report?.code === 'ReferenceViolation' && this.to.filled.has(report['parent']);
+    if (report !== null && !isOrphan && (duplicate ?? 'conflict') === 'conflict')
+      throw rejection(line, report, this.to.file);
     // An earlier row of the file with the same key wins, although it is not stored yet.
     const isSkipped = duplicate === 'there' || (flags.onDuplicate === 'skip' && orphans.has(command));
     if (isSkipped) {
@@ -152,8 +152,8 @@ export class RowWriter {
 
   /** After an interruption, a stored row with the same values is one that the earlier run wrote. */
   private async duplicateOf(row: JsonRow): Promise<Duplicate> {
-    const { tenantId, table, primaryKey, links } = this.to;
-    const optional = links?.links.flatMap((link) => (link.table === table ? (link.nullable ?? []) : [])) ?? [];
+    const { tenantId, table, primaryKey, links, filled } = this.to;
+    const optional = links?.links.flatMap((link) => (filled.has(link.table) ? (link.nullable ?? []) : [])) ?? [];
     const otherwise = this.flags.onDuplicate === 'skip' ? 'there' : 'conflict';
     if (this.flags.resume !== true || (otherwise === 'there' && optional.length === 0)) return otherwise;
     const where = Object.fromEntries(

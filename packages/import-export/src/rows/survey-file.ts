@@ -1,11 +1,13 @@
 import { columnsMax, rowBytesMax } from '@kimberlite/kernel';
 import { fail, type TableColumn, UsageFailure } from '@kimberlite/tooling';
 import { type FileRecord, quoted, type RecordSource, trimmedText } from '../files/field.ts';
+import { isMissing } from '../values/read-value.ts';
 import { columnNameOf, freeName, isName, refersTo, selects } from './column-names.ts';
 import { ColumnSurvey } from './column-survey.ts';
 import { DumpSigns } from './dump-signs.ts';
 import type { RowFlags } from './flags.ts';
 import type { Target } from './target.ts';
+import { ValueChanges } from './value-changes.ts';
 
 /** A column of the file, and the table column that it goes to. */
 export interface FileColumn {
@@ -16,6 +18,7 @@ export interface FileColumn {
   /** Null if the table does not have the column yet. */
   readonly existing: TableColumn | null;
   readonly survey: ColumnSurvey;
+  readonly changes: ValueChanges;
 }
 
 export interface FileSurvey {
@@ -28,6 +31,7 @@ export interface FileSurvey {
 /** Matches the headers of a file with table columns, as the headers become known. */
 class Columns {
   readonly found: FileColumn[] = [];
+  readonly byPlace: (FileColumn | undefined)[] = [];
   private known = 0;
   private readonly source: RecordSource;
   private readonly target: Target;
@@ -59,9 +63,10 @@ class Columns {
         { isCsv: source.delimiter !== null, isTypeGiven: given !== undefined },
         flags,
       );
-      const column = { header, place, name, existing, survey };
+      const column = { header, place, name, existing, survey, changes: new ValueChanges() };
       if (header !== '') checkKnown(column, target, flags);
       this.found.push(column);
+      this.byPlace[place] = column;
       checkCount(this.found.filter((each) => each.header !== '').length);
     }
   }
@@ -125,6 +130,13 @@ function checkFlags({ headers }: RecordSource, columns: readonly FileColumn[], f
 export const noSuchHeader = (flag: string, name: string, headers: readonly string[]): UsageFailure =>
   new UsageFailure(`${flag}: the file has no column ${quoted(name)}. It has: ${headers.map(quoted).join(', ')}.`);
 
+function observe({ place, survey, existing, changes }: FileColumn, record: FileRecord, flags: RowFlags): void {
+  const field = record.fields[place];
+  survey.observe(field, record.line);
+  // A JSON row that omits a column asks for its default.
+  if (existing?.nullable === false && field !== undefined && isMissing(field, flags)) changes.observeEmpty(record);
+}
+
 /** Reads the whole file once, without writing, and collects what its values show about each column. */
 export async function surveyFile(source: RecordSource, target: Target, flags: RowFlags): Promise<FileSurvey> {
   const columns = new Columns(source, target, flags);
@@ -136,7 +148,8 @@ export async function surveyFile(source: RecordSource, target: Target, flags: Ro
     columns.update();
     rows += records.length;
     for (const record of records) {
-      for (const { place, survey } of columns.found) survey.observe(record.fields[place], record.line);
+      for (const column of columns.found) observe(column, record, flags);
+      for (const change of record.changes ?? []) columns.byPlace[change.place]?.changes.observeText(change, record);
       checkSize(record, columns.found);
       dumpSigns?.observe(record);
     }
@@ -145,5 +158,6 @@ export async function surveyFile(source: RecordSource, target: Target, flags: Ro
   // Spreadsheets leave empty columns without a name after the data.
   const used = columns.found.filter(({ header, survey }) => header !== '' || survey.count > 0);
   for (const column of used) checkKnown(column, target, flags);
-  return { columns: used, rows, notes: dumpSigns?.notes(source.delimiter ?? '', target.schema === null) ?? [] };
+  const dumpNotes = dumpSigns?.notes(source.delimiter ?? '', target.schema === null) ?? [];
+  return { columns: used, rows, notes: [...source.notes(), ...dumpNotes] };
 }

@@ -1,5 +1,6 @@
 import { isWellFormed, nestingMax, unreachable } from '@kimberlite/base';
 import { columnRules, type ColumnType, type JsonValue, rowBytesMax, type Value } from '@kimberlite/kernel';
+import { fitsDouble } from '@kimberlite/wire';
 import { Bare, type Field, isNested, Numeral, trimmedText } from '../files/field.ts';
 import { parseExact } from '../files/json-numbers.ts';
 import { type DecimalMark, fitsFloat, plainNumber, wholeNumberOf } from './numbers.ts';
@@ -106,7 +107,7 @@ function readBool(field: Field): Value | Problem {
 
 function readText(field: Field): Value | Problem {
   if (isNested(field)) return notText;
-  const text = field instanceof Bare || field instanceof Numeral ? field.text : String(field);
+  const text = field instanceof Bare ? field.asText : field instanceof Numeral ? field.text : String(field);
   if (text.length * 3 > rowBytesMax && Buffer.byteLength(text) > rowBytesMax) return tooLarge;
   return isWellFormed(text) ? text : notUnicode;
 }
@@ -124,7 +125,7 @@ function readBytes(field: Field): Value | Problem {
 /** A value as a json column stores it, or undefined if it cannot. Numbers are treated as in `parseExact`. */
 function storable(value: unknown, depth: number, rounds: boolean): JsonValue | undefined {
   if (value instanceof Numeral)
-    return rounds || fitsFloat(value.text) ? storable(value.value, depth, rounds) : value.text;
+    return rounds || fitsDouble(value.text) ? storable(value.value, depth, rounds) : value.text;
   if (typeof value === 'bigint') return String(value);
   if (typeof value === 'number') return Number.isFinite(value) ? value + 0 : undefined;
   if (typeof value === 'string') return isWellFormed(value) ? value : undefined;
