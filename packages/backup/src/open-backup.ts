@@ -5,10 +5,12 @@ import { createGunzip } from 'node:zlib';
 import { fail, onInterrupt } from '@kimberlite/tooling';
 import { type Archive, openArchive, type OpenArchive } from './archive/archive.ts';
 import { backupIncomplete, isArchive } from './archive/catalog.ts';
+import { hasEncryptedFiles } from './archive/local-files.ts';
 import { requireDirectory } from './directory/directory.ts';
 import { isStore, openStore, type StoreAccess } from './store/location.ts';
-import { failedWith, neverAborted, type ObjectStore, UnreadableObject } from './store/object-store.ts';
-import { type Files, isActive, readStored, type Stored } from './store/stored-catalog.ts';
+import { catalogObject, failedWith, neverAborted, type ObjectStore, UnreadableObject } from './store/object-store.ts';
+import { findStored, type FoundStored, listObjects } from './store/rebuild-catalog.ts';
+import { catalogDamaged, type Files, isActive } from './store/stored-catalog.ts';
 import { storedFiles } from './store/stored-files.ts';
 
 const writeBytes = 1_048_576;
@@ -20,22 +22,24 @@ export interface BackupReader<T> {
   readonly directory: (path: string) => Promise<T>;
 }
 
-async function requireStored(store: ObjectStore): Promise<Stored> {
-  const stored = await readStored(store, neverAborted);
+async function requireStored(store: ObjectStore): Promise<FoundStored> {
+  const stored = await findStored(store, neverAborted);
+  if (stored === null && (await listObjects(store, neverAborted)).length > 0)
+    throw catalogDamaged(store, 'it is missing, and the other objects are not those of one complete backup');
   if (stored === null) throw fail('NoSuchBackup', `${store.location} holds no backup.`, 'Check the bucket and prefix.');
   if (stored.head.content === null) throw backupIncomplete(store.location);
   return stored;
 }
 
 async function openStoredArchive(store: ObjectStore): Promise<Archive> {
-  const { head, catalog, files } = await requireStored(store);
+  const { head, catalog, files, rebuilt } = await requireStored(store);
   if (catalog === null) throw backupIncomplete(store.location);
   return {
     path: store.location,
     catalog,
     files: storedFiles(store, files, neverAborted),
     isRunning: async () => isActive(head),
-    damaged: [],
+    damaged: rebuilt?.damage ? [{ file: catalogObject, message: rebuilt.damage }] : [],
     tornBytes: 0,
   };
 }
@@ -74,7 +78,8 @@ async function withDownloaded<T>(
 async function withStored<T>(location: string, access: StoreAccess, reader: BackupReader<T>): Promise<T> {
   const store = await openStore(location, access);
   try {
-    const { catalog, files } = await requireStored(store);
+    const { catalog, files, rebuilt } = await requireStored(store);
+    if (rebuilt !== undefined) access.warn(rebuilt.warning);
     return catalog === null
       ? await withDownloaded(store, files, access, reader.directory)
       : await reader.archive(() => openStoredArchive(store));
@@ -92,8 +97,8 @@ export async function withBackup<T>(
   const warnOfPlain = (): void => access?.warn(`${location} is not encrypted, so the key is not used.`);
   if (!isStore(location)) {
     requireDirectory(location);
-    if (access?.keys) warnOfPlain();
-    return isArchive(location) ? reader.archive(() => openArchive(location)) : reader.directory(location);
+    if (access?.keys && !hasEncryptedFiles(location)) warnOfPlain();
+    return isArchive(location) ? reader.archive(() => openArchive(location, access?.keys)) : reader.directory(location);
   }
   if (access === undefined)
     throw fail(

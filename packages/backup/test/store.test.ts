@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { fc, test as property } from '@fast-check/vitest';
 import { CliFailure, UsageFailure } from '@kimberlite/tooling';
 import { expect, onTestFinished, test } from 'vitest';
+import { LocalFiles } from '../src/archive/local-files.ts';
 import { directoryStore } from '../src/store/directory-store.ts';
 import { generateKeyFile, parseKeyFile } from '../src/store/key-file.ts';
 import { parseS3Url, s3Url } from '../src/store/location.ts';
@@ -89,6 +90,23 @@ test('a file that grows each second for a day keeps few pieces, and is uploaded 
 });
 
 const { text: keyText, recipient } = await generateKeyFile();
+
+property.prop([fc.array(fc.tuple(fc.uint8Array({ maxLength: 70 }), fc.nat(70)), { maxLength: 4 }), fc.nat(200)], {
+  numRuns: 20,
+})('an encrypted file that is extended and cut reads back from any offset', async (steps, start) => {
+  const files = new LocalFiles(newStore().location, await parseKeyFile('key', Buffer.from(keyText)));
+  let expected = Buffer.alloc(0);
+  files.cut('log', 0);
+  for (const [bytes, dropped] of steps) {
+    files.append('log', expected.length, bytes);
+    expected = Buffer.concat([expected, bytes]).subarray(0, Math.max(0, expected.length + bytes.length - dropped));
+    files.cut('log', expected.length);
+  }
+  expect([await files.size('log'), await joined(files.read('log', start))]).toEqual([
+    expected.length,
+    expected.subarray(start),
+  ]);
+});
 
 test('a key file may be saved by any editor', async () => {
   const forms = [keyText.replaceAll('\n', ' \r\n'), `\ufeff${keyText}`, keyText.toLowerCase(), keyText + keyText];

@@ -10,6 +10,9 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { expect, test } from 'vitest';
+import { LocalFiles } from '../../../packages/backup/src/archive/local-files.ts';
+import { readKeyFile } from '../../../packages/backup/src/store/key-file.ts';
+import { joined } from '../../../packages/backup/src/store/object-store.ts';
 import { trackConcurrentTests } from '../../support/cleanup.ts';
 import { until } from '../../support/wait.ts';
 import { eraseLog, restoreOne, singleNode, statusOf } from './fixture.ts';
@@ -122,16 +125,46 @@ test.concurrent('a damaged spool keeps the ops before the damage', async () => {
   expect((await restoreOne(space, kept()[0] ?? '', '--at', String(position))).answer.position).toBe(position);
 });
 
-test.concurrent('the spool of an encrypted archive is private, and stored ops leave it', async () => {
-  const { space, spool, start } = await withUnsentRow();
+/** The files of a spool's archive that contain the text. */
+const spooledWith = (spool: string, text: string): string[] =>
+  readdirSync(`${spool}/archive`).filter((name) => readFileSync(`${spool}/archive/${name}`).includes(text));
+
+test.concurrent('the spool of an encrypted archive is encrypted, and only its key continues it', async () => {
+  const { space, node, spool, start } = await withUnsentRow();
+  expect(spooledWith(spool, 'sent-row')).toEqual([]);
+  await eraseLog(node);
+  await space.cli('backup', '--new-key', 'other-key');
+  const other = await space.json(
+    'backup',
+    'archive',
+    '--follow',
+    '--endpoints',
+    node.endpoint,
+    '--key-file',
+    'other-key',
+  );
+  expect(other.error.code).toBe('WrongKey');
   chmodSync(spool, 0o755);
   const second = start();
-  const logBytes = (): number =>
-    readdirSync(`${spool}/archive`)
-      .filter((name) => name.startsWith('log-'))
-      .reduce((sum, name) => sum + (statSync(`${spool}/archive/${name}`, { throwIfNoEntry: false })?.size ?? 0), 0);
-  await until('the spool has no op', () => logBytes() === 0);
+  await second.reaches((await statusOf(node)).op);
   expect(statSync(spool).mode & 0o777).toBe(0o700);
   await second.stop();
   expect((await space.json('inspect', 'commands', 'archive', '--type', 'Insert')).matches).toBe(2);
+});
+
+test.concurrent('a plain spool of release 0.3.0 is continued, and encrypted', async () => {
+  const { space, node, spool, start } = await withUnsentRow();
+  const files = new LocalFiles(`${spool}/archive`, await readKeyFile(space.path('key')));
+  for (const name of readdirSync(`${spool}/archive`).filter((each) => each.endsWith('.bin')))
+    writeFileSync(`${spool}/archive/${name}`, await joined(files.read(name, 0)));
+  expect(spooledWith(spool, 'unsent-row')).toHaveLength(1);
+  await node.insert(1, 'later-row');
+  const second = start('--upload-every', '1h');
+  await spoolReaches(space, (await statusOf(node)).op);
+  await second.command.kill();
+  expect(spooledWith(spool, '-row')).toEqual([]);
+  const third = start();
+  await third.reaches((await statusOf(node)).op);
+  await third.stop();
+  expect((await space.json('inspect', 'commands', 'archive', '--type', 'Insert')).matches).toBe(3);
 });

@@ -58,7 +58,9 @@ test.concurrent('a backup and a copy reach a bucket through throttling and lost 
   await store.remove(log, neverAborted);
   expect((await space.json('verify', url)).problems).toMatchObject([{ message: 'the file is missing' }]);
   await store.remove('catalog', neverAborted);
-  expect((await backup(url)).error.message).toContain('is not empty');
+  expect((await backup(url)).error.code).toBe('BackupExists');
+  await (await storeAt(copy, proxy.env)).remove('catalog', neverAborted);
+  expect(await space.json('verify', copy)).toMatchObject({ ok: true, stateHash });
   expect((await space.json('verify', 's3://backups/nothing')).error.code).toBe('NoSuchBackup');
   const wrong = storeWorkspace({ ...proxy.env, AWS_SECRET_ACCESS_KEY: 'wrong' });
   expect((await wrong.json('verify', copy)).error.code).toBe('StoreRefused');

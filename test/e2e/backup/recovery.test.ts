@@ -1,7 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { backupProtocol } from '@kimberlite/node';
 import { expect, test, vi } from 'vitest';
-import { filesIn, readPrepares } from '../../../packages/backup/src/archive/archive-files.ts';
+import { readPrepares } from '../../../packages/backup/src/archive/archive-files.ts';
+import { LocalFiles } from '../../../packages/backup/src/archive/local-files.ts';
 import { ArchiveWriter } from '../../../packages/backup/src/archive/archive-writer.ts';
 import { coveredTo, openArchive } from '../../../packages/backup/src/archive/archive.ts';
 import { logFileName, readCatalog, writeCatalog } from '../../../packages/backup/src/archive/catalog.ts';
@@ -106,7 +107,7 @@ test('a wrong clock does not make an archive claim a time that it lacks', async 
   writer.range.completeTo = future;
   writeCatalog(path, writer.catalog);
   const [log] = readCatalog(space.path('later')).catalog.ranges[0].logs;
-  for await (const { prepare } of readPrepares(filesIn(space.path('later')), log)) {
+  for await (const { prepare } of readPrepares(new LocalFiles(space.path('later')), log)) {
     if (prepare.header.op > writer.log.end.op) writer.append([prepare]);
   }
   expect.soft(coveredTo(writer.range)).toBe(log.end.timestamp);

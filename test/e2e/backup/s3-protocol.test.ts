@@ -2,6 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 import { expect, test, vi } from 'vitest';
 import { neverAborted } from '../../../packages/backup/src/store/object-store.ts';
+import { openStore } from '../../../packages/backup/src/store/location.ts';
+import { isR2, partsOf } from '../../../packages/backup/src/store/s3-store.ts';
 import { cleanUp } from '../../support/cleanup.ts';
 import { cli } from '../../support/cli.ts';
 import { directoryForTest } from '../../support/files.ts';
@@ -16,6 +18,7 @@ async function mockAws() {
   const [signers, others]: [string[], string[]] = [[], []];
   const endpoint = await serveHttp(async (request, response) => {
     const path = request.url ?? '';
+    if (path.includes('list-type')) return response.end('<ListBucketResult></ListBucketResult>');
     if (path.startsWith('/bucket/')) {
       signers.push(
         /Credential=([\w-]+\/)\d+\/([\w-]+)/
@@ -108,4 +111,79 @@ test('listings of objects and of uploads are followed through their pages', asyn
     ['1', '3'],
     ['1', '3'],
   ]);
+});
+
+test.each([9, 100, 1000])(
+  'an object of %i GiB has at most 10,000 parts, and only the last differs in size',
+  async (gib) => {
+    const bytes = gib * 2 ** 30;
+    // Untouched, so it takes no memory. The first parts suffice for a large object.
+    const content = [new Uint8Array(2 ** 30)];
+    const sizes = [];
+    const chunks = gib < 10 ? Array(bytes / 2 ** 23).fill(content[0].subarray(0, 2 ** 23)) : content;
+    for await (const part of partsOf(chunks, bytes)) sizes.push(part.bytes.length);
+    expect(new Set(sizes.slice(0, -1)).size).toBe(1);
+    expect(bytes / sizes[0]).toBeLessThan(10_000);
+  },
+);
+
+test('R2 is recognised by its host name', () => {
+  const endpoints = [
+    'https://a.r2.cloudflarestorage.com',
+    'https://a.eu.r2.cloudflarestorage.com/',
+    'http://127.0.0.1',
+    undefined,
+  ];
+  expect(endpoints.map(isR2)).toEqual([true, true, false, false]);
+});
+
+test('a store that limits writes to one key gets the catalog less often', async () => {
+  const [accepted, refused] = [[], []];
+  const endpoint = await serveHttp(async (request, response) => {
+    await text(request);
+    const isEarly = performance.now() - (accepted.at(-1) ?? -Infinity) < 1000;
+    (isEarly ? refused : accepted).push(performance.now());
+    if (isEarly) response.writeHead(429).end('<Error><Code>TooManyRequests</Code></Error>');
+    else response.writeHead(200, { etag: `"${accepted.length}"` }).end();
+  });
+  const store = await storeAt(url, awsEnv(endpoint));
+  let version = null;
+  const write = async () => (version = await store.replaceCatalog(Buffer.from('catalog'), version, neverAborted));
+  await write();
+  await write();
+  refused.length = 0;
+  await write();
+  expect(refused).toEqual([]);
+  // The limit leaves this much time in which another archiver can take over.
+  expect(accepted[2] - accepted[1]).toBeGreaterThan(1900);
+});
+
+const rule = (filter: string, actions: string, status = 'Enabled'): string =>
+  `<Rule><Status>${status}</Status><Filter>${filter}</Filter>${actions}</Rule>`;
+const markers = '<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>';
+const versions = '<NoncurrentVersionExpiration><NoncurrentDays>7</NoncurrentDays></NoncurrentVersionExpiration>';
+
+test.each([
+  ['no versioning', false, '', null],
+  ['no rules', true, 404, /noncurrent versions and delete markers/],
+  ['unreadable rules', true, 403, /s3:GetLifecycleConfiguration/],
+  ['a rule for versions only', true, rule('', versions), /removes its delete markers/],
+  ['a rule for another prefix', true, rule('<Prefix>other/</Prefix>', markers + versions), /delete markers/],
+  ['a rule for a tag', true, rule('<Tag><Key>a</Key><Value>b</Value></Tag>', markers + versions), /delete markers/],
+  ['a disabled rule', true, rule('', markers + versions, 'Disabled'), /delete markers/],
+  ['both rules', true, rule('<Prefix>prefix/</Prefix>', markers) + rule('', versions), null],
+])('a bucket that collects what is deleted gets one warning: %s', async (_, isVersioned, rules, warning) => {
+  const endpoint = await serveHttp((request, response) => {
+    const code = rules === 404 ? 'NoSuchLifecycleConfiguration' : 'AccessDenied';
+    if (request.method === 'DELETE')
+      response.writeHead(204, isVersioned ? { 'x-amz-delete-marker': 'true' } : {}).end();
+    else if (typeof rules === 'number') response.writeHead(rules).end(`<Error><Code>${code}</Code></Error>`);
+    else response.end(`<LifecycleConfiguration>${rules}</LifecycleConfiguration>`);
+  });
+  const warnings = [];
+  const access = { env: awsEnv(endpoint), keys: null, usesMetadata: false, spoolDir: '' };
+  const store = await openStore(url, { ...access, warn: (each) => warnings.push(each) });
+  cleanUp(store.close);
+  await Promise.all(['a', 'b'].map((name) => store.remove(name, neverAborted)));
+  expect(warnings).toEqual(warning === null ? [] : [expect.stringMatching(warning)]);
 });

@@ -1,5 +1,3 @@
-import { createReadStream, statSync } from 'node:fs';
-import { join } from 'node:path';
 import {
   type CheckpointManifest,
   checkpointPartLength,
@@ -43,13 +41,6 @@ export interface ArchiveFiles {
   /** Undefined if the file is missing. */
   readonly size: (file: string) => Promise<number | undefined>;
 }
-
-export const filesIn = (path: string): ArchiveFiles => ({
-  async *read(file, start) {
-    yield* createReadStream(join(path, file), { start });
-  },
-  size: async (file) => statSync(join(path, file), { throwIfNoEntry: false })?.size,
-});
 
 /** Reads a file in pieces of given lengths. */
 function openPieces(files: ArchiveFiles, file: string, start: number) {

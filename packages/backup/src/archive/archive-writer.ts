@@ -1,11 +1,11 @@
-import { closeSync, constants, fdatasyncSync, openSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Prepare } from '@kimberlite/base';
 import type { backupProtocol } from '@kimberlite/node';
 import { syncPath } from '@kimberlite/tooling';
 import { neverAborted } from '../store/object-store.ts';
 import type { Spool } from '../store/spool.ts';
-import { type ArchiveFiles, filesIn } from './archive-files.ts';
+import type { ArchiveFiles } from './archive-files.ts';
 import { extendLog, markOf, openArchive } from './archive.ts';
 import {
   type Base,
@@ -21,6 +21,7 @@ import {
   writeCatalog,
 } from './catalog.ts';
 import { removeDataFiles } from './claim-directory.ts';
+import { LocalFiles } from './local-files.ts';
 
 /** Bounds what pruning copies, and what a replay reads before it reaches its base. */
 const logFileBytesMax = 67_108_864;
@@ -39,6 +40,8 @@ export class ArchiveWriter {
   readonly catalog: Catalog;
   /** Set if the directory is a spool, whose older files are in a store. */
   readonly spool: Spool | undefined;
+  /** The files that are in the directory. */
+  readonly local: LocalFiles;
   /** A node has continued the hash chain since this writer was opened, and none has contradicted it since. */
   isContinued = false;
   private savedAtMs = 0;
@@ -47,6 +50,7 @@ export class ArchiveWriter {
     this.spool = spool;
     this.path = path;
     this.catalog = catalog;
+    this.local = spool?.local ?? new LocalFiles(path);
   }
 
   static create(path: string, { origin, firstOp, start }: backupProtocol.Offer, spool?: Spool): ArchiveWriter {
@@ -65,9 +69,10 @@ export class ArchiveWriter {
 
   /** Clears what a crash left. `warn` is called if the last file has lost durable bytes. */
   static async resume(path: string, warn: (text: string) => void, spool?: Spool): Promise<ArchiveWriter> {
-    const writer = new ArchiveWriter(path, (await openArchive(path)).catalog, spool);
+    const { catalog } = await openArchive(path, spool?.destination.access.keys);
+    const writer = new ArchiveWriter(path, catalog, spool);
     writer.removeUnlisted();
-    if (((await filesIn(path).size(logFileName(writer.log))) ?? 0) < writer.log.bytes) {
+    if (((await writer.local.size(logFileName(writer.log))) ?? 0) < writer.log.bytes) {
       warn(`${logFileName(writer.log)} has lost data. Fetching it again, if the cluster still has it.`);
       await writer.rewind(writer.log, neverAborted);
     }
@@ -88,7 +93,7 @@ export class ArchiveWriter {
   }
 
   files(signal: AbortSignal): ArchiveFiles {
-    return this.spool?.files(signal) ?? filesIn(this.path);
+    return this.spool?.files(signal) ?? this.local;
   }
 
   /** The prepares must be committed and continue the log. They are durable when this returns. */
@@ -98,14 +103,7 @@ export class ArchiveWriter {
     if (this.log.bytes >= logFileBytesMax) this.startFile();
     const { log } = this;
     const bytes = Buffer.concat(prepares.map((prepare) => prepare.bytes));
-    // Not 'a', which would create a deleted file again and go on as if nothing were lost.
-    const file = openSync(join(this.path, logFileName(log)), constants.O_WRONLY | constants.O_APPEND);
-    try {
-      writeFileSync(file, bytes);
-      fdatasyncSync(file);
-    } finally {
-      closeSync(file);
-    }
+    this.local.append(logFileName(log), log.bytes, bytes);
     log.bytes += bytes.length;
     log.end = markOf(last.header);
     // It described the previous op, and a wrong clock may have put it after this one.
@@ -194,7 +192,7 @@ export class ArchiveWriter {
     const { range } = this;
     await this.spool?.reopen([log, ...range.logs.slice(range.logs.indexOf(log) + 1)], signal);
     Object.assign(log, emptyLog(log.after));
-    await extendLog(filesIn(this.path), log);
+    await extendLog(this.local, log);
     const later = range.bases.filter(({ op }) => op > log.end.op);
     range.bases = range.bases.filter(({ op }) => op <= log.end.op);
     range.logs = range.logs.slice(0, range.logs.indexOf(log) + 1);
@@ -206,12 +204,7 @@ export class ArchiveWriter {
     this.removeUnlisted();
   }
 
-  /** Creates the file or cuts it to its length, and syncs it: after `kill -9`, data can be readable without being durable. */
   private cutFile(log: LogFile): void {
-    const file = join(this.path, logFileName(log));
-    writeFileSync(file, '', { flag: 'a', mode: 0o600 });
-    truncateSync(file, log.bytes);
-    syncPath(file);
-    syncPath(this.path);
+    this.local.cut(logFileName(log), log.bytes);
   }
 }

@@ -2,7 +2,8 @@ import { type backupProtocol, isDirectoryLocked, type LoadedMachine } from '@kim
 import { fail } from '@kimberlite/tooling';
 import { requireDirectory } from '../directory/directory.ts';
 import { stableRead } from '../stable-read.ts';
-import { ArchiveDamage, type ArchiveFiles, filesIn, readPrepares } from './archive-files.ts';
+import type { BackupKeys } from '../store/key-file.ts';
+import { ArchiveDamage, type ArchiveFiles, readPrepares } from './archive-files.ts';
 import {
   type Catalog,
   firstLog,
@@ -16,6 +17,7 @@ import {
   readCatalog,
   type State,
 } from './catalog.ts';
+import { LocalFiles } from './local-files.ts';
 
 /** An archive as it is stored. Its catalog includes the ops that were appended since the catalog was written. */
 export interface Archive extends ReadCatalog {
@@ -48,12 +50,13 @@ export async function extendLog(files: ArchiveFiles, log: LogFile): Promise<numb
   return Math.max(0, size - log.bytes);
 }
 
-export async function openArchive(path: string): Promise<Archive> {
+/** Only the spool of an encrypted archive needs `keys`. */
+export async function openArchive(path: string, keys: BackupKeys | null = null): Promise<Archive> {
   requireDirectory(path);
   const read = readCatalog(path);
   const range = lastRange(read.catalog);
   const listedOp = lastLog(range).end.op;
-  const files = filesIn(path);
+  const files = new LocalFiles(path, keys);
   const tornBytes = await extendLog(files, lastLog(range));
   if (lastLog(range).end.op > listedOp) range.completeTo = 0;
   return { path, files, isRunning: () => isDirectoryLocked(path), ...read, tornBytes };

@@ -46,7 +46,7 @@ export const baseFileName = ({ op }: { readonly op: number }): string => `base-$
 export const logFileName = ({ after }: Pick<LogFile, 'after'>): string => `log-${padded(after.op + 1)}.bin`;
 /** Whether the archive may delete a file of this name. */
 export const isDataFile = (name: string): boolean =>
-  /^((base|log)-\d{16}\.bin|unfinished-(base|log|catalog))$/.test(name);
+  /^((base|log)-\d{16}\.bin|unfinished-(base|log|catalog|cipher))$/.test(name);
 
 export const lastRange = ({ ranges }: Catalog): Range => ranges.at(-1) as Range;
 export const firstLog = ({ logs }: Range): LogFile => logs[0] as LogFile;

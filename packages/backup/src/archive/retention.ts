@@ -1,6 +1,3 @@
-import { rename, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { syncPath } from '@kimberlite/tooling';
 import { neverAborted, sliced } from '../store/object-store.ts';
 import { type ArchiveFiles, readBase, readPrepares } from './archive-files.ts';
 import type { ArchiveWriter } from './archive-writer.ts';
@@ -14,7 +11,12 @@ function oldestNeeded(ranges: readonly Range[], cutoff: number): { range: Range;
 }
 
 /** Copies the ops after `after` to a file of their own. The earlier ones may hold erased data. */
-async function copyTail(path: string, files: ArchiveFiles, log: LogFile, after: LogFile['after']): Promise<LogFile> {
+async function copyTail(
+  { local }: ArchiveWriter,
+  files: ArchiveFiles,
+  log: LogFile,
+  after: LogFile['after'],
+): Promise<LogFile> {
   let start = log.bytes;
   for await (const { prepare, offset } of readPrepares(files, log)) {
     if (prepare.header.op <= after.op) continue;
@@ -22,11 +24,7 @@ async function copyTail(path: string, files: ArchiveFiles, log: LogFile, after: 
     break;
   }
   const bytes = log.bytes - start;
-  const content = sliced(files.read(logFileName(log), start), 0, bytes);
-  const temporary = join(path, 'unfinished-log');
-  await writeFile(temporary, content, { flush: true, mode: 0o600 });
-  await rename(temporary, join(path, logFileName({ after })));
-  syncPath(path);
+  await local.write(logFileName({ after }), sliced(files.read(logFileName(log), start), 0, bytes));
   return { after, end: log.end, bytes, state: log.state !== null && log.state.op >= after.op ? log.state : null };
 }
 
@@ -35,7 +33,7 @@ async function copyTail(path: string, files: ArchiveFiles, log: LogFile, after: 
  * Throws `ArchiveDamage` instead of deleting the bases before a damaged one.
  */
 export async function prune(writer: ArchiveWriter, cutoff: number, signal = neverAborted): Promise<boolean> {
-  const { path, catalog } = writer;
+  const { catalog } = writer;
   const files = writer.files(signal);
   const needed = oldestNeeded(catalog.ranges, cutoff);
   if (needed === undefined) return false;
@@ -57,7 +55,7 @@ export async function prune(writer: ArchiveWriter, cutoff: number, signal = neve
     dropLogs();
   }
   if (firstLog(range).after.op < base.op) {
-    const tail = await copyTail(path, files, firstLog(range), markOf(base));
+    const tail = await copyTail(writer, files, firstLog(range), markOf(base));
     range.logs[0] = tail;
     dropLogs();
   }

@@ -1,4 +1,4 @@
-import { createReadStream, readdirSync, rmSync } from 'node:fs';
+import { createReadStream, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { constants, createGzip } from 'node:zlib';
@@ -28,7 +28,7 @@ async function putCompressed(writer: StoreWriter, path: string, file: string, si
       yield chunk;
     }
   }
-  const object = await writer.put(`${file}.gz`, compressed(), signal);
+  const object = await writer.put(`${file}.gz`, compressed(), signal, statSync(join(path, file)).size);
   return { object, bytes, level: 0 };
 }
 
@@ -47,7 +47,9 @@ async function copyToStore(
   const copy = await copyDirectory({ ...options, to: path });
   const { writer } = await StoreWriter.claim(store, { writer: randomName(), accept }, signal);
   const files: Files = {};
-  for (const file of readdirSync(path)) files[file] = [await putCompressed(writer, path, file, signal)];
+  // The superblock comes last, which shows that the copy is complete if the catalog is lost.
+  const names = [...readdirSync(path).filter((name) => name !== 'superblock'), 'superblock'];
+  for (const file of names) files[file] = [await putCompressed(writer, path, file, signal)];
   await writer.publish({ content: { type: 'directory', files }, activeAtMs: null }, () => objectsOf(files), signal);
   await tryToClean(() => writer.sweep(signal), warn);
   return copy;

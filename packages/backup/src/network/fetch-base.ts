@@ -1,9 +1,7 @@
-import { type FileHandle, open, rename } from 'node:fs/promises';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type CheckpointManifest, checkpointParts } from '@kimberlite/base';
 import { backupProtocol, type LoadedMachine, nodeHasher } from '@kimberlite/node';
-import { fail, syncPath } from '@kimberlite/tooling';
+import { fail } from '@kimberlite/tooling';
 import { checkedManifest } from '../archive/archive-files.ts';
 import { newestState } from '../archive/archive.ts';
 import { baseFileName, firstLog, type Range, type State } from '../archive/catalog.ts';
@@ -20,7 +18,11 @@ const pollMs = 20;
 type CheckpointName = NonNullable<backupProtocol.Offer['checkpoint']>;
 
 /** Writes a checkpoint's manifest and parts. They are the same on every node, so another can continue the transfer. */
-async function receive({ sources, signal }: Fetching, { checksum, contentBytes }: CheckpointName, file: FileHandle) {
+async function receive(
+  { sources, signal }: Fetching,
+  { checksum, contentBytes }: CheckpointName,
+  append: (bytes: Uint8Array) => Promise<void>,
+) {
   let manifest: CheckpointManifest | null = null;
   let next = 0;
   const fetchStream = async (node: SourceNode): Promise<void> => {
@@ -31,7 +33,7 @@ async function receive({ sources, signal }: Fetching, { checksum, contentBytes }
         if (manifest === null || (next > 0 && nodeHasher(piece) !== manifest.parts[next - 1])) {
           throw new SourceError('Unavailable', 'a part of the checkpoint arrived damaged');
         }
-        await file.appendFile(piece);
+        await append(piece);
         next += 1;
       }
     }
@@ -49,21 +51,13 @@ async function receive({ sources, signal }: Fetching, { checksum, contentBytes }
 /** Returns false if the nodes have dropped the checkpoint. */
 async function download(fetching: Fetching, { start, checkpoint }: backupProtocol.Offer): Promise<boolean> {
   if (checkpoint === null) return true;
-  const { path } = fetching.writer;
-  const temporary = join(path, 'unfinished-base');
-  const file = await open(temporary, 'w', 0o600);
   try {
-    await receive(fetching, checkpoint, file);
-    await file.sync();
+    await fetching.writer.local.create(baseFileName(start), (append) => receive(fetching, checkpoint, append));
+    return true;
   } catch (error) {
     if (error instanceof Trimmed) return false;
     throw error;
-  } finally {
-    await file.close();
   }
-  await rename(temporary, join(path, baseFileName(start)));
-  syncPath(path);
-  return true;
 }
 
 /** A checkpoint that is on disk, and the range whose log continues from it. */

@@ -10,11 +10,6 @@ const pollMs = 50;
 const idleEveryMs = 30_000;
 /** How long an archiver that is ending waits for the store. Kubernetes allows 30 seconds. */
 const lastUploadMsMax = 20_000;
-/**
- * How often the archiver of an encrypted backup closes its log file. The spool is not encrypted, and only a closed file
- * leaves it. Each file costs an object and an entry in the catalog.
- */
-const closeEveryMs = 600_000;
 
 export interface Shipping {
   readonly writer: ArchiveWriter;
@@ -31,9 +26,7 @@ export async function shipArchive({ writer, spool, metrics }: Shipping, signal: 
 
 /** Uploads each change, at most once per `uploadEveryMs`. */
 export async function keepShipping(shipping: Shipping, uploadEveryMs: number, signal: AbortSignal): Promise<never> {
-  const { writer, spool, metrics } = shipping;
-  const isEncrypted = spool.destination.access.keys !== null;
-  let closeAtMs = 0;
+  const { writer, metrics } = shipping;
   const news = (): string => {
     const { ranges, ...settings } = writer.catalog;
     const { verifiedAtMs, currentAtMs } = metrics.localSuccess();
@@ -41,10 +34,6 @@ export async function keepShipping(shipping: Shipping, uploadEveryMs: number, si
     return JSON.stringify([settings, ranges.length, end.op, state?.op, verifiedAtMs, currentAtMs === null]);
   };
   for (;;) {
-    if (isEncrypted && writer.isRestorable && writer.log.bytes > 0 && performance.now() >= closeAtMs) {
-      writer.startFile();
-      closeAtMs = performance.now() + closeEveryMs;
-    }
     const [shipped, startMs] = [news(), performance.now()];
     await shipArchive(shipping, signal);
     const isDue = (sinceMs: number): boolean =>

@@ -29,7 +29,7 @@ function spoolPathOf(location: string, { env, spoolDir }: StoreAccess): string {
   return join(spoolDir, `kimberlite-spool-${hash.slice(0, 16)}`);
 }
 
-/** The spool is not encrypted, and any user can create its name in a temporary directory. */
+/** A spool can hold plain data, and any user can create its name in a temporary directory. */
 function createPrivate(path: string): void {
   const fix = 'Choose a writable directory with --spool-dir.';
   try {
@@ -49,9 +49,7 @@ async function lockLocation(location: string, spoolPath: string): Promise<() => 
   if (isUrl(location)) return async () => {};
   if (isArchive(location)) throw notEncrypted(location);
   if (spoolPath.startsWith(location + sep))
-    throw new UsageFailure(
-      `The spool is not encrypted, so it cannot be inside ${location}. Choose another --spool-dir.`,
-    );
+    throw new UsageFailure(`The spool cannot be inside ${location}. Choose another --spool-dir.`);
   const isNew = !existsSync(location);
   const release = await lockForBackup(location);
   return async () => {

@@ -1,7 +1,7 @@
 import { ReadableStream } from 'node:stream/web';
 import { type CliFailure, fail } from '@kimberlite/tooling';
 import type { BackupKeys } from './key-file.ts';
-import { catalogObject, type Chunks, joined, type ObjectStore, UnreadableObject } from './object-store.ts';
+import { catalogObject, type Chunks, joined, type ObjectStore, sliced, UnreadableObject } from './object-store.ts';
 
 const ageHeader = Buffer.from('age-encryption.org/');
 const isEncrypted = (bytes: Uint8Array): boolean => ageHeader.equals(bytes.subarray(0, ageHeader.length));
@@ -39,14 +39,22 @@ async function* through(
   }
 }
 
+const keyRequired = ({ location }: ObjectStore): CliFailure =>
+  fail('KeyRequired', `${location} is encrypted.`, 'Name its key with --key-file or KIMBERLITE_BACKUP_KEY_FILE.');
+
+const isEncryptedObject = async (store: ObjectStore, name: string, signal: AbortSignal): Promise<boolean> =>
+  isEncrypted(await joined(sliced(store.read(name, signal), 0, ageHeader.length)));
+
 /** Refuses an encrypted backup. */
 export const withoutKeys = (store: ObjectStore): ObjectStore => ({
   ...store,
   async readCatalog(signal) {
     const found = await store.readCatalog(signal);
     if (found === null || !isEncrypted(found.bytes)) return found;
-    const fix = 'Name its key with --key-file or KIMBERLITE_BACKUP_KEY_FILE.';
-    throw fail('KeyRequired', `${store.location} is encrypted.`, fix);
+    throw keyRequired(store);
+  },
+  async expectSameKind(name, signal) {
+    if (await isEncryptedObject(store, name, signal)) throw keyRequired(store);
   },
 });
 
@@ -79,7 +87,10 @@ export async function withKeys(store: ObjectStore, { file, identities, recipient
   return {
     ...store,
     read: (name, signal) => decrypt(name, store.read(name, signal)),
-    write: (name, content, signal) => store.write(name, encrypt(content), signal),
+    write: (name, content, signal, bytesAbout) => store.write(name, encrypt(content), signal, bytesAbout),
+    async expectSameKind(name, signal) {
+      if (!(await isEncryptedObject(store, name, signal))) throw notEncrypted(store.location);
+    },
     async readCatalog(signal) {
       const found = await store.readCatalog(signal);
       if (found === null) return null;

@@ -17,6 +17,7 @@ import {
 import type { Destination } from './destination.ts';
 import { openStore } from './location.ts';
 import { sliced, UnreadableObject } from './object-store.ts';
+import { findStored } from './rebuild-catalog.ts';
 import { removeArchive, setAsideIn } from './spool-files.ts';
 import type { Spool } from './spool.ts';
 import { objectsOf, randomName, StoreWriter } from './store-writer.ts';
@@ -38,7 +39,7 @@ interface Compared {
 async function compare({ store }: Destination, spool: Archive, signal: AbortSignal): Promise<Compared> {
   const endMs = performance.now() + catchUpMsMax;
   for (;;) {
-    const found = await readStored(store, signal);
+    const found = await findStored(store, signal);
     const stored = found?.catalog ? { catalog: found.catalog, files: storedFiles(store, found.files, signal) } : null;
     const isBehind = stored !== null && lastOpOf(stored.catalog) < lastOpOf(spool.catalog);
     if (!isBehind || performance.now() >= endMs) return { stored, unsent: await unsentRanges(spool, stored) };
@@ -62,7 +63,8 @@ async function writeBackup(
       const size = await from.size(file);
       if (size === undefined) throw new UnreadableObject(file, 'ENOENT');
       const bytes = Math.min(bytesMax, size);
-      files[file] = [{ object: await writer.put(file, sliced(from.read(file, 0), 0, bytes), signal), bytes, level: 0 }];
+      const object = await writer.put(file, sliced(from.read(file, 0), 0, bytes), signal, bytes);
+      files[file] = [{ object, bytes, level: 0 }];
     };
     for (const base of bases) if (base.checkpoint !== null) await put(baseFileName(base), Number.POSITIVE_INFINITY);
     for (const log of logs) await put(logFileName(log), log.bytes);
@@ -94,7 +96,7 @@ async function keepOne(destination: Destination, path: string, signal: AbortSign
   const kept = join(dirname(spoolPath), `kimberlite-${basename(path)}`);
   const unfinished = join(path, 'unfinished-copy');
   if (!existsSync(kept)) {
-    const spool = await openArchive(path);
+    const spool = await openArchive(path, access.keys);
     const compared = await compare(destination, spool, signal);
     if (compared.unsent.length === 0) {
       warn(`${store.location} already holds the ops of the displaced spool, so the spool is deleted.`);

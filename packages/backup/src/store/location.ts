@@ -1,10 +1,9 @@
-import { statSync } from 'node:fs';
-import { join } from 'node:path';
+import { readdirSync } from 'node:fs';
 import { UsageFailure } from '@kimberlite/tooling';
 import { directoryStore } from './directory-store.ts';
 import { withKeys, withoutKeys } from './encryption.ts';
 import type { BackupKeys } from './key-file.ts';
-import { catalogObject, type ObjectStore } from './object-store.ts';
+import { catalogObject, type ObjectStore, parseObjectName } from './object-store.ts';
 
 /** What it takes to open a backup besides its location, which is an absolute path or an `s3://` URL. */
 export interface StoreAccess {
@@ -45,7 +44,9 @@ export const s3Url = ({ bucket, prefix }: BucketPath): string => `s3://${bucket}
 export const isStore = (location: string): boolean => {
   if (isUrl(location)) return true;
   try {
-    return statSync(join(location, catalogObject)).isFile();
+    return readdirSync(location, { withFileTypes: true }).some(
+      (entry) => !entry.isDirectory() && (entry.name === catalogObject || parseObjectName(entry.name) !== null),
+    );
   } catch {
     return false;
   }

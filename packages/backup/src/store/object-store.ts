@@ -3,6 +3,20 @@ import { CliFailure } from '@kimberlite/tooling';
 /** The only object that is ever replaced. */
 export const catalogObject = 'catalog';
 
+/** The parts of the name of any other object: what it holds, and the backup and the generation of its writer. */
+export interface ObjectName {
+  readonly name: string;
+  readonly label: string;
+  readonly id: string;
+  readonly generation: number;
+}
+
+/** Null for an object that no backup wrote. */
+export function parseObjectName(name: string): ObjectName | null {
+  const [, label, id, generation] = /^(\w[\w.-]*)\.([\da-f]{8})-(\d{1,15})-[\da-f]{16}$/.exec(name) ?? [];
+  return label === undefined || id === undefined ? null : { name, label, id, generation: Number(generation) };
+}
+
 export type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 
 export interface Versioned {
@@ -16,12 +30,15 @@ export interface ObjectStore {
   readonly location: string;
   /** Throws `UnreadableObject`. */
   readonly read: (name: string, signal: AbortSignal) => AsyncIterable<Uint8Array>;
-  readonly write: (name: string, content: Chunks, signal: AbortSignal) => Promise<void>;
+  /** An object above 64 GiB needs `bytesAbout`, which may be too low by a tenth. */
+  readonly write: (name: string, content: Chunks, signal: AbortSignal, bytesAbout?: number) => Promise<void>;
   /** Succeeds if the object is missing. */
   readonly remove: (name: string, signal: AbortSignal) => Promise<void>;
   readonly list: (signal: AbortSignal) => AsyncIterable<string>;
   /** Frees what unfinished writes of the matching names have left. */
   readonly abortWrites: (matches: (name: string) => boolean, signal: AbortSignal) => Promise<void>;
+  /** Throws as `readCatalog` does if the object is encrypted and the store has no keys, or the reverse. */
+  readonly expectSameKind?: (name: string, signal: AbortSignal) => Promise<void>;
   readonly readCatalog: (signal: AbortSignal) => Promise<Versioned | null>;
   /**
    * Writes the catalog if it has this version, or for null if it is missing. Returns the new version, or null if the

@@ -4,10 +4,11 @@ import type { Catalog } from '../archive/catalog.ts';
 import { firstOf } from '../network/tasks.ts';
 import type { Destination } from './destination.ts';
 import { failedWith } from './object-store.ts';
+import { findStored } from './rebuild-catalog.ts';
 import { continuesStored, findSpool, type FoundSpool, resetSpool } from './spool-files.ts';
 import { type Claimed, Spool, spoolDamaged } from './spool.ts';
 import { randomName, StoreWriter, takenOver } from './store-writer.ts';
-import { type Head, isActive, readHead, readStored } from './stored-catalog.ts';
+import { type Head, isActive, readHead } from './stored-catalog.ts';
 import { storedFiles } from './stored-files.ts';
 
 /** How long an archiver that has a spool waits for the store before it fetches the log without it. */
@@ -32,36 +33,39 @@ export const backupExists = (location: string, head: Head): CliFailure =>
 
 /** Takes the store over, and continues the local spool only if no other writer has come in between. */
 async function takeOver(
-  { store, spoolPath }: Destination,
+  destination: Destination,
   { isFollowing, expect }: SpoolOptions,
   { writer, found }: { readonly writer: string; readonly found: FoundSpool | null },
   signal: AbortSignal,
 ): Promise<Claimed> {
+  const { store, spoolPath } = destination;
   const accept = (previous: Head | null): string => {
     if (previous?.content && !(isFollowing && previous.content.type === 'archive'))
       throw backupExists(store.location, previous);
     return found !== null && previous?.spool === found.id ? found.id : randomName();
   };
-  const before = await readStored(store, signal);
+  const before = await findStored(store, signal);
   accept(before?.head ?? null);
   await expect(before?.catalog ?? null, before !== null && before.head.spool !== found?.id && isActive(before.head));
   const claimed = await StoreWriter.claim(store, { writer, accept }, signal);
   const { stored } = claimed;
+  if (before?.rebuilt) destination.warn(before.rebuilt.warning);
   if (stored.head.spool === found?.id && continuesStored(spoolPath, found.catalog, stored)) return claimed;
-  await resetSpool(spoolPath, stored, storedFiles(store, stored.files, signal));
+  await resetSpool(destination, stored, storedFiles(store, stored.files, signal));
   return claimed;
 }
 
 /** Claims the store for a spool that is already being extended. */
-async function rejoin({ store, spoolPath }: Destination, writer: string, signal: AbortSignal): Promise<Claimed> {
-  const found = await findSpool(spoolPath);
+async function rejoin(destination: Destination, writer: string, signal: AbortSignal): Promise<Claimed> {
+  const { store, spoolPath } = destination;
+  const found = await findSpool(destination);
   if (found === null) throw spoolDamaged(spoolPath, 'files are missing');
   const accept = (previous: Head | null): string => {
     if (previous?.spool !== found.id) throw takenOver(store.location);
     return found.id;
   };
   const claimed = await StoreWriter.claim(store, { writer, accept }, signal);
-  const current = await findSpool(spoolPath);
+  const current = await findSpool(destination);
   if (current !== null && continuesStored(spoolPath, current.catalog, claimed.stored)) return claimed;
   throw spoolDamaged(spoolPath, 'it does not continue the stored archive');
 }
@@ -77,7 +81,7 @@ export async function openSpool(destination: Destination, options: SpoolOptions,
   const { isFollowing } = options;
   const writer = randomName();
   for (;;) {
-    const found = isFollowing ? await findSpool(destination.spoolPath) : null;
+    const found = isFollowing ? await findSpool(destination) : null;
     if (found !== null && !(await answersSoon(destination, signal)))
       return new Spool(destination, (stop) => rejoin(destination, writer, stop), isFollowing);
     try {

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   AbortMultipartUploadCommand,
   type CompletedPart,
@@ -17,18 +18,31 @@ import { ByteQueue } from '../byte-queue.ts';
 import type { BucketPath, StoreAccess, StoreSettings } from './location.ts';
 import { catalogObject, type Chunks, type ObjectStore, UnreadableObject, type Versioned } from './object-store.ts';
 import { connectToS3 } from './s3-client.ts';
+import { checkLifecycle } from './s3-lifecycle.ts';
 import { nameOf, type Request, retrying, statusOf } from './s3-requests.ts';
 
 /** The unit of a transfer, which bounds its memory and what a retry repeats. S3's smallest part is 5 MiB. */
 const partBytes = 8_388_608;
-/** S3 allows 10,000 parts, so they grow by `partBytes` after this many. That reaches 430 GiB. */
-const partsPerSize = 1000;
+/** S3 allows 10,000 parts. The rest is for an object that is larger than expected. */
+const partsPlanned = 9000;
 /** A failed upload is aborted at once if the store answers, and otherwise by `abortWrites`. */
 const abortMsMax = 2000;
+
+/**
+ * Cloudflare R2 allows one write a second to a key, and answers more with 429. Half that rate leaves time in which another
+ * archiver can replace the catalog and take over.
+ */
+const limitedCatalogEveryMs = 2000;
+export const isR2 = (endpoint: string | undefined): boolean =>
+  endpoint !== undefined && new URL(endpoint).hostname.endsWith('.r2.cloudflarestorage.com');
 
 interface Bucket extends BucketPath {
   readonly client: S3Client;
   readonly request: Request;
+  /** Whether the store limits the writes to one key. */
+  isLimited: boolean;
+  /** This process's last write of the catalog. */
+  written?: { readonly version: string; readonly atMs: number };
 }
 
 const objectOf = ({ bucket, prefix }: Bucket, name: string) => ({ Bucket: bucket, Key: prefix + name });
@@ -72,16 +86,18 @@ async function* read(s3: Bucket, name: string, signal: AbortSignal): AsyncGenera
   }
 }
 
-/** Parts of equal size, as some stores require, and a shorter last one. */
-async function* partsOf(content: Chunks): AsyncGenerator<{ readonly bytes: Uint8Array; readonly isLast: boolean }> {
+/** Parts of equal size, as Cloudflare R2 requires, and a shorter last one. */
+export async function* partsOf(
+  content: Chunks,
+  bytesAbout = 0,
+): AsyncGenerator<{ readonly bytes: Uint8Array; readonly isLast: boolean }> {
   const queue = new ByteQueue();
-  let count = 0;
-  const size = (): number => partBytes * (1 + Math.floor(count / partsPerSize));
+  const size = partBytes * Math.max(1, Math.ceil(bytesAbout / partsPlanned / partBytes));
   for await (const chunk of content) {
     queue.push(chunk);
-    for (; queue.length > size(); count++) {
-      yield { bytes: queue.peek(size()), isLast: false };
-      queue.skip(size());
+    while (queue.length > size) {
+      yield { bytes: queue.peek(size), isLast: false };
+      queue.skip(size);
     }
   }
   yield { bytes: queue.peek(queue.length), isLast: true };
@@ -92,14 +108,14 @@ function abortUpload(s3: Bucket, name: string, UploadId: string | undefined, sig
   return s3.request(signal, 0, (options) => s3.client.send(command, options).catch(unless(isGone)));
 }
 
-async function write(s3: Bucket, name: string, content: Chunks, signal: AbortSignal): Promise<void> {
+async function write(s3: Bucket, name: string, parts: ReturnType<typeof partsOf>, signal: AbortSignal): Promise<void> {
   const { client, request } = s3;
   const object = objectOf(s3, name);
   const Parts: CompletedPart[] = [];
   let UploadId: string | undefined;
   let totalBytes = 0;
   try {
-    for await (const { bytes, isLast } of partsOf(content)) {
+    for await (const { bytes, isLast } of parts) {
       const body = { ...object, ...bodyOf(bytes) };
       if (isLast && Parts.length === 0)
         return void (await request(signal, bytes.length, (options) =>
@@ -157,9 +173,14 @@ async function putCatalog(s3: Bucket, bytes: Uint8Array, condition: object, sign
   const command = new PutObjectCommand({ ...objectOf(s3, catalogObject), ...bodyOf(bytes), ...condition });
   const isUnmet = (error: unknown): boolean => statusOf(error) === 412 || isGone(error);
   const answer = await s3.request(signal, bytes.length, (options) =>
-    s3.client.send(command, options).catch(unless(isUnmet)),
+    s3.client.send(command, options).catch((error) => {
+      s3.isLimited ||= statusOf(error) === 429;
+      return unless(isUnmet)(error);
+    }),
   );
-  return answer === null ? null : (answer.ETag ?? '');
+  if (answer === null) return null;
+  s3.written = { version: answer.ETag ?? '', atMs: performance.now() };
+  return s3.written.version;
 }
 
 export async function openS3Store(
@@ -170,20 +191,27 @@ export async function openS3Store(
 ): Promise<ObjectStore> {
   const { client, endpoint } = await connectToS3(env, usesMetadata);
   const request = retrying(endpoint === undefined ? location : `${location} at ${endpoint}`, warn);
-  const s3 = { client, request, ...path };
+  const s3: Bucket = { client, request, isLimited: isR2(endpoint), ...path };
+  let isVersioned = false;
   const readCatalog = (signal: AbortSignal): Promise<Versioned | null> => get(s3, catalogObject, null, signal);
   return {
     location,
     read: (name, signal) => read(s3, name, signal),
-    write: (name, content, signal) => write(s3, name, content, signal),
+    write: (name, content, signal, bytesAbout) => write(s3, name, partsOf(content, bytesAbout), signal),
     async remove(name, signal) {
       const command = new DeleteObjectCommand(objectOf(s3, name));
-      await request(signal, 0, (options) => client.send(command, options).catch(unless(isGone)));
+      const answer = await request(signal, 0, (options) => client.send(command, options).catch(unless(isGone)));
+      if (isVersioned || answer?.DeleteMarker !== true) return;
+      isVersioned = true;
+      const problem = await checkLifecycle(client, path, signal);
+      if (problem !== null) warn(problem);
     },
     list: (signal) => list(s3, signal),
     abortWrites: (matches, signal) => abortWrites(s3, matches, signal),
     readCatalog,
     async replaceCatalog(bytes, version, signal) {
+      if (s3.isLimited && s3.written?.version === version)
+        await sleep(Math.max(0, s3.written.atMs + limitedCatalogEveryMs - performance.now()), undefined, { signal });
       if (!isSingleWriter)
         return putCatalog(s3, bytes, version === null ? { IfNoneMatch: '*' } : { IfMatch: version }, signal);
       // Not atomic, but it notices most second writers.

@@ -1,5 +1,4 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { CliFailure, syncPath } from '@kimberlite/tooling';
 import { ArchiveDamage, type ArchiveFiles, readIntactBytes } from '../archive/archive-files.ts';
@@ -14,10 +13,12 @@ import {
   logFileName,
   writeCatalog,
 } from '../archive/catalog.ts';
+import { LocalFiles } from '../archive/local-files.ts';
+import type { Destination } from './destination.ts';
 import { randomName } from './store-writer.ts';
 import { bytesOf, type Stored } from './stored-catalog.ts';
 
-// A spool holds `archive`, a plain archive without the files that the store already has, and `id`, which the store's
+// A spool holds `archive`, an archive without the files that the store already has, and `id`, which the store's
 // catalog repeats until a writer with another spool takes over. An `archive` that cannot be continued is renamed to
 // `unsent-…`, and stays until `keepUnsent` has dealt with it.
 
@@ -34,11 +35,11 @@ export interface FoundSpool {
 }
 
 /** What an earlier archiver has left, if it can be extended. */
-export async function findSpool(spoolPath: string): Promise<FoundSpool | null> {
+export async function findSpool({ spoolPath, access }: Destination): Promise<FoundSpool | null> {
   const path = archiveIn(spoolPath);
   if (!existsSync(idIn(spoolPath)) || !hasCatalog(path)) return null;
   try {
-    const { catalog } = await openArchive(path);
+    const { catalog } = await openArchive(path, access.keys);
     const id = readFileSync(idIn(spoolPath), 'utf8');
     return existsSync(join(path, logFileName(openLogOf(catalog)))) ? { id, catalog } : null;
   } catch (error) {
@@ -60,7 +61,7 @@ export function continuesStored(spoolPath: string, catalog: Catalog, stored: Sto
 }
 
 /** Copies a log file up to its first damaged op. */
-export async function copyIntact(files: ArchiveFiles, log: LogFile, path: string): Promise<void> {
+export async function copyIntact(files: ArchiveFiles, log: LogFile, to: LocalFiles): Promise<void> {
   async function* intact(): AsyncGenerator<Uint8Array> {
     try {
       yield* readIntactBytes(files, log);
@@ -68,10 +69,7 @@ export async function copyIntact(files: ArchiveFiles, log: LogFile, path: string
       if (!(error instanceof ArchiveDamage)) throw error;
     }
   }
-  const temporary = join(path, 'unfinished-log');
-  await writeFile(temporary, intact(), { flush: true, mode: 0o600 });
-  await rename(temporary, join(path, logFileName(log)));
-  syncPath(path);
+  await to.write(logFileName(log), intact());
 }
 
 /** Deletes an archive of the spool. The rename keeps a crash from leaving a part that looks like lost files. */
@@ -105,7 +103,7 @@ export const setAsideIn = (spoolPath: string): string[] =>
 
 /** Replaces the spool with what it takes to continue the stored archive: its catalog and its last log file. */
 export async function resetSpool(
-  spoolPath: string,
+  { spoolPath, access }: Destination,
   { head, catalog }: Stored,
   storedFiles: ArchiveFiles,
 ): Promise<void> {
@@ -113,7 +111,7 @@ export async function resetSpool(
   setAside(spoolPath);
   mkdirSync(path, { mode: 0o700 });
   if (catalog !== null) {
-    await copyIntact(storedFiles, openLogOf(catalog), path);
+    await copyIntact(storedFiles, openLogOf(catalog), new LocalFiles(path, access.keys));
     writeCatalog(path, catalog);
   }
   writeFileSync(idIn(spoolPath), head.spool, { flush: true, mode: 0o600 });

@@ -1,8 +1,8 @@
-import { existsSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type CliFailure, fail } from '@kimberlite/tooling';
-import { ArchiveDamage, type ArchiveFiles, filesIn } from '../archive/archive-files.ts';
+import { ArchiveDamage, type ArchiveFiles } from '../archive/archive-files.ts';
 import {
   baseFileName,
   type Catalog,
@@ -12,6 +12,7 @@ import {
   type LogFile,
   logFileName,
 } from '../archive/catalog.ts';
+import { LocalFiles } from '../archive/local-files.ts';
 import type { Destination } from './destination.ts';
 import { isMissing, isStoreProblem } from './object-store.ts';
 import { shipLog } from './ship-log.ts';
@@ -46,6 +47,7 @@ const baseFilesOf = ({ ranges }: Catalog): string[] =>
 export class Spool {
   /** The directory of the local archive. */
   readonly path: string;
+  readonly local: LocalFiles;
   readonly destination: Destination;
   private readonly claim: (signal: AbortSignal) => Promise<Claimed>;
   private readonly waitsOutProblems: boolean;
@@ -68,6 +70,7 @@ export class Spool {
 
   constructor(destination: Destination, claim: (signal: AbortSignal) => Promise<Claimed>, waitsOutProblems: boolean) {
     this.path = archiveIn(destination.spoolPath);
+    this.local = new LocalFiles(this.path, destination.access.keys);
     this.destination = destination;
     this.claim = claim;
     this.waitsOutProblems = waitsOutProblems;
@@ -91,7 +94,7 @@ export class Spool {
 
   /** Reads a file from the spool, or else from the store. */
   files(signal: AbortSignal): ArchiveFiles {
-    const local = filesIn(this.path);
+    const { local } = this;
     const storedPieces = async (file: string): Promise<Piece[] | undefined> => {
       await this.writer(signal);
       return this.pieces[file];
@@ -115,7 +118,7 @@ export class Spool {
   async reopen(logs: readonly [LogFile, ...LogFile[]], signal: AbortSignal): Promise<void> {
     const [log] = logs;
     if (!existsSync(join(this.path, logFileName(log))))
-      await this.patiently(() => copyIntact(this.files(signal), log, this.path), signal);
+      await this.patiently(() => copyIntact(this.files(signal), log, this.local), signal);
     for (const each of logs) this.outdated.add(logFileName(each));
   }
 
@@ -123,10 +126,10 @@ export class Spool {
   async storeBase(file: string, signal: AbortSignal): Promise<void> {
     await this.patiently(async () => {
       const writer = await this.writer(signal);
-      const piece = { object: writer.newName(file), bytes: statSync(join(this.path, file)).size, level: 0 };
+      const piece = { object: writer.newName(file), bytes: (await this.local.size(file)) ?? 0, level: 0 };
       const newBase = { file, piece, isStored: false };
       this.newBase = newBase;
-      await writer.store.write(piece.object, filesIn(this.path).read(file, 0), signal);
+      await writer.store.write(piece.object, this.local.read(file, 0), signal, piece.bytes);
       newBase.isStored = true;
     }, signal);
   }
@@ -176,7 +179,7 @@ export class Spool {
   /** Records each finished upload at once, so that a failure does not repeat it. */
   private async upload(writer: StoreWriter, catalog: Catalog, signal: AbortSignal): Promise<Files> {
     const { pieces, newBase } = this;
-    const [local, bases, logs] = [filesIn(this.path), baseFilesOf(catalog), logsOf(catalog)];
+    const [local, bases, logs] = [this.local, baseFilesOf(catalog), logsOf(catalog)];
     for (const file of this.outdated) delete pieces[file];
     this.outdated.clear();
     if (newBase?.isStored === true && bases.includes(newBase.file)) {
@@ -188,7 +191,7 @@ export class Spool {
     for (const file of bases.filter((each) => pieces[each] === undefined)) {
       const bytes = await local.size(file);
       if (bytes === undefined) throw new ArchiveDamage(file, 0, 'the file is missing');
-      pieces[file] = [{ object: await writer.put(file, local.read(file, 0), signal), bytes, level: 0 }];
+      pieces[file] = [{ object: await writer.put(file, local.read(file, 0), signal, bytes), bytes, level: 0 }];
       this.storedBases.add(file);
     }
     for (const log of logs) {

@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { type CliFailure, fail } from '@kimberlite/tooling';
-import { catalogObject, type Chunks, type ObjectStore } from './object-store.ts';
+import { catalogObject, type Chunks, type ObjectStore, parseObjectName } from './object-store.ts';
+import { rebuildStored } from './rebuild-catalog.ts';
 import { encodeHead, type Files, type Head, readHead, readStored, type Stored } from './stored-catalog.ts';
 
 /** A writer that is still running can win a race for the catalog, but it writes at most a few times a second. */
@@ -14,7 +15,7 @@ export const takenOver = (location: string): CliFailure =>
   fail(
     'TakenOver',
     `Another backup has taken over ${location}, or its catalog was deleted.`,
-    'Run one archiver for each location. The one that started last continues the archive.',
+    'Run one archiver for each location. The one that starts last continues the archive, and rebuilds a lost catalog.',
   );
 
 const conditionsFail = (location: string, how: string): CliFailure =>
@@ -45,9 +46,10 @@ async function replaceHead(store: ObjectStore, { writer, accept }: Claim, signal
   for (let attempt = 0; attempt < replaceAttemptsMax; attempt++) {
     const found = await readHead(store, signal);
     if (found?.head.writer === writer) return found;
-    const spool = accept(found?.head ?? null);
-    if (found === null) await expectEmpty(store, signal);
-    const { id, generation, content } = found?.head ?? { id: randomName().slice(8), generation: 0, content: null };
+    const previous = (found ?? (await rebuildStored(store, signal)))?.head ?? null;
+    const spool = accept(previous);
+    if (previous === null) await expectEmpty(store, signal);
+    const { id, generation, content } = previous ?? { id: randomName().slice(8), generation: 0, content: null };
     const head = { id, generation: generation + 1, writer, spool, sequence: 0, activeAtMs: Date.now(), content };
     const version = await store.replaceCatalog(encodeHead(head), found?.version ?? null, signal);
     if (version !== null) return { head, version };
@@ -101,9 +103,9 @@ export class StoreWriter {
     return name;
   }
 
-  async put(label: string, content: Chunks, signal: AbortSignal): Promise<string> {
+  async put(label: string, content: Chunks, signal: AbortSignal, bytesAbout?: number): Promise<string> {
     const name = this.newName(label);
-    await this.store.write(name, content, signal);
+    await this.store.write(name, content, signal, bytesAbout);
     return name;
   }
 
@@ -151,8 +153,8 @@ export class StoreWriter {
   /** Also deletes the objects and unfinished uploads that a crashed or fenced writer has left. */
   async sweep(signal: AbortSignal): Promise<void> {
     const isAbandoned = (name: string): boolean => {
-      const [, id, generation] = /^[^/]+\.([\da-f]{8})-(\d+)-[\da-f]{16}$/.exec(name) ?? [];
-      return id === this.head.id && Number(generation) <= this.head.generation && !this.held.has(name);
+      const object = parseObjectName(name);
+      return object?.id === this.head.id && object.generation <= this.head.generation && !this.held.has(name);
     };
     for await (const name of this.store.list(signal)) if (isAbandoned(name)) this.garbage.add(name);
     await this.removeGarbage(signal);

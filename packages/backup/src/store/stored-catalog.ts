@@ -83,23 +83,52 @@ export function splitCatalog(catalog: Catalog, all: Files): { index: string; tai
   };
 }
 
-const damaged = ({ location }: ObjectStore, reason: string): CliFailure =>
-  fail('BackupDamaged', `The catalog of ${location} cannot be used: ${reason}.`, 'Use another backup.');
+export const catalogDamaged = ({ location }: ObjectStore, reason: string, fix = 'Use another backup.'): CliFailure =>
+  fail('BackupDamaged', `The catalog of ${location} cannot be used: ${reason}.`, fix);
 
+/** Throws `UnreadableObject` if the bytes are damaged. */
 function decode<T>(store: ObjectStore, name: string, bytes: Uint8Array, schema: z.ZodType<T>): T {
   const decoded = decodeEnvelope(bytes, format, schema);
-  if (!decoded.ok) throw damaged(store, `${name} ${decoded.error}`);
-  return decoded.value;
+  if (decoded.ok) return decoded.value;
+  if (decoded.error.startsWith('has format')) throw catalogDamaged(store, `${name} ${decoded.error}`);
+  throw new UnreadableObject(name, `it ${decoded.error}`);
 }
 
-export async function readHead(
-  store: ObjectStore,
-  signal: AbortSignal,
-): Promise<{ readonly head: Head; readonly version: string } | null> {
-  const found = await store.readCatalog(signal).catch((error) => {
-    throw error instanceof UnreadableObject ? damaged(store, error.message) : error;
-  });
+export interface FoundHead {
+  readonly head: Head;
+  readonly version: string;
+}
+
+/** Null if the store has no catalog. Throws `UnreadableObject` if it is damaged. */
+export async function readIntactHead(store: ObjectStore, signal: AbortSignal): Promise<FoundHead | null> {
+  const found = await store.readCatalog(signal);
   return found && { head: decode(store, catalogObject, found.bytes, head), version: found.version };
+}
+
+export const readHead = (store: ObjectStore, signal: AbortSignal): Promise<FoundHead | null> =>
+  readIntactHead(store, signal).catch((error) => {
+    if (!(error instanceof UnreadableObject)) throw error;
+    throw catalogDamaged(
+      store,
+      error.message,
+      `Delete the object ${catalogObject}. It is then rebuilt from the others.`,
+    );
+  });
+
+export type Index = z.infer<typeof index>;
+
+/** Throws `UnreadableObject`. */
+export const readIndex = async (store: ObjectStore, name: string, signal: AbortSignal): Promise<Index> =>
+  decode(store, name, await joined(store.read(name, signal)), index);
+
+/** The inverse of `splitCatalog`. */
+export function joinCatalog(
+  { catalog, files: others }: Index,
+  { log, completeTo, pieces }: z.infer<typeof tail>,
+): Pick<Stored, 'catalog' | 'files'> {
+  const range = lastRange(catalog);
+  const ranges = catalog.ranges.with(-1, { ...range, logs: range.logs.with(-1, log), completeTo });
+  return { catalog: { ...catalog, ranges }, files: { ...others, [logFileName(log)]: pieces } };
 }
 
 /** Null if the store has no catalog. */
@@ -110,15 +139,10 @@ export async function readStored(store: ObjectStore, signal: AbortSignal): Promi
     const { content } = found.head;
     if (content?.type !== 'archive') return { head: found.head, catalog: null, files: content?.files ?? {} };
     try {
-      const bytes = await joined(store.read(content.index, signal));
-      const { catalog, files: others } = decode(store, content.index, bytes, index);
-      const { log, completeTo, pieces } = content.tail;
-      const range = lastRange(catalog);
-      Object.assign(range, { logs: range.logs.with(-1, log), completeTo });
-      return { head: found.head, catalog, files: { ...others, [logFileName(log)]: pieces } };
+      return { head: found.head, ...joinCatalog(await readIndex(store, content.index, signal), content.tail) };
     } catch (error) {
       if (!(error instanceof UnreadableObject)) throw error;
-      if (!isMissing(error) || attempt === rereadsMax) throw damaged(store, error.message);
+      if (!isMissing(error) || attempt === rereadsMax) throw catalogDamaged(store, error.message);
     }
   }
 }

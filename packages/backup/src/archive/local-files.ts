@@ -1,0 +1,135 @@
+import {
+  closeSync,
+  constants,
+  fdatasyncSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  readSync,
+  renameSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { open, rename } from 'node:fs/promises';
+import { join } from 'node:path';
+import { assert } from '@kimberlite/base';
+import { syncPath } from '@kimberlite/tooling';
+import type { BackupKeys } from '../store/key-file.ts';
+import { type Chunks, isMissing } from '../store/object-store.ts';
+import type { ArchiveFiles } from './archive-files.ts';
+import { isDataFile } from './catalog.ts';
+import { cipherHeaderBytes, cipherOf, type FileCipher, hasCipherHeader, newCipher, noCipher } from './file-cipher.ts';
+
+/** As much of a file as a cipher's header takes. Empty if the file is missing. */
+function startOf(path: string): Uint8Array {
+  let file: number | undefined;
+  try {
+    file = openSync(path, 'r');
+    const start = Buffer.alloc(cipherHeaderBytes);
+    return start.subarray(0, readSync(file, start));
+  } catch (error) {
+    if (isMissing(error)) return new Uint8Array();
+    throw error;
+  } finally {
+    if (file !== undefined) closeSync(file);
+  }
+}
+
+/** Whether the directory is the spool of an encrypted archive. */
+export const hasEncryptedFiles = (path: string): boolean =>
+  readdirSync(path).some((name) => isDataFile(name) && hasCipherHeader(startOf(join(path, name))));
+
+/**
+ * The bases and log files in a directory. With keys, all that is written is encrypted, and plain files can still be read.
+ * Offsets and sizes are those of the content. Every write is durable when it returns.
+ */
+export class LocalFiles implements ArchiveFiles {
+  private readonly path: string;
+  private readonly keys: BackupKeys | null;
+  /** The file that was cut last. It is the only one that grows. */
+  private growing: { readonly file: string; readonly cipher: FileCipher } | undefined;
+
+  constructor(path: string, keys: BackupKeys | null = null) {
+    this.path = path;
+    this.keys = keys;
+  }
+
+  async *read(file: string, start: number): AsyncGenerator<Uint8Array> {
+    const path = join(this.path, file);
+    const handle = await open(path);
+    try {
+      const { buffer, bytesRead } = await handle.read(Buffer.alloc(cipherHeaderBytes), 0, cipherHeaderBytes, 0);
+      const cipher = cipherOf(path, buffer.subarray(0, bytesRead), this.keys);
+      const decrypt = cipher.from(start);
+      for await (const chunk of handle.createReadStream({ start: cipher.header.length + start })) yield decrypt(chunk);
+    } finally {
+      await handle.close();
+    }
+  }
+
+  async size(file: string): Promise<number | undefined> {
+    const path = join(this.path, file);
+    const headerBytes = this.keys !== null && hasCipherHeader(startOf(path)) ? cipherHeaderBytes : 0;
+    const size = statSync(path, { throwIfNoEntry: false })?.size;
+    return size === undefined ? undefined : size - headerBytes;
+  }
+
+  /** Creates a log file or cuts it to this length, and syncs it: after `kill -9`, data can be readable without being durable. */
+  cut(file: string, bytes: number): void {
+    const path = join(this.path, file);
+    writeFileSync(path, '', { flag: 'a', mode: 0o600 });
+    let cipher = cipherOf(path, startOf(path), this.keys);
+    if (cipher === noCipher && this.keys !== null) cipher = this.encrypt(path, bytes);
+    truncateSync(path, cipher.header.length + bytes);
+    syncPath(path);
+    syncPath(this.path);
+    this.growing = { file, cipher };
+  }
+
+  /** Extends the file that was cut last, which must have `offset` bytes. */
+  append(file: string, offset: number, bytes: Uint8Array): void {
+    assert(this.growing?.file === file, 'only the last log file grows');
+    // Not 'a', which would create a deleted file again and go on as if nothing were lost.
+    const descriptor = openSync(join(this.path, file), constants.O_WRONLY | constants.O_APPEND);
+    try {
+      writeFileSync(descriptor, this.growing.cipher.from(offset)(bytes));
+      fdatasyncSync(descriptor);
+    } finally {
+      closeSync(descriptor);
+    }
+  }
+
+  /** Writes a base or a closed log file, which gets its name once `fill` has appended all of it. */
+  async create(file: string, fill: (append: (bytes: Uint8Array) => Promise<void>) => Promise<void>): Promise<void> {
+    const temporary = join(this.path, file.startsWith('base-') ? 'unfinished-base' : 'unfinished-log');
+    const cipher = newCipher(this.keys);
+    const encrypt = cipher.from(0);
+    const handle = await open(temporary, 'w', 0o600);
+    try {
+      await handle.appendFile(cipher.header);
+      await fill((bytes) => handle.appendFile(encrypt(bytes)));
+      await handle.sync();
+    } finally {
+      await handle.close();
+    }
+    await rename(temporary, join(this.path, file));
+    syncPath(this.path);
+  }
+
+  write(file: string, content: Chunks): Promise<void> {
+    return this.create(file, async (append) => {
+      for await (const chunk of content) await append(chunk);
+    });
+  }
+
+  /** Encrypts a new log file, or a plain one of release 0.3.0. Its temporary name is not that of `create`, which may be running. */
+  private encrypt(path: string, bytes: number): FileCipher {
+    const cipher = newCipher(this.keys);
+    const temporary = join(this.path, 'unfinished-cipher');
+    const content = cipher.from(0)(readFileSync(path).subarray(0, bytes));
+    writeFileSync(temporary, Buffer.concat([cipher.header, content]), { flush: true, mode: 0o600 });
+    renameSync(temporary, path);
+    return cipher;
+  }
+}
