@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { redactTokens } from '@kimberlite/base';
 import { type Endpoints, UsageFailure } from '@kimberlite/tooling';
@@ -52,19 +52,22 @@ function checkEndpoint(text: string, where: string): string {
   return url.href.replace(/\/$/, '');
 }
 
-/** The dev cluster in `directory` records its base port in cluster.json. */
-function localDevCluster(directory: string): Urls {
-  const file = join(directory, devDirectory, 'cluster.json');
-  if (existsSync(file)) {
-    try {
-      const { basePort, nodes, secure } = JSON.parse(readFileSync(file, 'utf8')) as Record<string, unknown>;
-      if (Number.isInteger(basePort) && Number.isInteger(nodes))
-        return devEndpoints(Number(basePort), Number(nodes), secure === true ? 'wss' : 'ws');
-    } catch {
-      // Fall back to the default ports.
-    }
+/** What the dev cluster in `directory` has recorded about itself. Empty if there is none, or the file is damaged. */
+function devRecord(directory: string): Readonly<Record<string, unknown>> {
+  try {
+    return { ...JSON.parse(readFileSync(join(directory, devDirectory, 'cluster.json'), 'utf8')) };
+  } catch {
+    return {};
   }
-  return devEndpoints(devBasePort, devNodes);
+}
+
+export const devClusterIdIn = (directory: string): unknown => devRecord(directory)['clusterId'];
+
+function localDevCluster(directory: string): Urls {
+  const { basePort, nodes, secure } = devRecord(directory);
+  return Number.isInteger(basePort) && Number.isInteger(nodes)
+    ? devEndpoints(Number(basePort), Number(nodes), secure === true ? 'wss' : 'ws')
+    : devEndpoints(devBasePort, devNodes);
 }
 
 const variable = (env: Environment, name: string): string | undefined => env[name]?.trim() || undefined;
@@ -75,6 +78,9 @@ function givenUrls(flag: string | undefined, env: Environment): Urls | null {
   return text === undefined ? null : parseEndpoints(text, 'KIMBERLITE_ENDPOINTS');
 }
 
+export const hasGivenEndpoints = (flags: EndpointFlags, env: Environment): boolean =>
+  givenUrls(flags.endpoints, env) !== null;
+
 /** The flag, else the variable, else the local dev cluster. */
 export const chooseEndpoints = (flag: string | undefined, env: Environment, directory: string): Urls =>
   givenUrls(flag, env) ?? localDevCluster(directory);
@@ -84,7 +90,7 @@ const hasTls = (url: string): boolean => url.startsWith('wss:');
 /** Chooses the token and CA in the same order. The dev cluster's files are never used for endpoints that a user gave. */
 export function resolveEndpoints(flags: EndpointFlags, env: Environment, directory: string): Endpoints {
   const urls = chooseEndpoints(flags.endpoints, env, directory);
-  const isSecureDev = givenUrls(flags.endpoints, env) === null && urls.some(hasTls);
+  const isSecureDev = !hasGivenEndpoints(flags, env) && urls.some(hasTls);
   const file = (source: string, path: string | undefined): NamedFile | undefined =>
     path === undefined ? undefined : { source, path: resolve(directory, path) };
   const fallback = (name: string, devFile: string): NamedFile | undefined =>

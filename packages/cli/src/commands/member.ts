@@ -14,6 +14,7 @@ import {
 } from '../context.ts';
 import { configFrom, type NodeFlags } from '../node-process.ts';
 import { askPrimary, newestOf, pause } from '../operate.ts';
+import { endpointsFor } from '../peer-endpoints.ts';
 import { table } from '../rows-table.ts';
 import { line } from '../terminal.ts';
 import { currentTolerance, describeTolerance, expectedTolerance, type Tolerance } from '../tolerance.ts';
@@ -115,12 +116,13 @@ function addAdd(member: Command, context: Context): void {
       'Add a new node as a standby and initialize its empty data directory. Run this on the new machine.\n' +
         "`member init` writes its configuration. Or copy another node's, append the new peer address to `replicas` (or\n" +
         'reuse the entry of a removed replica), and set `replica` to the index of that entry.\n' +
+        'Without --endpoints or KIMBERLITE_ENDPOINTS, it dials the hosts in `replicas` and trusts `tlsCa`.\n' +
         'Then run `kimberlite start` to fetch the state, and `member promote` to make the node a voter.',
     )
     .action(async (flags: NodeFlags & ChangeOptions) => {
       const { endpoints: _endpoints, tokenFile: _tokenFile, ca: _ca, dryRun, wait, ...keys } = flags;
       const { config } = configFrom(context, keys);
-      await add(context, config, endpointsOf(context, flags), flags);
+      await add(context, config, endpointsFor(context, flags, config), flags);
     });
   examples(command, [
     [

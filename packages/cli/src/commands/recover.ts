@@ -2,9 +2,10 @@ import { isEmptyDirectory } from '@kimberlite/backup';
 import { createDirectory, formatReplacement, type NodeConfig, saveAddressHints } from '@kimberlite/node';
 import { type Endpoints, fail, reportOf, statusOf, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
-import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
+import { type ClusterOptions, type Context, examples, printJson, withCluster } from '../context.ts';
 import { configFrom, type NodeFlags } from '../node-process.ts';
 import { askPrimary, newestOf, pause } from '../operate.ts';
+import { endpointsFor } from '../peer-endpoints.ts';
 import { line } from '../terminal.ts';
 import { withConfigFlags } from './start.ts';
 
@@ -29,6 +30,7 @@ export function addRecover(program: Command, context: Context): void {
       'Replace a node whose data directory is permanently lost. A majority of the cluster must be running.\n' +
         'The cluster fences the old machine, so its messages no longer count, and the empty directory is initialized.\n' +
         'Then run `kimberlite start` to fetch the state. The node acknowledges no writes until it has the state.\n\n' +
+        'Without --endpoints or KIMBERLITE_ENDPOINTS, it dials the hosts in `replicas` and trusts `tlsCa`.\n' +
         'The new machine may have new addresses. Only its own configuration needs them.\n' +
         'If the directory is only damaged, just start the node: it repairs the damage from its peers.',
     )
@@ -36,7 +38,7 @@ export function addRecover(program: Command, context: Context): void {
       const { endpoints: _endpoints, tokenFile: _tokenFile, ca: _ca, oldMachineIsGone, ...keys } = flags;
       const { config } = configFrom(context, keys);
       if (oldMachineIsGone !== true) throw new UsageFailure(vouch(config));
-      await recover(context, config, endpointsOf(context, flags), flags.json === true);
+      await recover(context, config, endpointsFor(context, flags, config), flags.json === true);
     });
   examples(command, [
     [
