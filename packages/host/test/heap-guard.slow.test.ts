@@ -199,3 +199,18 @@ test('a budget that a memory cannot hold is a warning until it is lowered', () =
   hosts.run(500);
   expect(warningCodes(hosts)).toEqual([[], [], []]);
 });
+
+test('the memory warning asks for what updates need, and appears once a budget that lacks it is mostly used', () => {
+  const { hosts, exec } = start((replica) => (replica === 2 ? 230 : 1_000_000) * mebibyte);
+  const message = () => hosts.rows()[2]?.warnings?.find(({ code }) => code === 'budget-exceeds-memory')?.message;
+  expect(message()).toContain('give the node 2298 MiB');
+  exec([
+    { type: 'SetRetention', tenantId: 1, retainBytes: 0 },
+    { type: 'SetBudget', budgetBytes: 2 * mebibyte },
+  ]);
+  hosts.run(500);
+  expect(message()).toBeUndefined();
+  for (let id = 10; id < 1_000 && usedBytes(hosts) < 1.6 * mebibyte; id++) exec([large(id)]);
+  hosts.run(500);
+  expect(message()).toMatch(/sustained updates.*give the node 254 MiB/);
+});

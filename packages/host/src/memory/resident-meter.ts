@@ -14,6 +14,10 @@ import { PendingEstimate } from './pending-estimate.ts';
 /** The sizing rule: memory per byte of the budget in use, and a fixed amount. `test/bench/memory.mjs` compares it with real use. */
 const residentPerBudgetByte = 1.5;
 const residentBaseBytes = 200 * mebibyte;
+/** The larger rule, for sustained updates while the budget is nearly full, and the share of the budget that counts as that. */
+const updatedPerBudgetByte = 2;
+const updatedBaseBytes = 250 * mebibyte;
+const nearlyFullShare = 0.75;
 /** The share of a limit that data may always use, so that a node below the fixed amount still accepts a little. */
 const dataShareMin = 1 / 16;
 /** Multiples of the capacity: for admitted requests, and for updates that enlarge no row while growth is stopped. */
@@ -110,11 +114,15 @@ export class ResidentMeter<State> implements Meter<State> {
     const isFull = this.isFull && replica.intake.serving;
     const warnings = isFull ? [{ code: 'memory-full', message: this.describeShortage() }] : [];
     const { limitBytes, model } = this.options;
-    const { budgetBytes } = model.budget(replica.state);
-    if (!knowsBudget(replica) || neededFor(budgetBytes) <= limitBytes) return warnings;
+    const { usedBytes, budgetBytes } = model.budget(replica.state);
+    const wantedBytes = budgetBytes * updatedPerBudgetByte + updatedBaseBytes;
+    const holdsBudget = neededFor(budgetBytes) <= limitBytes;
+    const holdsUpdates = wantedBytes <= limitBytes || usedBytes < nearlyFullShare * budgetBytes;
+    if (!knowsBudget(replica) || (holdsBudget && holdsUpdates)) return warnings;
     const message =
-      `${mebibytes(limitBytes)} MiB of memory may not hold the budget of ${mebibytes(budgetBytes)} MiB; ` +
-      `give the node ${mebibytes(neededFor(budgetBytes))} MiB or lower the budget with SetBudget`;
+      `${mebibytes(limitBytes)} MiB of memory may not hold the budget of ${mebibytes(budgetBytes)} MiB` +
+      `${holdsBudget ? ' under sustained updates' : ''}; ` +
+      `give the node ${mebibytes(wantedBytes)} MiB or lower the budget with SetBudget`;
     return [...warnings, { code: 'budget-exceeds-memory', message }];
   }
 }
