@@ -45,7 +45,7 @@ groups:
           summary: "{{ $labels.instance }} is isolated or is not catching up; see its /readyz"
           runbook_url: deploy/runbook.md#a-replica-is-behind
       - alert: KimberliteWarning
-        expr: kimberlite_warning{code!~"certificate-expiring|.+-reload-failed|provider-keys-.+|timers-retrying"} == 1
+        expr: kimberlite_warning{code!~"certificate-expiring|.+-reload-failed|provider-keys-.+|timers-retrying|protocol-held"} == 1
         for: 1m
         labels: { severity: ticket }
         annotations:

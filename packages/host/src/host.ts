@@ -55,6 +55,7 @@ export class Host<State> {
   private replica: Replica<State> | undefined;
   private log: Log | undefined;
   private timing: Partial<Timing>;
+  private versionMax = Number.POSITIVE_INFINITY;
   private readonly queue: Event[] = [];
   private draining = false;
   private readonly divergence: DivergenceLog;
@@ -176,6 +177,12 @@ export class Host<State> {
   setTiming(timing: Timing): void {
     this.timing = timing;
     if (this.replica !== undefined) Object.assign(this.replica.timing, timing);
+  }
+
+  /** Keeps protocol versions above `max` from coming into force in the whole cluster. Undefined lifts the limit. */
+  setVersionMax(max = Number.POSITIVE_INFINITY): void {
+    this.versionMax = max;
+    if (this.replica !== undefined) this.replica.versions.max = max;
   }
 
   /** Reports that a peer's process appears to have ended. A false report costs at most one vote for a view change. */
@@ -376,6 +383,7 @@ export class Host<State> {
         timing: this.timing,
         ...(this.ports.mark === undefined ? {} : { mark: this.ports.mark }),
       });
+      this.replica.versions.max = this.versionMax;
       this.ports.journal.write('info', 'log recovered', {
         head: recovered.head,
         headCertain: recovered.headCertain,

@@ -21,6 +21,7 @@ import { allowsClientPortActions, type NodeConfig } from './config/config.ts';
 import { failureTiming } from './config/failure-timing.ts';
 import { LiveSettings } from './config/live-settings.ts';
 import { authModeOf } from './config/security-config.ts';
+import { versionHoldWarnings } from './config/version-hold.ts';
 import { Refusals } from './containment/refusals.ts';
 import { type DataDirectory, openDataDirectory } from './storage/data-directory.ts';
 import { type DescriptorPlan, planDescriptors } from './network/descriptor-limit.ts';
@@ -219,7 +220,9 @@ class Node {
       closed: this.closing.signal,
     };
     watchNode(parts);
-    this.settings.onChange(({ logLevel, failureTimeoutMs, replicas }) => {
+    host.setVersionMax(config.protocolVersionMax);
+    this.settings.onChange(({ logLevel, failureTimeoutMs, replicas, protocolVersionMax }) => {
+      host.setVersionMax(protocolVersionMax);
       peers.configure(replicas);
       if (this.logger instanceof NodeLogger) this.logger.setLevel(logLevel);
       host.setTiming(failureTiming(failureTimeoutMs));
@@ -531,6 +534,7 @@ class Node {
       connections: () => this.connections(),
       warnings: () => [
         ...this.settings.warnings(),
+        ...versionHoldWarnings(this.settings.current.protocolVersionMax, this.host.status()?.versionInForce ?? 0),
         ...this.security.warnings(),
         ...this.functions.warnings(),
         ...this.refusals.warnings(),

@@ -82,6 +82,7 @@ describe('sources', () => {
       zone: ['a', 'b', 'c'],
       primaryZones: ['a,b', 'b', 'c'],
       failureTimeoutMs: ['200', '300', '400'],
+      protocolVersionMax: ['1', '2', '3'],
       stopGraceMs: ['1', '2', '3'],
       ...security,
     };

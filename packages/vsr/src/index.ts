@@ -58,3 +58,4 @@ export { type DivergenceStatus, replicaStatus, type ReplicaStatus } from './stat
 export { step } from './step.ts';
 export { branchState } from './execution/branch.ts';
 export { queryRunMsMax } from './reads/answers.ts';
+export { offeredVersion } from './upgrade/state.ts';

@@ -149,6 +149,8 @@ function upgradeShown({ replicas }: StatusDocument): string | null {
   const inForce = Math.max(0, ...rows.map((row) => row.versionInForce));
   const newest = Math.max(0, ...rows.map((row) => row.versionNewest));
   if (inForce === 0 || newest <= inForce) return null;
+  // A node that holds the version says so in its warning.
+  if (rows.some(({ warnings }) => warnings?.some(({ code }) => code === 'protocol-held'))) return null;
   const behind = replicas.filter((row) => !row.reachable || row.versionNewest < newest).map((row) => row.replica);
   const wait = behind.length === 0 ? 'it will be activated shortly' : `upgrade or start node ${behind.join(', ')}`;
   return `Protocol version ${newest} is not active yet: ${wait}. After activation, nodes cannot be downgraded.`;

@@ -1,4 +1,4 @@
-import type { Replica } from '@kimberlite/vsr';
+import { offeredVersion, type Replica } from '@kimberlite/vsr';
 import type { HostOptions } from '../host-options.ts';
 import type { Logger } from '../ports.ts';
 
@@ -21,10 +21,11 @@ export class PrematureRequests<State> {
     this.logger = logger;
   }
 
-  includes(body: Uint8Array, { versions: { inForce, range, said }, now }: Replica<State>): boolean {
+  includes(body: Uint8Array, { versions, now }: Replica<State>): boolean {
+    const { inForce, said } = versions;
     if (this.machine.isPremature?.(body, inForce) === true) return true;
-    if (inForce >= range.newest || now >= (this.untilUs ?? Number.POSITIVE_INFINITY)) return false;
-    // No upgrade is near while a member runs an older release.
+    if (inForce >= offeredVersion(versions) || now >= (this.untilUs ?? Number.POSITIVE_INFINITY)) return false;
+    // No upgrade is near while a member runs an older release, or holds the version.
     for (const { newest } of said.values()) if (newest <= inForce) return false;
     if (this.machine.needsUpgrade?.(body, inForce) !== true) return false;
     if (this.untilUs === undefined) this.logger.write('info', upgradeWaitMessage, { version: inForce });

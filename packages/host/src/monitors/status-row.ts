@@ -1,5 +1,5 @@
 import { replicaId } from '@kimberlite/base';
-import { type Group, type Replica, replicaStatus, reportsToSend } from '@kimberlite/vsr';
+import { type Group, offeredVersion, type Replica, replicaStatus, reportsToSend } from '@kimberlite/vsr';
 import type { StatusRow } from '@kimberlite/wire';
 import type { DiskStatus, HostOptions } from '../host-options.ts';
 
@@ -33,7 +33,10 @@ export function statusRow<S>(
     stateHashOp: status?.stateHashOp ?? 0,
     recentHashes: booted === undefined ? [] : reportsToSend(booted).map(({ op, hash }) => ({ op, hash })),
     versionInForce: status?.versionInForce ?? 0,
-    versionNewest: codec.versions.newest,
+    versionNewest:
+      booted === undefined
+        ? codec.versions.newest
+        : Math.max(offeredVersion(booted.versions), booted.durable.versionInForce),
     clockOffsetUs: status?.clockOffsetUs ?? null,
     ...disk,
     divergence: status?.divergence ?? null,

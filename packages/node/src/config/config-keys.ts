@@ -289,6 +289,14 @@ const definitions = {
     reloads: true,
     report: asIs,
   }),
+  // It may exceed this release's versions, so that the file stays valid after a rollback.
+  protocolVersionMax: optional(type.integer('versions', 1, 65_535), {
+    help: 'newest protocol version that may come into force; one node with this key holds the whole cluster',
+    details: 'see [Holding the version](../operations/upgrades.md#holding-the-version)',
+    defaultText: 'The newest that all members speak',
+    reloads: true,
+    report: asIs,
+  }),
   stopGraceMs: defaulted(type.integer('milliseconds', 0, 60_000), {
     help: 'milliseconds that a stopping primary has to hand over (default 5000)',
     default: 5000,

@@ -14,6 +14,7 @@ import { commitByBackup, commitByMessage } from '../replication/commit.ts';
 import { startPrepares } from '../replication/pipeline.ts';
 import { noteHeartbeatAnswered } from '../retransmission/policy.ts';
 import { watchForTrimmedLog } from '../state-sync/fetch.ts';
+import { offeredVersion } from '../upgrade/state.ts';
 import { considerUpgrade, notePeerVersion } from '../upgrade/version-in-force.ts';
 import { askAllMembers, askForStartView } from '../view-change/request-start-view.ts';
 import { voteToLeave } from '../view-change/votes.ts';
@@ -62,7 +63,7 @@ function answerHeartbeat<S>(r: Replica<S>, m: HeartbeatMessage): void {
     applied: toOp(canAcknowledge(r) ? r.applied : 0),
     checkpoint: reportedMark(r),
     report: r.audit.report,
-    newest: r.versions.range.newest,
+    newest: offeredVersion(r.versions),
   });
 }
 

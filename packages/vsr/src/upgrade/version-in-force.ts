@@ -6,6 +6,7 @@ import { whyNotSpoken } from '../protocol/version.ts';
 import type { Replica } from '../replica.ts';
 import { whyNotServing } from '../requests/serving.ts';
 import { flush } from '../superblock/flush.ts';
+import { offeredVersion } from './state.ts';
 
 // Raises the protocol version in force. protocol/version.ts describes the scheme.
 
@@ -37,7 +38,7 @@ export function notePeerVersion<S>(r: Replica<S>, from: number, newest: number):
 
 /** The newest version that all members, including standbys, recently reported. Null if any report is missing. */
 function commonVersion<S>(r: Replica<S>): number | null {
-  let newest = r.versions.range.newest;
+  let newest = offeredVersion(r.versions);
   for (const member of membersOf(r.group)) {
     if (member === r.self) continue;
     const last = r.versions.said.get(member);
@@ -53,7 +54,7 @@ function commonVersion<S>(r: Replica<S>): number | null {
  */
 export function considerUpgrade<S>(r: Replica<S>): void {
   const { versions, members } = r;
-  if (versions.range.newest <= versions.inForce || versions.proposed !== null) return;
+  if (offeredVersion(versions) <= versions.inForce || versions.proposed !== null) return;
   if (!isNormalPrimary(r) || whyNotServing(r) !== null || isChanging(r) || members.queue.length > 0) return;
   const version = commonVersion(r);
   if (version === null || version <= versions.inForce) return;

@@ -118,7 +118,7 @@ export interface StatusRow {
    */
   readonly recentHashes?: readonly HashAtOp[];
   readonly version: string;
-  /** The protocol version in force according to this replica's log. `versionNewest` is the newest it supports. */
+  /** The protocol version in force according to this replica's log. `versionNewest` is the newest it offers. */
   readonly versionInForce: number;
   readonly versionNewest: number;
   /** The offset of this replica's wall clock from the majority's, in microseconds. Null if no majority agrees. */
