@@ -1,10 +1,11 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { assert } from '@kimberlite/base';
-import { formatRestored, type NodeConfig, StartError } from '@kimberlite/node';
+import { formatRestored, isUnfinishedRestore, type NodeConfig, StartError } from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
 import type { Foundation } from '@kimberlite/vsr';
 import { type ChosenSource, replayMostAdvanced } from './choose-source.ts';
 import type { ReplayOptions } from './directory/replay-directory.ts';
+import { readLaterRevocations } from './later-revocations.ts';
 
 export type RestoreOptions = Omit<ReplayOptions, 'expect'>;
 
@@ -14,6 +15,8 @@ export interface Restored extends Omit<ChosenSource, 'replay'> {
   /** When the old cluster ordered the last restored op, in ISO 8601. */
   readonly time: string;
   readonly stateHash: string;
+  /** With a target: how many revocations from after it were kept, or null if the backup's end cannot be read. */
+  readonly laterRevocations?: number | null;
 }
 
 /** Initializes nodes of one new cluster from the most advanced of some data directories, backups and archives. */
@@ -25,12 +28,16 @@ export async function restoreNodes(
   const [first] = configs;
   assert(first !== undefined, 'a restore has at least one node');
   const expect = (cluster: string): void => configs.forEach((config) => expectOther(config, cluster));
+  const [path] = paths;
+  const hasTarget = options.until !== undefined && path !== undefined;
+  const carry = hasTarget ? await readLaterRevocations(path, { expect, ...options }) : undefined;
   const { replay, ...chosen } = await replayMostAdvanced(paths, { expect, ...options });
-  const foundation = replay.foundation(first.clusterId, 'new');
+  const carried = carry?.(replay.state());
+  const foundation = replay.foundation(first.clusterId, 'new', carried?.state);
   for (const config of configs) await formatFrom(config, foundation, options.machine?.machine.name);
   const { position, stateHash } = foundation;
   const time = new Date(replay.timestamp() / 1000).toISOString();
-  return { op: replay.op(), position, time, stateHash, ...chosen };
+  return { op: replay.op(), position, time, stateHash, ...(carried && { laterRevocations: carried.count }), ...chosen };
 }
 
 /** Initializes the data directory of one node of a new cluster with a replayed state. */
@@ -57,7 +64,7 @@ function expectOther({ clusterId, dataDir }: NodeConfig, old: string): void {
       'Set a new clusterId, because the old cluster may have acknowledged writes that the backup lacks.',
     );
   }
-  if (!isEmptyDirectory(dataDir)) {
+  if (!isEmptyDirectory(dataDir) && !isUnfinishedRestore(dataDir)) {
     throw fail('DirectoryNotEmpty', `${dataDir} is not empty.`, 'Choose another dataDir, or move this directory away.');
   }
 }

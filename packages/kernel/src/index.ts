@@ -29,6 +29,7 @@ export {
 export type * from './effect.ts';
 export type * from './error.ts';
 export { eraseOutcome } from './state/erase-outcomes.ts';
+export { withLaterRevocations } from './restore/later-revocations.ts';
 export { isRevoked } from './state/revocations.ts';
 export { nextExpiry } from './state/expiry.ts';
 export { budgetGrowthBytes, pendingBudgetBytes } from './memory/budget-growth.ts';

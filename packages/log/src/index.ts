@@ -32,3 +32,4 @@ export {
 } from './integrity/verify-checkpoints.ts';
 export { type LogProblem, type VerifyOptions, type VerifyReport, verifyLog } from './integrity/verify.ts';
 export type { OpInView } from './write/segment-ages.ts';
+export { parseFileName } from './format/layout.ts';

@@ -22,6 +22,7 @@ import {
 import type { NodeConfig } from './config/config.ts';
 import { createDirectory, type DataDirectory, openDataDirectory } from './storage/data-directory.ts';
 import { createMemoryDisk } from './storage/memory-disk.ts';
+import { beginRestore, endRestore, refuseUnfinishedRestore } from './storage/restore-marker.ts';
 import { claimUnformatted } from './machine/machine-marker.ts';
 import { nodeCrc32, nodeHasher } from './platform/checksums.ts';
 import { StartError } from './start-error.ts';
@@ -86,8 +87,8 @@ function decodeMembership(hex: string): Membership {
 }
 
 /**
- * Formats a data directory that starts from a checkpoint. The superblock names the checkpoint before it is written, so
- * an interrupted restore cannot start as an empty cluster.
+ * Formats a data directory that starts from a checkpoint. After an interruption no node starts on it, and the call can
+ * be repeated.
  */
 export async function formatRestored(
   config: NodeConfig,
@@ -102,8 +103,11 @@ export async function formatRestored(
     config,
     { ...durable, versionInForce },
     {
-      before: () => claimUnformatted(config.dataDir, machineName ?? null),
-      after: (disk) => storeFoundation(config, disk, ref, content),
+      before() {
+        beginRestore(config.dataDir);
+        claimUnformatted(config.dataDir, machineName ?? null);
+      },
+      after: (disk) => storeFoundation(config, disk, ref, content).then(() => endRestore(config.dataDir)),
     },
   );
 }
@@ -121,7 +125,7 @@ function storeFoundation(
       if (!opened.ok) return fail(opened.error.message);
       const { log } = opened.value;
       log.writeCheckpoint(ref.header, content()[Symbol.iterator](), (written) => {
-        if (written === null) return fail('not enough disk space; free some and restore into an empty directory');
+        if (written === null) return fail('not enough disk space; free some and restore again');
         assert(written.checksum === ref.checksum, 'encoding a state is deterministic');
         log.trim(op(ref.header.op + 1), [ref]);
         log.close(resolve);
@@ -139,7 +143,8 @@ async function prepare(
   await makeDirectory(dataDir);
   const directory = await openDataDirectory(dataDir);
   try {
-    steps?.before();
+    if (steps === undefined) refuseUnfinishedRestore(dataDir);
+    else steps.before();
     await format(config, durable, { disk: directory.disk });
     await steps?.after(directory.disk);
   } finally {

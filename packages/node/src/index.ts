@@ -22,6 +22,7 @@ export { isDirectoryLocked, lockDirectory } from './storage/directory-lock.ts';
 export type { FileDisk } from './storage/file-disk.ts';
 export { saveAddressHints } from './network/peer/address-book.ts';
 export type { ChangeAnswer, ReplaceAnswer, TransferAnswer } from './admin/admin-actions.ts';
+export { isUnfinishedRestore } from './storage/restore-marker.ts';
 export { formatJoining, formatNode, formatReplacement, formatRestored } from './format-node.ts';
 export { createClock } from './platform/clock.ts';
 export { heapFlags } from './platform/heap-limit.ts';

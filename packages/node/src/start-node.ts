@@ -24,6 +24,7 @@ import { authModeOf } from './config/security-config.ts';
 import { versionHoldWarnings } from './config/version-hold.ts';
 import { Refusals } from './containment/refusals.ts';
 import { type DataDirectory, openDataDirectory } from './storage/data-directory.ts';
+import { refuseUnfinishedRestore } from './storage/restore-marker.ts';
 import { type DescriptorPlan, planDescriptors } from './network/descriptor-limit.ts';
 import { formatInMemory } from './format-node.ts';
 import type { LateFault } from './containment/contain-application.ts';
@@ -75,6 +76,7 @@ export async function startNode(options: StartOptions): Promise<RunningNode> {
   const securityFiles = loadSecurityFiles(config);
   const program = options.machine ?? (config.machine === undefined ? null : await loadMachine(config.machine));
   const functions = await functionSourceOf(options);
+  if (!inMemory) refuseUnfinishedRestore(config.dataDir);
   const directory = await (inMemory ? formatInMemory(config) : openDataDirectory(config.dataDir));
   const node = new Node(options, directory, securityFiles, program, functions);
   try {

@@ -78,6 +78,8 @@ export interface Foundation {
 
 /** Replays a log from its first op or a checkpoint, with the same code that a running replica uses. */
 export interface Replay {
+  /** The state machine's state after the last op. */
+  readonly state: () => unknown;
   /** The last op applied, its id (the root's before the first), and the position of the last command. */
   readonly op: () => number;
   readonly id: () => Checksum;
@@ -95,9 +97,9 @@ export interface Replay {
   /**
    * The initial checkpoint for a new cluster that continues from this state, identical for all its replicas. It has no
    * sessions, because the clients differ. `old` continues this log's positions. `new` avoids positions that another
-   * cluster may have issued.
+   * cluster may have issued. `from` replaces the state, and must have its position.
    */
-  readonly foundation: (cluster: ClusterId, positions: 'old' | 'new') => Foundation;
+  readonly foundation: (cluster: ClusterId, positions: 'old' | 'new', from?: unknown) => Foundation;
   /** Answers a query from the state after the last op. */
   readonly query: (body: Uint8Array) => Uint8Array;
   /** Applies the next op. If the prepare is not a valid successor, returns an error and changes nothing. */
@@ -168,7 +170,7 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
     const { schedule, erasure } = checkpointing;
     return encodeContent({ state, sessions, living, membership, inForce, schedule, erasure }, stateMachine);
   };
-  const foundation: Replay['foundation'] = (other, positions) => {
+  const foundation: Replay['foundation'] = (other, positions, from = r.state) => {
     const parent = '0'.repeat(32);
     const fields = { cluster: other, op: r.applied, view: 0, parent, timestamp: r.execution.appliedTimestamp };
     const { header } = makePrepare({ ...fields, body: new Uint8Array(0) }, hasher);
@@ -176,13 +178,15 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
     const living = r.members.living.map(() => 0);
     const inForce =
       positions === 'old' ? r.versions.inForce : Math.max(r.versions.inForce, features['fresh-positions']);
-    const state = positions === 'old' ? r.state : (stateMachine.refounded?.(r.state, other) ?? r.state);
+    const last = from as S;
+    const state = positions === 'old' ? last : (stateMachine.refounded?.(last, other) ?? last);
     const first = { state, sessions: new Map(), living, membership: null, schedule, inForce };
     const [position, stateHash] = [stateMachine.position(state), stateMachine.stateHash(state)];
     return { header, content: () => encodeContent(first, stateMachine), position, stateHash, version: inForce };
   };
   return {
     restore,
+    state: () => r.state,
     query: (body) => stateMachine.query(r.state, body),
     content,
     foundation,

@@ -1,10 +1,21 @@
-import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { connect } from '@kimberlite/client';
 import { loadConfig, startNode } from '@kimberlite/node';
 import { expect, it } from 'vitest';
 import { cleanUp } from '../../support/cleanup.ts';
+import { startCli } from '../../support/cli.ts';
+import { clientOf, planNodes, serve } from '../../support/nodes.ts';
 import { freeBasePort, freePort } from '../../support/ports.ts';
-import { singleNode, workspace, type Workspace } from './fixture.ts';
+import { restoreOne, singleNode, workspace, type Workspace } from './fixture.ts';
 
 const hosts = ['--hosts', '127.0.0.1,127.0.0.1,127.0.0.1'];
 const layout = async (out: string) => [...hosts, '--base-port', String(await freeBasePort()), '--out', out];
@@ -124,4 +135,124 @@ it('a copy of a data directory never proves that nothing is lost, also if it rec
   const isComplete = async (source: string, out: string) =>
     (await space.json('restore', source, ...hosts, '--out', out)).isComplete;
   expect([await isComplete('copy', 'a'), await isComplete(dataDir, 'b')]).toEqual([false, true]);
+});
+
+async function withBackup() {
+  const space = workspace();
+  const node = await singleNode(space);
+  await node.insert(1);
+  await space.cli('backup', 'backup', '--endpoints', node.endpoint);
+  return space;
+}
+
+it('--reuse keeps the ports, data directories and zones, and says what other hosts cannot keep', async () => {
+  const space = await withBackup();
+  // No node starts on these files.
+  const old = ['--base-port', '9001', '--data-dir', '/srv/db', '--zones', 'a,b,c', '--primary-zones', 'a,b'];
+  await space.cli('init', '--hosts', 'x,y,z', ...old, '--out', 'old');
+  const file = space.path('old/node-1.yaml');
+  writeFileSync(
+    file,
+    readFileSync(file, 'utf8').replace('0.0.0.0:9022', '127.0.0.1:9999').replace('/srv/db/node-1', '/mnt/fast'),
+  );
+  const restore = (out: string, names: string, ...flags: string[]) =>
+    space.cli('restore', 'backup', '--reuse', 'old', '--hosts', names, '--out', out, ...flags);
+  const layoutOf = (out: string, replica: number) => {
+    const { client, peer, admin, advertisedClient, advertisedAdmin, dataDir, zone, primaryZones } = configOf(
+      space,
+      out,
+      replica,
+    );
+    return { client, peer, admin, advertisedClient, advertisedAdmin, dataDir, zone, primaryZones };
+  };
+
+  const same = await restore('same', 'x,y,z');
+  for (const n of [0, 1, 2]) expect(layoutOf('same', n)).toEqual(layoutOf('old', n));
+  expect(configOf(space, 'same', 0).replicas).toEqual(configOf(space, 'old', 0).replicas);
+  expect([same.err, same.out]).toEqual(['', expect.stringMatching(/as \/mnt\/fast[^]*wss:\/\/x:9001,wss:\/\/y:9002/)]);
+  await restore('reordered', 'y,z,x');
+  expect(layoutOf('reordered', 0)).toEqual(layoutOf('old', 1));
+
+  const moved = await restore('moved', 'x,y,w');
+  const kept = { client: { port: 9003 }, dataDir: '/srv/db/node-2', zone: undefined, primaryZones: undefined };
+  expect(layoutOf('moved', 2)).toMatchObject(kept);
+  expect(moved.err).toMatch(/--base-port[^]*--data-dir[^]*--zones[^]*--primary-zones/);
+  const given = await restore('given', 'x,y,z', '--base-port', '8001', '--data-dir', '/new', '--zones', 'b,a,d');
+  expect([given.err, layoutOf('given', 1)]).toMatchObject([
+    '',
+    { admin: { port: 8022 }, dataDir: '/new/node-1', zone: 'a' },
+  ]);
+});
+
+/** Runs the built command, and kills it as it first touches a matching path in one of these ways. */
+async function killedAt(space: Workspace, pattern: string, argv: readonly string[]): Promise<void> {
+  const hook = `
+    import fs from 'node:fs';
+    import { syncBuiltinESMExports } from 'node:module';
+    for (const name of ['open', 'openSync', 'renameSync']) {
+      const original = fs[name];
+      fs[name] = (...args) => (${pattern}.test(args.slice(0, 2).join(' ')) ? process.kill(process.pid, 'SIGKILL') : original(...args));
+    }
+    syncBuiltinESMExports();`;
+  writeFileSync(space.path('kill.mjs'), hook);
+  const command = startCli([...argv], {
+    cwd: space.path(),
+    env: { NODE_OPTIONS: `--import=${space.path('kill.mjs')}` },
+  });
+  expect((await command.ended).signal, command.err).toBe('SIGKILL');
+}
+
+it('an interrupted restore can be repeated, and a finished one cannot', async () => {
+  const space = await withBackup();
+  const [node] = await planNodes(space.path(), 1);
+  const one = ['restore', 'backup', '--config', node.file];
+  await killedAt(space, '/checkpoint-\\d/', one);
+  expect((await space.cli('format', '--config', node.file)).code).toBe(1);
+  const refusal = await serve(node).catch((error) => error.message);
+  expect(await space.cli(...one)).toMatchObject({ code: 0 });
+  expect(refusal).toContain('run `kimberlite restore` again');
+  expect((await space.json(...one)).error.code).toBe('DirectoryNotEmpty');
+  await serve(node);
+  expect((await (await clientOf([node])).tenant(1).table('t').query()).rows).toHaveLength(1);
+
+  const all = ['restore', 'backup', ...hosts, '--out', 'out'];
+  await space.cli('restore', 'backup', ...hosts, '--out', 'whole');
+  for (const pattern of ['/checkpoint-\\d/', '/node-1\\.yaml/']) {
+    rmSync(space.path('out'), { recursive: true, force: true });
+    await killedAt(space, pattern, all);
+    expect(await space.cli(...all)).toMatchObject({ code: 0 });
+    expect(readdirSync(space.path('out'))).toEqual(readdirSync(space.path('whole')));
+  }
+  expect((await space.json(...all)).error.code).toBe('FileExists');
+});
+
+it('a restore to an earlier position keeps the revocations that came after it', async () => {
+  const space = workspace();
+  const node = await singleNode(space);
+  await node.db.exec({ type: 'RevokeTokens', subject: 'twice' });
+  const position = await node.insert(1);
+  await node.db.exec({ type: 'RevokeTokens', tokenId: 'stolen', expiresAt: '2199-01-01T00:00:00Z' });
+  await node.db.exec({ type: 'RevokeTokens', subject: 'twice' });
+  await node.insert(1);
+  const revocations = async (db: typeof node.db) => (await db.query({ tenantId: 0, table: '$revocations' })).rows;
+  const latest = await revocations(node.db);
+  await space.cli('backup', 'archive', '--endpoints', node.endpoint);
+  await node.running.stop();
+  for (const source of ['archive', node.config.dataDir]) {
+    const restored = await restoreOne(space, source, '--at', String(position));
+    await serve(restored.node);
+    const db = await clientOf([restored.node]);
+    expect(await revocations(db)).toEqual(latest);
+    expect(restored.answer).toMatchObject({ position, laterRevocations: 2 });
+    expect((await db.tenant(1).table('t').query()).rows).toHaveLength(1);
+    expect((await space.json('verify', restored.node.config.dataDir)).ok).toBe(true);
+  }
+
+  const log = space.path(
+    'archive',
+    readdirSync(space.path('archive')).findLast((name) => name.startsWith('log-')),
+  );
+  writeFileSync(log, readFileSync(log).subarray(0, -1));
+  const damaged = await space.cli('restore', 'archive', '--at', String(position), ...hosts, '--out', 'out');
+  expect([damaged.code, damaged.err]).toEqual([0, expect.stringContaining('valid again')]);
 });

@@ -30,7 +30,10 @@ export function addRestore(program: Command, context: Context): void {
     .argument('<backup...>', 'restore the most advanced of these backups, archives and data directories')
     .action((paths: string[], flags: Flags) => restore(context, paths, flags));
   for (const option of Object.values(layoutOptions)) command.addOption(option());
-  command.option('--reuse <dir>', "keep the CA, signing key and settings in the old cluster's directory from `init`");
+  command.option(
+    '--reuse <dir>',
+    "keep the CA, signing key, layout and settings in the old cluster's directory from `init`",
+  );
   examples(withConfigFlags(withBackupFlags(withTarget(withJson(command)))), [
     ['restore a cluster', 'kimberlite restore archive --hosts db-0,db-1,db-2 --reuse cluster --out restored'],
     [

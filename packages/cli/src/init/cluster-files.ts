@@ -29,6 +29,8 @@ export interface ClusterPlan {
   readonly zones?: readonly string[];
   /** Further keys of every node. */
   readonly settings?: ConfigValues;
+  /** By replica: values in place of those that `basePort` and `dataDir` give. */
+  readonly nodes?: readonly ConfigValues[];
 }
 
 /** The keys of an earlier cluster that a new one keeps. */
@@ -45,18 +47,24 @@ const addressesOf = ({ hosts, basePort }: ClusterPlan, port: Port): readonly str
   hosts.map((host, replica) => formatAddress({ host, port: portsOf(basePort, replica)[port] }));
 
 export const clientEndpoints = (plan: ClusterPlan): readonly string[] =>
-  addressesOf(plan, 'client').map((address) => `wss://${address}`);
+  addressesOf(plan, 'client').map((address, n) => String(plan.nodes?.[n]?.['advertisedClient'] ?? `wss://${address}`));
+
+export const dataDirOf = ({ nodes, dataDir }: ClusterPlan, replica: number): string =>
+  String(nodes?.[replica]?.['dataDir'] ?? posix.join(dataDir, `node-${replica}`));
 
 function configValues(plan: ClusterPlan, replica: number): ConfigValues {
   const [host = '', zone] = [plan.hosts[replica], plan.zones?.[replica]];
   const { clusterId, extraHosts, allowedOrigins } = plan;
-  const dashboards = addressesOf(plan, 'admin').map((admin) => new URL(`https://${admin}`).origin);
+  const dashboards = addressesOf(plan, 'admin').map(
+    (admin, n) => new URL(String(plan.nodes?.[n]?.['advertisedAdmin'] ?? `https://${admin}`)).origin,
+  );
   return {
     clusterId,
     replica: String(replica),
-    dataDir: posix.join(plan.dataDir, `node-${replica}`),
+    dataDir: dataDirOf(plan, replica),
     replicas: addressesOf(plan, 'peer'),
     ...addressValues(host, plan.basePort, replica),
+    ...plan.nodes?.[replica],
     ...(zone !== undefined && { zone }),
     ...(extraHosts && { allowedHosts: extraHosts }),
     // The key replaces its default, which is the dashboards.

@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { createPublicKey } from 'node:crypto';
-import { explainProblems, parseConfigText } from '@kimberlite/node';
+import { explainProblems, type NodeConfig, parseConfigText } from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
 import type { ClusterKeys } from '../init/cluster-files.ts';
 import type { ConfigValues } from '../init/node-config.ts';
@@ -13,11 +13,19 @@ import { readAuthority, readCredential, readSigningKey } from '../security/read-
 export const isNodeKey = (key: string): boolean =>
   /^(clusterId|replicas?|dataDir|zone|client|peer|admin|advertised\w+|tls(?!Mode)\w+|authKeys)$/.test(key);
 
+export interface OldNode {
+  readonly config: NodeConfig;
+  /** As written. */
+  readonly values: ConfigValues;
+}
+
 /** What a restored cluster keeps from the directory that `init` wrote for the old one. */
 export interface OldCluster {
   readonly keys: ClusterKeys;
   /** As written, so that relative paths stay relative. */
   readonly settings: ConfigValues;
+  /** In the order of their replicas. */
+  readonly nodes: readonly OldNode[];
 }
 
 function readKeys(directory: string): ClusterKeys {
@@ -33,17 +41,18 @@ function readKeys(directory: string): ClusterKeys {
   return { authority, trusted: readCredential(path('ca')), signingKey: { privateKey, publicKey } };
 }
 
-export function readOldCluster(directory: string): OldCluster {
-  const keys = readKeys(directory);
-  const name = readdirSync(directory)
-    .sort()
-    .find((each) => /^node-\d\.yaml$/.test(each));
-  if (name === undefined) return { keys, settings: {} };
-  const file = join(directory, name);
+function readNode(file: string): OldNode {
   // Validation makes each value a text or a list of texts.
-  configOfFile(file);
+  const config = configOfFile(file);
   const values = parseConfigText(readCredential(file), file);
   if (!values.ok) throw fail('ConfigInvalid', explainProblems(values.error));
-  const shared = Object.entries(values.value).filter(([key]) => !isNodeKey(key));
-  return { keys, settings: Object.fromEntries(shared) as ConfigValues };
+  return { config, values: values.value as ConfigValues };
+}
+
+export function readOldCluster(directory: string): OldCluster {
+  const keys = readKeys(directory);
+  const names = readdirSync(directory).filter((each) => /^node-\d\.yaml$/.test(each));
+  const nodes = names.sort().map((name) => readNode(join(directory, name)));
+  const shared = Object.entries(nodes[0]?.values ?? {}).filter(([key]) => !isNodeKey(key));
+  return { keys, settings: Object.fromEntries(shared), nodes };
 }

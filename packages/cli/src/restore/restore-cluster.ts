@@ -1,22 +1,21 @@
-import { randomUUID } from 'node:crypto';
-import { existsSync, renameSync, rmSync } from 'node:fs';
 import { join, posix, resolve } from 'node:path';
-import { type Restored, type RestoreOptions, restoreNodes } from '@kimberlite/backup';
+import { type RestoreOptions, restoreNodes } from '@kimberlite/backup';
 import { configKeys, flagOf, isLoopback } from '@kimberlite/node';
 import { UsageFailure } from '@kimberlite/tooling';
 import { type Context, printJson } from '../context.ts';
-import { clientEndpoints, clusterFiles, type ClusterPlan, nodeConfig } from '../init/cluster-files.ts';
-import { basePortDefault, checkLayout, dataDirDefault, newClusterId } from '../init/init-options.ts';
+import { clientEndpoints, clusterFiles, type ClusterPlan, dataDirOf, nodeConfig } from '../init/cluster-files.ts';
+import { checkLayout, dataDirDefault, newClusterId } from '../init/init-options.ts';
 import { filesOfNode, nextSteps } from '../init/next-steps.ts';
 import type { ConfigValues } from '../init/node-config.ts';
 import { machineFrom } from '../machine-option.ts';
 import type { NodeFlags } from '../node-process.ts';
 import { listOf, parseClusterId } from '../security/arguments.ts';
 import { fileNames } from '../security/credential-files.ts';
-import { type NewFile, refuseExisting, writeNewFiles } from '../security/new-files.ts';
 import { line } from '../terminal.ts';
-import { isNodeKey, readOldCluster } from './old-cluster.ts';
+import { layoutOf } from './keep-layout.ts';
+import { isNodeKey, type OldCluster, readOldCluster } from './old-cluster.ts';
 import { restoreSummary } from './restore-summary.ts';
+import { writeCluster } from './write-cluster.ts';
 
 export interface ClusterFlags extends Pick<ClusterPlan, 'hosts' | 'extraHosts' | 'zones'> {
   readonly out: string;
@@ -45,11 +44,16 @@ function flagSettings(context: Context, flags: NodeFlags): ConfigValues {
   return settings;
 }
 
-function planOf(flags: ClusterFlags & NodeFlags, old: ConfigValues, given: ConfigValues): ClusterPlan {
-  const { hosts, zones, basePort = basePortDefault, clusterId, dataDir = dataDirDefault } = flags;
-  // The new hosts may be in other zones.
-  const kept = [old['primaryZones'] ?? []].flat().filter((zone) => zones?.includes(zone));
-  const { primaryZones: _, ...others } = old;
+function planOf(context: Context, flags: ClusterFlags & NodeFlags, old: OldCluster | undefined): ClusterPlan {
+  const { hosts, clusterId } = flags;
+  const given = flagSettings(context, flags);
+  const warn = (text: string): void => line(context.terminal.err, `warning: ${text}`);
+  const layout = layoutOf({ ...flags, dataDir: flags['dataDir']?.toString() }, old?.nodes ?? [], warn);
+  const { primaryZones = [], ...others } = old?.settings ?? {};
+  const kept = [primaryZones].flat().filter((zone) => layout.zones?.includes(zone));
+  const dropped = [primaryZones].flat().filter((zone) => !kept.includes(zone));
+  if (dropped.length > 0 && !('primaryZones' in given))
+    warn(`primaryZones no longer has ${dropped.join(', ')}, where no new host is. Set it with --primary-zones.`);
   const { allowedHosts, allowedOrigins, ...settings }: ConfigValues = {
     ...others,
     ...(kept.length > 0 && { primaryZones: kept }),
@@ -59,10 +63,8 @@ function planOf(flags: ClusterFlags & NodeFlags, old: ConfigValues, given: Confi
   return {
     clusterId: typeof clusterId === 'string' ? parseClusterId(clusterId) : newClusterId(),
     hosts,
-    basePort,
-    dataDir: String(dataDir),
     settings,
-    ...(zones && { zones }),
+    ...layout,
     ...(extraHosts.length > 0 && { extraHosts }),
     ...(allowedOrigins !== undefined && { allowedOrigins: [allowedOrigins].flat() }),
   };
@@ -70,24 +72,6 @@ function planOf(flags: ClusterFlags & NodeFlags, old: ConfigValues, given: Confi
 
 /** Where a node's data is written, relative to `--out`. It is also the default `dataDir`. */
 const dataOf = (replica: number): string => posix.join(dataDirDefault, `node-${replica}`);
-
-/** The data gets its name once it is complete, and the configurations come last, so that no node starts on a part. */
-async function writeCluster(
-  directory: string,
-  newFiles: readonly NewFile[],
-  restore: (data: string) => Promise<Restored>,
-): Promise<{ readonly restored: Restored; readonly files: readonly string[] }> {
-  let data = join(directory, `unfinished-${randomUUID()}`);
-  try {
-    const restored = await restore(data);
-    renameSync(data, join(directory, dataDirDefault));
-    data = join(directory, dataDirDefault);
-    return { restored, files: writeNewFiles(directory, newFiles) };
-  } catch (error) {
-    if (existsSync(data)) rmSync(data, { recursive: true });
-    throw error;
-  }
-}
 
 /** Does what `init` does, and restores every node's data beside its configuration. */
 export async function restoreCluster(
@@ -99,11 +83,9 @@ export async function restoreCluster(
   const directory = resolve(context.directory, flags.out);
   const oldDirectory = resolve(context.directory, flags.reuse ?? '');
   const old = flags.reuse === undefined ? undefined : readOldCluster(oldDirectory);
-  const plan = planOf(flags, old?.settings ?? {}, flagSettings(context, flags));
+  const plan = planOf(context, flags, old);
   checkLayout(context, plan);
   const newFiles = await clusterFiles(plan, old?.keys);
-  // Before the replay, which can take minutes.
-  refuseExisting(directory, [...newFiles.map(({ name }) => name), dataDirDefault]);
   const module = plan.settings?.['machine'];
   const machine = await machineFrom(context, module === undefined ? undefined : resolve(oldDirectory, String(module)));
   const { restored, files } = await writeCluster(directory, newFiles, (data) => {
@@ -126,15 +108,17 @@ export async function restoreCluster(
   for (const text of lines) line(context.terminal.out, text);
 }
 
-function dataLines({ hosts, dataDir, settings = {} }: ClusterPlan): readonly string[] {
+function dataLines(plan: ClusterPlan): readonly string[] {
+  const { hosts, settings = {} } = plan;
   const width = Math.max(...hosts.map((host) => host.length));
-  const isInPlace = dataDir === dataDirDefault && hosts.every(isLoopback);
+  const isInPlace = hosts.every((host, replica) => isLoopback(host) && dataDirOf(plan, replica) === dataOf(replica));
   const copies = hosts.map((host, replica) => {
-    const target = posix.join(dataDir, `node-${replica}`);
+    const target = dataDirOf(plan, replica);
     return `  ${host.padEnd(width)}  ${dataOf(replica)}${target === dataOf(replica) ? '' : `, as ${target}`}${posix.isAbsolute(target) ? '' : ' beside those files'}`;
   });
+  const heading = 'It also needs its own data directory, owned by the user that runs it. Move an old one away first:';
   return [
-    ...(isInPlace ? [] : ['It also needs its own data directory, owned by the user that runs it:', ...copies]),
+    ...(isInPlace ? [] : [heading, ...copies]),
     ...moduleKeys.flatMap((key) => (key in settings ? `Each node needs its ${key} module at ${settings[key]}.` : [])),
   ];
 }
@@ -143,5 +127,5 @@ const credentialLines = (isReused: boolean): readonly string[] => [
   isReused
     ? `The old ${fileNames.ca} stays valid, and so do tokens without an audience. The old node certificates and ${fileNames.adminToken} are refused.`
     : `The old cluster's certificates and tokens are refused. To keep its CA, tokens and settings, restore with --reuse.`,
-  'Restart the applications, repeat recent token revocations, and archive the new cluster in a new place.',
+  'Restart the applications, repeat token revocations that the backup lacks, and archive the new cluster in a new place.',
 ];

@@ -31,11 +31,12 @@ function lossLine({ isComplete, candidates, position, time }: Restored, hasTarge
 
 /** Which source was restored, and what the new cluster may lack. */
 export function restoreSummary(restored: Restored, hasTarget: boolean): readonly string[] {
-  const { candidates, source, op, stateHash } = restored;
+  const { candidates, source, op, stateHash, laterRevocations } = restored;
   const isListed = candidates.length > 1 || candidates.some(({ flaw }) => flaw !== null);
   return [
     ...(isListed ? candidates.map((each) => candidateLine(each, each.path === source)) : []),
     `Restored ${source}${candidates.length > 1 ? ', the most advanced' : ''}: op ${op}, state hash ${stateHash}.`,
     lossLine(restored, hasTarget),
+    ...(laterRevocations ? [`${laterRevocations} token revocation(s) from after that position are kept.`] : []),
   ];
 }
