@@ -93,13 +93,13 @@ spec:
       # Keep Kubernetes from setting variables such as KIMBERLITE_SERVICE_HOST.
       enableServiceLinks: false
       automountServiceAccountToken: false
-      terminationGracePeriodSeconds: 20
       securityContext:
         runAsUser: 1000
         runAsGroup: 1000
         fsGroup: 1000
         runAsNonRoot: true
         seccompProfile: { type: RuntimeDefault }
+      terminationGracePeriodSeconds: 3620
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -257,15 +257,21 @@ spec:
           ports:
             - { name: client, containerPort: 7001 }
             - { name: admin, containerPort: 7021 }
+          # A rollout does not check the other pods, so each node waits until the cluster can spare it.
+          lifecycle:
+            preStop:
+              exec: { command: [kimberlite, kubernetes, await-spare] }
           startupProbe:
             httpGet: { path: /startupz, port: admin, scheme: HTTPS }
             periodSeconds: 2
-            # Allow ten minutes to read a long log.
-            failureThreshold: 300
+            # A start takes time in proportion to the state, and a restart would begin it again.
+            failureThreshold: 43200
+            terminationGracePeriodSeconds: 30
           livenessProbe:
             httpGet: { path: /livez, port: admin, scheme: HTTPS }
             periodSeconds: 10
             failureThreshold: 3
+            terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: { path: /readyz, port: admin, scheme: HTTPS }
             periodSeconds: 2

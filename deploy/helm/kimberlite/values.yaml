@@ -14,6 +14,13 @@ resources:
   requests: { cpu: "1", memory: 3Gi }
   limits: { memory: 3Gi }
 
+# How long a node may take to load its state before Kubernetes restarts it.
+startupSeconds: 86400
+
+rollout:
+  # How long a pod delays its stop while the cluster has no other voter to spare. It needs an image of release 0.4.0 or later.
+  waitSeconds: 3600
+
 # Kubernetes does not allow these to change after the install. To enlarge the volumes, edit their claims.
 storage:
   size: 10Gi
@@ -45,7 +52,7 @@ certManager:
 
 # Set at most one.
 functions:
-  # The text of a module in one file: --set-file functions.source=app.ts
+  # The text of a module in one file, up to 1 MiB: --set-file functions.source=app.ts
   source: ""
   # The path of a module in the image.
   path: ""
@@ -65,6 +72,9 @@ archiver:
   serviceAccountName: ""
   # A restore mounts the volume in all pods at once, so with ReadWriteOnce you must first copy the archive elsewhere.
   storage: { size: 50Gi, className: "", accessMode: ReadWriteMany }
+  # A claim for the log that is not yet in the store. The size and class default to those of the nodes' `storage`. Without
+  # `persistent`, an evicted archiver loses its spool, but it can move to another host at once.
+  spool: { persistent: true, size: "", className: "", accessMode: ReadWriteOnce }
   # The archiver holds the whole state while it verifies a base.
   resources:
     requests: { cpu: 250m, memory: 1Gi }

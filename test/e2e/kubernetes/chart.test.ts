@@ -100,6 +100,35 @@ describe('the chart', () => {
     expect(args).toContain('--at=1234567890123456');
   });
 
+  it('gives a node as long to start as the values say, and a failed one no time to wait for the others', async (test) => {
+    const secondsOf = async (values: object) => {
+      const [{ startupProbe, livenessProbe }] = podOf(await rendered(test, values)).containers;
+      expect([startupProbe, livenessProbe].map((probe) => probe.terminationGracePeriodSeconds)).toEqual([30, 30]);
+      return startupProbe.periodSeconds * startupProbe.failureThreshold;
+    };
+    expect([await secondsOf({}), await secondsOf({ startupSeconds: 1_000_001 })]).toEqual([86_400, 1_000_002]);
+  });
+
+  it("keeps the archiver's spool on a claim, which outlasts an eviction", async (test) => {
+    const archiver = { enabled: true, secret: 'backup', to: 's3://b/a' };
+    const spoolOf = (resources: Resource[]) =>
+      podOf(resources, 'Deployment').volumes.find(({ name }) => name === 'spool');
+    const resources = await rendered(test, { archiver, storage: { className: 'fast' } });
+    const claim = resources.find(({ kind }) => kind === 'PersistentVolumeClaim');
+    expect(spoolOf(resources)).toEqual({ name: 'spool', persistentVolumeClaim: { claimName: claim?.metadata.name } });
+    expect(claim?.spec).toMatchObject({ storageClassName: 'fast', accessModes: ['ReadWriteOnce'] });
+    // A plain archive on a volume has no spool.
+    for (const other of [{ spool: { persistent: false } }, { to: 'archive', encrypt: false }])
+      expect(spoolOf(await rendered(test, { archiver: { ...archiver, ...other } }))).toHaveProperty('emptyDir');
+  });
+
+  it('says where a module goes that no ConfigMap can hold', async (test) => {
+    const functions = { source: '/'.repeat(1_048_577) };
+    await expect(render(helm.require(test), { functions }).then(() => 'rendered')).rejects.toThrow(
+      /1048577 bytes.*functions\.path/,
+    );
+  });
+
   it('limits every metric in every alert rule to its release', async (test) => {
     const resources = await rendered(test, { prometheus: { enabled: true } }, 'shop');
     const spec = specOf<{ groups: { rules: AlertRule[] }[] }>(resources, 'PrometheusRule');

@@ -93,9 +93,13 @@ export class LocalPod {
     this.isReady = false;
   }
 
-  /** Stops the containers, the sidecars last. */
+  /** Stops the containers, the sidecars last. A graceful stop first waits for the hooks of those that have started. */
   async stop(signal: NodeJS.Signals): Promise<void> {
     this.isStopped = true;
+    for (const { lifecycle, ...container } of signal === 'SIGTERM' ? this.resource.spec.containers : []) {
+      if (lifecycle === undefined || !this.processes.some(([name]) => name === container.name)) continue;
+      await this.start({ ...container, name: 'hook', args: [], command: lifecycle.preStop.exec.command }).ended;
+    }
     for (const [, running] of this.processes.toReversed()) {
       if (running.child.exitCode === null && running.child.signalCode === null) running.signalGroup(signal);
       await running.ended;

@@ -42,7 +42,6 @@
 # Keep Kubernetes from setting variables such as KIMBERLITE_SERVICE_HOST.
 enableServiceLinks: false
 automountServiceAccountToken: false
-terminationGracePeriodSeconds: 20
 securityContext:
   runAsUser: 1000
   runAsGroup: 1000
@@ -74,6 +73,11 @@ peer.{{ .Release.Name }}.{{ .Release.Namespace }}.svc
 {{- with .Values.zones.primary }}{{ $_ := set $settings "primaryZones" . }}{{ end }}
 {{- if .Values.certManager.issuerRef }}{{ $_ := set $settings "tlsPeerName" (include "kimberlite.peerName" .) }}{{ end }}
 {{- toJson $settings }}
+{{- end }}
+
+{{/* `helm upgrade --reuse-values` leaves out the values that the previous chart lacked, so these have a default here too. */}}
+{{- define "kimberlite.waitSeconds" -}}
+{{ dig "rollout" "waitSeconds" 3600 .Values.AsMap | int64 }}
 {{- end }}
 
 {{- define "kimberlite.functionsName" -}}

@@ -1,6 +1,8 @@
 {{- $name := print .Release.Name "-archiver" }}
 {{- with .Values.archiver }}
 {{- $onVolume := not (hasPrefix "s3://" .to) }}
+{{- $spool := .spool | default dict }}
+{{- $hasSpoolClaim := and (dig "persistent" true $spool) (or .encrypt (not $onVolume)) }}
 {{- if .enabled -}}
 apiVersion: apps/v1
 kind: Deployment
@@ -19,6 +21,8 @@ spec:
       serviceAccountName: {{ toJson . }}
       {{- end }}
       {{- include "kimberlite.podSettings" $ | nindent 6 }}
+      # The last upload may take 20 seconds.
+      terminationGracePeriodSeconds: 30
       # Prefer a host without a node, so that one failure does not take both a replica and the archive.
       affinity:
         podAntiAffinity:
@@ -37,8 +41,12 @@ spec:
               {{- if .encrypt }}
               - secret: { name: {{ toJson .secret }}, items: [{ key: backup.key, path: backup.key }] }
               {{- end }}
-        # Holds the log that is not yet in the store, also while the container restarts.
+        # Holds the log that is not yet in the store.
+        {{- if $hasSpoolClaim }}
+        - { name: spool, persistentVolumeClaim: { claimName: {{ $.Release.Name }}-spool } }
+        {{- else }}
         - { name: spool, emptyDir: {} }
+        {{- end }}
         {{- if $onVolume }}
         - { name: archive, persistentVolumeClaim: { claimName: {{ $.Release.Name }}-archive } }
         {{- end }}
@@ -72,6 +80,23 @@ spec:
             {{- if $onVolume }}
             - { name: archive, mountPath: /var/lib/kimberlite }
             {{- end }}
+{{- if $hasSpoolClaim }}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: {{ $.Release.Name }}-spool
+  # It may hold the only copy of some ops.
+  annotations:
+    helm.sh/resource-policy: keep
+    argocd.argoproj.io/sync-options: Prune=false
+spec:
+  accessModes: [{{ $spool.accessMode | default "ReadWriteOnce" }}]
+  {{- with $spool.className | default $.Values.storage.className }}
+  storageClassName: {{ toJson . }}
+  {{- end }}
+  resources: { requests: { storage: {{ $spool.size | default $.Values.storage.size }} } }
+{{- end }}
 {{- if $onVolume }}
 ---
 apiVersion: v1

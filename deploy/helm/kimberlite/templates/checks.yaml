@@ -14,6 +14,30 @@
 {{- if and $v.functions.source $v.functions.path }}
 {{- fail "functions.source and functions.path are both set; remove one" }}
 {{- end }}
+{{- if gt (len $v.functions.source) 1048576 }}
+{{- fail (printf "functions.source has %d bytes, but a ConfigMap holds 1048576; add the module to your image, and set functions.path instead" (len $v.functions.source)) }}
+{{- end }}
+{{- /* A rollout begins with the last pod. One without the hook, as from release 0.3.0, stops even if the cluster needs it. */}}
+{{- if and .Release.IsUpgrade (include "kimberlite.waitSeconds" . | int64) }}
+{{- $count := dig "spec" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace .Release.Name) | int }}
+{{- $unready := list }}
+{{- $last := dict }}
+{{- range until $count }}
+{{- $podName := printf "%s-%d" $.Release.Name . }}
+{{- $pod := lookup "v1" "Pod" $.Release.Namespace $podName }}
+{{- $last = dict "name" $podName }}
+{{- range dig "status" "conditions" list $pod }}
+{{- if and (eq .type "Ready") (eq .status "True") }}{{ $_ := set $last "isReady" true }}{{ end }}
+{{- end }}
+{{- range dig "spec" "containers" list $pod }}
+{{- if dig "lifecycle" "preStop" nil . }}{{ $_ := set $last "waits" true }}{{ end }}
+{{- end }}
+{{- if not $last.isReady }}{{ $unready = append $unready $podName }}{{ end }}
+{{- end }}
+{{- if and $last.isReady (not $last.waits) (eq (len $unready) (div $count 2 | int)) }}
+{{- fail (printf "the upgrade would restart %s while %s is not ready, and writes would stop; repair that first, or accept it with --set rollout.waitSeconds=0" $last.name (join " and " $unready)) }}
+{{- end }}
+{{- end }}
 {{- if and $v.archiver.enabled (not $v.archiver.secret) (or (hasPrefix "s3://" $v.archiver.to) $v.archiver.encrypt) }}
 {{- fail "archiver.secret is not set; name a secret with the AWS_* variables for S3, and with backup.key unless archiver.encrypt is false" }}
 {{- end }}

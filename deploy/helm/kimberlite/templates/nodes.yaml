@@ -1,5 +1,6 @@
 {{- $name := .Release.Name }}
 {{- $v := .Values }}
+{{- $waitSeconds := include "kimberlite.waitSeconds" . | int64 }}
 {{- $restore := $v.restore }}
 {{- $restoreKey := and $restore.from $restore.encrypted -}}
 apiVersion: apps/v1
@@ -24,6 +25,7 @@ spec:
     spec:
       serviceAccountName: {{ quote $name }}
       {{- include "kimberlite.podSettings" . | nindent 6 }}
+      terminationGracePeriodSeconds: {{ add $waitSeconds 20 }}
       {{- if $v.onePerHost }}
       affinity:
         podAntiAffinity:
@@ -203,15 +205,23 @@ spec:
           ports:
             - { name: client, containerPort: 7001 }
             - { name: admin, containerPort: 7021 }
+          {{- if $waitSeconds }}
+          # A rollout does not check the other pods, so each node waits until the cluster can spare it.
+          lifecycle:
+            preStop:
+              exec: { command: [kimberlite, kubernetes, await-spare] }
+          {{- end }}
           startupProbe:
             httpGet: { path: /startupz, port: admin, scheme: HTTPS }
             periodSeconds: 2
-            # Allow ten minutes to read a long log.
-            failureThreshold: 300
+            # A start takes time in proportion to the state, and a restart would begin it again.
+            failureThreshold: {{ div (add1 ($v.startupSeconds | default 86400)) 2 }}
+            terminationGracePeriodSeconds: 30
           livenessProbe:
             httpGet: { path: /livez, port: admin, scheme: HTTPS }
             periodSeconds: 10
             failureThreshold: 3
+            terminationGracePeriodSeconds: 30
           readinessProbe:
             httpGet: { path: /readyz, port: admin, scheme: HTTPS }
             periodSeconds: 2

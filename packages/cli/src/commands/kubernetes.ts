@@ -6,6 +6,7 @@ import { fail, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, wholeNumber } from '../context.ts';
 import { kubernetesApi } from '../kubernetes/api.ts';
+import { awaitSpare, ownPod } from '../kubernetes/await-spare.ts';
 import { anyPeerListens } from '../kubernetes/peer-probe.ts';
 import { configuredIn, podsMax } from '../kubernetes/pod-files.ts';
 import { prepareVolume } from '../kubernetes/prepare-volume.ts';
@@ -76,6 +77,12 @@ export function addKubernetes(program: Command, context: Context): void {
   examples(group, shown);
   addSidecar(group, context);
   addPrepare(group, context);
+  group
+    .command('await-spare', { hidden: true })
+    .description("Wait until the cluster can spare this pod's node. The chart runs this before it stops a pod.")
+    .action(async () => {
+      await awaitSpare(ownPod(configFrom(context, {}).config));
+    });
 }
 
 function addSidecar(group: Command, context: Context): void {

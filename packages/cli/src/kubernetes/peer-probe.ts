@@ -4,7 +4,7 @@ import type { Address, NodeConfig } from '@kimberlite/node';
 /** Covers a DNS lookup and a retransmission. */
 const probeTimeoutMs = 5000;
 
-function listens({ host, port }: Address): Promise<boolean> {
+export function listens({ host, port }: Address): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host, port, signal: AbortSignal.timeout(probeTimeoutMs) });
     socket.on('error', () => resolve(false));

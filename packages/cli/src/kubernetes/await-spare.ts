@@ -1,0 +1,92 @@
+import { readFileSync } from 'node:fs';
+import type { IncomingMessage } from 'node:http';
+import { get } from 'node:https';
+import { createServer } from 'node:net';
+import { text as readText } from 'node:stream/consumers';
+import type { NodeConfig } from '@kimberlite/node';
+import { pause } from '../operate.ts';
+import { listens } from './peer-probe.ts';
+import { podsMax } from './pod-files.ts';
+
+// A StatefulSet whose pods start in parallel replaces a pod even while another is down, and ignores the disruption budget.
+// So each pod delays its own stop.
+
+/** `unclear`: no primary commits, or it does so without this node. A view change looks the same for a moment. */
+export type Need = 'spare' | 'needed' | 'unclear';
+
+export interface StoppingPod {
+  readonly need: () => Promise<Need>;
+  /** Lets the other pods see whether this one is waiting. */
+  readonly show: (isWaiting: boolean) => void;
+  readonly isOtherWaiting: () => Promise<boolean>;
+  readonly pause: () => Promise<void>;
+  /** How many rounds may be unclear before the node is taken to be of no use. */
+  readonly unclearRoundsMax: number;
+}
+
+/** Resolves once the node can stop without stopping writes. A rollout stops one pod at a time, so two that wait are meant to go. */
+export async function awaitSpare(pod: StoppingPod): Promise<void> {
+  for (let unclear = 0; unclear < pod.unclearRoundsMax; await pod.pause()) {
+    const need = await pod.need();
+    pod.show(need === 'needed');
+    if (need === 'spare' || (need === 'needed' && (await pod.isOtherWaiting()))) break;
+    unclear = need === 'unclear' ? unclear + 1 : 0;
+  }
+  pod.show(false);
+}
+
+const gauge = (metrics: string, name: string): number =>
+  Number(new RegExp(`^kimberlite_cluster_${name}(?:\\{.*\\})? (\\S+)$`, 'm').exec(metrics)?.[1]);
+
+/** `metrics` has the text of each pod that answers. */
+export function needOf(metrics: readonly string[], isReady: boolean): Need {
+  const primary = metrics.find((text) => gauge(text, 'can_commit') === 1);
+  if (primary === undefined) return 'unclear';
+  // Fewer than three voters never have a spare.
+  if (gauge(primary, 'can_lose') > 0 || gauge(primary, 'voters') < 3) return 'spare';
+  return isReady ? 'needed' : 'unclear';
+}
+
+const pollMs = 1000;
+const answerMsMax = 3000;
+const unclearMsMin = 10_000;
+/** A pod listens here while it waits. */
+const waitingPort = 7031;
+
+/** The pod that this process runs in. It needs no token, which the node's container must not have. */
+export function ownPod({ advertisedAdmin, replica, tlsCa, failureTimeoutMs }: NodeConfig): StoppingPod {
+  const urlOf = (index: number): URL => new URL(String(advertisedAdmin).replace(/-\d\./, `-${index}.`));
+  const all = Array.from({ length: podsMax }, (_, index) => index);
+  const fetchText = (index: number, path: string): Promise<string | null> =>
+    new Promise<IncomingMessage>((resolve, reject) => {
+      const options = { ca: tlsCa && readFileSync(tlsCa), agent: false, signal: AbortSignal.timeout(answerMsMax) };
+      get(new URL(path, urlOf(index)), options, resolve).on('error', reject);
+    })
+      .then(async (response) => {
+        const text = await readText(response);
+        return response.statusCode === 200 ? text : null;
+      })
+      .catch(() => null);
+  const server = createServer((socket) => socket.destroy()).on('error', () => {});
+  return {
+    async need() {
+      const metrics = await Promise.all(all.map((index) => fetchText(index, '/metrics')));
+      return needOf(
+        metrics.filter((text) => text !== null),
+        (await fetchText(replica, '/readyz')) !== null,
+      );
+    },
+    show(isWaiting) {
+      if (isWaiting && !server.listening) server.listen({ host: '0.0.0.0', port: waitingPort });
+      if (!isWaiting && server.listening) server.close();
+    },
+    async isOtherWaiting() {
+      const others = all.filter((index) => index !== replica);
+      return (
+        await Promise.all(others.map((index) => listens({ host: urlOf(index).hostname, port: waitingPort })))
+      ).includes(true);
+    },
+    pause: () => pause(pollMs),
+    unclearRoundsMax: Math.max(unclearMsMin, 3 * failureTimeoutMs) / pollMs,
+  };
+}
