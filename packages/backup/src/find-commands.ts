@@ -14,7 +14,7 @@ import { withBackup } from './open-backup.ts';
 import type { StoreAccess } from './store/location.ts';
 
 export interface CommandFilter {
-  /** A command's type, or the name of a machine's command. Case is ignored. */
+  /** A command's type, or the name of a machine's command. A transaction also has the types of its parts. Case is ignored. */
   readonly type?: string;
   readonly tenant?: number;
   readonly since?: Until;
@@ -40,6 +40,12 @@ export interface FoundCommand {
 }
 
 export const commandTypeOf = (command: Fields): string => String(command[command['type'] === 'Call' ? 'name' : 'type']);
+
+/** Mutations are logged as transactions too. */
+function hasType(command: Fields, type: string): boolean {
+  const parts = command['type'] === 'Transaction' && Array.isArray(command['commands']) ? command['commands'] : [];
+  return [command, ...parts].some((each) => isRecord(each) && commandTypeOf(each).toLowerCase() === type);
+}
 
 function describe(outcome: Outcome): string {
   if (!outcome.ok) return outcome.error.code;
@@ -87,7 +93,7 @@ class Matches {
       // A command that repeats an idempotency key has the position of the original.
       if (!isRecord(command) || position <= this.position || (outcome.ok && outcome.isReplay)) continue;
       this.position = position;
-      if (type !== undefined && commandTypeOf(command).toLowerCase() !== type.toLowerCase()) continue;
+      if (type !== undefined && !hasType(command, type.toLowerCase())) continue;
       if (tenant !== undefined && Number(command['tenantId']) !== tenant) continue;
       if (since?.type === 'position' && position < since.position) continue;
       this.count += 1;

@@ -259,7 +259,9 @@ function configure(command: Command, context: Context): void {
 }
 
 /** Runs one command line. Sets and returns the exit code. */
-export async function runCli(argv: readonly string[], context: Context): Promise<number> {
+export async function runCli(given: readonly string[], context: Context): Promise<number> {
+  // Package managers pass on the `--` of `run kimberlite -- status`.
+  const argv = given[0] === '--' ? given.slice(1) : given;
   const json = argv.includes('--json');
   try {
     process.exitCode = 0;

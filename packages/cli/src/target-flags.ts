@@ -14,7 +14,9 @@ export function parseMoment(text: string, flag = '--at'): Until {
   if (/^\d+$/.test(text)) return { type: 'position', position: Number(text) };
   // Date.parse alone finds a year in "position 4711" too.
   const ms = /^\d{4}-\d{2}-\d{2}(T|$)/.test(text) ? Date.parse(text) : Number.NaN;
-  if (Number.isNaN(ms))
+  // It also reads February 30 as a day in March.
+  const day = text.slice(0, 10);
+  if (Number.isNaN(ms) || !new Date(day).toISOString().startsWith(day))
     throw new UsageFailure(
       `${flag} must be a position such as 4711 or a time such as 2026-01-31T12:00Z, not "${text}".`,
     );

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { startCli } from '../../support/cli.ts';
 import { clientOf, createTable, planNodes, serve } from '../../support/nodes.ts';
 import { until } from '../../support/wait.ts';
-import { metricOf, startArchiver, statusOf, workspace } from './fixture.ts';
+import { metricOf, singleNode, startArchiver, statusOf, workspace } from './fixture.ts';
 
 const writers = 8;
 
@@ -76,4 +76,23 @@ test('an archive taken under load and failover restores every row of a deleted t
   for await (const { id } of again.tenant(7).table('t').scan()) ids.push(id);
   expect(ids).toEqual([...acknowledged.keys()].sort((a, b) => a - b));
   expect((await again.tenant(7).table('t').insert({ id: 0 })).position).toBeGreaterThan(live.position);
+});
+
+test('inspect commands finds a deletion inside a transaction', async () => {
+  const space = workspace();
+  const node = await singleNode(space);
+  await node.insert(2);
+  const tenant = node.db.tenant(1);
+  const { position } = await tenant.transaction((tx) => {
+    tx.table('t').insert({ id: 3, text: 'new' });
+    tx.table('t').delete({ id: 1 });
+  });
+  const find = ['inspect', 'commands', node.config.dataDir, '--type', 'delete'];
+  expect(await space.json(...find)).toMatchObject({
+    matches: 1,
+    rows: [{ position, command: { type: 'Transaction' } }],
+  });
+  expect((await space.cli('inspect', 'superblock', node.config.dataDir, '--last', '1')).err).toContain(
+    '--last is ignored',
+  );
 });

@@ -67,3 +67,29 @@ it.each([1, 3])('one of %i nodes holds the protocol version until a reload lifts
   await holder.reload();
   expect(await status()).toContain('already in force');
 });
+
+it('a transfer to a node that is down changes no view', async () => {
+  const directory = directoryForTest();
+  const nodes = await planNodes(directory, 3);
+  for (const { config } of nodes) await formatNode(config);
+  await Promise.all(nodes.slice(0, 2).map((node) => serve(node)));
+  const db = await clientOf(nodes.slice(0, 2));
+  await db.createTenant({ tenantId: 1, name: 'one' });
+  const { code, err } = await cliInProcess(['transfer', '--to', '2', '--endpoints', nodes[0].endpoint], { directory });
+  expect([code, err]).toEqual([1, expect.stringContaining('no contact with replica 2')]);
+  // A loaded machine may cause a few.
+  expect((await db.status()).replicas[0].view).toBeLessThan(8);
+});
+
+it("a node's warning cannot add a line to the status", async () => {
+  const directory = directoryForTest();
+  const [{ config, file, endpoint }] = await planNodes(directory, 1);
+  await formatNode(config);
+  const node = await startNode({ config, rereadConfig: () => loadConfig({ file }), journal: { write: () => {} } });
+  cleanUp(node.stop);
+  await node.opened;
+  writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, 'utf8')), 'a\nforged': '1' }));
+  await node.reload();
+  const { out } = await cliInProcess(['status', '--endpoints', endpoint], { directory });
+  expect(out).toMatch(/^Warning from replica 0 .*forged/m);
+});

@@ -1,7 +1,7 @@
 import { escapeControls } from '@kimberlite/base';
 import type { ReadOptions } from '@kimberlite/client';
 import { callFunction, type JsonCallReport } from '@kimberlite/client/embedded';
-import { grantOf, onInterrupt, withClient } from '@kimberlite/tooling';
+import { onInterrupt, withClient } from '@kimberlite/tooling';
 import { toJson } from '@kimberlite/wire';
 import { type Command, Option } from 'commander';
 import {
@@ -14,6 +14,7 @@ import {
   withCluster,
 } from '../context.ts';
 import { readArgument } from '../json-argument.ts';
+import { tenantOf } from '../tenant-command.ts';
 import { line, type Terminal } from '../terminal.ts';
 
 interface Flags extends ClusterOptions {
@@ -55,8 +56,8 @@ export function addCall(program: Command, context: Context): void {
 async function call(context: Context, name: string, json: string | undefined, flags: Flags): Promise<void> {
   const input = json === undefined ? undefined : await readArgument(context, json);
   const endpoints = endpointsOf(context, flags);
-  const own = grantOf(endpoints)?.tenantId;
-  const { tenant: tenantId = typeof own === 'number' ? own : 1, idempotencyKey, atLeast } = flags;
+  const tenantId = tenantOf(flags, endpoints);
+  const { idempotencyKey, atLeast } = flags;
   const consistency: ReadOptions['consistency'] = atLeast === undefined ? flags.consistency : { atLeast };
   const report = await withClient(endpoints, (client) => {
     // Ctrl-C aborts the call, whose error then tells whether it may still take effect.

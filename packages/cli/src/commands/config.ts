@@ -4,7 +4,9 @@ import {
   explainProblems,
   loadConfig,
   loadFunctions,
+  loadMachine,
   ModuleError,
+  StartError,
 } from '@kimberlite/node';
 import type { Command } from 'commander';
 import { besideModule } from '../beside-module.ts';
@@ -29,6 +31,18 @@ async function checkFunctions(context: Context, path: string | undefined): Promi
   }
 }
 
+/** Only a warning, because scripts check the files of a machine's nodes on hosts that lack the module. */
+async function checkMachine(context: Context, path: string | undefined): Promise<readonly ConfigProblem[]> {
+  try {
+    if (path !== undefined) await besideModule(context, () => loadMachine(path));
+    return [];
+  } catch (error) {
+    if (!(error instanceof StartError)) throw error;
+    const fix = 'The node will not start unless the module loads on its host.';
+    return [{ severity: 'warning', key: 'machine', message: `is unusable here: ${error.message}`, fix }];
+  }
+}
+
 export function addConfig(program: Command, context: Context): void {
   const config = program
     .command('config')
@@ -37,7 +51,7 @@ export function addConfig(program: Command, context: Context): void {
   const check = withJson(config.command('check'))
     .summary('validate a configuration file')
     .description(
-      'Validate a configuration file, with the certificates, keys and functions that it names, and show how to fix each problem.',
+      'Validate a configuration file, with the certificates, keys and modules that it names, and show how to fix each problem.',
     )
     .argument('<file>', 'check this YAML or JSON file')
     .action(async (file: string, options: { json?: boolean }) => {
@@ -47,6 +61,7 @@ export function addConfig(program: Command, context: Context): void {
             ...loaded.value.warnings,
             ...checkSecurityFiles(loaded.value.config),
             ...(await checkFunctions(context, loaded.value.config.functions)),
+            ...(await checkMachine(context, loaded.value.config.machine)),
           ]
         : loaded.error;
       const ok = problems.every(({ severity }) => severity !== 'error');

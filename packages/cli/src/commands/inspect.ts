@@ -52,7 +52,7 @@ export function addInspect(program: Command, context: Context): void {
     .argument('<what>', 'select wal, superblock, checkpoint, op, archive or commands')
     .argument('<rest...>', 'give the op number (only for op), then the directory or s3:// URL')
     .option('--last <n>', 'show only the last n ops or commands (default: 50; all ops with --json)')
-    .option('--type <type>', 'list only commands of this type, such as DeleteTenant')
+    .option('--type <type>', 'list only commands of this type, such as DeleteTenant, and transactions that hold one')
     .option('--tenant <n>', 'list only commands for this tenant', wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER))
     .option('--since <position|time>', 'list only commands from here on, which shortens the replay', (text) =>
       parseMoment(text, '--since'),
@@ -107,6 +107,8 @@ function natural(what: string, text: string): number {
 async function show(context: Context, subject: Subject, source: BackupLocation, flags: Flags): Promise<void> {
   const { location, access } = source;
   if (subject.type === 'commands') return showCommands(context, source, flags);
+  if (subject.type !== 'wal' && flags.last !== undefined)
+    line(context.terminal.err, 'warning: --last is ignored; it applies to `inspect wal` and `inspect commands`.');
   return withBackup(location, access, {
     async archive(open) {
       if (subject.type === 'archive') return showArchive(context, open, flags);

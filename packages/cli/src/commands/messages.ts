@@ -1,13 +1,12 @@
 import type { Message } from '@kimberlite/client';
 import { withClient } from '@kimberlite/tooling';
 import type { Command } from 'commander';
-import { type ClusterOptions, type Context, endpointsOf, examples, wholeNumber, withCluster } from '../context.ts';
+import { type Context, endpointsOf, examples, wholeNumber, withCluster } from '../context.ts';
 import { readArgument } from '../json-argument.ts';
-import { submitOne, withTenant } from '../tenant-command.ts';
+import { submitOne, type TenantFlags, tenantOf, withTenant } from '../tenant-command.ts';
 import { follow } from './watch.ts';
 
-interface Flags extends ClusterOptions {
-  readonly tenant: number;
+interface Flags extends TenantFlags {
   readonly from?: number;
   readonly inbox?: boolean;
 }
@@ -57,8 +56,9 @@ export function addSubscribe(program: Command, context: Context): void {
       const options = flags.from === undefined ? {} : { from: flags.from };
       const text = ({ message, position, timestamp }: Message): string =>
         `${terminal.colors.dim(`${position} ${new Date(timestamp / 1000).toISOString()}`)} ${JSON.stringify(message)}`;
-      return withClient(endpointsOf(context, flags), (client) => {
-        const tenant = client.tenant(flags.tenant);
+      const endpoints = endpointsOf(context, flags);
+      return withClient(endpoints, (client) => {
+        const tenant = client.tenant(tenantOf(flags, endpoints));
         const messages = flags.inbox === true ? tenant.inbox(name, options) : tenant.subscribe(name, options);
         return follow(terminal, messages, flags.json === true ? (message) => JSON.stringify(message) : text);
       });

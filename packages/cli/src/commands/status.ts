@@ -1,4 +1,4 @@
-import { epochOf, formatView, viewInEpoch } from '@kimberlite/base';
+import { epochOf, escapeControls, formatView, viewInEpoch } from '@kimberlite/base';
 import { type ReplicaRow, type StatusDocument, statusOf } from '@kimberlite/tooling';
 import { describeAgreement, describeDivergence, type StateAgreement } from '@kimberlite/wire';
 import type { Command } from 'commander';
@@ -170,7 +170,7 @@ export function printStatus(terminal: Terminal, document: StatusDocument): void 
   for (const row of document.replicas) {
     if (row.reachable) continue;
     const problem = row.code === undefined ? 'does not answer' : 'refused the token';
-    line(terminal.out, colors.red(`Replica ${row.replica} ${problem}: ${row.trouble}.`));
+    line(terminal.out, colors.red(`Replica ${row.replica} ${problem}: ${escapeControls(row.trouble)}.`));
   }
   for (const row of document.replicas) {
     if (!row.reachable || row.divergence === null) continue;
@@ -183,7 +183,7 @@ export function printStatus(terminal: Terminal, document: StatusDocument): void 
   }
   for (const row of document.replicas) {
     for (const { code, message } of row.reachable ? (row.warnings ?? []) : []) {
-      line(terminal.out, colors.yellow(`Warning from replica ${row.replica} (${code}): ${message}`));
+      line(terminal.out, colors.yellow(`Warning from replica ${row.replica} (${code}): ${escapeControls(message)}`));
     }
   }
   if (document.replicas.some(isBlanked))

@@ -1,11 +1,10 @@
 import { commandsIn, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
-import { type ClusterOptions, type Context, examples, wholeNumber, withCluster } from '../context.ts';
+import { type Context, examples, wholeNumber, withCluster } from '../context.ts';
 import { readArgument } from '../json-argument.ts';
-import { submitOne, withTenant } from '../tenant-command.ts';
+import { submitOne, type TenantFlags, withTenant } from '../tenant-command.ts';
 
-interface Flags extends ClusterOptions {
-  readonly tenant: number;
+interface Flags extends TenantFlags {
   readonly at?: string;
   readonly afterMs?: number;
   readonly everyMs?: number;

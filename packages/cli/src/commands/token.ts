@@ -52,6 +52,14 @@ const example = {
 const parseTenant = (text: string): number | 'all' =>
   text === 'all' ? text : wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER)(text);
 
+/** For `argParser`. By default a later value replaces an earlier one, which would leave that token valid. */
+const once =
+  (flag: string) =>
+  (text: string, earlier: string | undefined): string => {
+    if (earlier === undefined || earlier === text) return text;
+    throw new UsageFailure(`${flag} is given twice. Run the command once for each token or subject.`);
+  };
+
 export function addToken(program: Command, context: Context): void {
   const token = program
     .command('token')
@@ -75,9 +83,9 @@ export function addToken(program: Command, context: Context): void {
     .command('revoke')
     .summary('revoke tokens before they expire')
     .description('Revoke tokens on all nodes and end their connections. This needs the admin role for all tenants.')
-    .option('--id <id>', 'revoke the token with this id (its jti claim)')
-    .option('--subject <name>', 'revoke all tokens issued to this subject so far')
-    .option('--file <file>', 'revoke the token in this file')
+    .option('--id <id>', 'revoke the token with this id (its jti claim)', once('--id'))
+    .option('--subject <name>', 'revoke all tokens issued to this subject so far', once('--subject'))
+    .option('--file <file>', 'revoke the token in this file', once('--file'))
     .action((flags: RevokeFlags) => revokeTokens(context, flags));
   const keygen = token
     .command('keygen')

@@ -19,6 +19,8 @@ const replicaMax = 5;
 /** A view change takes a few hundred milliseconds. */
 const waitMs = 3000;
 const lookMs = 50;
+/** How long the chosen replica may take to connect, as after a restart. */
+const contactMsMax = 10_000;
 
 export function addTransfer(program: Command, context: Context): void {
   const command = withCluster(program.command('transfer'))
@@ -80,6 +82,7 @@ async function transfer(endpoints: Endpoints, wanted: number | undefined): Promi
       `Promote it first: \`kimberlite member promote ${wanted}\`.`,
     );
   }
+  if (wanted !== undefined && wanted !== from) status = await awaitContact(endpoints, status, wanted);
   // The role is in place, but could return to its preferred zone at any moment.
   if (wanted === from && isMisplaced(status)) {
     await askPrimary(endpoints, `/transfer?to=${wanted}`);
@@ -98,6 +101,22 @@ async function transfer(endpoints: Endpoints, wanted: number | undefined): Promi
     'CannotTransfer',
     `${wanted === undefined ? 'The next replica' : `Replica ${wanted}`} did not take over.`,
     fix,
+  );
+}
+
+/** Each attempt costs the clients a view change, so none is made for a replica that the primary cannot reach. */
+async function awaitContact(endpoints: Endpoints, first: StatusDocument, wanted: number): Promise<StatusDocument> {
+  const until = Date.now() + contactMsMax;
+  for (let status = first; Date.now() < until; status = await statusOf(endpoints)) {
+    const primary = status.replicas.find(({ replica }) => replica === status.primary);
+    const contacts = primary?.reachable === true ? primary.health?.contacts : undefined;
+    if (status.primary === wanted || contacts?.includes(wanted) !== false) return status;
+    await pause(lookMs);
+  }
+  throw fail(
+    'CannotTransfer',
+    `The primary has no contact with replica ${wanted}.`,
+    'Start that node, or choose another.',
   );
 }
 

@@ -3,13 +3,13 @@ import type { Where } from '@kimberlite/kernel';
 import { type ColumnTypes, onInterrupt, type Reader, tableTypes, UsageFailure, withClient } from '@kimberlite/tooling';
 import { toJson } from '@kimberlite/wire';
 import type { Command } from 'commander';
-import { type ClusterOptions, type Context, endpointsOf, examples, wholeNumber, withCluster } from '../context.ts';
+import { type Context, endpointsOf, examples, wholeNumber, withCluster } from '../context.ts';
 import { readArgument } from '../json-argument.ts';
 import { withIsoTimestamps } from '../rows-table.ts';
+import { type TenantFlags, tenantOf, withTenant } from '../tenant-command.ts';
 import { drained, line, type Terminal } from '../terminal.ts';
 
-interface Flags extends ClusterOptions {
-  readonly tenant: number;
+interface Flags extends TenantFlags {
   readonly from?: number;
   readonly where?: string;
 }
@@ -18,14 +18,13 @@ const typesTimeoutMs = 2_000;
 
 export function addWatch(program: Command, context: Context): void {
   const whole = (flag: string, min: number) => wholeNumber(flag, min, Number.MAX_SAFE_INTEGER);
-  const command = withCluster(program.command('watch'), 'one line of JSON per change')
+  const command = withTenant(withCluster(program.command('watch'), 'one line of JSON per change'))
     .summary('print changes as they commit')
     .description(
       'Print one line per change until Ctrl-C. Each change appears exactly once, including across reconnects and failovers.\n' +
         'With --json, each line is { position, timestamp, session, table, change, before, after }.',
     )
     .argument('[table]', 'watch this table (default: all tables of the tenant)')
-    .option('--tenant <n>', 'select the tenant', whole('--tenant', 1), 1)
     .option(
       '--from <position>',
       'start after this position; 0 prints the full history if it is still retained (default: now)',
@@ -33,13 +32,15 @@ export function addWatch(program: Command, context: Context): void {
     )
     .option('--where <json>', 'show only rows that match this query condition before or after the change')
     .action(async (table: string | undefined, flags: Flags) => {
-      const { tenant, from } = flags;
+      const { from } = flags;
       if (flags.where !== undefined && table === undefined) {
         throw new UsageFailure('--where filters the columns of one table. Specify the table to watch.');
       }
       // The SDK validates the filter.
       const where = flags.where === undefined ? undefined : ((await readArgument(context, flags.where)) as Where);
-      await withClient(endpointsOf(context, flags), (client) =>
+      const endpoints = endpointsOf(context, flags);
+      const tenant = tenantOf(flags, endpoints);
+      await withClient(endpoints, (client) =>
         follow(
           context.terminal,
           open(client, { table, tenant, from, where }),

@@ -13,7 +13,8 @@ export type Statement =
   | { readonly type: 'status' }
   | { readonly type: 'help' }
   | { readonly type: 'exit' }
-  | { readonly type: 'mistake'; readonly message: string };
+  /** After a failed `use`, no tenant is selected: the next statements were meant for another. */
+  | { readonly type: 'mistake'; readonly message: string; readonly deselects?: true };
 
 /** Words the prompt completes. */
 export const verbs = [
@@ -105,8 +106,12 @@ export function parseStatement(text: string, tenantId: number | null): Statement
       return { type: 'tenants' };
     case 'status':
       return { type: 'status' };
-    case 'use':
-      return numbered(words, (id) => ({ type: 'use', tenantId: id }));
+    case 'use': {
+      const [, extra] = words;
+      const use =
+        extra === undefined ? numbered(words, (id) => ({ type: 'use', tenantId: id })) : surplus('use', extra);
+      return use.type === 'mistake' ? { ...use, deselects: true } : use;
+    }
     case 'tenant':
       return numbered(words, (id) => {
         const name = words.slice(1).join(' ');
@@ -157,9 +162,10 @@ function createTable(table: string, words: readonly string[], exec: (command: ob
   const at = words.indexOf('key');
   const columns: Record<string, string> = Object.create(null) as Record<string, string>;
   for (const word of at === -1 ? words : words.slice(0, at)) {
-    const [name = '', type = ''] = word.replace(/,$/, '').split(':');
-    if (name === '' || type === '')
+    const [name = '', type = '', ...more] = word.replace(/,$/, '').split(':');
+    if (name === '' || type === '' || more.length > 0)
       return mistake(`"${word}" is not a valid column. Write name:type, as in id:int or name:text?`);
+    if (name in columns) return mistake(`The column "${name}" is listed twice. Give each column its own name.`);
     columns[name] = type;
   }
   const [first] = Object.keys(columns);

@@ -166,6 +166,7 @@ async function run(
     case 'help':
       return line(session.json ? terminal.err : terminal.out, helpText);
     case 'mistake':
+      if (statement.deselects === true) session.tenantId = null;
       return reportFailure(session, fail('NotUnderstood', statement.message));
     case 'use':
       session.tenantId = statement.tenantId;

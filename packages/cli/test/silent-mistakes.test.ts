@@ -1,0 +1,52 @@
+import { writeFileSync } from 'node:fs';
+import { createToken, generateSigningKey } from '@kimberlite/auth';
+import { expect, test } from 'vitest';
+import { useCluster } from './cluster-fixture.ts';
+import { run } from './harness.ts';
+
+const { cli, exec, createTable, rows, path } = useCluster();
+
+test('a command after -- runs', async () => {
+  const { code, err } = await run(['--', 'config']);
+  expect([code, err]).toEqual([2, expect.stringContaining('check')]);
+});
+
+test.each(['2026-02-30', '2026-04-31T12:00Z', '2025-02-29T00:00'])('%s is no date', async (date) => {
+  const { code, err } = await run(['inspect', 'commands', 'archive', '--since', date]);
+  expect([code, err]).toEqual([2, expect.stringContaining(date)]);
+});
+
+test.each(['--id', '--subject', '--file'])(
+  'token revoke refuses a second %s instead of dropping the first',
+  async (flag) => {
+    const { code, err } = await cli(['token', 'revoke', flag, 'a', flag, 'b']);
+    expect([code, err]).toEqual([2, expect.stringContaining('once for each')]);
+  },
+);
+
+test.each(['use two', 'use 2 3', 'use'])('after `%s`, a script does not go on in the previous tenant', async (use) => {
+  await createTable({ id: 'int' });
+  const { code } = await cli(['repl', '--tenant', '1'], { stdin: `${use}\ninsert t {"id":1}\n` });
+  expect([code, await rows()]).toEqual([1, []]);
+});
+
+test.each(['table u id:int id:text', 'table u id:int n:text:unique'])('`%s` creates no table', async (statement) => {
+  await createTable({ id: 'int' });
+  const { code, err } = await cli(['repl', '--tenant', '1'], { stdin: statement });
+  expect([code, err]).toEqual([1, expect.stringContaining('NotUnderstood')]);
+});
+
+test("a command without --tenant uses the token's", async () => {
+  await exec({ type: 'CreateTenant', name: 'one' }, { type: 'CreateTenant', tenantId: 7, name: 'seven' });
+  const token = await createToken({ key: generateSigningKey().privateKey, role: 'write', tenantId: 7, ttlMs: 60_000 });
+  const options = { env: { KIMBERLITE_TOKEN: token } };
+  await cli(['schedule', 'later', '--after-ms', '99999', '{"type":"Publish","topic":"news","message":1}'], options);
+  expect((await cli(['cancel', 'later', '--tenant', '7'])).out).toContain('true');
+});
+
+test('config check names a machine module that does not load', async () => {
+  const config = { clusterId: 'a'.repeat(32), replica: 0, dataDir: 'd', replicas: ['127.0.0.1:1'], machine: 'gone.js' };
+  writeFileSync(path('node.json'), JSON.stringify(config));
+  const { code, out } = await run(['config', 'check', path('node.json')]);
+  expect([code, out]).toEqual([0, expect.stringContaining('gone.js')]);
+});
