@@ -35,7 +35,8 @@ export { nextExpiry } from './state/expiry.ts';
 export { budgetGrowthBytes, pendingBudgetBytes } from './memory/budget-growth.ts';
 export { pendingHeapBytes } from './memory/heap-estimate.ts';
 export { heapGrowthBytes, keepsSize } from './memory/heap-growth.ts';
-export { commandHash, windowTenant } from './state/idempotency.ts';
+export { commandHash, hasFingerprint, windowTenant } from './state/idempotency.ts';
+export { isTokenOwner, type OutcomeOwner, type TokenOwner } from './state/outcome-owner.ts';
 export { outcomesOf } from './state/idempotency-window.ts';
 export { readInternal } from './commands/internal-commands.ts';
 export {
@@ -70,7 +71,7 @@ export { type Answered, answerColumns, query, QueryRun } from './query/query.ts'
 export { type AnswerTypes, answerTypes, type RelatedTypes } from './query/answer-types.ts';
 export { queryTables, relatedTablesOf } from './query/query-tables.ts';
 export { queryTooSlow } from './rejections/reject-query.ts';
-export { invalidInLog, opQueryLimitReached, replyTooLarge } from './rejections/reject-request.ts';
+export { invalidInLog, opQueryLimitReached, replyTooLarge, tableNotListed } from './rejections/reject-request.ts';
 export type * from './query/query-types.ts';
 export { withSqlNulls } from './query/sql-nulls.ts';
 export { decode, decoder, type StateDecoder } from './codec/state-decoder.ts';

@@ -13,7 +13,15 @@ import type { Body, KernelStateMachine } from '@kimberlite/wire';
 import { nextCronTime } from './cron.ts';
 import { startBytesMax, startMsMax } from './limits.ts';
 import { encodeRequest, encodeTimerRuns, type Ran, RanTimer } from './logged-bodies.ts';
-import { type Call, callerOf, type Ending, type FunctionRunner, notRun, timerCaller } from './runner.ts';
+import {
+  type Call,
+  callerOf,
+  type Ending,
+  type FunctionRunner,
+  notRun,
+  readsAllTables,
+  timerCaller,
+} from './runner.ts';
 
 /** A client's request, and the run of each call in it by the command's index. */
 interface Request {
@@ -66,8 +74,16 @@ export class Expansion {
   }
 
   private plan({ tenantId, name, input, idempotencyId: key }: Invoke, holder: Caller | undefined): Ran {
-    const call: Call = { kind: 'mutation', tenantId, name, input, caller: callerOf(holder) };
-    if (key === undefined) return { call, ending: notRun, recording: null };
+    const call: Call = {
+      kind: 'mutation',
+      tenantId,
+      name,
+      input,
+      caller: callerOf(holder),
+      seesReasons: readsAllTables(holder),
+    };
+    // A subject's tokens share their keys, but one that may not call the function must not get its stored outcome either.
+    if (key === undefined || this.runner.denies(call)) return { call, ending: notRun, recording: null };
     const hash = (...parts: unknown[]): string => this.runner.hasher(encodeUtf8(JSON.stringify(parts)));
     // Users have keys of their own, so that one can neither read nor block another's outcome. Tokens without a subject share by role.
     const { issuer = null, subject = null, role = 'admin' } = holder ?? {};
@@ -170,7 +186,7 @@ export class Expansion {
       tenantId,
       call: { name, input },
     } = due;
-    const call: Call = { kind: 'mutation', tenantId, name, input, caller: timerCaller };
+    const call: Call = { kind: 'mutation', tenantId, name, input, caller: timerCaller, seesReasons: true };
     const ran = new RanTimer(call, due, this.nextTime(due));
     this.timerRuns.push(ran);
     this.runCall(ran, recording);

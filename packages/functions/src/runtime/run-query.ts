@@ -12,7 +12,7 @@ import type { QueryCall } from '@kimberlite/wire';
 import { queriesAheadMax } from './limits.ts';
 import { KnownQueries, PausingReader } from './pausing-reader.ts';
 import { Repeatable } from './repeatable.ts';
-import { type Call, callerOf, type Ending, type FunctionRunner, notRun } from './runner.ts';
+import { type Call, callerOf, type Ending, type FunctionRunner, notRun, readsAllTables } from './runner.ts';
 
 export interface AskedQuery {
   /** A state that is not the replica's newest needs `catchUpTenant` first. */
@@ -36,7 +36,14 @@ const missesMax = 2;
 const workFactorMax = 5;
 
 function callOf({ call: { tenantId, name, input }, caller }: AskedQuery): Call {
-  return { kind: 'query', tenantId, name: name ?? '', input, caller: callerOf(caller) };
+  return {
+    kind: 'query',
+    tenantId,
+    name: name ?? '',
+    input,
+    caller: callerOf(caller),
+    seesReasons: readsAllTables(caller),
+  };
 }
 
 function runHandler(runner: FunctionRunner, asked: AskedQuery, reader: PausingReader): Ending {

@@ -39,6 +39,8 @@ export interface Call {
   readonly name: string;
   readonly input: string;
   readonly caller: FunctionCaller;
+  /** Whether the caller may learn why a handler failed. The reason can quote any row of the tenant. */
+  readonly seesReasons: boolean;
 }
 
 /** How a call ended, as a Transaction's `result` and `failure`. */
@@ -62,6 +64,9 @@ export const timerCaller: FunctionCaller = Object.freeze({ id: 'timer', role: 't
 
 export const callerOf = (holder: Caller | undefined): FunctionCaller =>
   Object.freeze({ id: holder?.subject ?? 'anonymous', role: holder?.role ?? 'admin', issuer: holder?.issuer ?? null });
+
+export const readsAllTables = (holder: Caller | undefined): boolean =>
+  holder === undefined || (holder.role !== 'call' && holder.tables === null);
 
 /** `Tenant.schedule` calls this, because only nodes know the module and can interpret a cron schedule. */
 const scheduleCall = mutation(
@@ -175,6 +180,16 @@ export class FunctionRunner {
 
   private readonly find = (name: string): Mutation | Query | undefined => this.functions?.get(name);
 
+  private definitionOf(name: string): Mutation | Query | undefined {
+    return name === '_schedule' ? scheduleCall : this.find(name);
+  }
+
+  /** Whether the function needs a higher role than the caller has. */
+  denies({ name, caller }: Call): boolean {
+    const definition = this.definitionOf(name);
+    return definition !== undefined && !mayCall(caller, definition);
+  }
+
   /** The kind of each function, as JSON. */
   describe(): string {
     const open = [...(this.functions ?? [])].filter(([, { role }]) => role !== 'timer');
@@ -228,7 +243,7 @@ export class FunctionRunner {
   run(call: Call, reader: Reader, recording: Recording | null, timestamp: number): Ending {
     const { kind, name, tenantId } = call;
     this.lastRunMs = 0;
-    const definition = name === '_schedule' ? scheduleCall : this.find(name);
+    const definition = this.definitionOf(name);
     if (definition?.kind !== kind) return { result: this.whyMissing(call), failure: 'FunctionNotFound' };
     const refusal = this.beforeRun?.(name) ?? null;
     if (refusal !== null)
@@ -310,10 +325,14 @@ export class FunctionRunner {
     return rejected?.isWrite === true ? { result: '', failure: 'Conflict' } : ending;
   }
 
-  /** Reports a failure. A token that may only call functions does not learn the reason, which can quote other users' rows. */
-  failed({ name, kind, tenantId, caller }: Call, error: NonNullable<FunctionRun['error']>, tookMs: number): Ending {
+  /** Reports a failure. */
+  failed(
+    { name, kind, tenantId, seesReasons }: Call,
+    error: NonNullable<FunctionRun['error']>,
+    tookMs: number,
+  ): Ending {
     this.finished.push({ name, kind, tenantId, outcome: 'failed', tookMs, error });
-    const reason = caller.role === 'call' ? "; see the node's log" : `: ${error.message}`;
+    const reason = seesReasons ? `: ${error.message}` : "; see the node's log";
     return { result: `the function "${name}" failed and changed nothing${reason}`, failure: 'FunctionFailed' };
   }
 

@@ -7,11 +7,20 @@ import { addsData, takesIdempotencyId } from '../command-definitions.ts';
 import { Draft } from '../state/draft.ts';
 import type { Effect } from '../effect.ts';
 import type { KernelError } from '../error.ts';
-import { claimsVersion, commandHash, markedHash, recall, remember, windowTenant } from '../state/idempotency.ts';
+import {
+  claimsVersion,
+  commandHash,
+  hasFingerprint,
+  markedHash,
+  recall,
+  remember,
+  windowTenant,
+} from '../state/idempotency.ts';
 import { fairSharesVersion, outcomeReserveBytes, workRowsMax, workRowsPerCommand } from '../limits.ts';
 import { isCrowdedOut, type Outcome } from '../outcome.ts';
 import { countCommand, rateProblem } from './rate-quota.ts';
-import { duplicateIdempotencyId } from '../rejections/reject-request.ts';
+import { duplicateIdempotencyId, foreignIdempotencyId } from '../rejections/reject-request.ts';
+import { mayReplay, type OutcomeOwner } from '../state/outcome-owner.ts';
 import type { KernelState } from '../state/state.ts';
 import { restoreOutcome, storedRejectionsVersion, storeOutcome } from '../rejections/stored-rejection.ts';
 import { emitTimer } from './timers.ts';
@@ -42,6 +51,8 @@ export interface CommittedCommand {
   readonly version?: number;
   /** Whether `applyBatch` rejects it too if the command before it met a shared limit. */
   readonly isChained?: boolean;
+  /** Its sender, if the log describes one. That needs protocol version 4. */
+  readonly owner?: OutcomeOwner | undefined;
 }
 
 export type Applied =
@@ -91,7 +102,8 @@ function runFirst(draft: Draft, command: LoggedCommand): Outcome {
 }
 
 /** Runs a command once per idempotency key. A repeat gets the first outcome and changes nothing. */
-function runOnce(draft: Draft, command: ClientCommand, id: string, version = 1): Outcome {
+function runOnce(draft: Draft, command: ClientCommand, id: string, version = 1, sender?: OutcomeOwner): Outcome {
+  const owner = hasFingerprint(command) ? sender : undefined;
   const tenantId = windowTenant(command);
   const idKey = utf8Key(id);
   const known = recall(draft, tenantId, idKey);
@@ -103,6 +115,10 @@ function runOnce(draft: Draft, command: ClientCommand, id: string, version = 1):
     if (command.type === 'ClaimKey' && command.firstCommandHash === knownHash) {
       const { position, op, timestamp } = draft;
       return { ok: true, position, op, timestamp, isReplay: false, result: { skipped: true } };
+    }
+    // This comes first, so that the error does not confirm a guess at the fingerprint.
+    if (owner !== undefined && !mayReplay(owner, known.owner)) {
+      return { ok: false, error: foreignIdempotencyId(id, known.position), position: draft.position };
     }
     if (knownHash !== hash.hex() && knownHash !== plainHash.hex()) {
       return { ok: false, error: duplicateIdempotencyId(id, known.position), position: draft.position };
@@ -124,15 +140,15 @@ function runOnce(draft: Draft, command: ClientCommand, id: string, version = 1):
   // arbitrary tenant ids would fill the state.
   const final = outcome.ok || !outcome.error.retryable;
   if (final && (tenantId === 0 || draft.tenant(tenantId) !== undefined)) {
-    remember(draft, tenantId, idKey, hash, version >= storedRejectionsVersion ? storeOutcome(outcome) : outcome);
+    remember(draft, tenantId, idKey, hash, version >= storedRejectionsVersion ? storeOutcome(outcome) : outcome, owner);
   }
   return outcome;
 }
 
-function run(draft: Draft, { command, idempotencyId, version }: CommittedCommand): Outcome {
+function run(draft: Draft, { command, idempotencyId, version, owner }: CommittedCommand): Outcome {
   if (!takesIdempotencyId(command)) return runFirst(draft, command);
   const id = idempotencyId ?? command.idempotencyId;
-  return id === undefined ? runFirst(draft, command) : runOnce(draft, command, id, version);
+  return id === undefined ? runFirst(draft, command) : runOnce(draft, command, id, version, owner);
 }
 
 /** Applies one command to the draft, which keeps its effects. With `refusal`, the command only takes its position. */
@@ -193,10 +209,15 @@ export class Batch {
     return this.draft.effects;
   }
 
-  /** Never throws for a validated command: a rejection is an outcome and also consumes a position. */
-  apply(entry: CommittedCommand): Outcome {
+  /** The tables after the commands so far. They are valid until the next one. */
+  get tables(): KernelState['tables'] {
+    return this.draft.tables;
+  }
+
+  /** Never throws for a validated command: a rejection, such as `denial`, is an outcome and also consumes a position. */
+  apply(entry: CommittedCommand, denial?: KernelError): Outcome {
     const before = entry.isChained === true ? this.previous : undefined;
-    const refusal = before?.ok === false && isCrowdedOut(before.error) ? before.error : undefined;
+    const refusal = before?.ok === false && isCrowdedOut(before.error) ? before.error : denial;
     this.previous = applyOne(this.draft, entry, refusal);
     return this.previous;
   }

@@ -16,6 +16,24 @@ export const duplicateIdempotencyId = defineRejection(
   }),
 );
 
+export const foreignIdempotencyId = defineRejection(
+  'foreignIdempotencyId',
+  (idempotencyId: string, firstPosition: number) => ({
+    code: 'DuplicateIdempotencyId',
+    message: `idempotencyId "${idempotencyId}" was used at position ${firstPosition} with other rights; retry with a token for the same tables, or use a new id for a new command`,
+    retryable: false,
+    idempotencyId,
+    firstPosition,
+  }),
+);
+
+export const tableNotListed = defineRejection('tableNotListed', (tenantId: number, table: string) => ({
+  code: 'PermissionDenied',
+  message: `the command can reach table "${table}" through a new reference; use a token that lists that table too`,
+  retryable: false,
+  tenantId,
+}));
+
 export const opQueryLimitReached = defineRejection('opQueryLimitReached', () => {
   const reason = 'earlier Query commands in the same op reached the shared work limit';
   const message = `${reason}; retry, or use an ordinary query`;

@@ -20,6 +20,7 @@ import {
   oldestOutcome,
   removeOutcome,
 } from './idempotency-window.ts';
+import type { OutcomeOwner } from './outcome-owner.ts';
 import { buildOutcome, type OutcomeView } from './outcome-record.ts';
 import type { KernelState, TenantState } from './state.ts';
 
@@ -28,6 +29,9 @@ import type { KernelState, TenantState } from './state.ts';
 
 /** The tenant whose window remembers the command. It is 0 for the cluster's window, and if no window does. */
 export const windowTenant = (command: LoggedCommand): number => (usesTenantWindow(command) ? command.tenantId : 0);
+
+export const hasFingerprint = (command: ClientCommand): boolean =>
+  command.type === 'Transaction' && command.fingerprint !== undefined;
 
 /** Identifies a command by its canonical form, without the idempotency key itself. */
 export function commandHash(command: ClientCommand): Digest {
@@ -91,13 +95,20 @@ export function changeWindow(draft: Draft, tenantId: number, change: (window: Id
 }
 
 /** Remembers the outcome of the current command, and evicts a few that are beyond the window's size or age. */
-export function remember(draft: Draft, tenantId: number, idKey: string, hash: Digest, outcome: StoredOutcome): void {
+export function remember(
+  draft: Draft,
+  tenantId: number,
+  idKey: string,
+  hash: Digest,
+  outcome: StoredOutcome,
+  owner?: OutcomeOwner,
+): void {
   const { position, timestamp, edit } = draft;
   const limit = windowLimit(draft, draft.tenant(tenantId));
   changeWindow(draft, tenantId, (window) => {
     const expired = findOutcome(window, idKey);
     if (expired !== undefined) removeOutcome(window, expired, edit);
-    const parts = { idKey, position, timestamp, commandHash: hash, outcome };
+    const parts = { idKey, position, timestamp, commandHash: hash, outcome, owner };
     addOutcome(window, buildOutcome(tenantId, parts, draft.accounting === 1), idKey, edit);
     for (let evicted = 0; evicted < idempotencyEvictionsPerCommand; evicted++) {
       const isWithinLimit = window.outcomes.size <= limit;

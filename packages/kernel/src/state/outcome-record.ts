@@ -9,10 +9,11 @@ import { intKey, intOfKey, tenantKey } from '../values/key.ts';
 import type { Lanes } from '../values/value.ts';
 import { Digest } from './digest.ts';
 import { digestEntity, outcomePlain, outcomeSeed, part } from './entry-digest.ts';
+import { isOutcomeOwner, type OutcomeOwner } from './outcome-owner.ts';
 import type { RememberedOutcome } from './state.ts';
 
 // A remembered outcome is a hashed record whose key is its position. The value is
-//   u8 form · i64 timestamp · command hash · u8 length + idempotency key · content
+//   u8 form · i64 timestamp · command hash · u8 length + idempotency key · content · packed owner, if any
 // From protocol version 2, checkpoints and the state hash use this value as it is.
 
 const forms = {
@@ -96,6 +97,14 @@ export class OutcomeView implements RememberedOutcome {
     return result === null ? success : { result, ...success };
   }
 
+  get owner(): OutcomeOwner | undefined {
+    const reader = new PackedReader(this.memory.bytes);
+    reader.at = this.contentAt;
+    if (this.isCompactSuccess) reader.i64();
+    reader.plain();
+    return reader.at < this.to ? (reader.plain() as OutcomeOwner) : undefined;
+  }
+
   /** Bytes that it counts for. The id is stored twice: here and as a key. */
   get bytes(): number {
     const idAt = this.from + idOffset;
@@ -140,11 +149,12 @@ export interface NewOutcome {
   readonly timestamp: number;
   readonly commandHash: Lanes;
   readonly outcome: StoredOutcome;
+  readonly owner?: OutcomeOwner | undefined;
 }
 
 /** Builds an outcome's record. The result is valid until the next one is built. */
 export function buildOutcome(tenantId: number, parts: NewOutcome, isVersion1: boolean): OutcomeView {
-  const { idKey, position, timestamp, commandHash, outcome } = parts;
+  const { idKey, position, timestamp, commandHash, outcome, owner } = parts;
   assert(idKey.length <= idempotencyIdBytesMax, 'an idempotency id was validated');
   const begun = begin(position);
   const success = !isVersion1 && outcome.ok ? outcome : null;
@@ -156,6 +166,7 @@ export function buildOutcome(tenantId: number, parts: NewOutcome, isVersion1: bo
   if (success !== null) writer.i64(success.op);
   // Outcomes are plain data, although their interfaces do not declare it.
   writer.plain((success === null ? outcome : (success.result ?? null)) as unknown as Plain);
+  if (owner !== undefined) writer.plain(owner);
   return seal(tenantId, begun);
 }
 
@@ -176,6 +187,7 @@ export function decodeOutcome(
   const content = reader.plain();
   const isSuccess = form === forms.success && isNatural(op) && (content === null || isRecord(content));
   const isRejection = form === forms.rejection && isRecord(content) && content['ok'] === false;
+  if (reader.at < end && !isOutcomeOwner(reader.plain())) return undefined;
   if (!(isSuccess || isRejection) || reader.failed || reader.at !== end) return undefined;
   const begun = begin(position);
   writer.range(reader.data, from, end);

@@ -163,9 +163,9 @@ function applySystemRequest<S>(
 
 function execute<S>(r: Replica<S>, header: PrepareHeader, request: ClientRequest, effects: unknown[]): Applied<S> {
   const { op, timestamp } = header;
-  const { client, session, checksum, body } = request;
+  const { client, session, checksum, body, sender } = request;
   const version = r.versions.inForce;
-  const given = { op: toOp(op), timestamp, client, session, checksum, body, version };
+  const given = { op: toOp(op), timestamp, client, session, checksum, body, sender, version };
   const applied = r.machine.apply(r.state, followsHalt(r, request) ? { isHalted: true, ...given } : given);
   r.state = applied.state;
   for (const effect of applied.effects) effects.push(effect);

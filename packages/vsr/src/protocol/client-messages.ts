@@ -25,6 +25,8 @@ export interface ClientRequest {
   readonly body: Uint8Array;
   /** The holder of the connection's token, for `StateMachine.expand`. It is neither sent nor logged. */
   readonly caller?: Caller | undefined;
+  /** The result of `StateMachine.describeSender`. The primary adds it, and the log keeps it. */
+  readonly sender?: Uint8Array | undefined;
 }
 
 /**

@@ -9,6 +9,8 @@ export interface AppliedRequest {
   /** The checksum of `body` as the client sent it, before any `expand`. */
   readonly checksum: Checksum;
   readonly body: Uint8Array;
+  /** The result of `describeSender`, if protocol version 4 was in force when the op was prepared. */
+  readonly sender?: Uint8Array | undefined;
   /**
    * The protocol version in force at this op.
    * @default 1
@@ -186,6 +188,8 @@ export interface StateMachine<State> {
   readonly apply: (state: State, request: AppliedRequest) => Applied<State>;
   /** Estimates a valid request that the primary admits. Without it, requests are batched by their size alone. */
   readonly weigh?: (state: State, request: Pick<AppliedRequest, 'checksum' | 'body'>) => RequestLoad;
+  /** What `apply` must know about the sender of a request that the primary admits, in at most `senderBytesMax` bytes. It needs `weigh`. */
+  readonly describeSender?: (request: ProposedRequest) => Uint8Array | undefined;
   /**
    * Runs on the primary alone, before it prepares an op with a request that needs it. Returns the bodies to log for the first
    * requests, at least one and each within the limit of a request. The others stay queued. It need not be deterministic, and its

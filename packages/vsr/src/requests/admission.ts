@@ -2,9 +2,10 @@ import { assert, type ClientId, prepareBody, requestQueueBytesMax, requestQueueM
 import { isNormalPrimary } from '../core/role.ts';
 import { refuseRequest } from '../core/send.ts';
 import { mayHaveDiverged } from '../divergence/state.ts';
-import { decodeBatch, requestBytes } from '../protocol/batch.ts';
+import { decodeBatch, requestBytes, senderBytesMax } from '../protocol/batch.ts';
 import type { ClientRequest, RefusalReason } from '../protocol/client-messages.ts';
 import { systemClient, systemRequest } from '../protocol/system-op.ts';
+import { isInForce } from '../protocol/version.ts';
 import type { Replica } from '../replica.ts';
 import { canExpand, expandBatch, leastUsedFirst, withoutResting } from './expansion.ts';
 import { takeFairBatch } from './fair-queue.ts';
@@ -39,7 +40,9 @@ export function weighed<S>(r: Replica<S>, request: ClientRequest): WeighedReques
   const load = request.number === 0 ? undefined : r.machine.weigh?.(r.state, request);
   if (load === undefined) return request;
   const { client, session, number, floor, checksum, body, caller } = request;
-  return { client, session, number, floor, checksum, body, caller, load };
+  const sender = r.machine.describeSender?.(request);
+  assert((sender?.length ?? 0) <= senderBytesMax, 'a request fits into a prepare with its sender');
+  return { client, session, number, floor, checksum, body, caller, sender, load };
 }
 
 const nothingQueued: Readonly<Queued> = { queuedCount: 0, queuedBytes: 0 };
@@ -147,8 +150,12 @@ export function takeBatch<S>(
   r.intake.prepared = load.preparedAs(r.head + 1, isExpanded);
   r.intake.queue = taken === batch.length && resting.length === 0 ? rest : [...batch.slice(taken), ...rest, ...resting];
   for (const request of batch.slice(0, taken)) countQueued(r, admissionOfQueued(r, request), request, -1);
-  return load.isGap && logged.length === 0 ? [systemRequest(r.hasher, { type: 'nothing' })] : logged;
+  if (load.isGap && logged.length === 0) return [systemRequest(r.hasher, { type: 'nothing' })];
+  return isInForce('logged-senders', r.versions.inForce) ? logged : logged.map(withoutSender);
 }
+
+const withoutSender = (request: ClientRequest): ClientRequest =>
+  request.sender === undefined ? request : { ...request, sender: undefined };
 
 /**
  * Starts serving. It first indexes all unapplied requests, including inherited ones, so that a retry is not prepared

@@ -93,11 +93,15 @@ export function expandBatch<S>(
   return logged;
 }
 
-const withBody = ({ client, session, number, floor, checksum }: ClientRequest, body: Uint8Array): ClientRequest => ({
+const withBody = (
+  { client, session, number, floor, checksum, sender }: ClientRequest,
+  body: Uint8Array,
+): ClientRequest => ({
   client,
   session,
   number,
   floor,
   checksum,
   body,
+  sender,
 });

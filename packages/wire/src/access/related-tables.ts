@@ -4,47 +4,62 @@ import { firstDenial, tableDenial } from './rules.ts';
 
 // A token that lists its tables must also list those that a command or query reaches through references. Unlike the other rules,
 // these depend on the schema. They apply after the others have passed, so the tenant is the token's own.
+// Every replica applies them again when a command commits, so a change to them needs a protocol version.
 
-/** `query` is decoded but need not be valid. */
-export function relatedQueryDenial(grant: Grant, query: unknown, state: KernelState): string | null {
-  if (grant.tables === null) return null;
+export type Schema = Pick<KernelState, 'tables'>;
+
+interface Unlisted {
+  readonly table: string;
+  /** How the table is reached, as the start of a denial. */
+  readonly how: string;
+}
+
+function firstUnlisted(listed: readonly string[], reached: readonly string[], how: string): Unlisted | null {
+  const table = reached.find((name) => !listed.includes(name));
+  return table === undefined ? null : { table, how };
+}
+
+function unlistedInQuery(listed: readonly string[], query: unknown, schema: Schema): Unlisted | null {
   const own = (query as { readonly table?: unknown } | null)?.table;
-  return firstDenial(queryTables(state, query), (table) =>
-    table === own ? null : tableDenial(grant, 'the query follows a reference, and', 'read', table),
-  );
+  const others = queryTables(schema, query).filter((table) => table !== own);
+  return firstUnlisted(listed, others, 'the query follows a reference');
 }
 
-function cascadeDenial(grant: Grant, what: string, tenantId: number, table: string, state: KernelState): string | null {
-  return firstDenial(cascadeTables(state, tenantId, table), (reached) =>
-    tableDenial(grant, `${what} can cascade to another table, and`, 'write', reached),
-  );
-}
-
-export function relatedCommandDenial(grant: Grant, command: ClientCommand, state: KernelState): string | null {
-  if (grant.tables === null) return null;
-  if (command.type === 'Query') return relatedQueryDenial(grant, command.query, state);
+/** The first table outside the list that the command can reach through references. */
+export function unlistedInCommand(listed: readonly string[], command: ClientCommand, schema: Schema): Unlisted | null {
+  if (command.type === 'Query') return unlistedInQuery(listed, command.query, schema);
   if (command.type === 'Transaction') {
     return (
-      firstDenial(command.commands, (part) => relatedCommandDenial(grant, part, state)) ??
-      firstDenial(command.reads ?? [], ({ query }) => (query ? relatedQueryDenial(grant, query, state) : null))
+      firstDenial(command.commands, (part) => unlistedInCommand(listed, part, schema)) ??
+      firstDenial(command.reads ?? [], ({ query }) => (query ? unlistedInQuery(listed, query, schema) : null))
     );
   }
   if (!('table' in command)) return null;
   const { type, tenantId, table } = command;
   if (type === 'CreateTable' || type === 'AlterTable') {
     const added = Object.values((type === 'CreateTable' ? command.references : command.addReferences) ?? {});
-    // Commands that were admitted before the reference existed, and expiries that are set already, could follow it.
+    // Expiries that are set already could follow the reference.
     const ends = added.length === 0 ? [] : [table, ...added.map((reference) => reference.table)];
-    return firstDenial(connectedTables(state, tenantId, ends), (reached) =>
-      tableDenial(grant, 'the reference connects further tables, and', 'admin', reached),
-    );
+    return firstUnlisted(listed, connectedTables(schema, tenantId, ends), 'the reference connects further tables');
   }
   if (type === 'UpdateWhere' || type === 'DeleteWhere') {
     const { where, orderBy } = command;
-    const denial = relatedQueryDenial(grant, { tenantId, table, where, orderBy }, state);
-    if (denial !== null) return denial;
+    const unlisted = unlistedInQuery(listed, { tenantId, table, where, orderBy }, schema);
+    if (unlisted !== null) return unlisted;
   }
-  if (type === 'Delete' || type === 'DeleteWhere') return cascadeDenial(grant, type, tenantId, table, state);
+  const isDelete = type === 'Delete' || type === 'DeleteWhere';
   const { ttlMs, expiresAt } = command as { readonly ttlMs?: unknown; readonly expiresAt?: unknown };
-  return (ttlMs ?? expiresAt ?? null) === null ? null : cascadeDenial(grant, 'the expiry', tenantId, table, state);
+  if (!isDelete && (ttlMs ?? expiresAt ?? null) === null) return null;
+  const how = `${isDelete ? type : 'the expiry'} can cascade to another table`;
+  return firstUnlisted(listed, cascadeTables(schema, tenantId, table), how);
 }
+
+const denialOf = (grant: Grant, unlisted: Unlisted | null): string | null =>
+  unlisted && tableDenial(grant, `${unlisted.how}, and`, grant.role, unlisted.table);
+
+/** `query` is decoded but need not be valid. */
+export const relatedQueryDenial = (grant: Grant, query: unknown, schema: Schema): string | null =>
+  grant.tables && denialOf(grant, unlistedInQuery(grant.tables, query, schema));
+
+export const relatedCommandDenial = (grant: Grant, command: ClientCommand, schema: Schema): string | null =>
+  grant.tables && denialOf(grant, unlistedInCommand(grant.tables, command, schema));

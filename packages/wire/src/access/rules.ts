@@ -114,7 +114,7 @@ const customRules: { readonly [Type in CustomType]: Rule<CommandOf<Type>> } = {
       : need({ ...grant, tables: null }, type, 'write', tenantId, all),
 };
 
-export function firstDenial<T>(parts: readonly T[], check: (part: T) => string | null): string | null {
+export function firstDenial<T, Denial>(parts: readonly T[], check: (part: T) => Denial | null): Denial | null {
   for (const part of parts) {
     const denial = check(part);
     if (denial !== null) return denial;

@@ -2,25 +2,41 @@ import type { Grant } from '@kimberlite/base';
 import type { KernelError } from '@kimberlite/kernel';
 import { decodeOutcomes, encodeOutcomes, rewriteReply } from '../client/outcomes.ts';
 
-/** Only the rejection of one of a transaction's reads or writes has `at`. A client needs a quota's `scope` to decide on a retry. */
+/** A client needs a quota's `scope` to decide on a retry. */
 function withoutData(error: KernelError): KernelError {
-  if (error.at === undefined) return error;
   const { code, retryable } = error;
-  const message = `a read or write of the function was rejected with ${code}, and nothing was changed`;
+  const what = error.at === undefined ? 'a write to another table' : 'a read or write of the function';
+  const message = `${what} was rejected with ${code}, and nothing was changed`;
   const { scope, retryAfterMs } = error as { readonly scope?: unknown; readonly retryAfterMs?: unknown };
   const details = Object.entries({ scope, retryAfterMs }).filter(([, value]) => value !== undefined);
   return { code, message, retryable, ...Object.fromEntries(details) } as KernelError;
 }
 
-/** A token that may only call functions learns the code of a rejected write. The rest of the error can quote other users' rows. */
-export function visibleOutcomes({ role }: Grant, body: Uint8Array): Uint8Array {
-  return role === 'call' ? rewriteReply(body, withoutRows) : body;
+/** A token reads the definitions of its own tables from these. */
+const definitionTables: readonly string[] = ['$tables', '$indexes', '$projections'];
+
+/** Only the rejection of one of a transaction's reads or writes has `at`, and one that quotes a row names its table. */
+function mayQuoteHiddenRows({ role, tables }: Grant, error: KernelError): boolean {
+  if (role === 'call') return error.at !== undefined;
+  const table = 'table' in error ? error.table : null;
+  // The table's name is empty once its tenant has been erased.
+  return tables !== null && !!table && !tables.includes(table) && !definitionTables.includes(table);
 }
 
-function withoutRows(body: Uint8Array): Uint8Array {
+/** Of a rejection in a table that it may not read, a token learns only the code. That also holds for a stored one. */
+export function visibleOutcomes(grant: Grant, body: Uint8Array): Uint8Array {
+  if (grant.role !== 'call' && grant.tables === null) return body;
+  return rewriteReply(body, (outcomes) => withoutRows(grant, outcomes));
+}
+
+function withoutRows(grant: Grant, body: Uint8Array): Uint8Array {
   const outcomes = decodeOutcomes(body);
   if (!outcomes.ok || outcomes.value.every(({ ok }) => ok)) return body;
   return encodeOutcomes(
-    outcomes.value.map((outcome) => (outcome.ok ? outcome : { ...outcome, error: withoutData(outcome.error) })),
+    outcomes.value.map((outcome) =>
+      outcome.ok || !mayQuoteHiddenRows(grant, outcome.error)
+        ? outcome
+        : { ...outcome, error: withoutData(outcome.error) },
+    ),
   );
 }

@@ -20,7 +20,7 @@ export interface Hello {
 
 export type ClientMessage =
   | Hello
-  | { readonly type: 'request'; readonly request: Omit<ClientRequest, 'client' | 'caller'> }
+  | { readonly type: 'request'; readonly request: Omit<ClientRequest, 'client' | 'caller' | 'sender'> }
   | { readonly type: 'query'; readonly query: Omit<ClientQuery, 'client' | 'caller'> }
   /** The client no longer wants this query's answer. Since protocol version 2. */
   | { readonly type: 'cancel-query'; readonly query: number }

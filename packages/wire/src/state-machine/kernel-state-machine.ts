@@ -53,6 +53,7 @@ import {
   systemClient,
 } from '@kimberlite/vsr';
 import { type AccessPolicy, kernelAccessPolicy } from '../access/access-policy.ts';
+import { decodeSender, encodeSender, lateDenial, ownerAt, type Sender } from '../access/logged-sender.ts';
 import { AdmittedCommands, type Sent } from './admitted-commands.ts';
 import { answerQuery, startQuery } from './answer-query.ts';
 import {
@@ -100,6 +101,7 @@ interface Run {
   readonly version: number;
   /** Whether each command of the request is chained to the one before it. */
   readonly chained: readonly boolean[] | undefined;
+  readonly sender: Sender | undefined;
   readonly outcomes: Outcome[];
   /** The tenant of each outcome with returned rows, by its index. */
   owners: Map<number, number> | undefined;
@@ -142,13 +144,15 @@ function applyValid(run: Run, commands: readonly LoggedCommand[], when: When, se
   if (commands.length === 0) return;
   const first = run.state.position + 1;
   const { op, timestamp } = when;
-  const { version, chained } = run;
+  const { version, chained, sender } = run;
   const batch = new Batch(run.state, run.outcomes.at(-1));
   let i = 0;
   for (; i < commands.length && !run.isHalted; i++) {
     const command = commands[i] as LoggedCommand;
     const isChained = chained?.[run.outcomes.length] === true;
-    const outcome = batch.apply({ position: first + i, op, timestamp, session, command, version, isChained });
+    const owner = sender && ownerAt(sender, run.outcomes.length);
+    const entry = { position: first + i, op, timestamp, session, command, version, isChained, owner };
+    const outcome = batch.apply(entry, owner && lateDenial(owner, command, batch));
     noteOutcome(run, command, outcome);
     run.isHalted = isChained && isHalting(command, outcome, version);
   }
@@ -258,6 +262,7 @@ function apply(
     state: beforeRequest(state),
     version,
     chained: logged.ok ? logged.value.chained : undefined,
+    sender: isInForce('logged-senders', version) ? request.sender && decodeSender(request.sender) : undefined,
     outcomes: [],
     owners: undefined,
     effects: [],
@@ -361,6 +366,7 @@ export function createKernelStateMachine({
       return applyFirstCommand(state, request) ?? apply(state, request, admitted.take(request.checksum));
     },
     weigh: (state, request) => requestLoad(state, admitted.contentOf(request)),
+    describeSender: (request) => encodeSender(request.caller, admitted.bodyOf(request).commands),
     restoreReply,
     isHaltedReply,
     eraseReply,

@@ -9,7 +9,7 @@ const byteWork = 1 / 32;
 /** The same for each byte of the decoded commands. It makes a body of very many tiny values a bulk request. */
 const heapByteWork = 1 / 128;
 
-const tenantOf = (command: ClientCommand | undefined): number => {
+export const tenantOf = (command: ClientCommand | undefined): number => {
   if (command?.type === 'Query') return command.query.tenantId;
   return command !== undefined && 'tenantId' in command ? command.tenantId : 0;
 };
