@@ -49,7 +49,7 @@ export const data: readonly Canary[] = [
     ...inStock,
     id: '73.3',
     name: 'a unique index accepts duplicates',
-    patches: [kernel('if (!index.unique ||', 'if (true ||')],
+    patches: [kernel('unique && places.every(', 'false && places.every(')],
     caughtBy: { kind: 'writes', message: 'UniqueViolation' },
     fast: true,
   },

@@ -112,3 +112,4 @@ export { callFailure, callNotRun } from './rejections/reject-call.ts';
 export { checkPart } from './validation/validate-transaction.ts';
 export { checkRow } from './validation/validate-value.ts';
 export { findTenant } from './state/state.ts';
+export { foldingOf } from './values/case-folding.ts';

@@ -14,6 +14,7 @@ import { constraintsPlain } from '../state/entry-digest.ts';
 import type { TableState } from '../state/state.ts';
 import { isName } from '../validation/name.ts';
 import { checkCondition, isOnDelete } from '../validation/validate-constraints.ts';
+import { readFolding } from '../values/case-folding.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import { isDropped } from '../values/columns.ts';
 import { conversions } from '../values/conversions.ts';
@@ -45,7 +46,7 @@ function readReference(columns: readonly Column[], value: unknown): StoredRefere
 
 function readCheck(value: unknown): StoredCheck | undefined {
   if (!isRecord(value) || !isName(value['name']) || !checkCondition(value['where'], '').ok) return undefined;
-  return { name: value['name'], where: new Prepacked(value['where'] as Plain) };
+  return { name: value['name'], where: new Prepacked(value['where'] as Plain), folding: readFolding(value) };
 }
 
 function readSchema(

@@ -1,4 +1,5 @@
 import { bytesEqual, isNatural } from '@kimberlite/base';
+import { readFolding } from '../values/case-folding.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import { readProgress } from '../derived/background-build.ts';
 import { projectionPlain } from '../state/entry-digest.ts';
@@ -11,7 +12,18 @@ import { checkDefinition } from '../validation/validate-projection.ts';
 import { checkMembers } from '../validation/validate-value.ts';
 import { isName } from '../validation/name.ts';
 
-const members = ['tenantId', 'name', 'table', 'where', 'groupBy', 'aggregates', 'created', 'filled', 'problem'];
+const members = [
+  'tenantId',
+  'name',
+  'table',
+  'where',
+  'folding',
+  'groupBy',
+  'aggregates',
+  'created',
+  'filled',
+  'problem',
+];
 
 /** Rebuilds a projection without its groups. Undefined if it is invalid. */
 export function readProjection(tables: OrderedMap<TableState>, key: string, value: Plain): ProjectionState | undefined {
@@ -24,7 +36,7 @@ export function readProjection(tables: OrderedMap<TableState>, key: string, valu
   const { filled = null, problem = null } = readProgress(value);
   const { where, groupBy, aggregates } = definition.value;
   const derived = { kind: 'projection', key, tenantId, table: tableName, created, filled, problem } as const;
-  const made = makeProjection(table, { name, where, groupBy, aggregates }, derived);
+  const made = makeProjection(table, { name, where, folding: readFolding(value), groupBy, aggregates }, derived);
   // Accept only the canonical encoding, because equal states must have equal bytes.
   return made.ok && bytesEqual(pack(projectionPlain(made.value)), pack(value)) ? made.value : undefined;
 }

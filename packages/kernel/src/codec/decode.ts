@@ -3,6 +3,7 @@ import { alterationWorkKey } from '../constraints/alteration.ts';
 import { referenceIndexName } from '../constraints/relations.ts';
 import { newTable } from '../constraints/schema.ts';
 import { readConstraints } from './decode-constraints.ts';
+import { readFolding } from '../values/case-folding.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import { ChangeReader } from '../changes/change-codec.ts';
 import { readColumns } from './decode-columns.ts';
@@ -187,7 +188,8 @@ function readTableConstraints(into: PartialState, key: string, value: Plain): bo
 function readIndex(into: PartialState, key: string, value: Plain): boolean {
   const progress = readProgress(value);
   const ignoreCase = isRecord(value) && value['ignoreCase'] === true;
-  const given = [...Object.keys(progress), ...(ignoreCase ? ['ignoreCase'] : [])];
+  const folding = ignoreCase ? readFolding(value) : undefined;
+  const given = [...Object.keys(progress), ...(ignoreCase ? ['ignoreCase'] : []), ...(folding ? ['folding'] : [])];
   const index = members(value, ['tenantId', 'name', 'table', 'places', 'unique', 'created', ...given]);
   if (index === undefined) return false;
   const { tenantId, name, table: tableName, unique, created } = index;
@@ -211,6 +213,7 @@ function readIndex(into: PartialState, key: string, value: Plain): boolean {
     places,
     unique,
     ignoreCase,
+    folding,
     created,
     filled: progress.filled ?? null,
     problem: progress.problem ?? null,

@@ -133,7 +133,7 @@ function changeColumns(
 function alteredSchema(draft: Draft, table: TableState, command: AlterTable): Result<Schema, KernelError> {
   const references = alteredReferences(draft, table, command);
   if (!references.ok) return references;
-  const checks = alteredChecks(table, command);
+  const checks = alteredChecks(table, command, draft.version);
   if (!checks.ok) return checks;
   const kept = { references: references.value, checks: checks.value };
   const columns = [...table.columns, ...(command.add ?? [])];

@@ -1,4 +1,5 @@
 import { assert } from '@kimberlite/base';
+import { foldingToStore } from '../values/case-folding.ts';
 import { columnNames } from '../values/columns.ts';
 import type { CreateIndex, DropIndex } from '../command.ts';
 import {
@@ -105,6 +106,7 @@ export function addIndex(
     places,
     unique,
     ignoreCase,
+    folding: foldingToStore({ ignoreCase }, draft.version),
     created: draft.position,
     ...newlyDerived,
     entries: emptyEntries(),

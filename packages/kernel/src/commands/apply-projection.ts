@@ -12,6 +12,7 @@ import { Digest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { digestEntity, part, projectionPlain } from '../state/entry-digest.ts';
 import type { KernelError } from '../error.ts';
+import { foldingToStore } from '../values/case-folding.ts';
 import { namedKey } from '../values/key.ts';
 import { projectionsPerTableMax } from '../limits.ts';
 import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
@@ -69,7 +70,8 @@ export function applyCreateProjection(draft: Draft, command: CreateProjection): 
   const pinned = where && draft.version > 1 ? withPinnedPaths(table, where) : where;
   // Reading a checkpoint validates the condition again, and respelling may have taken it past a limit.
   if (pinned !== undefined && !checkWhere(pinned).ok) return invalidInLog('where');
-  const made = makeProjection(table, { name, where: asReadBack(pinned), groupBy, aggregates }, derived, draft.version);
+  const parts = { name, where: asReadBack(pinned), folding: foldingToStore(where, draft.version), groupBy, aggregates };
+  const made = makeProjection(table, parts, derived, draft.version);
   if (!made.ok) return made.error;
   const projection = made.value;
   projection.edit = draft.edit;

@@ -3,7 +3,7 @@ import { recordChange } from '../changes/record-change.ts';
 import { constraintProblem, isConstrained } from '../constraints/enforce.ts';
 import { changeCopies, isCopied } from '../constraints/rewrite.ts';
 import { includes } from '../derived/background-build.ts';
-import { entryParts, entryProblem, indexEntryKey } from '../derived/index-entry.ts';
+import { entryParts, entryProblem, indexEntryKey, spellingProblem } from '../derived/index-entry.ts';
 import { moveInProjections, projectionsGrowth } from '../derived/projection.ts';
 import type { KernelError } from '../error.ts';
 import { overheads, rowBytesMax } from '../limits.ts';
@@ -14,6 +14,7 @@ import type { Draft } from '../state/draft.ts';
 import { moveExpiry } from '../state/expiry.ts';
 import { RowRecord } from '../state/row-record.ts';
 import type { TableState } from '../state/state.ts';
+import { foldingOf } from '../values/case-folding.ts';
 import type { RowView } from '../values/row-view.ts';
 import type { Row } from '../values/value.ts';
 import { RowCells } from './row-cells.ts';
@@ -41,7 +42,13 @@ type Entries = readonly (string | null)[];
 
 const noEntries: Entries = [];
 
-function newEntries(draft: Draft, table: TableState, key: string, row: RowView): Entries | KernelError {
+function newEntries(
+  draft: Draft,
+  table: TableState,
+  key: string,
+  row: RowView,
+  old: RowView | null,
+): Entries | KernelError {
   const entries: (string | null)[] = [];
   for (const indexKey of table.indexes) {
     const index = draft.indexOf(indexKey);
@@ -50,7 +57,9 @@ function newEntries(draft: Draft, table: TableState, key: string, row: RowView):
       continue;
     }
     const parts = entryParts(table, index, row);
-    const failure = entryProblem(table, index, parts, key, row);
+    const foldsFully = index.ignoreCase && foldingOf(draft.version) === 'full';
+    const failure =
+      entryProblem(table, index, parts, key, row) ?? (foldsFully ? spellingProblem(table, index, row, old) : undefined);
     if (failure !== undefined) return failure;
     entries.push(parts + key);
   }
@@ -103,7 +112,7 @@ function moveCopies(draft: Draft, own: TableState, key: string, old: RowView | n
 /** Checks and stores the row in `record`, in place of `old`. `isExempt` skips the quotas and the budget. */
 export function writeRow(draft: Draft, table: TableState, key: string, old: RowView | null, isExempt = false): Failure {
   const row = record.seal(table.seed, key);
-  const entries = table.indexes.length === 0 ? noEntries : newEntries(draft, table, key, row);
+  const entries = table.indexes.length === 0 ? noEntries : newEntries(draft, table, key, row, old);
   if (entries !== noEntries && isError(entries)) return entries;
   const sizeBytes = row.countedBytes(1) - overheads[1].rowBytes;
   if (sizeBytes > rowBytesMax) return rowTooLarge(table, 'row', sizeBytes, rowBytesMax);

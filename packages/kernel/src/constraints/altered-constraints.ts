@@ -15,6 +15,7 @@ import { columnNotFound } from '../rejections/reject-schema.ts';
 import type { Draft } from '../state/draft.ts';
 import type { TableState } from '../state/state.ts';
 import { whereProblem } from '../validation/validate-where.ts';
+import { foldingToStore } from '../values/case-folding.ts';
 import { columnNames, isNullable, keyNames } from '../values/columns.ts';
 import type { Column } from '../values/value.ts';
 import { inverseRelations } from './relations.ts';
@@ -114,10 +115,14 @@ export const alteredReferences = (draft: Draft, table: TableState, command: Alte
   );
 
 /** A table's checks share one limit on conditions, which bounds the work for a row. */
-export function alteredChecks(table: TableState, { addChecks, dropChecks }: AlterTable): Altered<StoredCheck> {
+export function alteredChecks(
+  table: TableState,
+  { addChecks, dropChecks }: AlterTable,
+  version: number,
+): Altered<StoredCheck> {
   // Conditions are plain data, although their interfaces do not declare it.
   const checks = alteredList(table, 'check', table.checks, { add: addChecks, drop: dropChecks }, (name, where) =>
-    ok({ name, where: new Prepacked(where as Plain) }),
+    ok({ name, where: new Prepacked(where as Plain), folding: foldingToStore(where, version) }),
   );
   if (!checks.ok || addChecks === undefined) return checks;
   const allowance = { left: conditionsMax, version: constraintsVersion };
@@ -143,5 +148,5 @@ export function respelledCheck(table: TableState, columns: readonly Column[], ch
   if (newNames.length === 0) return check;
   const where = check.where.value() as Where;
   const pinned = columns.some(({ name }) => name.includes('.')) ? withPinnedPaths(table, where) : where;
-  return { name: check.name, where: new Prepacked(respell(table, columns, pinned) as Plain) };
+  return { ...check, where: new Prepacked(respell(table, columns, pinned) as Plain) };
 }

@@ -5,6 +5,7 @@ import type { KernelError, KernelErrorCode } from '../error.ts';
 import { columnLayout, makeTable, type TableParts } from '../state/make-table.ts';
 import { emptyRows } from '../state/row-record.ts';
 import type { IndexState, TableState } from '../state/state.ts';
+import type { StoredFolding } from '../values/case-folding.ts';
 import type { Column } from '../values/value.ts';
 import { compileRules } from './value-rules.ts';
 
@@ -19,7 +20,7 @@ export interface StoredReference {
   readonly inverse: string | null;
 }
 
-export interface StoredCheck {
+export interface StoredCheck extends StoredFolding {
   readonly name: string;
   readonly where: Prepacked;
 }

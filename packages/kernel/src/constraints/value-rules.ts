@@ -50,8 +50,8 @@ export function compileRules(table: TableState, version?: number): Result<ValueR
   const required = columns.flatMap((column, place) => (column.required ? place : []));
   const listed = columns.flatMap(({ values }, place) => (values ? { place, values: new Set(values) } : []));
   const checks: CompiledCheck[] = [];
-  for (const { name, where } of table.checks) {
-    const predicate = compileWhere(table, withSqlNulls({ not: where.value() as Where }), version);
+  for (const { name, where, folding = 'partial' } of table.checks) {
+    const predicate = compileWhere(table, withSqlNulls({ not: where.value() as Where }), version, folding);
     if (!predicate.ok) return predicate;
     checks.push({ name, places: placesIn(predicate.value), opposite: predicate.value });
   }

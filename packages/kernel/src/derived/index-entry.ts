@@ -1,14 +1,15 @@
 import { assert } from '@kimberlite/base';
+import { foldCase, type Folding } from '../values/case-folding.ts';
 import { showCell } from '../values/cell.ts';
 import { cellAt, type Layout } from '../values/columns.ts';
 import type { KernelError } from '../error.ts';
-import { keyPart } from '../values/key.ts';
+import { afterPrefix, keyPart } from '../values/key.ts';
 import { keyBytesMax } from '../limits.ts';
-import { foldCase } from '../query/decoded-test.ts';
 import { rowTooLarge, uniqueViolation } from '../rejections/reject-row.ts';
 import type { IndexState, TableState } from '../state/state.ts';
 import type { Column, StoredRow, Value } from '../values/value.ts';
 import { packedKeyPart, RowView } from '../values/row-view.ts';
+import { SpellingSearch } from './spellings.ts';
 
 /** The key of a row: the key parts of its primary key columns. */
 export function rowKey(table: Layout & Pick<TableState, 'keyPlaces'>, row: StoredRow): string {
@@ -33,13 +34,19 @@ export function indexPartsKey(table: Layout, places: readonly number[], row: Sto
 }
 
 /** The key parts of a row's columns in an index. */
-export function entryParts(table: Layout, { places, ignoreCase }: IndexState, row: StoredRow): string {
+export function entryParts(
+  table: Layout,
+  index: IndexState,
+  row: StoredRow,
+  folding: Folding = index.folding ?? 'partial',
+): string {
+  const { places, ignoreCase } = index;
   if (!ignoreCase) return indexPartsKey(table, places, row);
   let key = '';
   for (const place of places) {
     const { type, nullable } = table.columns[place] as Column;
     const text = type === 'text' ? cellAt(table, row, place) : null;
-    key += text === null ? keyPartAt(table, row, place) : keyPart(type, nullable, foldCase(text as string));
+    key += text === null ? keyPartAt(table, row, place) : keyPart(type, nullable, foldCase(text as string, folding));
   }
   return key;
 }
@@ -61,9 +68,38 @@ export function entryProblem(
   if (parts.length > keyBytesMax) {
     return rowTooLarge(table, { kind: 'index', name: index.name }, parts.length, keyBytesMax);
   }
-  if (!index.unique || index.places.some((place) => cellAt(table, row, place, 0) === null)) return undefined;
+  if (!mustBeUnique(table, index, row)) return undefined;
   const at = index.entries.ascend(parts);
   if (at.key?.startsWith(parts) !== true || at.value === key) return undefined;
+  return violation(table, index, row);
+}
+
+/**
+ * Holds a write to the full folding in a unique index that has only the partial one. Rows that it already has may be equal by the
+ * full folding, so a row may keep its value.
+ */
+export function spellingProblem(
+  table: TableState,
+  index: IndexState,
+  row: StoredRow,
+  old: StoredRow | null,
+): KernelError | undefined {
+  if (index.folding === 'full' || !mustBeUnique(table, index, row)) return undefined;
+  const parts = entryParts(table, index, row, 'full');
+  const isEqual = (other: StoredRow | null | undefined): boolean =>
+    other != null && entryParts(table, index, other, 'full') === parts;
+  if (isEqual(old)) return undefined;
+  const isTaken = [parts, ...new SpellingSearch(index.entries).otherSpellings(parts)].some((prefix) => {
+    const at = index.entries.ascend(prefix, afterPrefix(prefix));
+    return at.key?.startsWith(prefix) === true && isEqual(table.rows.get(at.value));
+  });
+  return isTaken ? violation(table, index, row) : undefined;
+}
+
+const mustBeUnique = (table: TableState, { unique, places }: IndexState, row: StoredRow): boolean =>
+  unique && places.every((place) => cellAt(table, row, place, 0) !== null);
+
+function violation(table: TableState, index: IndexState, row: StoredRow): KernelError {
   const shown: Record<string, Value> = {};
   for (const place of index.places) {
     const { name, type } = table.columns[place] as Column;

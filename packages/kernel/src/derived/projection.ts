@@ -1,6 +1,7 @@
 import { assert, ok, type Result } from '@kimberlite/base';
 import { compileGrouping, type Grouping } from './aggregate.ts';
 import { makeTable } from '../state/make-table.ts';
+import type { StoredFolding } from '../values/case-folding.ts';
 import { cellsAt } from '../values/columns.ts';
 import { type Derived, includes } from './background-build.ts';
 import type { Draft } from '../state/draft.ts';
@@ -23,7 +24,7 @@ import type { StoredRow } from '../values/value.ts';
 export type GroupTable = TableState<OrderedMap<StoredRow>>;
 
 /** A projection's definition, as given in its command. */
-export interface ProjectionParts {
+export interface ProjectionParts extends StoredFolding {
   readonly name: string;
   readonly where: Where | undefined;
   readonly groupBy: readonly string[];
@@ -72,7 +73,7 @@ export function makeProjection(
 ): Result<ProjectionState, KernelError> {
   const grouping = compileGrouping(table, parts.groupBy, parts.aggregates);
   if (!grouping.ok) return grouping;
-  const predicate = compileWhere(table, parts.where ?? {}, version);
+  const predicate = compileWhere(table, parts.where ?? {}, version, parts.folding ?? 'partial');
   if (!predicate.ok) return predicate;
   const view = groupTable(grouping.value, { ...derived, name: parts.name });
   return ok({

@@ -1,3 +1,4 @@
+import type { Folding } from '../values/case-folding.ts';
 import { canonicalJson } from '../values/canonical-json.ts';
 import { utf8Key } from '../values/key.ts';
 import type { JsonValue } from '../values/value.ts';
@@ -19,20 +20,7 @@ export interface DecodedTest {
   /** Both again, for a long list. */
   readonly sets: { readonly operands: ReadonlySet<Scalar>; readonly composites: ReadonlySet<string> } | null;
   readonly ignoreCase: boolean;
-}
-
-// Replicas may run different Node.js releases, and newer Unicode versions add letters. The case pairs in these ranges
-// (Latin, Greek, Cyrillic and Armenian) are fixed by Unicode's stability policy.
-const casedLetters = /[A-Z\u00c0-\u0556\u1e00-\u1fff]+/g;
-const beyondAscii = /[\u0080-\uffff]/;
-
-/** Equal for texts that differ only in case. */
-export function foldCase(text: string): string {
-  if (!beyondAscii.test(text)) return text.toLowerCase();
-  return text
-    .replace(casedLetters, (letters) => letters.toLowerCase())
-    .replaceAll('ς', 'σ')
-    .replaceAll('ß', 'ss');
+  readonly folding: Folding;
 }
 
 type Fold = (text: string) => string;

@@ -1,8 +1,11 @@
 import { assert, decodeUtf8 } from '@kimberlite/base';
-import { keyPart, keyPrefix } from '../values/key.ts';
+import { SpellingSearch } from '../derived/spellings.ts';
+import type { IndexState } from '../state/state.ts';
+import { foldCase, type Folding } from '../values/case-folding.ts';
+import { afterPrefix, keyPart, keyPrefix } from '../values/key.ts';
 import type { Column } from '../values/value.ts';
 import type { Comparable } from './comparable.ts';
-import { foldCase } from './decoded-test.ts';
+import { type KeyRange, narrow, type Narrowing, withPrefixes } from './key-ranges.ts';
 import type { Predicate } from './where-operators.ts';
 
 // An index that ignores case holds folded text. It narrows a search by what the condition implies about that text.
@@ -11,15 +14,19 @@ import type { Predicate } from './where-operators.ts';
 export interface Folded {
   readonly places: readonly number[];
   readonly columns: readonly Column[];
+  /** That of the index or of the query, whichever is fuller. */
+  readonly folding: Folding;
+  /** The index's entries, if they are folded less than that. */
+  readonly partialEntries: IndexState['entries'] | undefined;
 }
 
 const anyRow: Predicate = { kind: 'and', parts: [] };
 
-function foldedText(value: Comparable): string | null {
+function foldedText(value: Comparable, { folding }: Folded): string | null {
   if (value === null) return null;
   const text = decodeUtf8(Uint8Array.from(value as string, (byte) => byte.charCodeAt(0)));
   assert(text !== undefined, 'a text operand is UTF-8');
-  return foldCase(text);
+  return foldCase(text, folding);
 }
 
 function listOf(place: number, { nullable }: Column, texts: readonly (string | null)[]): Predicate {
@@ -28,7 +35,7 @@ function listOf(place: number, { nullable }: Column, texts: readonly (string | n
 }
 
 /** A condition on the index's keys that every matching row satisfies. It is only for deriving ranges. */
-export function impliedByFolding(predicate: Predicate, folded: Folded): Predicate {
+function impliedByFolding(predicate: Predicate, folded: Folded): Predicate {
   if (!('place' in predicate)) {
     if (predicate.kind === 'not') return anyRow;
     return { kind: predicate.kind, parts: predicate.parts.map((part) => impliedByFolding(part, folded)) };
@@ -36,11 +43,19 @@ export function impliedByFolding(predicate: Predicate, folded: Folded): Predicat
   const { place } = predicate;
   const column = folded.columns[place] as Column;
   if (column.type !== 'text') return predicate;
-  if (predicate.kind === 'in') return listOf(place, column, predicate.values.map(foldedText));
+  if (predicate.kind === 'in')
+    return listOf(
+      place,
+      column,
+      predicate.values.map((value) => foldedText(value, folded)),
+    );
   if (predicate.kind === 'test' && predicate.operator === 'eq')
-    return listOf(place, column, [foldedText(predicate.value)]);
+    return listOf(place, column, [foldedText(predicate.value, folded)]);
   if (predicate.kind !== 'decoded' || !predicate.ignoreCase) return anyRow;
-  const texts = predicate.operands as readonly (string | null)[];
+  // A restored cluster starts under an older protocol version than its indexes may have.
+  const texts = (predicate.operands as readonly (string | null)[]).map(
+    (text) => text && foldCase(text, folded.folding),
+  );
   if (predicate.operator === 'eq') return listOf(place, column, texts);
   if (predicate.operator !== 'prefix') return anyRow;
   return {
@@ -50,4 +65,21 @@ export function impliedByFolding(predicate: Predicate, folded: Folded): Predicat
     operand: keyPrefix(column.nullable, texts[0] as string),
     value: null,
   };
+}
+
+/** What all keys of a range start with. It includes all of the range's text, because text has no other bounds here. */
+function sharedPrefix({ low, high }: KeyRange): string {
+  if (high === afterPrefix(low)) return low;
+  let length = 0;
+  while (length < low.length && low[length] === high?.[length]) length++;
+  return low.slice(0, length);
+}
+
+/** The ranges of the index that hold every matching row. */
+export function narrowFolded(predicate: Predicate, folded: Folded): Pick<Narrowing, 'ranges' | 'score'> {
+  const { ranges, score } = narrow(impliedByFolding(predicate, folded), folded.places);
+  if (folded.partialEntries === undefined) return { ranges, score };
+  const search = new SpellingSearch(folded.partialEntries);
+  const others = ranges.flatMap((range) => search.otherSpellings(sharedPrefix(range)));
+  return { ranges: others.length === 0 ? ranges : withPrefixes(ranges, others), score };
 }

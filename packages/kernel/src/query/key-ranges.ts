@@ -138,6 +138,12 @@ export function constantOf(predicate: Predicate, place: number): string | undefi
   return only?.isPoint === true && other === undefined ? only.low : undefined;
 }
 
+const rangeOf = ({ low, high }: Interval): KeyRange => ({ low, high: high === top ? undefined : high });
+
+/** The ranges, and all keys that start with one of the prefixes. The result is ascending and disjoint. */
+export const withPrefixes = (ranges: readonly KeyRange[], prefixes: readonly string[]): readonly KeyRange[] =>
+  union([...ranges.flatMap(({ low, high = top }) => span(low, high)), ...prefixes.map(point)]).map(rangeOf);
+
 export interface Narrowing {
   /** Ascending and disjoint. */
   readonly ranges: readonly KeyRange[];
@@ -170,7 +176,7 @@ export function narrow(predicate: Predicate, places: readonly number[]): Narrowi
   }
   const usedPlaces = places.slice(0, used);
   return {
-    ranges: intervals.map(({ low, high }) => ({ low, high: high === top ? undefined : high })),
+    ranges: intervals.map(rangeOf),
     score,
     isExact: conjunctsOf(predicate).every((part) => usedPlaces.some((place) => valuesOf(part, place).isExact)),
   };

@@ -1,12 +1,13 @@
 import { unreachable } from '@kimberlite/base';
 import { cellEnd } from '../codec/packed.ts';
+import { foldCase, type Folding } from '../values/case-folding.ts';
 import { showCell } from '../values/cell.ts';
 import type { Layout } from '../values/columns.ts';
 import { readCell } from '../values/row-view.ts';
 import type { Column, JsonValue, StoredRow } from '../values/value.ts';
 import { Cells } from './cells.ts';
 import type { Comparable } from './comparable.ts';
-import { type DecodedTest, foldCase, passesDecoded } from './decoded-test.ts';
+import { type DecodedTest, passesDecoded } from './decoded-test.ts';
 import { valueAtPath } from './json-path.ts';
 import type { Probe, RelatedTest } from './related-test.ts';
 import { type OneOf, placesIn, type Predicate, type Test } from './where-operators.ts';
@@ -44,6 +45,7 @@ export class Matcher {
   private decoded: (JsonValue | undefined)[] | null = null;
   private unfolded = '';
   private folded = '';
+  private folding: Folding = 'full';
   private probes: Map<RelatedTest, Probe> | null = null;
 
   /** `otherPlaces` are located in `cells` as well. */
@@ -124,14 +126,14 @@ export class Matcher {
   }
 
   private passesDecoded(test: DecodedTest): boolean {
-    const { place, steps, ignoreCase } = test;
+    const { place, steps, ignoreCase, folding } = test;
     const { cells } = this;
     const at = cells.offsets[place] as number;
     cells.bytesRead += decodeBytes + cellEnd(cells.data, at) - at;
     this.decoded ??= [];
     this.decoded[place] ??= this.decode(place, at);
     const value = valueAtPath(this.decoded[place], steps);
-    const fold = ignoreCase ? (text: string): string => this.fold(text) : unchanged;
+    const fold = ignoreCase ? (text: string): string => this.fold(text, folding) : unchanged;
     return passesDecoded(test, value, fold);
   }
 
@@ -145,10 +147,11 @@ export class Matcher {
     ) as JsonValue;
   }
 
-  private fold(text: string): string {
-    if (text !== this.unfolded) {
+  private fold(text: string, folding: Folding): string {
+    if (text !== this.unfolded || folding !== this.folding) {
+      this.folded = foldCase(text, folding);
+      this.folding = folding;
       this.unfolded = text;
-      this.folded = foldCase(text);
     }
     return this.folded;
   }

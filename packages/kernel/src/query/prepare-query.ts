@@ -1,5 +1,6 @@
 import { assert, err, ok, protocolVersion, type Result } from '@kimberlite/base';
 import { isReferenceIndex } from '../constraints/relations.ts';
+import { type Folding, foldingOf } from '../values/case-folding.ts';
 import { columnNames } from '../values/columns.ts';
 import { decodeCursor, type Place } from './cursor.ts';
 import type { KernelError } from '../error.ts';
@@ -41,6 +42,8 @@ export interface QueryState
   > {
   /** The protocol version in force, for a Query in the log. Other queries follow the newest rules. */
   readonly version?: number;
+  /** Replaces the folding that follows from `version`. */
+  readonly folding?: Folding;
   /** The rows of `$sessions`. The caller supplies them, because they are not kernel state. */
   readonly sessions?: Iterable<SessionInfo>;
   /** Receives the amount of text that `query` compared and sorted, for work accounting. */
@@ -139,7 +142,9 @@ export function accessesOf(state: QueryState, table: QueryTable): readonly Acces
     assert(index !== undefined, 'an index named by its table exists');
     if (index.filled !== null) continue;
     if (index.ignoreCase) {
-      const folded = { places: index.places, columns: table.columns };
+      const folding = index.folding ?? state.folding ?? foldingOf(state.version);
+      const partialEntries = folding === 'full' && index.folding === undefined ? index.entries : undefined;
+      const folded = { places: index.places, columns: table.columns, folding, partialEntries };
       accesses.push({ kind: 'index', name: index.name, places: [], unique: 0, entries: index.entries, folded });
       continue;
     }
@@ -157,7 +162,7 @@ export function prepare(
   table: QueryTable,
   query: Query,
   where: Where | undefined,
-  compile = (given: Where) => compileWhere(table, given, state.version),
+  compile = (given: Where) => compileWhere(table, given, state.version, state.folding),
 ): Result<Prepared, KernelError> {
   const order = prepareOrder(table, query);
   if (!order.ok) return order;

@@ -42,7 +42,7 @@ function compilePath(tables: RelatedTables, table: QueryTable, name: string, giv
   const problem = pathProblem(tables.state, path, 'column');
   if (problem !== undefined) return err(problem);
   if (path.steps.length === 0) return undefined;
-  const predicate = compileCondition(path.table, path.rest, given, tables.state.version);
+  const predicate = compileCondition(path.table, path.rest, given, tables.state.version, tables.state.folding);
   return predicate.ok ? ok(through(tables, table, path.steps, predicate.value, acceptsNull(path, given))) : predicate;
 }
 
@@ -94,7 +94,7 @@ function merged(predicate: Predicate): Predicate {
 /** Compiles a validated `where` that may follow relations. */
 export function compileRelated(tables: RelatedTables, table: QueryTable, where: Where): Compiled {
   let isRelated = false;
-  const predicate = compileWhere(table, where, tables.state.version, (name, given) => {
+  const predicate = compileWhere(table, where, tables.state.version, tables.state.folding, (name, given) => {
     const isRelation = isRelationCondition(given);
     if (!isRelation && (table.places.has(name) || !hasRelations(table))) return undefined;
     isRelated = true;

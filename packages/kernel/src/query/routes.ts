@@ -1,7 +1,7 @@
 import { inValuesMax } from '../limits.ts';
 import type { RecordMap } from '../pages/record-map.ts';
 import { afterPrefix } from '../values/key.ts';
-import { type Folded, impliedByFolding } from './folded-index.ts';
+import { type Folded, narrowFolded } from './folded-index.ts';
 import { conjunctsOf, constantOf, type KeyRange, narrow } from './key-ranges.ts';
 import type { Predicate } from './where-operators.ts';
 
@@ -62,7 +62,7 @@ function seek({ low, high }: KeyRange, prefix: string, descending: boolean): Key
 
 function routeThrough(access: Access, { predicate, order, after }: Wanted): Route {
   if (access.folded !== undefined) {
-    const { ranges, score } = narrow(impliedByFolding(predicate, access.folded), access.folded.places);
+    const { ranges, score } = narrowFolded(predicate, access.folded);
     return { legs: [{ access, ranges, filter: predicate }], score, orderedColumns: 0, descending: false };
   }
   const { ranges, score, isExact } = narrow(predicate, access.places);

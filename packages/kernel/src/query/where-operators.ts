@@ -6,6 +6,7 @@ import { wrongJsonOperator, wrongOperator, wrongPrefixType } from '../rejections
 import { wrongValueType } from '../rejections/reject-row.ts';
 import { columnNotFound } from '../rejections/reject-schema.ts';
 import type { Operator } from '../validation/validate-where.ts';
+import { foldCase, type Folding, foldingOf } from '../values/case-folding.ts';
 import { isJsonValue, isRecord } from '../values/canonical-json.ts';
 import { kindOf, toCell } from '../values/cell.ts';
 import { columnNames } from '../values/columns.ts';
@@ -13,7 +14,7 @@ import { keyPart, keyPrefix } from '../values/key.ts';
 import { isSoughtAsText, soughtCell } from '../values/sought-cell.ts';
 import type { Cell, Column, JsonValue, Value } from '../values/value.ts';
 import { type Comparable, comparableOf, compareValues } from './comparable.ts';
-import { type DecodedTest, foldCase, operandsOf } from './decoded-test.ts';
+import { type DecodedTest, operandsOf } from './decoded-test.ts';
 import { parsePath, type Step } from './json-path.ts';
 import type { Where } from './query-types.ts';
 import type { RelatedTest } from './related-test.ts';
@@ -77,6 +78,7 @@ interface Target {
   readonly column: Column;
   readonly steps: readonly Step[];
   readonly ignoreCase: boolean;
+  readonly folding: Folding;
   readonly version: number;
 }
 
@@ -165,7 +167,7 @@ function compileComparison(target: Target, operator: Test['operator'], value: Va
 }
 
 function decodedOperand(
-  { column, ignoreCase, version }: Target,
+  { column, ignoreCase, folding, version }: Target,
   operator: Operator,
   value: Value,
 ): JsonValue | undefined {
@@ -174,7 +176,7 @@ function decodedOperand(
     return cell === undefined ? undefined : (comparableOf('bytes', cell) as string);
   }
   if (typeof value === 'string' && column.type === 'uuid') return soughtCell('uuid', value, version) as string;
-  if (typeof value === 'string') return ignoreCase ? foldCase(value) : value;
+  if (typeof value === 'string') return ignoreCase ? foldCase(value, folding) : value;
   if (operator === 'prefix') return undefined;
   if (column.type === 'json') return isJsonValue(value) ? value : undefined;
   return value === null && operator !== 'contains' ? null : undefined;
@@ -200,6 +202,7 @@ function compileDecoded(target: Target, operator: Operator, given: unknown): Com
     steps,
     operator: positive,
     ignoreCase,
+    folding: target.folding,
     ...operandsOf(positive, operands, isSearched(operands.length, target.version)),
   };
   return ok(operator === 'ne' ? not(test) : test);
@@ -219,7 +222,14 @@ function unknownName(table: Readable, name: string): KernelError {
   return isPath ? relationNotAllowed(table, name) : columnNotFound(table, name, columnNames(table));
 }
 
-function compileColumn(table: Readable, name: string, given: unknown, version: number, parts: Compiled[]): void {
+function compileColumn(
+  table: Readable,
+  name: string,
+  given: unknown,
+  version: number,
+  folding: Folding,
+  parts: Compiled[],
+): void {
   if (isRelationCondition(given)) return void parts.push(err(relationNotAllowed(table, name)));
   const own = table.places.get(name);
   const path = own !== undefined ? { place: own, steps: [] } : version > 1 ? parsePath(table, name) : undefined;
@@ -228,7 +238,15 @@ function compileColumn(table: Readable, name: string, given: unknown, version: n
   // Validation accepts an object here only if it consists of operators.
   const operators = isRecord(given) ? given : { eq: given };
   const column = table.columns[place] as Column;
-  const target: Target = { table, place, column, steps, ignoreCase: operators['ignoreCase'] === true, version };
+  const target: Target = {
+    table,
+    place,
+    column,
+    steps,
+    ignoreCase: operators['ignoreCase'] === true,
+    folding,
+    version,
+  };
   for (const operator of Object.keys(operators)) {
     if (operator !== 'ignoreCase') parts.push(compileOperator(target, operator as Operator, operators[operator]));
   }
@@ -258,9 +276,10 @@ export function compileCondition(
   name: string,
   given: unknown,
   version: number = protocolVersion,
+  folding: Folding = foldingOf(version),
 ): Compiled {
   const parts: Compiled[] = [];
-  compileColumn(table, name, given, version, parts);
+  compileColumn(table, name, given, version, folding, parts);
   return groupOf('and', parts);
 }
 
@@ -272,9 +291,10 @@ export function compileWhere(
   table: Readable,
   where: Where,
   version: number = protocolVersion,
+  folding: Folding = foldingOf(version),
   related?: CompileRelated,
 ): Compiled {
-  const nested = (item: Where): Compiled => compileWhere(table, item, version, related);
+  const nested = (item: Where): Compiled => compileWhere(table, item, version, folding, related);
   const parts: Compiled[] = [];
   for (const name of Object.keys(where)) {
     const member = where[name];
@@ -282,7 +302,7 @@ export function compileWhere(
     else if (name === 'not') parts.push(groupOf(name, [nested(member as Where)]));
     else {
       const test = related?.(name, member);
-      if (test === undefined) compileColumn(table, name, member, version, parts);
+      if (test === undefined) compileColumn(table, name, member, version, folding, parts);
       else parts.push(test);
     }
   }

@@ -110,6 +110,7 @@ export const indexPlain = (index: IndexState): Plain => ({
   places: index.places,
   unique: index.unique,
   ignoreCase: index.ignoreCase || undefined,
+  folding: index.folding,
   created: index.created,
   ...progressPlain(index),
 });
@@ -119,6 +120,7 @@ export const projectionPlain = (projection: ProjectionState): Plain => ({
   name: projection.name,
   table: projection.table,
   where: projection.where,
+  folding: projection.folding,
   groupBy: projection.groupBy,
   aggregates: projection.aggregates,
   created: projection.created,

@@ -63,6 +63,7 @@ export const copyIndex = (index: IndexState, edit: Edit): IndexState => ({
   places: index.places,
   unique: index.unique,
   ignoreCase: index.ignoreCase,
+  folding: index.folding,
   created: index.created,
   filled: index.filled,
   problem: index.problem,

@@ -10,6 +10,7 @@ import type { ValueRules } from '../constraints/value-rules.ts';
 import type { Derived, Unfinished } from '../derived/background-build.ts';
 import { Digest } from './digest.ts';
 import type { IdempotencyWindow } from './idempotency-window.ts';
+import type { StoredFolding } from '../values/case-folding.ts';
 import { tenantKey } from '../values/key.ts';
 import { type Accounting, budgetBytesDefault, budgetBytesMax, changeBytesMax } from '../limits.ts';
 import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
@@ -126,6 +127,7 @@ export interface IndexState extends Derived {
   readonly unique: boolean;
   /** Whether its text is folded by `foldCase`. Its order is then of no use to a query. */
   readonly ignoreCase: boolean;
+  readonly folding: StoredFolding['folding'];
   /** Key parts of the indexed columns followed by the primary key, to the primary key. Derived from the rows. */
   entries: EntryMap;
   /** Derived: bytes of its entries. */

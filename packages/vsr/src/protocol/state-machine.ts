@@ -123,6 +123,8 @@ export interface SessionInfo {
  */
 export interface Present<State> {
   readonly state: State;
+  /** The protocol version in force. */
+  readonly version?: number;
   /** The holder of the token that the query came with. */
   readonly caller?: Caller | undefined;
   /** Identifies the query that is being answered, as `waiting` has if it listed it before. */

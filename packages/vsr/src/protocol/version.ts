@@ -48,6 +48,8 @@ export const features = {
   'timer-retries': 4,
   /** Tables remember replaced settings, and calls may carry `types` (the kernel's `definitionsVersion`). */
   definitions: 4,
+  /** `ignoreCase` follows a frozen Unicode table (the kernel's `foldingOf`). */
+  'full-folding': 4,
   /** The log describes a request's sender, whose rights then limit cascades and replays. */
   'logged-senders': 4,
 } as const satisfies Readonly<Record<string, number>>;

@@ -71,6 +71,7 @@ function firstSlice<S>(r: Replica<S>, due: DueAnswer<S>, next: ReadonlyMap<Clien
   let boundUs: number | undefined;
   const present: Present<S> = {
     state: r.state,
+    version: r.versions.inForce,
     caller: query.caller,
     id: due,
     waiting: (countMax) => nextInTurns(next.values(), countMax).map((each) => asWaiting(r, each)),

@@ -1,6 +1,7 @@
 import { err, ok, replyBytesMax } from '@kimberlite/base';
 import {
   answerTypes,
+  foldingOf,
   type HeldTimers,
   type KernelError,
   type KernelState,
@@ -102,7 +103,9 @@ export function startQuery(
   const message = present?.caller === undefined ? null : relatedQueryDenial(present.caller, valid.value, state);
   if (message === null) {
     const source = held?.stateFor(state, valid.value, present?.caller?.tenantId ?? 'all') ?? state;
-    return new TableQuery(source, valid.value, present);
+    // The log repeats the reads of a transaction, and must find the same rows.
+    const folding = foldingOf(present?.version);
+    return new TableQuery(folding === 'full' ? source : { folding, ...source }, valid.value, present);
   }
   const { tenantId } = valid.value;
   return encodeQueryAnswer(err<KernelError>({ code: 'PermissionDenied', message, retryable: false, tenantId }));
