@@ -171,3 +171,20 @@ test('a set refuses another tenant, a past state, an invalid query, an older con
   expect([admin.rounds(), reasons(admin)]).toEqual([[[[]]], ['invalid', 'invalid', 'invalid', 'invalid']]);
   expect(others.map(reasons)).toEqual([['invalid'], ['denied'], ['denied']]);
 });
+
+test('a live call runs again when its table gains or loses an index, which can change its cursor', () => {
+  const cluster = new Cluster();
+  const row = put('ann', 1);
+  cluster.write(row);
+  cluster.user('ann', reader).join(0, 'secret', 'ann');
+  cluster.hosts.run(100);
+  const runs = [
+    { type: 'CreateIndex', tenantId: 1, table: row.table, index: 'extra', columns: Object.keys(row.row).slice(-1) },
+    { type: 'DropIndex', tenantId: 1, index: 'extra' },
+  ].map((command) => {
+    cluster.write(command);
+    cluster.hosts.run(2_000);
+    return cluster.runs.length;
+  });
+  expect(runs).toEqual([2, 3]);
+});
