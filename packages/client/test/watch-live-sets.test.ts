@@ -160,10 +160,13 @@ test('a write that waits survives a reconnect, and a query that starts later inc
   expect(bench.takeSeen()).toEqual(['at 9 1=10', 'released 1']);
 });
 
-test('a write waits 2 s at most, and later ones do not wait until the live queries have caught up', () => {
+test('a write waits until its timeout, and later ones do not wait until the live queries have caught up', () => {
   const bench = new Bench(1);
-  bench.wrote(1, 6);
-  for (let i = 0; i < 19; i++) bench.pass(100);
+  bench.wrote(1, 6, { waitMs: 20_000 });
+  for (let i = 0; i < 199; i++) {
+    bench.pass(100);
+    bench.receive({ type: 'view', view: 0, primary: 0 });
+  }
   expect(bench.takeSeen()).toEqual([]);
   bench.pass(100);
   bench.wrote(2, 7);

@@ -34,7 +34,7 @@ export interface LiveClientOptions extends WatchDriverOptions {
   readonly report: (event: LiveEvent) => void;
 }
 
-/** How long the SDK holds back a write for the client's live queries. */
+/** How long a write may wait for the client's live queries. It is short, so that faults outlast it. */
 export const holdMsMax = 2_000;
 /** The first of a client's live queries stays for the whole run, and the last is a single one. */
 const queriesPerClient = 6;

@@ -2,14 +2,16 @@ import type { CallId } from './session-types.ts';
 import type { LiveSets } from './watch-live-sets.ts';
 import type { WatchOutput, Written } from './watch-types.ts';
 
-/** The longest that a committed write waits for the client's live queries. It outlasts a failover. */
-const waitMsMax = 2_000;
+/** The longest that a committed write waits for the client's live queries, also if it has no timeout. */
+const waitMsMax = 30_000;
+/** Live queries count as stuck if a write has waited in vain for at least this long. */
+const stuckMs = 2_000;
 
 interface HeldCall {
   readonly call: CallId;
   readonly written: Written | undefined;
   readonly untilMs: number;
-  /** Whether it may wait for all of `waitMsMax`. */
+  /** Whether it may wait for `stuckMs`. */
   readonly isPatient: boolean;
 }
 
@@ -34,7 +36,7 @@ export class HeldCalls {
 
   add(call: CallId, written: Written | undefined, waitMs: number, nowMs: number): void {
     const untilMs = nowMs + Math.min(waitMs, waitMsMax);
-    this.#calls.set(call, { call, written, untilMs, isPatient: waitMs >= waitMsMax });
+    this.#calls.set(call, { call, written, untilMs, isPatient: waitMs >= stuckMs });
     this.#dueMs = Math.min(this.#dueMs, untilMs);
     if (written !== undefined) this.#live.expect(written);
   }
