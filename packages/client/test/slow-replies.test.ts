@@ -1,5 +1,7 @@
+import { randomFloat, seedRandom } from '@kimberlite/base';
 import { expect, it } from 'vitest';
 import { tickMs, waitTickMs } from '../src/session/limits.ts';
+import { DistantCluster } from './distant-cluster.ts';
 import { Bench } from './scripted-server.ts';
 
 /** Waits for the reply to one call, and returns whether the client asked for a status or dialled meanwhile. */
@@ -49,4 +51,55 @@ it('a session that only awaits replies ticks less often, unless a deadline is ne
   bench.command('b', 30);
   bench.flush();
   expect(bench.session.tickInMs()).toBe(tickMs);
+});
+
+/** A client that writes now and then to a primary that has become slow. Returns the dials of each write. */
+function withSlowPrimary() {
+  const cluster = new DistantCluster([1, 1, 1]);
+  const client = cluster.connect();
+  client.write();
+  cluster.roundTripsMs[0] = 900;
+  const write = () => {
+    cluster.run(5_000);
+    const before = cluster.dials.length;
+    client.write();
+    return cluster.dials.length - before;
+  };
+  return { cluster, write };
+}
+
+it('an occasional caller stops dialling other nodes while its primary is only slow', () => {
+  const { write } = withSlowPrimary();
+  const dials = Array.from({ length: 6 }, write);
+  expect(dials[0]).toBeGreaterThan(0);
+  expect(dials.slice(2)).toEqual([0, 0, 0, 0]);
+});
+
+it.each([
+  [0, 2_100],
+  [70_000, 400],
+])('%i ms after false alarms, it leaves a primary that hangs within %i ms', (calmMs, limitMs) => {
+  const { cluster, write } = withSlowPrimary();
+  for (let i = 0; i < 3; i++) write();
+  cluster.run(calmMs);
+  cluster.set(0, 'frozen');
+  cluster.view = 1;
+  const beganMs = cluster.nowMs + 5_000;
+  write();
+  expect(cluster.applied[1]).toBe(2);
+  expect(cluster.nowMs - beganMs).toBeLessThan(limitMs);
+});
+
+it('the watchers of a busy local cluster rarely take its delays for distance', () => {
+  const clients = Array.from({ length: 40 }, (_, seed) => {
+    const cluster = new DistantCluster([1, 1, 1], seed);
+    const random = seedRandom(seed);
+    cluster.noiseMs = () => 200 * randomFloat(random);
+    cluster.watch();
+    cluster.run(60_000);
+    return cluster;
+  });
+  const further = (count) => clients.reduce((sum, cluster) => sum + count(cluster) - 1, 0);
+  expect(further(({ dials }) => dials.length)).toBeLessThan(clients.length / 2);
+  expect(further((cluster) => cluster.watched().length)).toBeLessThan(clients.length / 4);
 });

@@ -8,6 +8,7 @@ import {
   type View,
 } from '@kimberlite/base';
 import type { StatusRow } from '@kimberlite/wire/client';
+import { FalseAlarms } from './false-alarms.ts';
 import { type ClientTiming, stallMs } from './limits.ts';
 import { MeasuredLink, type Welcome } from './measured-link.ts';
 import { StallDetector } from './process-stall.ts';
@@ -63,6 +64,7 @@ export class Connections {
   readonly #flight: RequestsInFlight;
   readonly #options: SessionOptions;
   readonly #emit: (output: SessionOutput) => void;
+  readonly #alarms: FalseAlarms;
   #nextNumber = 1;
   /** A session with a scout gets a tick every few milliseconds. */
   readonly #stalls = new StallDetector(stallMs);
@@ -96,6 +98,7 @@ export class Connections {
     this.#timing = timing;
     this.#flight = flight;
     this.#emit = emit;
+    this.#alarms = new FalseAlarms(timing);
   }
 
   find(number: ConnectionNumber): Link | null {
@@ -206,8 +209,10 @@ export class Connections {
     const promoted = this.#promote(nowMs, isFailing, anyNodeServes) || this.#takeShortcut(nowMs);
     // `isFailing` describes the previous active link, not one that was just promoted.
     const isStillFailing = isFailing && !promoted;
-    if (this.isPrimary(this.active) && !isStillFailing) this.#releaseScouts();
-    else if (this.scout === null) this.#dial(nowMs, isStillFailing);
+    const hasPrimary = this.isPrimary(this.active);
+    if (!hasPrimary || !isStillFailing) this.#alarms.end(nowMs, promoted || !hasPrimary);
+    if (hasPrimary && !isStillFailing) this.#releaseScouts();
+    else if ((!hasPrimary || this.#alarms.raise(nowMs)) && this.scout === null) this.#dial(nowMs, isStillFailing);
     this.#askForMembers(nowMs);
     return promoted;
   }
@@ -367,7 +372,7 @@ export class Connections {
       return true;
     }
     // The scout is no better. Release it at once to dial a new primary, or after a while to try another node.
-    if (scout.known !== this.known || nowMs - scout.sinceMs > this.#timing.dwellMs) this.#releaseScout();
+    if (scout.known !== this.known || nowMs - scout.sinceMs > this.#alarms.dwellMs) this.#releaseScout();
     return false;
   }
 

@@ -6,6 +6,8 @@ import type { SessionInput, SessionOptions } from './session-types.ts';
 /** A replica is nearer only by more than this time and this factor. Smaller differences may be noise. */
 const marginMs = 2;
 const marginFactor = 1.25;
+/** Round trips of one link that differ by more than this factor are due to load. */
+const busyFactor = 1.5;
 /** Round trips after which a link's distance counts as known. */
 const samplesMin = 4;
 /** Consecutive signs of bad health after which any healthy replica is better. One may be a passing view change. */
@@ -24,6 +26,16 @@ const scanMs = 250;
 const isNearer = (candidateMs: number, currentMs: number): boolean => candidateMs * marginFactor + marginMs < currentMs;
 
 const isMeasured = (link: MeasuredLink): boolean => link.samplesMs.length >= samplesMin;
+
+/**
+ * A link's distance, or 0 while its round trips vary too much to tell. A busy node seems far away, but probes would add to the
+ * cluster's load, and a move would run all live queries again.
+ */
+function distanceMs({ samplesMs, roundTripMs }: MeasuredLink): number {
+  // The longest is left out, because a login or a single stall says nothing about the load.
+  const slowMs = samplesMs.toSorted((a, b) => b - a)[1] ?? 0;
+  return slowMs > busyFactor * roundTripMs + marginMs ? 0 : roundTripMs;
+}
 
 /** Requests a status every `checkMs`, and sooner while the link's health or distance is in doubt. */
 export function check(link: MeasuredLink, checkMs: number, nowMs: number): void {
@@ -112,7 +124,7 @@ export class Nearest<Link extends MeasuredLink> {
     const { probe } = this;
     check(current, checkMs, nowMs);
     const isUnhealthy = current.strikes >= strikesMax;
-    const currentMs = isUnhealthy ? Infinity : current.roundTripMs;
+    const currentMs = isUnhealthy ? Infinity : distanceMs(current);
     // No replica is clearly nearer than one within the margin, so the clients of a local cluster never probe.
     if (!isUnhealthy && (currentMs <= marginMs || !isMeasured(current))) this.stop();
     // A balancer's address may lead to a healthy replica next time.
