@@ -1,4 +1,4 @@
-// `@kimberlite/client/internal`: the conversions and types that functions share with the SDK. It is not public.
+// `@kimberlite/client/internal`: the conversions and types that other packages share with the SDK. It is not public.
 export type { QueryResult, TableQueryInput } from './calls/call-types.ts';
 export { convertInput, untyped } from './calls/convert-input.ts';
 export { checkCommand } from './calls/command-guards.ts';
@@ -20,3 +20,4 @@ export { schemaMapping } from './schema/schema-mapping.ts';
 export type * as Typed from './schema/typed-table.ts';
 export { KimberliteError } from './session/failure.ts';
 export { rejection } from './session/rejection.ts';
+export { type ChangeWithTypes, type InternalWatchOptions, withTypes } from './watch/watch.ts';

@@ -9,6 +9,7 @@ it.each<[string, Value, string]>([
   ['timestamp', 1_500_000, '1970-01-01T00:00:01.500Z'],
   ['timestamp', -1, '1969-12-31T23:59:59.999999Z'],
   ['timestamp', 2n ** 62n, '4611686018427387904'],
+  ['timestamp', 1.5, '1.5'],
   ['bytes', new Uint8Array([255, 0]), '/wA='],
   ['json', 'null', '"null"'],
   ['text', 'null', 'null'],

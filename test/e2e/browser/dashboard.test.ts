@@ -238,6 +238,50 @@ test('browses to a row and its history by keyboard, on a phone, without a write'
   expect(await state()).toEqual(before);
 });
 
+test('shows defaults, projections and past values by their own types', async () => {
+  const tenantId = Number.MAX_SAFE_INTEGER;
+  const [due, id, amount] = ['2030-01-01T00:00:00.000001Z', 'a\u202eb', `-${'8'.repeat(37)}.5`];
+  const columns = {
+    id: 'text',
+    due: { type: 'timestamp', default: due },
+    tags: { type: 'json', default: ['a'] },
+    amount: 'decimal',
+    x: 'float',
+    y: 'int',
+  };
+  await db.createTenant({ tenantId, name: 'last' });
+  for (const command of [
+    { type: 'CreateTable', columns, primaryKey: ['id'] },
+    { type: 'Insert', row: { id, amount, x: 1.5, y: 7 } },
+    { type: 'AlterTable', drop: ['x', 'y'], rename: { due: 'until' } },
+    { type: 'AlterTable', add: { x: 'timestamp?', y: 'timestamp?' } },
+    { type: 'CreateIndex', index: 'by_id', columns: ['id'], ignoreCase: true },
+    {
+      type: 'CreateProjection',
+      projection: 'p',
+      groupBy: ['until'],
+      aggregates: { n: 'count', last: { max: 'until' } },
+    },
+  ])
+    await db.exec({ tenantId, table: 't', ...command });
+  const page = await visit('#data', 'text=Open tenant');
+  await pressByKeyboard(page, 'textbox', 'Tenant id', String(tenantId));
+  await page.getByRole('link', { name: 'p', exact: true }).click();
+  await page.locator('.rows').waitFor();
+  expect(await page.locator('.rows bdi').allTextContents()).toEqual([due, due, '1']);
+
+  await page.goBack();
+  await page.getByRole('link', { name: 't', exact: true }).click();
+  expect(await card(page, 'Schema').textContent()).toContain(`default: ${due}tagsjsondefault: ["a"]`);
+  expect(await card(page, 'Indexes').textContent()).toContain('ignores case');
+  expect(await page.getByText(amount).evaluate((cell) => cell.scrollWidth - cell.clientWidth)).toBe(0);
+
+  await page.locator('.rows a').click();
+  await page.locator('#history').waitFor();
+  expect(await page.locator('#history dd').allTextContents()).toEqual(['a\\u202eb', due, '["a"]', amount, '1.5', '7']);
+  expect(await page.locator('main').textContent()).not.toContain('\u202e');
+});
+
 test('says when history is no longer retained, and what is wrong with a link', async () => {
   await db.exec({ type: 'SetRetention', tenantId: 1, retainBytes: 1 });
   // History is trimmed in chunks, as the tenant writes.
@@ -252,6 +296,8 @@ test('says when history is no longer retained, and what is wrong with a link', a
     'tenant=1&table=patients&key=999': 'No row has this key',
     'tenant=1&table=patients&key=x': 'must be a whole number',
     'tenant=1&table=other': 'no table or projection named "other"',
+    'tenant=1&table=patients&at=2024-01-31': '"at" must be a whole number',
+    'tenant=one': '"tenant" must be a whole number',
     'tenant=9': 'Tenant 9 does not exist',
   };
   for (const [query, text] of Object.entries(expected)) {

@@ -113,3 +113,12 @@ test('the node reports the scope of a token whose claim the page cannot read', a
   await enter(`${signed}.${signature.toString('base64url')}`, 'notes');
   expect(await page.getByRole('link', { name: /Cluster|Tenants/ }).count()).toBe(0);
 });
+
+test("a projection's token shows its groups without access to the table", async () => {
+  const projection = { projection: 'texts', table: 'notes', groupBy: ['text'], aggregates: { n: 'count' } };
+  await db.exec({ type: 'CreateProjection', tenantId: 2, ...projection });
+  const { page, shows, enter } = await visit();
+  await enter(await cluster.token({ role: 'read', tenantId: 2, tables: ['texts'] }), 'Named by your token');
+  await page.getByRole('link', { name: 'texts' }).click();
+  await shows('secret of 2');
+});

@@ -30,6 +30,7 @@ import { type ClusterStatus, statusWith } from '../status/status.ts';
 import {
   type InternalWatchOptions,
   onAltered,
+  withTypes,
   type RowChange,
   type Subscription,
   Watch,
@@ -193,7 +194,8 @@ export class Database implements Executor {
     const show = ({ types, before, after, ...change }: WatchedChange): RowChange => {
       const row = (given: Row | null): Row | null =>
         given && (output?.(given, change.position) ?? (this.ints === 'bigint' ? withBigints(given, types) : given));
-      return { ...change, before: row(before), after: row(after) };
+      const shown = { ...change, before: row(before), after: row(after) };
+      return options[withTypes] === true ? Object.assign(shown, { types }) : shown;
     };
     return this.follow(
       converted,

@@ -19,7 +19,14 @@ export interface WatchOptions {
 /** The key of an internal option: a function to call when the watched table's definition may have changed. */
 export const onAltered: unique symbol = Symbol('onAltered');
 
+/** The key of an internal option that makes a watch yield `ChangeWithTypes`. */
+export const withTypes: unique symbol = Symbol('withTypes');
+
+/** A change with the types that its columns had at the time. Decimals and uuids count as text. */
+export type ChangeWithTypes = RowChange & Pick<WatchedChange, 'types'>;
+
 export interface InternalWatchOptions extends WatchOptions {
+  readonly [withTypes]?: boolean;
   readonly [onAltered]?: () => void;
 }
 

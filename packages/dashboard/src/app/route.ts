@@ -8,6 +8,8 @@ export interface Place {
   readonly key?: readonly string[] | undefined;
   /** A past position. */
   readonly at?: number | undefined;
+  /** Why the address names no place. */
+  readonly problem?: string;
 }
 
 /** The route is in the URL fragment, which a browser sends to no server. */
@@ -20,12 +22,18 @@ export function linkTo({ tenantId, table, key = [], at }: Place): string {
   return `#data?${query}`.replace(/\?$/, '');
 }
 
-const natural = (text: string | null): number | undefined => (/^\d{1,15}$/.test(text ?? '') ? Number(text) : undefined);
+const natural = (text: string | null): number | undefined =>
+  /^\d+$/.test(text ?? '') && Number.isSafeInteger(Number(text)) ? Number(text) : undefined;
 
 /** Returns null for the cluster's page. */
 export function placeOf(fragment: string): Place | null {
   if (!fragment.startsWith('#data')) return null;
   const query = new URLSearchParams(fragment.slice('#data'.length));
+  const invalid = ['tenant', 'at'].find((name) => query.has(name) && natural(query.get(name)) === undefined);
+  if (invalid !== undefined)
+    return {
+      problem: `In the address, "${invalid}" must be a whole number below 2⁵³, but is "${query.get(invalid)}".`,
+    };
   return {
     tenantId: natural(query.get('tenant')),
     table: query.get('table') ?? undefined,

@@ -1,3 +1,4 @@
+import { escapeControls } from '@kimberlite/base';
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { formatTime } from '../format.ts';
@@ -32,7 +33,7 @@ export function EventList({ events }: { readonly events: readonly MergedEvent[] 
         {shown.map(({ id, timeMs, level, message, replicas }) => (
           <li key={id}>
             <time dateTime={new Date(timeMs).toISOString()}>{formatTime(timeMs)}</time>
-            <span class={`dot ${tones[level]}`}>{message}</span>
+            <span class={`dot ${tones[level]}`}>{escapeControls(message)}</span>
             <span class="quiet">seen by {replicas.join(', ')}</span>
           </li>
         ))}

@@ -1,4 +1,4 @@
-import { epochOf, viewInEpoch } from '@kimberlite/base';
+import { epochOf, escapeControls, viewInEpoch } from '@kimberlite/base';
 import {
   describeAgreement,
   describeDivergence,
@@ -84,7 +84,7 @@ function warningsOf(row: StatusRow): readonly string[] {
   const { warnings = [], diskRoom, damageFound, damageRepaired, divergence } = row;
   return [
     ...(divergence ? [`(quarantined): ${describeDivergence(divergence)}`] : []),
-    ...warnings.map(({ code, message }) => `(${code}): ${message}`),
+    ...warnings.map(({ code, message }) => `(${code}): ${escapeControls(message)}`),
     ...(diskRoom === 'enough' ? [] : [`(disk): ${diskRoom === 'none' ? 'the disk is full' : 'disk space is low'}`]),
     ...(damageFound > damageRepaired
       ? [`(disk): ${plural(damageFound - damageRepaired, 'damaged item')} to repair`]

@@ -39,7 +39,7 @@ export const Tenants = ({ mayList }: { readonly mayList: boolean }): VNode => (
     <KeyForm
       action="Open tenant"
       columns={[{ name: 'Tenant id', type: 'int' }]}
-      pattern="[0-9]{1,15}"
+      pattern="[0-9]{1,16}"
       linkOf={([id]) => linkTo({ tenantId: Number(id) })}
     />
     {mayList && (

@@ -1,3 +1,4 @@
+import { escapeControls } from '@kimberlite/base';
 import type { VNode } from 'preact';
 import { useEffect, useMemo, useRef } from 'preact/hooks';
 import { linkTo, type Place } from '../route.ts';
@@ -5,7 +6,7 @@ import type { Survey } from '../session/cluster-survey.ts';
 import { type Scope, scopeOf } from '../session/token.ts';
 import { Card } from '../widgets.tsx';
 import { GrantedTables, Tenant, Tenants } from './catalogue.tsx';
-import { Loaded, type Source, SourceContext, useLoad } from './loading.tsx';
+import { Alert, Loaded, type Source, SourceContext, useLoad } from './loading.tsx';
 import { Reader } from './reader.ts';
 import { RowView } from './row-view.tsx';
 import { loadSchema } from './schema.ts';
@@ -26,7 +27,7 @@ function Breadcrumbs({ place, scope }: { readonly place: Place; readonly scope: 
     <nav class="trail" aria-label="Location" tabIndex={-1} ref={trail}>
       {steps.map(([text, to], index) => (
         <a class="brief" href={linkTo(to)} aria-current={index === steps.length - 1 ? 'page' : undefined}>
-          {text}
+          {escapeControls(text)}
         </a>
       ))}
       <span class="quiet end">Read-only</span>
@@ -43,11 +44,7 @@ function TableOrRow({ place, texts }: { readonly place: TablePlace; readonly tex
         if (texts === undefined) return <TableView place={place} schema={schema} />;
         const where = keyCondition(schema.key, texts);
         if (where.ok) return <RowView place={place} schema={schema} where={where.value} />;
-        return (
-          <p role="alert" class="bad">
-            {where.error}
-          </p>
-        );
+        return <Alert text={where.error} />;
       }}
     </Loaded>
   );
@@ -92,6 +89,7 @@ export function DataPage({ survey, token, place: asked, onRefused }: Props): VNo
       </div>
     );
   }, [link, token]);
+  if (asked.problem !== undefined) return <Alert text={asked.problem} />;
   if (survey.cluster === null) return <p class="bad">No node answers this browser.</p>;
   if (survey.hasTables) return <SourceContext.Provider value={source}>{browser}</SourceContext.Provider>;
   return (

@@ -1,3 +1,4 @@
+import { escapeControls } from '@kimberlite/base';
 import type { QueryInput, QueryResult } from '@kimberlite/client';
 import { type ComponentChildren, createContext, type VNode } from 'preact';
 import { useContext, useEffect, useState } from 'preact/hooks';
@@ -51,6 +52,13 @@ export function useLoad<T>(
   return { ...state, reload: () => setAttempt(attempt + 1) };
 }
 
+/** A problem, which may quote a user's text. */
+export const Alert = ({ text }: { readonly text: string }): VNode => (
+  <p role="alert" class="bad">
+    {escapeControls(text)}
+  </p>
+);
+
 interface LoadedProps<T> {
   readonly from: Loading<T>;
   readonly children: (value: T) => ComponentChildren;
@@ -62,9 +70,7 @@ export function Loaded<T>({ from: { value, problem, isBusy, reload }, children }
   if (problem === null) return <p class="quiet">Loading…</p>;
   return (
     <div class="problem">
-      <p role="alert" class="bad">
-        {problem}
-      </p>
+      <Alert text={problem} />
       <button type="button" onClick={reload}>
         Try again
       </button>

@@ -6,8 +6,12 @@ import {
   KimberliteError,
   type QueryInput,
   type QueryResult,
+  type Row,
   type Watch,
 } from '@kimberlite/client';
+import { type ChangeWithTypes, type InternalWatchOptions, withTypes } from '@kimberlite/client/internal';
+
+export type HistoryWatch = Watch<Row, ChangeWithTypes>;
 
 /** Time for one query. It outlasts an ordinary failover. */
 const timeoutMs = 4000;
@@ -43,8 +47,9 @@ export class Reader {
     return client.query(query, { signal, consistency: 'local' });
   }
 
-  async watch(filter: ChangeFilter, from: number, signal: AbortSignal): Promise<Watch> {
-    return (await this.connected()).watch(filter, { from, signal });
+  async watch(filter: ChangeFilter, from: number, signal: AbortSignal): Promise<HistoryWatch> {
+    const options: InternalWatchOptions = { from, signal, [withTypes]: true };
+    return (await this.connected()).watch(filter, options) as HistoryWatch;
   }
 
   close(): void {

@@ -1,5 +1,6 @@
-import type { ChangeFilter, RowChange, Watch } from '@kimberlite/client';
-import { hasCode, type Reader } from './reader.ts';
+import type { ChangeFilter } from '@kimberlite/client';
+import type { ChangeWithTypes } from '@kimberlite/client/internal';
+import { hasCode, type HistoryWatch, type Reader } from './reader.ts';
 
 /** Changes kept of one row, which may be a counter that changes constantly. */
 const changesMax = 100;
@@ -13,15 +14,15 @@ const skippedShares = [0, 1 / 64, 1 / 8, 1 / 2];
 
 export interface RowHistory {
   /** Newest first. */
-  readonly changes: readonly RowChange[];
+  readonly changes: readonly ChangeWithTypes[];
   /** Retained changes that are older than these. */
   readonly omitted: number;
   /** The position after which changes were read. It is 0 if the tenant has its whole history. */
   readonly from: number;
 }
 
-async function collect(watch: Watch, through: number): Promise<Omit<RowHistory, 'from'>> {
-  let changes: readonly RowChange[] = [];
+async function collect(watch: HistoryWatch, through: number): Promise<Omit<RowHistory, 'from'>> {
+  let changes: readonly ChangeWithTypes[] = [];
   let count = 0;
   let stall = setTimeout(() => watch.close(), stallMs);
   try {

@@ -1,4 +1,5 @@
 import type { Row, RowChange, Where } from '@kimberlite/client';
+import type { ChangeWithTypes } from '@kimberlite/client/internal';
 import type { VNode } from 'preact';
 import { plural } from '../format.ts';
 import { linkTo } from '../route.ts';
@@ -30,11 +31,9 @@ const verbs: Readonly<Record<RowChange['change'], string>> = {
 };
 
 /** Shows the columns that an update changed, or the whole row that was inserted or removed. */
-function Difference({ change, columns }: { readonly change: RowChange; readonly columns: readonly Column[] }): VNode {
-  const { before, after } = change;
-  // A change has the columns that the table had at the time.
-  const typeOf = (name: string): string => columns.find((column) => column.name === name)?.type ?? '';
-  const show = (row: Row | null, name: string): VNode => <FullValue value={row?.[name]} type={typeOf(name)} />;
+function Difference({ change }: { readonly change: ChangeWithTypes }): VNode {
+  const { before, after, types } = change;
+  const show = (row: Row | null, name: string): VNode => <FullValue value={row?.[name]} type={types[name] ?? ''} />;
   const differs = (name: string): boolean =>
     before === null || after === null || textOf(before[name] ?? null, 'json') !== textOf(after[name] ?? null, 'json');
   const names = Object.keys({ ...before, ...after }).filter(differs);
@@ -70,7 +69,7 @@ function historyEnd({ changes, omitted, from }: RowHistory, exists: boolean): st
 }
 
 function History(props: Props & { readonly through: number; readonly exists: boolean }): VNode {
-  const { place, schema, where, through, exists } = props;
+  const { place, where, through, exists } = props;
   const { tenantId, table } = place;
   const history = useLoad(
     (reader, signal) => readHistory(reader, { tenantId, table, where }, through, signal),
@@ -88,7 +87,7 @@ function History(props: Props & { readonly through: number; readonly exists: boo
                     <b>{verbs[change.change]}</b> <span class="quiet">{textOf(change.timestamp, 'timestamp')}</span>{' '}
                     <a href={linkTo({ tenantId, table, at: change.position })}>position {change.position}</a>
                   </p>
-                  <Difference change={change} columns={schema.columns} />
+                  <Difference change={change} />
                 </li>
               ))}
             </ol>

@@ -1,7 +1,8 @@
 import type { Row, Value } from '@kimberlite/client';
 import type { Reference } from '@kimberlite/kernel';
-import type { Reader } from './reader.ts';
-import type { Column } from './values.ts';
+import { listedDefault } from '@kimberlite/wire';
+import { hasCode, type Reader } from './reader.ts';
+import { type Column, textOf } from './values.ts';
 
 export interface SchemaColumn extends Column {
   readonly isNullable: boolean;
@@ -40,8 +41,16 @@ interface ColumnEntry {
   readonly values?: readonly string[];
 }
 
-function columnOf({ name, type, default: given, generated, values }: ColumnEntry): SchemaColumn {
-  const note = generated ? `generated: ${generated}` : given === undefined ? '' : `default: ${JSON.stringify(given)}`;
+function defaultText(column: ColumnEntry): string {
+  const value = listedDefault(column) as Value;
+  const type = column.type.replace('?', '');
+  if (type === 'timestamp' && typeof value === 'string') return textOf(BigInt(value), type);
+  return type === 'text' || type === 'bytes' ? JSON.stringify(value) : textOf(value, type);
+}
+
+function columnOf(column: ColumnEntry): SchemaColumn {
+  const { name, type, default: given, generated, values } = column;
+  const note = generated ? `generated: ${generated}` : given === undefined ? '' : `default: ${defaultText(column)}`;
   return { name, type: type.replace('?', ''), isNullable: type.endsWith('?'), note, values };
 }
 
@@ -54,10 +63,18 @@ function tableSchema(row: Row, indexes: readonly Row[]): TableSchema {
   return { type: 'table', columns, key, rows, rowBytes, indexes, references, checks };
 }
 
-function projectionSchema(row: Row): ProjectionSchema {
-  const names = [...(row['groupBy'] as readonly string[]), ...Object.keys(row['aggregates'] ?? {})];
-  // `$projections` does not give the types.
-  return { type: 'projection', columns: names.map((name) => ({ name, type: '' })), table: String(row['table']) };
+/** `$projections` gives no types, so they come from the `source` table's row in `$tables`, if there is one. */
+function projectionSchema(row: Row, source: Row | undefined): ProjectionSchema {
+  const known = source === undefined ? [] : tableSchema(source, []).columns;
+  const typeOf = (name: unknown): string => known.find((column) => column.name === name)?.type ?? '';
+  const groups = (row['groupBy'] as readonly string[]).map((name) => ({ name, type: typeOf(name) }));
+  const aggregates = Object.entries(row['aggregates'] as Readonly<Record<string, 'count' | Row>>).map(
+    ([name, fold]) => ({
+      name,
+      type: fold === 'count' ? 'int' : typeOf(fold['min'] ?? fold['max'] ?? fold['sum']),
+    }),
+  );
+  return { type: 'projection', columns: [...groups, ...aggregates], table: String(row['table']) };
 }
 
 /** Asks by name, which is all that a token for some tables may do. */
@@ -67,11 +84,16 @@ export async function loadSchema(
   name: string,
   signal: AbortSignal,
 ): Promise<TableSchema | ProjectionSchema> {
-  const read = async (table: string, column: string): Promise<readonly Row[]> =>
-    (await reader.query({ tenantId, table, where: { [column]: name } }, signal)).rows;
+  const read = async (table: string, column: string, value = name): Promise<readonly Row[]> =>
+    (await reader.query({ tenantId, table, where: { [column]: value } }, signal)).rows;
   const [[table], indexes] = await Promise.all([read('$tables', 'table'), read('$indexes', 'table')]);
   if (table !== undefined) return tableSchema(table, indexes);
   const [projection] = await read('$projections', 'projection');
-  if (projection !== undefined) return projectionSchema(projection);
-  throw new Error(`Tenant ${tenantId} has no table or projection named "${name}".`);
+  if (projection === undefined) throw new Error(`Tenant ${tenantId} has no table or projection named "${name}".`);
+  const [source] = await read('$tables', 'table', String(projection['table'])).catch((error: unknown) => {
+    // A token for a projection need not cover its table.
+    if (hasCode(error, 'PermissionDenied')) return [];
+    throw error;
+  });
+  return projectionSchema(projection, source);
 }

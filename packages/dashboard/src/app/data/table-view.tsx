@@ -1,3 +1,4 @@
+import { escapeControls } from '@kimberlite/base';
 import type { Row } from '@kimberlite/client';
 import type { VNode } from 'preact';
 import { formatBytes, formatCount, plural } from '../format.ts';
@@ -84,11 +85,12 @@ const Indexes = ({ indexes }: { readonly indexes: readonly Row[] }): VNode => (
         {indexes.map((index) => (
           <tr>
             <th scope="row" class="wraps">
-              {String(index['index'])} {index['unique'] === true && <span class="quiet">unique</span>}
+              {String(index['index'])} {index['unique'] === true && <span class="quiet">unique</span>}{' '}
+              {index['ignoreCase'] === true && <span class="quiet">ignores case</span>}
             </th>
             <td class="wraps">{names(index['columns'])}</td>
             <td>{formatCount(Number(index['entries']))}</td>
-            <td class="wraps">{[index['state'], index['problem']].filter(Boolean).join(': ')}</td>
+            <td class="wraps">{escapeControls([index['state'], index['problem']].filter(Boolean).join(': '))}</td>
           </tr>
         ))}
       </Table>
