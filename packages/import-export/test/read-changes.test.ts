@@ -65,6 +65,19 @@ describe('a closing line', () => {
     expect((await read(file, '--last-line 3')).rows).toHaveLength(2);
   });
 
+  it.each([
+    ['equals the only other amount', 'name,fee\nPho,0\nDal,2.5\nDim Sum,2.5\nStew,0'],
+    ['continues a count', 'name,id\nAlien,1\nHeat,2\nTotal Recall,3'],
+    ['has only a name', `${rows}Total Recall,,`],
+    ['is quoted', `${rows}"Transactions Total",2024-01-02,30.5`],
+    ['is not the last', `${rows}Transactions Total,2024-01-02,99\nBalance,2024-01-02,7`],
+    ['has its label further right', 'id,name,amount\n1,Ada,10.5\n2,Bo,20\n3,Total,30.5'],
+  ])('that %s is imported with a note', async (_, file) => {
+    const { rows: stored, notes } = await read(file);
+    expect(stored).toHaveLength(file.split('\n').length - 1);
+    expect(notes[0]).toMatch(/Line 4 .*may label totals.*--last-line 3/);
+  });
+
   it('that may be a row is imported with a note', async () => {
     const { rows: stored, notes } = await read(`${rows}Total Recall,1990-06-01,7`);
     expect([stored.length, notes[0]]).toEqual([3, expect.stringMatching(/Line 4 .*"Total Recall".*--last-line 3/)]);
@@ -77,6 +90,10 @@ it('does not take values in apostrophes for a header', async () => {
   expect((await read(file, '--no-header')).rows).toHaveLength(2);
 });
 
+it('takes ranges in apostrophes for the names of columns of numbers', async () => {
+  expect((await read("place,'0-9','10-19'\nNorth,1,2\nSouth,3,4")).rows).toHaveLength(2);
+});
+
 it('does not take the line that names the separator for a row', async () => {
   expect((await read('sep=;\na;b', '--no-header')).rows).toEqual([{ column_1: 'a', column_2: 'b' }]);
 });
@@ -84,6 +101,7 @@ it('does not take the line that names the separator for a row', async () => {
 it.each<[string, string | Uint8Array, RegExp, string]>([
   ['a header whose word recurs', 'red,small\nblue,large\nred,large', /Line 1 .*"red"/, '--no-header'],
   ['a header in the form of its values', 'AB-12,Ada\nC-34,Bo', /Line 1 .*"AB-12"/, '--no-header'],
+  ['a header of unknown words above words', 'Ada,Rome\nBo,Oslo', /Line 1 .*"Ada"/, '--no-header'],
   ['a year above years', 'Ada,1990\nBo,1985', /Line 1 .*"1990"/, '--no-header'],
   ['a title', 'Stock\n\nid,a,b\n1,x,y', /Skipped 1 line .*"Stock" on line 1/, '--header-line 3'],
   ['a repeated header', 'name,city\nAda,Rome\nname,city', /Line 3 repeats the header/, '--last-line 2'],

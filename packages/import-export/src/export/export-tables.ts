@@ -66,7 +66,7 @@ export async function exportTables(sink: Sink, options: ExportOptions): Promise<
     const exportFrom = async (client: Reader): Promise<ExportProgress> => {
       const reader: Reader = { query: (query, given) => client.query(query, { ...given, signal: deadline }) };
       const from = sink.progress ?? (await untilInterrupted(begin(reader, grant, options, sink), 0));
-      if (from.isCsv !== true) noteMissingParents(from.tables, reporter);
+      if (from.isCsv !== true) noteOmissions(from.tables, reporter);
       return exportRows(reader, from, { sink, reporter, signal: abort.signal });
     };
     const done = await ('endpoints' in options ? withClient(options.endpoints, exportFrom) : exportFrom(options.state));
@@ -79,8 +79,10 @@ export async function exportTables(sink: Sink, options: ExportOptions): Promise<
   }
 }
 
-function noteMissingParents(tables: readonly ExportedTable[], reporter: Reporter): void {
-  for (const { table, missingParents = [] } of tables) {
+function noteOmissions(tables: readonly ExportedTable[], reporter: Reporter): void {
+  for (const { tenantId, table, missingParents = [], failedIndexes = [] } of tables) {
+    for (const index of failedIndexes)
+      reporter.note(`Warning: the unique index "${index}" of tenant ${tenantId} failed to build, so it is left out.`);
     for (const parent of missingParents) {
       reporter.note(
         `Table "${table}" refers to table "${parent}", which is not exported. An import adds that reference only where "${parent}" exists.`,

@@ -1,5 +1,5 @@
 import { askWhole, fail, listTables, listTenants, type Reader } from '@kimberlite/tooling';
-import { parseJson } from '@kimberlite/wire';
+import { listedDefault } from '@kimberlite/wire';
 import { parentsFirst } from '../references/parents-first.ts';
 import { referencesOf } from '../references/table-links.ts';
 
@@ -24,6 +24,8 @@ export interface ExportedTable {
   readonly closing?: readonly Row[];
   /** The tables that it refers to and that the export leaves out, if any. */
   readonly missingParents?: readonly string[];
+  /** Its unique indexes that failed to build, if any. They enforce nothing, and would stop an import. */
+  readonly failedIndexes?: readonly string[];
 }
 
 /** The row's non-null values under these names. */
@@ -63,7 +65,7 @@ const parentsOf = (row: Row): readonly string[] => [
 /** One tenant's tables, parents first. That is the order in which tables that already have their references accept rows. */
 function exportedTables(
   rows: readonly Row[],
-  derived: readonly Row[],
+  { commands, failed }: Derived,
   closing: readonly Row[],
 ): readonly ExportedTable[] {
   const places = new Map(rows.map((row, place) => [row['table'], place]));
@@ -75,25 +77,25 @@ function exportedTables(
     const table = String(row['table']);
     const isLast = row === ordered.at(-1);
     const missingParents = parentsOf(row).filter((parent) => !places.has(parent));
+    const failedIndexes = failed.filter((each) => each['table'] === table).map(({ index }) => String(index));
     return {
       tenantId: Number(row['tenantId']),
       table,
       create: createTable(row),
-      behind: [...derived.filter((each) => each['table'] === table), ...(isLast ? ordered.flatMap(addReferences) : [])],
+      behind: [
+        ...commands.filter((each) => each['table'] === table),
+        ...(isLast ? ordered.flatMap(addReferences) : []),
+      ],
       ...(referenced.has(table) && { holdsExpiries: true }),
       ...(isLast && { closing }),
       ...(missingParents.length > 0 && { missingParents }),
+      ...(failedIndexes.length > 0 && { failedIndexes }),
     };
   });
 }
 
-/** The catalogue shows a nested default as text. A default that does not parse as JSON is plain text. */
-function withDefault(column: Row): Row {
-  const { type, default: given } = column;
-  if (typeof type !== 'string' || !type.startsWith('json') || typeof given !== 'string') return column;
-  const nested = /^[[{]/.test(given) ? parseJson(given) : null;
-  return nested?.ok === true ? { ...column, default: nested.value } : column;
-}
+const withDefault = (column: Row): Row =>
+  'default' in column ? { ...column, default: listedDefault(column) } : column;
 
 interface Wanted {
   readonly tenantId: number | undefined;
@@ -163,12 +165,21 @@ async function readSchema(client: Reader, { tenantId, tables }: Wanted): Promise
   };
 }
 
-/** The commands that create the indexes and projections of a tenant. */
-async function readDerived(client: Reader, tenantId: number): Promise<readonly Row[]> {
+interface Derived {
+  /** The commands that create the indexes and projections of a tenant. */
+  readonly commands: readonly Row[];
+  /** The rows of `$indexes` that those leave out. */
+  readonly failed: readonly Row[];
+}
+
+const isFailedUnique = ({ unique, state }: Row): boolean => unique === true && state === 'failed';
+
+async function readDerived(client: Reader, tenantId: number): Promise<Derived> {
   const indexes = await askWhole(client, { tenantId, table: '$indexes' });
   const projections = await askWhole(client, { tenantId, table: '$projections' });
-  return [
-    ...indexes.rows.map(({ index, table, columns, unique, ignoreCase }) => ({
+  const kept = indexes.rows.filter((index) => !isFailedUnique(index));
+  const commands = [
+    ...kept.map(({ index, table, columns, unique, ignoreCase }) => ({
       type: 'CreateIndex',
       tenantId,
       table,
@@ -187,4 +198,5 @@ async function readDerived(client: Reader, tenantId: number): Promise<readonly R
       aggregates,
     })),
   ];
+  return { commands, failed: indexes.rows.filter(isFailedUnique) };
 }

@@ -13,16 +13,31 @@ function formOf(value: string): string | null {
   return /\d/.test(value) ? value.replaceAll(/\p{L}+/gu, 'a').replaceAll(/\d/g, '9') : null;
 }
 
+const columnAt = (rows: readonly CsvLine[], place: number): readonly string[] =>
+  rows.map(({ values }) => values[place] ?? '').filter((value) => value !== '');
+
 /** A name of the header that comes again in its column, or that has the form of most values there. */
 function rowLikeName({ values: names }: CsvLine, rows: readonly CsvLine[]): string | undefined {
   return names.find((name, i) => {
-    const column = rows.map(({ values }) => values[i] ?? '').filter((value) => value !== '');
+    const column = columnAt(rows, i);
     const form = formOf(name);
     return (
       column.includes(name) ||
       (form !== null && column.filter((value) => formOf(value) === form).length * 2 > column.length)
     );
   });
+}
+
+const isCapitalized = (value: string): boolean => /^\p{Lu}/u.test(value);
+
+/** The first name, if nothing sets the header apart: it and all rows hold only words, capitalized alike in each column. */
+function indistinctName({ values: names }: CsvLine, rows: readonly CsvLine[]): string | undefined {
+  const isWord = (value: string): boolean => /^\p{L}{2}/u.test(value) && formOf(value) === null;
+  const blendsIn = (name: string, i: number): boolean => {
+    const column = columnAt(rows, i);
+    return [name, ...column].every(isWord) && column.some((value) => isCapitalized(value) === isCapitalized(name));
+  };
+  return names.every(blendsIn) ? names[0] : undefined;
 }
 
 /** Reports the lines that a detected header leaves out, and signs that it is a row. `columns` are those of the table. */
@@ -37,7 +52,7 @@ export function headerNotes(header: CsvLine, lines: readonly CsvLine[], columns:
     );
   }
   const rows = lines.filter(({ line }) => line > header.line);
-  const name = hasKnownNames(header, columns) ? undefined : rowLikeName(header, rows);
+  const name = hasKnownNames(header, columns) ? undefined : (rowLikeName(header, rows) ?? indistinctName(header, rows));
   if (name !== undefined) {
     notes.push(
       `Line ${header.line} is read as the header, although ${quoted(name)} resembles the values below it; pass --no-header if it is a row.`,

@@ -14,12 +14,18 @@ const isLabel = ({ values: [first = '', second = ''] }: CsvLine): boolean =>
 /** Years are common column names. */
 export const isYear = (value: string): boolean => /^(19|20)\d\d$/.test(value);
 
-/** The first value that is no column name. Some programs put apostrophes around values, as in `'40-49'`. */
-export const dataIn = ({ values }: CsvLine): string | undefined =>
-  values.find((value) => {
-    const bare = value.replace(/^'(.*)'$/, '$1');
-    return looksLikeData(bare) && !isYear(bare);
-  });
+const isData = (value: string): boolean => looksLikeData(value) && !isYear(value);
+
+/** The first value that is no column name. */
+export const dataIn = ({ values }: CsvLine): string | undefined => values.find(isData);
+
+const isEnclosedData = (value = ''): boolean => /^'.*'$/.test(value) && isData(value.slice(1, -1));
+
+/** The first value in apostrophes, such as `'40-49'`, that has others like it below. Without those it may name a column. */
+export const enclosedDataIn = ({ line, values }: CsvLine, lines: readonly CsvLine[]): string | undefined =>
+  values.find(
+    (value, i) => isEnclosedData(value) && lines.some((row) => row.line > line && isEnclosedData(row.values[i])),
+  );
 
 /** Ignores case, spaces and punctuation. */
 const folded = (name: string): string => name.toLowerCase().replaceAll(/[^\p{L}\p{N}]/gu, '');

@@ -1,5 +1,5 @@
 import { CliFailure, fail } from '@kimberlite/tooling';
-import { dataIn, filled, findHeader } from './csv-header.ts';
+import { dataIn, enclosedDataIn, filled, findHeader } from './csv-header.ts';
 import { headerNotes } from './csv-header-notes.ts';
 import { type CsvDialect, type CsvLine, csvLines, type EscapeStyle } from './csv-lines.ts';
 import { dumpLines } from './dump-lines.ts';
@@ -94,7 +94,7 @@ function checkedHeader(shape: Shape, { headerLine, escapes = 'none' }: CsvFlags,
     const fix = 'Give its line with --header-line. If quotes are ordinary characters in this file, pass --no-quotes.';
     throw fail('NoHeader', `There is no readable header ${where}.`, fix);
   }
-  const data = headerLine === undefined ? dataIn(header) : undefined;
+  const data = headerLine === undefined ? (dataIn(header) ?? enclosedDataIn(header, shape.lines)) : undefined;
   if (data === undefined) return header;
   throw fail(
     'AmbiguousHeader',

@@ -14,12 +14,14 @@ export const closingRowsMax = 5;
 /** Whether a value may label a row of totals, as `Total` and `Transactions Total` do. So does `Total Recall`. */
 export const isTotalsLabel = (value: string): boolean => anyWord.test(value);
 
-const labelPlace = ({ values }: CsvLine): number => values.findIndex((value) => value !== '');
+/** Smaller whole numbers often add up by chance, as the ids 1, 2 and 3 do. */
+const wholeSumMin = 100;
 
 /** What the rows above a closing row hold in one column. */
 interface Above {
   filled: number;
   data: number;
+  nonZero: number;
   /** With a decimal point, and with a decimal comma. */
   readonly sums: number[];
 }
@@ -29,9 +31,9 @@ const numbersOf = (value: string): readonly number[] =>
 
 type Rows = () => AsyncIterable<readonly CsvLine[]>;
 
-/** Whether a row sums up those above it, has its label among numbers or dates, or lacks most of their values. */
-async function standsOut(row: CsvLine, read: Rows): Promise<boolean> {
-  const columns = row.values.map((): Above => ({ filled: 0, data: 0, sums: [0, 0] }));
+/** Whether a row sums up those above it, has its label among numbers or dates, or is a remark such as `Total: 2`. */
+async function standsOut(row: CsvLine, place: number, read: Rows): Promise<boolean> {
+  const columns = row.values.map((): Above => ({ filled: 0, data: 0, nonZero: 0, sums: [0, 0] }));
   let count = 0;
   for await (const lines of read()) {
     for (const { values } of lines.filter(({ line }) => line < row.line)) {
@@ -40,19 +42,22 @@ async function standsOut(row: CsvLine, read: Rows): Promise<boolean> {
         const value = values[i] ?? '';
         column.filled += Number(value !== '');
         column.data += Number(looksLikeData(value));
+        column.nonZero += Number(/[1-9]/.test(value));
         for (const [k, number] of numbersOf(value).entries()) column.sums[k] = (column.sums[k] ?? 0) + (number || 0);
       }
     }
   }
-  const isSum = ({ data, sums }: Above, i: number): boolean =>
-    data > 1 && numbersOf(row.values[i] ?? '').some((n, k) => Math.abs(n - (sums[k] ?? 0)) < Math.abs(n) * 1e-9);
+  const isTelling = (n: number): boolean => !Number.isInteger(n) || Math.abs(n) >= wholeSumMin;
+  const isSum = ({ nonZero, sums }: Above, i: number): boolean =>
+    nonZero > 1 &&
+    numbersOf(row.values[i] ?? '').some((n, k) => isTelling(n) && Math.abs(n - (sums[k] ?? 0)) < Math.abs(n) * 1e-9);
   const lacking = columns.filter(({ filled }, i) => filled === count && row.values[i] === '').length;
-  const label = columns[labelPlace(row)];
-  return count > 0 && (columns.some(isSum) || label?.data === count || lacking * 2 > columns.length);
+  const isRemark = lacking * 2 > columns.length && /:\P{L}*$/u.test(row.values[place] ?? '');
+  return count > 0 && (columns.some(isSum) || columns[place]?.data === count || isRemark);
 }
 
 /**
- * Fails if one of a file's `last` rows holds totals. Returns a note if the very last one only may. `read` yields all rows
+ * Fails if one of a file's `last` rows holds totals. Returns a note for each that only may. `read` yields all rows
  * again, and is called only if a row has such a label.
  */
 export async function checkTotals(
@@ -60,18 +65,24 @@ export async function checkTotals(
   quotesMarkText: boolean,
   read: Rows,
 ): Promise<readonly string[]> {
+  const notes: string[] = [];
   for (const row of last) {
     const { line, values } = row;
-    const place = labelPlace(row);
-    const label = values[place] ?? '';
-    if (!isTotalsLabel(label) || (quotesMarkText && row.quoted?.[place] === true)) continue;
-    const isLast = row === last.at(-1);
+    const place = values.findIndex(isTotalsLabel);
+    const label = values[place];
+    if (label === undefined) continue;
+    const isFirst = place === values.findIndex((value) => value !== '');
+    // An export quotes such text, and must import without flags.
+    const mayRefuse = isFirst && !(quotesMarkText && row.quoted?.[place] === true);
+    const isPlain = row === last.at(-1) && onlyWord.test(label) && values.some(looksLikeData);
     const skip = `--last-line ${line - 1} to skip it`;
-    if ((isLast && onlyWord.test(label) && values.some(looksLikeData)) || (await standsOut(row, read))) {
+    if (mayRefuse && (isPlain || (await standsOut(row, place, read)))) {
       const problem = `Line ${line} looks like a row of totals: it starts with ${quoted(label)}.`;
       throw fail('AmbiguousRow', problem, `Pass ${skip}, or --last-line ${last.at(-1)?.line} to import it.`);
     }
-    if (isLast) return [`Line ${line} is read as a row, although ${quoted(label)} may label totals; pass ${skip}.`];
+    const rest = row === last.at(-1) ? '' : ' and the rows below';
+    if (isFirst || isPlain)
+      notes.push(`Line ${line} is read as a row, although ${quoted(label)} may label totals; pass ${skip}${rest}.`);
   }
-  return [];
+  return notes;
 }

@@ -1,0 +1,48 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { useCluster } from './cluster-fixture.ts';
+
+const { cli, exec, createTable, rows } = useCluster();
+
+const int64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }).map(String);
+const float = fc.double({ noNaN: true, noDefaultInfinity: true });
+const text = fc.oneof(
+  fc.string({ unit: 'binary' }),
+  fc.string(),
+  fc.constantFrom('null', 'Total', '\\N', '1.10', '{}'),
+);
+const values = {
+  int: int64,
+  float,
+  decimal: fc.tuple(int64, fc.nat()).map((parts) => parts.join('.')),
+  text,
+  uuid: fc.uuid(),
+  bool: fc.boolean(),
+  bytes: fc.uint8Array().map((bytes) => Buffer.from(bytes).toString('base64')),
+  timestamp: fc.oneof(int64, fc.maxSafeInteger()),
+  json: fc.oneof(text, float, fc.array(fc.record({ text, float }), { maxLength: 2 })),
+};
+
+test.each(['csv', 'jsonl'])('every column type survives an export as %s and its import', async (format) => {
+  const columns = { id: 'int', ...Object.fromEntries(Object.keys(values).map((type) => [type, `${type}?`])) };
+  await createTable(columns);
+  const samples = fc.sample(fc.record(values, { requiredKeys: [] }), { seed: 1, numRuns: 400 });
+  await exec(...samples.map((row, id) => ({ type: 'Insert', table: 't', row: { id, ...row } })));
+  const before = await rows();
+  const { out } = await cli(['export', 't', '--format', format]);
+  await exec({ type: 'DropTable', table: 't' }, { type: 'CreateTable', table: 't', columns, primaryKey: ['id'] });
+  const { code, err } = await cli(['import', '-', ...(format === 'csv' ? ['--table', 't'] : [])], { stdin: out });
+  expect(code, err).toBe(0);
+  expect(await rows()).toEqual(before);
+});
+
+test('an export names and leaves out a unique index that has failed, so that it can be imported', async () => {
+  await createTable({ id: 'int', v: 'int' });
+  await exec(...Array.from({ length: 1_100 }, (_, id) => ({ type: 'Insert', table: 't', row: { id, v: id % 1_099 } })));
+  await exec({ type: 'CreateIndex', table: 't', index: 'by_v', columns: ['v'], unique: true });
+  await expect.poll(() => rows('$indexes'), { timeout: 10_000 }).toMatchObject([{ state: 'failed' }]);
+  const { out, err } = await cli(['export']);
+  await exec({ type: 'DeleteTenant' });
+  expect((await cli(['import', '-'], { stdin: out })).code).toBe(0);
+  expect(err).toContain('index "by_v"');
+});
