@@ -83,7 +83,7 @@ class Matches {
   private collect({ op, timestamp, body }: AppliedRequest, reply: Uint8Array): void {
     const { type, tenant, since, last } = this.options;
     // A time stands for its whole millisecond.
-    if (since?.type === 'timestamp' && timestamp < since.timestamp - 999) return;
+    if (since?.type === 'timestamp' && timestamp < since.timestamp) return;
     const commands = decodeCommands(body);
     const outcomes = decodeOutcomes(reply);
     if (!commands.ok || !outcomes.ok) return;
@@ -115,7 +115,7 @@ async function searchArchive(
   { since, machine, stateMachine, reporter }: Search,
 ): Promise<void> {
   expectMachineOf(path, catalog.origin, machine);
-  const earlier = since?.type === 'timestamp' ? { ...since, timestamp: since.timestamp - 1000 } : since;
+  const earlier = since?.type === 'timestamp' ? { ...since, timestamp: since.timestamp - 1 } : since;
   const starts = catalog.ranges.map((range) => (earlier === undefined ? undefined : basesFor(range, earlier)[0]));
   const first = starts.findLastIndex((start) => start !== undefined);
   for (const [i, range] of catalog.ranges.entries()) {

@@ -10,7 +10,7 @@ export interface TargetFlags {
 }
 
 /** Parses a position, which is a whole number, or a time in ISO 8601. */
-export function parseMoment(text: string, flag = '--at'): Until {
+export function parseMoment(text: string, flag: '--at' | '--since' = '--at'): Until {
   if (/^\d+$/.test(text)) return { type: 'position', position: Number(text) };
   // Date.parse alone finds a year in "position 4711" too.
   const ms = /^\d{4}-\d{2}-\d{2}(T|$)/.test(text) ? Date.parse(text) : Number.NaN;
@@ -20,8 +20,9 @@ export function parseMoment(text: string, flag = '--at'): Until {
     throw new UsageFailure(
       `${flag} must be a position such as 4711 or a time such as 2026-01-31T12:00Z, not "${text}".`,
     );
-  // Include the whole millisecond.
-  return { type: 'timestamp', timestamp: ms * 1000 + 999 };
+  // Date.parse drops microseconds. A time without them includes its whole millisecond.
+  const us = (/\.\d{3}(\d{1,3})/.exec(text)?.[1] ?? '').padEnd(3, flag === '--since' ? '0' : '9');
+  return { type: 'timestamp', timestamp: ms * 1000 + Number(us) };
 }
 
 /** Adds the flags that choose the state to copy. */

@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { createToken, generateSigningKey } from '@kimberlite/auth';
 import { expect, test } from 'vitest';
+import { parseMoment } from '../src/target-flags.ts';
 import { useCluster } from './cluster-fixture.ts';
 import { run } from './harness.ts';
 
@@ -16,13 +17,32 @@ test.each(['2026-02-30', '2026-04-31T12:00Z', '2025-02-29T00:00'])('%s is no dat
   expect([code, err]).toEqual([2, expect.stringContaining(date)]);
 });
 
-test.each(['--id', '--subject', '--file'])(
-  'token revoke refuses a second %s instead of dropping the first',
-  async (flag) => {
-    const { code, err } = await cli(['token', 'revoke', flag, 'a', flag, 'b']);
-    expect([code, err]).toEqual([2, expect.stringContaining('once for each')]);
-  },
-);
+test.each([
+  ['00Z', 999],
+  ['00.123Z', 123_999],
+  ['00.1234Z', 123_499],
+  ['00.123456Z', 123_456],
+  ['00.123456789+00:00', 123_456],
+])('--at with the seconds %s includes nothing after microsecond %i', (seconds, timestamp) => {
+  expect(parseMoment(`1970-01-01T00:00:${seconds}`)).toEqual({ type: 'timestamp', timestamp });
+});
+
+test.each(['--id', '--subject'])('token revoke applies each repeated %s', async (flag) => {
+  expect((await cli(['token', 'revoke', flag, 'a', flag, 'b'])).code).toBe(0);
+  const { out } = await cli(['query', '{"tenantId":0,"table":"$revocations","select":["value"]}', '--json']);
+  expect(JSON.parse(out).rows).toEqual([{ value: 'a' }, { value: 'b' }]);
+});
+
+test.each(['use 1 clinic', 'use 1 # the clinic'])('`%s` selects the tenant', async (use) => {
+  await createTable({ id: 'int' });
+  const { code } = await cli(['repl'], { stdin: `${use}\ninsert t {"id":1}\n` });
+  expect([code, await rows()]).toEqual([0, [{ id: 1 }]]);
+});
+
+test('describe shows a nested default as JSON, not as a string', async () => {
+  await createTable({ id: 'int', tags: { type: 'json', default: ['a'] } });
+  expect((await cli(['describe', 't'])).out).toMatch(/tags +json +no +\["a"\]/);
+});
 
 test.each(['use two', 'use 2 3', 'use'])('after `%s`, a script does not go on in the previous tenant', async (use) => {
   await createTable({ id: 'int' });

@@ -1,5 +1,5 @@
 import { connect, type Database, type RowChange, type Watch } from '@kimberlite/client';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { startCli } from '../../support/cli.ts';
 import { startCluster, type TestCluster } from '../../support/cluster.ts';
 
@@ -140,6 +140,24 @@ test('a watch that would have a gap ends with Resync, and one on a missing name 
   await clinic.table('t').query();
   await db.deleteTenant(2);
   await expect(gone).rejects.toMatchObject({ code: 'Resync' });
+});
+
+test('kimberlite watch shows a past value by the type that its column had', async () => {
+  await db.createTenant({ tenantId: 40, name: 'altered' });
+  for (const command of [
+    { type: 'CreateTable', columns: { id: 'int', n: 'int', at: 'timestamp' }, primaryKey: ['id'] },
+    { type: 'Insert', row: { id: 1, n: 7, at: 0 } },
+    { type: 'AlterTable', drop: ['n'] },
+    { type: 'AlterTable', rename: { at: 'n' } },
+  ])
+    await db.exec({ tenantId: 40, table: 't', ...command });
+  const watch = startCli(['watch', '--tenant', '40', '--from', '0', '--endpoints', cluster.endpoints.join(',')]);
+  onTestFinished(async () => {
+    watch.signalGroup('SIGINT');
+    await watch.ended;
+  });
+  await watch.prints('}');
+  expect(watch.out).toContain('{"id":1,"n":7,"at":"1970-01-01T00:00:00Z"}');
 });
 
 test('kimberlite watch prints one line per change until Ctrl-C', async () => {

@@ -13,6 +13,7 @@ import {
   withClient,
 } from '@kimberlite/tooling';
 import type { Reference } from '@kimberlite/kernel';
+import { listedDefault } from '@kimberlite/wire';
 import type { Command } from 'commander';
 import {
   type ClusterOptions,
@@ -146,7 +147,9 @@ export function shortTable({ references, checks, alteringSince, lastFailure: _la
   };
 }
 
-function defaultText({ type, default: value, generated }: ColumnShape): string {
+function defaultText(column: ColumnShape): string {
+  const { type, generated } = column;
+  const value = listedDefault(column);
   if (generated !== undefined) return generated === 'now' ? 'commit time' : `generated ${generated}`;
   if (value === undefined) return '';
   return type.startsWith('timestamp') && value !== null ? timestampText(String(value)) : JSON.stringify(value);

@@ -32,9 +32,9 @@ interface CreateFlags {
 }
 
 interface RevokeFlags extends ClusterOptions {
-  readonly id?: string;
-  readonly subject?: string;
-  readonly file?: string;
+  readonly id?: readonly string[];
+  readonly subject?: readonly string[];
+  readonly file?: readonly string[];
 }
 
 /** `expiresAt` is in microseconds since 1970. */
@@ -52,13 +52,8 @@ const example = {
 const parseTenant = (text: string): number | 'all' =>
   text === 'all' ? text : wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER)(text);
 
-/** For `argParser`. By default a later value replaces an earlier one, which would leave that token valid. */
-const once =
-  (flag: string) =>
-  (text: string, earlier: string | undefined): string => {
-    if (earlier === undefined || earlier === text) return text;
-    throw new UsageFailure(`${flag} is given twice. Run the command once for each token or subject.`);
-  };
+/** By default a later value replaces an earlier one, which would leave that token valid. */
+const repeated = (text: string, earlier: readonly string[] = []): readonly string[] => [...earlier, text];
 
 export function addToken(program: Command, context: Context): void {
   const token = program
@@ -83,9 +78,9 @@ export function addToken(program: Command, context: Context): void {
     .command('revoke')
     .summary('revoke tokens before they expire')
     .description('Revoke tokens on all nodes and end their connections. This needs the admin role for all tenants.')
-    .option('--id <id>', 'revoke the token with this id (its jti claim)', once('--id'))
-    .option('--subject <name>', 'revoke all tokens issued to this subject so far', once('--subject'))
-    .option('--file <file>', 'revoke the token in this file', once('--file'))
+    .option('--id <id>', 'revoke the token with this id (its jti claim); repeatable', repeated)
+    .option('--subject <name>', 'revoke all tokens issued to this subject so far; repeatable', repeated)
+    .option('--file <file>', 'revoke the token in this file; repeatable', repeated)
     .action((flags: RevokeFlags) => revokeTokens(context, flags));
   const keygen = token
     .command('keygen')
@@ -127,15 +122,15 @@ function revocationOfFile(path: string): Revocation {
   return Number.isSafeInteger(expiresAt) ? { tokenId, expiresAt } : { tokenId };
 }
 
-function revocationOf(context: Context, { id, subject, file }: RevokeFlags): Revocation {
-  const [value, ...others] = [id, subject, file].filter((given) => given !== undefined);
-  if (!value || others.length > 0)
+function revocationsOf(context: Context, { id, subject, file }: RevokeFlags): readonly Revocation[] {
+  const [values, ...others] = [id, subject, file].filter((given) => given !== undefined);
+  if (values === undefined || values.includes('') || others.length > 0)
     throw new UsageFailure('Name what to revoke with exactly one of --id, --subject and --file.');
-  if (file !== undefined) return revocationOfFile(resolve(context.directory, file));
-  if (readUnverifiedHolder(value) !== null) {
+  if (file !== undefined) return file.map((name) => revocationOfFile(resolve(context.directory, name)));
+  if (values.some((value) => readUnverifiedHolder(value) !== null)) {
     throw new UsageFailure('Expected an id or subject, not a whole token. Save the token to a file and use --file.');
   }
-  return id === undefined ? { subject: value } : { tokenId: value };
+  return values.map((value) => (id === undefined ? { subject: value } : { tokenId: value }));
 }
 
 /** A node sends nothing more to a revoked token, not even the reply to its revocation. */
@@ -148,17 +143,21 @@ function explainLogout(error: unknown): never {
   );
 }
 
+const describeRevocation = (revocation: Revocation): string =>
+  'subject' in revocation
+    ? `all tokens issued to ${JSON.stringify(revocation.subject)} so far`
+    : `token ${JSON.stringify(revocation.tokenId)}`;
+
 async function revokeTokens(context: Context, flags: RevokeFlags): Promise<void> {
-  const revocation = revocationOf(context, flags);
-  await withClient(endpointsOf(context, flags), (db) =>
-    db.exec({ type: 'RevokeTokens', ...revocation }).catch(explainLogout),
-  );
-  if (flags.json === true) return printJson(context, { ok: true, ...revocation });
-  const what =
-    'subject' in revocation
-      ? `all tokens issued to ${JSON.stringify(revocation.subject)} so far`
-      : `token ${JSON.stringify(revocation.tokenId)}`;
-  line(context.terminal.out, `Revoked ${what}.`);
+  const revocations = revocationsOf(context, flags);
+  await withClient(endpointsOf(context, flags), async (db) => {
+    for (const revocation of revocations) {
+      await db.exec({ type: 'RevokeTokens', ...revocation }).catch(explainLogout);
+      if (flags.json !== true) line(context.terminal.out, `Revoked ${describeRevocation(revocation)}.`);
+    }
+  });
+  if (flags.json === true)
+    printJson(context, { ok: true, ...revocations.at(-1), ...(revocations.length > 1 && { revocations }) });
 }
 
 function writeKeys(context: Context, directory: string, json: boolean): void {

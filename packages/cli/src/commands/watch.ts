@@ -1,6 +1,7 @@
-import type { Database, RowChange, Watch } from '@kimberlite/client';
+import type { Database, Row, RowChange, Watch } from '@kimberlite/client';
+import { type ChangeWithTypes, type InternalWatchOptions, withTypes } from '@kimberlite/client/internal';
 import type { Where } from '@kimberlite/kernel';
-import { type ColumnTypes, onInterrupt, type Reader, tableTypes, UsageFailure, withClient } from '@kimberlite/tooling';
+import { onInterrupt, UsageFailure, withClient } from '@kimberlite/tooling';
 import { toJson } from '@kimberlite/wire';
 import type { Command } from 'commander';
 import { type Context, endpointsOf, examples, wholeNumber, withCluster } from '../context.ts';
@@ -13,8 +14,6 @@ interface Flags extends TenantFlags {
   readonly from?: number;
   readonly where?: string;
 }
-
-const typesTimeoutMs = 2_000;
 
 export function addWatch(program: Command, context: Context): void {
   const whole = (flag: string, min: number) => wholeNumber(flag, min, Number.MAX_SAFE_INTEGER);
@@ -44,7 +43,7 @@ export function addWatch(program: Command, context: Context): void {
         follow(
           context.terminal,
           open(client, { table, tenant, from, where }),
-          flags.json === true ? jsonLine : textLines(context.terminal, client, tenant),
+          flags.json === true ? jsonLine : (change) => textOf(context.terminal, change),
         ),
       );
     });
@@ -66,20 +65,17 @@ interface Wanted {
   readonly where: Where | undefined;
 }
 
-function open(client: Database, { table, tenant, from, where }: Wanted): Watch {
-  const options = from === undefined ? {} : { from };
-  const of = client.tenant(tenant);
-  if (table === undefined) return of.watch(options);
-  return of.table(table).watch(where === undefined ? options : { ...options, where });
+function open(client: Database, { table, tenant, from, where }: Wanted): Watch<Row, ChangeWithTypes> {
+  const options: InternalWatchOptions = { [withTypes]: true, ...(from !== undefined && { from }) };
+  const filter = { tenantId: tenant, table: table ?? null, ...(where !== undefined && { where }) };
+  return client.watch(filter, options) as Watch<Row, ChangeWithTypes>;
 }
-
-type LineOf = (change: RowChange) => string | Promise<string>;
 
 /** Prints a line for each item until Ctrl-C, or until stdout is closed. */
 export async function follow<R, Item>(
   terminal: Terminal,
   watch: Watch<R, Item>,
-  lineOf: (item: Item) => string | Promise<string>,
+  lineOf: (item: Item) => string,
 ): Promise<void> {
   const stop = (): void => watch.close();
   const letGo = onInterrupt(stop);
@@ -87,7 +83,7 @@ export async function follow<R, Item>(
   process.stdout.once('close', stop);
   try {
     for await (const change of watch) {
-      line(terminal.out, await lineOf(change));
+      line(terminal.out, lineOf(change));
       // Wait for a slow reader, so that unread items stay in the cluster instead of in memory.
       if (process.stdout.writableNeedDrain) await drained(process.stdout);
       if (terminal.lost() !== null) break;
@@ -103,39 +99,16 @@ type JsonRow = Readonly<Record<string, unknown>> | null;
 const jsonRow = (row: RowChange['after']): JsonRow =>
   row && Object.fromEntries(Object.entries(row).map(([name, value]) => [name, toJson(value)]));
 
-const documentOf = (change: RowChange) => ({
-  ...change,
-  before: jsonRow(change.before),
-  after: jsonRow(change.after),
-});
-
-const jsonLine: LineOf = (change) => JSON.stringify(documentOf(change));
-
-/** Looks up a table's column types for its first change, and again whenever its columns differ. */
-function textLines(terminal: Terminal, client: Database, tenant: number): LineOf {
-  const known = new Map<string, { readonly columns: string; readonly types: ColumnTypes }>();
-  return async (change) => {
-    const { table, before, after } = change;
-    const columns = Object.keys(after ?? before ?? {}).join();
-    let entry = known.get(table);
-    if (entry?.columns !== columns) {
-      // A watch also works without a primary. Timestamps then stay numbers.
-      const reader: Reader = { query: (query) => client.query(query, { timeoutMs: typesTimeoutMs }) };
-      entry = { columns, types: await tableTypes(reader, tenant, table).catch(() => new Map()) };
-      known.set(table, entry);
-    }
-    return textOf(terminal, change, entry.types);
-  };
-}
+const jsonLine = ({ types: _, ...change }: ChangeWithTypes): string =>
+  JSON.stringify({ ...change, before: jsonRow(change.before), after: jsonRow(change.after) });
 
 function textOf(
   { colors }: Terminal,
-  { position, timestamp, change, table, before, after }: RowChange,
-  types: ColumnTypes,
+  { position, timestamp, change, table, before, after, types }: ChangeWithTypes,
 ): string {
   const when = new Date(timestamp / 1000).toISOString();
   const paint = change === 'insert' ? colors.green : change === 'update' ? colors.yellow : colors.red;
   const row = jsonRow(after ?? before);
-  const shown = row === null ? '' : ` ${JSON.stringify(withIsoTimestamps(row, types))}`;
+  const shown = row === null ? '' : ` ${JSON.stringify(withIsoTimestamps(row, new Map(Object.entries(types))))}`;
   return `${colors.dim(`${position} ${when}`)} ${paint(change)} ${table}${shown}`;
 }

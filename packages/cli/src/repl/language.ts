@@ -107,9 +107,9 @@ export function parseStatement(text: string, tenantId: number | null): Statement
     case 'status':
       return { type: 'status' };
     case 'use': {
-      const [, extra] = words;
-      const use =
-        extra === undefined ? numbered(words, (id) => ({ type: 'use', tenantId: id })) : surplus('use', extra);
+      // A name or a comment may follow the id. More digits may belong to it, as in `use 1 000`.
+      const [, extra = ''] = words;
+      const use = /^\d/.test(extra) ? surplus('use', extra) : numbered(words, (id) => ({ type: 'use', tenantId: id }));
       return use.type === 'mistake' ? { ...use, deselects: true } : use;
     }
     case 'tenant':
