@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -6,6 +7,7 @@ import { loadFunctions } from '../src/functions/load-functions.ts';
 import { loadMachine } from '../src/machine/load-machine.ts';
 import { loadModule } from '../src/modules/load-module.ts';
 import { nodeHasher } from '../src/platform/checksums.ts';
+import { moduleCases } from './module-cases.ts';
 
 function project(files: Record<string, string>): (name: string) => string {
   const directory = realpathSync(mkdtempSync(join(tmpdir(), 'kimberlite module ')));
@@ -114,4 +116,78 @@ it.each([
     message: expect.stringMatching(message),
     files: expect.arrayContaining([at('app.ts'), at('part.ts')]),
   });
+});
+
+it("gives the results and refusals of Node's own loader", async () => {
+  const cases = Object.entries(moduleCases);
+  const files = cases.flatMap(([, each], i) => Object.entries(each).map(([name, text]) => [`${i}/${name}`, text]));
+  const at = project({
+    ...Object.fromEntries(files),
+    'package.json': '{ "type": "module" }',
+    'node_modules/counter/package.json': '{ "type": "module", "exports": "./main.js" }',
+    'node_modules/counter/main.js': 'export let n = 0; export const add = () => ++n;',
+    'native.js': `const results = [];
+      for (let i = 0; i < ${cases.length}; i++)
+        results.push(await import('./' + i + '/app.js').then((app) => app.default, () => 'refused'));
+      console.log(JSON.stringify(results));`,
+  });
+  const native = JSON.parse(execFileSync(process.execPath, [at('native.js')], { encoding: 'utf8' }));
+  for (const [i, [name]] of cases.entries()) {
+    expect.soft(native[i] === 'refused', name).toBe(name.startsWith('refuses'));
+    const result = await loadModule(at(`${i}/app.js`)).then(
+      ({ exports }) => exports['default'],
+      () => 'refused',
+    );
+    expect.soft(result, name).toEqual(native[i]);
+  }
+});
+
+const typed = {
+  'types.ts': `export interface Shape {} export type Id = number; export default interface Main {}
+    export const limit = 1; const hidden = 2; export enum Level { Low } export enum Level { High = 5 }`,
+  'only-types.ts': 'export type Bare = 1;',
+  'starred.ts': `export type * from './types'; export * from './only-types';`,
+  'index.ts': `import Main, { Id } from './types'; import type { Bare } from './starred'; type Own = 1;
+    export { Shape, limit, Level, default as Other } from './types'; export { Id, Own }; export default Main;
+    export { Shape as Starred, Bare } from './starred'; export { Stats } from 'node:fs'; export { PathLike } from 'node:fs';`,
+};
+
+it('lets TypeScript import and re-export types without saying so', async () => {
+  const at = project({
+    ...typed,
+    'app.ts': `import Main, { Shape, Id, limit, Level } from './index'; export * from './index';
+      export default [limit as Id & Shape & Main, Level.High, ((Shape: Shape) => Shape)(2)];`,
+  });
+  const { exports } = await loadModule(at('app.ts'));
+  expect([exports['default'], exports['limit'], exports['Shape']]).toEqual([[1, 5, 2], 1, undefined]);
+});
+
+it.each([
+  [`import { most } from './types'; () => most;`, '"./types" does not export "most"'],
+  [`import { Shape } from './index'; () => Shape;`, '"./index" does not export "Shape"'],
+  [`import Main from './index'; () => Main;`, '"./index" does not export "default"'],
+  [`export { hidden } from './types';`, '"./types" does not export "hidden"'],
+  [`import { define } from 'kimberlite/machine'; define();`, '"kimberlite/machine" does not export "define"'],
+])('refuses %s in functions and machines', async (line, problem) => {
+  const at = project({ ...typed, 'app.ts': `\n${line}` });
+  for (const load of [loadFunctions, loadMachine])
+    await expect(load(at('app.ts'))).rejects.toThrow(`${problem} (${at('app.ts')}:2)`);
+});
+
+it('keeps the forms beyond Node that 0.3.0 loaded, and their hash', async () => {
+  const files = {
+    'app.ts': `import compiled from './compiled.cjs'; import { a } from './literal.cjs';
+      import { n } from './data.json' assert { type: 'json' }; import assigned from './assigned.cts';
+      export const early = 5; const { late } = await import('./late.ts');
+      export default [compiled, a, n, assigned, late, typeof __dirname, require('./late.ts').late];`,
+    'compiled.cjs': `exports.__esModule = true; exports.default = require('./one.cjs');`,
+    'one.cjs': 'module.exports = 1;',
+    'literal.cjs': 'module.exports = { a: 2 };',
+    'data.json': '{ "n": 3 }',
+    'assigned.cts': `import { a } from './literal.cjs'; import one = require('./one.cjs'); export = a * 2 * one;`,
+    'late.ts': `import { early } from './app.ts'; export const late = early;`,
+  };
+  const { exports, hash } = await loadModule(project(files)('app.ts'));
+  expect(exports['default']).toEqual([1, 2, 3, 4, 5, 'string', 5]);
+  expect(hash).toBe(nodeHasher(Buffer.from(JSON.stringify(Object.values(files)))).slice(0, 12));
 });

@@ -1,50 +1,87 @@
+import { init as initCommonJs, parse as parseCommonJs } from 'cjs-module-lexer';
 import { init, parse } from 'es-module-lexer';
 import { transform } from 'sucrase';
+import { hooks, Links, rewriteEsModule } from './es-module.ts';
 import { isTypeScript } from './resolve-import.ts';
 
 // Node 20 cannot import TypeScript, and never forgets an ES module. So an application's files are compiled to function bodies.
 // Every step keeps the line numbers, which makes stack traces right without a source map.
 
-/** The parameters through which a compiled ES module reaches the loader. */
-export const hooks = { static: '__kimberliteImport', dynamic: '__kimberliteLoad', meta: '__kimberliteMeta' } as const;
-
-/** A file as the body of a function that fills `exports`. */
+/** A file as the body of a function. */
 export interface Compiled {
   readonly body: string;
   /** False for CommonJS. */
   readonly isEsModule: boolean;
-  /** The static imports, in order. They must be loaded before the body runs. */
-  readonly imports: readonly string[];
+  /** The static imports, in order. They must run before the body does. */
+  readonly specifiers: readonly string[];
+  readonly links: Links;
+  /** Whether the file may export a type of this name. That of a JavaScript file may be declared elsewhere. */
+  readonly mayExportType: (name: string) => boolean;
 }
 
 /** Resolves when `compile` may be called. */
-export const ready: Promise<void> = init;
+export const ready: Promise<unknown> = Promise.all([init, initCommonJs()]);
 
-/** Tells the compiler's calls of `require` from the file's own, which may be a variable that it declares. */
-const mark = '__kimberlite:';
+/** The names that Node lets a module import from this CommonJS code, even if the code has not assigned them. */
+export function commonJsNames(body: string): readonly string[] {
+  try {
+    return parseCommonJs(body).exports;
+  } catch {
+    return [];
+  }
+}
 
-/** Throws a `SyntaxError` with the file and line. */
-export function compile(source: string, filePath: string): Compiled {
-  const options = { filePath, disableESTransforms: true, preserveDynamicImport: true };
-  if (filePath.endsWith('.json'))
-    return { body: `module.exports = JSON.parse(${JSON.stringify(source)})`, isEsModule: false, imports: [] };
-  let code = transform(source.replace(/^#!/, '//'), {
-    transforms: isTypeScript(filePath) ? ['typescript'] : [],
-    ...options,
-  }).code;
-  const [found, , , hasModuleSyntax] = parse(code, filePath);
-  const imports: string[] = [];
+/** Redirects `import()` and `import.meta` to the loader, and lists the static imports. */
+function scan(typeless: string): { code: string; specifiers: string[]; hasModuleSyntax: boolean } {
+  const [found, , , hasModuleSyntax] = parse(typeless);
+  const specifiers: string[] = [];
+  let code = typeless;
   for (const { n: specifier = '', s: start, e: end, ss: keyword, d: parenthesis } of [...found].reverse()) {
     const replace = (from: number, to: number, text: string): string => code.slice(0, from) + text + code.slice(to);
     if (parenthesis === -2) code = replace(start, end, hooks.meta);
     else if (parenthesis >= 0) code = replace(keyword, keyword + 'import'.length, hooks.dynamic);
     else {
-      code = replace(start, start, mark);
-      imports.unshift(specifier);
+      // Node 20 still accepts the earlier keyword for import attributes.
+      code = code.slice(0, end) + code.slice(end).replace(/^(.[ \t]*)assert\b/, '$1with');
+      specifiers.unshift(specifier);
     }
   }
-  if (!hasModuleSyntax && !/\.m[jt]s$/.test(filePath) && /\b(module|exports|require)\b/.test(code))
-    return { body: code, isEsModule: false, imports };
-  const body = transform(code, { transforms: ['imports'], ...options }).code;
-  return { body: body.replaceAll(`require('${mark}`, `${hooks.static}('`), isEsModule: true, imports };
+  return { code, specifiers, hasModuleSyntax };
+}
+
+/** The words that occur less often once the types are removed. The name of every type is among them. */
+function removedWords(source: string, typeless: string): ReadonlySet<string> {
+  const word = /[\p{ID_Continue}$]+/gu;
+  const counts = new Map<string, number>();
+  for (const each of source.match(word) ?? []) counts.set(each, (counts.get(each) ?? 0) + 1);
+  for (const each of typeless.match(word) ?? []) counts.set(each, (counts.get(each) ?? 0) - 1);
+  return new Set([...counts].flatMap(([each, count]) => (count > 0 ? each : [])));
+}
+
+function compileScript(source: string, file: string): Compiled {
+  const hasTypes = isTypeScript(file);
+  const typeless = transform(source, { transforms: hasTypes ? ['typescript'] : [], disableESTransforms: true }).code;
+  const hasUnseenTypes = !hasTypes || /\bexport\s+type\s*\*/.test(source);
+  let typeWords: ReadonlySet<string> | undefined;
+  const mayExportType = (name: string): boolean =>
+    hasUnseenTypes || (typeWords ??= removedWords(source, typeless)).has(name);
+  const { code, specifiers, hasModuleSyntax } = scan(typeless);
+  const isEsModule =
+    hasModuleSyntax || /\.m[jt]s$/.test(file) || !(file.endsWith('.cjs') || /\b(module|exports|require)\b/.test(code));
+  const { body, links } = isEsModule ? rewriteEsModule(code, hasTypes) : { body: code, links: new Links() };
+  return { body, isEsModule, specifiers, links, mayExportType };
+}
+
+/** Throws a `SyntaxError` with the file and line. */
+export function compile(source: string, file: string): Compiled {
+  if (file.endsWith('.json')) {
+    const body = `module.exports = JSON.parse(${JSON.stringify(source)})`;
+    return { body, isEsModule: false, specifiers: [], links: new Links(), mayExportType: () => false };
+  }
+  try {
+    return compileScript(source.replace(/^#!/, '//'), file);
+  } catch (error) {
+    const [, problem, line] = /^(.*?)(?: \((\d+):\d+\))?$/s.exec((error as Error).message) ?? [];
+    throw new SyntaxError(`${problem} (${file}${line === undefined ? '' : `:${line}`})`);
+  }
 }

@@ -32,8 +32,6 @@ const loadMsMax = 60_000;
 
 function explain(error: unknown, files: readonly string[]): string {
   if (!(error instanceof Error)) return String(error);
-  const compiler = /^Error transforming (.+?): (.*) \((\d+):\d+\)$/s.exec(error.message);
-  if (compiler !== null) return `${compiler[2]} (${compiler[1]}:${compiler[3]})`;
   const places = [...(error.stack ?? '').matchAll(/(?:^|\(|at )((?:\/|[A-Z]:\\).*?):(\d+)(?::\d+\)?)?$/gm)];
   const place = places.find(([, file = '']) => files.includes(file));
   return place === undefined ? error.message : `${error.message} (${place[1]}:${place[2]})`;

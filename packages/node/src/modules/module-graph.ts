@@ -4,111 +4,206 @@ import { dirname } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { Script } from 'node:vm';
+import { resolve as resolveLikeNode } from 'import-meta-resolve';
 import { applicationSandbox } from '../containment/application-sandbox.ts';
 import { noteApplicationFile } from '../containment/places.ts';
 import { decodeTextFile } from '../platform/text-file.ts';
-import { type Compiled, compile, hooks } from './compile.ts';
+import { FileBindings, type Namespace, PackageBindings } from './bindings.ts';
+import { type Compiled, compile } from './compile.ts';
+import { hooks } from './es-module.ts';
 import { candidatesOf, isFile, isPath, resolveImport } from './resolve-import.ts';
 
-interface Instance extends Compiled {
-  readonly file: string;
-  readonly module: { exports: unknown };
+interface Package {
+  readonly bindings: PackageBindings;
+  readonly load: () => Promise<object>;
 }
 
-/** What `import * as` gives for the exports of an ES module or a CommonJS one. */
-function namespaceOf(exports: unknown): Record<string, unknown> {
-  const members = Object(exports) as Record<string, unknown>;
-  return members['__esModule'] === true ? members : { ...members, default: exports };
+interface Instance {
+  readonly file: string;
+  readonly source: string;
+  readonly compiled: Compiled;
+  readonly bindings: FileBindings;
+  /** Runs the top level. Returns a promise for an ES module, which may await. */
+  readonly main: () => unknown;
+  dependencies: readonly (Instance | Package)[];
+  /** Set once the file or its imports have begun to run. It keeps a failure for later importers. */
+  evaluation: Promise<void> | null;
+  /** The files that it has imported while it ran. */
+  readonly awaited: Set<Instance>;
+}
+
+/** Whether `from` cannot finish before `to` has. */
+function waitsFor(from: Instance, to: Instance): boolean {
+  const reached = new Set([from]);
+  for (const { bindings, awaited } of reached) if (!bindings.hasRun) for (const next of awaited) reached.add(next);
+  return reached.has(to) && !to.bindings.hasRun;
 }
 
 /** Runs an application's files once each. A new graph reads them again, and an unused one is garbage. */
 export class ModuleGraph {
   /** The paths whose change could change the result, including those of imports that were not found. */
   readonly files = new Set<string>();
-  /** The text of each file, in the order of loading. */
+  /** The text of each file, before that of its imports, in the order of running. */
   readonly sources: string[] = [];
   private readonly instances = new Map<string, Instance>();
+  private readonly packages = new Map<string, Package>();
   private readonly sandbox = applicationSandbox();
   private readonly runMsMax: number;
+  private directory = '';
 
   constructor(runMsMax: number) {
     this.runMsMax = runMsMax;
   }
 
-  async load(path: string): Promise<Record<string, unknown>> {
+  async load(path: string): Promise<Namespace> {
     this.files.add(path);
-    return namespaceOf((await this.importFile(realpathSync(path))).exports);
+    const file = realpathSync(path);
+    this.directory = dirname(file);
+    return this.import(this.read(file), undefined);
   }
 
-  private choose(candidates: readonly string[], specifier: string, importer: string): string {
+  private choose(candidates: readonly string[], specifier: string, importer: string, code: string): Instance {
     for (const path of candidates) {
       this.files.add(path);
-      if (isFile(path)) return realpathSync(path);
+      if (isFile(path)) return this.read(realpathSync(path));
     }
-    throw new Error(`${importer} imports ${JSON.stringify(specifier)}, which does not exist`);
+    throw Object.assign(new Error(`${importer} imports ${JSON.stringify(specifier)}, which does not exist`), { code });
+  }
+
+  private find(specifier: string, importer: string): Instance | Package {
+    const target = resolveImport(specifier, importer, this.directory);
+    if ('candidates' in target) return this.choose(target.candidates, specifier, importer, 'ERR_MODULE_NOT_FOUND');
+    const found = this.packages.get(target.id) ?? { bindings: new PackageBindings(), load: target.load };
+    this.packages.set(target.id, found);
+    return found;
   }
 
   private read(file: string): Instance {
+    const known = this.instances.get(file);
+    if (known !== undefined) return known;
     // Git may check out the same file with other line ends.
     const source = decodeTextFile(readFileSync(file)).replaceAll('\r\n', '\n');
-    this.sources.push(source);
     this.files.add(file);
     noteApplicationFile(file);
-    const instance = { file, module: { exports: {} }, ...compile(source, file) };
+    const compiled = compile(source, file);
+    const bindings = new FileBindings(file, compiled);
+    const main = this.instantiate(file, compiled, bindings);
+    const instance: Instance = {
+      file,
+      source,
+      compiled,
+      bindings,
+      main,
+      dependencies: [],
+      evaluation: null,
+      awaited: new Set(),
+    };
     this.instances.set(file, instance);
     return instance;
   }
 
-  /** In an import cycle, the result is a module that has yet to run. */
-  private async importFile(file: string): Promise<Instance['module']> {
-    const known = this.instances.get(file);
-    if (known !== undefined) return known.module;
-    const instance = this.read(file);
-    if (instance.isEsModule) Object.defineProperty(instance.module.exports, '__esModule', { value: true });
-    // A primary that reloads must keep sending heartbeats.
+  /** As in Node, all files are read and their imports checked before any of them runs. */
+  private async import(target: Instance | Package, importer: Instance | undefined): Promise<Namespace> {
+    const added = new Set('file' in target && target.evaluation === null ? [target] : []);
+    for (const instance of added) {
+      const dependencies: (Instance | Package)[] = [];
+      for (const specifier of instance.compiled.specifiers) {
+        // A primary that reloads must keep sending heartbeats.
+        await setImmediate();
+        const found = this.find(specifier, instance.file);
+        instance.bindings.dependencies.set(specifier, found.bindings);
+        dependencies.push(found);
+        if ('file' in found && found.evaluation === null) added.add(found);
+      }
+      instance.dependencies = dependencies;
+    }
+    // An importer that does not await the result finishes meanwhile.
     await setImmediate();
-    const imported = new Map<string, unknown>();
-    for (const specifier of instance.imports) imported.set(specifier, await this.import(specifier, file));
-    await this.run(instance, imported);
-    return instance.module;
+    for (const { bindings } of [...added].reverse()) bindings.check();
+    await this.evaluate(target, importer);
+    // In an import cycle, a file may run before the names of a package are known.
+    for (const { bindings } of added) bindings.check();
+    return target.bindings.namespace();
   }
 
-  private async import(specifier: string, importer: string): Promise<unknown> {
-    const target = resolveImport(specifier, importer);
-    if ('load' in target) return Object.defineProperty({ ...(await target.load()) }, '__esModule', { value: true });
-    return (await this.importFile(this.choose(target.candidates, specifier, importer))).exports;
+  /** In an import cycle, this returns before the target has run. */
+  private async evaluate(target: Instance | Package, importer: Instance | undefined): Promise<void> {
+    if ('load' in target) target.bindings.loaded = (await target.load()) as Namespace;
+    else if (importer === undefined || !waitsFor(target, importer)) {
+      importer?.awaited.add(target);
+      await (target.evaluation ??= this.runAfterImports(target));
+    }
+  }
+
+  private async runAfterImports(instance: Instance): Promise<void> {
+    this.sources.push(instance.source);
+    // A CommonJS file runs at once, or a `require` could find it begun but empty.
+    if (instance.compiled.isEsModule) await setImmediate();
+    else instance.evaluation = Promise.resolve();
+    for (const dependency of instance.dependencies) await this.evaluate(dependency, instance);
+    instance.bindings.check();
+    await this.run(instance);
+    instance.bindings.hasRun = true;
+    // Completes the namespace for a file in a cycle that already holds it.
+    if (instance.compiled.isEsModule) instance.bindings.namespace();
   }
 
   private require(specifier: string, importer: string): unknown {
     if (!isPath(specifier) || specifier.endsWith('.node')) return createRequire(importer)(specifier);
-    const file = this.choose(candidatesOf(specifier, importer), specifier, importer);
-    const known = this.instances.get(file);
-    if (known !== undefined) return known.module.exports;
-    const instance = this.read(file);
-    if (instance.isEsModule) throw new Error(`${importer} requires the ES module ${file}; import it instead`);
-    this.run(instance, new Map());
-    return instance.module.exports;
+    const instance = this.choose(candidatesOf(specifier, importer), specifier, importer, 'MODULE_NOT_FOUND');
+    const { file, compiled, bindings } = instance;
+    if (instance.evaluation !== null) return bindings.required();
+    if (compiled.isEsModule) throw new Error(`${importer} requires the ES module ${file}; import it instead`);
+    this.sources.push(instance.source);
+    instance.evaluation = Promise.resolve();
+    try {
+      this.run(instance);
+    } catch (error) {
+      // As in Node, the next `require` starts afresh.
+      instance.evaluation = null;
+      bindings.module.exports = {};
+      throw error;
+    }
+    bindings.hasRun = true;
+    return bindings.required();
   }
 
-  /** Returns a promise for an ES module, which may await at its top level. */
-  private run({ file, body, isEsModule, module }: Instance, imported: ReadonlyMap<string, unknown>): unknown {
+  /** Declares the variables of an ES module, without running any of its code. */
+  private instantiate(file: string, { body, isEsModule }: Compiled, bindings: FileBindings): Instance['main'] {
+    const { module } = bindings;
+    const url = pathToFileURL(file).href;
     const scope = {
       module,
-      exports: module.exports,
-      require: (specifier: string) => this.require(specifier, file),
+      require: Object.assign((specifier: string) => this.require(specifier, file), {
+        resolve: createRequire(file).resolve,
+      }),
       __filename: file,
       __dirname: dirname(file),
-      [hooks.static]: (specifier: string) => imported.get(specifier),
-      [hooks.dynamic]: async (specifier: unknown) => namespaceOf(await this.import(String(specifier), file)),
-      [hooks.meta]: { url: pathToFileURL(file).href, filename: file, dirname: dirname(file) },
+      [hooks.imports]: bindings.imports(),
+      [hooks.declare]: (getters: [string, () => unknown][]) => (bindings.variables = new Map(getters)),
+      [hooks.dynamic]: async (specifier: unknown) =>
+        this.import(this.find(String(specifier), file), this.instances.get(file)),
+      [hooks.meta]: {
+        url,
+        filename: file,
+        dirname: dirname(file),
+        resolve: (specifier: string) => resolveLikeNode(specifier, url),
+      },
     };
     // The inner function lets the file declare the same names. The wrapper has a line of its own, line 0.
-    const code = `(${Object.keys(scope).join()}) => ${isEsModule ? 'async ' : ''}function () {\n${body}\n}`;
+    const code = `(exports,${Object.keys(scope).join()}) => ${isEsModule ? 'async function*' : 'function'} () {\n${body}\n}`;
     const bind = new Script(code, { filename: file, lineOffset: -1 }).runInThisContext();
-    const main: () => unknown = bind(...Object.values(scope));
+    const call = (self: unknown): unknown => bind(module.exports, ...Object.values(scope)).call(self);
+    if (!isEsModule) return () => void call(module.exports);
+    const steps = call(undefined) as AsyncGenerator;
+    void steps.next();
+    return () => steps.next();
+  }
+
+  private run({ file, main }: Instance): unknown {
     let result: unknown;
     const end = this.sandbox.run(() => {
-      result = main.call(isEsModule ? undefined : module.exports);
+      result = main();
     }, this.runMsMax);
     if (end !== 'done') throw new Error(`${file} ran for more than ${this.runMsMax} ms and was terminated`);
     return result;

@@ -4,7 +4,9 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { resolve as resolveLikeNode } from 'import-meta-resolve';
 
 /** One of the application's own files, which is the first candidate that exists, or a package, which Node loads once. */
-export type Target = { readonly candidates: readonly string[] } | { readonly load: () => Promise<object> };
+export type Target =
+  | { readonly candidates: readonly string[] }
+  | { readonly id: string; readonly load: () => Promise<object> };
 
 /** Serve a module that has no `kimberlite` package beside it, such as one mounted into a container. */
 const ownPackages: ReadonlyMap<string, () => Promise<object>> = new Map<string, () => Promise<object>>([
@@ -35,8 +37,11 @@ export function candidatesOf(specifier: string, importer: string): readonly stri
   return [path, ...[path, `${path}${sep}index`].flatMap((stem) => endings.map((ending) => stem + ending))];
 }
 
-/** Throws if the specifier names a package that is not installed. */
-export function resolveImport(specifier: string, importer: string): Target {
+/**
+ * Throws if the specifier names a package that is not installed.
+ * @param directory That of the application's module. A `file:` URL inside it names one of the application's own files.
+ */
+export function resolveImport(specifier: string, importer: string, directory: string): Target {
   if (isPath(specifier)) return { candidates: candidatesOf(specifier, importer) };
   let url: string;
   try {
@@ -44,11 +49,12 @@ export function resolveImport(specifier: string, importer: string): Target {
   } catch (error) {
     const load = ownPackages.get(specifier);
     if (load === undefined) throw error;
-    return { load };
+    return { id: specifier, load };
   }
   // A workspace package may export TypeScript, and `#name` may stand for one of the application's files.
-  const isOwn = specifier.startsWith('#') && !url.includes('/node_modules/');
+  const isInside = specifier.startsWith(pathToFileURL(directory + sep).href) && !/[?#]/.test(specifier);
+  const isOwn = (specifier.startsWith('#') || isInside) && !url.includes('/node_modules/');
   if (url.startsWith('file:') && (isOwn || isTypeScript(url) || url.endsWith('.json')))
     return { candidates: candidatesOf(fileURLToPath(url), importer) };
-  return { load: () => import(url) };
+  return { id: url, load: () => import(url) };
 }

@@ -1,0 +1,166 @@
+import { type Compiled, commonJsNames } from './compile.ts';
+import { defaultVariable, type Import } from './es-module.ts';
+
+// Finds the variable behind each imported name, by the rules of ECMAScript's ResolveExport.
+
+export type Namespace = Record<string, unknown>;
+
+interface Binding {
+  readonly read: () => unknown;
+  /** The same for two routes to one variable. A package's variables cannot be seen, so their values stand for them. */
+  readonly identity: unknown;
+}
+
+/** The names of a package or a CommonJS file are `pending` until it has run. A `type` is missing, but may be a type's name. */
+type Resolution = Binding | 'missing' | 'type' | 'ambiguous' | 'pending';
+
+/** The names that one search has asked each module for. Re-exports may form a cycle. */
+type Asked = Map<Bindings, Set<string>>;
+
+/** What a module offers to its importers. */
+export interface Bindings {
+  resolve(name: string, asked: Asked): Resolution;
+  /** The names that it may export, with null if there may be more later. */
+  names(seen: Set<Bindings>): readonly (string | null)[];
+  namespace(): Namespace;
+}
+
+const memberOf = (holder: Namespace, name: string): Binding => ({ read: () => holder[name], identity: holder[name] });
+
+/** The exports of a package, which Node loads. */
+export class PackageBindings implements Bindings {
+  loaded: Namespace | undefined;
+
+  resolve(name: string): Resolution {
+    if (this.loaded === undefined) return 'pending';
+    return Object.hasOwn(this.loaded, name) ? memberOf(this.loaded, name) : 'type';
+  }
+
+  names(): readonly (string | null)[] {
+    return this.loaded === undefined ? [null] : Object.keys(this.loaded);
+  }
+
+  namespace(): Namespace {
+    if (this.loaded === undefined) throw new ReferenceError('an import cycle uses a package before it has loaded');
+    return this.loaded;
+  }
+}
+
+/** The imports and exports of one of the application's files. */
+export class FileBindings implements Bindings {
+  /** By specifier. */
+  readonly dependencies = new Map<string, Bindings>();
+  /** The getters of the exported variables. */
+  variables: ReadonlyMap<string, () => unknown> = new Map();
+  readonly module: { exports: unknown } = { exports: {} };
+  hasRun = false;
+  private readonly file: string;
+  private readonly compiled: Compiled;
+  private readonly members: Namespace = Object.create(null, { [Symbol.toStringTag]: { value: 'Module' } });
+  private isComplete = false;
+  private assignedNames: readonly string[] | undefined;
+
+  constructor(file: string, compiled: Compiled) {
+    this.file = file;
+    this.compiled = compiled;
+  }
+
+  /** The object through which the file's code reads its imports. */
+  imports(): Namespace {
+    const imports: Namespace = {};
+    for (const [local, wanted] of this.compiled.links.imports) {
+      let read: (() => unknown) | undefined;
+      Object.defineProperty(imports, local, { get: () => (read ??= this.bind(wanted))() });
+    }
+    return imports;
+  }
+
+  /** Throws a `SyntaxError` if the file imports or re-exports a name that is known not to exist. */
+  check(): void {
+    const { imports, exports } = this.compiled.links;
+    for (const wanted of [...imports.values(), ...exports.values()])
+      if (typeof wanted !== 'string') this.demand(wanted);
+  }
+
+  private bind(wanted: Import): () => unknown {
+    const found = this.demand(wanted);
+    if (found === 'pending') throw new ReferenceError(`Cannot access '${wanted.name}' before initialization`);
+    return found === 'type' ? () => undefined : found.read;
+  }
+
+  private demand(wanted: Import): Binding | 'pending' | 'type' {
+    const found = this.follow(wanted, new Map());
+    if (typeof found === 'object' || found === 'pending' || (found === 'type' && wanted.mayBeType)) return found;
+    const problem = found === 'ambiguous' ? 'has conflicting star exports for' : 'does not export';
+    throw new SyntaxError(`"${wanted.specifier}" ${problem} "${wanted.name}" (${this.file}:${wanted.line})`);
+  }
+
+  private follow({ specifier, name }: Pick<Import, 'specifier' | 'name'>, asked: Asked): Resolution {
+    const from = this.dependencies.get(specifier);
+    if (from === undefined) return 'pending';
+    return name === null ? { read: () => from.namespace(), identity: from } : from.resolve(name, asked);
+  }
+
+  resolve(name: string, asked: Asked): Resolution {
+    const names = asked.get(this) ?? new Set();
+    if (names.has(name)) return 'missing';
+    asked.set(this, names.add(name));
+    const { links, mayExportType } = this.compiled;
+    const entry = links.exports.get(name);
+    if (typeof entry === 'object') return this.follow(entry, asked);
+    const copied = entry === defaultVariable ? links.defaultImport : undefined;
+    if (copied?.mayBeType === true && this.follow(copied, asked) === 'type') return 'type';
+    const read = entry === undefined ? undefined : this.variables.get(entry);
+    if (read !== undefined) return { read, identity: read };
+    const all = name === 'default' ? [] : links.stars.map((specifier) => this.follow({ specifier, name }, asked));
+    if (links.usesCommonJs) all.push(this.resolveCommonJs(name));
+    const found = all.filter((each) => typeof each === 'object');
+    if (all.includes('ambiguous') || new Set(found.map(({ identity }) => identity)).size > 1) return 'ambiguous';
+    if (found[0] !== undefined) return found[0];
+    if (all.includes('pending')) return 'pending';
+    return all.includes('type') || mayExportType(name) ? 'type' : 'missing';
+  }
+
+  /** Unlike in Node, every member may be imported, and a file compiled from an ES module keeps its default export. */
+  private resolveCommonJs(name: string): Resolution {
+    if (!this.hasRun) return 'pending';
+    const members: Namespace = Object(this.module.exports);
+    if (name !== 'default') {
+      const exists = name in Object.prototype ? Object.hasOwn(members, name) : name in members;
+      const isDeclared = exists || (this.assignedNames ??= commonJsNames(this.compiled.body)).includes(name);
+      return isDeclared ? { read: () => members[name], identity: members } : 'missing';
+    }
+    if ((members['__esModule'] || this.compiled.isEsModule) && name in members) return memberOf(members, name);
+    return this.compiled.links.exports.size > 0 ? 'missing' : memberOf(this.module, 'exports');
+  }
+
+  names(seen: Set<Bindings>): readonly (string | null)[] {
+    if (seen.has(this)) return [];
+    seen.add(this);
+    const { exports, stars, usesCommonJs } = this.compiled.links;
+    const assigned = this.hasRun ? ['default', ...Object.keys(Object(this.module.exports))] : [null];
+    const starred = stars.flatMap((specifier) => this.dependencies.get(specifier)?.names(seen) ?? null);
+    return [...exports.keys(), ...(usesCommonJs ? assigned : []), ...starred];
+  }
+
+  /** What `require` returns for the file. */
+  required(): unknown {
+    const { exports, stars } = this.compiled.links;
+    if (exports.size + stars.length === 0) return this.module.exports;
+    return Object.create(null, { __esModule: { value: true }, ...Object.getOwnPropertyDescriptors(this.namespace()) });
+  }
+
+  /** Always the same object. In an import cycle, it gains the pending names later. */
+  namespace(): Namespace {
+    const { members } = this;
+    if (this.isComplete) return members;
+    this.isComplete = true;
+    for (const name of this.names(new Set()).toSorted()) {
+      const found = name === null ? 'pending' : this.resolve(name, new Map());
+      if (found === 'pending') this.isComplete = false;
+      else if (name !== null && typeof found === 'object' && !(name in members))
+        Object.defineProperty(members, name, { get: found.read, enumerable: true });
+    }
+    return this.isComplete ? Object.preventExtensions(members) : members;
+  }
+}
