@@ -2,7 +2,7 @@
 export type { QueryResult, TableQueryInput } from './calls/call-types.ts';
 export { convertInput, untyped } from './calls/convert-input.ts';
 export { checkCommand } from './calls/command-guards.ts';
-export { toDate } from './calls/dates.ts';
+export { parseIsoTime, toDate } from './calls/dates.ts';
 export { type RowMapping, returnedShape } from './calls/row-mapping.ts';
 export type { CallTiming } from './calls/timer-types.ts';
 export type { Default, Fields, Found, Known, Only, Returned, RowInput, WhereInput } from './calls/typed-rows.ts';

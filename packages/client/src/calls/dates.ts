@@ -10,14 +10,19 @@ const remainders = new WeakMap<Date, { readonly timeMs: number; readonly restUs:
 export function toDate(timeUs: number | bigint): Date {
   const signedUs = typeof timeUs === 'number' ? timeUs % 1000 : Number(timeUs % 1000n);
   const restUs = (signedUs + 1000) % 1000;
-  const date = new Date(
-    typeof timeUs === 'number' ? (timeUs - restUs) / 1000 : Number((timeUs - BigInt(restUs)) / 1000n),
-  );
+  const timeMs = typeof timeUs === 'number' ? (timeUs - restUs) / 1000 : Number((timeUs - BigInt(restUs)) / 1000n);
+  return preciseDate(timeMs, restUs);
+}
+
+/** Returns a Date that remembers a microsecond, from 0 to 999, within its millisecond. */
+export function preciseDate(timeMs: number, restUs: number): Date {
+  const date = new Date(timeMs);
   if (restUs !== 0) remainders.set(date, { timeMs: date.getTime(), restUs });
   return date;
 }
 
-function restUsOf(date: Date): number {
+/** The microsecond that the Date remembers, or 0 if it has been changed. */
+export function restUsOf(date: Date): number {
   const known = remainders.get(date);
   return known?.timeMs === date.getTime() ? known.restUs : 0;
 }
@@ -42,8 +47,23 @@ export function toMicros(date: Date, field: string, restUs = restUsOf(date)): nu
  */
 export function toIsoTime(date: Date, field: string): string | number | bigint {
   const timeUs = toMicros(date, field);
+  const text = formatIsoTime(date);
+  return /^\d/.test(text) ? text : timeUs;
+}
+
+/** Like `toISOString`, but with six decimals if the Date has microseconds. */
+export function formatIsoTime(date: Date): string {
   const text = date.toISOString();
-  if (!/^\d/.test(text)) return timeUs;
   const restUs = restUsOf(date);
   return restUs === 0 ? text : `${text.slice(0, -1)}${String(restUs).padStart(3, '0')}Z`;
+}
+
+const isoTime = /^((?:\d{4}|[+-]\d{6})-\d\d-(\d\d))(?:T\d\d:\d\d(?::\d\d(?:\.(\d+))?)?(?:Z|[+-]\d\d:\d\d))?$/;
+
+/** Reads an ISO 8601 date, or a time with its zone, down to the microsecond. Undefined for any other text. */
+export function parseIsoTime(text: string): Date | undefined {
+  const [, date, day, fraction = ''] = isoTime.exec(text) ?? [];
+  // JavaScript takes 30 February for a day in March.
+  if (date === undefined || new Date(date).getUTCDate() !== Number(day)) return undefined;
+  return preciseDate(Date.parse(text), Number(fraction.slice(3, 6).padEnd(3, '0')));
 }

@@ -1,4 +1,5 @@
 import { isRecord, type JsonValue, toBase64 } from '@kimberlite/kernel';
+import { formatIsoTime } from '../calls/dates.ts';
 import { KimberliteError } from '../session/failure.ts';
 import type { CallResult } from '../session/session-types.ts';
 import type { FunctionCalls, FunctionOptions } from './function-calls.ts';
@@ -30,7 +31,7 @@ export type JsonCallReport =
 function plain(value: unknown): JsonValue {
   if (typeof value === 'bigint') return String(value);
   if (typeof value === 'number') return Number.isFinite(value) ? value : null;
-  if (value instanceof Date) return value.toJSON();
+  if (value instanceof Date) return Number.isNaN(value.getTime()) ? null : formatIsoTime(value);
   if (value instanceof Uint8Array) return toBase64(value);
   if (Array.isArray(value) || value instanceof Set || value instanceof Map)
     return Array.from<unknown, JsonValue>(value, plain);

@@ -1,7 +1,10 @@
+import { isNatural } from '@kimberlite/base';
 import { isRecord } from '@kimberlite/kernel';
+import { preciseDate, restUsOf } from '../calls/dates.ts';
 
 // The inputs and results of functions travel as JSON text. A value that JSON lacks is written as `{ "$": kind, "v": content }`, and
 // so is an object that has a member named `$`. The empty text stands for `undefined`. Timers store this text, so it is a format.
+// A Date's microseconds are a third member, `us`, which the SDKs and nodes of 0.3.0 ignore.
 
 /** Ends the walk of a value that contains itself. */
 const depthMax = 64;
@@ -23,7 +26,11 @@ function tagObject(value: object, depth: number): unknown {
   if (depth > depthMax) throw new TypeError(`it is nested more than ${depthMax} levels deep, or contains itself`);
   if (Array.isArray(value)) return Array.from(value, (item) => tag(item, depth));
   if (isRecord(value)) {
-    if (Object.hasOwn(value, '$')) return tagged('object', tagObject(Object.entries(value), depth));
+    if (Object.hasOwn(value, '$'))
+      return tagged(
+        'object',
+        Object.entries(value).map(([name, member]) => [name, tag(member, depth)]),
+      );
     let copy: Record<string, unknown> | undefined;
     for (const name in value) {
       const member = value[name];
@@ -32,7 +39,7 @@ function tagObject(value: object, depth: number): unknown {
     }
     return copy ?? value;
   }
-  if (value instanceof Date) return tagged('date', value.getTime());
+  if (value instanceof Date) return { $: 'date', v: value.getTime(), us: restUsOf(value) || undefined };
   if (value instanceof Uint8Array) return tagged('bytes', base64Of(value));
   if (value instanceof Map || value instanceof Set)
     return tagged(value instanceof Map ? 'map' : 'set', tagObject([...value], depth));
@@ -65,9 +72,10 @@ const bigintDigitsMax = 4_096;
 
 function revive(_name: string, value: unknown): unknown {
   if (!isRecord(value) || !Object.hasOwn(value, '$')) return value;
-  const { $: kind, v: content } = value;
+  const { $: kind, v: content, us = 0 } = value;
   if (kind === 'undefined') return undefined;
-  if (kind === 'date') return new Date(typeof content === 'number' ? content : Number.NaN);
+  if (kind === 'date' && isNatural(us) && us < 1000)
+    return preciseDate(typeof content === 'number' ? content : Number.NaN, us);
   if (typeof content === 'string') {
     if (kind === 'number') return Number(content);
     if (kind === 'bytes') return bytesOfBase64(content);

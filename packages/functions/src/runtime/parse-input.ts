@@ -1,6 +1,7 @@
 import { err, ok, type Result } from '@kimberlite/base';
-import { bytesOfBase64, decodeValue } from '@kimberlite/client/internal';
+import { bytesOfBase64, decodeValue, parseIsoTime } from '@kimberlite/client/internal';
 import type { z } from 'zod';
+import { adaptCoercedDates } from './coerced-dates.ts';
 
 // Callers outside the SDK send plain JSON, in which a Date is ISO 8601 text, a bigint is text or a number, and bytes are base64. Such
 // a value is converted only where the schema has refused it.
@@ -9,7 +10,8 @@ type Issue = z.core.$ZodIssue;
 
 /** Issues that an error message lists. */
 const shownIssuesMax = 3;
-const isoTime = /^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d))?$/;
+/** Matches every input that holds microseconds, as a tagged Date or as ISO 8601 text. */
+const microseconds = /"us":|:\d\d\.\d{4}/;
 const base64 = /^[A-Za-z0-9+/]*={0,2}$/;
 
 /** Undefined if the value is not the JSON form of what the issue asks for. */
@@ -19,7 +21,7 @@ function converted(issue: Issue, value: unknown): unknown {
   if (text === null) return undefined;
   if (expected === 'bigint') return /^-?\d{1,400}$/.test(text) ? BigInt(text) : undefined;
   if (text !== value) return undefined;
-  if (expected === 'date') return isoTime.test(text) ? new Date(text) : undefined;
+  if (expected === 'date') return parseIsoTime(text);
   return expected === 'Uint8Array' && text.length % 4 === 0 && base64.test(text) ? bytesOfBase64(text) : undefined;
 }
 
@@ -53,6 +55,7 @@ export function parseInput(schema: z.ZodType, text: string): Result<unknown, str
   } catch {
     return err('input: must be JSON text');
   }
+  if (microseconds.test(text)) adaptCoercedDates(schema);
   let parsed = schema.safeParse(holder.input);
   if (!parsed.success && text === '') parsed = schema.safeParse({});
   else if (!parsed.success && convert(holder, parsed.error.issues, ['input'])) parsed = schema.safeParse(holder.input);
