@@ -347,6 +347,18 @@ describe('a timer that calls a mutation', () => {
   });
 
   test.each([
+    [3, '*/10 * * * *', { runs: 2, missed: 0 }],
+    [4, '*/10 * * * *', { runs: 2, missed: 10 }],
+    [4, '0 */10 0,1 1 1 * 2030', { runs: 2, missed: 9, state: 'done' }],
+  ])('in protocol version %d, counts the missed times of %s as %j', (version, cron, expected) => {
+    const primary = shop(0);
+    primary.version = version;
+    primary.send([call('later', { timing: { cron } })]);
+    for (let outage = 0; outage < 2; outage++) primary.commit(primary.dueAfter(3_600_000));
+    expect(primary.rows('$timers')).toMatchObject([expected]);
+  });
+
+  test.each([
     [{ timing: { cron: 'often' } }, /five|5|pattern/i],
     [{ timing: { cron: '0 0 * * *', timeZone: 'Mars/Olympus' } }, /zone/i],
     [{ timing: { cron: '0 0 31 2 *' } }, /never due/],

@@ -534,6 +534,8 @@ export interface TimerRun {
   readonly transaction: Transaction;
   /** The next due time of a cron schedule, if it has one. */
   readonly nextAt: number | null;
+  /** The due times of a cron schedule that have passed since `dueAt`. Ignored before protocol version 4. */
+  readonly missed?: number;
   /** The handler was stopped, or refused because it had been, so the timer is retried. Ignored before protocol version 4. */
   readonly isTerminated?: true;
 }

@@ -156,6 +156,8 @@ export const doneTimerKeptMs = 3_600_000;
 export const failedTimerKeptMs = 604_800_000;
 /** The longest wait before a timer tries its tenant's rate quota again under protocol version 2: a minute. */
 export const timerBackoffUsMax = 60_000_000;
+/** The protocol version from which cron timers count `missed`. */
+export const cronMissedVersion = 4;
 /** Retries of a timer whose mutation is missing or was terminated. */
 export const timerRetries = {
   version: 4,

@@ -1,30 +1,82 @@
-import { Cron } from 'croner';
+import { Cron, CronPattern } from 'croner';
+import { dayMs, secondMs, TimeZone } from './time-zone.ts';
+
+// The library only matches local times, because its rule for clock changes depends on the pattern. A local time is due when the
+// clocks first reach it, so a skipped time is due at the change and a repeated time once.
 
 /** Parsed schedules that are kept. Applications use a few, so the cache is simply emptied when it is full. */
 const cachedMax = 256;
-const cached = new Map<string, Cron>();
+/** Days whose missed due times are counted. Counting blocks the primary, and a wrong clock may jump by centuries. */
+const countedDaysMax = 400;
 
-function parse(pattern: string, timezone: string): Cron {
-  // The library would take a pattern with a colon for a single date.
-  if (pattern.includes(':')) throw new TypeError('a schedule has five or six fields, such as "0 3 * * *"');
-  return new Cron(pattern, { timezone });
+const wholeSecondMs = (timeUs: number): number => Math.floor(timeUs / 1_000_000) * secondMs;
+const countBelow = (field: readonly number[], end: number): number =>
+  field.reduce((count, isSet, i) => (isSet && i < end ? count + 1 : count), 0);
+
+class Schedule {
+  private readonly cron: Cron;
+  private readonly fields: Pick<CronPattern, 'hour' | 'minute' | 'second'>;
+  private readonly zone: TimeZone;
+
+  constructor(pattern: string, timeZone: string) {
+    // The library would take a pattern with a colon for a single date.
+    if (pattern.includes(':')) throw new TypeError('a schedule has five or six fields, such as "0 3 * * *"');
+    const { hour, minute, second } = new CronPattern(pattern);
+    this.fields = { hour, minute, second };
+    this.cron = new Cron(pattern, { utcOffset: 0 });
+    this.zone = new TimeZone(timeZone);
+  }
+
+  /** Infinity if the schedule has ended. */
+  next(afterMs: number): number {
+    const local = this.cron.nextRun(new Date(this.zone.reachedAt(afterMs)));
+    return local === null ? Infinity : this.zone.whenReached(local.getTime());
+  }
+
+  /** Each step takes one due time, and then the others up to midnight or a clock change. */
+  count(afterMs: number, untilMs: number): number {
+    const { zone } = this;
+    let count = 0;
+    let dueMs = this.next(afterMs);
+    for (let day = 0; day < countedDaysMax && dueMs <= untilMs; day++) {
+      const localMs = zone.reachedAt(dueMs);
+      const midnightMs = dueMs + dayMs - (localMs % dayMs);
+      const endMs = Math.min(untilMs, Math.min(midnightMs, zone.changeBetween(dueMs, midnightMs)) - secondMs);
+      const secondDueMs = this.next(dueMs);
+      const hasOthers = secondDueMs <= endMs;
+      count += 1 + (hasOthers ? this.timesOfDayUpTo(localMs + endMs - dueMs) - this.timesOfDayUpTo(localMs) : 0);
+      dueMs = hasOthers ? this.next(endMs) : secondDueMs;
+    }
+    return count;
+  }
+
+  private timesOfDayUpTo(localMs: number): number {
+    const { hour, minute, second } = this.fields;
+    const time = new Date(localMs);
+    const [hours, minutes] = [time.getUTCHours(), time.getUTCMinutes()];
+    const wholeMinutes =
+      countBelow(hour, hours) * countBelow(minute, 60) + (hour[hours] ? countBelow(minute, minutes) : 0);
+    const inLastMinute = hour[hours] && minute[minutes] ? countBelow(second, time.getUTCSeconds() + 1) : 0;
+    return wholeMinutes * countBelow(second, 60) + inLastMinute;
+  }
+}
+
+const cached = new Map<string, Schedule>();
+
+function scheduleOf(pattern: string, timeZone: string): Schedule {
+  const key = `${timeZone} ${pattern}`;
+  const schedule = cached.get(key) ?? new Schedule(pattern, timeZone);
+  if (cached.size >= cachedMax) cached.clear();
+  cached.set(key, schedule);
+  return schedule;
 }
 
 /** The first due time after `afterUs`, in microseconds since 1970, or null if there is none. Throws for an invalid schedule. */
 export function nextCronTime(pattern: string, afterUs: number, timeZone = 'UTC'): number | null {
-  const key = `${timeZone} ${pattern}`;
-  const cron = cached.get(key) ?? parse(pattern, timeZone);
-  if (cached.size >= cachedMax) cached.clear();
-  cached.set(key, cron);
-  const afterMs = Math.floor(afterUs / 1000);
-  // In the hour that repeats when clocks go back, the library can return the first occurrence of a time, which has passed.
-  for (let fromMs = afterMs; fromMs <= afterMs + repeatedMsMax; fromMs += repeatedStepMs) {
-    const nextMs = cron.nextRun(new Date(fromMs))?.getTime();
-    if (nextMs === undefined) return null;
-    if (nextMs > afterMs) return nextMs * 1000;
-  }
-  return null;
+  const nextMs = scheduleOf(pattern, timeZone).next(wholeSecondMs(afterUs));
+  return nextMs === Infinity ? null : nextMs * 1000;
 }
 
-const repeatedStepMs = 60_000;
-const repeatedMsMax = 3 * 60 * repeatedStepMs;
+/** The number of due times after `afterUs` and up to `untilUs`. Throws for an invalid schedule. */
+export const countCronTimes = (pattern: string, afterUs: number, untilUs: number, timeZone = 'UTC'): number =>
+  scheduleOf(pattern, timeZone).count(wholeSecondMs(afterUs), wholeSecondMs(untilUs));

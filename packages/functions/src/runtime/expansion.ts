@@ -10,9 +10,9 @@ import {
 } from '@kimberlite/kernel';
 import { isInForce, type ProposedOp, type ProposedRequest, systemClient } from '@kimberlite/vsr';
 import type { Body, KernelStateMachine } from '@kimberlite/wire';
-import { nextCronTime } from './cron.ts';
+import { countCronTimes, nextCronTime } from './cron.ts';
 import { startBytesMax, startMsMax } from './limits.ts';
-import { encodeRequest, encodeTimerRuns, type Ran, RanTimer } from './logged-bodies.ts';
+import { type CronProgress, encodeRequest, encodeTimerRuns, type Ran, RanTimer } from './logged-bodies.ts';
 import {
   type Call,
   callerOf,
@@ -187,18 +187,22 @@ export class Expansion {
       call: { name, input },
     } = due;
     const call: Call = { kind: 'mutation', tenantId, name, input, caller: timerCaller, seesReasons: true };
-    const ran = new RanTimer(call, due, this.nextTime(due));
+    const ran = new RanTimer(call, due, this.cronProgress(due));
     this.timerRuns.push(ran);
     this.runCall(ran, recording);
     return ran.logged();
   }
 
   /** One run stands for all due times that have passed. A schedule that this node cannot interpret ends with this run. */
-  private nextTime({ call: { cron, timeZone } }: DueCall): number | null {
+  private cronProgress({ dueAt, call: { cron, timeZone } }: DueCall): CronProgress {
+    if (cron === undefined) return { nextAt: null };
+    const { timestamp, version } = this.op;
     try {
-      return cron === undefined ? null : nextCronTime(cron, this.op.timestamp, timeZone);
+      const nextAt = nextCronTime(cron, timestamp, timeZone);
+      const missed = isInForce('cron-missed', version) ? countCronTimes(cron, dueAt, timestamp, timeZone) : 0;
+      return missed === 0 ? { nextAt } : { nextAt, missed };
     } catch {
-      return null;
+      return { nextAt: null };
     }
   }
 }

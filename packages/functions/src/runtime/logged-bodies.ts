@@ -95,18 +95,21 @@ export function encodeRequest(
   return joinCommands(items);
 }
 
+/** What the kernel, which has no calendar, needs to know of a timer's cron schedule. */
+export type CronProgress = Pick<TimerRun, 'nextAt' | 'missed'>;
+
 /** The run of a timer's mutation. */
 export class RanTimer implements Ran {
   readonly call: Call;
   ending = notRun;
   recording: Recording | null = null;
   private readonly due: DueCall;
-  private readonly nextAt: number | null;
+  private readonly progress: CronProgress;
 
-  constructor(call: Call, due: DueCall, nextAt: number | null) {
+  constructor(call: Call, due: DueCall, progress: CronProgress) {
     this.call = call;
     this.due = due;
-    this.nextAt = nextAt;
+    this.progress = progress;
   }
 
   /** A timer keeps only the code of a failure, so it needs no text. */
@@ -123,7 +126,7 @@ export class RanTimer implements Ran {
       result: '',
       ...(failure && { failure }),
     };
-    return { timer, scheduledAt, dueAt, transaction, nextAt: this.nextAt, ...(isTerminated && { isTerminated }) };
+    return { timer, scheduledAt, dueAt, transaction, ...this.progress, ...(isTerminated && { isTerminated }) };
   }
 }
 

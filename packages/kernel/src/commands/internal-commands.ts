@@ -12,11 +12,18 @@ type InternalType = InternalCommand['type'];
 
 function readTimerRun(value: unknown): TimerRun | null {
   if (!isRecord(value)) return null;
-  const { timer, scheduledAt, dueAt, nextAt } = value;
+  const { timer, scheduledAt, dueAt, nextAt, missed } = value;
   const transaction = validateInVersion(value['transaction'], functionsVersion);
   if (!transaction.ok || transaction.value.type !== 'Transaction' || typeof timer !== 'string') return null;
   if (!isNatural(scheduledAt) || !isNatural(dueAt) || !(nextAt === null || isNatural(nextAt))) return null;
-  const run = { timer, scheduledAt, dueAt, transaction: transaction.value, nextAt };
+  const run = {
+    timer,
+    scheduledAt,
+    dueAt,
+    transaction: transaction.value,
+    nextAt,
+    ...(isNatural(missed) && { missed }),
+  };
   return value['isTerminated'] === true ? { isTerminated: true, ...run } : run;
 }
 

@@ -3,6 +3,7 @@ import { unpack } from '../codec/packed.ts';
 import type { TimerCall, TimerRun, Transaction } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import {
+  cronMissedVersion,
   doneTimerKeptMs,
   failedTimerKeptMs,
   fairSharesVersion,
@@ -180,7 +181,9 @@ function recordCall(
     joinQueue(draft, { tenantId, timer: timer.timer, dueAt, name: call.name, cause }, retry);
     return;
   }
-  update(draft, tenantId, key, ...afterRun(draft, timer, dueAt, error, called.nextAt));
+  const [set, expiresAt] = afterRun(draft, timer, dueAt, error, called.nextAt);
+  const missed = draft.version >= cronMissedVersion ? (called.missed ?? 0) : 0;
+  update(draft, tenantId, key, missed === 0 ? set : { missed: timer.missed + missed, ...set }, expiresAt);
   if (retry !== undefined) leaveQueue(draft, tenantId, retry);
 }
 

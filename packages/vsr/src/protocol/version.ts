@@ -46,6 +46,8 @@ export const features = {
   'halted-requests': 4,
   /** A timer whose mutation is missing or was terminated is retried (the kernel's `timerRetries`). */
   'timer-retries': 4,
+  /** The run of a cron timer counts the due times that it has missed (the kernel's `cronMissedVersion`). */
+  'cron-missed': 4,
   /** Tables remember replaced settings, and calls may carry `types` (the kernel's `definitionsVersion`). */
   definitions: 4,
   /** `ignoreCase` follows a frozen Unicode table (the kernel's `foldingOf`). */
