@@ -191,3 +191,12 @@ it('keeps the forms beyond Node that 0.3.0 loaded, and their hash', async () => 
   expect(exports['default']).toEqual([1, 2, 3, 4, 5, 'string', 5]);
   expect(hash).toBe(nodeHasher(Buffer.from(JSON.stringify(Object.values(files)))).slice(0, 12));
 });
+
+it.each(['export const a = ;', 'export const a = (;', 'exports.a = ;'])(
+  'names the line of %j in JavaScript',
+  async (line) => {
+    await expect(loadModule(project({ 'app.js': `\n${line}` })('app.js'))).rejects.toThrow(
+      /Unexpected token.*app\.js:2\)$/,
+    );
+  },
+);

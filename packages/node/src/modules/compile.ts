@@ -31,9 +31,19 @@ export function commonJsNames(body: string): readonly string[] {
   }
 }
 
+function lex(code: string): ReturnType<typeof parse> {
+  try {
+    return parse(code);
+  } catch (error) {
+    // The compiler's error says what is wrong, which the lexer's does not.
+    transform(code, { transforms: [] });
+    throw error;
+  }
+}
+
 /** Redirects `import()` and `import.meta` to the loader, and lists the static imports. */
 function scan(typeless: string): { code: string; specifiers: string[]; hasModuleSyntax: boolean } {
-  const [found, , , hasModuleSyntax] = parse(typeless);
+  const [found, , , hasModuleSyntax] = lex(typeless);
   const specifiers: string[] = [];
   let code = typeless;
   for (const { n: specifier = '', s: start, e: end, ss: keyword, d: parenthesis } of [...found].reverse()) {
@@ -60,7 +70,9 @@ function removedWords(source: string, typeless: string): ReadonlySet<string> {
 
 function compileScript(source: string, file: string): Compiled {
   const hasTypes = isTypeScript(file);
-  const typeless = transform(source, { transforms: hasTypes ? ['typescript'] : [], disableESTransforms: true }).code;
+  const typeless = hasTypes
+    ? transform(source, { transforms: ['typescript'], disableESTransforms: true }).code
+    : source;
   const hasUnseenTypes = !hasTypes || /\bexport\s+type\s*\*/.test(source);
   let typeWords: ReadonlySet<string> | undefined;
   const mayExportType = (name: string): boolean =>
