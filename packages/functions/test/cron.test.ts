@@ -56,7 +56,7 @@ describe.each([
   });
 });
 
-test('counts a year of seconds, and stops counting after a jump of the clock', () => {
-  expect(countCronTimes('* * * * * *', us('2023-01-01'), us('2024-01-01'), 'Europe/Berlin')).toBe(365 * 86_400 - 3_600);
-  expect(countCronTimes('@daily', us('2023-01-01'), us('2200-01-01'))).toBe(400);
+test('counts three months of seconds, and stops counting after a jump of the clock', () => {
+  expect(countCronTimes('* * * * * *', us('2023-10-01'), us('2024-01-01'), 'Europe/Berlin')).toBe(92 * 86_400 - 3_600);
+  expect(countCronTimes('@daily', us('2023-01-01'), us('2200-01-01'))).toBe(100);
 });

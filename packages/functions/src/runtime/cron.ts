@@ -7,7 +7,7 @@ import { dayMs, secondMs, TimeZone } from './time-zone.ts';
 /** Parsed schedules that are kept. Applications use a few, so the cache is simply emptied when it is full. */
 const cachedMax = 256;
 /** Days whose missed due times are counted. Counting blocks the primary, and a wrong clock may jump by centuries. */
-const countedDaysMax = 400;
+const countedDaysMax = 100;
 
 const wholeSecondMs = (timeUs: number): number => Math.floor(timeUs / 1_000_000) * secondMs;
 const countBelow = (field: readonly number[], end: number): number =>
