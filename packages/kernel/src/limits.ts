@@ -282,10 +282,11 @@ export const retainSecondsMax = 3_155_760_000;
 /** Maximum nesting depth of a command, including its own levels. */
 export const commandDepthMax = nestingMax + 8;
 
-assert(queryReplyBytesMax + rowBytesMax <= replyBytesMax, 'the largest answer fits into a reply');
-assert(rowBytesMax * 2 <= requestBodyBytesMax, 'the largest row fits into a request, also as JSON');
-assert(
+// Marked as pure so that a browser bundle leaves them out. Every test that loads the kernel runs them.
+/* @__PURE__ */ assert(queryReplyBytesMax + rowBytesMax <= replyBytesMax, 'the largest answer fits into a reply');
+/* @__PURE__ */ assert(rowBytesMax * 2 <= requestBodyBytesMax, 'the largest row fits into a request, also as JSON');
+/* @__PURE__ */ assert(
   requestBodyBytesMax * (packedGrowthMax + 1) <= recordBytesMax,
   'what one request adds to state fits into a record',
 );
-assert(queryLimitMax <= rowsExaminedMax, 'the largest page is within the scan limit');
+/* @__PURE__ */ assert(queryLimitMax <= rowsExaminedMax, 'the largest page is within the scan limit');
