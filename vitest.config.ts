@@ -65,28 +65,40 @@ function project(name: string, test: { exclude?: string[] } & Record<string, unk
   };
 }
 
+/** A few simulator seeds, and one cluster with functions and live queries through failovers. */
+const smoke = ['test/e2e/sim/campaign.test.ts', 'test/e2e/watch/live-calls.test.ts'];
+
+/** `npm test` runs the first part, and `npm run test:rest` the second. */
+const parts = {
+  quick: [
+    project('unit', {
+      include: ['packages/*/test/**/*.test.ts'],
+      exclude: [named('slow'), named('long'), named('mock'), named('alone')],
+    }),
+    project('smoke', { include: smoke, maxWorkers: 2, sequence: { groupOrder: 1 } }),
+  ],
+  rest: [
+    // Replacing a module works only on source that Vitest loads itself.
+    project('mocking', { include: [named('mock')] }, true),
+    project('slow', {
+      include: ['packages/*/test/**/*.{slow,long}.test.ts', 'sim/test/**/*.test.ts'],
+      exclude: [named('mock')],
+    }),
+    // Clusters of real processes.
+    project('end-to-end', {
+      include: ['test/**/*.test.ts'],
+      exclude: [named('alone'), ...smoke],
+      maxWorkers: 2,
+      sequence: { groupOrder: 1 },
+    }),
+    project('measuring', { include: [named('alone')], maxWorkers: 1, sequence: { groupOrder: 2 } }),
+  ],
+};
+const part = process.env['TEST_PART'];
+
 export default defineConfig({
   test: {
     sequence: { sequencer: LongestFirst },
-    projects: [
-      project('unit', {
-        include: ['packages/*/test/**/*.test.ts'],
-        exclude: [named('slow'), named('long'), named('mock'), named('alone')],
-      }),
-      // Replacing a module works only on source that Vitest loads itself.
-      project('mocking', { include: [named('mock')] }, true),
-      project('slow', {
-        include: ['packages/*/test/**/*.{slow,long}.test.ts', 'sim/test/**/*.test.ts'],
-        exclude: [named('mock')],
-      }),
-      // Clusters of real processes.
-      project('end-to-end', {
-        include: ['test/**/*.test.ts'],
-        exclude: [named('alone')],
-        maxWorkers: 2,
-        sequence: { groupOrder: 1 },
-      }),
-      project('measuring', { include: [named('alone')], maxWorkers: 1, sequence: { groupOrder: 2 } }),
-    ],
+    projects: part === 'quick' || part === 'rest' ? parts[part] : [...parts.quick, ...parts.rest],
   },
 });

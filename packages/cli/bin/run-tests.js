@@ -44,8 +44,10 @@ function readReport(file) {
 
 /** Returns the exit code: vitest's own, or 1 when a check or the report says otherwise. */
 export async function runTests(vitestArgs) {
+  // Arguments select among all tests. vitest.config.ts defines the parts.
+  const part = process.env.TEST_PART ?? (vitestArgs.length > 0 ? 'all' : 'quick');
   let failedChecks = 0;
-  for (const check of vitestArgs.length > 0 ? [] : checks) {
+  for (const check of vitestArgs.length > 0 || part === 'rest' ? [] : checks) {
     process.stdout.write(`kimberlite: ${check.name} …\n`);
     if (run(node, check.args, {}) !== 0) {
       failedChecks += 1;
@@ -56,7 +58,7 @@ export async function runTests(vitestArgs) {
   try {
     const report = join(directory, 'report.json');
     const reporters = ['--reporter=default', '--reporter=json', `--outputFile.json=${report}`];
-    const env = { ...process.env, TEST_FROM_BUILD: '1' };
+    const env = { ...process.env, TEST_FROM_BUILD: '1', TEST_PART: part };
     const code = run(node, ['node_modules/vitest/vitest.mjs', 'run', ...reporters, ...vitestArgs], { env });
     const total = countTests(readReport(report));
     // An error outside every test (an unhandled rejection, a crash of the runner) shows in the exit code only.
