@@ -130,7 +130,7 @@ test('a lock is taken and renewed while writes wait for a live query that does n
   const version = async () => (await tenant.table('_locks').get({ name: 'job' }, { select: ['$version'] })).$version;
   await expect.poll(version, wait).toBeGreaterThan(lock.token);
   expect(hold).not.toHaveBeenCalled();
-  await own.table('left').insert({ id: 1 });
+  await own.table('left').insert({ id: 1 }, { timeoutMs: 5_000 });
   expect([show(), startQuery.mock.calls.length, hold.mock.calls.length]).toEqual(['loading', 1, 1]);
   await client.close();
 });
