@@ -12,8 +12,12 @@ const patterns: Record<string, (hour: number, minute: number, weekday: number) =
   '*/15 * * * *': () => true,
   '30 4,23 * * FRI,SAT': (h, m, d) => (h === 4 || h === 23) && m === 30 && d >= 5,
   '@hourly': (_, m) => m === 0,
+  '45 * * * SUN': (_, m, d) => m === 45 && d === 0,
   '@daily': (h, m) => h === 0 && m === 0,
 };
+
+/** These also run while an hour repeats. */
+const everyHour = ['*/15 * * * *', '@hourly', '45 * * * SUN'];
 
 describe.each([
   ['Europe/Berlin', '2023-03-26', '2023-10-29'],
@@ -37,6 +41,7 @@ describe.each([
       const due = instants.filter((_, i) => {
         const passed: Date[] = [];
         while (reached < shown[i]) passed.push(new Date((reached += stepMs)));
+        if (everyHour.includes(pattern) && i > 0) passed.push(new Date(shown[i]));
         return passed.some((time) => matches(time.getUTCHours(), time.getUTCMinutes(), time.getUTCDay()));
       });
       const starts = instants.filter((at, i) => at < due.at(-1) && (i % 16 === 0 || Math.abs(i - change) < 10));
@@ -57,6 +62,6 @@ describe.each([
 });
 
 test('counts three months of seconds, and stops counting after a jump of the clock', () => {
-  expect(countCronTimes('* * * * * *', us('2023-10-01'), us('2024-01-01'), 'Europe/Berlin')).toBe(92 * 86_400 - 3_600);
+  expect(countCronTimes('* * * * * *', us('2023-10-01'), us('2024-01-01'), 'Europe/Berlin')).toBe(92 * 86_400);
   expect(countCronTimes('@daily', us('2023-01-01'), us('2200-01-01'))).toBe(100);
 });

@@ -2,7 +2,8 @@ import { Cron, CronPattern } from 'croner';
 import { dayMs, secondMs, TimeZone } from './time-zone.ts';
 
 // The library only matches local times, because its rule for clock changes depends on the pattern. A local time is due when the
-// clocks first reach it, so a skipped time is due at the change and a repeated time once.
+// clocks first reach it, so a skipped time is due at the change and a repeated time once. A pattern for every hour sets a pace
+// rather than a time of day, so it also runs while an hour repeats.
 
 /** Parsed schedules that are kept. Applications use a few, so the cache is simply emptied when it is full. */
 const cachedMax = 256;
@@ -29,8 +30,18 @@ class Schedule {
 
   /** Infinity if the schedule has ended. */
   next(afterMs: number): number {
-    const local = this.cron.nextRun(new Date(this.zone.reachedAt(afterMs)));
-    return local === null ? Infinity : this.zone.whenReached(local.getTime());
+    const { zone } = this;
+    const localMs = this.nextLocal(zone.reachedAt(afterMs));
+    const firstMs = localMs === Infinity ? Infinity : zone.whenReached(localMs);
+    const repeated = this.fields.hour.every(Boolean) ? zone.repetitionNear(afterMs) : null;
+    if (repeated === null) return firstMs;
+    const offsetMs = zone.offsetAt(repeated.fromMs);
+    const againMs = this.nextLocal(Math.max(afterMs, repeated.fromMs - secondMs) + offsetMs) - offsetMs;
+    return againMs < repeated.toMs ? Math.min(firstMs, againMs) : firstMs;
+  }
+
+  private nextLocal(afterLocalMs: number): number {
+    return this.cron.nextRun(new Date(afterLocalMs))?.getTime() ?? Infinity;
   }
 
   /** Each step takes one due time, and then the others up to midnight or a clock change. */
@@ -39,7 +50,7 @@ class Schedule {
     let count = 0;
     let dueMs = this.next(afterMs);
     for (let day = 0; day < countedDaysMax && dueMs <= untilMs; day++) {
-      const localMs = zone.reachedAt(dueMs);
+      const localMs = dueMs + zone.offsetAt(dueMs);
       const midnightMs = dueMs + dayMs - (localMs % dayMs);
       const endMs = Math.min(untilMs, Math.min(midnightMs, zone.changeBetween(dueMs, midnightMs)) - secondMs);
       const secondDueMs = this.next(dueMs);

@@ -15,7 +15,7 @@ export class TimeZone {
       timeZone === 'UTC' ? null : new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
   }
 
-  private offsetAt(atMs: number): number {
+  offsetAt(atMs: number): number {
     const match = /GMT(.)(\d+):(\d+)(?::(\d+))?/.exec(this.format?.format(atMs) ?? '');
     if (match === null) return 0;
     const [, sign, hours, minutes, seconds = 0] = match;
@@ -40,6 +40,14 @@ export class TimeZone {
     const [earlierMs, offsetMs] = [this.offsetAt(atMs - dayMs), this.offsetAt(atMs)];
     if (earlierMs <= offsetMs) return atMs + offsetMs;
     return Math.max(atMs + offsetMs, this.changeBetween(atMs - dayMs, atMs) - secondMs + earlierMs);
+  }
+
+  /** The period in which the clocks show local times again, if one starts within a day of `nearMs`. Its end is exclusive. */
+  repetitionNear(nearMs: number): { readonly fromMs: number; readonly toMs: number } | null {
+    const backMs = this.offsetAt(nearMs - dayMs) - this.offsetAt(nearMs + dayMs);
+    if (backMs <= 0) return null;
+    const fromMs = this.changeBetween(nearMs - dayMs, nearMs + dayMs);
+    return { fromMs, toMs: fromMs + backMs };
   }
 
   /** The first instant at which the clocks show this local time or a later one. */
