@@ -136,10 +136,10 @@ it('reports a `with` that contains itself', async () => {
   await expect(tenant.table(shop.agents).query({ with: wanted })).rejects.toMatchObject({ code: 'InvalidCommand' });
 });
 
-it('reports a column that a related table has lost', async () => {
+it('reports a required column that a related table has lost', async () => {
   const { tenant, orders } = await start();
-  await tenant.alterTable('order_lines', { drop: ['shipped'] });
-  const details = { table: 'order_lines', column: 'shipped' };
-  await expect(orders.query({ with: { lines: true } })).rejects.toMatchObject({ code: 'ColumnNotFound', details });
-  expect((await orders.query({ with: { lines: { select: ['quantity'] } } })).rows).toHaveLength(2);
+  await tenant.alterTable('customers', { drop: ['joined'] });
+  const details = { table: 'customers', column: 'joined' };
+  await expect(orders.query({ with: { customer: true } })).rejects.toMatchObject({ code: 'ColumnNotFound', details });
+  expect((await orders.query({ with: { customer: { select: ['email'] } } })).rows).toHaveLength(2);
 });

@@ -5,7 +5,7 @@ import { call, Primary } from './primary.ts';
 
 const schema = defineSchema({
   posts: defineTable('posts', {
-    columns: { id: 'int', at: 'timestamp', parentId: 'int?', title: 'text?' },
+    columns: { id: 'int', at: 'timestamp', parentId: 'int?', title: { type: 'text', default: '' } },
     primaryKey: ['id'],
     references: { parent: { columns: ['parentId'], table: 'posts', inverse: 'replies' } },
   }),
@@ -37,11 +37,11 @@ test('a handler reads related rows with Dates', () => {
   const primary = start();
   expect(primary.ask('parentAt', 1)).toEqual({ 'parent.at': at });
   expect(primary.ask('thread', at)).toEqual([
-    { id: 1, at, parentId: 1, title: null, replies: [{ at, 'parent.at': at }] },
+    { id: 1, at, parentId: 1, title: '', replies: [{ at, 'parent.at': at }] },
   ]);
 });
 
-test('a call that reads a dropped column fails and writes nothing', () => {
+test('a call that reads a dropped required column fails and writes nothing', () => {
   const primary = start();
   primary.send([{ type: 'AlterTable', tenantId: 1, table: 'posts', drop: ['title'] }]);
   const failure = { code: 'FunctionFailed', message: expect.stringContaining('has no column "title"') };

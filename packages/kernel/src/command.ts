@@ -3,6 +3,7 @@ import type { Fields } from './values/packed-fields.ts';
 import type { PackedJson } from './values/packed-json.ts';
 import type { PackedWhere } from './values/packed-where.ts';
 import type { Column, ColumnInput, ColumnType, Row, Value } from './values/value.ts';
+import type { ExpectedTypes } from './values/column-types.ts';
 
 // Commands in the form that `validate` returns: normalised, so that each meaning has one form. They are plain data that
 // survives JSON and MessagePack, and `validate` accepts its own output unchanged.
@@ -10,6 +11,11 @@ import type { Column, ColumnInput, ColumnType, Row, Value } from './values/value
 interface Idempotent {
   /** Deduplicates retries: 1 to 128 UTF-8 bytes chosen by the client, kept in the tenant's idempotency window. */
   readonly idempotencyId?: string;
+}
+
+/** What a typed table adds to a write, a Transaction or a Schedule. Needs protocol version 4. */
+export interface Expecting {
+  readonly types?: ExpectedTypes | undefined;
 }
 
 interface Creating extends Idempotent {

@@ -16,7 +16,8 @@ export { beginRestore, finishRestore } from './restore/restore.ts';
 export { refounded } from './version-1/restore.ts';
 export { showCell, showRow, toJson } from './values/cell.ts';
 export { columnRules } from './values/column-rules.ts';
-export { columnTypes, isColumnType } from './values/column-types.ts';
+export { isCanonicalDecimal } from './values/decimal.ts';
+export { columnTypes, type ExpectedTypes, isColumnType, typeSet } from './values/column-types.ts';
 export { toBase64 } from './values/text-forms.ts';
 export type * from './command.ts';
 export {
@@ -57,7 +58,7 @@ export { type PreparedShape, prepareShape } from './shapes/prepare-shape.ts';
 export { CallReader, plainCommand } from './shapes/read-call.ts';
 export { CallWriter } from './shapes/write-call.ts';
 export { cascadeTables, connectedTables } from './constraints/relations.ts';
-export { checkId, columnId, columnTypeId, referenceId } from './constraints/setting-ids.ts';
+export { checkId, columnId, columnTypeId, referenceId, renamedId } from './constraints/setting-ids.ts';
 export { conversions } from './values/conversions.ts';
 export { namedKey } from './values/key.ts';
 export * from './limits.ts';

@@ -5,14 +5,15 @@ import { startDatabase } from '../src/index.ts';
 
 const define = (columns: object) =>
   defineTable('people', { columns: { id: 'int', ...columns } as { id: 'int'; fax: 'text?' }, primaryKey: ['id'] });
-const peopleTable = define({ fax: 'text?' });
+const nullable = define({ fax: 'text?' });
+const required = define({ fax: { type: 'text', default: '' } });
 const missing = {
   code: 'ColumnNotFound',
   message: expect.stringMatching(/table "people" has no column "fax".*update the definition/),
   details: { table: 'people', column: 'fax' },
 };
 
-async function start() {
+async function start(peopleTable = nullable) {
   const db = await startDatabase();
   onTestFinished(() => db.close());
   await db.createTenant({ tenantId: 1, name: 'test' });
@@ -28,9 +29,12 @@ async function first<T>(items: AsyncIterable<T>): Promise<T | undefined> {
   return undefined;
 }
 
-describe.each([{ drop: ['fax'] }, { rename: { fax: 'phone' } }])('after %o', (change) => {
+describe.each([
+  ['a required column is dropped', { drop: ['fax'] }, required],
+  ['a nullable column is renamed', { rename: { fax: 'phone' } }, nullable],
+])('after %s', (_, change, peopleTable) => {
   it('a read of the column fails, and a read of the others works', async () => {
-    const { tenant, people } = await start();
+    const { tenant, people } = await start(peopleTable);
     await people.get({ id: 1 });
     await tenant.alterTable('people', change);
     const reads = [
@@ -46,10 +50,13 @@ describe.each([{ drop: ['fax'] }, { rename: { fax: 'phone' } }])('after %o', (ch
     expect((await people.query({ aggregates: { n: 'count' } })).rows).toEqual([{ n: 1 }]);
   });
 
-  it('a write that returns the column says that it took effect', async () => {
-    const { tenant, people } = await start();
+  it('a write that returns the column says whether it took effect', async () => {
+    const { tenant, people } = await start(peopleTable);
     await tenant.alterTable('people', change);
-    const failure = { ...missing, outcome: 'unknown', message: expect.stringContaining('the write took effect') };
+    const failure =
+      'drop' in change
+        ? { ...missing, outcome: 'unknown', message: expect.stringContaining('the write took effect') }
+        : { ...missing, outcome: 'not-applied' };
     await expect(people.insert({ id: 2 }, { returning: true })).rejects.toMatchObject(failure);
     const both = tenant.transaction((tx) => {
       tx.table(peopleTable).insert({ id: 3 }, { returning: ['id'] });
@@ -57,11 +64,11 @@ describe.each([{ drop: ['fax'] }, { rename: { fax: 'phone' } }])('after %o', (ch
     });
     await expect(both).rejects.toMatchObject(failure);
     const { returned } = await tenant.transaction((tx) => tx.table(peopleTable).deleteWhere({}, { returning: ['id'] }));
-    expect(returned.rows).toHaveLength(4);
+    expect(returned.rows).toHaveLength('drop' in change ? 4 : 1);
   });
 
   it('a watch yields the earlier changes and then fails', async () => {
-    const { tenant, people } = await start();
+    const { tenant, people } = await start(peopleTable);
     const { position } = await tenant.alterTable('people', change);
     await people.insert({ id: 2 });
     const batches = people.watch({ from: 0 }).batches();
@@ -72,7 +79,7 @@ describe.each([{ drop: ['fax'] }, { rename: { fax: 'phone' } }])('after %o', (ch
   });
 
   it('a live query of the other columns continues', async () => {
-    const { tenant, people } = await start();
+    const { tenant, people } = await start(peopleTable);
     const results = people.live({ select: ['id'] })[Symbol.asyncIterator]();
     await results.next();
     await tenant.alterTable('people', change);
@@ -82,14 +89,55 @@ describe.each([{ drop: ['fax'] }, { rename: { fax: 'phone' } }])('after %o', (ch
   });
 });
 
+it('a row lacks a nullable column that is not added yet, and can be written back', async () => {
+  const { tenant } = await start();
+  const newer = define({ email: 'text?' });
+  const people = tenant.table(newer);
+  const rows = [
+    await people.get({ id: 1 }),
+    await first(people.scan()),
+    (await first(people.live()))?.rows[0],
+    (await first(people.watch({ from: 0 })))?.after,
+    await tenant.transact((tx) => tx.table(newer).get({ id: 1 })),
+  ];
+  rows.push((await people.upsert(rows[0], { returning: true })).row);
+  for (const row of rows) expect(row).toStrictEqual({ id: 1, fax: 'a' });
+});
+
+it('a running watch fails when a nullable column is renamed', async () => {
+  const { tenant, people } = await start();
+  const changes = people.watch({ from: 0 })[Symbol.asyncIterator]();
+  await changes.next();
+  await tenant.alterTable('people', { rename: { fax: 'phone' } });
+  await people.insert({ id: 2 });
+  await expect(changes.next()).rejects.toMatchObject(missing);
+});
+
+it('an older version does not add an empty column in place of a renamed one', async () => {
+  const { tenant, people } = await start(required);
+  await tenant.alterTable('people', { rename: { fax: 'phone' } });
+  expect(await tenant.migrate(required, { extraColumns: 'keep' })).toMatchObject({
+    changes: [],
+    kept: [expect.stringContaining('fax')],
+  });
+  await expect(people.get({ id: 1 })).rejects.toMatchObject(missing);
+  const both = define({ phone: required.columns.fax, fax: 'int?' });
+  expect((await tenant.migrate(both, { extraColumns: 'keep' })).changes).toEqual(['add column people.fax int?']);
+});
+
 describe('a change that is older than a column', () => {
   it('shows the default or null', async () => {
     const { tenant } = await start();
     const since = new Date(0);
-    const wider = define({ fax: 'text?', age: 'int?', since: { type: 'timestamp', default: since } });
+    const wider = define({
+      fax: 'text?',
+      age: 'int?',
+      since: { type: 'timestamp', default: since },
+      fee: { type: 'decimal', default: '1.50' },
+    });
     await tenant.migrate(wider);
     const change = await first(tenant.table(wider).watch({ from: 0 }));
-    expect(change?.after).toEqual({ id: 1, fax: 'a', age: null, since });
+    expect(change?.after).toEqual({ id: 1, fax: 'a', age: null, since, fee: '1.5' });
   });
 
   it('fails if the column may have had another name', async () => {

@@ -59,11 +59,11 @@ const pinned: Readonly<Record<number, string>> = {
   1: '19ae16653d8315b860034693ff1db8bc',
   2: '3d03f5fec845c040aa2612040561ca27',
   3: 'c91acbf2a2a958731f15a94950f06c9c',
-  4: 'c91acbf2a2a958731f15a94950f06c9c',
+  4: '8130d97b0ddda17f53fa8a0c813e9c44',
 };
 
 /** Handshake messages are the same in all versions: a change may only add optional fields. */
-const pinnedGreetings = '5c913a3f2da892d4704b49cd80d1a7ed';
+const pinnedGreetings = 'ee8852270e4855b8bd0af41a2460edbe';
 
 const hashOf = (schemas: readonly z.ZodType[]): string => {
   const said = schemas.map((schema) => z.toJSONSchema(schema, { unrepresentable: 'any', target: 'draft-2020-12' }));

@@ -27,14 +27,15 @@ export async function beginWatch(
   if (!valid.ok) throw new KimberliteError(rejection(valid.error));
   if (from !== undefined && !isNatural(from))
     throw new KimberliteError(invalidOption('from: must be a position (a non-negative integer)'));
-  const { tenantId, table, where, topic, inbox } = valid.value;
+  const { tenantId, table, where, topic, inbox, types } = valid.value;
   // Every token of the tenant may ask for the table with the empty name.
   const first = (topic ?? inbox) === undefined ? { limit: 1 } : { where: { table: '' } };
   const [{ position }] = await Promise.all([
     ask({ tenantId, table: table ?? '$tables', ...first }, from === undefined),
     table === null ? null : refuseProjection(ask, tenantId, table),
   ]);
-  if (table !== null && where !== undefined) await checkWhere(ask, { tenantId, table, where, limit: 1 });
+  if (table !== null && where !== undefined)
+    await checkWhere(ask, { tenantId, table, where, limit: 1, ...(types && { types }) });
   if (from !== undefined && from > position) {
     throw new KimberliteError(resync(`position ${from} is ahead of the cluster, which is at ${position}`, position));
   }
@@ -42,10 +43,15 @@ export async function beginWatch(
 }
 
 /** Reads a table's current columns, which old changes may lack. */
-export async function tableNow(ask: Ask, { tenantId, table }: ChangeFilter): Promise<TableNow> {
-  const { rows, position } = await ask({ tenantId, table: '$tables', where: { table }, select: ['columns'] });
+export async function tableNow(ask: Ask, { tenantId, table }: ChangeFilter, hasReplaced: boolean): Promise<TableNow> {
+  const select = hasReplaced ? ['columns', 'replaced'] : ['columns'];
+  const { rows, position } = await ask({ tenantId, table: '$tables', where: { table }, select });
   const columns = (rows[0]?.['columns'] ?? []) as readonly { readonly name: string }[];
-  return { position, columns: new Set(columns.map(({ name }) => name)) };
+  return {
+    position,
+    columns: new Set(columns.map(({ name }) => name)),
+    replaced: (rows[0]?.['replaced'] ?? {}) as object,
+  };
 }
 
 /** A projection has no changes of its own, so its watch would stay silent. */

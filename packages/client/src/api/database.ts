@@ -16,7 +16,7 @@ import type { Executor } from '../calls/executor.ts';
 import { internals } from '../calls/internals.ts';
 import { answerOf, levelOf, withBigints } from '../calls/read-results.ts';
 import { replyShare, returnsFrom } from '../calls/reply-share.ts';
-import type { RowMapping } from '../calls/row-mapping.ts';
+import { type ConvertChange, type RowMapping, withExpected } from '../calls/row-mapping.ts';
 import { retryableWithKey } from '../calls/retryable.ts';
 import { execSchemaCommand } from '../calls/schema-commands.ts';
 import type { CreateOptions, DropOptions, SchemaResult } from '../calls/write-types.ts';
@@ -184,25 +184,30 @@ export class Database implements Executor {
   }
 
   private openWatch(filter: ChangeFilter, options: InternalWatchOptions, mapping?: RowMapping): Watch {
-    const converted = (): ChangeFilter => withNulls(convertInput(mapping?.input(filter) ?? filter, this.conversion));
+    const converted = (): ChangeFilter =>
+      withExpected(
+        withNulls(convertInput(mapping?.input(filter) ?? filter, this.conversion)),
+        filter.where && mapping?.writeTypes(filter),
+      );
     // A live query ignores the rows of its watch, and may select only columns that still exist.
     const typed = options[onAltered] === undefined ? mapping : undefined;
-    let output = typed?.changes(undefined);
-    const prepare = async (ask: Ask): Promise<void> => {
-      output = typed?.changes(await tableNow(ask, filter));
+    let output: ConvertChange = (change) => {
+      if (this.ints !== 'bigint') return change;
+      const { before, after, types } = change;
+      return { before: before && withBigints(before, types), after: after && withBigints(after, types) };
     };
-    const show = ({ types, before, after, ...change }: WatchedChange): RowChange => {
-      const row = (given: Row | null): Row | null =>
-        given && (output?.(given, change.position) ?? (this.ints === 'bigint' ? withBigints(given, types) : given));
-      const shown = { ...change, before: row(before), after: row(after) };
+    const prepare =
+      typed &&
+      (async (ask: Ask): Promise<void> => {
+        output = typed.changes(await tableNow(ask, filter, this.driver.acceptsTypes));
+      });
+    const show = (watched: WatchedChange): RowChange => {
+      const { position, timestamp, session, table, change, types } = watched;
+      const { before, after } = output(watched);
+      const shown = { position, timestamp, session, table, change, before, after };
       return options[withTypes] === true ? Object.assign(shown, { types }) : shown;
     };
-    return this.follow(
-      converted,
-      options,
-      show,
-      typed !== undefined && options.from !== undefined ? prepare : undefined,
-    );
+    return this.follow(converted, options, show, prepare);
   }
 
   /**

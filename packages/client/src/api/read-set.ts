@@ -38,12 +38,14 @@ export class ReadSet {
   /** `after` is the number of commands that were recorded before the read. */
   async read(input: QueryInput, after: number, isByKey: boolean): Promise<QueryResult> {
     assertOpen(this.recording);
-    const query = this.check(input);
+    const asked = this.check(input);
+    // The commit compares the result's digest, and needs no types.
+    const { types: _expected, ...query } = asked;
     const writes = this.writesTo(query.table, after);
     if (writes.some((write) => mayOverlap(write, query.where ?? {}, isByKey))) throw readAfterWrite(query.table);
     this.pending++;
     try {
-      const { answer, digest, hasPast } = await this.snapshot.read(query);
+      const { answer, digest, hasPast } = await this.snapshot.read(asked);
       const mayBeDerived = after > 0 && !hasPast;
       if (mayBeDerived && writes.length === 0) await this.checkSource(query, after);
       this.beforeWrites.push({ query, digest });

@@ -6,6 +6,7 @@ import { checkOnePage } from '../live/one-page.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';
 import type { Target } from './target.ts';
+import { mappedQuery } from '../calls/row-mapping.ts';
 
 /** How a node runs a table's live query. The function throws if the query is invalid. Undefined for an application's own executor. */
 export function tableRounds<R>(
@@ -18,7 +19,7 @@ export function tableRounds<R>(
   return () => ({
     driver: own.driver,
     tenantId,
-    body: own.encodeLive(mapping?.input(query) ?? query),
+    body: own.encodeLive(mappedQuery(query, mapping)),
     // Every token of the tenant may ask for the table with the empty name.
     startBody: own.encodeLive({ tenantId, table: '$tables', where: { table: '' } }),
     resultOf: (answer, position) => {

@@ -12,7 +12,7 @@ import type { Executor } from '../calls/executor.ts';
 import { internals } from '../calls/internals.ts';
 import { readByKey } from '../calls/key-reads.ts';
 import { type Loaded, type LoadOptions, loadRows } from '../calls/load.ts';
-import type { RowMapping } from '../calls/row-mapping.ts';
+import { mappedQuery, type RowMapping } from '../calls/row-mapping.ts';
 import { scanRows } from '../calls/scan.ts';
 import type { Dated, Default, Fields, Found, Only, Returned, RowInput, WhereInput } from '../calls/typed-rows.ts';
 import { commandOptions, type Draft, finishCommand, moveOptions } from '../calls/write-commands.ts';
@@ -303,13 +303,13 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
   private async read<Found>({ cursor, ...rest }: TableQueryInput, options?: ReadOptions): Promise<QueryResult<Found>> {
     const { mapping } = this;
     const query = { ...(cursor === undefined ? rest : { ...rest, cursor }), ...this.names() } as QueryInput;
-    const found = await this.database.query(mapping?.input(query) ?? query, options);
+    const found = await this.database.query(mappedQuery(query, mapping), options);
     const shown = mapping === undefined ? found : { ...found, rows: found.rows.map(mapping.output(query)) };
     return shown as QueryResult<Found>;
   }
 
   private async getMapped(mapping: RowMapping, key: unknown, options?: GetOptions): Promise<Row | null> {
-    const row = await readByKey(this.database, this, mapping.input({ key }).key, options);
+    const row = await readByKey(this.database, this, mapping.input({ key }).key, options, mapping);
     return row && mapping.output({ select: options?.select })(row);
   }
 
@@ -332,6 +332,8 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
     draft['table'] = name;
     const others = moveOptions(draft, options, commandOptions);
     const command = finishCommand(draft, mapping);
+    const types = mapping?.writeTypes(command);
+    if (types !== undefined) command['types'] = types;
     const done = await database.exec(command as unknown as CommandInput, others);
     if (done.result === undefined) return done as Result;
     const result = await convertResult({ database, tenantId, name, mapping }, command, done.result, options);

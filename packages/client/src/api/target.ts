@@ -25,6 +25,9 @@ function mappingOf(database: Executor, table: TableDefinition): RowMapping {
   let known = mappings.get(database);
   if (known === undefined) mappings.set(database, (known = new WeakMap()));
   let mapping = known.get(table);
-  if (mapping === undefined) known.set(table, (mapping = schemaMapping(table, internals.get(database))));
+  if (mapping === undefined) {
+    const client = internals.get(database);
+    known.set(table, (mapping = schemaMapping(table, client, client?.driver)));
+  }
   return mapping;
 }

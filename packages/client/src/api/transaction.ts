@@ -34,6 +34,7 @@ import type { TypedTransactionTable } from '../schema/typed-table.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { type Target, targetOf } from './target.ts';
 import { type Convert, convertResult, hasRows } from './write-results.ts';
+import { type Expected, withExpected } from '../calls/row-mapping.ts';
 
 /** A precondition that may hold Dates. */
 export interface PreconditionInput extends Omit<Precondition, 'key' | 'where'> {
@@ -51,6 +52,8 @@ export interface Recording {
   readonly targets: (Target | undefined)[];
   /** For each handle that stands for a result, the index of its command. */
   pending: Map<unknown, number> | null;
+  /** What its typed tables expect. */
+  types: Expected | undefined;
   isClosed: boolean;
   /** Whether the callback may be async, as that of `Tenant.transact`. */
   readonly mayAwait: boolean;
@@ -61,6 +64,7 @@ export const startRecording = (mayAwait: boolean): Recording => ({
   commands: [],
   targets: [],
   pending: null,
+  types: undefined,
   isClosed: false,
   mayAwait,
 });
@@ -95,6 +99,7 @@ export class TransactionTable<R extends object = Row> {
     checkGuard(condition);
     const whole = { ...condition, table, key };
     addCondition(this.recording, mapping?.input(whole) ?? whole);
+    if (mapping !== undefined) this.recording.types = mapping.writeTypes(whole, this.recording.types);
     return this;
   }
 
@@ -199,6 +204,7 @@ export class TransactionTable<R extends object = Row> {
       throw new KimberliteError(invalidOption(`${name}: is not an option of this write in a transaction; remove it`));
     }
     const command = finishCommand(draft, target.mapping);
+    if (target.mapping !== undefined) recording.types = target.mapping.writeTypes(command, recording.types);
     const index = recording.commands.push(command) - 1;
     recording.targets[index] = target;
     if (command['returning'] === undefined && commandDefinitions[draft.type].rows !== 'many')
@@ -250,7 +256,9 @@ export class TransactionBuilder {
 
   /** Sets a timer if the transaction commits; see `Tenant.schedule`. A scheduled transaction cannot do this. */
   schedule(timer: string, timing: Timing, build: (tx: TransactionBuilder) => unknown): this {
-    return this.add(scheduleCommand(this.targetOf, timer, timing, build));
+    const { types, ...command } = scheduleCommand(this.targetOf, timer, timing, build, this.recording.types);
+    this.recording.types = types ?? this.recording.types;
+    return this.add(command);
   }
 
   /** Removes a timer, if it exists and the transaction commits. */
@@ -272,7 +280,10 @@ export class TransactionBuilder {
   close(tenantId: number): CommandInput {
     const { recording } = this;
     recording.isClosed = true;
-    return { type: 'Transaction', tenantId, if: recording.conditions, commands: recording.commands } as CommandInput;
+    const { conditions, commands, types } = recording;
+    const command: Record<string, unknown> = { type: 'Transaction', tenantId, if: conditions, commands };
+    if (types !== undefined) command['types'] = types;
+    return command as unknown as CommandInput;
   }
 }
 
@@ -290,8 +301,10 @@ export type TargetOf = (table: string | TableDefinition) => Target;
 function record(
   targets: TargetOf,
   build: (tx: TransactionBuilder) => unknown,
+  types?: Expected,
 ): [Recording, built: unknown, TransactionBuilder] {
   const recording = startRecording(false);
+  recording.types = types;
   const tx = new TransactionBuilder(recording, targets);
   const built = build(tx);
   recording.isClosed = true;
@@ -303,18 +316,19 @@ function record(
   return [recording, built, tx];
 }
 
-/** A Schedule command without its tenant. */
+/** A Schedule command without its tenant. Its types are added to `enclosing`, those of its transaction. */
 export function scheduleCommand(
   targets: TargetOf,
   timer: string,
   timing: Timing,
   build: (tx: TransactionBuilder) => unknown,
-): object {
-  const [{ conditions, commands }] = record(targets, build);
+  enclosing?: Expected,
+): { readonly type: string; readonly types?: Expected } {
+  const [{ conditions, commands, types }] = record(targets, build, enclosing);
   const command = { ...timing, type: 'Schedule', timer, if: conditions, commands };
   const mistake = checkCommand(command);
   if (mistake !== null) throw new KimberliteError(mistake);
-  return command;
+  return withExpected(command, types);
 }
 
 type Done = TransactionResult & { readonly returned?: unknown };

@@ -1,4 +1,4 @@
-import type { Row } from '@kimberlite/kernel';
+import type { Query, Row } from '@kimberlite/kernel';
 import { encodeCompactGet, keyQuery } from '@kimberlite/wire/client';
 import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
@@ -6,6 +6,7 @@ import type { GetOptions } from './call-types.ts';
 import type { Executor } from './executor.ts';
 import { internals } from './internals.ts';
 import { answerOf, levelOf, withBigints } from './read-results.ts';
+import { type RowMapping, withExpected } from './row-mapping.ts';
 
 // `Table.get`. The compact form needs the driver, which is not part of a database's public interface.
 
@@ -15,11 +16,15 @@ function onlyRow(rows: readonly Row[], table: string): Row | null {
   throw new KimberliteError(invalidOption(`key: ${rule}`));
 }
 
+const checked = (query: Query, mapping: RowMapping | undefined): Query =>
+  withExpected(query, mapping?.queryTypes(query));
+
 export function readByKey(
   database: Executor,
   { tenantId, name: table }: { readonly tenantId: number; readonly name: string },
   key: unknown,
   options: GetOptions = {},
+  mapping?: RowMapping,
 ): Promise<Row | null> {
   // Not an async function, which would add a suspended frame to every pending read.
   try {
@@ -30,13 +35,18 @@ export function readByKey(
     const { select } = options;
     const own = internals.get(database);
     const packed = own?.driver.acceptsCompact === true ? encodeCompactGet(tenantId, table, key, select) : null;
-    if (own === undefined || packed === null) {
-      return database.query(keyQuery(tenantId, table, key, select), options).then(({ rows }) => onlyRow(rows, table));
+    if (own === undefined || packed === null || (mapping !== undefined && select?.some((name) => name.includes('.')))) {
+      return database
+        .query(checked(keyQuery(tenantId, table, key, select), mapping), options)
+        .then(({ rows }) => onlyRow(rows, table));
     }
     return own.driver.query(packed, levelOf(options.consistency), options).then((result) => {
       const { rows, types } = answerOf(result).answer;
       const row = onlyRow(rows, table);
-      return row !== null && own.ints === 'bigint' ? withBigints(row, types) : row;
+      const shown = row !== null && own.ints === 'bigint' ? withBigints(row, types) : row;
+      if (row === null || mapping === undefined || mapping.isSettled(types, select)) return shown;
+      // The second read only checks the types. Its row could show writes that the caller issued after the first.
+      return database.query(checked(keyQuery(tenantId, table, key, select), mapping), options).then(() => shown);
     });
   } catch (error) {
     return Promise.reject(error);

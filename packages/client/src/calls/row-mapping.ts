@@ -1,4 +1,5 @@
 import type { Aggregates, Row, TimeGroup, With } from '@kimberlite/kernel';
+import type { WatchedChange } from '@kimberlite/wire/client';
 
 /** The members of a query that determine the columns of its result. */
 export interface ResultShape {
@@ -17,19 +18,40 @@ export const returnedShape = (returning: unknown): ResultShape => ({
 export interface TableNow {
   readonly position: number;
   readonly columns: ReadonlySet<string>;
+  /** Its `replaced` in `$tables`. Empty before protocol version 4. */
+  readonly replaced: object;
 }
 
 export type ConvertRow = (row: Row) => Row;
-export type ConvertChange = (row: Row, position: number) => Row;
+export type ConvertChange = (change: WatchedChange) => Pick<WatchedChange, 'before' | 'after'>;
+
+/** The types of the columns in an answer or a change. A decimal or a uuid may be given as text. */
+export type StoredTypes = WatchedChange['types'];
+
+/** The `types` of a call, while they are collected. */
+export type Expected = Record<string, Record<string, number>>;
 
 /** Translates between the values of a typed table and those that the cluster stores. */
 export interface RowMapping {
   /** Converts a command, a precondition, a query or a watch filter. Throws for a value that it must not send. */
   input<T extends object>(input: T): T;
-  /** Returns the conversion for the rows of one result. That throws `ColumnNotFound` if they lack a defined column. */
+  /** The `types` of a query, or of reading a whole row. Undefined if the cluster cannot check them. */
+  queryTypes(query?: object): Expected | undefined;
+  /** The same for a write, a precondition or a watch filter. They are added to `into`, if it is given. */
+  writeTypes(call: object, into?: Expected): Expected | undefined;
+  /** Whether the row of a `get` that was sent without `types` needs no further check by the cluster. */
+  isSettled(types: StoredTypes, select: readonly string[] | undefined): boolean;
+  /** Returns the conversion for the rows of one result. That throws if they do not fit the definition. */
   output(shape?: ResultShape): ConvertRow;
   /** The same for the rows of a watch, whose changes up to `now` may be older than some columns. */
-  changes(now: TableNow | undefined): ConvertChange;
+  changes(now: TableNow): ConvertChange;
   /** What an insert returns unless the caller chooses: the primary key, if the cluster can generate it. */
   readonly generatedKey: readonly string[] | undefined;
 }
+
+export const withExpected = <T extends object>(call: T, types: Expected | undefined): T =>
+  types === undefined ? call : { types, ...call };
+
+/** A query as it is sent. */
+export const mappedQuery = <T extends object>(query: T, mapping: RowMapping | undefined): T =>
+  mapping === undefined ? query : withExpected(mapping.input(query), mapping.queryTypes(query));

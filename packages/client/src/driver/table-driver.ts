@@ -27,6 +27,11 @@ export class TableDriver extends Driver {
     return this.session.acceptsShapes();
   }
 
+  /** Whether the cluster checks the `types` of a call. */
+  get acceptsTypes(): boolean {
+    return this.session.acceptsTypes();
+  }
+
   /** Null if the query needs `validateQuery` and MessagePack. */
   encodeShortQuery(query: unknown): Uint8Array | null {
     return this.acceptsShapes ? encodeShapedQuery(query) : null;

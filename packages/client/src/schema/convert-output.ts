@@ -1,23 +1,20 @@
-import type { Row } from '@kimberlite/kernel';
-import { toDate } from '../calls/dates.ts';
+import type { Row, Value } from '@kimberlite/kernel';
 import type { ConvertRow, ResultShape } from '../calls/row-mapping.ts';
 import { KimberliteError } from '../session/failure.ts';
 import type { TableLayout } from './table-layout.ts';
+import { readerOf } from './read-values.ts';
 
 // Converts the rows that the cluster returns into those of a typed table.
 
 /** A member of a row, and the conversion of its value. */
 type Step = readonly [name: string, convert: (value: unknown) => unknown];
 
-const isNumeric = (value: unknown): value is number | bigint => typeof value === 'number' || typeof value === 'bigint';
-const asDate = (value: unknown): unknown => (isNumeric(value) ? toDate(value) : value);
-const asBigint = (value: unknown): unknown => (typeof value === 'number' ? BigInt(value) : value);
-
 export function applySteps(steps: readonly Step[], row: Row): Row {
   let copy: Record<string, unknown> | undefined;
   for (const [name, convert] of steps) {
-    const value = convert(row[name]);
-    if (value !== row[name]) (copy ??= { ...row })[name] = value;
+    const stored = row[name];
+    const value = convert(stored);
+    if (value !== stored) (copy ??= { ...row })[name] = value;
   }
   return (copy ?? row) as Row;
 }
@@ -36,17 +33,30 @@ export function missingColumn(table: string, column: string): KimberliteError {
   return columnNotFound(table, column, `table "${table}" has no column "${column}", which its definition has; ${fix}`);
 }
 
+/** `found` never shows the value, because the caller of a function may not be allowed to read it. */
+export const unreadable = (table: string, column: string, expected: string, found: string): KimberliteError =>
+  new KimberliteError({
+    code: 'TypeMismatch',
+    message: `column "${column}" of table "${table}" has ${found}, which its definition as ${expected} cannot hold exactly; update the definition, or run migrate`,
+    retryable: false,
+    outcome: 'not-applied',
+    details: { table, column, expected },
+  });
+
 /** The conversions of one table's results, for a client that returns ints as numbers or as bigints. */
 export class Output {
   /** The steps for the table's own columns. */
   readonly own: readonly Step[];
+  /** The same, but they accept null in any column. */
+  readonly ownOrNull: readonly Step[];
   private readonly layout: TableLayout;
   private readonly isBigint: boolean;
 
   constructor(layout: TableLayout, isBigint: boolean) {
     this.layout = layout;
     this.isBigint = isBigint;
-    this.own = this.stepsOf(layout.types);
+    this.own = this.stepsOf(layout.types, layout.required);
+    this.ownOrNull = this.stepsOf(layout.types);
   }
 
   /** Returns the conversion for the rows of one result. They all have the same columns, so it checks only the first. */
@@ -59,7 +69,7 @@ export class Output {
     let isChecked = isGrouped || (select !== undefined && !select.includes('*'));
     return (row) => {
       if (!isChecked) {
-        for (const name of layout.names)
+        for (const name of layout.required)
           if (!Object.hasOwn(row, name)) throw missingColumn(layout.definition.name, name);
         isChecked = true;
       }
@@ -81,11 +91,21 @@ export class Output {
     return steps;
   }
 
-  private stepsOf(types: Iterable<readonly [string, string | undefined]>): Step[] {
+  private stepsOf(types: Iterable<readonly [string, string | undefined]>, required?: ReadonlySet<string>): Step[] {
+    const table = this.layout.definition.name;
     const steps: Step[] = [];
-    for (const [name, type] of types) {
-      if (type === 'timestamp') steps.push([name, asDate]);
-      else if (type === 'int' && this.isBigint) steps.push([name, asBigint]);
+    for (const [name, type = ''] of types) {
+      const read = readerOf(type, this.isBigint);
+      if (read === undefined) continue;
+      const isRequired = required?.has(name) === true;
+      const convert = (value: unknown): unknown => {
+        // A row without a column called "constructor" inherits a function.
+        if (value === undefined || typeof value === 'function' || (value === null && !isRequired)) return value;
+        const exact = value === null ? undefined : read(value as Value);
+        if (exact === undefined) throw unreadable(table, name, type, value === null ? 'null' : 'a value');
+        return exact;
+      };
+      steps.push([name, convert]);
     }
     return steps;
   }

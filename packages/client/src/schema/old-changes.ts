@@ -1,35 +1,57 @@
-import type { Row } from '@kimberlite/kernel';
+import { type ColumnType, columnRules, type Row, renamedId, type Value } from '@kimberlite/kernel';
 import type { ConvertChange, TableNow } from '../calls/row-mapping.ts';
-import { isNullable } from './columns.ts';
-import { applySteps, columnNotFound, missingColumn, type Output } from './convert-output.ts';
+import { applySteps, columnNotFound, missingColumn, type Output, unreadable } from './convert-output.ts';
 import type { TableLayout } from './table-layout.ts';
+import { timestampOf } from './time-conditions.ts';
 
-// A change has the columns that its table had at the time. A defined column that it lacks was either removed before the
-// change, which is an error as in any read, or added after it.
+// A change has the columns that its table had at the time. A defined column that it lacks was either added between the change
+// and the start of the watch, or is missing as in any read.
 
 /** The value that adding the column gave to the existing rows, as far as the definition tells. */
-function addedValue({ definition }: TableLayout, name: string, row: Row, position: number, now?: TableNow): unknown {
-  if (now === undefined || position > now.position || !now.columns.has(name))
-    throw missingColumn(definition.name, name);
+function addedValue(layout: TableLayout, name: string, row: Row, position: number, now: TableNow): unknown {
+  const { definition, types, required } = layout;
   const column = definition.columns[name];
-  const fallback = typeof column === 'object' ? column.default : undefined;
+  const fallback = (typeof column === 'object' ? column.default : undefined) ?? null;
   const mayBeRenamed = Object.keys(row).some((old) => !now.columns.has(old));
-  if (!mayBeRenamed && (fallback !== undefined || isNullable(column))) return fallback ?? null;
-  const problem = `the change at position ${position} is older than the column "${name}" of table "${definition.name}"`;
-  const fix = 'read the table again and watch from that position, or watch the table by its name';
-  throw columnNotFound(definition.name, name, `${problem}, and has no value for it; ${fix}`);
+  if (mayBeRenamed || (fallback === null && required.has(name))) {
+    const problem = `the change at position ${position} is older than the column "${name}" of table "${definition.name}"`;
+    const fix = 'read the table again and watch from that position, or watch the table by its name';
+    throw columnNotFound(definition.name, name, `${problem}, and has no value for it; ${fix}`);
+  }
+  if (fallback instanceof Date) return timestampOf(fallback, name);
+  const type = types.get(name) as ColumnType;
+  return structuredClone(fallback === null || type === 'json' ? fallback : columnRules[type].toCell(fallback as Value));
 }
 
-/** Returns the conversion for the rows of a watch. `now` describes the table when the watch began, if it has older changes. */
-export function changeOutput(layout: TableLayout, { own }: Output, now: TableNow | undefined): ConvertChange {
-  return (row, position) => {
+/** Returns the conversion for the changes of one watch, in their order. `now` describes the table when the watch began. */
+export function changeOutput(layout: TableLayout, { own, ownOrNull }: Output, now: TableNow): ConvertChange {
+  const table = layout.definition.name;
+  const renamed = new Set(layout.names.filter((name) => renamedId(name) in now.replaced));
+  let previous: object = Object.fromEntries([...now.columns].map((name) => [name, true]));
+  // A change does not say why a column has gone. One that went as another came may have been renamed.
+  const mayBeRenamed = (name: string, row: Row): boolean =>
+    renamed.has(name) ||
+    (Object.hasOwn(previous, name) && Object.keys(row).some((each) => !Object.hasOwn(previous, each)));
+  const completed = (row: Row, position: number): Row => {
     let whole = row;
     for (const name of layout.names) {
       if (Object.hasOwn(row, name)) continue;
-      const value = addedValue(layout, name, row, position, now);
-      const isText = value !== null && layout.types.get(name) === 'decimal';
-      whole = { ...whole, [name]: isText ? String(value) : structuredClone(value) } as Row;
+      if (position <= now.position && now.columns.has(name))
+        whole = { ...whole, [name]: addedValue(layout, name, row, position, now) } as Row;
+      else if (layout.required.has(name) || mayBeRenamed(name, row)) throw missingColumn(table, name);
     }
-    return applySteps(own, whole);
+    return whole;
+  };
+  return ({ before, after, types, position }) => {
+    if (before === null && after === null) return { before, after };
+    const confused = layout.confusedColumn(types);
+    if (confused !== undefined) throw unreadable(table, confused, String(layout.types.get(confused)), 'another type');
+    const rows = {
+      // A backfill replaces the nulls of a column that the definition already requires.
+      before: before && applySteps(ownOrNull, completed(before, position)),
+      after: after && applySteps(own, completed(after, position)),
+    };
+    previous = types;
+    return rows;
   };
 }

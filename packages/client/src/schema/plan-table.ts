@@ -8,6 +8,7 @@ import {
   conversions,
   type CreateIndex,
   referenceId,
+  renamedId,
 } from '@kimberlite/kernel';
 import { validate } from '@kimberlite/wire/client';
 import { type EntryKey, findEntry, fingerprintOf } from './migration-log.ts';
@@ -142,6 +143,11 @@ export function fillsOf(steps: readonly Step[], column: string, definition: Colu
   return [...fills, { name: last.name, backfill: { [column]: fallback }, isStoredForm: true }];
 }
 
+/** Whether the column may live on under a name that the definition lacks. Adding it again would hide its values from the caller. */
+const wasRenamed = ({ create, shape, replaced }: Comparison, name: string): boolean =>
+  replaced.has(renamedId(name)) &&
+  [...shape.columns.keys()].some((other) => !create.columns.some((column) => column.name === other));
+
 function planColumn(comparison: Comparison, column: Column): void {
   const { create, shape, plan } = comparison;
   const what = `column ${create.table}.${column.name}`;
@@ -150,7 +156,8 @@ function planColumn(comparison: Comparison, column: Column): void {
   if (current === undefined) {
     const command = alteration(comparison, { add: [column] });
     const fix = 'make it nullable, give it a default, or fill it with a backfill step';
-    if (validate(command).ok) plan.stages.push(commandStage(`add ${what} ${to}`, command));
+    if (comparison.keepsNewer && wasRenamed(comparison, column.name)) plan.kept.push(`add ${what} ${to}`);
+    else if (validate(command).ok) plan.stages.push(commandStage(`add ${what} ${to}`, command));
     else plan.refused.push(`add ${what} ${to}: existing rows have no value; ${fix}`);
     return;
   }

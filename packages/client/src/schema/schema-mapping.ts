@@ -1,7 +1,7 @@
 import { isRecord } from '@kimberlite/kernel';
 import { type Conversion, convertInput } from '../calls/convert-input.ts';
 import type { Internals } from '../calls/internals.ts';
-import type { RowMapping } from '../calls/row-mapping.ts';
+import type { Expected, RowMapping } from '../calls/row-mapping.ts';
 import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { Output } from './convert-output.ts';
@@ -9,6 +9,7 @@ import { checkDefinition, type TableDefinition } from './define-table.ts';
 import { changeOutput } from './old-changes.ts';
 import { layoutOf } from './table-layout.ts';
 import { timestampOf } from './time-conditions.ts';
+import { expectOfQuery, expectOfWrite } from './expect-types.ts';
 
 const allColumns = {};
 
@@ -16,6 +17,7 @@ const allColumns = {};
 export function schemaMapping(
   definition: TableDefinition,
   { ints, nulls }: Partial<Pick<Internals, 'ints' | 'nulls'>> = {},
+  cluster: { readonly acceptsTypes: boolean } = { acceptsTypes: false },
 ): RowMapping {
   const { columns, primaryKey } = checkDefinition(definition, 'table');
   const layout = layoutOf(definition);
@@ -32,6 +34,9 @@ export function schemaMapping(
     const column = columns[name];
     return typeof column === 'object' && ['id', 'uuid'].includes(column.generated ?? '');
   };
+  let ofWholeRow: Expected | undefined;
+  const isSystem = String(definition.name).startsWith('$');
+  const isChecked = (): boolean => cluster.acceptsTypes && !isSystem;
   return {
     generatedKey: primaryKey.some(isGenerated) ? primaryKey : undefined,
     input(input) {
@@ -42,6 +47,19 @@ export function schemaMapping(
       }
       timestampOf(expiresAt, 'expiresAt');
       return convertInput(input, conversion);
+    },
+    queryTypes: (query) =>
+      isChecked()
+        ? query === undefined
+          ? (ofWholeRow ??= expectOfQuery(layout, allColumns))
+          : expectOfQuery(layout, query)
+        : undefined,
+    writeTypes: (call, into) => (isChecked() ? expectOfWrite(into ?? {}, layout, call) : into),
+    isSettled(stored, select) {
+      if (!isChecked()) return true;
+      const isWhole = select === undefined || select.includes('*');
+      if (isWhole && layout.names.some((name) => !Object.hasOwn(stored, name))) return false;
+      return layout.confusedColumn(stored) === undefined;
     },
     output: (shape = allColumns) => output.of(shape),
     changes: (now) => changeOutput(layout, output, now),

@@ -1,7 +1,7 @@
 import { isRecord } from '@kimberlite/kernel';
 import type { Conditions } from '../calls/convert-input.ts';
-import type { ResultShape } from '../calls/row-mapping.ts';
-import { typeOf } from './columns.ts';
+import type { ResultShape, StoredTypes } from '../calls/row-mapping.ts';
+import { isNullable, typeOf } from './columns.ts';
 import { relationOf } from './define-schema.ts';
 import type { TableDefinition } from './define-table.ts';
 import { timeConditions } from './time-conditions.ts';
@@ -19,13 +19,16 @@ export class TableLayout {
   readonly definition: TableDefinition;
   /** The names of the defined columns. */
   readonly names: readonly string[];
-  /** The types of those columns, and of `$expiresAt`. */
+  /** Those that are not nullable. */
+  readonly required: ReadonlySet<string>;
+  /** The types of the columns, and of `$expiresAt`. */
   readonly types = new Map([['$expiresAt', 'timestamp']]);
   readonly conditions: Conditions;
 
   constructor(definition: TableDefinition) {
     this.definition = definition;
     this.names = Object.keys(definition.columns);
+    this.required = new Set(this.names.filter((name) => !isNullable(definition.columns[name])));
     for (const [name, column] of Object.entries(definition.columns)) this.types.set(name, typeOf(column));
     const own = timeConditions((name) => this.typeAt(name));
     this.conditions = {
@@ -57,7 +60,15 @@ export class TableLayout {
     return dot < 0 ? own : this.related(path.slice(0, dot))?.typeAt(path.slice(dot + 1));
   }
 
-  /** The types of a grouped result's columns. That of a mean is left open, because no mean needs a conversion. */
+  /** A column that is a timestamp in only one of the definition and these types. Its values would not show that. */
+  confusedColumn(stored: StoredTypes): string | undefined {
+    return this.names.find(
+      (name) =>
+        Object.hasOwn(stored, name) && (stored[name] === 'timestamp') !== (this.types.get(name) === 'timestamp'),
+    );
+  }
+
+  /** The types of a grouped result's columns. A sum or a mean that is a float has the type `rounded`. */
   groupTypes({ groupBy, aggregates }: ResultShape): ReadonlyMap<string, string | undefined> {
     const types = new Map<string, string | undefined>();
     for (const group of Array.isArray(groupBy) ? (groupBy as unknown[]) : []) {
@@ -66,7 +77,9 @@ export class TableLayout {
     }
     for (const [name, aggregate] of Object.entries(aggregates ?? {})) {
       const [kind = '', column] = (isRecord(aggregate) ? Object.entries(aggregate)[0] : undefined) ?? ['count'];
-      types.set(name, kind === 'avg' ? undefined : kind.startsWith('count') ? 'int' : this.typeAt(column));
+      const type = kind.startsWith('count') ? 'int' : this.typeAt(column);
+      const isRounded = type === 'float' ? kind === 'avg' || kind === 'sum' : type === 'int' && kind === 'avg';
+      types.set(name, isRounded ? 'rounded' : type);
     }
     return types;
   }

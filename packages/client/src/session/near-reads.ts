@@ -137,7 +137,7 @@ export class NearReads {
     const better = nearest.seek(current, checkMs, nowMs, active?.endpoint);
     if (!better?.welcome) return;
     // A node that was rolled back would reject compact queries.
-    if (better.version < version.known || this.#isOutdated(better)) return better.close();
+    if (better.version < version.needed || this.#isOutdated(better)) return better.close();
     this.#leave();
     this.#link = better;
     this.#learn(better.welcome);

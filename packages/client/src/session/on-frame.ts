@@ -79,10 +79,11 @@ function onWelcome(state: SessionState, link: Link, welcome: Message<'welcome'>,
     return drop(state, link, `wrong-cluster: the node belongs to cluster ${cluster}`, nowMs);
   }
   // A node that was rolled back would reject compact calls as invalid, although another node can serve them.
-  if (protocolVersion < version.known) {
-    const why = `wrong-version: the node supports protocol ${protocolVersion}, but ${version.known} is in force`;
+  if (protocolVersion < version.needed) {
+    const why = `wrong-version: the node supports protocol ${protocolVersion}, but ${version.needed} is in force`;
     return drop(state, link, why, nowMs);
   }
+  version.learnTypes(welcome.versionInForce ?? 0);
   links.welcomed(link, welcome, nowMs);
   if (!state.welcomed) state.emit({ type: 'welcomed' });
   state.welcomed = true;

@@ -144,6 +144,8 @@ export interface ClientSession {
   readonly acceptsCompact: () => boolean;
   /** Whether commands from `encodeShapedCommand` may be sent. Once true, it stays true. */
   readonly acceptsShapes: () => boolean;
+  /** Whether calls may carry `types`. Once true, it stays true. */
+  readonly acceptsTypes: () => boolean;
   /** Returns a snapshot of the session. */
   readonly look: () => SessionView;
 }

@@ -55,6 +55,10 @@ export class Session implements ClientSession {
     return this.#state.version.acceptsCompact;
   }
 
+  acceptsTypes(): boolean {
+    return this.#state.version.acceptsTypes;
+  }
+
   acceptsShapes(): boolean {
     return this.#state.version.acceptsShapes;
   }

@@ -1,5 +1,5 @@
 import { backoffMs, protocolVersionOldest } from '@kimberlite/base';
-import { compactCallsVersion, shapesVersion } from '@kimberlite/wire/client';
+import { compactCallsVersion, definitionsVersion, shapesVersion } from '@kimberlite/wire/client';
 
 /** Calls after which a status request is worth its cost. A client that makes fewer never asks. */
 const callsBeforeAsking = 8;
@@ -13,6 +13,8 @@ const askDoublingsMax = 6;
  */
 export class VersionInForce {
   known: number = protocolVersionOldest;
+  /** A welcome sets it too. The short forms of calls can wait for a status, but the first typed call needs its check. */
+  acceptsTypes = false;
   #calls = 0;
   #callsWhenAsked = 0;
   #asked = 0;
@@ -32,12 +34,22 @@ export class VersionInForce {
 
   learn(version: number): void {
     // Later versions change nothing that this client sends.
-    this.known = Math.max(this.known, Math.min(version, shapesVersion));
+    this.known = Math.max(this.known, Math.min(version, definitionsVersion));
+    this.learnTypes(version);
+  }
+
+  learnTypes(version: number): void {
+    this.acceptsTypes ||= version >= definitionsVersion;
+  }
+
+  /** The version that a node must support to read this client's calls. */
+  get needed(): number {
+    return this.acceptsTypes ? definitionsVersion : this.known;
   }
 
   /** Whether to request the status now, on a connection of this version. True counts as a request. */
   shouldAsk(negotiated: number, nowMs: number): boolean {
-    if (this.known >= Math.min(negotiated, shapesVersion)) return false;
+    if (this.known >= Math.min(negotiated, definitionsVersion)) return false;
     if (this.#calls - this.#callsWhenAsked < callsBeforeAsking || nowMs < this.#nextAskMs) return false;
     this.#callsWhenAsked = this.#calls;
     this.#nextAskMs = nowMs + backoffMs(askAgainMs, this.#asked++, { doublingsMax: askDoublingsMax });

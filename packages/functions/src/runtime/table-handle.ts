@@ -3,12 +3,14 @@ import {
   convertInput,
   type Draft,
   finishCommand,
+  KimberliteError,
   moveOptions,
+  rejection,
   type RowMapping,
   returnedShape,
   untyped,
 } from '@kimberlite/client/internal';
-import { checkRow, type Query, type Row, validateQuery } from '@kimberlite/kernel';
+import { checkRow, type ExpectedTypes, type Query, type Row, validateQuery } from '@kimberlite/kernel';
 import { keyQuery } from '@kimberlite/wire';
 import type { Page } from '../table-types.ts';
 import { type Session, unknownVersion } from './session.ts';
@@ -19,7 +21,10 @@ type Options = object | undefined;
 export const untypedMapping: RowMapping = {
   input: (input) => convertInput(input, untyped),
   output: () => (row) => row,
-  changes: () => (row) => row,
+  changes: () => (change) => change,
+  queryTypes: () => undefined,
+  writeTypes: () => undefined,
+  isSettled: () => true,
   generatedKey: undefined,
 };
 
@@ -50,6 +55,7 @@ export class TableHandle {
       }
       session.countRead();
       const row = session.take(reader.get(this.#name, key));
+      this.#expect(this.#mapping.queryTypes());
       return row && this.#mapping.output()(row);
     });
   }
@@ -69,9 +75,16 @@ export class TableHandle {
     if (query.select?.includes('$version') === true && session.hasWritten(this.#name)) throw unknownVersion();
     session.countRead();
     const { rows: found, cursor } = session.take(session.reader.query(query));
+    this.#expect(this.#mapping.queryTypes(query));
     if (session.showsOwnVersion(found, query)) throw unknownVersion();
     const rows = found.map(this.#mapping.output(query));
     return cursor === undefined ? { rows } : { rows, cursor };
+  }
+
+  /** A read calls this afterwards, so that a live call which fails here runs again when the table is altered. */
+  #expect(types: ExpectedTypes | undefined): void {
+    const problem = types && this.#session.reader.typesProblem(types);
+    if (problem !== undefined) throw new KimberliteError(rejection(problem));
   }
 
   insert(row: object, options: Options): object {
@@ -123,6 +136,7 @@ export class TableHandle {
           throw new TypeError(`${name}: is not an option of this write in a mutation; remove it`);
       }
       const command = finishCommand(draft, this.#mapping);
+      this.#expect(this.#mapping.writeTypes(command));
       const result = this.#session.write(command);
       if (result === undefined) return noResult;
       const convert = this.#mapping.output(returnedShape(command['returning']));

@@ -17,7 +17,8 @@ const mappings = new WeakMap<TableDefinition, RowMapping>();
 
 function mappingOf(definition: TableDefinition): RowMapping {
   let mapping = mappings.get(definition);
-  if (mapping === undefined) mappings.set(definition, (mapping = schemaMapping(definition)));
+  if (mapping === undefined)
+    mappings.set(definition, (mapping = schemaMapping(definition, {}, { acceptsTypes: true })));
   return mapping;
 }
 

@@ -14,6 +14,7 @@ import {
   type ClientReply,
   type ClientRequest,
   type Event,
+  isInForce,
   type Replica,
   settledView,
   trustedState,
@@ -262,6 +263,7 @@ export class ClientIntake<State> {
     }
     if (caller && this.access.isRevoked(caller)) return this.disconnect(connection, 'unauthenticated', revokedMessage);
     this.connections.identify(connection, this.access.ownClientId(connection, hello.client), version);
+    const versionInForce = this.intake.replica()?.versions.inForce ?? 0;
     this.send(connection, {
       type: 'welcome',
       protocolVersion: version,
@@ -269,6 +271,7 @@ export class ClientIntake<State> {
       replica,
       ...this.currentView(),
       members: members(),
+      ...(isInForce('definitions', Math.min(version, versionInForce)) && { versionInForce }),
     });
   }
 

@@ -21,6 +21,9 @@ import { isSystemTable, validateQuery } from '../validation/validate-query.ts';
 import type { Column, Row, StoredRow } from '../values/value.ts';
 import type { ChangeView } from './change-chunk.ts';
 import { anyTable, type Channel, channelOf, trimmedThrough } from './trimmed-channels.ts';
+import { typesProblem } from '../constraints/expected-types.ts';
+import type { ExpectedTypes } from '../values/column-types.ts';
+import { checkWithTypes } from '../validation/validate-types.ts';
 
 const hashesOfReferences = new WeakMap<TableState['references'], number>();
 
@@ -37,6 +40,8 @@ export interface ChangeFilter {
   readonly table: string | null;
   /** Matches a change if the row satisfies it before or after. Requires `table`. */
   readonly where?: Where;
+  /** Ends the watch if a column of `where` has another type. Typed tables set it. Needs protocol version 4. */
+  readonly types?: ExpectedTypes;
   /** Selects the messages of this topic instead of changes. Requires that `table` is null. */
   readonly topic?: string;
   /** Selects the direct messages to this inbox instead of changes. Requires that `table` is null. */
@@ -47,6 +52,7 @@ export interface ChangeFilter {
 export function validateChangeFilter(value: unknown): Result<ChangeFilter, KernelError> {
   const problem = (message: string): Result<never, KernelError> => err(invalidCommand('', message));
   if (!isRecord(value)) return problem('a watch must be an object with tenantId and table');
+  if (value['types'] !== undefined) return checkWithTypes(value, validateChangeFilter);
   const { tenantId, table = null, where, topic, inbox, ...others } = value;
   if (Object.keys(others).length > 0)
     return problem(
@@ -171,11 +177,13 @@ export class ChangeReading {
   /** The work of one call of `wants`, in the units of `Working`. It is known after the first call. */
   testWork = 1;
   private readonly where: Where | undefined;
+  private readonly types: ExpectedTypes | undefined;
   private readonly channel: Channel;
   /** Weak, because each AlterTable makes new columns, which may take a megabyte. Null if `where` is invalid for them. */
   private matchers: WeakMap<readonly Column[], Matcher | null> | undefined;
 
-  constructor({ tenantId, table, where, topic, inbox }: ChangeFilter) {
+  constructor({ tenantId, table, where, topic, inbox, types }: ChangeFilter) {
+    this.types = types;
     this.tenantId = tenantId;
     this.table = (topic ?? inbox) === undefined ? table : messagesTable;
     if (topic !== undefined) [this.where, this.channel] = [{ topic }, channelOf('topic', topic)];
@@ -229,8 +237,10 @@ export class ChangeReading {
   misfit(state: KernelState): string | null {
     const table = this.tableIn(state);
     const compiled = table && this.compile(table);
-    if (compiled?.ok !== false) return null;
-    return `its where filter is no longer valid for the table and must be changed: ${compiled.error.message}`;
+    const problem =
+      compiled?.ok === false ? compiled.error : this.types && typesProblem(state, this.tenantId, this.types);
+    if (problem === undefined) return null;
+    return `its where filter is no longer valid for the table and must be changed: ${problem.message}`;
   }
 
   private tableIn({ tables }: KernelState): TableState | undefined {

@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
 import { isTransactionPart } from '../command-definitions.ts';
-import type { ClaimKey, CommandOf, LoggedCommand, QueryCommand, TransactionPart } from '../command.ts';
+import type { ClaimKey, CommandOf, Expecting, LoggedCommand, QueryCommand, TransactionPart } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { query } from '../query/query.ts';
 import { callNotRun } from '../rejections/reject-call.ts';
@@ -23,6 +23,7 @@ import { applyRevokeTokens } from './revoke-tokens.ts';
 import { applyOrSkip } from './skip-schema.ts';
 import { fireTimers } from './timers.ts';
 import { applyAlone, applyTransaction, type Handler } from './transaction.ts';
+import { typesProblem } from '../constraints/expected-types.ts';
 
 function runQuery(draft: Draft, command: QueryCommand): KernelError | undefined {
   const answer = query(draft, command.query);
@@ -85,6 +86,10 @@ const handlers: { readonly [Type in StandaloneType]: Handler<CommandOf<Type>> } 
 
 /** Applies one command, or returns its rejection and changes nothing. */
 export function execute(draft: Draft, command: LoggedCommand): KernelError | undefined {
+  const { types } = command as Expecting;
+  const problem =
+    types !== undefined && 'tenantId' in command ? typesProblem(draft, command.tenantId, types) : undefined;
+  if (problem !== undefined) return problem;
   if (isTransactionPart(command)) return applyAlone(draft, command);
   return (handlers[command.type] as Handler<typeof command>)(draft, command);
 }

@@ -5,7 +5,7 @@ import type { TableState } from '../state/state.ts';
 import { isDropped } from '../values/columns.ts';
 import type { Column, ColumnType } from '../values/value.ts';
 import type { ReplacedSetting, Schema } from './schema.ts';
-import { checkId, columnId, columnTypeId, referenceId } from './setting-ids.ts';
+import { checkId, columnId, columnTypeId, referenceId, renamedId } from './setting-ids.ts';
 
 // A table remembers the settings that it no longer has, so that `migrate` can tell an older definition from a newer one.
 
@@ -27,6 +27,11 @@ function settingIds({ columns, references, checks }: Schema): readonly number[] 
 export function replacedAfter(table: TableState, next: Schema, position: number): readonly ReplacedSetting[] {
   const kept = new Set(settingIds(next));
   const gone = new Set(settingIds(table).filter((id) => !kept.has(id)));
+  const names = new Set(next.columns.map(({ name }) => name));
+  for (const name of names) kept.add(renamedId(name));
+  for (const [name, place] of table.places) {
+    if (!names.has(name) && !isDropped(next.columns[place] as Column)) gone.add(renamedId(name));
+  }
   const earlier = table.replaced.filter(([id]) => !gone.has(id) && !kept.has(id));
   return [...earlier, ...[...gone].map((id) => [id, position] as const)].slice(-replacedSettingsMax);
 }

@@ -18,6 +18,9 @@ export function columnId(column: Column): number {
 /** Stands for any column of this name and type. */
 export const columnTypeId = (name: string, type: ColumnType): number => digestOf(['type', name, type]);
 
+/** Stands for a name that a column had before it was renamed. */
+export const renamedId = (name: string): number => digestOf(['renamed', name]);
+
 export const referenceId = (name: string, { columns, table, onDelete = 'restrict', inverse }: Reference): number =>
   digestOf(['reference', name, columns, table, onDelete, inverse ?? null]);
 

@@ -9,12 +9,16 @@ import { findTenant, type KernelState } from '../state/state.ts';
 import { showRow } from '../values/cell.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
 import type { Row } from '../values/value.ts';
+import { typesProblem } from '../constraints/expected-types.ts';
+import type { ExpectedTypes } from '../values/column-types.ts';
 
 /** How a function reads one tenant's tables. */
 export interface Reader {
   readonly tenantId: number;
   /** Whether `get` can read from this name. A projection or a system table needs `query`. */
   isTable(name: string): boolean;
+  /** Why the tables do not have these types. It does not count as a read. */
+  typesProblem(types: ExpectedTypes): KernelError | undefined;
   /** The row with this validated primary key, or null. */
   get(table: string, key: Row): Result<Row | null, KernelError>;
   /** Runs a validated query. */
@@ -85,6 +89,10 @@ export class StateReader implements Reader {
 
   isTable(name: string): boolean {
     return this.state.tables.has(namedKey(this.tenantId, name));
+  }
+
+  typesProblem(types: ExpectedTypes): KernelError | undefined {
+    return typesProblem(this.state, this.tenantId, types);
   }
 
   get(name: string, fields: Row): Result<Row | null, KernelError> {

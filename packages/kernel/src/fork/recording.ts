@@ -10,6 +10,8 @@ import type { Draft } from '../state/draft.ts';
 import { showRow } from '../values/cell.ts';
 import type { Row } from '../values/value.ts';
 import type { Reader } from './reader.ts';
+import { typesProblem } from '../constraints/expected-types.ts';
+import type { ExpectedTypes } from '../values/column-types.ts';
 
 /** Runs a mutation's reads and writes on a fork, and records them as the parts of a Transaction. It must end at the first error. */
 export class Recording implements Reader {
@@ -31,6 +33,10 @@ export class Recording implements Reader {
 
   isTable(name: string): boolean {
     return this.draft.table(this.tenantId, name) !== undefined;
+  }
+
+  typesProblem(types: ExpectedTypes): KernelError | undefined {
+    return typesProblem(this.draft, this.tenantId, types);
   }
 
   get(name: string, fields: Row): Result<Row | null, KernelError> {

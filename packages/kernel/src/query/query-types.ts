@@ -1,4 +1,5 @@
 import type { JsonValue, Row, Value } from '../values/value.ts';
+import type { ExpectedTypes } from '../values/column-types.ts';
 
 /** What one column must satisfy. Several operators in one object must all hold; a plain value means `eq`. */
 export interface Condition {
@@ -102,6 +103,8 @@ export interface Query {
   /** The tenant to read. Use 0 for `$sessions` and `$revocations`, or for all tenants in `$tenants`. */
   readonly tenantId: number;
   readonly table: string;
+  /** Rejects the query if a column has another type. Typed tables set it. Needs protocol version 4. */
+  readonly types?: ExpectedTypes;
   readonly where?: Where;
   /** How conditions treat null, also those of `having` and `with`. @default 'lowest' */
   readonly nulls?: Nulls;

@@ -27,6 +27,7 @@ import { groupingOf, groupsFor, type QueryGrouping } from './time-groups.ts';
 import { version1Query } from '../version-1/query/query.ts';
 import type { Predicate } from './where-operators.ts';
 import { WithRows } from './with-rows.ts';
+import { typesProblem } from '../constraints/expected-types.ts';
 
 export type Answered = Result<QueryAnswer, KernelError>;
 
@@ -146,6 +147,8 @@ function* answerGroups(state: QueryState, related: RelatedTables, own: Source, a
 
 /** With `latestUs` null, the query's `at` is ignored. */
 function* steps(state: QueryState, asked: Query, latestUs: number | null, effort: Effort): Steps<Answered> {
+  const problem = asked.types && typesProblem(state, asked.tenantId, asked.types);
+  if (problem !== undefined) return err(problem);
   const past =
     latestUs === null ? undefined : asked.at && (yield* historicalTable(state, asked, asked.at, latestUs, effort));
   if (past?.ok === false) return past;

@@ -64,6 +64,7 @@ export const commandMembers: Members = new Map(
   Object.entries<Member>({
     type: constant,
     table: constant,
+    types: constant,
     returning: constant,
     orderBy: constant,
     exists: constant,
@@ -105,6 +106,7 @@ export const commandMembers: Members = new Map(
 export const queryMembers: Members = new Map(
   Object.entries<Member>({
     table: constant,
+    types: constant,
     select: constant,
     orderBy: constant,
     groupBy: constant,

@@ -31,6 +31,7 @@ export interface PreparedShape {
   readonly merge: unknown;
   readonly ifNotExists: unknown;
   readonly failure: unknown;
+  readonly types: unknown;
   /** A query's members, with placeholders for its values. */
   readonly query: Unknowns | undefined;
   readonly slots: readonly Slot[];
@@ -66,7 +67,7 @@ export function prepareShape(text: Uint8Array): PreparedShape | null {
   const { template, normal, positions, conditions, useBytes } = shape;
   const { type } = template;
   const query = type === 'Query' ? normal : undefined;
-  const { table, returning, orderBy, exists, merge, ifNotExists, failure } = normal;
+  const { table, returning, orderBy, exists, merge, ifNotExists, failure, types } = normal;
   if (positions === 0) return null;
   const slots: Slot[] = [];
   for (const [name, value] of Object.entries(template)) {
@@ -88,6 +89,7 @@ export function prepareShape(text: Uint8Array): PreparedShape | null {
     merge,
     ifNotExists,
     failure,
+    types,
     query,
     slots,
   };

@@ -20,7 +20,7 @@ const none: readonly never[] = [];
  * the engine sees one class of object wherever the kernel reads them.
  */
 function blank(shape: PreparedShape, tenantId: number): Item {
-  const { type, table, query } = shape;
+  const { type, table, query, types } = shape;
   if (query !== undefined) return { ...query, tenantId };
   if (shape.positions === positions.read) return { after: undefined, table, key: undefined, digest: undefined };
   if (type === undefined) return { table, key: undefined, exists: shape.exists, version: undefined, where: undefined };
@@ -35,9 +35,10 @@ function blank(shape: PreparedShape, tenantId: number): Item {
       result: undefined,
       failure: shape.failure,
       fingerprint: undefined,
+      types,
     };
   }
-  if (type === 'Schedule') return { type, tenantId, if: none, commands: none, ifNotExists: shape.ifNotExists };
+  if (type === 'Schedule') return { type, tenantId, if: none, commands: none, ifNotExists: shape.ifNotExists, types };
   if (table === undefined) return { type, tenantId };
   return {
     type,
@@ -46,6 +47,7 @@ function blank(shape: PreparedShape, tenantId: number): Item {
     returning: shape.returning,
     orderBy: shape.orderBy,
     merge: shape.merge,
+    types,
     key: undefined,
     row: undefined,
     rows: undefined,

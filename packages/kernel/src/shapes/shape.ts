@@ -1,7 +1,7 @@
 import { decodeUtf8 } from '@kimberlite/base';
 import { commandDefinitions } from '../command-definitions.ts';
 import type { Command } from '../command.ts';
-import { conditionsMax } from '../limits.ts';
+import { conditionsMax, definitionsVersion } from '../limits.ts';
 import type { Where } from '../query/query-types.ts';
 import { validateInVersion } from '../validation/validate.ts';
 import { checkQuery } from '../validation/validate-query.ts';
@@ -30,7 +30,7 @@ const anyPart = { type: 'Cancel', timer: 'x' };
 function positionsOf(command: Command): number {
   if (command.type === 'Transaction') return positions.alone;
   if (command.type === 'Query' || !commandDefinitions[command.type].inTransaction) return 0;
-  if (command.idempotencyId !== undefined) return positions.alone;
+  if (command.idempotencyId !== undefined || 'types' in command) return positions.alone;
   const canBeScheduled = command.type !== 'Schedule' && !('returning' in command);
   return positions.alone | positions.part | (canBeScheduled ? positions.scheduledPart : 0);
 }
@@ -59,11 +59,12 @@ export function checkShape(text: Uint8Array): CallShape | null {
     useBytes: text.length + shapeUseBytes,
   };
   const { type, ...members } = template;
+  const version = 'types' in template ? definitionsVersion : shapesVersion;
   if (type === 'Query') {
-    const query = checkQuery({ ...members, tenantId: 1 }, shapesVersion);
+    const query = checkQuery({ ...members, tenantId: 1 }, version);
     return query.ok ? { ...shape, normal: { ...query.value }, positions: positions.query } : null;
   }
-  const valid = validateInVersion({ ...commandAround(template), tenantId: 1 }, shapesVersion);
+  const valid = validateInVersion({ ...commandAround(template), tenantId: 1 }, version);
   if (!valid.ok) return null;
   const command = valid.value;
   if ('type' in template) return { ...shape, normal: { ...command }, positions: positionsOf(command) };

@@ -137,13 +137,13 @@ export class CallWriter {
   }
 
   private constant(from: Step, value: unknown, depth: number): Step | null {
-    if (typeof value === 'string' || typeof value === 'boolean') return from.to(value);
-    const isList = Array.isArray(value);
-    if (depth > 1 || !(isList || isRecord(value))) return null;
-    let step: Step | null = from.to(isList ? openList : openRecord);
-    for (const [name, item] of isList ? value.entries() : Object.entries(value)) {
+    if (typeof value === 'string' || typeof value === 'boolean' || isNatural(value)) return from.to(value);
+    if (depth > 1) return null;
+    if (!isRecord(value)) return this.each(from, value, (at, item) => this.constant(at, item, depth + 1));
+    let step: Step | null = from.to(openRecord);
+    for (const name in value) {
       if (step === null || --this.stepsLeft < 0) return null;
-      step = this.constant(isList ? step : step.to(name), item, depth + 1);
+      if (hasOwnProperty.call(value, name)) step = this.constant(step.to(name), value[name], depth + 1);
     }
     return step?.to(close) ?? null;
   }

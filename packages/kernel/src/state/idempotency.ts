@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
 import { usesTenantWindow } from '../command-definitions.ts';
-import type { ClientCommand, LoggedCommand } from '../command.ts';
+import type { ClientCommand, Expecting, LoggedCommand } from '../command.ts';
 import { type PlainRecord, scratch } from '../codec/packed.ts';
 import {
   idempotencyAgeMaxUs,
@@ -33,13 +33,17 @@ export const windowTenant = (command: LoggedCommand): number => (usesTenantWindo
 export const hasFingerprint = (command: ClientCommand): boolean =>
   command.type === 'Transaction' && command.fingerprint !== undefined;
 
+/** A retry may come from a client with another definition, or from one that sends no types. */
+const withoutTypes = (command: object): object =>
+  (command as Expecting).types === undefined ? command : { ...command, types: undefined };
+
 /** Identifies a command by its canonical form, without the idempotency key itself. */
 export function commandHash(command: ClientCommand): Digest {
   assert(command.type !== 'Query', 'a query takes no idempotency id');
   const hash = new Digest();
   // A command is plain data, although its interfaces do not declare it.
   const fingerprint = command.type === 'Transaction' ? command.fingerprint : undefined;
-  const identity = fingerprint === undefined ? command : { fingerprint };
+  const identity = fingerprint === undefined ? withoutTypes(command) : { fingerprint };
   scratch.reset().record(identity as unknown as PlainRecord, 0, 'idempotencyId');
   scratch.hash(hash, zeroDigest);
   return hash;

@@ -3,6 +3,7 @@ import { isRecord } from '../values/canonical-json.ts';
 import type { KernelError } from '../error.ts';
 import {
   columnsMax,
+  definitionsVersion,
   keyColumnsMax,
   queryLimitMax,
   relationsVersion,
@@ -17,6 +18,7 @@ import { checkColumnPath } from './validate-column-path.ts';
 import { revocationProtocolVersion } from './validate-revocation.ts';
 import { checkMembers, checkName, checkTenantId, checkWhole, invalid, type Unknowns } from './validate-value.ts';
 import { checkWhere } from './validate-where.ts';
+import { checkWithTypes } from './validate-types.ts';
 
 export const systemTables = [
   '$tenants',
@@ -219,6 +221,8 @@ function groupingProblem(value: Unknowns, version: number, into: Mutable<Query>)
 
 export function checkQuery(value: unknown, version: number): Result<Query, KernelError> {
   if (!isRecord(value)) return invalid('', ['query', value]);
+  if (value['types'] !== undefined && version >= definitionsVersion)
+    return checkWithTypes(value, (others) => checkQuery(others, version));
   const members = checkMembers(value, '', membersIn(version));
   if (!members.ok) return members;
   const { table, tenantId: givenTenant, where, cursor, explain } = value;

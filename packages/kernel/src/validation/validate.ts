@@ -1,9 +1,9 @@
 import { ok, protocolVersion, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import type { Command, CommandType } from '../command.ts';
-import { commandsIn, version1Quotas } from '../command-definitions.ts';
+import { commandDefinitions, commandsIn, version1Quotas } from '../command-definitions.ts';
 import type { KernelError } from '../error.ts';
-import { changeBytesMax, keyColumnsMax, retainSecondsMax } from '../limits.ts';
+import { changeBytesMax, definitionsVersion, keyColumnsMax, retainSecondsMax } from '../limits.ts';
 import { checkAlterations } from './validate-alter.ts';
 import { checkInvoke } from './validate-call.ts';
 import { checkClaimKey } from './validate-claim.ts';
@@ -25,6 +25,7 @@ import {
   invalid,
   type Unknowns,
 } from './validate-value.ts';
+import { checkWithTypes } from './validate-types.ts';
 
 type Checked = Result<Command, KernelError>;
 /** The options that several commands share. */
@@ -214,6 +215,10 @@ function checkBase({ idempotencyId, ifNotExists, ifExists }: Unknowns): Result<B
   return flag === undefined || typeof flag === 'boolean' ? ok(base) : invalid(name, ['flag', flag]);
 }
 
+/** `types` covers a whole call, so it is not among the members that a command also has in a transaction. */
+const takesTypes = (type: CommandType): boolean =>
+  type === 'Transaction' || type === 'Schedule' || commandDefinitions[type].rows !== 'none';
+
 function check(value: unknown, version: number): Checked {
   if (!isRecord(value)) return invalid('', ['command', value]);
   const type = value['type'] as CommandType;
@@ -223,6 +228,8 @@ function check(value: unknown, version: number): Checked {
   if (type === 'Query' && value['idempotencyId'] !== undefined) {
     return invalid('idempotencyId', ['queryIdempotencyId']);
   }
+  if (value['types'] !== undefined && version >= definitionsVersion && takesTypes(type))
+    return checkWithTypes(value, (others) => check(others, version));
   const known = checkMembers(value, '', allowed);
   if (!known.ok) return known;
   const base = checkBase(value);

@@ -18,3 +18,10 @@ const inOrder: Readonly<Record<ColumnType, true>> = {
 export const columnTypes = Object.keys(inOrder) as readonly ColumnType[];
 
 export const isColumnType = (value: unknown): value is ColumnType => columnTypes.some((type) => type === value);
+
+/** A set of column types, with the bit of each type's index. */
+export const typeSet = (...types: readonly ColumnType[]): number =>
+  types.reduce((set, type) => set | (1 << columnTypes.indexOf(type)), 0);
+
+/** By table and column, the set of types with which a call has its intended meaning. Typed tables send it. */
+export type ExpectedTypes = Readonly<Record<string, Readonly<Record<string, number>>>>;

@@ -10,6 +10,9 @@ const inputLengthMax = 256;
 const canonical = /^(?!-0$)-?(?:0|[1-9]\d*)(?:\.\d*[1-9])?$/;
 const notation = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d+))?$/;
 
+/** Whether the text is the canonical form of a number of any size. */
+export const isCanonicalDecimal = (text: string): boolean => canonical.test(text);
+
 /** Whether the text is a number in plain or scientific notation, of any size. */
 export const isDecimalNotation = (text: string): boolean => notation.test(text);
 

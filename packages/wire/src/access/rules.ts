@@ -7,6 +7,7 @@ import {
   type CommandOf,
   type CommandWith,
   type CreateTable,
+  isRecord,
 } from '@kimberlite/kernel';
 
 // The authorization rules. Each function returns why the grant is not enough, or null. Whatever has no rule is denied.
@@ -122,7 +123,17 @@ export function firstDenial<T, Denial>(parts: readonly T[], check: (part: T) => 
   return null;
 }
 
-export function commandDenial(grant: Grant, command: ClientCommand): string | null {
+/** A rejection tells the type of a column, so `types` may name only tables that the token covers. */
+function typesDenial(grant: Grant, what: string, call: unknown): string | null {
+  const types = grant.tables === null ? undefined : member(call, 'types');
+  if (!isRecord(types)) return null;
+  return firstDenial(Object.keys(types), (table) => tableDenial(grant, what, 'read', table));
+}
+
+export const commandDenial = (grant: Grant, command: ClientCommand): string | null =>
+  ruleDenial(grant, command) ?? typesDenial(grant, command.type, command);
+
+function ruleDenial(grant: Grant, command: ClientCommand): string | null {
   const { access } = (commandDefinitions[command.type] as CommandDefinition | undefined) ?? { access: 'internal' };
   if (access === 'internal') return `${command.type} has no authorization rule`;
   if (access !== 'custom') return accessDenial(grant, command, access);
@@ -141,7 +152,10 @@ const tenantReaderDenial = ({ role, tenantId: own }: Grant, what: string, tenant
   need({ role, tenantId: own, tables: null }, what, 'read', tenantId, all);
 
 /** `query` is decoded but need not be valid. */
-export function queryDenial(grant: Grant, query: unknown): string | null {
+export const queryDenial = (grant: Grant, query: unknown): string | null =>
+  sourceDenial(grant, query) ?? typesDenial(grant, 'the query', query);
+
+function sourceDenial(grant: Grant, query: unknown): string | null {
   const tenantId = member(query, 'tenantId');
   const table = member(query, 'table');
   if (typeof table !== 'string' || !table.startsWith('$')) return need(grant, 'the query', 'read', tenantId, table);
@@ -166,7 +180,10 @@ export function queryDenial(grant: Grant, query: unknown): string | null {
 }
 
 /** `filter` is decoded but need not be valid. Without a table it watches all of them. */
-export function watchDenial(grant: Grant, filter: unknown): string | null {
+export const watchDenial = (grant: Grant, filter: unknown): string | null =>
+  channelDenial(grant, filter) ?? typesDenial(grant, 'the watch', filter);
+
+function channelDenial(grant: Grant, filter: unknown): string | null {
   const [tenantId, table, topic, inbox] = ['tenantId', 'table', 'topic', 'inbox'].map((name) => member(filter, name));
   if (table != null || (topic === undefined && inbox === undefined))
     return need(grant, 'the watch', 'read', tenantId, table);

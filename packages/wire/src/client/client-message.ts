@@ -181,6 +181,8 @@ export interface WatchEnded {
 export type ServerMessage =
   | {
       readonly type: 'welcome';
+      /** A lower bound on the cluster's version. Sent only if it and the negotiated version are 4 or later. */
+      readonly versionInForce?: number;
       /** The negotiated version for the rest of the connection. */
       readonly protocolVersion: number;
       readonly cluster: ClusterId;

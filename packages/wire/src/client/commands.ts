@@ -124,11 +124,12 @@ export function decodeBody(
   allowsCompact: boolean,
   allowsShapes = allowsCompact,
   valuesMax = Number.POSITIVE_INFINITY,
+  allowsTypes = true,
 ): Result<Body<BodyCommand>, WireError> {
   if (body.length > requestBodyBytesMax) {
     return wireError('too-large', `a request body of ${body.length} bytes; at most ${requestBodyBytesMax} are allowed`);
   }
-  if (allowsCompact && isCompact(body)) return readCompactBody(body, allowsShapes, valuesMax);
+  if (allowsCompact && isCompact(body)) return readCompactBody(body, allowsShapes, valuesMax, allowsTypes);
   const unpacked = unpackViews(body, valuesMax);
   if (!unpacked.ok) return unpacked;
   const { value, heapBytes } = unpacked.value;

@@ -1,6 +1,7 @@
 // `@kimberlite/wire/client`: what the SDK needs. Nothing reachable from here may load vsr.
 export {
   answerDigest,
+  definitionsVersion,
   shapesVersion,
   validate,
   validateChangeFilter,

@@ -181,6 +181,7 @@ const answerBatch = object({ type: literal('answers'), op, timestamp, answers: n
 
 const welcome = object({
   type: literal('welcome'),
+  versionInForce: optional(natural),
   protocolVersion: natural,
   cluster: hex128<Welcome['cluster']>(),
   replica: replica<Welcome['replica']>(),

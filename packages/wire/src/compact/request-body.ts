@@ -161,6 +161,7 @@ export function readCompactBody(
   body: Uint8Array,
   allowsShapes = true,
   valuesMax = Number.POSITIVE_INFINITY,
+  allowsTypes = true,
 ): Result<CompactBody, WireError> {
   const data = new DataView(body.buffer, body.byteOffset, body.length);
   const calls = allowsShapes && isShaped(body) ? new CallReader(body, data) : null;
@@ -185,6 +186,7 @@ export function readCompactBody(
     if (calls !== null && (tag === shapesTag || tag === repeatShapesTag)) {
       const from = reader.at;
       const shapes = tag === shapesTag ? readShapes(reader) : shapeLists[reader.u16()];
+      if (!allowsTypes && shapes?.some(({ types }) => types !== undefined)) return malformed();
       if (shapes && tag === shapesTag) calls.countDefinitions(shapes.length);
       const command = shapes && !reader.failed ? calls.readCommand(shapes, reader.at) : null;
       if (!shapes || command === null) return malformed();

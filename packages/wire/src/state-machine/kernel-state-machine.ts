@@ -233,7 +233,13 @@ function readLogged(
   version: number,
   allowsCompact: boolean,
 ): Result<Logged, WireError> {
-  const decoded = decodeBody(body, allowsCompact, isInForce('shaped-calls', version));
+  const decoded = decodeBody(
+    body,
+    allowsCompact,
+    isInForce('shaped-calls', version),
+    undefined,
+    isInForce('definitions', version),
+  );
   if (!decoded.ok) return decoded;
   const items = decoded.value.commands;
   const chained = isInForce('chained-commands', version) ? chainsOf(decoded.value) : undefined;

@@ -1,0 +1,124 @@
+import { isRecord, typeSet } from '@kimberlite/kernel';
+import { type Conditions, mapWhere, untyped } from '../calls/convert-input.ts';
+import type { Expected } from '../calls/row-mapping.ts';
+import { anyType, type Compatible, compatibleTypes, typesForValue } from './compatible-types.ts';
+import type { TableLayout } from './table-layout.ts';
+
+// Collects the `types` of a call from the columns that it uses. The call is not yet validated, so anything malformed is skipped.
+
+type Members = Readonly<Record<string, unknown>>;
+type Use = keyof Compatible;
+
+/** Well above the relations that validation accepts. It ends the walk of a `with` that contains itself. */
+const visitedLevelsMax = 256;
+
+const none: readonly unknown[] = [];
+const listOf = (value: unknown): readonly unknown[] => (Array.isArray(value) ? value : none);
+const entriesOf = (value: unknown): readonly [string, unknown][] => (isRecord(value) ? Object.entries(value) : []);
+const columnOf = (item: unknown): unknown => (isRecord(item) ? item['column'] : item);
+/** A uuid column is searched like text, whatever the operand's spelling. */
+const searchedAsText = typeSet('uuid');
+
+function expectColumn(into: Expected, layout: TableLayout, path: unknown, use: Use, only = anyType): void {
+  if (typeof path !== 'string' || path === '$expiresAt') return;
+  const sets = compatibleTypes.get(layout.types.get(path));
+  if (sets === undefined) {
+    const dot = path.indexOf('.');
+    const related = dot < 0 ? undefined : layout.related(path.slice(0, dot));
+    if (related !== undefined) expectColumn(into, related, path.slice(dot + 1), use, only);
+    return;
+  }
+  const { name } = layout.definition;
+  // A table or a column may be called "constructor".
+  const columns = (Object.hasOwn(into, name) ? into[name] : undefined) ?? (into[name] = {});
+  const earlier = columns[path];
+  columns[path] = (typeof earlier === 'number' ? earlier : anyType) & sets[use] & only;
+}
+
+function expectFields(into: Expected, layout: TableLayout, fields: unknown, use: Use): void {
+  if (fields === undefined || !isRecord(fields)) return;
+  for (const name in fields) {
+    const value = fields[name];
+    // A null counts too, so that calls which differ only in their nulls have one shape.
+    expectColumn(into, layout, name, use, value === null ? anyType : typesForValue(layout.types.get(name), value));
+  }
+}
+
+function expectCondition(into: Expected, layout: TableLayout, path: string, condition: unknown): void {
+  const type = layout.typeAt(path);
+  if (type === undefined) return;
+  for (const [operator, given] of Object.entries(isRecord(condition) ? condition : { eq: condition })) {
+    if (operator === 'ignoreCase') continue;
+    const use = operator === 'eq' || operator === 'ne' || operator === 'in' ? 'value' : 'order';
+    for (const operand of operator === 'in' ? listOf(given) : [given]) {
+      if (operand !== null) expectColumn(into, layout, path, use, typesForValue(type, operand) | searchedAsText);
+    }
+  }
+}
+
+function conditionsOf(into: Expected, layout: TableLayout | undefined): Conditions {
+  return {
+    level: (level) => {
+      if (layout !== undefined)
+        for (const [path, condition] of entriesOf(level)) expectCondition(into, layout, path, condition);
+      return level;
+    },
+    related: (path) => conditionsOf(into, layout?.related(path)),
+    grouped: untyped.conditions.grouped,
+  };
+}
+
+function expectShown(into: Expected, layout: TableLayout, select: unknown): void {
+  for (const name of Array.isArray(select) ? select : layout.names) {
+    if (name === '*' && select !== true) expectShown(into, layout, true);
+    else expectColumn(into, layout, name, 'read');
+  }
+}
+
+function expectSearch(into: Expected, layout: TableLayout, where: unknown, orderBy: unknown): void {
+  if (where !== undefined) mapWhere(where, conditionsOf(into, layout));
+  for (const by of listOf(orderBy)) expectColumn(into, layout, columnOf(by), 'order');
+}
+
+/** Adds what a write, a precondition or a watch filter expects. */
+export function expectOfWrite(into: Expected, layout: TableLayout, call: object): Expected {
+  const { key, row, rows, set, add, min, max, where, orderBy, returning } = call as Members;
+  expectFields(into, layout, key, 'value');
+  expectFields(into, layout, row ?? set, 'value');
+  for (const each of listOf(rows)) expectFields(into, layout, each, 'value');
+  expectFields(into, layout, add, 'sum');
+  expectFields(into, layout, min, 'order');
+  expectFields(into, layout, max, 'order');
+  expectSearch(into, layout, where, orderBy);
+  if (returning) expectShown(into, layout, returning);
+  return into;
+}
+
+/** `select`, `orderBy` and `having` name the results of these, and need nothing more. */
+function expectGroups(into: Expected, layout: TableLayout, { where, groupBy, aggregates }: Members): void {
+  expectSearch(into, layout, where, groupBy);
+  for (const [, aggregate] of entriesOf(aggregates)) {
+    for (const [kind, path] of entriesOf(aggregate)) {
+      if (!kind.startsWith('count'))
+        expectColumn(into, layout, path, kind === 'sum' || kind === 'avg' ? kind : 'order');
+    }
+  }
+}
+
+/** What a query expects, at every level of its `with`. */
+export function expectOfQuery(outermost: TableLayout, query: object): Expected {
+  const into: Expected = {};
+  let left = visitedLevelsMax;
+  const visit = (layout: TableLayout, level: Members): void => {
+    if (listOf(level['groupBy']).length > 0 || level['aggregates'] !== undefined)
+      return expectGroups(into, layout, level);
+    expectShown(into, layout, level['select']);
+    expectSearch(into, layout, level['where'], level['orderBy']);
+    for (const [name, member] of entriesOf(level['with'])) {
+      const related = member === undefined || --left < 0 ? undefined : layout.related(name);
+      if (related !== undefined) visit(related, isRecord(member) ? member : {});
+    }
+  };
+  visit(outermost, query as Members);
+  return into;
+}

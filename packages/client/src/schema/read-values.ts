@@ -1,0 +1,42 @@
+import { type ColumnType, columnRules, isCanonicalDecimal, type Value } from '@kimberlite/kernel';
+import { toDate } from '../calls/dates.ts';
+
+// Gives a value the type of its definition, which may be older or newer than its column. A conversion is exact if converting
+// back gives the stored value.
+
+/** Takes a value other than null. Returns undefined if the type cannot hold it exactly. */
+export type ReadValue = (value: Value) => unknown;
+
+const isNumeric = (value: unknown): value is number | bigint => typeof value === 'number' || typeof value === 'bigint';
+
+const readInt: ReadValue = (value) => columnRules.int.toCell(value);
+
+const readBigint: ReadValue = (value) => {
+  const int = readInt(value);
+  return typeof int === 'number' ? BigInt(int) : int;
+};
+
+const readFloat: ReadValue = (value) => {
+  if (typeof value === 'number') return value;
+  if (typeof value === 'bigint') return BigInt(Number(value)) === value ? Number(value) : undefined;
+  return typeof value === 'string' && columnRules.decimal.toCell(Number(value)) === value ? Number(value) : undefined;
+};
+
+const readers: Readonly<Record<string, ReadValue>> = {
+  int: readInt,
+  float: readFloat,
+  // A sum may have more digits than a column takes.
+  decimal: (value) =>
+    typeof value !== 'string' ? columnRules.decimal.toCell(value) : isCanonicalDecimal(value) ? value : undefined,
+  text: (value) => (typeof value === 'string' ? value : isNumeric(value) ? String(value) : undefined),
+  uuid: (value) => (columnRules.uuid.toCell(value) === value ? value : undefined),
+  bool: (value) => (typeof value === 'boolean' ? value : undefined),
+  bytes: (value) => (value instanceof Uint8Array ? value : undefined),
+  timestamp: (value) => (isNumeric(value) ? toDate(value) : undefined),
+  json: (value) => (typeof value === 'bigint' || value instanceof Uint8Array ? undefined : value),
+  rounded: (value) => (Number.isNaN(Number(value)) ? undefined : Number(value)),
+} satisfies Record<ColumnType | 'rounded', ReadValue>;
+
+/** The type `rounded` is that of an aggregate which is a float, and so is never exact. */
+export const readerOf = (type: string, isBigint: boolean): ReadValue | undefined =>
+  type === 'int' && isBigint ? readBigint : readers[type];

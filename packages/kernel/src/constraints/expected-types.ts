@@ -1,0 +1,38 @@
+import type { KernelError } from '../error.ts';
+import { columnRenamed, unexpectedType } from '../rejections/reject-definition.ts';
+import type { KernelState, TableState } from '../state/state.ts';
+import { columnTypes, type ExpectedTypes } from '../values/column-types.ts';
+import { namedKey } from '../values/key.ts';
+import type { Column } from '../values/value.ts';
+import { renamedId } from './setting-ids.ts';
+
+// Checks the `types` of a call at its position, because a table can change between any two calls of a client.
+
+function wasRenamed({ replaced }: TableState, name: string): boolean {
+  const wanted = renamedId(name);
+  return replaced.some(([id]) => id === wanted);
+}
+
+/** A missing table or column passes, unless the column has another name now. The call itself fails if it needs one. */
+export function typesProblem(
+  { tables, projections }: Pick<KernelState, 'tables' | 'projections'>,
+  tenantId: number,
+  types: ExpectedTypes,
+): KernelError | undefined {
+  for (const name in types) {
+    const key = namedKey(tenantId, name);
+    const stored = tables.get(key);
+    const table = stored ?? projections.get(key)?.view;
+    if (table === undefined) continue;
+    const expected = types[name];
+    for (const column in expected) {
+      const place = table.places.get(column);
+      if (place !== undefined) {
+        const { type } = table.columns[place] as Column;
+        if ((((expected[column] as number) >> columnTypes.indexOf(type)) & 1) === 0)
+          return unexpectedType(table, column, type);
+      } else if (stored !== undefined && wasRenamed(stored, column)) return columnRenamed(table, column);
+    }
+  }
+  return undefined;
+}
