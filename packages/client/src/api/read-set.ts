@@ -10,6 +10,7 @@ import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';
 import { assertOpen, type Recording } from './transaction.ts';
+import { copyInput } from '../calls/copy-input.ts';
 
 // The kernel repeats every read before the first write, which finds other clients' changes. It also repeats a read at its
 // place among the writes if they could affect it. If only that check fails, the read has missed the transaction's own write.
@@ -38,7 +39,7 @@ export class ReadSet {
   /** `after` is the number of commands that were recorded before the read. */
   async read(input: QueryInput, after: number, isByKey: boolean): Promise<QueryResult> {
     assertOpen(this.recording);
-    const asked = this.check(input);
+    const asked = this.check(copyInput(input));
     // The commit compares the result's digest, and needs no types.
     const { types: _expected, ...query } = asked;
     const writes = this.writesTo(query.table, after);

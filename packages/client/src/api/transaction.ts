@@ -35,6 +35,7 @@ import { KimberliteError } from '../session/failure.ts';
 import { type Target, targetOf } from './target.ts';
 import { type Convert, convertResult, hasRows } from './write-results.ts';
 import { type Expected, withExpected } from '../calls/row-mapping.ts';
+import { copyInput } from '../calls/copy-input.ts';
 
 /** A precondition that may hold Dates. */
 export interface PreconditionInput extends Omit<Precondition, 'key' | 'where'> {
@@ -77,7 +78,7 @@ export function assertOpen({ isClosed, mayAwait }: Recording): void {
 
 function addCondition(recording: Recording, condition: object): void {
   assertOpen(recording);
-  recording.conditions.push(condition);
+  recording.conditions.push(copyInput(condition));
 }
 
 /**
@@ -205,7 +206,7 @@ export class TransactionTable<R extends object = Row> {
     }
     const command = finishCommand(draft, target.mapping);
     if (target.mapping !== undefined) recording.types = target.mapping.writeTypes(command, recording.types);
-    const index = recording.commands.push(command) - 1;
+    const index = recording.commands.push(copyInput(command)) - 1;
     recording.targets[index] = target;
     if (command['returning'] === undefined && commandDefinitions[draft.type].rows !== 'many')
       return this as unknown as Handle;
@@ -268,7 +269,7 @@ export class TransactionBuilder {
 
   private add(command: object): this {
     assertOpen(this.recording);
-    this.recording.commands.push(command);
+    this.recording.commands.push(copyInput(command));
     return this;
   }
 

@@ -4,6 +4,7 @@ import { KimberliteError } from '../session/failure.ts';
 import { sleep } from '../transport/timers.ts';
 import type { WriteOptions, WriteResult } from './call-types.ts';
 import type { Expiry } from './write-types.ts';
+import { copyInput } from './copy-input.ts';
 
 /**
  * Options for `load`. `timeoutMs` applies to each batch. With an `idempotencyKey`, loading the same rows again skips the
@@ -56,7 +57,7 @@ async function* batchesOf(rows: Iterable<object> | AsyncIterable<object>): Async
       batch = [];
       bytes = 0;
     }
-    batch.push(row);
+    batch.push(copyInput(row));
     bytes += size;
   }
   if (batch.length > 0) yield batch;
