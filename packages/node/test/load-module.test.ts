@@ -192,6 +192,11 @@ it('keeps the forms beyond Node that 0.3.0 loaded, and their hash', async () => 
   expect(hash).toBe(nodeHasher(Buffer.from(JSON.stringify(Object.values(files)))).slice(0, 12));
 });
 
+it('accepts a missing name that the module never uses, as 0.3.0 did', async () => {
+  const files = { 'a.js': 'export const a = 1;', 'app.js': `import { a, gone } from './a.js'; export default a;` };
+  expect((await loadModule(project(files)('app.js'))).exports['default']).toBe(1);
+});
+
 it.each(['export const a = ;', 'export const a = (;', 'exports.a = ;'])(
   'names the line of %j in JavaScript',
   async (line) => {

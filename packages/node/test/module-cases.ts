@@ -7,22 +7,28 @@ const stars = {
 
 /** Programs whose default export, or refusal, must be the same as in Node. */
 export const moduleCases: Record<string, Record<string, string>> = {
-  'refuses a missing name': { ...one, 'app.js': `import { b } from './a.js';` },
-  'refuses a missing default': { ...one, 'app.js': `import a from './a.js';` },
+  'refuses a missing name': { ...one, 'app.js': `import { b } from './a.js'; () => b;` },
+  'refuses a missing default': { ...one, 'app.js': `import a from './a.js'; () => a;` },
   'refuses a missing re-export': { ...one, 'app.js': `export { b } from './a.js';` },
   'refuses a circular re-export': { 'app.js': `export { a } from './app.js';` },
-  'refuses an ambiguous name': { ...stars, 'app.js': `import { a } from './all.js';` },
+  'refuses an ambiguous name': { ...stars, 'app.js': `import { a } from './all.js'; () => a;` },
   'refuses a default through a star': {
     'a.js': 'export default 1',
     'b.js': `export * from './a.js'`,
-    'app.js': `import a from './b.js'`,
+    'app.js': `import a from './b.js'; () => a;`,
   },
-  'refuses a missing name of a package': { 'app.js': `import { m } from 'counter';` },
-  'refuses a missing default of a package': { 'app.js': `import m from 'counter';` },
-  'refuses a missing name of CommonJS': { 'a.cjs': 'exports.a = 1', 'app.js': `import { valueOf } from './a.cjs';` },
-  'refuses a missing name of JSON': { 'a.json': '{}', 'app.js': `import { a } from './a.json' with { type: 'json' };` },
+  'refuses a missing name of a package': { 'app.js': `import { m } from 'counter'; () => m;` },
+  'refuses a missing default of a package': { 'app.js': `import m from 'counter'; () => m;` },
+  'refuses a missing name of CommonJS': {
+    'a.cjs': 'exports.a = 1',
+    'app.js': `import { valueOf } from './a.cjs'; () => valueOf;`,
+  },
+  'refuses a missing name of JSON': {
+    'a.json': '{}',
+    'app.js': `import { a } from './a.json' with { type: 'json' }; () => a;`,
+  },
   'refuses a missing name in a cycle': {
-    'a.js': `import { m } from './app.js';`,
+    'a.js': `import { m } from './app.js'; () => m;`,
     'app.js': `import './a.js'; export * from 'counter';`,
   },
   'refuses a constant before its initialization': {

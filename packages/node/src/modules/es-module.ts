@@ -119,6 +119,8 @@ class Rewriter {
     this.remove(node.start, node.end);
     for (const each of node.specifiers) {
       const references = this.scopes.getDeclaredVariables(each as never)[0]?.references ?? [];
+      // An unused name need not exist, because release 0.3.0 ran such a module correctly.
+      if (references.length === 0) continue;
       const uses = references.filter(({ identifier }) => !passedOn.has(identifier));
       for (const { identifier } of uses) this.uses.add(identifier);
       const whole = each.type === 'ImportDefaultSpecifier' ? 'default' : null;
