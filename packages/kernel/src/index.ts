@@ -47,6 +47,7 @@ export {
   ChangeReading,
   type ChangesRead,
   type ChangeSlice,
+  currentColumns,
   showChange,
   sliceChanges,
   validateChangeFilter,

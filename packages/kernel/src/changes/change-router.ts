@@ -13,11 +13,15 @@ const pauseWork = 512;
 /** Work to compile one condition, apart from its keys. */
 const compileWork = 8;
 
+const areSame = (a: readonly Column[], b: readonly Column[] | null): boolean =>
+  b !== null && isSameHash(columnsHash(a), columnsHash(b));
+
 /** The readings of one table. */
 class TableReadings {
   readonly all = new Set<ChangeReading>();
-  /** The columns for which `index` is built. */
+  /** The columns for which `index` is built: those of the changes, and the table's current ones. */
   private columns: readonly Column[] | null = null;
+  private current: readonly Column[] | null = null;
   private index: FilterIndex<ChangeReading> | null = null;
   /** Not in `index` yet. Indexing waits for a change, so a table without writes costs nothing. */
   private unindexed = new Set<ChangeReading>();
@@ -32,21 +36,21 @@ class TableReadings {
     if (!this.unindexed.delete(reading)) this.index?.delete(reading);
   }
 
-  isIndexedFor(columns: readonly Column[]): boolean {
-    return this.unindexed.size === 0 && this.columns === columns;
+  isIndexedFor(columns: readonly Column[], current: readonly Column[]): boolean {
+    return this.unindexed.size === 0 && this.columns === columns && this.current === current;
   }
 
-  *indexFor(columns: readonly Column[]): Working<void> {
-    const layout = layoutOf(columns);
-    if (this.index === null || !isSameHash(columnsHash(columns), columnsHash(this.columns ?? columns))) {
-      this.index = new FilterIndex(layout);
+  *indexFor(columns: readonly Column[], current: readonly Column[]): Working<void> {
+    if (this.index === null || !areSame(columns, this.columns) || !areSame(current, this.current)) {
+      this.index = new FilterIndex(layoutOf(columns));
       this.unindexed = new Set(this.all);
     }
     this.columns = columns;
+    this.current = current;
     for (const reading of this.unindexed) {
       this.unindexed.delete(reading);
-      const predicate = reading.compile(layout);
-      yield compileWork + (predicate.ok ? this.index.add(reading, predicate.value) : 0);
+      const matcher = reading.newMatcher(columns, current);
+      yield compileWork + (matcher === null ? 0 : this.index.add(reading, matcher.predicate));
     }
   }
 
@@ -82,20 +86,24 @@ export class ChangeRouter {
 
   /**
    * Returns the ascending indexes of the changes that each reading wants. A reading that is added during a pause may get
-   * only some of them.
+   * only some of them. `currents` is the result of `currentColumns` for the changes.
    */
-  *route(changes: readonly ChangeView[]): Working<ReadonlyMap<ChangeReading, readonly number[]>> {
+  *route(
+    changes: readonly ChangeView[],
+    currents: readonly (readonly Column[])[] = [],
+  ): Working<ReadonlyMap<ChangeReading, readonly number[]>> {
     const wanted = new Map<ChangeReading, number[]>();
     let work = 0;
     for (const [i, change] of changes.entries()) {
       const candidates: ReadonlySet<ChangeReading>[] = [this.ofAllTables];
       const readings = this.byTable.get(change.table);
-      if (readings?.isIndexedFor(change.columns) === false) yield* readings.indexFor(change.columns);
+      const current = currents[i] ?? change.columns;
+      if (readings?.isIndexedFor(change.columns, current) === false) yield* readings.indexFor(change.columns, current);
       work += 1 + (readings?.findCandidates(change, candidates) ?? 0);
       for (const set of candidates) {
         for (const reading of set) {
           const own = wanted.get(reading);
-          if (own?.at(-1) !== i && reading.wants(change)) {
+          if (own?.at(-1) !== i && reading.wants(change, current)) {
             if (own === undefined) wanted.set(reading, [i]);
             else own.push(i);
           }

@@ -4,12 +4,11 @@ import { isRecord } from '../values/canonical-json.ts';
 import { showRow } from '../values/cell.ts';
 import { changesOf } from './change-log.ts';
 import type { WriteToLog } from '../effect.ts';
-import { columnsHash } from '../state/entry-digest.ts';
+import { type ColumnsHash, columnsHash } from '../state/entry-digest.ts';
 import type { KernelError } from '../error.ts';
 import { resumeAfterLost } from '../restore/lost-positions.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
 import { changesExaminedMax, changesReadBytesMax } from '../limits.ts';
-import { Matcher } from '../query/matcher.ts';
 import { compileWhere, type Predicate, type Readable } from '../query/where-operators.ts';
 import type { Where } from '../query/query-types.ts';
 import { digestOf } from '../query/result-digest.ts';
@@ -20,6 +19,7 @@ import { checkLabel } from '../validation/validate-delivery.ts';
 import { isSystemTable, validateQuery } from '../validation/validate-query.ts';
 import type { Column, Row, StoredRow } from '../values/value.ts';
 import type { ChangeView } from './change-chunk.ts';
+import { type ChangeMatcher, changeMatcher } from './change-matcher.ts';
 import { anyTable, type Channel, channelOf, trimmedThrough } from './trimmed-channels.ts';
 import { typesProblem } from '../constraints/expected-types.ts';
 import type { ExpectedTypes } from '../values/column-types.ts';
@@ -169,6 +169,21 @@ export function sliceChanges(state: KernelState, tenantId: number, from: ChangeP
   return { type: 'slice', changes, next: { through: state.position, taken: 0 } };
 }
 
+/** For each change, the columns that its table has now. A change of a dropped table keeps its own. */
+export function currentColumns(
+  { tables }: KernelState,
+  changes: readonly ChangeView[],
+): readonly (readonly Column[])[] {
+  const byName = new Map<string, TableState | undefined>();
+  return changes.map(({ tenantId, table: name, position, columns }) => {
+    if (!byName.has(name)) byName.set(name, tables.get(namedKey(tenantId, name)));
+    const table = byName.get(name);
+    return table !== undefined && table.created < position ? table.columns : columns;
+  });
+}
+
+type Matchers = WeakMap<readonly Column[], ChangeMatcher | null>;
+
 /** One filter's view of a tenant's changes. */
 export class ChangeReading {
   readonly tenantId: number;
@@ -180,7 +195,9 @@ export class ChangeReading {
   private readonly types: ExpectedTypes | undefined;
   private readonly channel: Channel;
   /** Weak, because each AlterTable makes new columns, which may take a megabyte. Null if `where` is invalid for them. */
-  private matchers: WeakMap<readonly Column[], Matcher | null> | undefined;
+  private matchers: Matchers | undefined;
+  /** The same for changes that are older than the table's columns, which have this hash. */
+  private older: { readonly hash: ColumnsHash; readonly matchers: Matchers } | undefined;
 
   constructor({ tenantId, table, where, topic, inbox, types }: ChangeFilter) {
     this.types = types;
@@ -196,7 +213,8 @@ export class ChangeReading {
     const place = this.resume(state, from);
     const slice = 'type' in place ? place : sliceChanges(state, this.tenantId, place);
     if (slice.type === 'gone') return slice;
-    const changes = slice.changes.filter((change) => this.wants(change)).map(showChange);
+    const current = currentColumns(state, slice.changes);
+    const changes = slice.changes.filter((change, i) => this.wants(change, current[i])).map(showChange);
     // Return matching changes first. A replica that lags behind the reader has an older schema, so it must not report
     // that the filter is invalid.
     const message = changes.length === 0 && slice.next.through === state.position ? this.misfit(state) : null;
@@ -208,11 +226,12 @@ export class ChangeReading {
     return resumeAt(state, this.tenantId, this.channel, from);
   }
 
-  wants(change: ChangeView): boolean {
+  /** `current` is the change's entry in `currentColumns`. */
+  wants(change: ChangeView, current: readonly Column[] = change.columns): boolean {
     const { table, where } = this;
     if (table === null ? change.table === messagesTable : change.table !== table) return false;
     if (where === undefined || change.change === 'drop') return true;
-    const matcher = this.matcherFor(change.columns);
+    const matcher = this.matcherFor(change.columns, current);
     if (matcher === null) return false;
     const { before, after } = change;
     return (before !== null && matcher.matches(before)) || (after !== null && matcher.matches(after));
@@ -220,6 +239,14 @@ export class ChangeReading {
 
   compile({ columns, places }: Pick<Readable, 'columns' | 'places'>): Result<Predicate, KernelError> {
     return compileWhere({ tenantId: this.tenantId, name: this.table ?? '', columns, places }, this.where ?? {});
+  }
+
+  /** Builds the test for changes with these columns, of a table that now has the columns `current`. */
+  newMatcher(columns: readonly Column[], current: readonly Column[]): ChangeMatcher | null {
+    return changeMatcher(layoutOf(columns), layoutOf(current), (layout) => {
+      const compiled = this.compile(layout);
+      return compiled.ok ? compiled.value : null;
+    });
   }
 
   /** A number that changes with the watched table's columns, references and projections. It is 0 if there is no such table. */
@@ -248,14 +275,18 @@ export class ChangeReading {
     return table === null || table === messagesTable ? undefined : tables.get(namedKey(tenantId, table));
   }
 
-  private matcherFor(columns: readonly Column[]): Matcher | null {
-    this.matchers ??= new WeakMap();
-    const known = this.matchers.get(columns);
+  private olderMatchers(current: readonly Column[]): Matchers {
+    const hash = columnsHash(current);
+    if (this.older?.hash !== hash) this.older = { hash, matchers: new WeakMap() };
+    return this.older.matchers;
+  }
+
+  private matcherFor(columns: readonly Column[], current: readonly Column[]): ChangeMatcher | null {
+    const matchers: Matchers = columns === current ? (this.matchers ??= new WeakMap()) : this.olderMatchers(current);
+    const known = matchers.get(columns);
     if (known !== undefined) return known;
-    const layout = layoutOf(columns);
-    const compiled = this.compile(layout);
-    const matcher = compiled.ok ? new Matcher(compiled.value, layout) : null;
-    this.matchers.set(columns, matcher);
+    const matcher = this.newMatcher(columns, current);
+    matchers.set(columns, matcher);
     this.testWork = 1 + (matcher?.extraWork ?? 0);
     return matcher;
   }

@@ -39,7 +39,7 @@ export class Matcher {
   readonly cells: Cells;
   /** The work per row beyond that of a scan with a few conditions on its first columns. */
   readonly extraWork: number;
-  private readonly predicate: Predicate;
+  readonly predicate: Predicate;
   private readonly columns: readonly Column[];
   /** The current row's decoded cells by place, and its last folded text. Many conditions may share them. */
   private decoded: (JsonValue | undefined)[] | null = null;

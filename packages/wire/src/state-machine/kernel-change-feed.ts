@@ -6,6 +6,8 @@ import {
   ChangeReading,
   ChangeRouter,
   type ChangeSlice,
+  type Column,
+  currentColumns,
   type Effect,
   type KernelState,
   showChange,
@@ -162,11 +164,13 @@ class KernelRouting implements ChangeRouting<KernelState> {
   slice(state: KernelState, from: ChangePlace): RoutedSlice<KernelState> | null {
     const slice = sliceChanges(state, this.tenantId, from);
     if (slice.type === 'gone') return null;
-    return { next: slice.next, more: hasMore(state, slice.next), route: () => this.route(slice, from) };
+    const currents = currentColumns(state, slice.changes);
+    return { next: slice.next, more: hasMore(state, slice.next), route: () => this.route(slice, currents, from) };
   }
 
   private *route(
     { changes }: ChangeSlice,
+    currents: readonly (readonly Column[])[],
     from: ChangePlace,
   ): Working<ReadonlyMap<ChangeReader<KernelState>, BatchAfter>> {
     // For each change, the number of earlier ones at its position.
@@ -181,7 +185,7 @@ class KernelRouting implements ChangeRouting<KernelState> {
     const show = (i: number): Change => (shown[i] ??= showChange(changes[i] as ChangeSlice['changes'][number]));
     const batches = new Map<ChangeReader<KernelState>, BatchAfter>();
     const lastPositions = new Map<ChangeReader<KernelState>, number>();
-    for (const [reading, wanted] of yield* this.router.route(changes)) {
+    for (const [reading, wanted] of yield* this.router.route(changes, currents)) {
       const reader = this.readers.get(reading);
       if (reader === undefined) continue;
       const bodyFrom = (first: number): Uint8Array =>
