@@ -46,3 +46,15 @@ test('an export names and leaves out a unique index that has failed, so that it 
   expect((await cli(['import', '-'], { stdin: out })).code).toBe(0);
   expect(err).toContain('index "by_v"');
 });
+
+test('a json default that is a string stays one, even if it reads as an array or object', async () => {
+  const defaults = { a: '[1]', b: [1], c: '{}', d: {} };
+  const columns = Object.entries(defaults).map(([name, value]) => [name, { type: 'json', default: value }]);
+  await createTable({ id: 'int', ...Object.fromEntries(columns) });
+  expect.soft((await cli(['describe', 't'])).out).toMatch(/a +json +no +"\[1\]"\s+b +json +no +\[1\]/);
+  const { out } = await cli(['export']);
+  await exec({ type: 'DeleteTenant' });
+  expect((await cli(['import', '-'], { stdin: out })).code).toBe(0);
+  await exec({ type: 'Insert', table: 't', row: { id: 1 } });
+  expect(await rows()).toEqual([{ id: 1, ...defaults }]);
+});

@@ -54,4 +54,4 @@ export { visibleOutcomes } from './access/visible-outcomes.ts';
 export { encodeQueryCall, type QueryCall, readQueryCall } from './client/query-call.ts';
 export { keyQuery } from './compact/key-query.ts';
 export { countNotRun } from './client/not-run.ts';
-export { listedDefault } from './client/listed-default.ts';
+export { listedDefault, needsStringDefaults } from './client/listed-default.ts';

@@ -11,6 +11,7 @@ import {
   type Reader,
   scopedReader,
   withClient,
+  withStringDefaults,
 } from '@kimberlite/tooling';
 import type { Reference } from '@kimberlite/kernel';
 import { listedDefault } from '@kimberlite/wire';
@@ -105,7 +106,12 @@ export async function describe(client: Reader, table: string, tenantId: number |
   const indexes = await askWhole(client, { tenantId: owner, table: '$indexes' });
   const projections = await askWhole(client, { tenantId: owner, table: '$projections' });
   const ofTable = ({ rows }: QueryDocument): readonly Row[] => rows.filter((row) => row['table'] === table);
-  return { tenantId: owner, table: first, indexes: ofTable(indexes), projections: ofTable(projections) };
+  return {
+    tenantId: owner,
+    table: await withStringDefaults(client, first),
+    indexes: ofTable(indexes),
+    projections: ofTable(projections),
+  };
 }
 
 /** Points to the projection's table, whose description includes it. */
@@ -147,9 +153,9 @@ export function shortTable({ references, checks, alteringSince, lastFailure: _la
   };
 }
 
-function defaultText(column: ColumnShape): string {
+function defaultText(column: ColumnShape, table: Row): string {
   const { type, generated } = column;
-  const value = listedDefault(column);
+  const value = listedDefault(column, table);
   if (generated !== undefined) return generated === 'now' ? 'commit time' : `generated ${generated}`;
   if (value === undefined) return '';
   return type.startsWith('timestamp') && value !== null ? timestampText(String(value)) : JSON.stringify(value);
@@ -178,7 +184,7 @@ export function printDescription(context: Context, { tenantId, table, indexes, p
     column: column.name,
     type: column.type.replace('?', ''),
     nullable: column.type.endsWith('?') ? 'yes' : 'no',
-    default: defaultText(column),
+    default: defaultText(column, table),
     ...(column.values && { values: column.values.map((value) => JSON.stringify(value)).join(', ') }),
   }));
   line(terminal.out, rowsTable(terminal, columns));

@@ -1,4 +1,4 @@
-import { askWhole, fail, listTables, listTenants, type Reader } from '@kimberlite/tooling';
+import { askWhole, fail, listTables, listTenants, type Reader, withStringDefaults } from '@kimberlite/tooling';
 import { listedDefault } from '@kimberlite/wire';
 import { parentsFirst } from '../references/parents-first.ts';
 import { referencesOf } from '../references/table-links.ts';
@@ -41,11 +41,11 @@ function setting(type: 'SetQuota' | 'SetRetention', tenant: Row, names: readonly
   return Object.keys(set).length === 0 ? [] : [{ type, tenantId: tenant['tenantId'], ...set }];
 }
 
-const createTable = ({ tenantId, table, columns, primaryKey, checks }: Row): Row => ({
+const createTable = ({ tenantId, table, columns, primaryKey, checks, stringDefaults }: Row): Row => ({
   type: 'CreateTable',
   tenantId,
   table,
-  columns: Array.isArray(columns) ? columns.map(withDefault) : columns,
+  columns: Array.isArray(columns) ? columns.map((column) => withDefault(column, { stringDefaults })) : columns,
   primaryKey,
   ...(Object.keys(checks ?? {}).length > 0 && { checks }),
 });
@@ -94,8 +94,8 @@ function exportedTables(
   });
 }
 
-const withDefault = (column: Row): Row =>
-  'default' in column ? { ...column, default: listedDefault(column) } : column;
+const withDefault = (column: Row, table: Row): Row =>
+  'default' in column ? { ...column, default: listedDefault(column, table) } : column;
 
 interface Wanted {
   readonly tenantId: number | undefined;
@@ -149,7 +149,9 @@ async function readSchema(client: Reader, { tenantId, tables }: Wanted): Promise
   const exported = [...owners].map(async (owner) => {
     const isOwn = (row: Row): boolean => row['tenantId'] === owner;
     const derived = await readDerived(client, Number(owner));
-    return exportedTables(found.filter(isOwn), derived, tenants.filter(isOwn).flatMap(quotasOf));
+    const own: Row[] = [];
+    for (const row of found.filter(isOwn)) own.push(await withStringDefaults(client, row));
+    return exportedTables(own, derived, tenants.filter(isOwn).flatMap(quotasOf));
   });
   return {
     position: listed.position,

@@ -19,7 +19,7 @@ import {
 } from '../rejections/reject-query.ts';
 import { columnNotFound, jsonHasNoOrder, tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
 import { findTenant, type KernelState, type QueryTable } from '../state/state.ts';
-import { revocationsTable, sessionsTable, systemTable, tablesWithReplaced, visibleTimers } from './system-tables.ts';
+import { revocationsTable, sessionsTable, systemTable, tablesWithSelected, visibleTimers } from './system-tables.ts';
 import { isSystemTable, selectsTimerWork } from '../validation/validate-query.ts';
 
 // Resolves the names in a query to places in its table.
@@ -72,12 +72,8 @@ export function findTable(state: QueryState, query: Query): Result<QueryTable, K
   const anyTenant = tenantId === 0 && name === '$tenants';
   if (!anyTenant && findTenant(state, tenantId) === undefined) return err(tenantNotFound(tenantId));
   if (selectsTimerWork(query, state.version ?? protocolVersion)) return ok(visibleTimers(state, tenantId, true));
-  if (
-    system === '$tables' &&
-    query.select?.includes('replaced') &&
-    (state.version ?? protocolVersion) >= definitionsVersion
-  )
-    return ok(tablesWithReplaced(state, tenantId));
+  if (system === '$tables' && query.select !== undefined && (state.version ?? protocolVersion) >= definitionsVersion)
+    return ok(tablesWithSelected(state, tenantId, query.select));
   if (system !== null) return ok(systemTable(state, system, tenantId));
   const key = namedKey(tenantId, name);
   const table = state.tables.get(key);

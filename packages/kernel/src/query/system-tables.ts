@@ -338,12 +338,24 @@ export function systemTable(state: Catalogue, name: Catalogued, tenantId: number
   return fill({ tenantId, name, columns, keyPlaces: [0], created: 0 }, rowsOf(state, name, tenantId));
 }
 
-/** `$tables` with the column `replaced`, which only a query that selects it by name sees. */
-export function tablesWithReplaced(state: Catalogue, tenantId: number): QueryTable {
-  const columns = [...schemas.$tables, ...constraintColumns, column('replaced', 'json')];
+/** The json columns whose default is a string. `showDefault` lists objects and arrays as strings too. */
+const showStringDefaults = ({ columns }: TableState): JsonValue =>
+  columns.filter((each) => each.type === 'json' && typeof each.default === 'string').map(({ name }) => name);
+
+/** The columns of `$tables` that only a query that selects them by name sees. */
+const optionalColumns = new Map<string, (table: TableState) => JsonValue>([
+  ['replaced', showReplaced],
+  ['stringDefaults', showStringDefaults],
+]);
+
+/** `$tables` with the optional columns that `select` names. */
+export function tablesWithSelected(state: Catalogue, tenantId: number, select: readonly string[]): QueryTable {
+  const selected = [...optionalColumns].filter(([name]) => select.includes(name));
+  if (selected.length === 0) return systemTable(state, '$tables', tenantId);
+  const columns = [...schemas.$tables, ...constraintColumns, ...selected.map(([name]) => column(name, 'json'))];
   const rows = [...rowsOf(state, '$tables', tenantId)].map(([key, version, make]): RowToBe => {
     const table = state.tables.get(namedKey(tenantId, key[0] as string)) as TableState;
-    return [key, version, () => [...make(), canonicalJson(showReplaced(table))]];
+    return [key, version, () => [...make(), ...selected.map(([, show]) => canonicalJson(show(table)))]];
   });
   return fill({ tenantId, name: '$tables', columns, keyPlaces: [0], created: 0 }, rows);
 }

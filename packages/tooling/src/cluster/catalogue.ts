@@ -1,3 +1,5 @@
+import { needsStringDefaults } from '@kimberlite/wire';
+import { reportOf } from '../failure.ts';
 import { ask, type QueryDocument, type Reader } from './ask.ts';
 
 type Row = Readonly<Record<string, unknown>>;
@@ -30,6 +32,21 @@ export async function listTables(client: Reader, tenantId: number | undefined): 
   );
   const last = lists.at(-1) ?? tenants;
   return { rows: lists.flatMap((list) => list.rows), position: last.position, timestamp: last.timestamp };
+}
+
+/** A row of `listTables`, with `stringDefaults` if `listedDefault` needs it. */
+export async function withStringDefaults(client: Reader, row: Row): Promise<Row> {
+  if (!needsStringDefaults(row)) return row;
+  const { tenantId, table } = row;
+  try {
+    const { rows } = await ask(client, { tenantId, table: '$tables', where: { table }, select: ['stringDefaults'] });
+    const stringDefaults = rows[0]?.['stringDefaults'];
+    return Array.isArray(stringDefaults) && stringDefaults.length > 0 ? { ...row, stringDefaults } : row;
+  } catch (error) {
+    // Nodes before protocol version 4 lack the column.
+    if (reportOf(error).code === 'ColumnNotFound') return row;
+    throw error;
+  }
 }
 
 const withTenant = (document: QueryDocument, tenantId: number): QueryDocument => ({

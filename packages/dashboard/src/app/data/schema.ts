@@ -1,6 +1,6 @@
 import type { Row, Value } from '@kimberlite/client';
 import type { Reference } from '@kimberlite/kernel';
-import { listedDefault } from '@kimberlite/wire';
+import { listedDefault, needsStringDefaults } from '@kimberlite/wire';
 import { hasCode, type Reader } from './reader.ts';
 import { type Column, textOf } from './values.ts';
 
@@ -41,21 +41,25 @@ interface ColumnEntry {
   readonly values?: readonly string[];
 }
 
-function defaultText(column: ColumnEntry): string {
-  const value = listedDefault(column) as Value;
+function defaultText(column: ColumnEntry, table: Row): string {
+  const value = listedDefault(column, table) as Value;
   const type = column.type.replace('?', '');
   if (type === 'timestamp' && typeof value === 'string') return textOf(BigInt(value), type);
   return type === 'text' || type === 'bytes' ? JSON.stringify(value) : textOf(value, type);
 }
 
-function columnOf(column: ColumnEntry): SchemaColumn {
+function columnOf(column: ColumnEntry, table: Row): SchemaColumn {
   const { name, type, default: given, generated, values } = column;
-  const note = generated ? `generated: ${generated}` : given === undefined ? '' : `default: ${defaultText(column)}`;
+  const note = generated
+    ? `generated: ${generated}`
+    : given === undefined
+      ? ''
+      : `default: ${defaultText(column, table)}`;
   return { name, type: type.replace('?', ''), isNullable: type.endsWith('?'), note, values };
 }
 
 function tableSchema(row: Row, indexes: readonly Row[]): TableSchema {
-  const columns = (row['columns'] as unknown as readonly ColumnEntry[]).map(columnOf);
+  const columns = (row['columns'] as unknown as readonly ColumnEntry[]).map((each) => columnOf(each, row));
   const key = (row['primaryKey'] as readonly string[]).flatMap((name) => columns.filter((each) => each.name === name));
   // Nodes of earlier releases have neither.
   const { references = {}, checks = {} } = row as Partial<Pick<TableSchema, 'references' | 'checks'>>;
@@ -77,6 +81,18 @@ function projectionSchema(row: Row, source: Row | undefined): ProjectionSchema {
   return { type: 'projection', columns: [...groups, ...aggregates], table: String(row['table']) };
 }
 
+async function withStringDefaults(reader: Reader, tenantId: number, row: Row, signal: AbortSignal): Promise<Row> {
+  if (!needsStringDefaults(row)) return row;
+  const query = { tenantId, table: '$tables', where: { table: String(row['table']) }, select: ['stringDefaults'] };
+  try {
+    return { ...row, ...(await reader.query(query, signal)).rows[0] };
+  } catch (error) {
+    // Nodes before protocol version 4 lack the column.
+    if (hasCode(error, 'ColumnNotFound')) return row;
+    throw error;
+  }
+}
+
 /** Asks by name, which is all that a token for some tables may do. */
 export async function loadSchema(
   reader: Reader,
@@ -87,7 +103,7 @@ export async function loadSchema(
   const read = async (table: string, column: string, value = name): Promise<readonly Row[]> =>
     (await reader.query({ tenantId, table, where: { [column]: value } }, signal)).rows;
   const [[table], indexes] = await Promise.all([read('$tables', 'table'), read('$indexes', 'table')]);
-  if (table !== undefined) return tableSchema(table, indexes);
+  if (table !== undefined) return tableSchema(await withStringDefaults(reader, tenantId, table, signal), indexes);
   const [projection] = await read('$projections', 'projection');
   if (projection === undefined) throw new Error(`Tenant ${tenantId} has no table or projection named "${name}".`);
   const [source] = await read('$tables', 'table', String(projection['table'])).catch((error: unknown) => {
