@@ -162,6 +162,7 @@ const rule = (filter: string, actions: string, status = 'Enabled'): string =>
   `<Rule><Status>${status}</Status><Filter>${filter}</Filter>${actions}</Rule>`;
 const markers = '<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>';
 const versions = '<NoncurrentVersionExpiration><NoncurrentDays>7</NoncurrentDays></NoncurrentVersionExpiration>';
+const retaining = versions.replace('>', '><NewerNoncurrentVersions>1</NewerNoncurrentVersions>');
 
 test.each([
   ['no versioning', false, '', null],
@@ -171,6 +172,12 @@ test.each([
   ['a rule for another prefix', true, rule('<Prefix>other/</Prefix>', markers + versions), /delete markers/],
   ['a rule for a tag', true, rule('<Tag><Key>a</Key><Value>b</Value></Tag>', markers + versions), /delete markers/],
   ['a disabled rule', true, rule('', markers + versions, 'Disabled'), /delete markers/],
+  [
+    'a rule that retains a version of each object',
+    true,
+    rule('', markers + retaining),
+    /removes its noncurrent versions/,
+  ],
   ['both rules', true, rule('<Prefix>prefix/</Prefix>', markers) + rule('', versions), null],
 ])('a bucket that collects what is deleted gets one warning: %s', async (_, isVersioned, rules, warning) => {
   const endpoint = await serveHttp((request, response) => {

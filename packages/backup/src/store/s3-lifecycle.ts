@@ -15,6 +15,10 @@ function covers({ Status, Filter = {}, Prefix }: LifecycleRule, prefix: string):
   return Status === 'Enabled' && isUnconditional && prefix.startsWith(own);
 }
 
+/** Every object but the catalog has only one version, so a rule that retains the newest few never removes it. */
+const removesVersions = ({ NoncurrentVersionExpiration: expiration }: LifecycleRule): boolean =>
+  expiration !== undefined && !expiration.NewerNoncurrentVersions;
+
 /** A warning for a bucket with versioning, or null if its lifecycle rules remove what deletions leave. */
 export async function checkLifecycle(
   client: S3Client,
@@ -22,8 +26,8 @@ export async function checkLifecycle(
   signal: AbortSignal,
 ): Promise<string | null> {
   const fix =
-    'Add a rule with NoncurrentVersionExpiration and ExpiredObjectDeleteMarker, or the bucket grows without limit; ' +
-    'see docs/operations/object-storage.md#versioning.';
+    'Add a rule with NoncurrentVersionExpiration and ExpiredObjectDeleteMarker, and without NewerNoncurrentVersions, ' +
+    'or the bucket grows without limit; see docs/operations/object-storage.md#versioning.';
   const command = new GetBucketLifecycleConfigurationCommand({ Bucket: bucket });
   let rules: readonly LifecycleRule[] = [];
   try {
@@ -35,7 +39,7 @@ export async function checkLifecycle(
     if (nameOf(error) !== 'NoSuchLifecycleConfiguration') return null;
   }
   const kept = [
-    ...(rules.some((rule) => rule.NoncurrentVersionExpiration !== undefined) ? [] : ['noncurrent versions']),
+    ...(rules.some(removesVersions) ? [] : ['noncurrent versions']),
     ...(rules.some((rule) => rule.Expiration?.ExpiredObjectDeleteMarker === true) ? [] : ['delete markers']),
   ];
   if (kept.length === 0) return null;
