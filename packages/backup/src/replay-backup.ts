@@ -12,14 +12,14 @@ import { withBackup } from './open-backup.ts';
  * started from part of the data would hide the loss. `path` may be an `s3://` URL.
  */
 export async function replayBackup(path: string, options: ReplayOptions): Promise<Replay> {
-  const { until, machine = null, unchecked, expect, reporter, access } = options;
+  const { until, machine = null, expect, reporter, access } = options;
   const stateMachine = stateMachineOf(machine);
   const { replay, begins } = await withBackup<{ replay: Replay; begins: ReplayedLog['begins'] | null }>(path, access, {
     archive: (open) =>
       withArchive(open, async (archive) => {
         expectMachineOf(path, archive.catalog.origin, machine);
         expect?.(archive.catalog.origin.cluster);
-        return { replay: await replayArchive(archive, { stateMachine, until, unchecked }, reporter), begins: null };
+        return { replay: await replayArchive(archive, { stateMachine, ...options }, reporter), begins: null };
       }),
     directory: (directory) => replayDirectory(directory, options, stateMachine),
   });

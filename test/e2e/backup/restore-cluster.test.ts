@@ -11,6 +11,8 @@ import {
 import { connect } from '@kimberlite/client';
 import { loadConfig, startNode } from '@kimberlite/node';
 import { expect, it } from 'vitest';
+import { openArchive } from '../../../packages/backup/src/archive/archive.ts';
+import { lastLog, lastRange, writeCatalog } from '../../../packages/backup/src/archive/catalog.ts';
 import { cleanUp } from '../../support/cleanup.ts';
 import { startCli } from '../../support/cli.ts';
 import { clientOf, planNodes, serve } from '../../support/nodes.ts';
@@ -252,7 +254,20 @@ it('a restore to an earlier position keeps the revocations that came after it', 
     'archive',
     readdirSync(space.path('archive')).findLast((name) => name.startsWith('log-')),
   );
+  const { catalog } = await openArchive(space.path('archive'));
+  const { end } = lastLog(lastRange(catalog));
+  const after = { ...end, op: end.op + 10 };
+  const baseless = { bases: [], logs: [{ after, end: after, bytes: 0, state: null }], completeTo: 0 };
+  writeCatalog(space.path('archive'), { ...catalog, ranges: [...catalog.ranges, baseless] });
+  const gapped = await space.cli('restore', 'archive', '--at', String(position), ...hosts, '--out', 'gapped');
+  expect([gapped.code, gapped.err]).toEqual([0, expect.stringMatching(/valid again.*gap/)]);
+
+  writeCatalog(space.path('archive'), catalog);
   writeFileSync(log, readFileSync(log).subarray(0, -1));
+  const partial = await restoreOne(space, 'archive', '--at', String(position));
+  await serve(partial.node);
+  expect(await revocations(await clientOf([partial.node]))).toEqual(latest);
+  expect(partial.answer.laterRevocations).toBeNull();
   const damaged = await space.cli('restore', 'archive', '--at', String(position), ...hosts, '--out', 'out');
   expect([damaged.code, damaged.err]).toEqual([0, expect.stringContaining('valid again')]);
 });

@@ -1,6 +1,7 @@
 import type { Until } from '@kimberlite/replay';
 import { CliFailure, fail, type Reporter } from '@kimberlite/tooling';
 import type { Replay } from '@kimberlite/vsr';
+import type { ReplayOptions } from '../directory/replay-directory.ts';
 import { useOriginalCode } from '../machine.ts';
 import { ArchiveDamage } from './archive-files.ts';
 import {
@@ -65,9 +66,16 @@ async function loadFirstIntact(options: Replaying, bases: readonly Base[], repor
 }
 
 /** Names what a replay to the end of the archive leaves out, or what may change its result. */
-async function warnOfEnd({ catalog, tornBytes, isRunning }: Archive, reporter: Reporter): Promise<void> {
+async function warnOfEnd(
+  { catalog, tornBytes, isRunning }: Archive,
+  reporter: Reporter,
+  onGap: ReplayOptions['onGap'],
+): Promise<void> {
   const open = gapRows(catalog).find(({ beforeOp }) => beforeOp === null);
-  if (open !== undefined) reporter.note(`Warning: the archive has a ${describeGap(open)}. Later ops are omitted.`);
+  if (open !== undefined) {
+    reporter.note(`Warning: the archive has a ${describeGap(open)}. Later ops are omitted.`);
+    onGap?.(describeGap(open));
+  }
   if (await isRunning()) {
     reporter.note(
       'Warning: an archiver is extending this archive. Stop it or use --at, so that all copies get the same state.',
@@ -95,15 +103,18 @@ async function checkNextState(limited: Replaying, { bases, logs }: Range, baseOp
   }
 }
 
+type ArchiveOptions = Pick<Replaying, 'stateMachine'> &
+  Pick<ReplayOptions, 'until' | 'unchecked' | 'onDamage' | 'onGap'>;
+
 /** Replays an archive up to `until`, or to its end. Fails unless the archive holds that point. */
 export async function replayArchive(
   archive: Archive,
-  { stateMachine, until, unchecked }: Pick<Replaying, 'stateMachine' | 'until' | 'unchecked'>,
+  { stateMachine, until, unchecked, onDamage, onGap }: ArchiveOptions,
   reporter: Reporter,
 ): Promise<Replay> {
   const { path, files, catalog } = archive;
   const range = catalog.ranges.filter(hasBase).findLast((each) => basesFor(each, until).length > 0);
-  if (until === undefined) await warnOfEnd(archive, reporter);
+  if (until === undefined) await warnOfEnd(archive, reporter, onGap);
   else if (range === undefined ? catalog.ranges.some(hasBase) : isKnownToEndBefore(range, until))
     throw outOfReach(archive, until, range);
   if (range === undefined) throw fail('BackupDamaged', `${path} has no base.`, 'Use another backup.');
@@ -113,7 +124,10 @@ export async function replayArchive(
   try {
     const replay = await loadFirstIntact(options, basesFor(range, until), reporter);
     const baseOp = replay.op();
-    await replayLogs(options, replay, range.logs);
+    await replayLogs(options, replay, range.logs).catch((error: unknown) => {
+      if (error instanceof ArchiveDamage) onDamage?.(replay);
+      throw error;
+    });
     if (until !== undefined && replay.op() > baseOp) await checkNextState(options, range, baseOp, replay.op());
     if (until?.type !== 'position' || replay.position() >= until.position) return replay;
     last.state = { op: replay.op(), position: replay.position(), stateHash: replay.stateHash() };

@@ -2,7 +2,7 @@ import { fileName, type InspectOptions } from '@kimberlite/log';
 import type { LoadedMachine } from '@kimberlite/node';
 import type { ReplayedLog, Until } from '@kimberlite/replay';
 import { fail, type Reporter } from '@kimberlite/tooling';
-import type { StateMachine } from '@kimberlite/vsr';
+import type { Replay, StateMachine } from '@kimberlite/vsr';
 import { expectMachine } from '../machine.ts';
 import { stableRead, superblockSequence } from '../stable-read.ts';
 import type { StoreAccess } from '../store/location.ts';
@@ -19,6 +19,10 @@ export interface ReplayOptions {
   readonly unchecked?: boolean | undefined;
   /** Receives the source's cluster id before the replay begins, and may throw to refuse it. */
   readonly expect?: (cluster: string) => void;
+  /** Receives the replay as far as it got, before damage in the log fails it. */
+  readonly onDamage?: ((replay: Replay) => void) | undefined;
+  /** Receives the description of a gap that keeps the replay from the archive's last ops. */
+  readonly onGap?: ((gap: string) => void) | undefined;
   readonly reporter: Reporter;
   /** Needed for a backup that is encrypted or in a bucket. */
   readonly access?: StoreAccess | undefined;
@@ -39,7 +43,7 @@ export const replayDirectory = (
 async function replayWhole(
   inspect: InspectOptions,
   path: string,
-  { until, machine = null, unchecked, expect, reporter }: ReplayOptions,
+  { until, machine = null, unchecked, expect, onDamage, reporter }: ReplayOptions,
   stateMachine: StateMachine<unknown>,
 ): Promise<ReplayedLog> {
   const { reader, durable, head, certain } = await openWholeLog(inspect);
@@ -73,6 +77,7 @@ async function replayWhole(
   const isMissing = stopped !== null && stopped.op <= certain;
   const problem = isLost || isMissing ? stopped : checkpoints[0];
   if (problem === undefined) return replayed;
+  onDamage?.(replayed.replay);
   throw fail(
     'BackupDamaged',
     `op ${problem.op}: ${problem.message}`,
