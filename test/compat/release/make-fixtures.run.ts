@@ -4,6 +4,7 @@ import { onTestFinished, test } from 'vitest';
 import { temporaryDirectory } from '../../support/files.ts';
 import { writeEntries } from '../golden/golden-text.ts';
 import { buildRelease } from './build.ts';
+import { recordExamples } from '../examples/documented.ts';
 import { listExports } from './exports.ts';
 import { Fixtures } from './fixtures.ts';
 import { runGeneratedCases } from './generated.ts';
@@ -22,6 +23,7 @@ test.for(releases)('record the fixtures with a build of release $name', async (r
   const recorder = new Recorder(release, build);
   mkdirSync(folder);
   recorder.writeLines('exports.txt', await listExports(build));
+  recorder.write('examples.txt', recordExamples(release));
   recorder.writeLines('names.txt', await listNames(build));
   recorder.write('generated.txt', writeEntries(runGeneratedCases(build, release.protocol)));
   await recordTables(recorder, join(scratch.path, 'tables'));

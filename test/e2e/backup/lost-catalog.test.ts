@@ -1,5 +1,7 @@
 import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { Fixtures, unpackDirectory } from '../../compat/release/fixtures.ts';
+import { releases } from '../../compat/release/releases.ts';
 import { trackConcurrentTests } from '../../support/cleanup.ts';
 import { restoreOne, singleNode, statusOf } from './fixture.ts';
 import { archiveTo, storeWorkspace } from './store-fixture.ts';
@@ -77,4 +79,15 @@ test.concurrent('a single backup and a copy outlast a lost or damaged catalog, a
     expect((await space.json('verify', name, '--key-file', 'other-key')).error.code).toBe('WrongKey');
     expect((await storeWorkspace({}).json('verify', space.path(name))).error.code).toBe('KeyRequired');
   }
+});
+
+test.concurrent('an encrypted archive of release 0.3.0 outlasts a lost catalog', async () => {
+  const [space, fixtures] = [storeWorkspace({}), new Fixtures(releases[2])];
+  unpackDirectory(fixtures.text('encrypted.txt'), space.path('archive'));
+  rmSync(space.path('archive/catalog'));
+  const { stateHash } = JSON.parse(fixtures.text('encrypted-verify.txt'));
+  expect(await space.json('verify', 'archive', ...fixtures.flagsFor('encrypted'))).toMatchObject({
+    ok: true,
+    stateHash,
+  });
 });

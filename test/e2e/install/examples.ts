@@ -1,27 +1,18 @@
-import { cpSync, mkdirSync, readFileSync, realpathSync, symlinkSync } from 'node:fs';
+import { cpSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import type { Database } from '@kimberlite/client';
 import { build } from 'esbuild';
 import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { Browser, requireBrowser } from '../../support/browser.ts';
 import { startCluster, type TestCluster } from '../../support/cluster.ts';
+import { linkLibraries } from '../../support/example-libraries.ts';
 import { repository } from '../../support/files.ts';
 import { testAuction } from './auction.ts';
 import type { Project } from './project.ts';
 import { testShop } from './shop.ts';
-
-/** Lends the examples the libraries that a user would install, because the project has no access to a registry. */
-function linkLibraries(examples: string): void {
-  const owners = { react: 'test', 'react-dom': 'test', '@types/react': 'test', '@types/react-dom': 'test' };
-  for (const [name, owner] of Object.entries({ ...owners, '@types/node': '.', 'fast-check': '.' })) {
-    const link = join(examples, 'node_modules', name);
-    mkdirSync(dirname(link), { recursive: true });
-    symlinkSync(realpathSync(join(repository, owner, 'node_modules', name)), link);
-  }
-}
 
 /** Defines tests of the examples that ship in the package installed in `project`, on a cluster run by its CLI. */
 export function testExamples(project: Project): void {

@@ -1,0 +1,44 @@
+import { execFileSync } from 'node:child_process';
+import { repository } from '../../support/files.ts';
+import { Fixtures } from '../release/fixtures.ts';
+import type { Release } from '../release/releases.ts';
+
+/** By name. `guides/sdk.md#code2` is the third block of JavaScript or TypeScript in that page, and a file has its path. */
+export type Examples = ReadonlyMap<string, string>;
+
+const userPage = /^(README|packages\/client\/\w+|docs\/(?!internals\/|reference\/sdk\/).*)\.md$/;
+
+/** Null for a block that is no program for a running cluster. */
+function kindOf(path: string, language: string, text: string): string | null {
+  if (/^(js|tsx?)$/.test(language)) return 'code';
+  if (language === 'json' && /commands\.md$/i.test(path)) return 'json';
+  if (path.endsWith('/http.md') && text.startsWith('curl http:')) return 'curl';
+  return path === 'README.md' && text.includes('npx kimberlite query') ? 'shell' : null;
+}
+
+function blocksOf(path: string, page: string): (readonly [string, string])[] {
+  const counts = new Map<string, number>();
+  return [...page.matchAll(/^ *```(\w*)\n(.*?)^ *```/gms)].flatMap(([, language = '', text = '']) => {
+    const kind = kindOf(path, language, text);
+    if (kind === null) return [];
+    const index = counts.get(kind) ?? 0;
+    counts.set(kind, index + 1);
+    return [[`${path}#${kind}${index}`, text] as const];
+  });
+}
+
+/** The text of a release's `examples.txt`, from its commit. */
+export function recordExamples({ commit }: Release): string {
+  const git = (...args: string[]): string => execFileSync('git', args, { cwd: repository, encoding: 'utf8' });
+  const paths = git('ls-tree', '-r', '--name-only', commit).split('\n');
+  const entries = paths.flatMap((path) => {
+    if (userPage.test(path)) return blocksOf(path, git('show', `${commit}:${path}`));
+    return /^docs\/examples\/.*\.(tsx?|json)$/.test(path) ? [[path, git('show', `${commit}:${path}`)] as const] : [];
+  });
+  return entries.map(([name, text]) => `=== ${name.replace(/^(docs|packages)\//, '')}\n${text}`).join('');
+}
+
+export function examplesOf(release: Release): Examples {
+  const entries = new Fixtures(release).text('examples.txt').split(/^=== /m).slice(1);
+  return new Map(entries.map((entry) => [entry.slice(0, entry.indexOf('\n')), entry.slice(entry.indexOf('\n') + 1)]));
+}
