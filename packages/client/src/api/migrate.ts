@@ -49,7 +49,10 @@ export interface Migration {
   readonly changes: readonly string[];
   /** The changes that `migrate` does not make, each with its remedy. Empty except in a dry run. */
   readonly refused: readonly string[];
-  /** The changes that were left out because they would undo those of a newer version. Absent if there are none. */
+  /**
+   * The changes that were left out because they would undo those of a newer version, or because the definition can use the
+   * column as it is. Absent if there are none.
+   */
   readonly kept?: readonly string[];
 }
 

@@ -109,6 +109,12 @@ export function changeProblem({ shape }: TablePlanning, current: ColumnShape, wa
     : null;
 }
 
+/** Whether the two differ only as the columns that `import --create` infers today and in release 0.2.0. */
+function isImportedAs(current: ColumnShape, wanted: ColumnShape): boolean {
+  const type = current.type === 'uuid' ? 'text' : current.type === 'decimal' ? 'float' : null;
+  return type !== null && describeColumn({ ...current, type }) === describeColumn(wanted);
+}
+
 /** The settings that differ. */
 export function columnChange(current: ColumnShape, column: Column): ColumnChange {
   const wanted = columnShape(column);
@@ -165,11 +171,14 @@ function planColumn(comparison: Comparison, column: Column): void {
   if (from === to) return;
   const problem = changeProblem(comparison, current, wanted);
   const ids = [columnId(column), columnTypeId(column.name, column.type)];
-  if ((problem === null || mayBeOlder(comparison)) && leaveLaterChange(comparison, what, from, to, ids)) return;
+  const isUsable = isImportedAs(current, wanted);
+  if ((problem === null || isUsable || mayBeOlder(comparison)) && leaveLaterChange(comparison, what, from, to, ids))
+    return;
   const change = { [column.name]: columnChange(current, column) };
   const fills = current.nullable && !wanted.nullable ? fillsOf(comparison.steps, column.name, column) : [];
   const refill = { kind: 'require', table: tableNow(comparison), column: column.name, fills } as const;
   if (problem === null) planReplacement(comparison, what, from, to, { change }, fills.length > 0 ? [refill] : []);
+  else if (isUsable) plan.kept.push(`change ${what} from ${from} to ${to}`);
   else plan.refused.push(`change ${what} from ${from} to ${to}: ${problem}`);
 }
 
