@@ -15,7 +15,7 @@ const usual = {
 } as const;
 type Sizes = Record<keyof typeof usual, number>;
 
-const rowsPerWrite = 5_000;
+const rowsPerWrite = 2_000;
 const subscriptionsPerClient = 1_000;
 const callsAtOnce = 1_000;
 const timedWrites = 7;
@@ -84,8 +84,8 @@ export class Noise {
   }
 
   /**
-   * The median time of the largest bulk write and a small write after it, which commits once a backup has applied the
-   * first. No scheduling can spare another tenant this wait, because a command is applied in one piece.
+   * Measures the host's speed: the median time of the largest possible update and a small write after it, which commits once a
+   * backup has applied the first.
    */
   private async timeBulkWrite(): Promise<number> {
     const timesMs: number[] = [];
@@ -158,7 +158,7 @@ export class Noise {
         for (const id of [...range(200), last]) tx.table('items').increment({ id }, { n: 1 });
       });
     const writes = [
-      () => items.updateWhere({ id: { gte: from % this.sizes.tableRows } }, { n: writer }),
+      () => items.updateWhere({ id: { gte: from % this.sizes.tableRows } }, { n: writer }, { limit: count }),
       () => items.deleteWhere(costlySearch),
       () => update(0),
       () => update(-1),
