@@ -103,3 +103,13 @@ it('the watchers of a busy local cluster rarely take its delays for distance', (
   expect(further(({ dials }) => dials.length)).toBeLessThan(clients.length / 2);
   expect(further((cluster) => cluster.watched().length)).toBeLessThan(clients.length / 4);
 });
+
+it('a client whose handshakes keep timing out abandons fewer of them', () => {
+  const cluster = new DistantCluster([1, 1, 1]);
+  const { issue } = cluster.connect();
+  cluster.set(0, 'down');
+  for (const replica of [0, 1, 2]) cluster.set(replica, 'frozen');
+  issue({ type: 'linearizable' });
+  cluster.run(20_000);
+  expect(cluster.dials.length).toBeLessThan(16);
+});

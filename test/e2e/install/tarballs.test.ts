@@ -16,7 +16,7 @@ import { Project } from './project.ts';
 
 const packTimeoutMs = 600_000;
 /** Gzipped bytes of a minified browser bundle that only calls functions and follows queries. */
-const bundleBytesMax = 42_500;
+const bundleBytesMax = 43_500;
 const directory = temporaryDirectory({ onDisk: true });
 const full = new Project(join(directory.path, 'full'));
 const sdkOnly = new Project(join(directory.path, 'sdk only'));

@@ -8,7 +8,7 @@ import {
   type View,
 } from '@kimberlite/base';
 import type { StatusRow } from '@kimberlite/wire/client';
-import { FalseAlarms } from './false-alarms.ts';
+import { DialPacing } from './dial-pacing.ts';
 import { type ClientTiming, stallMs } from './limits.ts';
 import { MeasuredLink, type Welcome } from './measured-link.ts';
 import { StallDetector } from './process-stall.ts';
@@ -64,7 +64,7 @@ export class Connections {
   readonly #flight: RequestsInFlight;
   readonly #options: SessionOptions;
   readonly #emit: (output: SessionOutput) => void;
-  readonly #alarms: FalseAlarms;
+  readonly #pacing: DialPacing;
   #nextNumber = 1;
   /** A session with a scout gets a tick every few milliseconds. */
   readonly #stalls = new StallDetector(stallMs);
@@ -98,7 +98,7 @@ export class Connections {
     this.#timing = timing;
     this.#flight = flight;
     this.#emit = emit;
-    this.#alarms = new FalseAlarms(timing);
+    this.#pacing = new DialPacing(timing);
   }
 
   find(number: ConnectionNumber): Link | null {
@@ -150,6 +150,7 @@ export class Connections {
   welcomed(link: Link, welcome: Welcome, nowMs: number): void {
     link.onWelcome(welcome, nowMs);
     this.cluster ??= welcome.cluster;
+    this.#pacing.welcomed(link, nowMs);
     link.phase = 'ready';
     link.sinceMs = nowMs;
     this.#policy.welcomed(link.endpoint, welcome, nowMs);
@@ -163,6 +164,7 @@ export class Connections {
     if (this.known !== null && view <= this.known.view) return false;
     this.known = { view, primary };
     this.#policy.newPrimary(primary);
+    this.#pacing.timeouts = 0;
     return true;
   }
 
@@ -210,9 +212,9 @@ export class Connections {
     // `isFailing` describes the previous active link, not one that was just promoted.
     const isStillFailing = isFailing && !promoted;
     const hasPrimary = this.isPrimary(this.active);
-    if (!hasPrimary || !isStillFailing) this.#alarms.end(nowMs, promoted || !hasPrimary);
+    if (!hasPrimary || !isStillFailing) this.#pacing.endAlarm(nowMs, promoted || !hasPrimary);
     if (hasPrimary && !isStillFailing) this.#releaseScouts();
-    else if ((!hasPrimary || this.#alarms.raise(nowMs)) && this.scout === null) this.#dial(nowMs, isStillFailing);
+    else if ((!hasPrimary || this.#pacing.raiseAlarm(nowMs)) && this.scout === null) this.#dial(nowMs, isStillFailing);
     this.#askForMembers(nowMs);
     return promoted;
   }
@@ -323,9 +325,12 @@ export class Connections {
     // A scout gets less time if it blocks a dial to the primary, or its address is probably unreachable.
     const primary = known === null ? null : this.#policy.of(known.primary, nowMs);
     const blocksPrimary = primary !== null && primary !== scout.endpoint && primary !== this.active?.endpoint;
-    const timeoutMs =
-      blocksPrimary || this.#policy.isUnlikely(scout.endpoint) ? this.#timing.dwellMs : this.#timing.greetingTimeoutMs;
+    const isHurried = blocksPrimary || this.#policy.isUnlikely(scout.endpoint);
+    const timeoutMs = Math.ceil(
+      this.#pacing.extendedMs(isHurried ? this.#timing.dwellMs : this.#timing.greetingTimeoutMs),
+    );
     if (waitedMs <= timeoutMs) return;
+    this.#pacing.timeouts += 1;
     const reason = `no handshake reply within ${timeoutMs} ms`;
     // A slow route that is known to exist needs the extra time more than an address that has never answered.
     if (
@@ -372,7 +377,8 @@ export class Connections {
       return true;
     }
     // The scout is no better. Release it at once to dial a new primary, or after a while to try another node.
-    if (scout.known !== this.known || nowMs - scout.sinceMs > this.#alarms.dwellMs) this.#releaseScout();
+    if (scout.known !== this.known || nowMs - scout.sinceMs > this.#pacing.extendedMs(this.#timing.dwellMs))
+      this.#releaseScout();
     return false;
   }
 

@@ -14,6 +14,7 @@ const samplesMax = 8;
 export class MeasuredLink {
   readonly number: ConnectionNumber;
   readonly endpoint: string;
+  readonly dialledMs: number;
   /** When it was dialled, opened, or last received a frame. */
   receivedMs: number;
   /** Null until the handshake has completed. */
@@ -44,6 +45,7 @@ export class MeasuredLink {
     this.number = number;
     this.endpoint = endpoint;
     this.version = options.codec.versions.newest;
+    this.dialledMs = nowMs;
     this.receivedMs = nowMs;
     this.askedMs = nowMs;
     emit({ type: 'connect', connection: number, endpoint });

@@ -19,7 +19,7 @@ import { type CallFailure, failure } from './failure.ts';
 import { type ClientTiming, defaultTiming, idleTickMs, watchMessagesMax } from './limits.ts';
 import { MeasuredLink } from './measured-link.ts';
 import { anyFeature, type FeatureFinder, withMissingFeature } from './missing-feature.ts';
-import { Nearest } from './nearest.ts';
+import { check, Nearest } from './nearest.ts';
 import { complete, lastComplete, none, type Watch } from './open-watch.ts';
 import { StallDetector } from './process-stall.ts';
 import { ReconnectPolicy } from './reconnect-policy.ts';
@@ -40,6 +40,8 @@ class Link extends MeasuredLink {
 
 /** The longest interval between health checks. A replica that is cut off sends its watchers elsewhere sooner. */
 const checkMs = 10_000;
+/** Live queries stay on a healthy replica for this long. Many clients connect together, and all replicas then seem far away. */
+const settleMs = 3 * checkMs;
 /** How often the handshake timeout doubles. */
 const unwelcomedMax = 3;
 /** How often the silence timeout doubles. By default, a dead connection is then detected within 16 seconds. */
@@ -223,6 +225,8 @@ export class Watches {
   }
 
   #moveNearer(link: Link, nowMs: number): void {
+    if (this.#live.size > 0 && link.strikes === 0 && nowMs - link.dialledMs < settleMs)
+      return check(link, checkMs, nowMs);
     const better = this.#nearest.seek(link, checkMs, nowMs);
     if (better === null) return;
     // A watch that another replica could not serve would count that replica twice, and fail before it has tried all.

@@ -1,0 +1,67 @@
+import { backoffMs } from '@kimberlite/base';
+import type { ClientTiming } from './limits.ts';
+import type { MeasuredLink } from './measured-link.ts';
+
+/** Signs of a busy cluster are forgotten after this long. */
+const keptMs = 60_000;
+/** Handshakes that may time out before the timeout doubles. A few can be due to unreachable addresses. */
+const freeTimeouts = 2;
+/** TCP, TLS, the WebSocket upgrade and the hello. */
+const handshakeRoundTrips = 4;
+/** The longest time that a slow handshake can add to the later ones. */
+const handshakeMsMax = 10_000;
+
+/**
+ * Slows a client's search for the primary while the cluster is busy. A TLS handshake costs far more than a call, also if the client
+ * abandons it, so the searches of many clients would keep the cluster overloaded.
+ */
+export class DialPacing {
+  /** Handshakes that have timed out since the primary last served or changed. */
+  timeouts = 0;
+  readonly #timing: ClientTiming;
+  /** Alarms after which the same primary went on serving. */
+  #falseAlarms = 0;
+  /** When the current alarm began; null without one. */
+  #alarmMs: number | null = null;
+  /** The time of the latest handshake that distance does not explain. */
+  #handshakeMs = 0;
+  /** When the latest alarm or handshake ended. */
+  #latestMs = 0;
+
+  constructor(timing: ClientTiming) {
+    this.#timing = timing;
+  }
+
+  welcomed({ dialledMs, roundTripMs }: MeasuredLink, nowMs: number): void {
+    this.#handshakeMs = nowMs - dialledMs - handshakeRoundTrips * roundTripMs;
+    this.#latestMs = nowMs;
+  }
+
+  /** Ends any alarm. It was justified if the primary or its connection has changed. */
+  endAlarm(nowMs: number, wasJustified: boolean): void {
+    if (this.#alarmMs !== null) {
+      this.#falseAlarms += 1;
+      this.#latestMs = nowMs;
+    }
+    if (wasJustified) this.#falseAlarms = 0;
+    else this.timeouts = 0;
+    this.#alarmMs = null;
+  }
+
+  /** The primary seems to be failing. Returns whether to dial another node yet. One false alarm may have been a stall. */
+  raiseAlarm(nowMs: number): boolean {
+    if (nowMs - this.#latestMs > keptMs) this.#falseAlarms = this.#handshakeMs = 0;
+    this.#alarmMs ??= nowMs;
+    const isBusy = this.#falseAlarms > 1 || this.#handshakeMs > this.#timing.greetingTimeoutMs / 2;
+    return !isBusy || nowMs - this.#alarmMs >= this.#timing.deadLinkMs / 2;
+  }
+
+  /** Extends the time that a connection gets before the next one is dialled. */
+  extendedMs(usualMs: number): number {
+    const doublings = Math.max(this.#falseAlarms, this.timeouts - freeTimeouts);
+    return Math.max(
+      backoffMs(usualMs, doublings, { doublingsMax: 2 }),
+      Math.min(4 * this.#handshakeMs, handshakeMsMax),
+    );
+  }
+}
