@@ -13,7 +13,7 @@ export interface SubjectLimits {
  * Only the `call` role is meant for end users; a backend with another role may need a whole node. At this rate, the
  * 65,536 calls that a client can have pending all start well within their default timeout.
  */
-export const subjectLimitsDefault: SubjectLimits = { callsPerSecond: 5_000, liveQueries: 8_192, roles: ['call'] };
+export const subjectLimitsDefault: SubjectLimits = { callsPerSecond: 5_000, liveQueries: 32_768, roles: ['call'] };
 
 /** A subject that was idle may make the calls of this much time at once. */
 const burstUs = 4_000_000;

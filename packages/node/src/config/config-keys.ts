@@ -258,7 +258,7 @@ const definitions = {
     report: asIs,
   }),
   subjectLiveQueries: defaulted(type.integer('live queries', 1, 1_000_000_000), {
-    help: 'live queries that one token subject may have on this node (default 8192)',
+    help: 'live queries that one token subject may have on this node (default 32768)',
     default: subjectLimitsDefault.liveQueries,
     reloads: true,
     report: asIs,
