@@ -15,10 +15,6 @@ const pauseShare = 1 / 4;
 const pauseMsMax = 30;
 /** The longest rest, however many callers are slow. */
 const restMsMax = 2_000;
-/** The part of the time for slow handlers. Another tenant's write takes several steps, and should meet at most one of them. */
-const slowShare = { alone: 1 / 2, besideOthers: 1 / 4 } as const;
-/** How long a tenant counts as active after a call. */
-const activeMs = 1_000;
 
 interface Use {
   usedMs: number;
@@ -44,8 +40,6 @@ export class TimeShares {
   private pausedUntilMs = 0;
   /** Slow callers wait until then, however many they are. */
   private slowUntilMs = 0;
-  /** Until when a tenant without slow callers is active. */
-  private othersUntilMs = 0;
   private halvedAtMs = 0;
 
   /** If false, no caller has to wait. */
@@ -53,15 +47,9 @@ export class TimeShares {
     return this.slow.size > 0;
   }
 
-  /** Records that a tenant uses the node. Tenant 0 stands for the node's own work. */
-  noteCall(tenantId: number, nowMs: number): void {
-    if (this.hasSlowCallers && tenantId !== 0 && !this.slow.has(tenantId)) this.othersUntilMs = nowMs + activeMs;
-  }
-
   /** Records any work that was done for a caller. */
   charge(tenantId: number, caller: string, tookMs: number, nowMs: number): void {
     if (tookMs <= 0) return;
-    if (tookMs < slowHandlerMs) this.noteCall(tenantId, nowMs);
     this.useOf(tenantId, caller, nowMs).usedMs += tookMs;
     (this.tenants.get(tenantId) as TenantUse).usedMs += tookMs;
   }
@@ -77,18 +65,17 @@ export class TimeShares {
 
   /**
    * Records one run of a handler that ended at `endMs`, without charging it. The rest after a slow one is so long that slow
-   * handlers together take their `slowShare`, in equal parts for each tenant and for each of its callers.
+   * handlers together take half of the time, in equal parts for each tenant and for each of its callers.
    */
   noteHandler(tenantId: number, caller: string, tookMs: number, endMs: number): void {
     if (tookMs < slowHandlerMs) return this.noteQuick(tenantId, caller, endMs);
     const use = this.useOf(tenantId, caller, endMs);
     const callers = (this.slow.get(tenantId) ?? new Set()).add(use);
     this.slow.set(tenantId, callers);
-    const periodMs = tookMs / (endMs < this.othersUntilMs ? slowShare.besideOthers : slowShare.alone);
-    const restMs = periodMs * this.slow.size * callers.size - tookMs;
+    const restMs = tookMs * (2 * this.slow.size * callers.size - 1);
     use.restsUntilMs = endMs + Math.min(restMs, restMsMax);
     use.waitsUntilMs = use.restsUntilMs;
-    this.slowUntilMs = Math.max(this.slowUntilMs, endMs + Math.min(periodMs - tookMs, restMsMax));
+    this.slowUntilMs = Math.max(this.slowUntilMs, endMs + tookMs);
     this.pausedUntilMs = Math.max(this.pausedUntilMs, endMs + Math.min(tookMs * pauseShare, pauseMsMax));
   }
 
@@ -112,7 +99,6 @@ export class TimeShares {
     const copy = new TimeShares();
     copy.pausedUntilMs = this.pausedUntilMs;
     copy.slowUntilMs = this.slowUntilMs;
-    copy.othersUntilMs = this.othersUntilMs;
     copy.halvedAtMs = this.halvedAtMs;
     for (const [tenantId, { usedMs, callers }] of this.tenants) {
       const copies = new Map([...callers].map(([caller, use]) => [caller, { ...use }]));

@@ -67,13 +67,3 @@ test("a subject's connections are one caller, and those without a subject are no
   );
   expect(keys).toEqual([1, 2, 2]);
 });
-
-test('slow handlers take a quarter of the time while another tenant is active, and otherwise half', () => {
-  const shares = new TimeShares();
-  const restAfter = (endMs) => (shares.noteHandler(1, 'ann', 100, endMs), shares.waitMs(1, 'ann', endMs));
-  restAfter(100);
-  shares.noteCall(1, 150);
-  expect(restAfter(300)).toBe(100);
-  shares.noteCall(2, 350);
-  expect([restAfter(500), restAfter(1_500)]).toEqual([300, 100]);
-});

@@ -96,7 +96,6 @@ export function admit<S>(r: Replica<S>, request: WeighedRequest): void {
   if (request.session !== 0) raiseNext(r, admission, request.floor);
   if (request.number < admission.next) return;
   countQueued(r, admission, request, 1);
-  r.shares.noteCall(request.load?.group ?? 0, r.now / 1000);
   if (request.number > admission.next) r.mark('waits-for-predecessor');
   admission.waiting.set(request.number, request);
   queueWaiting(r, admission);
