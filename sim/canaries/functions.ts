@@ -74,6 +74,7 @@ export const inFunctions: readonly Canary[] = [
   {
     ...inPrograms,
     id: '77.7',
+    seedsMax: 60,
     name: 'a mutation commits although one of its writes now returns something else',
     patches: [kernel('writeDigest(written) === digest ?', 'true ?')],
     caughtBy: { kind: 'serializability', message: 'saw' },
