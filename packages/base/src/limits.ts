@@ -5,7 +5,7 @@ import { assert } from './assert.ts';
 
 /**
  * The newest version of frames, prepares and state that this release supports. Raise it when any of them changes
- * meaning. `vsr/src/protocol/version.ts` lists the changes in each version.
+ * meaning. `features.ts` lists the changes in each version.
  */
 export const protocolVersion = 4;
 
@@ -62,12 +62,6 @@ export const queryQueueBytesMax = 33_554_432;
 
 /** Maximum watches per connection. A server may hold one for each of its users. */
 export const watchesPerConnectionMax = 32_768;
-
-/** The protocol version from which one message reports the progress of many watches. */
-export const watchProgressVersion = 3;
-
-/** The protocol version from which a connection's live queries advance together in rounds. */
-export const liveRoundsVersion = 4;
 
 /**
  * The pause after a live query or a live call has read for `tookMs`. All changes during a pause cost one read, and an expensive read

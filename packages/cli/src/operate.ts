@@ -1,10 +1,9 @@
 import { type IncomingMessage, request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { text as readText } from 'node:stream/consumers';
-import { certificateProblem, withTls } from '@kimberlite/base';
+import { certificateProblem, isInForce, withTls } from '@kimberlite/base';
 import { actionTimeoutMs, requestAction } from '@kimberlite/node';
 import { type AnsweredRow, type Endpoints, fail, isAccessCode, type ReplicaRow, statusOf } from '@kimberlite/tooling';
-import { forwardingVersion } from '@kimberlite/wire';
 
 // Sends an operator's action to the primary, through the endpoint that reached it or else through its admin port.
 
@@ -61,7 +60,7 @@ export async function relayAction({ row, members }: RelayTarget, request: AdminR
   const { via, replica, versionNewest } = row;
   const problems = new Set<string>();
   // A balancer may pick a node that is down, so allow one attempt per member.
-  for (let attempt = 0; via !== undefined && versionNewest >= forwardingVersion && attempt < members; attempt++) {
+  for (let attempt = 0; via !== undefined && isInForce('forwarding', versionNewest) && attempt < members; attempt++) {
     const result = await requestAction({ ...request, endpoint: via, replica });
     if (result.type === 'answered') return { type: 'answered', answer: JSON.parse(result.json) as Answer };
     if (result.type === 'unknown') return { type: 'unknown', reason: result.reason };

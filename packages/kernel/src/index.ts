@@ -54,7 +54,6 @@ export {
 } from './changes/read-changes.ts';
 export { ChangeRouter, type Working } from './changes/change-router.ts';
 export { type Fields, PackedFields, rowOfFields } from './values/packed-fields.ts';
-export { shapesVersion } from './shapes/version.ts';
 export { type PreparedShape, prepareShape } from './shapes/prepare-shape.ts';
 export { CallReader, plainCommand } from './shapes/read-call.ts';
 export { CallWriter } from './shapes/write-call.ts';
@@ -91,7 +90,6 @@ export {
   isStoredRejection,
   restoreOutcome,
   type StoredOutcome,
-  storedRejectionsVersion,
   storeOutcome,
   withoutKey,
 } from './rejections/stored-rejection.ts';
@@ -115,3 +113,4 @@ export { checkPart } from './validation/validate-transaction.ts';
 export { checkRow } from './validation/validate-value.ts';
 export { findTenant } from './state/state.ts';
 export { foldingOf } from './values/case-folding.ts';
+export * from './released-names.ts';

@@ -1,4 +1,4 @@
-import { assert, nestingMax, replyBytesMax, requestBodyBytesMax } from '@kimberlite/base';
+import { assert, features, nestingMax, replyBytesMax, requestBodyBytesMax } from '@kimberlite/base';
 
 // Bounds that can change an outcome are constants of the protocol version (see base's limits.ts).
 
@@ -18,8 +18,6 @@ export const columnPlacesMax = 256;
 export const schemaBytesMax = requestBodyBytesMax;
 /** Indexes of one table; each is updated by every write. */
 export const indexesPerTableMax = 16;
-/** The first protocol version with references and checks, and in which an update may repeat its row's key. */
-export const constraintsVersion = 3;
 /** References of one table, and checks of one table; each is tested by every write. */
 export const constraintsPerTableMax = 32;
 /** Allowed values of one column, and the characters of each. */
@@ -50,10 +48,8 @@ export const keyColumnsMax = 8;
 export const keyBytesMax = 1_024;
 /** Bytes of one row as it is encoded. */
 export const rowBytesMax = 262_144;
-/** Conditions in one `where`. Before `relationsVersion`, each value of an `in` counts as one. */
+/** Conditions in one `where`. Without the feature `relations`, each value of an `in` counts as one. */
 export const conditionsMax = 256;
-/** The first protocol version with `some`, `none` and long lists. */
-export const relationsVersion = 3;
 /** From that version: the values in one `in`, and the most conditions that they count as. */
 export const inValuesMax = 10_000;
 export const inConditionsMax = 64;
@@ -118,17 +114,6 @@ export const timerWork = { timer: 96, part: 32, byte: 1 / 16 } as const;
 /** Work, and bytes of changes, after which an op starts no further timer. They bound how long it blocks the event loop. */
 export const timersWorkMax = 20_000;
 export const timersChangeBytesMax = 2_097_152;
-/**
- * The protocol version from which due work is shared round-robin, and a tenant cannot use up an op's limits for
- * another.
- */
-export const fairSharesVersion = 3;
-/** The first protocol version with transactions that read, and with functions. */
-export const functionsVersion = 3;
-/** The first protocol version in which a uuid column can be searched with any text. */
-export const uuidSearchVersion = 4;
-/** The first protocol version in which tables remember replaced settings, and calls carry the `types` of their definitions. */
-export const definitionsVersion = 4;
 /** Replaced settings that a table remembers. A rollback goes back a few releases, and each takes about 23 bytes. */
 export const replacedSettingsMax = 1_024;
 /**
@@ -156,11 +141,8 @@ export const doneTimerKeptMs = 3_600_000;
 export const failedTimerKeptMs = 604_800_000;
 /** The longest wait before a timer tries its tenant's rate quota again under protocol version 2: a minute. */
 export const timerBackoffUsMax = 60_000_000;
-/** The protocol version from which cron timers count `missed`. */
-export const cronMissedVersion = 4;
 /** Retries of a timer whose mutation is missing or was terminated. */
 export const timerRetries = {
-  version: 4,
   /** From the first failed try to the last: a day, so that an operator can react to the warning. */
   forUs: 86_400_000_000,
   /** The wait is half the time since the first failed try, within these bounds. A terminated run is costly, so it waits longer. */
@@ -260,7 +242,7 @@ export const changeBytesPerTenantDefault = 16_777_216;
  * stores each row twice. Both are bounded, because every checkpoint writes the history.
  */
 export const elasticHistory = {
-  version: 3,
+  version: features['elastic-history'],
   recentUs: 10_000_000,
   rewriteUs: 3_600_000_000,
   bytesPerDataByte: 4,

@@ -3,6 +3,7 @@ import {
   type Checksum,
   type ClusterId,
   err,
+  features,
   type Hasher,
   makePrepare,
   ok,
@@ -24,7 +25,7 @@ import { decodeBatch } from './protocol/batch.ts';
 import { initialDurableState } from './protocol/durable-codec.ts';
 import type { StateMachine } from './protocol/state-machine.ts';
 import { systemOpIn } from './protocol/system-op.ts';
-import { features, foundingVersion, whyNotSpoken } from './protocol/version.ts';
+import { foundingVersion, whyNotSpoken } from './protocol/version.ts';
 import type { Replica } from './replica.ts';
 import type { SessionLimits } from './sessions/eviction.ts';
 

@@ -1,5 +1,5 @@
 export type * from './client/client-message.ts';
-export { forwardingVersion, replicaOfUrl, replicaUrl } from './client/client-url.ts';
+export { replicaOfUrl, replicaUrl } from './client/client-url.ts';
 export { type Codec, type CodecOptions, createCodec } from './codec.ts';
 export { type ClusterHealth, clusterHealth, impairmentOf, primaryRow } from './client/cluster-health.ts';
 export {
@@ -55,3 +55,4 @@ export { encodeQueryCall, type QueryCall, readQueryCall } from './client/query-c
 export { keyQuery } from './compact/key-query.ts';
 export { countNotRun } from './client/not-run.ts';
 export { listedDefault, needsStringDefaults } from './client/listed-default.ts';
+export * from './released-names.ts';

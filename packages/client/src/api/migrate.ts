@@ -1,4 +1,5 @@
-import { type ClientCommand, constraintsVersion, type Row } from '@kimberlite/kernel';
+import { features, isInForce } from '@kimberlite/base';
+import { type ClientCommand, type Row } from '@kimberlite/kernel';
 import { needsVersion, newestFeature } from '@kimberlite/wire/client';
 import { deadlineOf, untilBuilt } from '../calls/await-build.ts';
 import type { Executor } from '../calls/executor.ts';
@@ -135,7 +136,7 @@ function checkOptions(options: MigrateOptions): void {
 
 const needsConstraints = (work: Work): boolean =>
   work.kind === 'require' ||
-  (work.kind === 'command' && newestFeature(work.command as ClientCommand)?.version === constraintsVersion);
+  (work.kind === 'command' && newestFeature(work.command as ClientCommand)?.version === features.constraints);
 
 /** Refuses the stages that the cluster is too old for, so that a migration does not stop halfway. */
 async function withinVersion(database: Executor, plan: Plan): Promise<Plan> {
@@ -143,8 +144,8 @@ async function withinVersion(database: Executor, plan: Plan): Promise<Plan> {
   const driver = newer.length === 0 ? undefined : internals.get(database)?.driver;
   const endpoint = driver?.look().connectedTo;
   const version = driver && endpoint ? await versionInForce(driver.access, endpoint) : null;
-  if (version === null || version >= constraintsVersion) return plan;
-  const refused = newer.map(({ texts }) => `${texts.join(', ')}: ${needsVersion('it', constraintsVersion).message}`);
+  if (version === null || isInForce('constraints', version)) return plan;
+  const refused = newer.map(({ texts }) => `${texts.join(', ')}: ${needsVersion('it', features.constraints).message}`);
   const stages = plan.stages.filter((stage) => !newer.includes(stage));
   return { stages, refused: [...plan.refused, ...refused], kept: plan.kept };
 }

@@ -1,4 +1,4 @@
-import { releaseOfVersion } from '@kimberlite/base';
+import { type Feature, features, isInForce, releaseOfVersion } from '@kimberlite/base';
 import type { ChangeFilter, ClientCommand } from '@kimberlite/kernel';
 import { type MissingFeature, needsVersion, newestFeature, unpack } from '@kimberlite/wire/client';
 import type { Call } from './call-records.ts';
@@ -6,6 +6,9 @@ import type { CallFailure } from './failure.ts';
 
 // An older release rejects a newer feature as if it were a mistake, and its wording cannot change. The SDK recognizes
 // these rejections and names the release that is needed. The error's code stays.
+
+const lacking = (name: string, feature: Feature, nodeVersion: number): MissingFeature | null =>
+  isInForce(feature, nodeVersion) ? null : needsVersion(name, features[feature]);
 
 /** Whether any member of `value`, at any depth, passes the test. */
 const has = (value: unknown, test: (name: string, member: unknown) => boolean): boolean =>
@@ -44,9 +47,9 @@ function findFeature(call: Call, problem: CallFailure, nodeVersion: number): Mis
   const sent = unpacked.value as { readonly type?: unknown } | null;
   if (isOfSchema) {
     const feature = schemaFeature(sent, problem);
-    return feature ? needsVersion(`${problem.message}; ${feature}`, 2) : null;
+    return feature ? needsVersion(`${problem.message}; ${feature}`, features['rich-queries']) : null;
   }
-  if (Array.isArray(sent)) return nodeVersion < 3 ? needsVersion('a function', 3) : null;
+  if (Array.isArray(sent)) return lacking('a function', 'functions', nodeVersion);
   const command = (call.type === 'query' ? { type: 'Query', query: sent } : sent) as ClientCommand;
   const found = newestFeature(command);
   // A primary that has the feature explains that other nodes lack it, but release 0.2.0 does not name a release.
@@ -57,10 +60,12 @@ function findFeature(call: Call, problem: CallFailure, nodeVersion: number): Mis
 function missingWatchFeature(body: Uint8Array, nodeVersion: number): MissingFeature | null {
   const unpacked = unpack(body);
   if (!unpacked.ok) return null;
-  if (Array.isArray(unpacked.value)) return nodeVersion < 3 ? needsVersion('a live call', 3) : null;
+  if (Array.isArray(unpacked.value)) return lacking('a live call', 'functions', nodeVersion);
   const { topic, inbox, ...query } = unpacked.value as ChangeFilter;
   const found =
-    (topic ?? inbox) ? needsVersion('a subscription', 2) : newestFeature({ type: 'Query', query } as ClientCommand);
+    (topic ?? inbox)
+      ? needsVersion('a subscription', features.subscriptions)
+      : newestFeature({ type: 'Query', query } as ClientCommand);
   return found && found.version > nodeVersion ? found : null;
 }
 
@@ -81,17 +86,16 @@ export interface FeatureFinder {
 
 export const anyFeature: FeatureFinder = { ofCall: findFeature, ofWatch: missingWatchFeature };
 
-const functions = (isMissing: boolean): MissingFeature | null => (isMissing ? needsVersion('a function', 3) : null);
-
 /** For a client that sends nothing but calls to functions. */
 export const functionsFeature: FeatureFinder = {
-  ofCall: (_, { code }, nodeVersion) => functions(code === 'InvalidCommand' && nodeVersion < 3),
-  ofWatch: (_, nodeVersion) => functions(nodeVersion < 3),
+  ofCall: (_, { code }, nodeVersion) =>
+    code === 'InvalidCommand' ? lacking('a function', 'functions', nodeVersion) : null,
+  ofWatch: (_, nodeVersion) => lacking('a function', 'functions', nodeVersion),
 };
 
 /** For the client of a machine. Its first query fails on a node of version 1, so it never opens a watch there. */
 export const machineFeature: FeatureFinder = {
   ofCall: (_, { code }, nodeVersion) =>
-    code === 'InvalidCommand' && nodeVersion < 2 ? needsVersion('a state machine', 2) : null,
+    code === 'InvalidCommand' ? lacking('a state machine', 'machines', nodeVersion) : null,
   ofWatch: () => null,
 };

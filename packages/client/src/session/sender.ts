@@ -1,4 +1,4 @@
-import { assert, type SessionNumber, sessionNumber } from '@kimberlite/base';
+import { assert, isInForce, sessionNumber, type SessionNumber } from '@kimberlite/base';
 import type { ClientMessage } from '@kimberlite/wire/client';
 import type { Call, QueryInFlight, Request } from './call-records.ts';
 import type { Connections } from './connections.ts';
@@ -80,7 +80,7 @@ export class Sender {
   cancel({ query, onWire, near }: QueryInFlight): void {
     this.#flight.queries.take(query);
     if (onWire) this.#cancelled.push(query);
-    if (near !== null && near.version > 1) near.send([{ type: 'cancel-query', query }]);
+    if (near !== null && isInForce('cancel-query', near.version)) near.send([{ type: 'cancel-query', query }]);
   }
 
   /** Drops the unsent messages. */
@@ -194,7 +194,8 @@ export class Sender {
     const { active } = this.#links;
     if (this.#cancelled.length > 0) {
       const queries = this.#cancelled.splice(0);
-      if ((active?.version ?? 0) > 1) for (const query of queries) this.#outbox.push({ type: 'cancel-query', query });
+      if (isInForce('cancel-query', active?.version ?? 0))
+        for (const query of queries) this.#outbox.push({ type: 'cancel-query', query });
     }
     if (this.#outbox.length === 0) return;
     assert(active !== null, 'outgoing messages need an active connection');

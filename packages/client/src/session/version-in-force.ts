@@ -1,5 +1,4 @@
-import { backoffMs, protocolVersionOldest } from '@kimberlite/base';
-import { compactCallsVersion, definitionsVersion, shapesVersion } from '@kimberlite/wire/client';
+import { backoffMs, features, protocolVersionOldest } from '@kimberlite/base';
 
 /** Calls after which a status request is worth its cost. A client that makes fewer never asks. */
 const callsBeforeAsking = 8;
@@ -21,11 +20,11 @@ export class VersionInForce {
   #nextAskMs = 0;
 
   get acceptsCompact(): boolean {
-    return this.known >= compactCallsVersion;
+    return this.known >= features['compact-requests'];
   }
 
   get acceptsShapes(): boolean {
-    return this.known >= shapesVersion;
+    return this.known >= features['shaped-calls'];
   }
 
   noteCall(): void {
@@ -34,22 +33,22 @@ export class VersionInForce {
 
   learn(version: number): void {
     // Later versions change nothing that this client sends.
-    this.known = Math.max(this.known, Math.min(version, definitionsVersion));
+    this.known = Math.max(this.known, Math.min(version, features.definitions));
     this.learnTypes(version);
   }
 
   learnTypes(version: number): void {
-    this.acceptsTypes ||= version >= definitionsVersion;
+    this.acceptsTypes ||= version >= features.definitions;
   }
 
   /** The version that a node must support to read this client's calls. */
   get needed(): number {
-    return this.acceptsTypes ? definitionsVersion : this.known;
+    return this.acceptsTypes ? features.definitions : this.known;
   }
 
   /** Whether to request the status now, on a connection of this version. True counts as a request. */
   shouldAsk(negotiated: number, nowMs: number): boolean {
-    if (this.known >= Math.min(negotiated, definitionsVersion)) return false;
+    if (this.known >= Math.min(negotiated, features.definitions)) return false;
     if (this.#calls - this.#callsWhenAsked < callsBeforeAsking || nowMs < this.#nextAskMs) return false;
     this.#callsWhenAsked = this.#calls;
     this.#nextAskMs = nowMs + backoffMs(askAgainMs, this.#asked++, { doublingsMax: askDoublingsMax });

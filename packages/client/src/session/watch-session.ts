@@ -1,12 +1,4 @@
-import {
-  backoffMs,
-  type ClusterId,
-  liveRoundsVersion,
-  randomInt,
-  speaks,
-  watchesPerConnectionMax,
-  watchProgressVersion,
-} from '@kimberlite/base';
+import { backoffMs, type ClusterId, isInForce, randomInt, speaks, watchesPerConnectionMax } from '@kimberlite/base';
 import {
   type ClientMessage,
   decodeChanges,
@@ -277,7 +269,7 @@ export class Watches {
 
   #askAll({ version }: Link): void {
     for (const [number, watch] of this.#watches) this.#ask(number, watch);
-    const upgraded = this.#live.connected(version >= liveRoundsVersion);
+    const upgraded = this.#live.connected(isInForce('live-rounds', version));
     for (const watch of upgraded) this.#fail(watch, resync('the node was upgraded', null));
   }
 
@@ -374,7 +366,7 @@ export class Watches {
     const through = message.through ?? lastComplete(watch.unfinished);
     if (through === null) return this.#grant(message.watch, watch);
     // An older node does not report schema changes, so any command may have been one.
-    if (link.version < watchProgressVersion) this.#reportAltered(message.watch);
+    if (!isInForce('watch-progress', link.version)) this.#reportAltered(message.watch);
     const changes = complete(watch, through);
     if (changes.length === 0 && watch.isQuiet) this.#grant(message.watch, watch);
     else this.#deliver(message.watch, watch, changes);
@@ -430,7 +422,7 @@ export class Watches {
     }
     if (ended.reason === 'gone') return this.#fail(ended.watch, resync(ended.message, ended.oldest));
     if (missing !== null) return this.#fail(ended.watch, withMissingFeature(refused, missing));
-    if (link.version < watchProgressVersion && this.#watches.size > olderWatchesMax) {
+    if (!isInForce('watch-progress', link.version) && this.#watches.size > olderWatchesMax) {
       const why = `This node allows ${olderWatchesMax} watches per client. Close some, or upgrade it to release 0.3.0.`;
       return this.#fail(ended.watch, failure('Overloaded', 'not-applied', why));
     }

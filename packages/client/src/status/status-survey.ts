@@ -1,5 +1,5 @@
-import { replicasMax, withTls } from '@kimberlite/base';
-import { forwardingVersion, replicaUrl, type StatusRow } from '@kimberlite/wire/client';
+import { isInForce, replicasMax, withTls } from '@kimberlite/base';
+import { replicaUrl, type StatusRow } from '@kimberlite/wire/client';
 import type { Access } from '../access/access.ts';
 import type { Credential } from '../session/credentials.ts';
 import { requestStatus, type StatusAnswer, unauthenticatedPrefix } from './status-request.ts';
@@ -98,7 +98,7 @@ class RowFinder {
       const attempt = (dialsMax: number): Attempt =>
         this.attempt(replicaUrl(row.via, wanted.replica), row.via, wanted, dialsMax);
       if (mayBeBalancer(row)) return row.members.map(() => attempt(balancerDialsMax));
-      return row.versionNewest >= forwardingVersion ? [attempt(1)] : [];
+      return isInForce('forwarding', row.versionNewest) ? [attempt(1)] : [];
     });
   }
 

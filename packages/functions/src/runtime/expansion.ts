@@ -1,4 +1,4 @@
-import { type Caller, encodeUtf8 } from '@kimberlite/base';
+import { type Caller, encodeUtf8, isInForce } from '@kimberlite/base';
 import {
   type ClientCommand,
   type DueCall,
@@ -8,7 +8,7 @@ import {
   type Recording,
   type TimerRun,
 } from '@kimberlite/kernel';
-import { isInForce, type ProposedOp, type ProposedRequest, systemClient } from '@kimberlite/vsr';
+import { type ProposedOp, type ProposedRequest, systemClient } from '@kimberlite/vsr';
 import type { Body, KernelStateMachine } from '@kimberlite/wire';
 import { countCronTimes, nextCronTime } from './cron.ts';
 import { startBytesMax, startMsMax } from './limits.ts';

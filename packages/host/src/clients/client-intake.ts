@@ -3,10 +3,11 @@ import {
   type ClientId,
   commonVersion,
   describeVersions,
+  isInForce,
   type ReplicaId,
   unreachable,
-  type View,
   view,
+  type View,
 } from '@kimberlite/base';
 import {
   branchState,
@@ -14,7 +15,6 @@ import {
   type ClientReply,
   type ClientRequest,
   type Event,
-  isInForce,
   type Replica,
   settledView,
   trustedState,

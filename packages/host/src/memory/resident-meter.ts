@@ -1,4 +1,5 @@
-import { type ClientRequest, isInForce, type Replica } from '@kimberlite/vsr';
+import { isInForce } from '@kimberlite/base';
+import { type ClientRequest, type Replica } from '@kimberlite/vsr';
 import type { HeapModel, RequestGrowth, StatusWarning } from '@kimberlite/wire';
 import {
   knowsBudget,

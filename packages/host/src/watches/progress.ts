@@ -1,4 +1,4 @@
-import { watchProgressVersion } from '@kimberlite/base';
+import { isInForce } from '@kimberlite/base';
 import type { ServerMessage } from '@kimberlite/wire';
 import type { Watch, WatchOutlet } from './watch.ts';
 
@@ -12,7 +12,7 @@ export class ProgressReport<State> {
 
   /** `version` is the connection's. Older clients need a message for each watch. */
   constructor(version: number, outlet: WatchOutlet<State>) {
-    this.isShared = version >= watchProgressVersion;
+    this.isShared = isInForce('watch-progress', version);
     this.outlet = outlet;
   }
 

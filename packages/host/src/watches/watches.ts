@@ -2,8 +2,9 @@ import {
   assert,
   type Caller,
   err,
+  features,
   type Hasher,
-  liveRoundsVersion,
+  isInForce,
   ok,
   type Result,
   type TimeShares,
@@ -181,8 +182,8 @@ export class Watches<State> {
     const { liveCalls } = this.options.feed;
     const ranHandler = this.live.handlerTimesOf(connection, caller);
     if (set === undefined) return ok(liveCalls?.open(body, caller, ranHandler) ?? null);
-    if (this.options.versionOf(connection) < liveRoundsVersion)
-      return err({ message: `a set of live queries needs protocol version ${liveRoundsVersion}` });
+    if (!isInForce('live-rounds', this.options.versionOf(connection)))
+      return err({ message: `a set of live queries needs protocol version ${features['live-rounds']}` });
     return (
       liveCalls?.openInSet(body, caller, ranHandler) ??
       err({ message: "this node's state machine has no live queries" })

@@ -1,4 +1,4 @@
-import { assert } from '@kimberlite/base';
+import { assert, isInForce } from '@kimberlite/base';
 import { forkBranch } from '../collections/ordered-map.ts';
 import type { Effect } from '../effect.ts';
 import { changeBytesMax, changeBytesPerTenantDefault, elasticHistory, trimmedChunksMax } from '../limits.ts';
@@ -11,7 +11,7 @@ import { effectiveBudgetBytes, type TableState } from '../state/state.ts';
 import { tenantKey } from '../values/key.ts';
 import { type ChangeChunk, ChangeView, type RowChange } from './change-chunk.ts';
 import { appendChange, type ChangeLog, closeChunk, emptyChangeLog, historyBytes, startsChunk } from './change-log.ts';
-import { examinedChunksMax, needsExamining, trimmedChannelsVersion, withTrimmed } from './trimmed-channels.ts';
+import { examinedChunksMax, needsExamining, withTrimmed } from './trimmed-channels.ts';
 
 // How commands add to the change logs and trim them.
 
@@ -107,7 +107,7 @@ function trim(draft: Draft, log: ChangeLog, isExcess: (chunk: ChangeChunk) => bo
     draft.changeBytes -= historyBytes(chunk, draft.accounting);
   }
   if (chunks.length === 0) return;
-  if (draft.version >= trimmedChannelsVersion) log.trimmed = withTrimmed(log.trimmed, floor, chunks);
+  if (isInForce('trimmed-channels', draft.version)) log.trimmed = withTrimmed(log.trimmed, floor, chunks);
   digestLog(draft, log, 'add');
   assert(log.version1Bytes >= log.open.version1Bytes, 'a log has at least its open chunk');
 }
@@ -131,7 +131,7 @@ function applyRetention(draft: Draft, log: ChangeLog): void {
   const bytesMax = retainBytes ?? (isByAgeOnly ? Number.POSITIVE_INFINITY : changeBytesPerTenantDefault);
   const shareBytes = accounting === 1 ? changeBytesMax / draft.tenants.size : Number.POSITIVE_INFINITY;
   const oldestUs = retainSeconds === null ? 0 : timestamp - retainSeconds * 1_000_000;
-  const isElastic = draft.version >= elasticHistory.version && retainBytes === null && retainSeconds === null;
+  const isElastic = isInForce('elastic-history', draft.version) && retainBytes === null && retainSeconds === null;
   let examined = 0;
   trim(draft, log, (chunk) => {
     const { lastTimestamp } = chunk;

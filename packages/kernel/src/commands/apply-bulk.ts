@@ -1,9 +1,9 @@
-import { assert, err, ok, type Result } from '@kimberlite/base';
+import { assert, err, isInForce, ok, type Result } from '@kimberlite/base';
 import type { BulkCommand, DeleteWhere, InsertMany, UpdateWhere } from '../command.ts';
 import { Cascade } from '../constraints/cascade.ts';
 import { hasCostlyChecks } from '../constraints/enforce.ts';
 import type { KernelError } from '../error.ts';
-import { bulkBytesMax, bulkRowsMax, bulkWork, fairSharesVersion, rowsExaminedMax, searchSurcharge } from '../limits.ts';
+import { bulkBytesMax, bulkRowsMax, bulkWork, rowsExaminedMax, searchSurcharge } from '../limits.ts';
 import { Effort } from '../query/effort.ts';
 import { queryWith } from '../query/query.ts';
 import { insertTooLarge } from '../rejections/reject-write.ts';
@@ -29,7 +29,7 @@ const smallRowsMax = 100;
 /** Counts the rows that a search examined. From protocol version 3, costly conditions and abandoned routes count as well. */
 export function spendOnSearch(draft: Draft, examined: number, work: number): void {
   spend(draft, examined);
-  if (draft.version >= fairSharesVersion && work > examined) surcharge(draft, work - examined);
+  if (isInForce('fair-shares', draft.version) && work > examined) surcharge(draft, work - examined);
 }
 
 function insertMany(draft: Draft, table: TableState, command: InsertMany<Fields>): Failure {

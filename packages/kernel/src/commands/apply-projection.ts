@@ -1,4 +1,4 @@
-import { assert } from '@kimberlite/base';
+import { assert, isInForce } from '@kimberlite/base';
 import type { CreateProjection, DropProjection } from '../command.ts';
 import {
   fill,
@@ -67,7 +67,7 @@ export function applyCreateProjection(draft: Draft, command: CreateProjection): 
     created: draft.position,
     ...newlyDerived,
   } as const;
-  const pinned = where && draft.version > 1 ? withPinnedPaths(table, where) : where;
+  const pinned = where && isInForce('rich-queries', draft.version) ? withPinnedPaths(table, where) : where;
   // Reading a checkpoint validates the condition again, and respelling may have taken it past a limit.
   if (pinned !== undefined && !checkWhere(pinned).ok) return invalidInLog('where');
   const parts = { name, where: asReadBack(pinned), folding: foldingToStore(where, draft.version), groupBy, aggregates };

@@ -1,9 +1,9 @@
-import { assert, protocolVersion } from '@kimberlite/base';
+import { assert, features, protocolVersion } from '@kimberlite/base';
 import type { Delete, Expiring, Increment, Insert, InsertMany, RowCommand, Update, Upsert } from '../command.ts';
 import { Cascade } from '../constraints/cascade.ts';
 import { keyPartAt, rowKey } from '../derived/index-entry.ts';
 import type { KernelError } from '../error.ts';
-import { constraintsVersion, keyBytesMax } from '../limits.ts';
+import { keyBytesMax } from '../limits.ts';
 import { duplicateKey, keyColumnSet, preconditionFailed, rowNotFound, rowTooLarge } from '../rejections/reject-row.ts';
 import type { Draft } from '../state/draft.ts';
 import { expiryOf } from '../state/expiry.ts';
@@ -177,7 +177,7 @@ function applyToExisting(
   }
   const where = command.type === 'Increment' ? command.where : undefined;
   return (
-    assignments.check(table, command, draft.version >= constraintsVersion) ??
+    assignments.check(table, command, draft.version >= features.constraints) ??
     (where && guardFailure(draft, table, old, where)) ??
     updateRow(draft, table, { key, old }, command, returned)
   );

@@ -1,4 +1,4 @@
-import { assert } from '@kimberlite/base';
+import { assert, features } from '@kimberlite/base';
 import { alertOfBudget, alertOfUse, alertOfWork, isBudgetNearlyUsed, noteUse } from './quota-alerts.ts';
 import { continueIndex } from './apply-index.ts';
 import { continueProjection } from './apply-projection.ts';
@@ -7,22 +7,14 @@ import { addsData, takesIdempotencyId } from '../command-definitions.ts';
 import { Draft } from '../state/draft.ts';
 import type { Effect } from '../effect.ts';
 import type { KernelError } from '../error.ts';
-import {
-  claimsVersion,
-  commandHash,
-  hasFingerprint,
-  markedHash,
-  recall,
-  remember,
-  windowTenant,
-} from '../state/idempotency.ts';
-import { fairSharesVersion, outcomeReserveBytes, workRowsMax, workRowsPerCommand } from '../limits.ts';
+import { commandHash, hasFingerprint, markedHash, recall, remember, windowTenant } from '../state/idempotency.ts';
+import { outcomeReserveBytes, workRowsMax, workRowsPerCommand } from '../limits.ts';
 import { isCrowdedOut, type Outcome } from '../outcome.ts';
 import { countCommand, rateProblem } from './rate-quota.ts';
 import { duplicateIdempotencyId, foreignIdempotencyId } from '../rejections/reject-request.ts';
 import { mayReplay, type OutcomeOwner } from '../state/outcome-owner.ts';
 import type { KernelState } from '../state/state.ts';
-import { restoreOutcome, storedRejectionsVersion, storeOutcome } from '../rejections/stored-rejection.ts';
+import { restoreOutcome, storeOutcome } from '../rejections/stored-rejection.ts';
 import { emitTimer } from './timers.ts';
 import { commandWeight } from './command-weight.ts';
 import { returnAgain } from './returning.ts';
@@ -108,7 +100,7 @@ function runOnce(draft: Draft, command: ClientCommand, id: string, version = 1, 
   const idKey = utf8Key(id);
   const known = recall(draft, tenantId, idKey);
   const plainHash = commandHash(command);
-  const hash = version >= claimsVersion ? markedHash(plainHash) : plainHash;
+  const hash = version >= features['claimed-keys'] ? markedHash(plainHash) : plainHash;
   if (known !== undefined) {
     draft.replayed++;
     const knownHash = known.commandHash;
@@ -135,12 +127,19 @@ function runOnce(draft: Draft, command: ClientCommand, id: string, version = 1, 
     return { ok: false, error: full, position: draft.position };
   }
   const result = runFirst(draft, command);
-  const outcome = version >= storedRejectionsVersion ? result : withVersion1Wording(result);
+  const outcome = version >= features['stable-replies'] ? result : withVersion1Wording(result);
   // A retryable rejection is not remembered, because a retry may succeed. Neither is anything for a missing tenant, or
   // arbitrary tenant ids would fill the state.
   const final = outcome.ok || !outcome.error.retryable;
   if (final && (tenantId === 0 || draft.tenant(tenantId) !== undefined)) {
-    remember(draft, tenantId, idKey, hash, version >= storedRejectionsVersion ? storeOutcome(outcome) : outcome, owner);
+    remember(
+      draft,
+      tenantId,
+      idKey,
+      hash,
+      version >= features['stable-replies'] ? storeOutcome(outcome) : outcome,
+      owner,
+    );
   }
   return outcome;
 }
@@ -167,7 +166,7 @@ export function applyOne(draft: Draft, entry: CommittedCommand, refusal?: Kernel
   }
   const wasNearlyFull = isBudgetNearlyUsed(draft);
   const { command } = entry;
-  if (draft.version >= fairSharesVersion && 'tenantId' in command) beginTenant(draft, command.tenantId);
+  if (draft.version >= features['fair-shares'] && 'tenantId' in command) beginTenant(draft, command.tenantId);
   const outcome = run(draft, entry);
   if (draft.work.size > 0) continueWork(draft, workRows(command, outcome));
   if (draft.accounting > 1) reclaim(draft);

@@ -1,8 +1,7 @@
-import { isNatural, ok, type Result } from '@kimberlite/base';
+import { features, isNatural, ok, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import type { CommandOf, InternalCommand, TimerFired, TimerRun } from '../command.ts';
 import type { KernelError } from '../error.ts';
-import { functionsVersion } from '../limits.ts';
 import { validateInVersion } from '../validation/validate.ts';
 import { invalid, type Unknowns } from '../validation/validate-value.ts';
 
@@ -13,7 +12,7 @@ type InternalType = InternalCommand['type'];
 function readTimerRun(value: unknown): TimerRun | null {
   if (!isRecord(value)) return null;
   const { timer, scheduledAt, dueAt, nextAt, missed } = value;
-  const transaction = validateInVersion(value['transaction'], functionsVersion);
+  const transaction = validateInVersion(value['transaction'], features.functions);
   if (!transaction.ok || transaction.value.type !== 'Transaction' || typeof timer !== 'string') return null;
   if (!isNatural(scheduledAt) || !isNatural(dueAt) || !(nextAt === null || isNatural(nextAt))) return null;
   const run = {

@@ -1,16 +1,8 @@
-import { assert } from '@kimberlite/base';
+import { assert, isInForce } from '@kimberlite/base';
 import { unpack } from '../codec/packed.ts';
 import type { TimerCall, TimerRun, Transaction } from '../command.ts';
 import type { KernelError } from '../error.ts';
-import {
-  cronMissedVersion,
-  doneTimerKeptMs,
-  failedTimerKeptMs,
-  fairSharesVersion,
-  timerBackoffUsMax,
-  timerRetries,
-  timerWork,
-} from '../limits.ts';
+import { doneTimerKeptMs, failedTimerKeptMs, timerBackoffUsMax, timerWork } from '../limits.ts';
 import { isCrowdedOut } from '../outcome.ts';
 import { invalidInLog } from '../rejections/reject-request.ts';
 import type { Draft } from '../state/draft.ts';
@@ -52,7 +44,7 @@ function run(draft: Draft, transaction: Transaction | undefined): KernelError | 
   beginCommand(draft);
   const error = applyTransaction(draft, transaction);
   if (error !== undefined) draft.result = undefined;
-  if (error === undefined || draft.version >= fairSharesVersion) countCommand(draft, transaction);
+  if (error === undefined || isInForce('fair-shares', draft.version)) countCommand(draft, transaction);
   draft.result = undefined;
   spend(draft, timerWork.part * (transaction.if.length + transaction.commands.length));
   return error;
@@ -103,7 +95,7 @@ function update(draft: Draft, tenantId: number, key: string, set: Row, expiresAt
 /** Postpones a timer that has been due since `dueAt` if its tenant's rate quota does not admit it, and returns whether it did. */
 function waitsForQuota(draft: Draft, tenantId: number, key: string, dueAt: number): boolean {
   const { timestamp } = draft;
-  const isShared = draft.version >= fairSharesVersion;
+  const isShared = isInForce('fair-shares', draft.version);
   const waitUs = isShared ? timerWaitUs(draft, tenantId, dueAt) : rateWaitUs(draft, tenantId);
   if (waitUs === 0) return false;
   if (isShared) pauseTimers(draft, tenantId, timestamp + waitUs);
@@ -159,7 +151,7 @@ function runCall(draft: Draft, key: string, timer: TimerRow, due: DueCall, runOf
 }
 
 function retryCause(draft: Draft, called: TimerRun, error: KernelError | undefined): RetryCause | undefined {
-  if (draft.version < timerRetries.version) return undefined;
+  if (!isInForce('timer-retries', draft.version)) return undefined;
   if (error?.code === 'FunctionNotFound') return 'missing';
   return error?.code === 'FunctionFailed' && called.isTerminated === true ? 'terminated' : undefined;
 }
@@ -182,7 +174,7 @@ function recordCall(
     return;
   }
   const [set, expiresAt] = afterRun(draft, timer, dueAt, error, called.nextAt);
-  const missed = draft.version >= cronMissedVersion ? (called.missed ?? 0) : 0;
+  const missed = isInForce('cron-missed', draft.version) ? (called.missed ?? 0) : 0;
   update(draft, tenantId, key, missed === 0 ? set : { missed: timer.missed + missed, ...set }, expiresAt);
   if (retry !== undefined) leaveQueue(draft, tenantId, retry);
 }

@@ -1,10 +1,9 @@
-import { assert } from '@kimberlite/base';
+import { assert, isInForce } from '@kimberlite/base';
 import type { TimerFired, TimerRun } from '../command.ts';
 import {
   bulkWork,
   dueWork,
   expiredRowsMax,
-  fairSharesVersion,
   overtakingWork,
   timersChangeBytesMax,
   timersWorkMax,
@@ -48,7 +47,7 @@ function fireFirst(draft: Draft, table: TableState, runOf: RunOf): boolean {
   assert(row !== undefined, 'an expiring row exists');
   const timer = table.name === timersTable ? runScheduled(draft, table.tenantId, key, runOf) : 'finished';
   if (timer === 'finished') {
-    if (draft.version >= fairSharesVersion) spend(draft, dueWork.expiry + rowsWork(table, 1, 0));
+    if (isInForce('fair-shares', draft.version)) spend(draft, dueWork.expiry + rowsWork(table, 1, 0));
     expireRow(draft, table, key, row);
   }
   return timer !== 'blocked';
@@ -119,7 +118,7 @@ export function fireInTurns(draft: Draft, runOf: RunOf): void {
 
 /** Removes expired rows and runs due timers. The primary proposes the command again while any remain due. */
 export function fireTimers(draft: Draft, { runs = [] }: TimerFired): undefined {
-  if (draft.version >= fairSharesVersion) fireInTurns(draft, loggedRuns(runs));
+  if (isInForce('fair-shares', draft.version)) fireInTurns(draft, loggedRuns(runs));
   else fireInOrder(draft);
   return undefined;
 }

@@ -1,7 +1,7 @@
-import { assert } from '@kimberlite/base';
+import { assert, isInForce } from '@kimberlite/base';
 import { fill, isUnfinished, rowsAtOnce } from '../derived/background-build.ts';
 import type { KernelError } from '../error.ts';
-import { alterationBytesPerRow, definitionsVersion, schemaBytesMax } from '../limits.ts';
+import { alterationBytesPerRow, schemaBytesMax } from '../limits.ts';
 import { alterationProblem, type Violation } from '../rejections/build-problem.ts';
 import { existingRowViolation } from '../rejections/reject-constraint.ts';
 import { rowTooLarge } from '../rejections/reject-row.ts';
@@ -92,7 +92,7 @@ function replaceTable(draft: Draft, table: TableState, altered: TableState): Fai
 }
 
 const replacedBy = ({ version, position }: Draft, table: TableState, next: TableState): TableState['replaced'] =>
-  version >= definitionsVersion ? replacedAfter(table, next, position) : table.replaced;
+  isInForce('definitions', version) ? replacedAfter(table, next, position) : table.replaced;
 
 /** Whether existing rows could violate the new columns and references, or must be stored differently. */
 function needsScan(draft: Draft, table: TableState, alteration: Alteration): boolean {

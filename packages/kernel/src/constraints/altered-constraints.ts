@@ -1,8 +1,8 @@
-import { err, ok, type Result } from '@kimberlite/base';
+import { err, features, ok, type Result } from '@kimberlite/base';
 import { type Plain, Prepacked } from '../codec/packed.ts';
 import type { AlterTable, Reference } from '../command.ts';
 import type { KernelError } from '../error.ts';
-import { conditionsMax, constraintsPerTableMax, constraintsVersion } from '../limits.ts';
+import { conditionsMax, constraintsPerTableMax } from '../limits.ts';
 import { parsePath, withPinnedPaths } from '../query/json-path.ts';
 import type { Where } from '../query/query-types.ts';
 import {
@@ -125,7 +125,7 @@ export function alteredChecks(
     ok({ name, where: new Prepacked(where as Plain), folding: foldingToStore(where, version) }),
   );
   if (!checks.ok || addChecks === undefined) return checks;
-  const allowance = { left: conditionsMax, version: constraintsVersion };
+  const allowance = { left: conditionsMax, version: features.constraints };
   const isOver = checks.value.some(({ where }) => whereProblem(where.value(), '', allowance) !== undefined);
   return isOver ? err(tooManyConditions(table, conditionsMax)) : checks;
 }

@@ -1,11 +1,11 @@
-import { assert, err, ok, protocolVersion, type Result } from '@kimberlite/base';
+import { assert, err, isInForce, ok, protocolVersion, type Result } from '@kimberlite/base';
 import { isReferenceIndex } from '../constraints/relations.ts';
 import { type Folding, foldingOf } from '../values/case-folding.ts';
 import { columnNames } from '../values/columns.ts';
 import { decodeCursor, type Place } from './cursor.ts';
 import type { KernelError } from '../error.ts';
 import { namedKey } from '../values/key.ts';
-import { definitionsVersion, queryLimitDefault } from '../limits.ts';
+import { queryLimitDefault } from '../limits.ts';
 import { ownPlaces } from './joined-table.ts';
 import type { Access, Order } from './routes.ts';
 import { compileWhere, type Predicate } from './where-operators.ts';
@@ -72,7 +72,7 @@ export function findTable(state: QueryState, query: Query): Result<QueryTable, K
   const anyTenant = tenantId === 0 && name === '$tenants';
   if (!anyTenant && findTenant(state, tenantId) === undefined) return err(tenantNotFound(tenantId));
   if (selectsTimerWork(query, state.version ?? protocolVersion)) return ok(visibleTimers(state, tenantId, true));
-  if (system === '$tables' && query.select !== undefined && (state.version ?? protocolVersion) >= definitionsVersion)
+  if (system === '$tables' && query.select !== undefined && isInForce('definitions', state.version ?? protocolVersion))
     return ok(tablesWithSelected(state, tenantId, query.select));
   if (system !== null) return ok(systemTable(state, system, tenantId));
   const key = namedKey(tenantId, name);
@@ -170,12 +170,15 @@ export function prepare(
     decodeCursor({ query: asked, table, order: order.value, restored: state.restored }, text);
   let after = query.cursor === undefined ? undefined : decode(query, query.cursor);
   // Paging through a snapshot starts in the present, and continues at the position of its first page.
-  if (query.cursor !== undefined && state.version !== 1) {
+  if (query.cursor !== undefined && isInForce('rich-queries', state.version ?? protocolVersion)) {
     const { at: _at, ...present } = query;
     after ??= decode(present, query.cursor);
   }
   // The SDK's transactions prefix a cursor with the position that issued it, which makes it valid at any other.
-  const issued = (state.version ?? 3) >= 3 && after === undefined && /^(\d{1,16})\.(.*)$/.exec(query.cursor ?? '');
+  const issued =
+    isInForce('functions', state.version ?? protocolVersion) &&
+    after === undefined &&
+    /^(\d{1,16})\.(.*)$/.exec(query.cursor ?? '');
   if (issued) after = decode({ ...query, at: { position: Number(issued[1]) } }, issued[2] as string);
   if (query.cursor !== undefined && after === undefined) {
     return err(state.restored === null ? cursorOfOtherQuery() : cursorOfOtherQueryOrCluster());

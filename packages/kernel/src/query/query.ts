@@ -1,4 +1,4 @@
-import { err, ok, type Result } from '@kimberlite/base';
+import { err, features, ok, protocolVersion, type Result } from '@kimberlite/base';
 import { groupTable } from '../derived/projection.ts';
 import type { KernelError } from '../error.ts';
 import { queryTooExpensive, queryTooLarge } from '../rejections/reject-query.ts';
@@ -199,7 +199,7 @@ export class QueryRun {
  * bound on the current time. A query in the log omits it, so that every replica uses the op's timestamp.
  */
 export function query(state: QueryState, asked: Query, latestUs: number = state.timestamp): Answered {
-  if (state.version === 1) return version1Query(state, asked, latestUs);
+  if ((state.version ?? protocolVersion) < features['rich-queries']) return version1Query(state, asked, latestUs);
   return queryWith(new Effort(state.version !== undefined), state, asked, latestUs);
 }
 

@@ -1,4 +1,4 @@
-import { assert, protocolVersion } from '@kimberlite/base';
+import { assert, features, protocolVersion } from '@kimberlite/base';
 import { makeTable, type TableParts } from '../state/make-table.ts';
 import { toJson } from '../values/cell.ts';
 import { historyBytes, oldestChangeUs } from '../changes/change-log.ts';
@@ -17,7 +17,7 @@ import type { IndexState, KernelState, QueryTable, TableState, TenantState } fro
 import type { SystemTable } from '../validation/validate-query.ts';
 import { toBase64 } from '../values/text-forms.ts';
 import type { Cell, Column, ColumnType, StoredRow, Value } from '../values/value.ts';
-import { constraintsVersion, idempotencyAgeMaxUs } from '../limits.ts';
+import { idempotencyAgeMaxUs } from '../limits.ts';
 import { oldestOutcome } from '../state/idempotency-window.ts';
 
 // System tables such as `$tenants` and `$tables` are built on demand and then queried like any other table. Their sizes
@@ -181,9 +181,9 @@ const constraintColumns: readonly Column[] = [
 const newerColumns: Readonly<
   Record<Exclude<Catalogued, '$timers'>, readonly [since: number, columns: readonly Column[]]>
 > = {
-  $tenants: [2, coverageColumns],
-  $tables: [constraintsVersion, constraintColumns],
-  $indexes: [constraintsVersion, [column('ignoreCase', 'bool')]],
+  $tenants: [features['tenant-limits'], coverageColumns],
+  $tables: [features.constraints, constraintColumns],
+  $indexes: [features.constraints, [column('ignoreCase', 'bool')]],
   $projections: [1, []],
 };
 

@@ -1,6 +1,5 @@
-import { err, ok, protocolVersion, type Result } from '@kimberlite/base';
+import { err, isInForce, ok, protocolVersion, type Result } from '@kimberlite/base';
 import type { KernelError } from '../error.ts';
-import { relationsVersion } from '../limits.ts';
 import { relationNotAllowed } from '../rejections/reject-path.ts';
 import { wrongJsonOperator, wrongOperator, wrongPrefixType } from '../rejections/reject-query.ts';
 import { wrongValueType } from '../rejections/reject-row.ts';
@@ -69,7 +68,8 @@ type CompileRelated = (name: string, given: unknown) => Compiled | undefined;
 const shortListMax = 8;
 
 /** Earlier versions compare every list that way, and the work of a query in the log is replicated behaviour. */
-const isSearched = (length: number, version: number): boolean => length > shortListMax && version >= relationsVersion;
+const isSearched = (length: number, version: number): boolean =>
+  length > shortListMax && isInForce('relations', version);
 
 /** A column, or a path into one, with the condition's options. */
 interface Target {
@@ -106,7 +106,7 @@ function operandOf({ type, nullable }: Column, cell: Cell): string {
 }
 
 const isFraction = ({ column, version }: Target, value: Value): value is number =>
-  version > 1 && column.type === 'int' && typeof value === 'number' && !Number.isInteger(value);
+  isInForce('rich-queries', version) && column.type === 'int' && typeof value === 'number' && !Number.isInteger(value);
 
 function compilePrefix(target: Target, value: Value): Compiled {
   const { table, place, column } = target;
@@ -232,7 +232,12 @@ function compileColumn(
 ): void {
   if (isRelationCondition(given)) return void parts.push(err(relationNotAllowed(table, name)));
   const own = table.places.get(name);
-  const path = own !== undefined ? { place: own, steps: [] } : version > 1 ? parsePath(table, name) : undefined;
+  const path =
+    own !== undefined
+      ? { place: own, steps: [] }
+      : isInForce('rich-queries', version)
+        ? parsePath(table, name)
+        : undefined;
   if (path === undefined) return void parts.push(err(unknownName(table, name)));
   const { place, steps } = path;
   // Validation accepts an object here only if it consists of operators.

@@ -6,9 +6,6 @@ import type { Outcome } from '../outcome.ts';
 // they keep only a rejection's kind and arguments, and the message is built when it is sent. Kinds and arguments are
 // therefore a stored format; messages are not.
 
-/** The first protocol version whose replicated state holds no error messages. */
-export const storedRejectionsVersion = 2;
-
 export interface StoredRejection {
   /** The name under which it is defined. */
   readonly kind: string;

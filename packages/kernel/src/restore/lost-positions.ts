@@ -1,3 +1,4 @@
+import { isInForce, protocolVersion } from '@kimberlite/base';
 import { type ChangeLog, changesOf } from '../changes/change-log.ts';
 import { foundingPosition } from '../version-1/restore.ts';
 import type { KernelState } from '../state/state.ts';
@@ -23,4 +24,5 @@ export function resumeAfterLost(
 }
 
 /** A Query in a log of protocol version 1 was answered at a lost position, and a replay must give the same reply. */
-export const refusesLostPositions = (version: number | undefined): boolean => version !== 1;
+export const refusesLostPositions = (version: number = protocolVersion): boolean =>
+  isInForce('fresh-positions', version);

@@ -1,7 +1,7 @@
-import { decodeUtf8 } from '@kimberlite/base';
+import { decodeUtf8, features } from '@kimberlite/base';
 import { commandDefinitions } from '../command-definitions.ts';
 import type { Command } from '../command.ts';
-import { conditionsMax, definitionsVersion } from '../limits.ts';
+import { conditionsMax } from '../limits.ts';
 import type { Where } from '../query/query-types.ts';
 import { validateInVersion } from '../validation/validate.ts';
 import { checkQuery } from '../validation/validate-query.ts';
@@ -9,7 +9,6 @@ import type { Unknowns } from '../validation/validate-value.ts';
 import { whereProblem } from '../validation/validate-where.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import { positions, shapeUseBytes } from './members.ts';
-import { shapesVersion } from './version.ts';
 
 /** The shape of a command, a query, a precondition, a read, or one row of an InsertMany as `{ row }`. */
 export interface CallShape {
@@ -59,7 +58,7 @@ export function checkShape(text: Uint8Array): CallShape | null {
     useBytes: text.length + shapeUseBytes,
   };
   const { type, ...members } = template;
-  const version = 'types' in template ? definitionsVersion : shapesVersion;
+  const version = 'types' in template ? features.definitions : features['shaped-calls'];
   if (type === 'Query') {
     const query = checkQuery({ ...members, tenantId: 1 }, version);
     return query.ok ? { ...shape, normal: { ...query.value }, positions: positions.query } : null;
@@ -70,7 +69,7 @@ export function checkShape(text: Uint8Array): CallShape | null {
   if ('type' in template) return { ...shape, normal: { ...command }, positions: positionsOf(command) };
   if (command.type !== 'Transaction') return Object.keys(template).length === 1 ? shape : null;
   if ('digest' in template) return { ...shape, positions: positions.read };
-  const allowance = { left: conditionsMax, version: shapesVersion };
+  const allowance = { left: conditionsMax, version: features['shaped-calls'] };
   whereProblem((template['where'] ?? {}) as Where, 'where', allowance);
   return {
     ...shape,

@@ -1,3 +1,4 @@
+import { isInForce } from '@kimberlite/base';
 import type { KernelError, KernelErrorCode } from '../error.ts';
 import { type CommandResult, isQueryAnswer, type Outcome, returnedBy } from '../outcome.ts';
 import { erasedAnswer, erasedRejection } from '../rejections/reject-request.ts';
@@ -11,9 +12,6 @@ import { findTenant, type KernelState } from './state.ts';
 import { buildOutcome, type NewOutcome, type OutcomeView } from './outcome-record.ts';
 
 // Outcomes that are kept for retries outlive their tenant, and can quote its rows, keys and names.
-
-/** The first protocol version that erases them. */
-const erasureVersion = 2;
 
 /** These rejections hold only numbers. */
 const harmless: readonly KernelErrorCode[] = [
@@ -78,7 +76,7 @@ export function eraseOutcome(state: Pick<KernelState, 'tenants'>, outcome: Outco
 /** Removes the names of deleted tenants from the cluster's idempotency window, where a rejected CreateTenant left them. */
 export function eraseTenantNames(draft: Draft): void {
   const found = draft.idempotency.get(tenantKey(0));
-  if (found === undefined || draft.version < erasureVersion) return;
+  if (found === undefined || !isInForce('erasure', draft.version)) return;
   const erased: NewOutcome[] = [];
   for (const remembered of outcomesOf(found)) {
     if (remembered.isCompactSuccess) continue;

@@ -49,9 +49,6 @@ export function commandHash(command: ClientCommand): Digest {
   return hash;
 }
 
-/** The first protocol version with ClaimKey. */
-export const claimsVersion = 3;
-
 const version3Mark = new Digest(1);
 
 /**

@@ -1,7 +1,7 @@
-import { ok, type Result } from '@kimberlite/base';
+import { isInForce, ok, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import type { KernelError } from '../error.ts';
-import { aggregatesMax, keyColumnsMax, relationsVersion } from '../limits.ts';
+import { aggregatesMax, keyColumnsMax } from '../limits.ts';
 import type { Aggregate, Aggregates, TimeGroup } from '../query/query-types.ts';
 import { checkColumnPath } from './validate-column-path.ts';
 import { checkMembers, checkName, checkNames, checkWhole, invalid, type Unknowns } from './validate-value.ts';
@@ -11,7 +11,7 @@ export const aggregateKinds = [...version1Kinds, 'count', 'countDistinct'] as co
 
 function checkAggregate(value: unknown, path: string, version: number): Result<Aggregate, KernelError> {
   if (value === 'count') return ok(value);
-  const kinds = version > 1 ? aggregateKinds : version1Kinds;
+  const kinds = isInForce('rich-queries', version) ? aggregateKinds : version1Kinds;
   const [kind, ...others] = isRecord(value) ? Object.keys(value) : [];
   const known = kinds.find((each) => each === kind);
   if (!isRecord(value) || known === undefined || others.length > 0) {
@@ -81,7 +81,7 @@ export function checkQueryGroupBy(
   value: unknown,
   version: number,
 ): Result<readonly (string | TimeGroup)[], KernelError> {
-  if (version < relationsVersion || !Array.isArray(value) || value.length > keyColumnsMax) {
+  if (!isInForce('relations', version) || !Array.isArray(value) || value.length > keyColumnsMax) {
     return checkGroupBy(value);
   }
   const groupBy: (string | TimeGroup)[] = [];

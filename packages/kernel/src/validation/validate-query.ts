@@ -1,21 +1,12 @@
-import { err, isNatural, ok, protocolVersion, type Result } from '@kimberlite/base';
+import { err, isInForce, isNatural, ok, protocolVersion, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import type { KernelError } from '../error.ts';
-import {
-  columnsMax,
-  definitionsVersion,
-  keyColumnsMax,
-  queryLimitMax,
-  relationsVersion,
-  withDepthMax,
-  withRelationsMax,
-} from '../limits.ts';
+import { columnsMax, keyColumnsMax, queryLimitMax, withDepthMax, withRelationsMax } from '../limits.ts';
 import type { Moment, OrderBy, Query, RelatedQuery, With } from '../query/query-types.ts';
 import { invalidField } from '../rejections/invalid-input.ts';
 import { parseIsoTimestamp } from '../values/text-forms.ts';
 import { checkAggregates, checkQueryGroupBy, groupName } from './validate-aggregates.ts';
 import { checkColumnPath } from './validate-column-path.ts';
-import { revocationProtocolVersion } from './validate-revocation.ts';
 import { checkMembers, checkName, checkTenantId, checkWhole, invalid, type Unknowns } from './validate-value.ts';
 import { checkWhere } from './validate-where.ts';
 import { checkWithTypes } from './validate-types.ts';
@@ -34,7 +25,7 @@ export const isSystemTable = (value: unknown): value is SystemTable => systemTab
 
 /** Whether a query asks for what timers will do, as an export does. That needs protocol version 3. */
 export const selectsTimerWork = ({ table, select }: Pick<Query, 'table' | 'select'>, version: number): boolean =>
-  table === '$timers' && version >= 3 && select?.includes('transaction') === true;
+  table === '$timers' && isInForce('functions', version) && select?.includes('transaction') === true;
 
 export function checkSelect(value: unknown, version: number, path = 'select'): Result<readonly string[], KernelError> {
   if (!Array.isArray(value) || value.length === 0 || value.length > columnsMax + 2) {
@@ -43,7 +34,8 @@ export function checkSelect(value: unknown, version: number, path = 'select'): R
   const select: string[] = [];
   for (let i = 0; i < value.length; i++) {
     const item: unknown = value[i];
-    const isSpecial = item === '$version' || item === '$expiresAt' || (item === '*' && version > 1);
+    const isSpecial =
+      item === '$version' || item === '$expiresAt' || (item === '*' && isInForce('rich-queries', version));
     const name = isSpecial ? ok(item) : checkColumnPath(item, `${path}[${i}]`, version);
     if (!name.ok) return name;
     if (select.includes(name.value)) return invalid(`${path}[${i}]`, ['duplicateName', name.value]);
@@ -197,7 +189,11 @@ const version2QueryMembers: readonly string[] = [...version1QueryMembers, 'nulls
 const queryMembers: readonly string[] = [...version2QueryMembers, 'having', 'with'];
 
 const membersIn = (version: number): readonly string[] =>
-  version >= relationsVersion ? queryMembers : version > 1 ? version2QueryMembers : version1QueryMembers;
+  isInForce('relations', version)
+    ? queryMembers
+    : isInForce('rich-queries', version)
+      ? version2QueryMembers
+      : version1QueryMembers;
 
 /** Checks `groupBy`, `aggregates` and `having`, and copies them to `into`. */
 function groupingProblem(value: Unknowns, version: number, into: Mutable<Query>): KernelError | undefined {
@@ -221,15 +217,15 @@ function groupingProblem(value: Unknowns, version: number, into: Mutable<Query>)
 
 export function checkQuery(value: unknown, version: number): Result<Query, KernelError> {
   if (!isRecord(value)) return invalid('', ['query', value]);
-  if (value['types'] !== undefined && version >= definitionsVersion)
+  if (value['types'] !== undefined && isInForce('definitions', version))
     return checkWithTypes(value, (others) => checkQuery(others, version));
   const members = checkMembers(value, '', membersIn(version));
   if (!members.ok) return members;
   const { table, tenantId: givenTenant, where, cursor, explain } = value;
   const isSystem =
     isSystemTable(table) &&
-    (table !== '$revocations' || version >= revocationProtocolVersion) &&
-    (table !== '$timers' || version > 1);
+    (table !== '$revocations' || isInForce('revocations', version)) &&
+    (table !== '$timers' || isInForce('timers', version));
   const hasNoTenant = isSystem && (table === '$sessions' || table === '$revocations');
   const anyTenant = (table === '$tenants' || hasNoTenant) && (givenTenant === 0 || givenTenant === undefined);
   if (hasNoTenant && !anyTenant) return invalid('tenantId', ['clusterTableTenant', table]);

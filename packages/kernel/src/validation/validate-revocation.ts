@@ -6,9 +6,6 @@ import { invalidCommand } from '../rejections/invalid-input.ts';
 import { parseIsoTimestamp } from '../values/text-forms.ts';
 import { invalid, type Unknowns } from './validate-value.ts';
 
-/** The first protocol version with RevokeTokens and `$revocations`. */
-export const revocationProtocolVersion = 2;
-
 export const isRevocable = (value: unknown): value is string =>
   typeof value === 'string' && value !== '' && isWellFormed(value) && utf8Length(value) <= revokedNameBytesMax;
 

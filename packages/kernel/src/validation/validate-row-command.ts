@@ -1,4 +1,4 @@
-import { ok, type Result } from '@kimberlite/base';
+import { isInForce, ok, type Result } from '@kimberlite/base';
 import type { Delete, Insert, RowCommand, Update, Upsert } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { ttlMsMax } from '../limits.ts';
@@ -66,7 +66,7 @@ export function checkInsert(value: Unknowns, given: Given, version: number): Res
   const at = checkTable(value, given);
   if (!at.ok) return at;
   const { tenantId, table } = at.value;
-  const row = checkRow(value['row'], 'row', version > 1);
+  const row = checkRow(value['row'], 'row', isInForce('generated-columns', version));
   if (!row.ok) return row;
   const command: Insert = { type: 'Insert', tenantId, table, row: row.value };
   addGiven(command, undefined, given);

@@ -1,8 +1,8 @@
-import { ok, protocolVersion, type Result } from '@kimberlite/base';
+import { isInForce, ok, protocolVersion, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import { keptValue, toCell } from '../values/cell.ts';
 import type { KernelError } from '../error.ts';
-import { columnsMax, constraintsVersion } from '../limits.ts';
+import { columnsMax } from '../limits.ts';
 import { checkAllowedValues } from './validate-constraints.ts';
 import { checkMembers, checkName, checkValue, checkWhole, invalid, type Unknowns } from './validate-value.ts';
 import type { Column, ColumnType } from '../values/value.ts';
@@ -93,8 +93,8 @@ export function checkColumns(
   const given: [unknown, unknown, string][] = [];
   // In the object form the key is the name, so an inner `name` could only contradict it.
   const known = Array.isArray(value) ? ['name', 'type', 'nullable', 'default'] : ['type', 'nullable', 'default'];
-  if (version > 1) known.push('generated', 'lastId');
-  if (version >= constraintsVersion) known.push('values');
+  if (isInForce('generated-columns', version)) known.push('generated', 'lastId');
+  if (isInForce('constraints', version)) known.push('values');
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length && i <= columnsMax; i++) {
       const item: unknown = value[i];

@@ -1,4 +1,4 @@
-import { err, ok, type Result } from '@kimberlite/base';
+import { err, isInForce, ok, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import type { Precondition, Schedule, Transaction, TransactionPart } from '../command.ts';
 import { partsIn } from '../command-definitions.ts';
@@ -79,7 +79,11 @@ const preconditionMembers = [...version1PreconditionMembers, 'nulls'];
 /** All preconditions of a transaction share one `allowance` of conditions. */
 function checkPrecondition(value: unknown, allowance: Allowance): Result<Precondition, KernelError> {
   if (!isRecord(value)) return invalid('', ['precondition', value]);
-  const known = checkMembers(value, '', allowance.version > 1 ? preconditionMembers : version1PreconditionMembers);
+  const known = checkMembers(
+    value,
+    '',
+    isInForce('rich-queries', allowance.version) ? preconditionMembers : version1PreconditionMembers,
+  );
   if (!known.ok) return known;
   const table = checkName(value['table'], 'table');
   if (!table.ok) return table;

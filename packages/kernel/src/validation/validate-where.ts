@@ -1,6 +1,6 @@
-import { err, isWellFormed, nestingMax, ok, protocolVersion, type Result } from '@kimberlite/base';
+import { err, isInForce, isWellFormed, nestingMax, ok, protocolVersion, type Result } from '@kimberlite/base';
 import type { KernelError } from '../error.ts';
-import { conditionsMax, inConditionsMax, inValuesMax, relationsVersion } from '../limits.ts';
+import { conditionsMax, inConditionsMax, inValuesMax } from '../limits.ts';
 import type { Where } from '../query/query-types.ts';
 import { isRelationCondition } from '../query/relation-condition.ts';
 import { withSqlNulls } from '../query/sql-nulls.ts';
@@ -55,13 +55,13 @@ function relationProblem(value: object, path: string, depth: number, allowance: 
 }
 
 function checkCondition(value: unknown, path: string, depth: number, allowance: Allowance): KernelError | undefined {
-  const hasRelations = allowance.version >= relationsVersion;
+  const hasRelations = isInForce('relations', allowance.version);
   if (hasRelations && isRelationCondition(value)) return relationProblem(value, path, depth, allowance);
   if (!isRecord(value)) {
     const problem = valueProblem(value, depth);
     return problem === undefined ? undefined : invalidField(path, problem);
   }
-  const known: readonly string[] = allowance.version > 1 ? conditionMembers : version1Operators;
+  const known: readonly string[] = isInForce('rich-queries', allowance.version) ? conditionMembers : version1Operators;
   const operators = Object.keys(value);
   if (operators.length === 0 || !operators.every((operator) => known.includes(operator))) {
     return invalidField(path, ['condition', known.join(', ')]);
@@ -110,13 +110,13 @@ export function whereProblem(value: unknown, path: string, allowance: Allowance,
     const problem =
       name === 'not'
         ? whereProblem(member, here, allowance, depth + 1)
-        : isName(name) || (allowance.version > 1 && isPath(name))
+        : isName(name) || (isInForce('rich-queries', allowance.version) && isPath(name))
           ? checkCondition(member, here, depth, allowance)
           : invalidField(path, ['whereColumn', name]);
     if (problem !== undefined) return problem;
   }
   if (allowance.left >= 0) return undefined;
-  if (allowance.version < relationsVersion) return invalidField(path, ['valueCount', conditionsMax]);
+  if (!isInForce('relations', allowance.version)) return invalidField(path, ['valueCount', conditionsMax]);
   const rule = `exceeds the limit of ${conditionsMax} conditions in total; use fewer (an in counts as its values, up to ${inConditionsMax})`;
   return invalidField(path, ['rule', rule]);
 }

@@ -1,9 +1,9 @@
-import { ok, protocolVersion, type Result } from '@kimberlite/base';
+import { isInForce, ok, protocolVersion, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import type { Command, CommandType } from '../command.ts';
 import { commandDefinitions, commandsIn, version1Quotas } from '../command-definitions.ts';
 import type { KernelError } from '../error.ts';
-import { changeBytesMax, definitionsVersion, keyColumnsMax, retainSecondsMax } from '../limits.ts';
+import { changeBytesMax, keyColumnsMax, retainSecondsMax } from '../limits.ts';
 import { checkAlterations } from './validate-alter.ts';
 import { checkInvoke } from './validate-call.ts';
 import { checkClaimKey } from './validate-claim.ts';
@@ -114,7 +114,7 @@ function checkSetQuota(value: Unknowns, base: Base, version: number): Checked {
     quotas[quota] = limit.value;
   }
   if (Object.keys(quotas).length === 0)
-    return invalid('', ['emptyQuota', (version === 1 ? version1Quotas : quotaNames).join(', ')]);
+    return invalid('', ['emptyQuota', (isInForce('tenant-limits', version) ? quotaNames : version1Quotas).join(', ')]);
   return ok({ type: 'SetQuota', tenantId: tenantId.value, ...quotas, ...base });
 }
 
@@ -123,7 +123,10 @@ function checkSetRetention(value: Unknowns, base: Base, version: number): Checke
   if (!tenantId.ok) return tenantId;
   const bound = (name: 'retainBytes' | 'retainSeconds', most: number): Result<number | null, KernelError> =>
     (value[name] ?? null) === null ? ok(null) : checkWhole(value[name], name, 0, most);
-  const retainBytes = bound('retainBytes', version === 1 ? changeBytesMax : Number.MAX_SAFE_INTEGER);
+  const retainBytes = bound(
+    'retainBytes',
+    isInForce('tenant-limits', version) ? Number.MAX_SAFE_INTEGER : changeBytesMax,
+  );
   if (!retainBytes.ok) return retainBytes;
   const retainSeconds = bound('retainSeconds', retainSecondsMax);
   if (!retainSeconds.ok) return retainSeconds;
@@ -228,7 +231,7 @@ function check(value: unknown, version: number): Checked {
   if (type === 'Query' && value['idempotencyId'] !== undefined) {
     return invalid('idempotencyId', ['queryIdempotencyId']);
   }
-  if (value['types'] !== undefined && version >= definitionsVersion && takesTypes(type))
+  if (value['types'] !== undefined && isInForce('definitions', version) && takesTypes(type))
     return checkWithTypes(value, (others) => check(others, version));
   const known = checkMembers(value, '', allowed);
   if (!known.ok) return known;

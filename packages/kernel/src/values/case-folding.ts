@@ -1,3 +1,4 @@
+import { features, protocolVersion } from '@kimberlite/base';
 import { foldedExpansions, foldedRuns } from './case-folding-table.ts';
 
 /**
@@ -6,10 +7,8 @@ import { foldedExpansions, foldedRuns } from './case-folding-table.ts';
  */
 export type Folding = 'partial' | 'full';
 
-const fullFoldingVersion = 4;
-
-export const foldingOf = (version = fullFoldingVersion): Folding =>
-  version >= fullFoldingVersion ? 'full' : 'partial';
+export const foldingOf = (version: number = protocolVersion): Folding =>
+  version >= features['full-folding'] ? 'full' : 'partial';
 
 /** An index, check or projection. Only one that ignores case stores its folding, and only from protocol version 4. */
 export interface StoredFolding {

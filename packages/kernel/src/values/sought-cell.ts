@@ -1,10 +1,10 @@
-import { uuidSearchVersion } from '../limits.ts';
+import { isInForce } from '@kimberlite/base';
 import { toCell } from './cell.ts';
 import type { Cell, ColumnType, Value } from './value.ts';
 
 /** Whether a column of this type is searched like text, in lower case. */
 export const isSoughtAsText = (type: ColumnType, version: number): boolean =>
-  type === 'uuid' && version >= uuidSearchVersion;
+  type === 'uuid' && isInForce('uuid-search', version);
 
 /** The cell to compare stored ones with. Unlike a stored uuid, it may be any text, which then equals no row's value. */
 export function soughtCell(type: ColumnType, value: Value, version: number): Cell | undefined {

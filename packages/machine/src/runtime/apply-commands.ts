@@ -1,6 +1,6 @@
-import { utf8Length } from '@kimberlite/base';
+import { isInForce, utf8Length } from '@kimberlite/base';
 import type { KernelState } from '@kimberlite/kernel';
-import { type Applied, isInForce } from '@kimberlite/vsr';
+import { type Applied } from '@kimberlite/vsr';
 import { packStable } from '@kimberlite/wire';
 import type { MachineCaller } from '../definition.ts';
 import { type Call, inputOf } from './calls.ts';

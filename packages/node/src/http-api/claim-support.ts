@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isInForce } from '@kimberlite/base';
 import type { ClusterStatus, Database } from '@kimberlite/client';
-import { isInForce } from '@kimberlite/vsr';
 
 /** How long a survey's answer is used. */
 const surveyKeptMs = 250;

@@ -1,8 +1,7 @@
 import type { Duplex } from 'node:stream';
-import { err, ok, type Result } from '@kimberlite/base';
+import { err, isInForce, ok, type Result } from '@kimberlite/base';
 import type { Database } from '@kimberlite/client';
 import { type CommandSender, commandSender, embeddedClient } from '@kimberlite/client/embedded';
-import { isInForce } from '@kimberlite/vsr';
 import { stoppingMessage } from './answers.ts';
 import { CommandQueue } from './command-queue.ts';
 import { clientIdleMs, clientsMax, largeBatchesMax } from './limits.ts';

@@ -6,6 +6,7 @@ import {
   err,
   FixedReader,
   FixedWriter,
+  isInForce,
   ok,
   replicasMax,
   replyBytesMax,
@@ -15,7 +16,7 @@ import {
 } from '@kimberlite/base';
 import { encodeMembership, type Membership, readMembership } from '../protocol/group.ts';
 import type { StateDecoder, StateMachine } from '../protocol/state-machine.ts';
-import { firstVersion, isInForce } from '../protocol/version.ts';
+import { firstVersion } from '../protocol/version.ts';
 import { largeSessionTable } from '../sessions/eviction.ts';
 import { seal, sealedOutcome } from '../sessions/seals.ts';
 import type { SessionEntry } from '../sessions/state.ts';

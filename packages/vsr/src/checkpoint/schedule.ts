@@ -1,5 +1,4 @@
-import { checkpointIntervalBytes, type PrepareHeader } from '@kimberlite/base';
-import { isInForce } from '../protocol/version.ts';
+import { checkpointIntervalBytes, isInForce, type PrepareHeader } from '@kimberlite/base';
 import type { Replica } from '../replica.ts';
 
 // Decides when a regular checkpoint is due. A checkpoint writes the whole state, so a larger state gets a longer interval,

@@ -1,5 +1,4 @@
-import type { PrepareHeader } from '@kimberlite/base';
-import { isInForce } from '../protocol/version.ts';
+import { isInForce, type PrepareHeader } from '@kimberlite/base';
 import type { Replica } from '../replica.ts';
 import { rewriteOutcomes } from '../sessions/table.ts';
 

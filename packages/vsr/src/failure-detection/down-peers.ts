@@ -1,6 +1,6 @@
+import { isInForce } from '@kimberlite/base';
 import { primaryOf } from '../core/role.ts';
 import { hasReplica, withoutReplica, withReplica } from '../protocol/replica-set.ts';
-import { isInForce } from '../protocol/version.ts';
 import type { Replica } from '../replica.ts';
 import { voteToLeave } from '../view-change/votes.ts';
 

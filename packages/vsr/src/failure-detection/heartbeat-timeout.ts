@@ -1,5 +1,5 @@
+import { isInForce } from '@kimberlite/base';
 import { jittered, setTimer } from '../core/timers.ts';
-import { isInForce } from '../protocol/version.ts';
 import type { Replica } from '../replica.ts';
 
 /**

@@ -1,6 +1,6 @@
+import { isInForce } from '@kimberlite/base';
 import { logTimeUs } from '../clock/log-time.ts';
 import { otherReplicas } from '../core/role.ts';
-import { isInForce } from '../protocol/version.ts';
 import type { Replica } from '../replica.ts';
 
 // Heartbeats are most of an idle cluster's work, so its primary sends fewer and asks for fewer answers. The backups'

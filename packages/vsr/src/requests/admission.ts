@@ -1,11 +1,10 @@
-import { assert, type ClientId, prepareBody, requestQueueBytesMax, requestQueueMax } from '@kimberlite/base';
+import { assert, type ClientId, isInForce, prepareBody, requestQueueBytesMax, requestQueueMax } from '@kimberlite/base';
 import { isNormalPrimary } from '../core/role.ts';
 import { refuseRequest } from '../core/send.ts';
 import { mayHaveDiverged } from '../divergence/state.ts';
 import { decodeBatch, requestBytes, senderBytesMax } from '../protocol/batch.ts';
 import type { ClientRequest, RefusalReason } from '../protocol/client-messages.ts';
 import { systemClient, systemRequest } from '../protocol/system-op.ts';
-import { isInForce } from '../protocol/version.ts';
 import type { Replica } from '../replica.ts';
 import { canExpand, expandBatch, leastUsedFirst, withoutResting } from './expansion.ts';
 import { takeFairBatch } from './fair-queue.ts';

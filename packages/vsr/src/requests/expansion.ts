@@ -1,10 +1,9 @@
-import { assert, prepareBodyBytesMax, requestBodyBytesMax, requestsPerPrepareMax } from '@kimberlite/base';
+import { assert, isInForce, prepareBodyBytesMax, requestBodyBytesMax, requestsPerPrepareMax } from '@kimberlite/base';
 import { awaitRest, mustRest, type Sent, senderKey } from '../core/shares.ts';
 import { emptyBatchBytes, requestBytes } from '../protocol/batch.ts';
 import type { ClientRequest } from '../protocol/client-messages.ts';
 import type { ProposedOp, ProposedRequest } from '../protocol/state-machine.ts';
 import { systemClient, systemRequest } from '../protocol/system-op.ts';
-import { isInForce } from '../protocol/version.ts';
 import type { Replica } from '../replica.ts';
 import { followsHalt } from '../sessions/rules.ts';
 import type { WeighedRequest } from './state.ts';

@@ -1,7 +1,6 @@
-import { assert, type ClientId, type SessionNumber, sessionTableBytesMax } from '@kimberlite/base';
+import { assert, type ClientId, isInForce, type SessionNumber, sessionTableBytesMax } from '@kimberlite/base';
 import { noteMemoryDamage } from '../divergence/state.ts';
 import type { SessionInfo } from '../protocol/state-machine.ts';
-import { isInForce } from '../protocol/version.ts';
 import type { Replica } from '../replica.ts';
 import { sessionsToEvict, smallSessionTable } from './eviction.ts';
 import { isIntact, isOutcomeIntact, seal, sealedOutcome } from './seals.ts';

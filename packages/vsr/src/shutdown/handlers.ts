@@ -1,7 +1,7 @@
+import { isInForce } from '@kimberlite/base';
 import { isNormalPrimary, isSoleVoter } from '../core/role.ts';
 import { setTimer } from '../core/timers.ts';
 import { sendHeartbeat } from '../failure-detection/heartbeat.ts';
-import { isInForce } from '../protocol/version.ts';
 import type { Replica } from '../replica.ts';
 import { refuseQueued } from '../requests/admission.ts';
 import { voteToLeave } from '../view-change/votes.ts';

@@ -1,5 +1,13 @@
-import { type Crc32, crc32, ownVersions, type Result, unreachable, type VersionRange } from '@kimberlite/base';
-import { callFramesVersion, packCalls, unpackCallReplies } from '../compact/call-frames.ts';
+import {
+  crc32,
+  type Crc32,
+  isInForce,
+  ownVersions,
+  type Result,
+  unreachable,
+  type VersionRange,
+} from '@kimberlite/base';
+import { packCalls, unpackCallReplies } from '../compact/call-frames.ts';
 import { isCompact } from '../compact/shapes.ts';
 import { packFrameBody } from '../encoding/msgpack.ts';
 import { handshakeVersion, openFrame, sealFrame } from '../frame.ts';
@@ -57,7 +65,7 @@ export function createClientCodec(options: ClientCodecOptions = {}): ClientCodec
   const { newest } = versions;
   const clientFrame = (messages: readonly ClientMessage[], version = newest): Uint8Array => {
     const spoken = messages.every(isClientHandshake) ? handshakeVersion : version;
-    const calls = spoken >= callFramesVersion ? packCalls(messages) : null;
+    const calls = isInForce('call-frames', spoken) ? packCalls(messages) : null;
     return sealFrame('client', spoken, calls ?? packFrameBody(gatherQueries(messages)), checksum);
   };
   return {
@@ -70,7 +78,7 @@ export function createClientCodec(options: ClientCodecOptions = {}): ClientCodec
       if (!opened.ok) return opened;
       const { version, body } = opened.value;
       if (version === handshakeVersion) return parseWith(serverHandshakeSchema, body);
-      if (version >= callFramesVersion && isCompact(body)) return unpackCallReplies(body);
+      if (isInForce('call-frames', version) && isCompact(body)) return unpackCallReplies(body);
       return spread(parseWith(serverMessageSchema, body), spreadAnswers);
     },
   };

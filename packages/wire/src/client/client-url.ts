@@ -3,9 +3,6 @@ import { err, ok, type ReplicaId, replicaId, replicasMax, type Result } from '@k
 // A client chooses a replica with `?replica=N` in its URL; any other node forwards the connection there. Nodes that
 // support only protocol 1 ignore the query and answer as themselves, which their welcome shows.
 
-/** The first protocol version whose nodes forward connections and take operator actions on the client port. */
-export const forwardingVersion = 2;
-
 /** The URL that reaches `replica` through any node at `endpoint`. */
 export const replicaUrl = (endpoint: string, replica: number, path = '/'): string =>
   `${endpoint.replace(/\/$/, '')}${path}?replica=${replica}`;

@@ -34,9 +34,6 @@ export const batchOverheadBytes = 3;
 export const compactItemBytesMax = (packed: Uint8Array): number =>
   (isShaped(packed) ? expandedBytes(packed) : packed.length) + msgpackItemBytes;
 
-/** The first protocol version under which a cluster accepts compact calls. */
-export const compactCallsVersion = 2;
-
 /** Encodes one command of a request. Throws on functions, symbols and cycles. */
 export function encodeCommand(command: Command | CommandInput): Uint8Array {
   return pack(command);

@@ -1,18 +1,10 @@
 // `@kimberlite/wire/client`: what the SDK needs. Nothing reachable from here may load vsr.
-export {
-  answerDigest,
-  definitionsVersion,
-  shapesVersion,
-  validate,
-  validateChangeFilter,
-  validateQuery,
-  withSqlNulls,
-} from '@kimberlite/kernel';
+export { answerDigest, validate, validateChangeFilter, validateQuery, withSqlNulls } from '@kimberlite/kernel';
 export { decodeQueryAnswer, type TypedAnswer } from './answers.ts';
 export { decodeChanges, encodeChangeFilter, type WatchedChange } from './changes.ts';
 export { type ClientCodec, createClientCodec } from './client-codec.ts';
 export type * from './client-message.ts';
-export { forwardingVersion, replicaUrl } from './client-url.ts';
+export { replicaUrl } from './client-url.ts';
 export { clusterHealth } from './cluster-health.ts';
 export { encodeCompactCommand, encodeCompactGet } from '../compact/encode-calls.ts';
 export { keyQuery } from '../compact/key-query.ts';
@@ -22,7 +14,6 @@ export { isCompact } from '../compact/shapes.ts';
 export {
   batchOverheadBytes,
   chainCommand,
-  compactCallsVersion,
   compactItemBytesMax,
   encodeCommand,
   encodeQuery,

@@ -1,5 +1,5 @@
-import { crc32, frameBytesMax, ownVersions, type Result } from '@kimberlite/base';
-import { callFramesVersion, packCallReplies, unpackCalls } from '../compact/call-frames.ts';
+import { crc32, frameBytesMax, isInForce, ownVersions, type Result } from '@kimberlite/base';
+import { packCallReplies, unpackCalls } from '../compact/call-frames.ts';
 import { isCompact } from '../compact/shapes.ts';
 import { packFrameBody } from '../encoding/msgpack.ts';
 import { handshakeVersion, openFrame, sealFrame } from '../frame.ts';
@@ -66,7 +66,7 @@ export function createServerCodec(options: ClientCodecOptions = {}): ServerCodec
   const { newest } = versions;
   const serverFrame = (messages: readonly ServerMessage[], version = newest): Uint8Array => {
     const spoken = messages.every(isServerHandshake) ? handshakeVersion : version;
-    const replies = spoken >= callFramesVersion ? packCallReplies(messages) : null;
+    const replies = isInForce('call-frames', spoken) ? packCallReplies(messages) : null;
     return sealFrame('server', spoken, replies ?? packFrameBody(gatherAnswers(toVersion(spoken, messages))), checksum);
   };
   const serverFrames: ServerCodec['encodeServerFrames'] = (messages, version) => {
@@ -93,7 +93,7 @@ export function createServerCodec(options: ClientCodecOptions = {}): ServerCodec
       if (!opened.ok) return opened;
       const { version, body } = opened.value;
       if (version === handshakeVersion) return parseClientFrame(clientHandshakeSchema, body);
-      if (version >= callFramesVersion && isCompact(body)) return unpackCalls(body);
+      if (isInForce('call-frames', version) && isCompact(body)) return unpackCalls(body);
       return spread(parseClientFrame(clientMessageSchema, body), spreadQueries);
     },
   };

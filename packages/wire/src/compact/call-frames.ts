@@ -26,9 +26,6 @@ import { SlabWriter } from './slab-writer.ts';
 //   answer:  query · op · timestamp
 //   changes: watch · through (-1 for null)
 
-/** The first protocol version with these frames. */
-export const callFramesVersion = 2;
-
 const requestTag = 1;
 const linearizableTag = 2;
 const localTag = 3;

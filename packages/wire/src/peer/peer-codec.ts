@@ -6,20 +6,21 @@ import {
   concatBytes,
   decodePrepare,
   decodePrepareHeader,
+  decodeUtf8,
   encodePrepareHeader,
   encodeUtf8,
-  decodeUtf8,
   FixedReader,
   FixedWriter,
   type Hasher,
+  isInForce,
   ok,
   type Op,
   type Prepare,
   type PrepareHeader,
   prepareHeaderBytes,
   type ReplicaId,
-  type Result,
   replicasMax,
+  type Result,
   type Timestamp,
   unreachable,
   type View,
@@ -143,20 +144,20 @@ function encodeParts(message: Message, writer: FixedWriter, version: number): re
     case 'prepare-ok':
       writer.u64(message.view).u64(message.op).hex128(message.id).u64(message.round).u64(message.checkpoint);
       encodeReport(writer, message.report);
-      if (version >= 2 && message.wantsCommit === true) writer.u8(1);
+      if (message.wantsCommit === true && isInForce('announced-commits', version)) writer.u8(1);
       return [];
     case 'heartbeat':
       writer.u64(message.view).u64(message.number).u64(message.commit).u64(message.round).u64(message.trimmed);
       encodeReport(writer, message.report);
       encodeCheckpointMark(writer, message.stable);
-      if (version >= 2 && message.isQuiet === true) writer.u8(1);
+      if (message.isQuiet === true && isInForce('quiet-heartbeats', version)) writer.u8(1);
       return [];
     case 'heartbeat-ok':
       writer.u64(message.view).u64(message.number).u64(message.round).u64(message.commit).u64(message.applied);
       writer.u16(message.newest);
       encodeReport(writer, message.report);
       encodeCheckpointMark(writer, message.checkpoint);
-      if (version >= 2 && message.vitals !== undefined) encodeVitals(writer, message.vitals);
+      if (isInForce('vitals', version) && message.vitals !== undefined) encodeVitals(writer, message.vitals);
       return [];
     case 'ping':
       writer.u64(message.sentAtUs);
@@ -164,7 +165,7 @@ function encodeParts(message: Message, writer: FixedWriter, version: number): re
       return [encodeReports(message.reports)];
     case 'pong':
       writer.u64(message.sentAtUs).u64(message.realtimeUs);
-      if (version >= 2 && message.vitals !== undefined) encodeVitals(writer, message.vitals);
+      if (isInForce('vitals', version) && message.vitals !== undefined) encodeVitals(writer, message.vitals);
       return [];
     case 'start-view-change':
       writer.u64(message.view);

@@ -2,6 +2,7 @@ import {
   assert,
   type Checksum,
   type DecodeText,
+  isInForce,
   ok,
   protocolVersion,
   replyBytesMax,
@@ -48,7 +49,6 @@ import {
   type AppliedRequest,
   type DueCommand,
   firstVersion,
-  isInForce,
   type StateMachine,
   systemClient,
 } from '@kimberlite/vsr';

@@ -1,4 +1,4 @@
-import type { Result } from '@kimberlite/base';
+import { isInForce, type Result } from '@kimberlite/base';
 import {
   type ClientCommand,
   type KernelError,
@@ -7,7 +7,6 @@ import {
   validateInVersion,
   withVersion1Wording,
 } from '@kimberlite/kernel';
-import { firstVersion, isInForce } from '@kimberlite/vsr';
 import { decodeCommands } from '../client/commands.ts';
 import { explainRejection, newestFeature } from '../client/missing-feature.ts';
 import { encodeOutcomes } from '../client/outcomes.ts';
@@ -37,7 +36,7 @@ export function explainedReply(
   const explained = outcomes.map((outcome, i): Outcome => {
     const [command, checked] = [admitted[i], inVersion[i]];
     if (command === undefined || checked?.ok !== false)
-      return version === firstVersion ? withVersion1Wording(outcome) : outcome;
+      return isInForce('stable-replies', version) ? outcome : withVersion1Wording(outcome);
     const { at } = checked.error;
     const path = 'path' in checked.error ? checked.error.path : '';
     const { message } = explainRejection(command, checked.error, newestFeature(command)?.version ?? version + 1);

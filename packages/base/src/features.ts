@@ -1,0 +1,93 @@
+/**
+ * The version that introduced each feature. A feature stays off until its version is in force, so that different
+ * releases derive equal states and checkpoints from equal logs. A feature of a connection follows the version that
+ * the connection negotiated. Commands, their members and column types give their versions in the kernel's definitions.
+ */
+export const features = {
+  /** Checkpoints record the version in force (content form 3). */
+  'version-in-checkpoints': 2,
+  /** Stored replies and remembered rejections depend on neither error messages nor the MessagePack library. */
+  'stable-replies': 2,
+  /** The session table has a place for every client that a node can admit. */
+  'large-session-table': 2,
+  /** A restored cluster takes its first position from the clock, and a Query in the log refuses lost positions. */
+  'fresh-positions': 2,
+  /** A checkpoint and a compaction remove deleted data from stored replies and files (form 4 of a checkpoint). */
+  erasure: 2,
+  /** A request body may be compact, and its reply then a run of outcomes. */
+  'compact-requests': 2,
+  /** An idle primary sends heartbeats less often, and most of them need no answer. */
+  'quiet-heartbeats': 2,
+  /** The interval between regular checkpoints grows with the state. */
+  'scaled-checkpoints': 2,
+  /** A replica votes at once against a primary that is reported down, and a stopping primary after its last commit. */
+  'early-votes': 2,
+  /** The heartbeat timeout returns to its minimum with time, however many heartbeats arrive. */
+  'weighted-heartbeats': 2,
+  /** Queries have JSON paths, more operators and aggregates, SQL nulls, and cursors that continue in a snapshot. */
+  'rich-queries': 2,
+  /** The cluster can generate a column, so an inserted row may be empty. */
+  'generated-columns': 2,
+  /** Tenants have more quotas and may keep more history, and `$tenants` shows how much they keep. */
+  'tenant-limits': 2,
+  /** Timers, which `$timers` lists. */
+  timers: 2,
+  /** A client can watch a topic or an inbox. */
+  subscriptions: 2,
+  /** Revoked tokens, which `$revocations` lists. */
+  revocations: 2,
+  /** A cluster can run an application's own state machine. */
+  machines: 2,
+  /** Nodes forward connections, and take operator actions on the client port. */
+  forwarding: 2,
+  /** A connection packs calls and their replies without MessagePack. */
+  'call-frames': 2,
+  /** A client can cancel a query. */
+  'cancel-query': 2,
+  /** Replicas report their vitals to each other. */
+  vitals: 2,
+  /** A backup can ask the primary to announce commits at once. */
+  'announced-commits': 2,
+  /** Tenants take turns at due work, and one cannot use up an op's limits for another. */
+  'fair-shares': 3,
+  /** ClaimKey takes an idempotency key for a list of commands. */
+  'claimed-keys': 3,
+  /** A chained command is rejected if the one before it met a shared limit, so that both can be sent again in order. */
+  'chained-commands': 3,
+  /** The default retention grows with the load and the data, and the primary reclaims history when memory is short. */
+  'elastic-history': 3,
+  /** Any data command may be sent as a shape and packed values, and a run of outcomes may then hold transactions. */
+  'shaped-calls': 3,
+  /** The primary may log other bodies than it was sent, and a scheduled command may share its op with requests. */
+  'expanded-requests': 3,
+  /** Functions, and transactions that read. */
+  functions: 3,
+  /** References and checks. An update may repeat its row's key. */
+  constraints: 3,
+  /** Queries follow references, and have `some`, `none` and long lists. */
+  relations: 3,
+  /** A change log records how far trimming has reached into each table, topic and inbox. */
+  'trimmed-channels': 3,
+  /** One message reports the progress of many watches. */
+  'watch-progress': 3,
+  /** A chained call that must run again halts its request and those that its client has sent after it. */
+  'halted-requests': 4,
+  /** A timer whose mutation is missing or was terminated is retried. */
+  'timer-retries': 4,
+  /** The run of a cron timer counts the due times that it has missed. */
+  'cron-missed': 4,
+  /** Tables remember replaced settings, and calls may carry `types`. */
+  definitions: 4,
+  /** `ignoreCase` follows a frozen Unicode table. */
+  'full-folding': 4,
+  /** The log describes a request's sender, whose rights then limit cascades and replays. */
+  'logged-senders': 4,
+  /** A uuid column can be searched with any text. */
+  'uuid-search': 4,
+  /** A connection's live queries advance together in rounds. */
+  'live-rounds': 4,
+} as const satisfies Readonly<Record<string, number>>;
+export type Feature = keyof typeof features;
+
+/** Whether a feature is enabled under version `inForce`. Code that runs for every command compares with `features` instead. */
+export const isInForce = (feature: Feature, inForce: number): boolean => inForce >= features[feature];

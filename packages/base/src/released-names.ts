@@ -1,0 +1,5 @@
+import { features } from './features.ts';
+
+// Earlier releases exported these. New code uses `features`.
+
+export const watchProgressVersion = features['watch-progress'];

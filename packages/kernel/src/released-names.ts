@@ -1,0 +1,10 @@
+import { features } from '@kimberlite/base';
+
+// Earlier releases exported these. New code uses `features`.
+
+export const constraintsVersion = features.constraints;
+export const fairSharesVersion = features['fair-shares'];
+export const functionsVersion = features.functions;
+export const relationsVersion = features.relations;
+export const shapesVersion = features['shaped-calls'];
+export const storedRejectionsVersion = features['stable-replies'];

@@ -1,0 +1,5 @@
+import { features } from '@kimberlite/base';
+
+// Earlier releases exported these. New code uses `features`.
+
+export const forwardingVersion = features.forwarding;
