@@ -71,7 +71,7 @@ export const data: readonly Canary[] = [
       kernel(
         'export function guardFailure(draft, table, row, where) {',
         `export function guardFailure(draft, table, row, where) {
-          if (where instanceof PackedWhere) where = where.shape.first ??= where;`,
+          where = where.shape.first ??= where;`,
       ),
     ],
     caughtBy: { kind: 'writes' },

@@ -1,5 +1,5 @@
 import type { Aggregates, JsonValue, Nulls, OrderBy, Query, Where } from './query/query-types.ts';
-import type { Fields } from './values/packed-fields.ts';
+import type { Fields, PackedFields } from './values/packed-fields.ts';
 import type { PackedJson } from './values/packed-json.ts';
 import type { PackedWhere } from './values/packed-where.ts';
 import type { Column, ColumnInput, ColumnType, Row, Value } from './values/value.ts';
@@ -236,9 +236,9 @@ export interface Delete<F = Row> extends Idempotent, Returning {
 /** The commands that write or delete one row as given. */
 export type RowCommand<F = Row> = Insert<F> | Update<F> | Upsert<F> | Delete<F>;
 
-/** Conditions on one row. They can be packed where fields can. */
-type Guard<F> = [F] extends [Row] ? Where : Where | PackedWhere;
-type Message<F> = [F] extends [Row] ? JsonValue : JsonValue | PackedJson;
+/** Conditions on one row. They are packed where fields are. */
+type Guard<F> = F extends PackedFields ? PackedWhere : Where;
+type Message<F> = F extends PackedFields ? PackedJson : JsonValue;
 
 /** New values for columns outside the primary key. Give at least one field, and each column in only one of them. */
 export interface Assignments<F = Row> {
@@ -560,12 +560,20 @@ export interface ReclaimHistory {
 /** A command that the primary issues itself. `validate` rejects it. */
 export type InternalCommand = TimerFired | ContinueWork | ReclaimHistory;
 
-/** A client's command as the kernel applies it: its rows may still be packed. */
+/** A client's valid command, plain or parsed. */
 export type ClientCommand = Command<Fields>;
 
 export type LoggedCommand = ClientCommand | InternalCommand;
 
 export type CommandOf<Type extends LoggedCommand['type']> = Extract<LoggedCommand, { readonly type: Type }>;
+
+/** A command as handlers take it, with its rows, guards and messages packed. Decoders and `parseCommand` produce it. */
+export type Parsed<Type = LoggedCommand['type']> = Extract<
+  Command<PackedFields> | InternalCommand,
+  { readonly type: Type }
+>;
+
+export type ParsedCommand = Command<PackedFields>;
 
 interface NullsOption {
   /** How `where` treats null. `validate` rewrites the condition and removes the option. @default 'lowest' */

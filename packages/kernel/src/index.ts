@@ -56,6 +56,7 @@ export { ChangeRouter, type Working } from './changes/change-router.ts';
 export { type Fields, PackedFields, rowOfFields } from './values/packed-fields.ts';
 export { type PreparedShape, prepareShape } from './shapes/prepare-shape.ts';
 export { CallReader, plainCommand } from './shapes/read-call.ts';
+export { parseCommand, parseFields } from './shapes/parse-command.ts';
 export { CallWriter } from './shapes/write-call.ts';
 export { cascadeTables, connectedTables } from './constraints/relations.ts';
 export { checkId, columnId, columnTypeId, referenceId, renamedId } from './constraints/setting-ids.ts';

@@ -11,9 +11,10 @@ import { within } from '../rejections/stored-rejection.ts';
 import type { Draft } from '../state/draft.ts';
 import type { TableState } from '../state/state.ts';
 import { keyNames } from '../values/columns.ts';
-import type { Fields } from '../values/packed-fields.ts';
-import type { Row } from '../values/value.ts';
-import { assignments, checkedKey, deleteRow, insertRow, updateRow } from './apply-row.ts';
+import { keyPart } from '../values/key.ts';
+import type { PackedFields } from '../values/packed-fields.ts';
+import type { Cell, Column, Row } from '../values/value.ts';
+import { assignments, deleteRow, insertRow, updateRow } from './apply-row.ts';
 import { lacksId } from './generated-columns.ts';
 import { type ReturnedRows, returnedRows } from './returning.ts';
 import { isCommandSpent, rowsWork, spend, surcharge, workProblem } from './write-limits.ts';
@@ -32,7 +33,7 @@ export function spendOnSearch(draft: Draft, examined: number, work: number): voi
   if (isInForce('fair-shares', draft.version) && work > examined) surcharge(draft, work - examined);
 }
 
-function insertMany(draft: Draft, table: TableState, command: InsertMany<Fields>): Failure {
+function insertMany(draft: Draft, table: TableState, command: InsertMany<PackedFields>): Failure {
   const { rows } = command;
   const generatesIds = rows.some((row) => lacksId(table, row));
   const returned = returnedRows(table, command.returning ?? (generatesIds ? keyNames(table) : undefined));
@@ -42,7 +43,7 @@ function insertMany(draft: Draft, table: TableState, command: InsertMany<Fields>
   let count = 0;
   for (; count < rows.length && failure === undefined; count++) {
     const { deferredCount } = draft;
-    failure = insertRow(draft, table, rows[count] as Fields, command, returned);
+    failure = insertRow(draft, table, rows[count] as PackedFields, command, returned);
     draft.attributeDeferred(deferredCount, 'rows', count);
     if (failure !== undefined) failure = within(`rows[${count}]`, failure);
     else if (table.rowBytes - bytesBefore > bulkBytesMax) failure = insertTooLarge(bulkBytesMax);
@@ -62,7 +63,7 @@ interface Matches {
 function findMatches(
   draft: Draft,
   table: TableState,
-  command: UpdateWhere<Fields> | DeleteWhere,
+  command: UpdateWhere<PackedFields> | DeleteWhere,
   extraRows: 0 | 1 = 1,
 ): Result<Matches, KernelError> {
   const { tenantId, where, orderBy, limit = bulkRowsMax } = command;
@@ -89,8 +90,17 @@ function findMatches(
   return ok({ keys: rows, isCut: cursor !== undefined });
 }
 
+function foundKey({ keyPlaces, columns }: TableState, row: Row): string {
+  let key = '';
+  for (const place of keyPlaces) {
+    const { name, type } = columns[place] as Column;
+    key += keyPart(type, false, row[name] as Cell);
+  }
+  return key;
+}
+
 /** All rows are found before the first is changed, so a change cannot make a row match twice. */
-function changeMatches(draft: Draft, table: TableState, command: UpdateWhere<Fields> | DeleteWhere): Failure {
+function changeMatches(draft: Draft, table: TableState, command: UpdateWhere<PackedFields> | DeleteWhere): Failure {
   const invalid = command.type === 'UpdateWhere' ? assignments.check(table, command) : undefined;
   if (invalid !== undefined) return invalid;
   const returned = returnedRows(table, command.returning);
@@ -106,11 +116,11 @@ function changeMatches(draft: Draft, table: TableState, command: UpdateWhere<Fie
   let next = 0;
   for (; next < countMax && bytes <= bulkBytesMax && cascade?.isFull !== true; next++) {
     if (count > 0 && hasCostlyChecks(table) && isCommandSpent(draft)) break;
-    const key = checkedKey(table, keys[next] as Row);
-    const old = typeof key === 'string' ? table.rows.get(key) : undefined;
+    const key = foundKey(table, keys[next] as Row);
+    const old = table.rows.get(key);
     // The cascade from an earlier row has deleted it.
     if (old === undefined && cascade !== null) continue;
-    assert(typeof key === 'string' && old !== undefined, 'a row that the query found exists');
+    assert(old !== undefined, 'a row that the query found exists');
     const oldBytes = old.countedBytes(draft.accounting);
     const otherBytes = table.rowBytes - oldBytes;
     if (command.type === 'UpdateWhere') failure = updateRow(draft, table, { key, old }, command, returned);
@@ -130,7 +140,7 @@ function changeMatches(draft: Draft, table: TableState, command: UpdateWhere<Fie
 const endsEarly = (returned: ReturnedRows | null, count: number): boolean => returned?.isFull === true && count > 0;
 
 /** After a rejection, the caller must roll back the draft. */
-export function applyBulkCommand(draft: Draft, command: BulkCommand<Fields>): Failure {
+export function applyBulkCommand(draft: Draft, command: BulkCommand<PackedFields>): Failure {
   const found = draft.table(command.tenantId, command.table);
   if (found === undefined) return draft.missingTable(command.tenantId, command.table);
   const rows = command.type === 'InsertMany' ? command.rows.length : (command.limit ?? bulkRowsMax);

@@ -9,9 +9,8 @@ import type { Draft } from '../state/draft.ts';
 import { rowSeed } from '../state/entry-digest.ts';
 import { messageColumns, messagesTable } from '../state/internal-tables.ts';
 import { RowRecord } from '../state/row-record.ts';
-import { canonicalJson } from '../values/canonical-json.ts';
-import type { Fields } from '../values/packed-fields.ts';
-import { PackedJson, writeJsonCell } from '../values/packed-json.ts';
+import type { PackedFields } from '../values/packed-fields.ts';
+import { writeJsonCell } from '../values/packed-json.ts';
 import { readCell } from '../values/row-view.ts';
 
 const record = new RowRecord();
@@ -19,17 +18,18 @@ const record = new RowRecord();
 let seeded = { tenantId: 0, seed: new Digest() };
 
 /** Appends a message to the tenant's change log. The effect wakes its readers, which read it from there. */
-export function applyMessage(draft: Draft, command: Publish<Fields> | Send<Fields>): KernelError | undefined {
+export function applyMessage(
+  draft: Draft,
+  command: Publish<PackedFields> | Send<PackedFields>,
+): KernelError | undefined {
   const { tenantId } = command;
   const { position } = draft;
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
   const writer = record.begin(position, undefined);
   writer.cell(command.type === 'Publish' ? command.topic : null);
   writer.cell(command.type === 'Send' ? command.inbox : null);
-  const { message: given } = command;
   const at = writer.length;
-  if (given instanceof PackedJson) writeJsonCell(writer, given, given.from);
-  else writer.cell(canonicalJson(given));
+  writeJsonCell(writer, command.message, command.message.from);
   const bytes = writer.data.getInt32(at + 1);
   if (bytes > messageBytesMax) return messageTooLarge(bytes, messageBytesMax);
   if (seeded.tenantId !== tenantId) seeded = { tenantId, seed: rowSeed(tenantId, messagesTable) };

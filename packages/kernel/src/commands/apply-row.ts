@@ -9,7 +9,7 @@ import type { Draft } from '../state/draft.ts';
 import { expiryOf } from '../state/expiry.ts';
 import type { TableState } from '../state/state.ts';
 import { keyNames } from '../values/columns.ts';
-import type { Fields } from '../values/packed-fields.ts';
+import type { PackedFields } from '../values/packed-fields.ts';
 import type { RowView } from '../values/row-view.ts';
 import { shownKey, shownKeyOf } from '../values/shown-key.ts';
 import type { Row } from '../values/value.ts';
@@ -49,7 +49,7 @@ function writeAndReturn(
 }
 
 /** The stored row with the key of this one. If the key is invalid or incomplete, inserting the row reports that. */
-function findMerged(table: TableState, row: Fields): Existing | undefined {
+function findMerged(table: TableState, row: PackedFields): Existing | undefined {
   const key = keyCells.keyOf(table, row, 0, true);
   const old = typeof key === 'string' && key.length <= keyBytesMax ? table.rows.get(key) : undefined;
   return old && { key: key as string, old };
@@ -59,7 +59,7 @@ function mergeRow(
   draft: Draft,
   table: TableState,
   { key, old }: Existing,
-  command: Upsert<Fields>,
+  command: Upsert<PackedFields>,
   returned: Returned,
 ): Failure {
   const invalid = newCells.fillSet(table, command.row, true);
@@ -76,12 +76,12 @@ function mergeRow(
 export function insertRow(
   draft: Draft,
   table: TableState,
-  fields: Fields,
-  command: Insert<Fields> | Upsert<Fields> | InsertMany<Fields>,
+  fields: PackedFields,
+  command: Insert<PackedFields> | Upsert<PackedFields> | InsertMany<PackedFields>,
   returned: Returned,
 ): Failure {
   const merged = command.type === 'Upsert' && command.merge === true ? findMerged(table, fields) : undefined;
-  if (merged !== undefined) return mergeRow(draft, table, merged, command as Upsert<Fields>, returned);
+  if (merged !== undefined) return mergeRow(draft, table, merged, command as Upsert<PackedFields>, returned);
   const invalid = idProblem(table, fields) ?? newCells.fillRow(table, fields, draft);
   if (invalid !== undefined) return invalid;
   newCells.write(record.begin(draft.position, expiryOf(draft, command)), table, null);
@@ -152,7 +152,11 @@ function deleteReferenced(draft: Draft, table: TableState, existing: Existing, r
 }
 
 /** The key that the fields name, or why no row can have it. */
-export function checkedKey(table: TableState, fields: Fields, version: number = protocolVersion): string | KernelError {
+export function checkedKey(
+  table: TableState,
+  fields: PackedFields,
+  version: number = protocolVersion,
+): string | KernelError {
   const key = keyCells.keyOf(table, fields, version);
   return typeof key === 'string' ? (keyProblem(table, key) ?? key) : key;
 }
@@ -160,7 +164,7 @@ export function checkedKey(table: TableState, fields: Fields, version: number = 
 function applyToExisting(
   draft: Draft,
   table: TableState,
-  command: Update<Fields> | Delete<Fields> | Increment<Fields>,
+  command: Update<PackedFields> | Delete<PackedFields> | Increment<PackedFields>,
   returned: Returned,
 ): Failure {
   const key = checkedKey(table, command.key, draft.version);
@@ -184,7 +188,7 @@ function applyToExisting(
 }
 
 /** Applies one command, or returns its rejection and changes nothing. */
-export function applyRowCommand(draft: Draft, command: RowCommand<Fields> | Increment<Fields>): Failure {
+export function applyRowCommand(draft: Draft, command: RowCommand<PackedFields> | Increment<PackedFields>): Failure {
   const { tenantId, table: name } = command;
   assert(tenantId !== 0, 'tenant ids start at 1');
   const table = draft.table(tenantId, name);

@@ -7,17 +7,18 @@ import { tenantNotFound } from '../rejections/reject-schema.ts';
 import { within } from '../rejections/stored-rejection.ts';
 import type { Draft } from '../state/draft.ts';
 import { retriesTable, timerColumns, timersTable } from '../state/internal-tables.ts';
-import type { Fields } from '../values/packed-fields.ts';
+import type { PackedFields } from '../values/packed-fields.ts';
 import { insertRow } from './apply-row.ts';
 import { removeRow } from './write-row.ts';
 import { addTable } from './apply-schema.ts';
 import { findRetry, leaveQueue } from './timer-retries.ts';
 import { readTimer, timerKey, type TimerRow } from './timer-row.ts';
+import { parseFields } from '../shapes/parse-command.ts';
 
 type Failure = KernelError | undefined;
 
 /** Reports a misspelt table to the caller, who would not see it when the timer fires. */
-function tableProblem(draft: Draft, { tenantId, if: conditions, commands }: Schedule<Fields>): Failure {
+function tableProblem(draft: Draft, { tenantId, if: conditions, commands }: Schedule<PackedFields>): Failure {
   for (const [list, parts] of [
     ['if', conditions],
     ['commands', commands],
@@ -31,7 +32,7 @@ function tableProblem(draft: Draft, { tenantId, if: conditions, commands }: Sche
 }
 
 /** After a rejection, the caller must roll back the draft, which may have gained the table. */
-export function applySchedule(draft: Draft, command: Schedule<Fields>): Failure {
+export function applySchedule(draft: Draft, command: Schedule<PackedFields>): Failure {
   const { tenantId, timer, at, afterMs, everyMs = null } = command;
   const { timestamp, session, runningTimer } = draft;
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
@@ -54,7 +55,7 @@ export function applySchedule(draft: Draft, command: Schedule<Fields>): Failure 
   const table = found ?? addTable(draft, { tenantId, name: timersTable, columns: timerColumns, keyPlaces: [0] });
   if ('code' in table) return table;
   const dueAt = at ?? timestamp + (afterMs ?? everyMs ?? 0) * 1000;
-  const row: TimerRow = {
+  const row = parseFields(timersTable, {
     timer,
     state: 'pending',
     dueAt,
@@ -65,7 +66,7 @@ export function applySchedule(draft: Draft, command: Schedule<Fields>): Failure 
     failures: 0,
     missed: 0,
     transaction,
-  };
+  } satisfies TimerRow);
   // Timers that keep scheduling each other for the past would otherwise stay ahead of all others.
   const expiresAt = runningTimer === undefined ? dueAt : Math.max(dueAt, timestamp);
   const mayBeQueued = draft.table(tenantId, retriesTable) !== undefined;

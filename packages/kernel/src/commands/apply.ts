@@ -2,7 +2,7 @@ import { assert, features } from '@kimberlite/base';
 import { alertOfBudget, alertOfUse, alertOfWork, isBudgetNearlyUsed, noteUse } from './quota-alerts.ts';
 import { continueIndex } from './apply-index.ts';
 import { continueProjection } from './apply-projection.ts';
-import type { ClientCommand, LoggedCommand } from '../command.ts';
+import type { LoggedCommand, Parsed, ParsedCommand } from '../command.ts';
 import { addsData, takesIdempotencyId } from '../command-definitions.ts';
 import { Draft } from '../state/draft.ts';
 import type { Effect } from '../effect.ts';
@@ -25,9 +25,10 @@ import { reclaim } from './reclaim.ts';
 import { upgradeAccounting } from '../version-1/upgrade-accounting.ts';
 import { beginTenant } from './write-limits.ts';
 import { execute } from './execute.ts';
+import { parseCommand } from '../shapes/parse-command.ts';
 
 /** A committed command with the metadata assigned by consensus. */
-export interface CommittedCommand {
+export interface CommittedCommand<C = LoggedCommand> {
   /** One more than the position of the state it is applied to. Every command has one, rejected ones too. */
   readonly position: number;
   /** The op of its prepare. Several commands may share one. */
@@ -38,7 +39,7 @@ export interface CommittedCommand {
   readonly session: number;
   /** Overrides the command's own id. */
   readonly idempotencyId?: string;
-  readonly command: LoggedCommand;
+  readonly command: C;
   /** The protocol version in force. @default 1 */
   readonly version?: number;
   /** Whether `applyBatch` rejects it too if the command before it met a shared limit. */
@@ -65,7 +66,7 @@ export interface AppliedBatch {
 }
 
 /** Runs a command that was not seen before. */
-function runFirst(draft: Draft, command: LoggedCommand): Outcome {
+function runFirst(draft: Draft, command: Parsed): Outcome {
   draft.result = undefined;
   const tenantId = windowTenant(command);
   const tenant = draft.tenant(tenantId);
@@ -94,7 +95,7 @@ function runFirst(draft: Draft, command: LoggedCommand): Outcome {
 }
 
 /** Runs a command once per idempotency key. A repeat gets the first outcome and changes nothing. */
-function runOnce(draft: Draft, command: ClientCommand, id: string, version = 1, sender?: OutcomeOwner): Outcome {
+function runOnce(draft: Draft, command: ParsedCommand, id: string, version = 1, sender?: OutcomeOwner): Outcome {
   const owner = hasFingerprint(command) ? sender : undefined;
   const tenantId = windowTenant(command);
   const idKey = utf8Key(id);
@@ -144,14 +145,14 @@ function runOnce(draft: Draft, command: ClientCommand, id: string, version = 1, 
   return outcome;
 }
 
-function run(draft: Draft, { command, idempotencyId, version, owner }: CommittedCommand): Outcome {
+function run(draft: Draft, { command, idempotencyId, version, owner }: CommittedCommand<Parsed>): Outcome {
   if (!takesIdempotencyId(command)) return runFirst(draft, command);
   const id = idempotencyId ?? command.idempotencyId;
   return id === undefined ? runFirst(draft, command) : runOnce(draft, command, id, version, owner);
 }
 
 /** Applies one command to the draft, which keeps its effects. With `refusal`, the command only takes its position. */
-export function applyOne(draft: Draft, entry: CommittedCommand, refusal?: KernelError): Outcome {
+export function applyOne(draft: Draft, entry: CommittedCommand<Parsed>, refusal?: KernelError): Outcome {
   assert(entry.position === draft.position + 1, 'positions count every command');
   assert(entry.op >= draft.op && entry.timestamp >= draft.timestamp, 'ops and timestamps never go back');
   draft.position = entry.position;
@@ -215,6 +216,10 @@ export class Batch {
 
   /** Never throws for a validated command: a rejection, such as `denial`, is an outcome and also consumes a position. */
   apply(entry: CommittedCommand, denial?: KernelError): Outcome {
+    return this.applyParsed({ ...entry, command: parseCommand(entry.command) }, denial);
+  }
+
+  applyParsed(entry: CommittedCommand<Parsed>, denial?: KernelError): Outcome {
     const before = entry.isChained === true ? this.previous : undefined;
     const refusal = before?.ok === false && isCrowdedOut(before.error) ? before.error : denial;
     this.previous = applyOne(this.draft, entry, refusal);

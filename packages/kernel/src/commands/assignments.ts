@@ -10,7 +10,7 @@ import { columnRules } from '../values/column-rules.ts';
 import { cellAt } from '../values/columns.ts';
 import { parseDecimal } from '../values/decimal.ts';
 import { keyPart } from '../values/key.ts';
-import type { Fields } from '../values/packed-fields.ts';
+import type { PackedFields } from '../values/packed-fields.ts';
 import { isInt64, normalInt } from '../values/text-forms.ts';
 import type { Cell, Column, ColumnType, StoredRow } from '../values/value.ts';
 import { FieldReader, RowCells } from './row-cells.ts';
@@ -34,7 +34,7 @@ export class CheckedAssignments {
   private count = 0;
 
   /** Finds every mistake that does not depend on a row, so that a command is rejected even if no row matches. */
-  check(table: TableState, { set, add, min, max }: Assignments<Fields>, takesKey = false): Failure {
+  check(table: TableState, { set, add, min, max }: Assignments<PackedFields>, takesKey = false): Failure {
     this.count = 0;
     return (
       this.cells.fillSet(table, set, takesKey) ??
@@ -44,7 +44,7 @@ export class CheckedAssignments {
     );
   }
 
-  private checkOperations(table: TableState, operator: Operator, fields: Fields): Failure {
+  private checkOperations(table: TableState, operator: Operator, fields: PackedFields): Failure {
     const { names, places } = operands.open(table, fields);
     for (let i = 0; i < names.length; i++) {
       const place = places[i] as number;

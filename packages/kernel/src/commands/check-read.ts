@@ -10,7 +10,7 @@ import type { Query, QueryAnswer } from '../query/query-types.ts';
 import { answerDigest, digestOf, scratchDigest } from '../query/result-digest.ts';
 import { conflict } from '../rejections/reject-call.ts';
 import type { Draft } from '../state/draft.ts';
-import type { Fields } from '../values/packed-fields.ts';
+import type { PackedFields } from '../values/packed-fields.ts';
 import type { RowView } from '../values/row-view.ts';
 import { spendOnSearch } from './apply-bulk.ts';
 import { checkedKey } from './apply-row.ts';
@@ -63,7 +63,7 @@ const isLimit = ({ code }: KernelError): boolean =>
 export function readProblem(
   draft: Draft,
   tenantId: number,
-  read: Read<Fields>,
+  read: Read<PackedFields>,
   written: CommandResult | null | undefined,
 ): KernelError | undefined {
   const { table: name, key: fields, query, version, digest } = read;

@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
 import { isTransactionPart } from '../command-definitions.ts';
-import type { ClaimKey, CommandOf, Expecting, LoggedCommand, QueryCommand, TransactionPart } from '../command.ts';
+import type { ClaimKey, Expecting, Parsed, QueryCommand, TransactionPart } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { query } from '../query/query.ts';
 import { callNotRun } from '../rejections/reject-call.ts';
@@ -51,10 +51,10 @@ function applyCompact(draft: Draft): undefined {
 const applyClaimKey = (draft: Draft, { tenantId }: ClaimKey): KernelError | undefined =>
   tenantId === 0 || draft.tenant(tenantId) ? undefined : tenantNotFound(tenantId);
 
-type StandaloneType = Exclude<LoggedCommand['type'], TransactionPart['type']>;
+type StandaloneType = Exclude<Parsed['type'], TransactionPart['type']>;
 
 /** The handlers of the commands that a transaction may hold are in transaction.ts. */
-const handlers: { readonly [Type in StandaloneType]: Handler<CommandOf<Type>> } = {
+const handlers: { readonly [Type in StandaloneType]: Handler<Parsed<Type>> } = {
   CreateTenant: (draft, command) => applyOrSkip(draft, command, applyCreateTenant),
   DeleteTenant: (draft, command) => applyOrSkip(draft, command, applyDeleteTenant),
   CreateTable: (draft, command) => applyOrSkip(draft, command, applyCreateTable),
@@ -85,7 +85,7 @@ const handlers: { readonly [Type in StandaloneType]: Handler<CommandOf<Type>> } 
 };
 
 /** Applies one command, or returns its rejection and changes nothing. */
-export function execute(draft: Draft, command: LoggedCommand): KernelError | undefined {
+export function execute(draft: Draft, command: Parsed): KernelError | undefined {
   const { types } = command as Expecting;
   const problem =
     types !== undefined && 'tenantId' in command ? typesProblem(draft, command.tenantId, types) : undefined;

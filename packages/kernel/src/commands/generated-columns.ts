@@ -5,7 +5,7 @@ import { Digest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { columnsPlain, digestEntity, part, tablePlain } from '../state/entry-digest.ts';
 import type { TableState } from '../state/state.ts';
-import { type Fields, PackedFields } from '../values/packed-fields.ts';
+import type { PackedFields } from '../values/packed-fields.ts';
 import type { RowView } from '../values/row-view.ts';
 import type { Cell, Column } from '../values/value.ts';
 import { nextUuid } from './generated-uuids.ts';
@@ -15,8 +15,7 @@ import { nextUuid } from './generated-uuids.ts';
 
 const idColumn = (table: TableState): Column | undefined => table.generated.find(({ generated }) => generated === 'id');
 
-const omits = (row: Fields, { name }: Column): boolean =>
-  !(row instanceof PackedFields ? row.names.includes(name) : Object.hasOwn(row, name));
+const omits = (row: PackedFields, { name }: Column): boolean => !row.names.includes(name);
 
 /** The value of a generated column that a new row omits. */
 export function generatedCell(draft: Draft, table: TableState, kind: NonNullable<Column['generated']>): Cell {
@@ -25,7 +24,7 @@ export function generatedCell(draft: Draft, table: TableState, kind: NonNullable
 }
 
 /** Whether an id or a uuid will be generated for this new row's primary key. */
-export function lacksId({ generated, keyPlaces, columns }: TableState, row: Fields): boolean {
+export function lacksId({ generated, keyPlaces, columns }: TableState, row: PackedFields): boolean {
   if (generated.length === 0) return false;
   for (const place of keyPlaces) {
     const column = columns[place] as Column;
@@ -35,7 +34,7 @@ export function lacksId({ generated, keyPlaces, columns }: TableState, row: Fiel
 }
 
 /** Why no id can be generated for this new row. */
-export function idProblem(table: TableState, row: Fields): KernelError | undefined {
+export function idProblem(table: TableState, row: PackedFields): KernelError | undefined {
   const column = (table.lastId ?? 0) < Number.MAX_SAFE_INTEGER ? undefined : idColumn(table);
   return column !== undefined && omits(row, column) ? idsExhausted(table, column.name) : undefined;
 }

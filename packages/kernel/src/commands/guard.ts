@@ -2,7 +2,6 @@ import type { KernelError } from '../error.ts';
 import { bulkWork } from '../limits.ts';
 import { type Comparable, comparableAt, comparableOf } from '../query/comparable.ts';
 import { Matcher } from '../query/matcher.ts';
-import type { Where } from '../query/query-types.ts';
 import { compileWhere, decodesCells, type OneOf, type Predicate, type Test } from '../query/where-operators.ts';
 import { columnsDiffer } from '../rejections/reject-row.ts';
 import type { Draft } from '../state/draft.ts';
@@ -11,7 +10,7 @@ import { shownKeyOf } from '../values/shown-key.ts';
 import { toCell } from '../values/cell.ts';
 import { columnRules } from '../values/column-rules.ts';
 import { packedEnd, packedValue } from '../values/packed-fields.ts';
-import { PackedWhere, plainWhere, type WhereShape } from '../values/packed-where.ts';
+import { type PackedWhere, plainWhere, type WhereShape } from '../values/packed-where.ts';
 import type { RowView } from '../values/row-view.ts';
 import type { Column } from '../values/value.ts';
 import { isStoredForm } from './row-cells.ts';
@@ -37,10 +36,12 @@ function operandAt(column: Column, where: PackedWhere, at: number): Comparable |
 /** A guard that is compiled for one shape and one version of a table's schema. Each call supplies the operands. */
 class PreparedGuard {
   readonly columns: readonly Column[];
+  readonly version: number;
   private readonly matcher: Matcher;
   private readonly leaves: readonly Leaf[];
 
-  constructor({ columns, defaults }: TableState, predicate: Predicate) {
+  constructor({ columns, defaults }: TableState, predicate: Predicate, version: number) {
+    this.version = version;
     this.columns = columns;
     // Not the table itself, which would keep its rows alive.
     this.matcher = new Matcher(predicate, { columns, defaults });
@@ -56,7 +57,7 @@ class PreparedGuard {
     let at = from;
     for (let i = 0; i < leaves.length; i++) {
       const leaf = leaves[i] as Leaf;
-      for (let k = 0; k < (shape.runs[i] as number); k++) {
+      for (let k = 0; k < (shape.runs?.[i] as number); k++) {
         const end = packedEnd(data, at);
         const operand = end - from > operandBytesMax ? undefined : operandAt(columns[leaf.place] as Column, where, at);
         if (operand === undefined) return undefined;
@@ -78,18 +79,8 @@ const leavesOf = (predicate: Predicate): readonly Predicate[] =>
 /** For each shape, the guard for the table that it last met. */
 const prepared = new WeakMap<WhereShape, PreparedGuard>();
 
-function preparedFor(table: TableState, where: Where | PackedWhere): PreparedGuard | undefined {
-  const guard = where instanceof PackedWhere ? prepared.get(where.shape) : undefined;
-  return guard?.columns === table.columns ? guard : undefined;
-}
-
 /** Whether the row matches, or why the conditions cannot be tested. */
-function compileAndMatch(
-  draft: Draft,
-  table: TableState,
-  row: RowView,
-  where: Where | PackedWhere,
-): boolean | KernelError {
+function compileAndMatch(draft: Draft, table: TableState, row: RowView, where: PackedWhere): boolean | KernelError {
   const predicate = compileWhere(table, plainWhere(where), draft.version);
   if (!predicate.ok) return predicate.error;
   // Only protocol version 2 has conditions that read a whole value.
@@ -99,9 +90,9 @@ function compileAndMatch(
   const matcher = new Matcher(predicate.value, table);
   const isMet = matcher.matches(row);
   if (isCostly) spend(draft, Math.ceil(matcher.cells.bytesRead * bulkWork.decodedByte));
-  else if (where instanceof PackedWhere) {
+  else if (where.shape.runs !== null) {
     // An operand that was converted may have changed its operator, so only a guard that takes this call's operands is kept.
-    const guard = new PreparedGuard(table, predicate.value);
+    const guard = new PreparedGuard(table, predicate.value, draft.version);
     if (guard.matches(where, row) !== undefined) prepared.set(where.shape, guard);
   }
   return isMet;
@@ -112,11 +103,11 @@ export function guardFailure(
   draft: Draft,
   table: TableState,
   row: RowView,
-  where: Where | PackedWhere,
+  where: PackedWhere,
 ): KernelError | undefined {
-  const isMet =
-    preparedFor(table, where)?.matches(where as PackedWhere, row) ?? compileAndMatch(draft, table, row, where);
+  const guard = prepared.get(where.shape);
+  const isPrepared = guard?.columns === table.columns && guard.version === draft.version;
+  const isMet = (isPrepared ? guard.matches(where, row) : undefined) ?? compileAndMatch(draft, table, row, where);
   if (isMet !== false) return isMet === true ? undefined : isMet;
-  const names = Object.keys(where instanceof PackedWhere ? where.shape.template : where);
-  return columnsDiffer(table, shownKeyOf(table, row), names, row.version);
+  return columnsDiffer(table, shownKeyOf(table, row), Object.keys(where.shape.template), row.version);
 }

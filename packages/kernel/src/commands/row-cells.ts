@@ -14,11 +14,11 @@ import type { TableState } from '../state/state.ts';
 import { columnRules } from '../values/column-rules.ts';
 import { columnNames, isDropped } from '../values/columns.ts';
 import { keyPart } from '../values/key.ts';
-import { type Fields, PackedFields, packedEnd, packedValue } from '../values/packed-fields.ts';
+import { PackedFields, packedEnd, packedValue } from '../values/packed-fields.ts';
 import { isJsonTag, writeJsonCell } from '../values/packed-json.ts';
 import { packedKeyPart, type RowView } from '../values/row-view.ts';
 import { soughtCell } from '../values/sought-cell.ts';
-import type { Cell, Column, Row, Value } from '../values/value.ts';
+import type { Cell, Column, Value } from '../values/value.ts';
 import { generatedCell } from './generated-columns.ts';
 
 // Checks a command's fields against a table, and turns them into a key or a row's value. A packed value that is already in
@@ -51,41 +51,30 @@ export function isStoredForm({ type, nullable }: Column, tag: number): boolean {
 const staysPacked = (column: Column, tag: number): boolean =>
   isStoredForm(column, tag) || (column.type === 'json' && tag !== tags.null && isJsonTag(tag));
 
-const noRow: Row = {};
+const noFields = new PackedFields([], new Uint8Array(0), new DataView(new ArrayBuffer(0)), 0);
+const noPlaces: readonly number[] = [];
 
-/** Reads fields of either form by their index. */
+/** Reads fields by their index. */
 export class FieldReader {
   names: readonly string[] = [];
   /** The place of each field's column, or -1. */
-  places: readonly number[] = [];
-  packed: PackedFields | null = null;
+  places = noPlaces;
   /** The offset of each packed value. */
   readonly starts = new Int32Array(columnPlacesMax);
-  private row = noRow;
-  private readonly ownPlaces: number[] = [];
+  private packed = noFields;
 
-  open(table: TableState, fields: Fields): this {
-    const packed = fields instanceof PackedFields ? fields : null;
-    const names = packed?.names ?? Object.keys(fields);
+  open(table: TableState, packed: PackedFields): this {
+    const { names } = packed;
     this.names = names;
     this.packed = packed;
-    this.row = packed === null ? (fields as Row) : noRow;
-    this.places = packed?.list?.placesIn(table) ?? this.lookUp(table);
-    if (packed === null) return this;
+    this.places = names.length === 0 ? noPlaces : packed.list.placesIn(table);
     this.starts[0] = packed.from;
     for (let i = 1; i < names.length; i++) this.starts[i] = packedEnd(packed.data, this.starts[i - 1] as number);
     return this;
   }
 
-  private lookUp({ places }: TableState): readonly number[] {
-    const { names, ownPlaces } = this;
-    for (let i = 0; i < names.length; i++) ownPlaces[i] = places.get(names[i] as string) ?? -1;
-    return ownPlaces;
-  }
-
   value(index: number): Value {
-    if (this.packed !== null) return packedValue(this.packed, this.starts[index] as number);
-    return this.row[this.names[index] as string] as Value;
+    return packedValue(this.packed, this.starts[index] as number);
   }
 
   unknownColumn(table: TableState, index: number): KernelError {
@@ -103,19 +92,19 @@ export class RowCells {
   private readonly offsets = new Int32Array(columnPlacesMax);
   /** Undefined where there is no cell, or it is still packed. */
   private readonly cells = new Array<Cell | undefined>(columnPlacesMax).fill(undefined);
-  private packed: PackedFields | null = null;
+  private packed = noFields;
   /** Whether the latest `set` names a column of the primary key. */
   hasKeyColumn = false;
 
   /** Returns the index of the first unknown field, or -1. */
-  private open(table: TableState, fields: Fields): number {
+  private open(table: TableState, fields: PackedFields): number {
     for (let place = 0; place < table.columns.length; place++) {
       indexes[place] = -1;
       this.offsets[place] = -1;
       this.cells[place] = undefined;
     }
-    const { names, places, packed } = given.open(table, fields);
-    this.packed = packed;
+    const { names, places } = given.open(table, fields);
+    this.packed = fields;
     let unknown = -1;
     for (let i = names.length - 1; i >= 0; i--) {
       const place = places[i] as number;
@@ -129,7 +118,7 @@ export class RowCells {
   private take(table: TableState, place: number, index: number, soughtIn = 0): Failure {
     const column = table.columns[place] as Column;
     const at = given.starts[index] as number;
-    if (this.packed !== null && staysPacked(column, this.packed.data.getUint8(at))) {
+    if (staysPacked(column, this.packed.data.getUint8(at))) {
       this.offsets[place] = at;
       return undefined;
     }
@@ -142,7 +131,7 @@ export class RowCells {
   }
 
   /** Checks a whole row. Generated columns that it omits get their next value. */
-  fillRow(table: TableState, row: Fields, draft: Draft): Failure {
+  fillRow(table: TableState, row: PackedFields, draft: Draft): Failure {
     const unknown = this.open(table, row);
     const { columns, omitted } = table;
     for (let place = 0; place < columns.length; place++) {
@@ -160,7 +149,7 @@ export class RowCells {
   }
 
   /** Checks an update's `set`. With `takesKey`, the caller must see to it that the row's key stays as it is. */
-  fillSet(table: TableState, set: Fields = noRow, takesKey = false): Failure {
+  fillSet(table: TableState, set = noFields, takesKey = false): Failure {
     this.open(table, set);
     this.hasKeyColumn = false;
     const { names, places } = given;
@@ -178,7 +167,7 @@ export class RowCells {
   }
 
   /** The key that the fields name. They must be exactly the primary key's columns, unless they are a row. */
-  keyOf(table: TableState, fields: Fields, version: number, isRow = false): string | KernelError {
+  keyOf(table: TableState, fields: PackedFields, version: number, isRow = false): string | KernelError {
     this.open(table, fields);
     const { keyPlaces, columns } = table;
     let key = '';
@@ -195,10 +184,7 @@ export class RowCells {
           : this.take(table, place, index, version);
       if (failure !== undefined) return failure;
       const at = this.offsets[place] as number;
-      key +=
-        at < 0
-          ? keyPart(column.type, false, this.cells[place] as Cell)
-          : packedKeyPart(column, this.packed as PackedFields, at);
+      key += at < 0 ? keyPart(column.type, false, this.cells[place] as Cell) : packedKeyPart(column, this.packed, at);
     }
     return isRow || given.names.length === keyPlaces.length ? key : surplusInKey(table);
   }
@@ -213,7 +199,7 @@ export class RowCells {
     for (let place = 0; place < columns.length; place++) {
       const at = offsets[place] as number;
       const cell = cells[place];
-      if (packed !== null && at >= 0) {
+      if (at >= 0) {
         const isJson = (columns[place] as Column).type === 'json' && packed.bytes[at] !== tags.null;
         if (isJson) writeJsonCell(writer, packed, at);
         else writer.range(packed.data, at, cellEnd(packed.data, at));

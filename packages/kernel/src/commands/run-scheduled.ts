@@ -18,6 +18,7 @@ import { findRetry, joinQueue, leaveQueue, retriedUntil, type RetryCause } from 
 import { callOf, readTimer, type TimerRow } from './timer-row.ts';
 import { applyTransaction } from './transaction.ts';
 import { beginCommand, spend } from './write-limits.ts';
+import { parseCommand } from '../shapes/parse-command.ts';
 
 /** Undefined only if memory is damaged, which must not stop the replica before the comparison with its peers. */
 function transactionOf(draft: Draft, tenantId: number, packed: Uint8Array): Transaction | undefined {
@@ -39,8 +40,9 @@ export interface DueCall {
 /** Gives the run of a due call. Without one, the timer stays due. */
 export type RunOf = (due: DueCall) => TimerRun | undefined;
 
-function run(draft: Draft, transaction: Transaction | undefined): KernelError | undefined {
-  if (transaction === undefined) return invalidInLog('commands');
+function run(draft: Draft, stored: Transaction | undefined): KernelError | undefined {
+  if (stored === undefined) return invalidInLog('commands');
+  const transaction = parseCommand(stored);
   beginCommand(draft);
   const error = applyTransaction(draft, transaction);
   if (error !== undefined) draft.result = undefined;

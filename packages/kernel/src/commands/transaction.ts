@@ -6,12 +6,12 @@ import { applyRowCommand, checkedKey } from './apply-row.ts';
 import { readProblem } from './check-read.ts';
 import { guardFailure } from './guard.ts';
 import { shownKey } from '../values/shown-key.ts';
-import type { CommandOf, Precondition, Read, Transaction, TransactionPart } from '../command.ts';
+import type { Parsed, Precondition, Read, Transaction, TransactionPart } from '../command.ts';
 import type { Draft } from '../state/draft.ts';
 import type { KernelError } from '../error.ts';
 import { returnedBytesMax, transactionPartsMax } from '../limits.ts';
 import type { CommandResult } from '../outcome.ts';
-import type { Fields } from '../values/packed-fields.ts';
+import type { PackedFields } from '../values/packed-fields.ts';
 import { callFailure } from '../rejections/reject-call.ts';
 import { tenantNotFound } from '../rejections/reject-schema.ts';
 import { reserveReturned } from './write-limits.ts';
@@ -21,7 +21,7 @@ import { within } from '../rejections/stored-rejection.ts';
 // A transaction runs under a savepoint, which its first rejection rolls back.
 
 /** Why a precondition does not hold. */
-function objection(draft: Draft, tenantId: number, condition: Precondition<Fields>): KernelError | undefined {
+function objection(draft: Draft, tenantId: number, condition: Precondition<PackedFields>): KernelError | undefined {
   const table = draft.table(tenantId, condition.table);
   if (table === undefined) return draft.missingTable(tenantId, condition.table);
   const key = checkedKey(table, condition.key, draft.version);
@@ -50,7 +50,7 @@ interface PartHandler<C> {
 const rowHandler = { apply: applyRowCommand, needsSavepoint: false };
 const bulkHandler = { apply: applyBulkCommand, needsSavepoint: true };
 
-const partHandlers: { readonly [Type in TransactionPart['type']]: PartHandler<CommandOf<Type>> } = {
+const partHandlers: { readonly [Type in TransactionPart['type']]: PartHandler<Parsed<Type>> } = {
   Insert: rowHandler,
   Update: rowHandler,
   Upsert: rowHandler,
@@ -65,53 +65,57 @@ const partHandlers: { readonly [Type in TransactionPart['type']]: PartHandler<Co
   Cancel: { apply: applyCancel, needsSavepoint: false },
 };
 
-export const handlerOf = (command: TransactionPart<Fields>) =>
+export const handlerOf = (command: TransactionPart<PackedFields>) =>
   partHandlers[command.type] as PartHandler<typeof command>;
 
 /** Applies a command that a transaction could hold, outside a transaction. */
-export function applyAlone(draft: Draft, command: TransactionPart<Fields>): KernelError | undefined {
+export function applyAlone(draft: Draft, command: TransactionPart<PackedFields>): KernelError | undefined {
   const { apply, needsSavepoint } = handlerOf(command);
   return needsSavepoint ? draft.atomically(apply, command) : apply(draft, command);
 }
 
-export function applyTransaction(draft: Draft, command: Transaction<Fields>): KernelError | undefined {
+export function applyTransaction(draft: Draft, command: Transaction<PackedFields>): KernelError | undefined {
   const { tenantId, if: conditions, commands } = command;
   assert(conditions.length <= transactionPartsMax, 'a transaction has a bounded number of preconditions');
   assert(commands.length <= transactionPartsMax, 'a transaction has a bounded number of commands');
   for (let i = 0; i < conditions.length; i++) {
-    const problem = objection(draft, tenantId, conditions[i] as Precondition<Fields>);
+    const problem = objection(draft, tenantId, conditions[i] as Precondition<PackedFields>);
     if (problem !== undefined) return staleRead(draft, command) ?? within(`if[${i}]`, problem);
   }
   const isPlain = command.reads === undefined && command.result === undefined;
   const isSimple =
     commands.length === 0 ||
-    (isPlain && commands.length === 1 && !handlerOf(commands[0] as TransactionPart<Fields>).needsSavepoint);
+    (isPlain && commands.length === 1 && !handlerOf(commands[0] as TransactionPart<PackedFields>).needsSavepoint);
   return isSimple ? applyParts(draft, command) : draft.atomically(applyParts, command);
 }
 
-const noReads: readonly Read[] = [];
+const noReads: readonly never[] = [];
 
 /** A precondition may have been computed from a read that has changed. Its failure then says nothing about a new run. */
-function staleRead(draft: Draft, { tenantId, reads = noReads }: Transaction<Fields>): KernelError | undefined {
-  for (let i = 0; i < reads.length && ((reads[i] as Read<Fields>).after ?? 0) === 0; i++) {
-    const problem = readProblem(draft, tenantId, reads[i] as Read<Fields>, null);
+function staleRead(draft: Draft, { tenantId, reads = noReads }: Transaction<PackedFields>): KernelError | undefined {
+  for (let i = 0; i < reads.length && ((reads[i] as Read<PackedFields>).after ?? 0) === 0; i++) {
+    const problem = readProblem(draft, tenantId, reads[i] as Read<PackedFields>, null);
     if (problem !== undefined) return within(`reads[${i}]`, problem);
   }
   return undefined;
 }
 
-function applyParts(draft: Draft, transaction: Transaction<Fields>): KernelError | undefined {
+function applyParts(draft: Draft, transaction: Transaction<PackedFields>): KernelError | undefined {
   const { tenantId, commands, reads = noReads } = transaction;
   const results = new Array<CommandResult | null>(commands.length);
   let next = 0;
   for (let i = 0; ; i++) {
     // No read is skipped, even if it claims to follow more commands than there are.
-    for (; next < reads.length && (i === commands.length || ((reads[next] as Read<Fields>).after ?? 0) <= i); next++) {
-      const problem = readProblem(draft, tenantId, reads[next] as Read<Fields>, i === 0 ? null : results[i - 1]);
+    for (
+      ;
+      next < reads.length && (i === commands.length || ((reads[next] as Read<PackedFields>).after ?? 0) <= i);
+      next++
+    ) {
+      const problem = readProblem(draft, tenantId, reads[next] as Read<PackedFields>, i === 0 ? null : results[i - 1]);
       if (problem !== undefined) return within(`reads[${next}]`, problem);
     }
     if (i === commands.length) break;
-    const each = commands[i] as TransactionPart<Fields>;
+    const each = commands[i] as TransactionPart<PackedFields>;
     assert(each.tenantId === tenantId, 'a transaction is about one tenant');
     const { deferredCount } = draft;
     const problem = handlerOf(each).apply(draft, each);
@@ -129,7 +133,7 @@ function applyParts(draft: Draft, transaction: Transaction<Fields>): KernelError
 const resultOverheadBytes = 32;
 
 /** The result has the form of a returned row, so the limits of replies and the erasure of deleted tenants cover it. */
-function endRun(draft: Draft, { tenantId, failure }: Transaction<Fields>, json: string): KernelError | undefined {
+function endRun(draft: Draft, { tenantId, failure }: Transaction<PackedFields>, json: string): KernelError | undefined {
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
   if (failure !== undefined) return callFailure(tenantId, failure, json);
   if (json === '') return undefined;

@@ -18,6 +18,7 @@ import { foldingOf } from '../values/case-folding.ts';
 import type { RowView } from '../values/row-view.ts';
 import type { Row } from '../values/value.ts';
 import { RowCells } from './row-cells.ts';
+import { parseFields } from '../shapes/parse-command.ts';
 
 // Stores or removes one row, with all that follows from it. Everything is checked before anything changes. The table's rows change
 // last, because that invalidates the old row's view.
@@ -169,14 +170,14 @@ export function setColumns(
   set: Row,
   expiresAt: number | undefined,
 ): Failure {
-  const invalid = ownCells.fillSet(table, set);
+  const invalid = ownCells.fillSet(table, parseFields(table.name, set));
   ownCells.write(record.begin(draft.position, expiresAt), table, old);
   return invalid ?? writeRow(draft, table, key, old, true);
 }
 
 /** Adds a row for the kernel itself, even if the tenant or the cluster is full. */
 export function addInternalRow(draft: Draft, table: TableState, key: string, row: Row): void {
-  const invalid = ownCells.fillRow(table, row, draft);
+  const invalid = ownCells.fillRow(table, parseFields(table.name, row), draft);
   ownCells.write(record.begin(draft.position, undefined), table, null);
   const failure = invalid ?? writeRow(draft, table, key, null, true);
   assert(failure === undefined, 'an internal row fits its table');

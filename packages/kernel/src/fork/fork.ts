@@ -11,6 +11,7 @@ import { recall } from '../state/idempotency.ts';
 import type { KernelState } from '../state/state.ts';
 import { utf8Key } from '../values/key.ts';
 import { Recording } from './recording.ts';
+import { parseCommand } from '../shapes/parse-command.ts';
 
 /** The op that a fork stands for. */
 export interface ForkedOp {
@@ -47,7 +48,7 @@ export class Fork {
   apply(command: ClientCommand): void {
     const { draft } = this;
     const { position, op, timestamp, version } = draft;
-    applyOne(draft, { position: position + 1, op, timestamp, session: 0, command, version });
+    applyOne(draft, { position: position + 1, op, timestamp, session: 0, command: parseCommand(command), version });
   }
 
   /** Passes over commands that no function can see. */

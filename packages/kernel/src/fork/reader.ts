@@ -11,6 +11,7 @@ import { namedKey, tenantKey } from '../values/key.ts';
 import type { Row } from '../values/value.ts';
 import { typesProblem } from '../constraints/expected-types.ts';
 import type { ExpectedTypes } from '../values/column-types.ts';
+import { parseFields } from '../shapes/parse-command.ts';
 
 /** How a function reads one tenant's tables. */
 export interface Reader {
@@ -101,7 +102,7 @@ export class StateReader implements Reader {
     const table = state.tables.get(namedKey(tenantId, name));
     if (table === undefined)
       return err(findTenant(state, tenantId) ? tableNotFound(tenantId, name) : tenantNotFound(tenantId));
-    const key = checkedKey(table, fields);
+    const key = checkedKey(table, parseFields(name, fields));
     if (typeof key !== 'string') return err(key);
     const row = table.rows.get(key);
     return ok(row === undefined ? null : showRow(table.columns, row));

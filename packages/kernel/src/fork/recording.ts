@@ -12,6 +12,7 @@ import type { Row } from '../values/value.ts';
 import type { Reader } from './reader.ts';
 import { typesProblem } from '../constraints/expected-types.ts';
 import type { ExpectedTypes } from '../values/column-types.ts';
+import { parseCommand, parseFields } from '../shapes/parse-command.ts';
 
 /** Runs a mutation's reads and writes on a fork, and records them as the parts of a Transaction. It must end at the first error. */
 export class Recording implements Reader {
@@ -43,7 +44,7 @@ export class Recording implements Reader {
     const { draft, tenantId } = this;
     const table = draft.table(tenantId, name);
     if (table === undefined) return err(draft.missingTable(tenantId, name));
-    const key = checkedKey(table, fields, draft.version);
+    const key = checkedKey(table, parseFields(name, fields), draft.version);
     if (typeof key !== 'string') return err(key);
     const row = table.rows.get(key);
     const digest = rowDigest(draft, row);
@@ -64,7 +65,8 @@ export class Recording implements Reader {
     const { draft } = this;
     assert(part.tenantId === this.tenantId, 'a transaction is about one tenant');
     const after = this.commands.push(part);
-    const problem = handlerOf(part).apply(draft, part);
+    const parsed = parseCommand(part);
+    const problem = handlerOf(parsed).apply(draft, parsed);
     const { result } = draft;
     draft.result = undefined;
     if (problem !== undefined) return err(problem);

@@ -3,6 +3,7 @@ import type { KernelState, TableState } from '../state/state.ts';
 import { namedKey } from '../values/key.ts';
 import type { Fields } from '../values/packed-fields.ts';
 import type { RowView } from '../values/row-view.ts';
+import { parseFields } from '../shapes/parse-command.ts';
 
 export interface PackedRowRead {
   readonly table: TableState;
@@ -21,6 +22,6 @@ export function findPackedRow(
   fields: Fields,
 ): PackedRowRead | undefined {
   const table = tables.get(namedKey(tenantId, name));
-  const key = table && checkedKey(table, fields);
+  const key = table && checkedKey(table, parseFields(name, fields));
   return table !== undefined && typeof key === 'string' ? { table, row: table.rows.get(key) ?? null } : undefined;
 }

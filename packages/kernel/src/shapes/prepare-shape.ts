@@ -47,6 +47,11 @@ function operatorsIn(where: Unknowns): (readonly [operator: string, operands: re
   });
 }
 
+export const whereShapeOf = (template: Where): WhereShape => ({
+  template,
+  runs: operatorsIn(template).map(([, { length }]) => length),
+});
+
 function slotOf(name: string, member: Member, value: unknown, type: unknown): Slot | null {
   const found = member.kind === 'where' ? operatorsIn(value as Unknowns) : [];
   if (!found.every(([, operands]) => operands.every((operand) => typeof operand === 'number'))) return null;
@@ -54,7 +59,7 @@ function slotOf(name: string, member: Member, value: unknown, type: unknown): Sl
     name,
     member,
     columns: member.kind === 'fields' ? new ColumnList(Object.keys(value as Unknowns)) : null,
-    where: member.kind === 'where' ? { template: value as Where, runs: found.map(([, { length }]) => length) } : null,
+    where: member.kind === 'where' ? whereShapeOf(value as Where) : null,
     operators: found.flatMap(([operator, operands]) => operands.map(() => operator)),
     position: itemPosition(name, type),
   };

@@ -1,6 +1,6 @@
 import { isNatural, requestBodyBytesMax } from '@kimberlite/base';
 import { int64At, tags } from '../codec/packed.ts';
-import type { ClientCommand } from '../command.ts';
+import type { ParsedCommand } from '../command.ts';
 import { conditionsMax } from '../limits.ts';
 import type { Query } from '../query/query-types.ts';
 import { containsLengthMax } from '../validation/validate-where.ts';
@@ -15,10 +15,11 @@ type Item = Record<string, unknown>;
 
 const none: readonly never[] = [];
 
-/**
- * An item with its constants. All writes to tables have the same members in the same order, absent ones as undefined, so that
- * the engine sees one class of object wherever the kernel reads them.
- */
+/** A search is planned for its operands, so its `where` stays plain. Any other is a guard on one row. */
+export const isSearch = (type: unknown): boolean =>
+  type === 'UpdateWhere' || type === 'DeleteWhere' || type === 'Query';
+
+/** An item with its constants. */
 function blank(shape: PreparedShape, tenantId: number): Item {
   const { type, table, query, types } = shape;
   if (query !== undefined) return { ...query, tenantId };
@@ -39,7 +40,12 @@ function blank(shape: PreparedShape, tenantId: number): Item {
     };
   }
   if (type === 'Schedule') return { type, tenantId, if: none, commands: none, ifNotExists: shape.ifNotExists, types };
-  if (table === undefined) return { type, tenantId };
+  return table === undefined ? { type, tenantId } : blankWrite(shape, tenantId);
+}
+
+/** All writes have the same members in the same order, so that the engine sees one class of object wherever they are read. */
+export function blankWrite(shape: Partial<PreparedShape>, tenantId: unknown): Item {
+  const { type, table, types } = shape;
   return {
     type,
     tenantId,
@@ -98,8 +104,8 @@ export class CallReader {
   }
 
   /** The call at `at`, whose fields are views of the request. Null if it is malformed. */
-  readCommand(shapes: readonly PreparedShape[], at: number): ClientCommand | null {
-    return this.read(shapes, at, positions.alone) as ClientCommand | null;
+  readCommand(shapes: readonly PreparedShape[], at: number): ParsedCommand | null {
+    return this.read(shapes, at, positions.alone) as ParsedCommand | null;
   }
 
   /** The same for a query, which is plain data. */
@@ -192,8 +198,7 @@ export class CallReader {
       if (operators[i] === 'contains' && this.at - at > containsLengthMax) return undefined;
     }
     const packed = new PackedWhere(where as WhereShape, bytes, this.data, from);
-    if (type !== 'UpdateWhere' && type !== 'DeleteWhere' && type !== 'Query') return packed;
-    // A search is planned for its operands, which the planner takes as values.
+    if (!isSearch(type)) return packed;
     this.decodedBytes += useBytes + this.at - from;
     return plainWhere(packed);
   }

@@ -1,4 +1,5 @@
 import { encodeUtf8 } from '@kimberlite/base';
+import { ColumnList } from '../values/packed-fields.ts';
 import { type CallShape, checkShape } from './shape.ts';
 
 // Finds the shape of a call while its values are written, without building anything. Each name or constant of the call is a
@@ -35,8 +36,8 @@ export class Step {
   /** The child that was taken last. Most nodes have only one, and then need no map. */
   private last: Step | null = null;
   private children: Map<unknown, Step> | null = null;
-  private knownShape: KnownShape | null | undefined;
-  private knownHeading: Heading | undefined;
+  /** What the steps up to here stand for. Its type depends on the root. */
+  known: unknown;
 
   constructor(parent: Step | null, token: unknown) {
     this.parent = parent;
@@ -66,19 +67,32 @@ export class Step {
     return tokens.reverse();
   }
 
-  /** The shape whose members are the steps up to here. Null if it is invalid. */
-  shape(): KnownShape | null {
-    if (this.knownShape !== undefined) return this.knownShape;
-    const text = encodeUtf8(jsonOf([openRecord, ...this.tokens(), close].values()));
-    const shape = text.length > shapeBytesMax ? null : checkShape(text);
+  /** The record whose members are the steps up to here. */
+  json(): string {
+    const text = jsonOf([openRecord, ...this.tokens(), close].values());
     weight += text.length / 4;
-    this.knownShape = shape && { text, ...shape };
-    return this.knownShape;
+    return text;
+  }
+
+  /** The same as a shape. Null if it is invalid. */
+  shape(): KnownShape | null {
+    if (this.known !== undefined) return this.known as KnownShape | null;
+    const text = encodeUtf8(this.json());
+    const shape = text.length > shapeBytesMax ? null : checkShape(text);
+    return (this.known = shape && { text, ...shape });
+  }
+
+  /** The columns that are the steps up to here, after the name of their table. */
+  columns(): ColumnList {
+    if (this.known !== undefined) return this.known as ColumnList;
+    const names = this.tokens().slice(1) as string[];
+    weight += 1 + names.length / 8;
+    return (this.known = new ColumnList(names));
   }
 
   /** The heading whose shapes are the steps up to here. */
   heading(): Heading {
-    if (this.knownHeading !== undefined) return this.knownHeading;
+    if (this.known !== undefined) return this.known as Heading;
     const texts = (this.tokens() as KnownShape[]).map(({ text }) => text);
     const bytes = new Uint8Array(texts.reduce((sum, { length }) => sum + 2 + length, 1));
     bytes[0] = texts.length;
@@ -89,8 +103,7 @@ export class Step {
       at += 2 + text.length;
     }
     weight += bytes.length / bytesPerUnit;
-    this.knownHeading = { id: ++headings, bytes };
-    return this.knownHeading;
+    return (this.known = { id: ++headings, bytes });
   }
 }
 
@@ -106,13 +119,11 @@ function jsonOf(tokens: Iterator<unknown>): string {
   return token === openRecord ? `{${items.join()}}` : `[${items.join()}]`;
 }
 
-/** The first steps of shapes and of headings. */
-export interface Roots {
-  readonly shapes: Step;
-  readonly headings: Step;
-}
+/** The first steps of each kind of path. */
+export type Roots = Readonly<Record<'shapes' | 'headings' | 'columns' | 'guards', Step>>;
 
-const newRoots = (): Roots => ({ shapes: new Step(null, null), headings: new Step(null, null) });
+const root = (): Step => new Step(null, null);
+const newRoots = (): Roots => ({ shapes: root(), headings: root(), columns: root(), guards: root() });
 let roots = newRoots();
 
 export function currentRoots(): Roots {

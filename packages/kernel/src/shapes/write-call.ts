@@ -4,6 +4,7 @@ import { columnsMax, conditionsMax } from '../limits.ts';
 import type { Unknowns } from '../validation/validate-value.ts';
 import { containsLengthMax } from '../validation/validate-where.ts';
 import { isRecord } from '../values/canonical-json.ts';
+import { writeScalar } from '../values/packed-fields.ts';
 import {
   commandMembers,
   itemPosition,
@@ -53,6 +54,13 @@ export class CallWriter {
   /** The same for a query. */
   writeQuery(query: unknown): Heading | null {
     return this.write(query, positions.query, undefined, true);
+  }
+
+  /** Writes only the operands of a `where`, and returns the end of its steps. Null if it has no shape. */
+  writeWhere(from: Step, where: unknown): Step | null {
+    this.values.reset();
+    this.stepsLeft = stepsMax;
+    return this.where(from, where, 0);
   }
 
   private write(call: unknown, position: number, idempotencyId: unknown, takesWhere: boolean): Heading | null {
@@ -227,25 +235,17 @@ export class CallWriter {
       if (!Number.isFinite(value)) return false;
     } else if (typeof value === 'string') {
       if (!this.fits(value.length) || !isWellFormed(value)) return false;
-    } else if (typeof value === 'bigint') return depth === 0 && this.bigint(value);
-    else if (value instanceof Uint8Array) {
+    } else if (typeof value === 'bigint') {
+      if (depth > 0 || BigInt.asIntN(64, value) !== value) return false;
+    } else if (value instanceof Uint8Array) {
       if (depth > 0 || !this.fits(value.length)) return false;
     } else if (value !== null && typeof value !== 'boolean') return depth < nestingMax && this.json(value, depth + 1);
-    values.cell(value);
+    writeScalar(values, value);
     return true;
   }
 
   private fits(bytes: number): boolean {
     return this.values.length + bytes <= expandedBytesMax;
-  }
-
-  private bigint(value: bigint): boolean {
-    if (BigInt.asIntN(64, value) !== value) return false;
-    const { values } = this;
-    const at = values.length;
-    values.cell(value);
-    if (values.bytes[at] === tags.safeInt) values.bytes[at] = tags.smallBigint;
-    return true;
   }
 
   private json(value: unknown, depth: number): boolean {

@@ -1,13 +1,14 @@
 import { decodeUtf8 } from '@kimberlite/base';
 import { cellEnd, int64At, type PackedWriter, SelfPacking, tags } from '../codec/packed.ts';
 import { type Packed, readCell } from './row-view.ts';
-import type { Column, Row, Value } from './value.ts';
+import type { Cell, Column, Row, Value } from './value.ts';
 
 /** The column names that the calls of one shape share, and their places in the table that such a call last wrote to. */
 export class ColumnList {
   readonly names: readonly string[];
   private columns: readonly Column[] | null = null;
   private places: readonly number[] = [];
+  private order: readonly number[] | undefined;
 
   constructor(names: readonly string[]) {
     this.names = names;
@@ -24,11 +25,17 @@ export class ColumnList {
     }
     return this.places;
   }
+
+  /** The indexes of the names in ascending order of name. */
+  sortedOrder(): readonly number[] {
+    const { names } = this;
+    return (this.order ??= [...names].sort().map((name) => names.indexOf(name)));
+  }
 }
 
 /**
- * A row, key or assignment of a command, left in the request that carried it: one packed value per name, in the order of
- * the names. The decoder must have validated the names and values as `checkRow` does.
+ * A row, key or assignment of a parsed command: one packed value per name, in the order of the names. They may be a view of
+ * the request that carried them, and are valid by the rules of `checkRow`.
  */
 export class PackedFields extends SelfPacking {
   /** Commands of one shape share this array. */
@@ -37,21 +44,15 @@ export class PackedFields extends SelfPacking {
   /** A view with the same offsets as `bytes`. */
   readonly data: DataView;
   readonly from: number;
-  readonly list: ColumnList | null;
+  readonly list: ColumnList;
 
-  constructor(
-    names: readonly string[],
-    bytes: Uint8Array,
-    data: DataView,
-    from: number,
-    list: ColumnList | null = null,
-  ) {
+  constructor(names: readonly string[], bytes: Uint8Array, data: DataView, from: number, list?: ColumnList | null) {
     super();
     this.names = names;
     this.bytes = bytes;
     this.data = data;
     this.from = from;
-    this.list = list;
+    this.list = list ?? new ColumnList(names);
   }
 
   /** Writes what packing the decoded row would, so that a command's hash does not depend on how it was sent. */
@@ -61,7 +62,7 @@ export class PackedFields extends SelfPacking {
     for (let i = 0; i < names.length; i++) offsets.push(packedEnd(data, offsets[i] as number));
     writer.u8(tags.record);
     writer.u32(names.length);
-    for (const i of sortedOrder(names)) {
+    for (const i of this.list.sortedOrder()) {
       const at = offsets[i] as number;
       const isSmallBigint = data.getUint8(at) === tags.smallBigint;
       writer.text(names[i] as string);
@@ -71,16 +72,11 @@ export class PackedFields extends SelfPacking {
   }
 }
 
-const orders = new WeakMap<readonly string[], readonly number[]>();
-
-/** The indexes of the names in ascending order of name. */
-function sortedOrder(names: readonly string[]): readonly number[] {
-  let order = orders.get(names);
-  if (order === undefined) {
-    order = names.map((_, i) => i).sort((a, b) => ((names[a] as string) < (names[b] as string) ? -1 : 1));
-    orders.set(names, order);
-  }
-  return order;
+/** Writes a value of a call. Unlike a stored cell, a small bigint stays distinct from a number. */
+export function writeScalar(writer: PackedWriter, value: Cell): void {
+  const at = writer.length;
+  writer.cell(value);
+  if (typeof value === 'bigint' && writer.bytes[at] === tags.safeInt) writer.bytes[at] = tags.smallBigint;
 }
 
 /** The offset after the valid value of a call at `at`. */

@@ -3,7 +3,7 @@ import { int64At, type PackedWriter, SelfPacking, tags } from '../codec/packed.t
 import { packedEnd } from './packed-fields.ts';
 import type { Packed } from './row-view.ts';
 
-/** A message, left in the request that carried it. The decoder must have validated it as JSON. */
+/** The message of a parsed command. It is valid JSON. */
 export class PackedJson extends SelfPacking {
   readonly bytes: Uint8Array;
   readonly data: DataView;

@@ -6,11 +6,11 @@ import { packedEnd, packedValue } from './packed-fields.ts';
 export interface WhereShape {
   /** Each operand is a number here. */
   readonly template: Where;
-  /** The number of operands of each operator, in order. Only `in` has other than one. */
-  readonly runs: readonly number[];
+  /** The number of operands of each operator, in order. Null if the conditions have no shape: the template then holds the operands. */
+  readonly runs: readonly number[] | null;
 }
 
-/** The `where` of a command, with its operands left in the request that carried it. They are valid, and no lists or records. */
+/** The guard of a parsed command: its shape, and a valid packed scalar for each number in the template. */
 export class PackedWhere extends SelfPacking {
   readonly shape: WhereShape;
   readonly bytes: Uint8Array;
@@ -31,8 +31,8 @@ export class PackedWhere extends SelfPacking {
 }
 
 /** The conditions as an object. */
-export function plainWhere(where: Where | PackedWhere): Where {
-  if (!(where instanceof PackedWhere)) return where;
+export function plainWhere(where: PackedWhere): Where {
+  if (where.shape.runs === null) return where.shape.template;
   let at = where.from;
   const fill = (template: unknown): unknown => {
     if (typeof template === 'number') {

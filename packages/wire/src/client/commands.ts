@@ -8,12 +8,14 @@ import {
   type Result,
 } from '@kimberlite/base';
 import {
-  type ClientCommand,
+  type ParsedCommand,
   type Command,
   type CommandInput,
   type KernelError,
   type LoggedCommand,
+  type Parsed,
   type Query,
+  parseCommand,
   plainCommand,
   validate,
 } from '@kimberlite/kernel';
@@ -88,7 +90,7 @@ export interface Body<C> {
 }
 
 /** A command in a request. A compact one is already validated. */
-export type BodyCommand = ClientCommand | Unvalidated;
+export type BodyCommand = ParsedCommand | Unvalidated;
 
 /** The command as MessagePack would have delivered it. */
 const asPlain = (command: BodyCommand): unknown =>
@@ -149,6 +151,10 @@ export function decodeQuery(body: Uint8Array, valuesMax?: number): Result<unknow
   return query === null ? wireError('shape', 'a compact query is malformed') : ok(query);
 }
 
+export const parsed = <C extends LoggedCommand>(
+  valid: Result<C, KernelError>,
+): Result<Parsed<C['type']>, KernelError> => (valid.ok ? ok(parseCommand(valid.value)) : valid);
+
 /** Why a request was not admitted: a malformed body, or its first invalid command. */
 export interface AdmissionError {
   readonly code: WireError['code'] | KernelError['code'];
@@ -159,13 +165,13 @@ export interface AdmissionError {
  * Decodes a request body and validates every command. This is the only validation between a client and the log; an
  * accepted body is replicated unchanged.
  */
-export function readCommands(body: Uint8Array): Result<Body<ClientCommand>, AdmissionError> {
+export function readCommands(body: Uint8Array): Result<Body<ParsedCommand>, AdmissionError> {
   const decoded = decodeBody(body, true);
   if (!decoded.ok) return decoded;
   const { commands, heapBytes, expandedBytes: expanded } = decoded.value;
-  const valid: ClientCommand[] = [];
+  const valid: ParsedCommand[] = [];
   for (const command of commands) {
-    const checked = command instanceof Unvalidated ? validate(unchained(command)) : ok(command);
+    const checked = command instanceof Unvalidated ? parsed(validate(unchained(command))) : ok(command);
     if (checked.ok) valid.push(checked.value);
     else {
       const { code, message } = checked.error;

@@ -1,12 +1,5 @@
 import { commandsPerRequestMax, ok, type Result } from '@kimberlite/base';
-import {
-  CallReader,
-  type ClientCommand,
-  type Fields,
-  PackedFields,
-  type PreparedShape,
-  type RowCommand,
-} from '@kimberlite/kernel';
+import { CallReader, type ParsedCommand, PackedFields, type PreparedShape, type RowCommand } from '@kimberlite/kernel';
 import { unpackViews } from '../encoding/msgpack.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 import { ByteReader } from './byte-reader.ts';
@@ -121,7 +114,7 @@ export class Unvalidated {
 
 export interface CompactBody {
   /** All but those in MessagePack are valid. Their fields, and all byte strings, are views of the body. */
-  readonly commands: readonly (ClientCommand | Unvalidated)[];
+  readonly commands: readonly (ParsedCommand | Unvalidated)[];
   /** An estimate of the memory that the commands keep alive. */
   readonly heapBytes: number;
   /** The bytes that the shaped calls stand for. */
@@ -143,12 +136,16 @@ function readFields(reader: ByteReader, data: DataView, names: readonly string[]
   return fields;
 }
 
-function readRowCommand(reader: ByteReader, data: DataView, { tenantId, shape }: Heading): RowCommand<Fields> | null {
+function readRowCommand(
+  reader: ByteReader,
+  data: DataView,
+  { tenantId, shape }: Heading,
+): RowCommand<PackedFields> | null {
   const { kind: type, table } = shape;
   if (type === 'Get') return null;
   const options = readRowOptions(reader, type);
   const fields = readFields(reader, data, shape.names);
-  let command: RowCommand<Fields>;
+  let command: RowCommand<PackedFields>;
   if (type === 'Update') command = { type, tenantId, table, key: fields, set: readFields(reader, data, shape.others) };
   else if (type === 'Delete') command = { type, tenantId, table, key: fields };
   else command = { type, tenantId, table, row: fields };
@@ -168,7 +165,7 @@ export function readCompactBody(
   const reader = new ByteReader(body, calls === null ? 1 : 2);
   const shapeLists: (readonly PreparedShape[])[] = [];
   const headings: Heading[] = [];
-  const commands: (ClientCommand | Unvalidated)[] = [];
+  const commands: (ParsedCommand | Unvalidated)[] = [];
   let values = 0;
   let heapBytes = body.length;
   let chained: boolean[] | undefined;

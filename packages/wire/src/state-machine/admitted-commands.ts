@@ -1,5 +1,5 @@
 import { type Checksum, requestQueueBytesMax } from '@kimberlite/base';
-import type { ClientCommand } from '@kimberlite/kernel';
+import type { ParsedCommand } from '@kimberlite/kernel';
 import { type Body, readCommands } from '../client/commands.ts';
 
 /** The cache's size in heap bytes. Only a full queue of small rows exceeds it, and some of those are then decoded again. */
@@ -8,12 +8,12 @@ const heapBytesMax = 4 * requestQueueBytesMax;
 const heapShareMax = 1 / 24;
 
 interface Entry {
-  body: Body<ClientCommand> | undefined;
+  body: Body<ParsedCommand> | undefined;
   readonly heapBytes: number;
 }
 
 export interface RequestContent {
-  readonly commands: readonly ClientCommand[];
+  readonly commands: readonly ParsedCommand[];
   /** The size to estimate costs by: that of the body, or what its shaped calls stand for. */
   readonly bytes: number;
   /** The heap that the decoded commands take, which grows with the number of their values. */
@@ -26,7 +26,7 @@ export interface Sent {
   readonly checksum: Checksum;
 }
 
-function readOrNothing(body: Uint8Array): Body<ClientCommand> {
+function readOrNothing(body: Uint8Array): Body<ParsedCommand> {
   const read = readCommands(body);
   return read.ok ? read.value : { commands: [], heapBytes: 0 };
 }
@@ -45,7 +45,7 @@ export class AdmittedCommands {
     this.heapBytesMax = Math.min(heapBytesMax, heapLimitBytes * heapShareMax);
   }
 
-  keep(checksum: Checksum, admitted: Body<ClientCommand>): void {
+  keep(checksum: Checksum, admitted: Body<ParsedCommand>): void {
     if (this.byChecksum.has(checksum)) return;
     this.byChecksum.set(checksum, { body: admitted, heapBytes: admitted.heapBytes });
     this.heapBytes += admitted.heapBytes;
@@ -55,12 +55,12 @@ export class AdmittedCommands {
     }
   }
 
-  peek(checksum: Checksum): readonly ClientCommand[] | undefined {
+  peek(checksum: Checksum): readonly ParsedCommand[] | undefined {
     return this.byChecksum.get(checksum)?.body?.commands;
   }
 
   /** The commands of a request, decoded again if they have left the cache. None if the body is invalid. */
-  bodyOf({ body, checksum }: Sent): Body<ClientCommand> {
+  bodyOf({ body, checksum }: Sent): Body<ParsedCommand> {
     return this.byChecksum.get(checksum)?.body ?? readOrNothing(body);
   }
 
@@ -79,7 +79,7 @@ export class AdmittedCommands {
     this.heapBytes = 0;
   }
 
-  take(checksum: Checksum): Body<ClientCommand> | undefined {
+  take(checksum: Checksum): Body<ParsedCommand> | undefined {
     const found = this.byChecksum.get(checksum);
     if (found === undefined) return undefined;
     this.byChecksum.delete(checksum);

@@ -17,7 +17,7 @@ import {
   branchOf,
   budgetUseBytes,
   callNotRun,
-  type ClientCommand,
+  type ParsedCommand,
   decoder,
   type Effect,
   encodeChunks,
@@ -29,7 +29,7 @@ import {
   isQueryAnswer,
   type KernelError,
   type KernelState,
-  type LoggedCommand,
+  type Parsed,
   nextExpiry,
   opQueryLimitReached,
   type Outcome,
@@ -62,6 +62,7 @@ import {
   decodeBody,
   encodeCommands,
   chainsOf,
+  parsed,
   readCommands,
   unchained,
 } from '../client/commands.ts';
@@ -121,7 +122,7 @@ interface Run {
 }
 
 /** Whether the outcome of a chained command halts its request. A call is logged as a transaction with a result, or as it came. */
-function isHalting(command: LoggedCommand, outcome: Outcome, version: number): boolean {
+function isHalting(command: Parsed, outcome: Outcome, version: number): boolean {
   if (outcome.ok || !isInForce('halted-requests', version)) return false;
   const isCall = command.type === 'Invoke' || (command.type === 'Transaction' && command.result !== undefined);
   return isCall && (outcome.error.code === 'Conflict' || isCrowdedOut(outcome.error));
@@ -129,7 +130,7 @@ function isHalting(command: LoggedCommand, outcome: Outcome, version: number): b
 
 const hasStableReplies = ({ version }: Run): boolean => isInForce('stable-replies', version);
 
-function noteOutcome(run: Run, command: LoggedCommand, outcome: Outcome): void {
+function noteOutcome(run: Run, command: Parsed, outcome: Outcome): void {
   const index = run.outcomes.push(outcome) - 1;
   if (!outcome.ok) return;
   const { result } = outcome;
@@ -140,7 +141,7 @@ function noteOutcome(run: Run, command: LoggedCommand, outcome: Outcome): void {
   }
 }
 
-function applyValid(run: Run, commands: readonly LoggedCommand[], when: When, session: SessionNumber): void {
+function applyValid(run: Run, commands: readonly Parsed[], when: When, session: SessionNumber): void {
   if (commands.length === 0) return;
   const first = run.state.position + 1;
   const { op, timestamp } = when;
@@ -148,11 +149,11 @@ function applyValid(run: Run, commands: readonly LoggedCommand[], when: When, se
   const batch = new Batch(run.state, run.outcomes.at(-1));
   let i = 0;
   for (; i < commands.length && !run.isHalted; i++) {
-    const command = commands[i] as LoggedCommand;
+    const command = commands[i] as Parsed;
     const isChained = chained?.[run.outcomes.length] === true;
     const owner = sender && ownerAt(sender, run.outcomes.length);
     const entry = { position: first + i, op, timestamp, session, command, version, isChained, owner };
-    const outcome = batch.apply(entry, owner && lateDenial(owner, command, batch));
+    const outcome = batch.applyParsed(entry, owner && lateDenial(owner, command, batch));
     noteOutcome(run, command, outcome);
     run.isHalted = isChained && isHalting(command, outcome, version);
   }
@@ -209,8 +210,8 @@ function rejectInvalid(run: Run, error: KernelError, when: When): void {
 }
 
 /** Applies queries one by one, and the commands between them in batches. */
-function applyAll(run: Run, commands: readonly Result<LoggedCommand, KernelError>[], request: AppliedRequest): void {
-  let writes: LoggedCommand[] = [];
+function applyAll(run: Run, commands: readonly Result<Parsed, KernelError>[], request: AppliedRequest): void {
+  let writes: Parsed[] = [];
   for (const command of commands) {
     if (command.ok && command.value.type !== 'Query' && !run.isHalted) {
       writes.push(command.value);
@@ -225,7 +226,7 @@ function applyAll(run: Run, commands: readonly Result<LoggedCommand, KernelError
   applyValid(run, writes, request, request.session);
 }
 
-type Logged = Pick<Body<Result<LoggedCommand, KernelError>>, 'commands' | 'chained'>;
+type Logged = Pick<Body<Result<Parsed, KernelError>>, 'commands' | 'chained'>;
 
 /** Decodes a request, and validates each command by the protocol version in force. */
 function readLogged(
@@ -243,7 +244,7 @@ function readLogged(
   if (!decoded.ok) return decoded;
   const items = decoded.value.commands;
   const chained = isInForce('chained-commands', version) ? chainsOf(decoded.value) : undefined;
-  const read = client === systemClient ? readInternal : (value: unknown) => validateInVersion(value, version);
+  const read = client === systemClient ? readInternal : (value: unknown) => parsed(validateInVersion(value, version));
   const commands = items.map((item) =>
     item instanceof Unvalidated ? read(chained === undefined ? item.value : unchained(item)) : ok(item),
   );
@@ -253,7 +254,7 @@ function readLogged(
 function apply(
   state: KernelState,
   request: AppliedRequest,
-  admitted: Body<ClientCommand> | undefined,
+  admitted: Body<ParsedCommand> | undefined,
 ): Applied<KernelState> {
   const version = request.version ?? firstVersion;
   const isCompactRequest = isCompact(request.body) && isInForce('compact-requests', version);
@@ -334,7 +335,7 @@ export interface KernelStateMachine extends StateMachine<KernelState>, ChangeFee
   /** Whether the body has a command that is valid only under a later protocol version. */
   readonly needsUpgrade?: (body: Uint8Array, versionInForce: number) => boolean;
   /** The commands of an admitted request. */
-  readonly bodyOf: (request: Sent) => Body<ClientCommand>;
+  readonly bodyOf: (request: Sent) => Body<ParsedCommand>;
   readonly heapModel: HeapModel<KernelState>;
   readonly access: AccessPolicy<KernelState>;
 }

@@ -3,6 +3,7 @@ import {
   type ClientCommand,
   type KernelError,
   type Outcome,
+  plainCommand,
   validate,
   validateInVersion,
   withVersion1Wording,
@@ -39,7 +40,8 @@ export function explainedReply(
       return isInForce('stable-replies', version) ? outcome : withVersion1Wording(outcome);
     const { at } = checked.error;
     const path = 'path' in checked.error ? checked.error.path : '';
-    const { message } = explainRejection(command, checked.error, newestFeature(command)?.version ?? version + 1);
+    const needed = newestFeature(plainCommand(command) as ClientCommand)?.version ?? version + 1;
+    const { message } = explainRejection(command, checked.error, needed);
     return {
       ok: false,
       position: outcome.position,
