@@ -2,6 +2,7 @@ import {
   type CommandInput,
   conditionsMax,
   isRecord,
+  operatorRules,
   type QueryInput,
   type Row,
   toJson,
@@ -55,11 +56,11 @@ function mappingOf(database: Executor, { name, columns, primaryKey }: StepTable)
   return schemaMapping(definition, { ints: internals.get(database)?.ints ?? 'auto' });
 }
 
-/** At least the number of conditions that validation counts. A `contains` counts as four. */
-function conditionsIn(where: unknown): number {
+/** At least the number of conditions that validation counts. */
+function weightOf(where: unknown): number {
   if (!isRecord(where) && !Array.isArray(where)) return 0;
   return Object.entries(where).reduce(
-    (sum, [name, each]) => sum + (name === 'contains' ? 4 : 1) + conditionsIn(each),
+    (sum, [name, each]) => sum + (operatorRules(name)?.weight ?? 1) + weightOf(each),
     0,
   );
 }
@@ -144,7 +145,7 @@ export class Backfill {
       const used = new Set(Object.keys(this.fill.backfill));
       const set = await this.valuesOf(key, conditionsLeft > 0 ? noting(show(row), used) : show(row));
       const guard = conditionsLeft > 0 ? this.guardOf(row, used) : null;
-      conditionsLeft -= conditionsIn(guard);
+      conditionsLeft -= weightOf(guard);
       const where = conditionsLeft < 0 ? null : guard;
       if (where !== null) guards.push({ table, key, where, nulls: 'lowest' });
       commands.push({ type: 'Update', table, key, set, ...(where === null && { ifVersion: Number($version) }) });

@@ -3,12 +3,12 @@ import {
   type CommandInput,
   type CommandResult,
   isRecord,
+  mapRecord,
   type Precondition,
   type Row,
 } from '@kimberlite/kernel';
 import type { TransactionResult, WriteOptions, WriteResult } from '../calls/call-types.ts';
 import { checkCommand } from '../calls/command-guards.ts';
-import { mapRecord } from '../calls/convert-input.ts';
 import type { Executor } from '../calls/executor.ts';
 import type { Timing } from '../calls/timer-types.ts';
 import type { Dated, Fields, Known, Returned, RowInput, WhereInput } from '../calls/typed-rows.ts';

@@ -1,5 +1,16 @@
-import { nestingMax } from '@kimberlite/base';
-import { type ChangeFilter, isRecord, type Where } from '@kimberlite/kernel';
+import {
+  type ChangeFilter,
+  isKeyword,
+  isRecord,
+  mapList,
+  mapOperands,
+  mapRecord,
+  omitted,
+  VisitLimit,
+  visitWhere,
+  type Where,
+  type WhereVisitor,
+} from '@kimberlite/kernel';
 import { validateQuery } from '@kimberlite/wire/client';
 import { KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';
@@ -9,9 +20,7 @@ import { toIsoTime, toMicros } from './dates.ts';
 // passes through unchanged, so that validation words the error. The caller's objects are never modified.
 
 /** How the conditions on one table, or on its groups, are converted. */
-export interface Conditions {
-  /** Converts the members of a `where`, but not the conditions nested in it. */
-  readonly level: (level: unknown) => unknown;
+export interface Conditions extends WhereVisitor {
   /** The conversion for the table that a relation, or a path to one, leads to. */
   readonly related: (path: string) => Conditions;
   /** The conversion for the `having` of this query. */
@@ -29,80 +38,21 @@ export interface Conversion {
   readonly omitsUndefined: boolean;
 }
 
-/** Returned to {@link mapRecord} to remove a member. */
-export const omitted = Symbol();
-
-const { hasOwnProperty } = Object.prototype;
-
-/** Returns the same object if no member changes. */
-export function mapRecord(record: unknown, convert: (member: unknown, name: string) => unknown): unknown {
-  if (!isRecord(record)) return record;
-  let copy: Record<string, unknown> | undefined;
-  // Unlike `Object.keys`, this loop needs neither a list nor a lookup for each member.
-  for (const name in record) {
-    if (!hasOwnProperty.call(record, name)) continue;
-    const member = record[name];
-    const converted = convert(member, name);
-    if (Object.is(converted, member)) continue;
-    copy ??= { ...record };
-    if (converted === omitted) delete copy[name];
-    else copy[name] = converted;
-  }
-  return copy ?? record;
-}
-
-const mapList = (list: unknown, convert: (item: unknown) => unknown): unknown =>
-  Array.isArray(list) ? list.map((item) => convert(item)) : list;
-
-/** Well above the conditions that validation accepts. It ends the walk of a `where` that contains itself. */
-const visitedConditionsMax = 2_048;
-
-/** Converts a `where` and each one nested in it, innermost first. */
-export function mapWhere(where: unknown, outermost: Conditions): unknown {
-  let left = visitedConditionsMax;
-  const visit = (level: unknown, conditions: Conditions, depth: number): unknown =>
-    conditions.level(
-      mapRecord(level, (member, name) => {
-        if (--left < 0 || depth > nestingMax) return member;
-        if (name === 'not') return visit(member, conditions, depth + 1);
-        if (name === 'and' || name === 'or') return mapList(member, (item) => visit(item, conditions, depth + 1));
-        if (!isRecord(member) || !('some' in member || 'none' in member)) return member;
-        return mapRecord(member, (tested) => visit(tested, conditions.related(name), depth + 1));
-      }),
-    );
-  return visit(where, outermost, 0);
-}
-
 /** Converts the conditions at every level of a `with`. */
-function mapWith(wanted: unknown, outermost: Conditions): unknown {
-  let left = visitedConditionsMax;
-  const visit = (level: unknown, conditions: Conditions, depth: number): unknown =>
-    mapRecord(level, (query, relation) =>
-      mapRecord(query, (member, name) => {
-        if (--left < 0 || depth > nestingMax) return member;
-        if (name === 'where') return mapWhere(member, conditions.related(relation));
-        return name === 'with' ? visit(member, conditions.related(relation), depth + 1) : member;
-      }),
-    );
-  return visit(wanted, outermost, 0);
-}
-
-/** Applies `convert` to a bare value, or to every operand of a condition. */
-function mapOperands(condition: unknown, convert: (operand: unknown) => unknown): unknown {
-  if (!isRecord(condition)) return convert(condition);
-  return mapRecord(condition, (operand, operator) =>
-    operator === 'in' ? mapList(operand, convert) : convert(operand),
+const mapWith = (wanted: unknown, conditions: Conditions, limit = new VisitLimit(), depth = 0): unknown =>
+  mapRecord(wanted, (query, relation) =>
+    mapRecord(query, (member, name) => {
+      if (!limit.admits(depth)) return member;
+      if (name === 'where') return visitWhere(member, conditions.related(relation), limit);
+      return name === 'with' ? mapWith(member, conditions.related(relation), limit, depth + 1) : member;
+    }),
   );
-}
 
 const isoValue = (value: unknown, column: string): unknown =>
   value instanceof Date ? toIsoTime(value, column) : value;
 
 const isoConditions: Conditions = {
-  level: (level) =>
-    mapRecord(level, (condition, column) =>
-      column === 'not' ? condition : mapOperands(condition, (operand) => isoValue(operand, column)),
-    ),
+  condition: (given, column) => mapOperands(given, (operand) => isoValue(operand, column)),
   related: () => isoConditions,
   grouped: () => isoConditions,
 };
@@ -133,7 +83,7 @@ function ignoresNullRule(where: unknown): boolean {
   if (!isRecord(where)) return false;
   for (const name in where) {
     const condition = where[name];
-    if (name === 'and' || name === 'or' || name === 'not') return false;
+    if (isKeyword(name)) return false;
     if (!isRecord(condition)) continue;
     for (const operator in condition) {
       if (operator !== 'eq' && ((operator !== 'gt' && operator !== 'gte') || condition[operator] === null))
@@ -168,17 +118,17 @@ function convertMembers<T>(input: T, conversion: Conversion, depth: number): T {
       case 'key':
         return mapRecord(member, value);
       case 'where': {
-        const where = mapWhere(member, conditions);
+        const where = visitWhere(member, conditions);
         return isSql && !hasLevels && !ignoresNullRule(where) ? applyNulls(where, 'sql') : where;
       }
       case 'with':
         return mapWith(member, conditions);
       case 'having':
-        return mapWhere(member, conditions.grouped(input));
+        return visitWhere(member, conditions.grouped(input));
       // A check always follows SQL's null rules, and must not be rewritten.
       case 'checks':
       case 'addChecks':
-        return mapRecord(member, (check) => mapWhere(check, conditions));
+        return mapRecord(member, (check) => visitWhere(check, conditions));
       case 'columns':
       case 'change':
         return convertColumns(member);

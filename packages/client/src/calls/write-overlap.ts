@@ -1,4 +1,4 @@
-import { isRecord, type Where } from '@kimberlite/kernel';
+import { isRecord, operatorsOf, requiredConditions, type Where } from '@kimberlite/kernel';
 import { convertInput, untyped } from './convert-input.ts';
 
 // Finds reads that a transaction's own earlier writes may change, so that they fail where they are made. The SDK does not
@@ -17,10 +17,8 @@ function differs(a: unknown, b: unknown): boolean {
 /** Whether a row with these values fails an equality of `where`. */
 function isExcluded(where: Where, values: unknown, excludesOmitted: boolean): boolean {
   if (!isRecord(values)) return false;
-  return Object.entries(where).some(([column, condition]) => {
-    if (column === 'and') return (condition as Where[]).some((part) => isExcluded(part, values, excludesOmitted));
-    if (column === 'or' || column === 'not') return false;
-    const { eq, ignoreCase }: Members = isRecord(condition) ? condition : { eq: condition };
+  return requiredConditions(where).some(([column, given]) => {
+    const { eq, ignoreCase } = operatorsOf(given);
     if (eq === undefined || ignoreCase === true) return false;
     return values[column] === undefined ? excludesOmitted : differs(values[column], eq);
   });

@@ -1,47 +1,16 @@
-import type { JsonValue } from '@kimberlite/kernel';
+import type { Comparison, Equality, JsonValue, SubstringSearch } from '@kimberlite/kernel';
 import type { NamesOfType, NullOf, TypeOf, Written } from './columns.ts';
 
 // The conditions that follow from a column's definition.
 
-/** Operators for any column. `eq: null` and `ne: null` test for null. */
-export interface Equality<V> {
-  /** Equals this value. A bare value means the same. */
-  readonly eq?: V;
-  /** Differs from this value. */
-  readonly ne?: V;
-  /** Equals one of up to 10,000 values. */
-  readonly in?: readonly V[];
-}
-
-/** Operators for a column whose values have an order. */
-export interface Comparison<V, Null = never> extends Equality<V | Null> {
-  /** Less than. */
-  readonly lt?: V;
-  /** Less than or equal. */
-  readonly lte?: V;
-  /** Greater than. */
-  readonly gt?: V;
-  /** Greater than or equal. */
-  readonly gte?: V;
-}
-
 /** Operators for a text or uuid column. */
-export interface TextComparison<V = string, Null = never> extends Comparison<V, Null> {
-  /** Starts with this text. */
-  readonly prefix?: string;
-  /** Contains this text. */
-  readonly contains?: string;
-  /** Makes `eq`, `ne`, `in`, `prefix` and `contains` ignore case. */
+export interface TextComparison<V = string, Null = never> extends Comparison<V, Null>, SubstringSearch<string> {
+  /** Makes the operators of {@link Equality} and {@link SubstringSearch} ignore case. */
   readonly ignoreCase?: boolean;
 }
 
 /** Operators for a bytes column. */
-export interface BytesComparison<Null = never> extends Comparison<Uint8Array, Null> {
-  /** Starts with these bytes. */
-  readonly prefix?: Uint8Array;
-  /** Contains these bytes. */
-  readonly contains?: Uint8Array;
-}
+export interface BytesComparison<Null = never> extends Comparison<Uint8Array, Null>, SubstringSearch<Uint8Array> {}
 
 /** Operators for a json column. */
 export interface JsonComparison<V = JsonValue> extends Equality<V> {

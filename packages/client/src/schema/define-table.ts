@@ -1,5 +1,4 @@
-import type { Reference, Where } from '@kimberlite/kernel';
-import { mapRecord, mapWhere } from '../calls/convert-input.ts';
+import { mapRecord, type Reference, visitWhere, type Where } from '@kimberlite/kernel';
 import { type Checked, type ColumnDefinitions, type OrderedNames, typeOf, type Written } from './columns.ts';
 import type { ConditionsOn } from './conditions.ts';
 import { timeConditions } from './time-conditions.ts';
@@ -120,7 +119,7 @@ export function defineTable<
 
 function convertChecks(checks: unknown, columns: ColumnDefinitions | undefined): unknown {
   const conditions = timeConditions((name) => (columns?.[name] === undefined ? undefined : typeOf(columns[name])));
-  return mapRecord(checks, (check) => mapWhere(check, conditions));
+  return mapRecord(checks, (check) => visitWhere(check, conditions));
 }
 
 const isObject = (value: unknown): value is object =>

@@ -1,5 +1,4 @@
-import { isRecord, typeSet } from '@kimberlite/kernel';
-import { type Conditions, mapWhere, untyped } from '../calls/convert-input.ts';
+import { isRecord, mapOperands, operatorRules, typeSet, visitWhere, type WhereVisitor } from '@kimberlite/kernel';
 import type { Expected } from '../calls/row-mapping.ts';
 import { anyType, type Compatible, compatibleTypes, typesForValue } from './compatible-types.ts';
 import type { TableLayout } from './table-layout.ts';
@@ -47,26 +46,20 @@ function expectFields(into: Expected, layout: TableLayout, fields: unknown, use:
 function expectCondition(into: Expected, layout: TableLayout, path: string, condition: unknown): void {
   const type = layout.typeAt(path);
   if (type === undefined) return;
-  for (const [operator, given] of Object.entries(isRecord(condition) ? condition : { eq: condition })) {
-    if (operator === 'ignoreCase') continue;
-    const use = operator === 'eq' || operator === 'ne' || operator === 'in' ? 'value' : 'order';
-    for (const operand of operator === 'in' ? listOf(given) : [given]) {
-      if (operand !== null) expectColumn(into, layout, path, use, typesForValue(type, operand) | searchedAsText);
-    }
-  }
+  mapOperands(condition, (operand, operator) => {
+    const use = operatorRules(operator)?.kind === 'equality' ? 'value' : 'order';
+    if (operand !== null) expectColumn(into, layout, path, use, typesForValue(type, operand) | searchedAsText);
+    return operand;
+  });
 }
 
-function conditionsOf(into: Expected, layout: TableLayout | undefined): Conditions {
-  return {
-    level: (level) => {
-      if (layout !== undefined)
-        for (const [path, condition] of entriesOf(level)) expectCondition(into, layout, path, condition);
-      return level;
-    },
-    related: (path) => conditionsOf(into, layout?.related(path)),
-    grouped: untyped.conditions.grouped,
-  };
-}
+const conditionsOf = (into: Expected, layout: TableLayout): WhereVisitor => ({
+  condition: (given, path) => expectCondition(into, layout, path, given),
+  related: (path) => {
+    const related = layout.related(path);
+    return related && conditionsOf(into, related);
+  },
+});
 
 function expectShown(into: Expected, layout: TableLayout, select: unknown): void {
   for (const name of Array.isArray(select) ? select : layout.names) {
@@ -76,7 +69,7 @@ function expectShown(into: Expected, layout: TableLayout, select: unknown): void
 }
 
 function expectSearch(into: Expected, layout: TableLayout, where: unknown, orderBy: unknown): void {
-  if (where !== undefined) mapWhere(where, conditionsOf(into, layout));
+  if (where !== undefined) visitWhere(where, conditionsOf(into, layout));
   for (const by of listOf(orderBy)) expectColumn(into, layout, columnOf(by), 'order');
 }
 

@@ -32,7 +32,7 @@ export class TableLayout {
     for (const [name, column] of Object.entries(definition.columns)) this.types.set(name, typeOf(column));
     const own = timeConditions((name) => this.typeAt(name));
     this.conditions = {
-      level: own.level,
+      ...own,
       related: (path) => this.related(path)?.conditions ?? own.related(path),
       grouped: (query) => {
         const types = this.groupTypes(query);

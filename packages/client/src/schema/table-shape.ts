@@ -1,13 +1,18 @@
 import {
   type Column,
-  type ColumnType,
   columnRules,
+  type ColumnType,
+  conditionsIn,
   type CreateIndex,
   isRecord,
+  mapOperands,
+  operatorsOf,
   type Reference,
+  renameConditions,
   type Row,
   toJson,
   type Value,
+  visitWhere,
   type Where,
 } from '@kimberlite/kernel';
 
@@ -115,41 +120,22 @@ export function columnOfName(columns: ColumnShapes, name: string): string | unde
   return starts.map((column) => column.name).sort((a, b) => b.length - a.length)[0];
 }
 
-/** Replaces each name and its condition, at every level of a valid `where`. */
-function mapConditions(where: Where, convert: (name: string, condition: unknown) => [string, unknown]): Where {
-  const members = Object.entries(where).map(([name, member]) => {
-    if (name === 'not') return [name, mapConditions(member as Where, convert)];
-    if (name !== 'and' && name !== 'or') return convert(name, member);
-    return [name, (member as readonly Where[]).map((each) => mapConditions(each, convert))];
-  });
-  return Object.fromEntries(members) as Where;
-}
-
 /** The columns and paths that a `where` names. */
-export function namesIn(where: Where): readonly string[] {
-  const names: string[] = [];
-  mapConditions(where, (name, condition) => {
-    names.push(name);
-    return [name, condition];
-  });
-  return names;
-}
+export const namesIn = (where: Where): readonly string[] => conditionsIn(where).map(([name]) => name);
 
 const sortedMembers = (_name: string, value: unknown): unknown =>
   isRecord(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value;
 
 /** Does not depend on the order of members, the spelling of a value or of a path, or whether `eq` is written out. */
 export function describeCheck(columns: ColumnShapes, where: Where): string {
-  const normal = mapConditions(where, (name, condition) => {
+  const condition = (given: unknown, name: string): unknown => {
     const { type = 'json' } = columns.get(name) ?? {};
     const stored = (operand: unknown): unknown =>
       type === 'json' || operand === null ? operand : (columnRules[type].toCell(operand as Value) ?? operand);
-    const operators = Object.entries(isRecord(condition) ? condition : { eq: condition }).map(([operator, operand]) => [
-      operator,
-      operator === 'in' && Array.isArray(operand) ? operand.map(stored) : stored(operand),
-    ]);
-    return [name.replace(/\["([^"\\.[\]]+)"\]/g, '.$1'), Object.fromEntries(operators)];
-  });
+    return mapOperands(operatorsOf(given), stored);
+  };
+  const dotted = (name: string): string => name.replace(/\["([^"\\.[\]]+)"\]/g, '.$1');
+  const normal = renameConditions(visitWhere(where, { condition }), dotted);
   return JSON.stringify(toJson(normal), sortedMembers);
 }
 
@@ -162,12 +148,7 @@ export function renameColumn(shape: TableShape, from: string, to: string): void 
     references.set(name, { ...reference, columns: renamed(reference.columns) });
   const respelled = (name: string): string =>
     columnOfName(columns, name) === from ? to + name.slice(from.length) : name;
-  for (const [check, where] of checks) {
-    checks.set(
-      check,
-      mapConditions(where, (name, condition) => [respelled(name), condition]),
-    );
-  }
+  for (const [check, where] of checks) checks.set(check, renameConditions(where, respelled));
   columns.set(to, { ...(columns.get(from) as ColumnShape), name: to });
   columns.delete(from);
 }

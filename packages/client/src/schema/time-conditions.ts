@@ -1,5 +1,5 @@
-import { isRecord } from '@kimberlite/kernel';
-import { type Conditions, mapRecord, omitted, untyped } from '../calls/convert-input.ts';
+import { above, below, equal, isRecord, mapRecord, omitted, operatorRules, operatorsOf } from '@kimberlite/kernel';
+import { type Conditions, untyped } from '../calls/convert-input.ts';
 import { toMicros } from '../calls/dates.ts';
 import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
@@ -29,14 +29,15 @@ function timeCondition(column: string, given: unknown, extra: unknown[]): unknow
         : { eq: timestampOf(operand, column) },
   });
   const kept: Record<string, unknown> = {};
-  const entries = Object.entries(isRecord(given) ? given : { eq: given });
+  const entries = Object.entries(operatorsOf(given));
   for (const [operator, operand] of entries) {
-    const list: readonly unknown[] = operator === 'in' && Array.isArray(operand) ? operand : [];
+    const { kind, accepts, isList } = operatorRules(operator) ?? {};
+    const list: readonly unknown[] = isList && Array.isArray(operand) ? operand : [];
     if (list.length > rangesMax) kept[operator] = list.map((each) => timestampOf(each, column));
-    else if (list.length > 0) extra.push({ or: list.map(during) });
-    else if (operator === 'ne' && operand instanceof Date) extra.push({ not: during(operand) });
-    else if (operator === 'eq' && operand instanceof Date) extra.push(during(operand));
-    else kept[operator] = timestampOf(operand, column, operator === 'gt' || operator === 'lte' ? lastUs : 0);
+    else if (isList ? list.length > 0 : kind === 'equality' && operand instanceof Date) {
+      const isEqual = isList ? { or: list.map(during) } : during(operand);
+      extra.push(accepts === equal ? isEqual : { not: isEqual });
+    } else kept[operator] = timestampOf(operand, column, accepts === above || accepts === (below | equal) ? lastUs : 0);
   }
   return entries.length > 0 && Object.keys(kept).length === 0 ? omitted : kept;
 }
@@ -51,5 +52,6 @@ export function timeConditions(typeAt: (name: string) => string | undefined): Co
     if (extra.length === 0 || !isRecord(own)) return own;
     return { ...own, and: 'and' in own ? [{ and: own['and'] }, ...extra] : extra };
   };
-  return { ...untyped.conditions, level };
+  const { related, grouped } = untyped.conditions;
+  return { level, related, grouped };
 }

@@ -5,6 +5,7 @@ import {
   type Query,
   queryTables,
   relatedTablesOf,
+  requiredConditions,
   type Row,
   type Source,
   type Where,
@@ -30,12 +31,8 @@ interface TableReads {
 }
 
 /** The conditions on a projection's groups that hold for their rows too: those on grouping columns that must all be met. */
-function onRows(where: Where, groupBy: readonly string[]): readonly Where[] {
-  return Object.entries(where).flatMap(([name, condition]) => {
-    if (name === 'and') return (condition as readonly Where[]).flatMap((part) => onRows(part, groupBy));
-    return groupBy.includes(name) ? [{ [name]: condition }] : [];
-  });
-}
+const onRows = (where: Where, groupBy: readonly string[]): readonly Where[] =>
+  requiredConditions(where).flatMap(([name, given]) => (groupBy.includes(name) ? [{ [name]: given } as Where] : []));
 
 function keysCondition(keys: readonly Row[]): Where {
   const [column, ...others] = Object.keys(keys[0] ?? {});

@@ -1,5 +1,5 @@
 import { Matcher } from '../query/matcher.ts';
-import { placesIn, type Predicate } from '../query/where-operators.ts';
+import { anyRow, placesIn, type Predicate } from '../query/predicate.ts';
 import { cellAt, type Layout } from '../values/columns.ts';
 import { convertCell } from '../values/conversions.ts';
 import type { Cell, Column, StoredRow } from '../values/value.ts';
@@ -15,8 +15,6 @@ export interface ChangeMatcher {
   readonly extraWork: number;
   matches(row: StoredRow): boolean;
 }
-
-const anyRow: Predicate = { kind: 'and', parts: [] };
 
 /** Work to decode, convert and pack one cell. */
 const convertWork = 2;

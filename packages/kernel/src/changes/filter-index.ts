@@ -1,6 +1,6 @@
 import { Cells } from '../query/cells.ts';
 import type { Comparable } from '../query/comparable.ts';
-import type { Predicate } from '../query/where-operators.ts';
+import type { Predicate } from '../query/predicate.ts';
 import type { Layout } from '../values/columns.ts';
 import type { StoredRow } from '../values/value.ts';
 

@@ -2,7 +2,8 @@ import type { KernelError } from '../error.ts';
 import { bulkWork } from '../limits.ts';
 import { type Comparable, comparableAt, comparableOf } from '../query/comparable.ts';
 import { Matcher } from '../query/matcher.ts';
-import { compileWhere, decodesCells, type OneOf, type Predicate, type Test } from '../query/where-operators.ts';
+import { compileWhere } from '../query/compile-where.ts';
+import { decodesCells, leavesOf, type OneOf, type Predicate, type Test } from '../query/predicate.ts';
 import { columnsDiffer } from '../rejections/reject-row.ts';
 import type { Draft } from '../state/draft.ts';
 import type { TableState } from '../state/state.ts';
@@ -72,9 +73,6 @@ class PreparedGuard {
     return isMet;
   }
 }
-
-const leavesOf = (predicate: Predicate): readonly Predicate[] =>
-  'place' in predicate ? [predicate] : predicate.parts.flatMap(leavesOf);
 
 /** For each shape, the guard for the table that it last met. */
 const prepared = new WeakMap<WhereShape, PreparedGuard>();

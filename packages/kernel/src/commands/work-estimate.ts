@@ -7,7 +7,7 @@ import { relatedTablesOf } from '../query/query-tables.ts';
 import type { Query, Where } from '../query/query-types.ts';
 import { routesFor } from '../query/routes.ts';
 import { Scan } from '../query/scan.ts';
-import { compileWhere } from '../query/where-operators.ts';
+import { compileWhere } from '../query/compile-where.ts';
 import type { KernelState, TableState } from '../state/state.ts';
 import { namedKey } from '../values/key.ts';
 import type { Fields } from '../values/packed-fields.ts';

@@ -20,6 +20,7 @@ import { columnNames, isNullable, keyNames } from '../values/columns.ts';
 import type { Column } from '../values/value.ts';
 import { inverseRelations } from './relations.ts';
 import type { StoredCheck, StoredReference } from './schema.ts';
+import { renameConditions } from '../query/where-tree.ts';
 
 // The references and checks that a table has after an AlterTable.
 
@@ -130,17 +131,11 @@ export function alteredChecks(
   return isOver ? err(tooManyConditions(table, conditionsMax)) : checks;
 }
 
-function respell(table: TableState, columns: readonly Column[], where: Where): Where {
-  const entries = Object.entries(where).map(([name, member]) => {
-    if (name === 'not') return [name, respell(table, columns, member as Where)];
-    if (name === 'and' || name === 'or')
-      return [name, (member as Where[]).map((each) => respell(table, columns, each))];
+const respell = (table: TableState, columns: readonly Column[], where: Where): Where =>
+  renameConditions(where, (name) => {
     const place = table.places.get(name) ?? (parsePath(table, name)?.place as number);
-    const [before, after] = [table.columns[place] as Column, columns[place] as Column];
-    return [after.name + name.slice(before.name.length), member];
+    return (columns[place] as Column).name + name.slice((table.columns[place] as Column).name.length);
   });
-  return Object.fromEntries(entries) as Where;
-}
 
 /** The check for columns that have been added or renamed. A new name with a dot must not take the place of a JSON path. */
 export function respelledCheck(table: TableState, columns: readonly Column[], check: StoredCheck): StoredCheck {

@@ -5,7 +5,8 @@ import { allowedValueLengthMax } from '../limits.ts';
 import { Matcher } from '../query/matcher.ts';
 import type { Where } from '../query/query-types.ts';
 import { withSqlNulls } from '../query/sql-nulls.ts';
-import { compileWhere, placesIn, type Predicate } from '../query/where-operators.ts';
+import { compileWhere } from '../query/compile-where.ts';
+import { leavesOf, placesIn, type Predicate } from '../query/predicate.ts';
 import type { Violation } from '../rejections/build-problem.ts';
 import { clip } from '../rejections/shown-values.ts';
 import type { TableState } from '../state/state.ts';
@@ -34,11 +35,12 @@ export interface ValueRules {
   readonly passes: ReadonlyMap<number, number>;
 }
 
-function countPasses(predicate: Predicate, passes: Map<number, number>): Map<number, number> {
-  if (!('place' in predicate)) for (const part of predicate.parts) countPasses(part, passes);
-  else if (predicate.kind === 'decoded') {
-    const { place, operator, ignoreCase, composites, steps } = predicate;
-    const isLookup = steps.length > 0 && operator === 'eq' && !ignoreCase && composites.length === 0;
+function countPasses(predicate: Predicate): ReadonlyMap<number, number> {
+  const passes = new Map<number, number>();
+  for (const leaf of leavesOf(predicate)) {
+    if (leaf.kind !== 'decoded') continue;
+    const { place, rules, ignoreCase, composites, steps } = leaf;
+    const isLookup = steps.length > 0 && rules.kind === 'equality' && !ignoreCase && composites.length === 0;
     passes.set(place, (passes.get(place) ?? 1) + (isLookup ? 0 : 1));
   }
   return passes;
@@ -60,7 +62,7 @@ export function compileRules(table: TableState, version?: number): Result<ValueR
   // Not the table itself, which would keep its rows alive.
   const opposite = new Matcher(any, { columns, defaults });
   const work = opposite.extraWork + ((required.length + listed.length) >> 1);
-  return ok({ required, listed, checks, opposite, work, passes: countPasses(any, new Map()) });
+  return ok({ required, listed, checks, opposite, work, passes: countPasses(any) });
 }
 
 /** Bytes that checks have read in whole values. */

@@ -1,7 +1,7 @@
 import { assert, err, ok, type Result } from '@kimberlite/base';
 import { columnNames, derivedColumn } from '../values/columns.ts';
 import type { KernelError } from '../error.ts';
-import type { Readable } from '../query/where-operators.ts';
+import type { Readable } from '../query/compile-where.ts';
 import type { Aggregate, Aggregates } from '../query/query-types.ts';
 import { notSummable } from '../rejections/reject-query.ts';
 import { columnNotFound, jsonHasNoOrder } from '../rejections/reject-schema.ts';

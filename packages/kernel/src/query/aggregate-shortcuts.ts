@@ -8,7 +8,7 @@ import { searchRelated } from './related-search.ts';
 import type { Route, Wanted } from './routes.ts';
 import { type Offer, Scan, type Sink } from './scan.ts';
 import { plan, run, type Source } from './search.ts';
-import type { Predicate } from './where-operators.ts';
+import { type Predicate, testOf } from './predicate.ts';
 
 // Aggregates over all matching rows that need not read them all: a count is the table's size or a count of keys, and a
 // minimum or maximum is at one end of an index.
@@ -46,7 +46,7 @@ class Extreme implements Sink {
 /** Adds that the fold's column is not null. */
 function withValue({ table }: Source, predicate: Predicate, { place }: Fold): Predicate {
   if (place < 0 || !(table.columns[place] as Column).nullable) return predicate;
-  return { kind: 'and', parts: [predicate, { kind: 'test', place, operator: 'ne', operand: nullPart, value: null }] };
+  return { kind: 'and', parts: [predicate, testOf(place, 'ne', nullPart, null)] };
 }
 
 function countShortcut(source: Source, predicate: Predicate): Shortcut | undefined {

@@ -4,6 +4,7 @@ import { utf8Key } from '../values/key.ts';
 import type { JsonValue } from '../values/value.ts';
 import { compareValues } from './comparable.ts';
 import type { Step } from './json-path.ts';
+import { type OperatorRules, resultOf } from './operators.ts';
 
 export type Scalar = null | boolean | number | string;
 
@@ -12,7 +13,8 @@ export interface DecodedTest {
   readonly kind: 'decoded';
   readonly place: number;
   readonly steps: readonly Step[];
-  readonly operator: 'eq' | 'lt' | 'lte' | 'gt' | 'gte' | 'prefix' | 'contains';
+  /** An `equality` test passes equal values, whatever its operator accepts. */
+  readonly rules: OperatorRules;
   /** The test passes if it does for any operand. Text is folded for `ignoreCase`, and is a byte string for an ordering. */
   readonly operands: readonly Scalar[];
   /** The operands that are lists or objects, as canonical text. They are compared exactly, and have no order. */
@@ -27,14 +29,13 @@ type Fold = (text: string) => string;
 
 /** Prepares the operands once, so that a row costs no more than the size of its own value. */
 export function operandsOf(
-  operator: DecodedTest['operator'],
+  { kind }: OperatorRules,
   values: readonly JsonValue[],
   isLong: boolean,
 ): Pick<DecodedTest, 'operands' | 'composites' | 'sets'> {
-  const isOrdering = operator !== 'eq' && operator !== 'prefix' && operator !== 'contains';
   const operands = values
     .filter(isScalar)
-    .map((value) => (isOrdering && typeof value === 'string' ? utf8Key(value) : value));
+    .map((value) => (kind === 'order' && typeof value === 'string' ? utf8Key(value) : value));
   const composites = values.filter((value) => !isScalar(value)).map((value) => canonicalJson(value));
   return {
     operands,
@@ -65,22 +66,10 @@ function order({ operands: [operand] }: DecodedTest, value: JsonValue): number {
 
 /** `fold` is applied to the value's text. */
 export function passesDecoded(test: DecodedTest, value: JsonValue, fold: Fold): boolean {
+  const { kind, accepts = 0, finds, findsItems } = test.rules;
+  if (kind === 'equality') return isEqual(test, value, fold);
+  if (finds === undefined) return (accepts & resultOf(order(test, value))) !== 0;
+  if (findsItems && Array.isArray(value)) return value.some((item) => isEqual(test, item, fold));
   const [text] = test.operands;
-  switch (test.operator) {
-    case 'eq':
-      return isEqual(test, value, fold);
-    case 'lt':
-      return order(test, value) < 0;
-    case 'lte':
-      return order(test, value) <= 0;
-    case 'gt':
-      return order(test, value) > 0;
-    case 'gte':
-      return order(test, value) >= 0;
-    case 'prefix':
-      return typeof value === 'string' && typeof text === 'string' && fold(value).startsWith(text);
-    case 'contains':
-      if (Array.isArray(value)) return value.some((item) => isEqual(test, item, fold));
-      return typeof value === 'string' && typeof text === 'string' && fold(value).includes(text);
-  }
+  return typeof value === 'string' && typeof text === 'string' && finds(fold(value), text);
 }

@@ -6,7 +6,7 @@ import { afterPrefix, keyPart, keyPrefix } from '../values/key.ts';
 import type { Column } from '../values/value.ts';
 import type { Comparable } from './comparable.ts';
 import { type KeyRange, narrow, type Narrowing, withPrefixes } from './key-ranges.ts';
-import type { Predicate } from './where-operators.ts';
+import { anyRow, mapTerms, type Predicate, testOf } from './predicate.ts';
 
 // An index that ignores case holds folded text. It narrows a search by what the condition implies about that text.
 
@@ -19,8 +19,6 @@ export interface Folded {
   /** The index's entries, if they are folded less than that. */
   readonly partialEntries: IndexState['entries'] | undefined;
 }
-
-const anyRow: Predicate = { kind: 'and', parts: [] };
 
 function foldedText(value: Comparable, { folding }: Folded): string | null {
   if (value === null) return null;
@@ -36,10 +34,7 @@ function listOf(place: number, { nullable }: Column, texts: readonly (string | n
 
 /** A condition on the index's keys that every matching row satisfies. It is only for deriving ranges. */
 function impliedByFolding(predicate: Predicate, folded: Folded): Predicate {
-  if (!('place' in predicate)) {
-    if (predicate.kind === 'not') return anyRow;
-    return { kind: predicate.kind, parts: predicate.parts.map((part) => impliedByFolding(part, folded)) };
-  }
+  if (!('place' in predicate)) return anyRow;
   const { place } = predicate;
   const column = folded.columns[place] as Column;
   if (column.type !== 'text') return predicate;
@@ -56,15 +51,9 @@ function impliedByFolding(predicate: Predicate, folded: Folded): Predicate {
   const texts = (predicate.operands as readonly (string | null)[]).map(
     (text) => text && foldCase(text, folded.folding),
   );
-  if (predicate.operator === 'eq') return listOf(place, column, texts);
-  if (predicate.operator !== 'prefix') return anyRow;
-  return {
-    kind: 'test',
-    place,
-    operator: 'prefix',
-    operand: keyPrefix(column.nullable, texts[0] as string),
-    value: null,
-  };
+  if (predicate.rules.kind === 'equality') return listOf(place, column, texts);
+  if (!predicate.rules.isKeyPrefix) return anyRow;
+  return testOf(place, 'prefix', keyPrefix(column.nullable, texts[0] as string), null);
 }
 
 /** What all keys of a range start with. It includes all of the range's text, because text has no other bounds here. */
@@ -77,7 +66,8 @@ function sharedPrefix({ low, high }: KeyRange): string {
 
 /** The ranges of the index that hold every matching row. */
 export function narrowFolded(predicate: Predicate, folded: Folded): Pick<Narrowing, 'ranges' | 'score'> {
-  const { ranges, score } = narrow(impliedByFolding(predicate, folded), folded.places);
+  const implied = mapTerms(predicate, (term) => impliedByFolding(term, folded));
+  const { ranges, score } = narrow(implied, folded.places);
   if (folded.partialEntries === undefined) return { ranges, score };
   const search = new SpellingSearch(folded.partialEntries);
   const others = ranges.flatMap((range) => search.otherSpellings(sharedPrefix(range)));

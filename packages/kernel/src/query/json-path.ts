@@ -2,6 +2,7 @@ import { nameLengthMax } from '../limits.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import type { Column, JsonValue } from '../values/value.ts';
 import type { Where } from './query-types.ts';
+import { renameConditions } from './where-tree.ts';
 
 // A path is the name of a json column followed by steps: `.name`, `["any name"]` or `[3]`. Column names may contain dots,
 // so the longest name that the table has is the column.
@@ -66,18 +67,5 @@ function pinnedSpelling(table: Named, name: string): string {
  * Respells each path with its first step in brackets. A projection's condition is compiled again whenever a checkpoint is
  * read, and a column named `meta.city` that was added in between must not change its meaning.
  */
-export function withPinnedPaths(table: Named, where: Where): Where {
-  const pinned: Record<string, Where[string]> = {};
-  const repeated: Where[] = [];
-  for (const [name, member] of Object.entries(where)) {
-    if (name === 'not') pinned[name] = withPinnedPaths(table, member as Where);
-    else if (name === 'and' || name === 'or') {
-      pinned[name] = (member as readonly Where[]).map((item) => withPinnedPaths(table, item));
-    } else {
-      const spelling = pinnedSpelling(table, name);
-      if (Object.hasOwn(pinned, spelling)) repeated.push({ [spelling]: member });
-      else pinned[spelling] = member;
-    }
-  }
-  return repeated.length === 0 ? pinned : { and: [pinned, ...repeated] };
-}
+export const withPinnedPaths = (table: Named, where: Where): Where =>
+  renameConditions(where, (name) => pinnedSpelling(table, name));

@@ -1,6 +1,7 @@
 import { keyBytesMax } from '../limits.ts';
 import { afterPrefix } from '../values/key.ts';
-import type { Group, Predicate, Test } from './where-operators.ts';
+import { conjunctsOf, type Group, type Predicate } from './predicate.ts';
+import { above, below, equal } from './operators.ts';
 
 // Derives from a condition the ranges of an index, or of the primary key, that hold every matching row.
 
@@ -30,8 +31,8 @@ interface Values {
 const top = '\u0100';
 const span = (low: string, high: string): Interval[] => (low < high ? [{ low, high, isPoint: false }] : []);
 const anything: Values = { intervals: span('', top), isExact: false };
-const above = (part: string): string => afterPrefix(part) ?? top;
-const point = (part: string): Interval => ({ low: part, high: above(part), isPoint: true });
+const endOf = (part: string): string => afterPrefix(part) ?? top;
+const point = (part: string): Interval => ({ low: part, high: endOf(part), isPoint: true });
 
 /** No indexed value is this long, so the rest of an operand decides nothing. It could be a megabyte in every range. */
 const clip = (operand: string): string => operand.slice(0, keyBytesMax + 1);
@@ -73,24 +74,13 @@ function union(intervals: readonly Interval[]): Interval[] {
   return merged;
 }
 
-function intervalsOf(operator: Test['operator'], operand: string): Interval[] {
-  if (operator === 'prefix') return span(operand, above(operand));
+function intervalsOf(accepts: number, operand: string): Interval[] {
+  if (accepts === 0) return span(operand, endOf(operand));
   // An empty operand is null in a column that is never null: it lies below every value.
-  const end = operand === '' ? '' : above(operand);
-  switch (operator) {
-    case 'eq':
-      return operand === '' ? [] : [point(operand)];
-    case 'ne':
-      return [...span('', operand), ...span(end, top)];
-    case 'lt':
-      return span('', operand);
-    case 'lte':
-      return span('', end);
-    case 'gt':
-      return span(end, top);
-    case 'gte':
-      return span(operand, top);
-  }
+  if (accepts === equal) return operand === '' ? [] : [point(operand)];
+  const end = operand === '' ? '' : endOf(operand);
+  const lower = accepts & below ? span('', accepts & equal ? end : operand) : [];
+  return accepts & above ? [...lower, ...span(accepts & equal ? operand : end, top)] : lower;
 }
 
 /** By place, the values that follow from long lists. Planning asks for them many times. */
@@ -113,7 +103,7 @@ function valuesOf(predicate: Predicate, place: number): Values {
   if (predicate.kind === 'decoded' || predicate.kind === 'related') return anything;
   if ('place' in predicate && predicate.place !== place) return anything;
   if (predicate.kind === 'test') {
-    return { intervals: intervalsOf(predicate.operator, clip(predicate.operand)), isExact: true };
+    return { intervals: intervalsOf(predicate.accepts, clip(predicate.operand)), isExact: true };
   }
   const known = longValues.get(predicate)?.get(place);
   if (known !== undefined) return known;
@@ -127,10 +117,6 @@ function valuesOf(predicate: Predicate, place: number): Values {
   const inputs = lists.reduce((sum, { length }) => sum + length, 0);
   return remembered(predicate, place, groupValues(predicate.kind, lists, isExact), inputs);
 }
-
-/** The conditions that must all hold. */
-export const conjunctsOf = (predicate: Predicate): readonly Predicate[] =>
-  predicate.kind === 'and' ? predicate.parts.flatMap(conjunctsOf) : [predicate];
 
 /** The key part that a column has in every matching row, if there is one. */
 export function constantOf(predicate: Predicate, place: number): string | undefined {

@@ -10,8 +10,9 @@ import type { Comparable } from './comparable.ts';
 import { type DecodedTest, passesDecoded } from './decoded-test.ts';
 import { valueAtPath } from './json-path.ts';
 import type { Probe, RelatedTest } from './related-test.ts';
-import { type OneOf, placesIn, type Predicate, type Test } from './where-operators.ts';
+import { type OneOf, placesIn, type Predicate, type Test } from './predicate.ts';
 import { columnRules } from '../values/column-rules.ts';
+import { equal, resultOf } from './operators.ts';
 
 const unchanged = (text: string): string => text;
 
@@ -116,13 +117,10 @@ export class Matcher {
     return probe;
   }
 
-  private passes({ operator, place, value }: Test): boolean {
-    if (operator === 'prefix') return this.cells.startsWith(place, value as string);
-    if (operator === 'eq' && typeof value === 'string') return this.cells.equals(place, value);
-    const order = this.cells.compare(place, value);
-    if (order === 0) return operator === 'eq' || operator === 'gte' || operator === 'lte';
-    if (order > 0) return operator === 'gt' || operator === 'gte' || operator === 'ne';
-    return operator === 'lt' || operator === 'lte' || operator === 'ne';
+  private passes({ accepts, place, value }: Test): boolean {
+    if (accepts === 0) return this.cells.startsWith(place, value as string);
+    if (accepts === equal && typeof value === 'string') return this.cells.equals(place, value);
+    return (accepts & resultOf(this.cells.compare(place, value))) !== 0;
   }
 
   private passesDecoded(test: DecodedTest): boolean {

@@ -1,17 +1,10 @@
 import type { Query, Where } from './query-types.ts';
-import { isRelationCondition } from './relation-condition.ts';
+import { conditionsIn, isRelationCondition } from './where-tree.ts';
 
 // Separates what a query asks of its own table from what it asks of related ones.
 
-/** Whether every condition passes the test. */
-function allConditions(where: Where, test: (name: string, condition: unknown) => boolean): boolean {
-  return Object.entries(where).every(([name, member]) => {
-    if (member === undefined) return true;
-    if (name === 'not') return allConditions(member as Where, test);
-    if (name !== 'and' && name !== 'or') return test(name, member);
-    return (member as readonly Where[]).every((part) => allConditions(part, test));
-  });
-}
+const isOwn = (where: Where, isColumn: (name: string) => boolean): boolean =>
+  conditionsIn(where).every(([name, given]) => given === undefined || (isColumn(name) && !isRelationCondition(given)));
 
 /**
  * The part of a valid `where` that names only the table's own columns, which a watch can test. Every row that matches `where`
@@ -22,9 +15,7 @@ export function ownConditions(where: Where, isColumn: (name: string) => boolean)
   for (const [name, member] of Object.entries(where)) {
     if (member === undefined) continue;
     if (name === 'and') own[name] = (member as readonly Where[]).map((part) => ownConditions(part, isColumn));
-    else if (allConditions({ [name]: member }, (column, given) => isColumn(column) && !isRelationCondition(given))) {
-      own[name] = member;
-    }
+    else if (isOwn({ [name]: member }, isColumn)) own[name] = member;
   }
   return own;
 }
@@ -38,5 +29,5 @@ export function mayFollowRelations(query: Query): boolean {
     ...Object.values(aggregates).flatMap((aggregate) => (aggregate === 'count' ? [] : Object.values(aggregate))),
   ];
   if (query.with !== undefined || names.some((name) => name.includes('.'))) return true;
-  return !allConditions(where, (name, condition) => !name.includes('.') && !isRelationCondition(condition));
+  return !isOwn(where, (name) => !name.includes('.'));
 }

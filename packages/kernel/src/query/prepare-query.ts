@@ -8,7 +8,8 @@ import { namedKey } from '../values/key.ts';
 import { queryLimitDefault } from '../limits.ts';
 import { ownPlaces } from './joined-table.ts';
 import type { Access, Order } from './routes.ts';
-import { compileWhere, type Predicate } from './where-operators.ts';
+import { compileWhere } from './compile-where.ts';
+import type { Predicate } from './predicate.ts';
 import { withGroupOfAll } from '../derived/projection.ts';
 import type { Query, SessionInfo, Where } from './query-types.ts';
 import {

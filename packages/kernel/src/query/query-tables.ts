@@ -1,14 +1,9 @@
-import { nestingMax } from '@kimberlite/base';
 import { findRelation } from '../constraints/relations.ts';
 import type { QueryTable, TableState } from '../state/state.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
 import { followPath, type PathEnd, type ReferencePath, type Tables } from './reference-path.ts';
-import { isRelationCondition } from './relation-condition.ts';
-
-/** More names, and more levels, than a valid query has. */
-const namesMax = 16_384;
-const depthMax = 2 * nestingMax;
+import { VisitLimit, visitWhere, type WhereVisitor } from './where-tree.ts';
 
 const itemsOf = (list: unknown): readonly unknown[] => (Array.isArray(list) ? list : []);
 const membersOf = (record: unknown): readonly [string, unknown][] => (isRecord(record) ? Object.entries(record) : []);
@@ -19,9 +14,7 @@ export const hasRelations = ({ references, referrers }: QueryTable): boolean =>
 /** Collects the related tables of a query, which may be malformed. */
 class Collector {
   readonly tables = new Set<TableState>();
-  /** False once it has left out a part of a query that is too large to be valid. */
-  isComplete = true;
-  private namesLeft = namesMax;
+  readonly limit = new VisitLimit();
   private readonly state: Tables;
 
   constructor(state: Tables) {
@@ -30,39 +23,31 @@ class Collector {
 
   query(table: QueryTable, query: unknown, depth: number): void {
     if (!isRecord(query)) return;
-    this.where(table, query['where'], depth);
+    visitWhere(query['where'], this.visitor(table), this.limit, depth);
     const aggregated = membersOf(query['aggregates']).flatMap(([, each]) => membersOf(each).map(([, name]) => name));
     for (const list of [query['select'], query['orderBy'], query['groupBy'], aggregated]) {
       for (const item of itemsOf(list)) {
         const name = isRecord(item) ? item['column'] : item;
-        if (!this.admits(depth)) return;
+        if (!this.limit.admits(depth)) return;
         if (typeof name === 'string') this.path(table, name, 'column');
       }
     }
     for (const [name, member] of membersOf(query['with'])) {
-      if (!this.admits(depth)) return;
+      if (!this.limit.admits(depth)) return;
       const related = this.relation(table, name);
       if (related !== undefined) this.query(related, member, depth + 1);
     }
   }
 
-  private where(table: QueryTable, where: unknown, depth: number): void {
-    for (const [name, member] of membersOf(where)) {
-      if (!this.admits(depth)) return;
-      if (name === 'not') this.where(table, member, depth + 1);
-      else if (name === 'and' || name === 'or') for (const item of itemsOf(member)) this.where(table, item, depth + 1);
-      else if (!isRelationCondition(member)) this.path(table, name, 'column');
-      else {
+  private visitor(table: QueryTable): WhereVisitor {
+    return {
+      condition: (_given, name) => void this.path(table, name, 'column'),
+      related: (name) => {
         const path = this.path(table, name, 'relation');
         const related = this.relation(path.table, path.rest);
-        if (related !== undefined) for (const each of [member.some, member.none]) this.where(related, each, depth + 1);
-      }
-    }
-  }
-
-  private admits(depth: number): boolean {
-    this.isComplete &&= this.namesLeft-- > 0 && depth <= depthMax;
-    return this.isComplete;
+        return related && this.visitor(related);
+      },
+    };
   }
 
   private path(table: QueryTable, name: string, end: PathEnd): ReferencePath {
@@ -91,7 +76,7 @@ export function relatedTablesOf(state: Tables, table: QueryTable, query: unknown
   if (!hasRelations(table)) return [];
   const collector = new Collector(state);
   collector.query(table, query, 0);
-  return collector.isComplete ? [...collector.tables] : tenantTables(state, table.tenantId);
+  return collector.limit.isExceeded ? tenantTables(state, table.tenantId) : [...collector.tables];
 }
 
 /**

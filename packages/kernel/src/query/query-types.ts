@@ -1,20 +1,41 @@
 import type { JsonValue, Row, Value } from '../values/value.ts';
 import type { ExpectedTypes } from '../values/column-types.ts';
 
+// Each operator is declared in one of the next three interfaces, and has a record in operators.ts.
+
+/** Operators for any column. `eq: null` and `ne: null` test for null. */
+export interface Equality<V> {
+  /** Equals this value. A bare value means the same. */
+  readonly eq?: V;
+  /** Differs from this value. */
+  readonly ne?: V;
+  /** Equals one of up to 10,000 values. */
+  readonly in?: readonly V[];
+}
+
+/** Operators for a column whose values have an order. */
+export interface Comparison<V, Null = never> extends Equality<V | Null> {
+  /** Less than. */
+  readonly lt?: V;
+  /** Less than or equal. */
+  readonly lte?: V;
+  /** Greater than. */
+  readonly gt?: V;
+  /** Greater than or equal. */
+  readonly gte?: V;
+}
+
+/** Operators that search within text or bytes. */
+export interface SubstringSearch<V> {
+  /** Starts with this value. */
+  readonly prefix?: V;
+  /** Contains this value. A JSON list contains its items. */
+  readonly contains?: V;
+}
+
 /** What one column must satisfy. Several operators in one object must all hold; a plain value means `eq`. */
-export interface Condition {
-  readonly eq?: Value;
-  readonly ne?: Value;
-  readonly lt?: Value;
-  readonly lte?: Value;
-  readonly gt?: Value;
-  readonly gte?: Value;
-  readonly in?: readonly Value[];
-  /** Text and bytes only. */
-  readonly prefix?: Value;
-  /** Text or bytes that contain this value, or a JSON list that has it as an item. */
-  readonly contains?: Value;
-  /** Makes `eq`, `ne`, `in`, `prefix` and `contains` ignore the case of Latin, Greek, Cyrillic and Armenian letters. */
+export interface Condition extends Comparison<Value>, SubstringSearch<Value> {
+  /** Makes the operators of {@link Equality} and {@link SubstringSearch} ignore case. */
   readonly ignoreCase?: boolean;
 }
 

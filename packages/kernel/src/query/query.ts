@@ -25,7 +25,7 @@ import { describeRoute, fetchRow, type Source } from './search.ts';
 import { afterOf, heapWork, Selection, totalOrder } from './selection.ts';
 import { groupingOf, groupsFor, type QueryGrouping } from './time-groups.ts';
 import { version1Query } from '../version-1/query/query.ts';
-import type { Predicate } from './where-operators.ts';
+import type { Predicate } from './predicate.ts';
 import { WithRows } from './with-rows.ts';
 import { typesProblem } from '../constraints/expected-types.ts';
 

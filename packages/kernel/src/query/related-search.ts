@@ -10,7 +10,8 @@ import { type Effort, lookupWork, sliceWork, type Steps } from './effort.ts';
 import type { RelatedTest } from './related-test.ts';
 import type { Offer, Sink } from './scan.ts';
 import { type Found, type Search, search, type Source } from './search.ts';
-import { oneOf, type Predicate } from './where-operators.ts';
+import { oneOf } from './compile-where.ts';
+import { mapTerms, type Predicate } from './predicate.ts';
 
 // A test of related rows can be answered from either end: by probing each row, or by finding the related rows that match and
 // listing their keys in an `in`, which the planner can narrow by. Nothing tells in advance which is cheaper, so both take turns.
@@ -89,11 +90,6 @@ function listable(predicate: Predicate): readonly RelatedTest[] {
   return !predicate.ifMissing || (predicate.places.length === 1 && !predicate.tables.mayDangle) ? [predicate] : [];
 }
 
-function replaced(predicate: Predicate, test: RelatedTest, by: Predicate): Predicate {
-  if ('place' in predicate) return predicate === test ? by : predicate;
-  return { kind: predicate.kind, parts: predicate.parts.map((part) => replaced(part, test, by)) };
-}
-
 type Searched<S> = Result<Found<S>, KernelError>;
 
 /** Ends a computation early. A search then counts the rows that it has examined. */
@@ -119,7 +115,7 @@ function* race<S extends Sink>(source: Source, wanted: Search<S>, tests: readonl
         workLeft -= effort.work - work;
         if (list !== undefined) listings.delete(test);
         if (list === undefined || list === null) continue;
-        predicate = replaced(predicate, test, list);
+        predicate = mapTerms(predicate, (term) => (term === test ? list : term));
         abandon(own);
         own = search(source, { ...wanted, predicate });
         found = undefined;

@@ -11,7 +11,7 @@ import { childAccess, type RelatedTables } from './related-tables.ts';
 import type { Access } from './routes.ts';
 import { Scan, type Sink } from './scan.ts';
 import type { Source } from './search.ts';
-import type { Predicate } from './where-operators.ts';
+import { type Predicate, testOf } from './predicate.ts';
 
 // Tests one row's related rows. A row can have more of them than fit into a slice. The probe then sets `Effort.isWaiting`, the scan
 // pauses before the row, and the probe continues when it is asked about that row again.
@@ -165,7 +165,7 @@ class ChildProbe implements Probe {
     if (access === undefined) {
       const parts = test.relation.reference.places.map((place, i): Predicate => {
         const value = cells.comparable(test.places[i] as number);
-        return { kind: 'test', place, operator: 'eq', operand: this.keyPart(cells, i), value };
+        return testOf(place, 'eq', this.keyPart(cells, i), value);
       });
       const filter: Predicate = { kind: 'and', parts: [...parts, test.predicate] };
       return this.newScan(this.source.accesses[0] as Access, filter).restart({ low: '', high: undefined });

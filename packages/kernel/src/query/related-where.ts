@@ -8,8 +8,9 @@ import type { RelationCondition, Where } from './query-types.ts';
 import { endRelation, followPath, pathProblem, type ReferencePath } from './reference-path.ts';
 import type { RelatedTables } from './related-tables.ts';
 import { RelatedTest } from './related-test.ts';
-import { isRelationCondition } from './relation-condition.ts';
-import { compileCondition, compileWhere, type Predicate } from './where-operators.ts';
+import { isRelationCondition, quantifiers } from './where-tree.ts';
+import { compileCondition, compileWhere } from './compile-where.ts';
+import { not, type Predicate } from './predicate.ts';
 
 // Compiles paths, `some` and `none` into tests of related rows.
 
@@ -51,13 +52,13 @@ function compileRelation(tables: RelatedTables, table: QueryTable, name: string,
   const relation = endRelation(tables.state, path);
   if (!relation.ok) return relation;
   const parts: Predicate[] = [];
-  for (const quantifier of ['some', 'none'] as const) {
+  for (const quantifier of quantifiers) {
     const where = given[quantifier];
     if (where === undefined) continue;
     const predicate = compileRelated(tables, relation.value.table, where);
     if (!predicate.ok) return predicate;
     const some = through(tables, table, [...path.steps, relation.value], predicate.value, false);
-    parts.push(quantifier === 'some' ? some : { kind: 'not', parts: [some] });
+    parts.push(quantifier === 'some' ? some : not(some));
   }
   return ok({ kind: 'and', parts });
 }

@@ -2,8 +2,8 @@ import { inValuesMax } from '../limits.ts';
 import type { RecordMap } from '../pages/record-map.ts';
 import { afterPrefix } from '../values/key.ts';
 import { type Folded, narrowFolded } from './folded-index.ts';
-import { conjunctsOf, constantOf, type KeyRange, narrow } from './key-ranges.ts';
-import type { Predicate } from './where-operators.ts';
+import { constantOf, type KeyRange, narrow } from './key-ranges.ts';
+import { conjunctsOf, not, type Predicate } from './predicate.ts';
 
 // Lists the ways to find a query's rows. search.ts chooses among them.
 
@@ -120,7 +120,7 @@ function unionRoute(accesses: readonly Access[], predicate: Predicate): Route | 
     const legs = [...grouped].map(([access, branches]): Leg => {
       const own: Predicate = { kind: 'or', parts: branches };
       const filter: Predicate = { kind: 'and', parts: [own, ...required] };
-      required.push({ kind: 'not', parts: [own] });
+      required.push(not(own));
       const { ranges, isExact } = narrow(filter, access.places);
       return { access, ranges, filter: isExact ? null : filter };
     });

@@ -9,7 +9,7 @@ import { bytesPerWork, type Effort, lookupWork } from './effort.ts';
 import type { KeyRange } from './key-ranges.ts';
 import { Matcher } from './matcher.ts';
 import type { Leg, Route } from './routes.ts';
-import type { Predicate } from './where-operators.ts';
+import { anyRow } from './predicate.ts';
 
 /** The row that a sink is being offered. */
 export interface Offer {
@@ -26,8 +26,6 @@ export interface Sink {
   readonly isSatisfied: (() => boolean) | null;
   take(offer: Offer): void;
 }
-
-const everyRow: Predicate = { kind: 'and', parts: [] };
 
 /** Index entries that are counted per unit of work. */
 export const entriesPerWork = 4;
@@ -117,7 +115,7 @@ export class Scan implements Offer {
     this.isDone = leg === undefined;
     if (leg === undefined) return;
     this.ranges = this.route.descending ? [...leg.ranges] : [...leg.ranges].reverse();
-    if (this.sink !== null) this.matcher = new Matcher(leg.filter ?? everyRow, this.table, this.sink.places);
+    if (this.sink !== null) this.matcher = new Matcher(leg.filter ?? anyRow, this.table, this.sink.places);
   }
 
   /** Returns the key at which it paused, if it did. */

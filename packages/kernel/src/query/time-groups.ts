@@ -14,7 +14,7 @@ import type { Effort } from './effort.ts';
 import { Groups } from './groups.ts';
 import type { Query, TimeGroup } from './query-types.ts';
 import type { Offer } from './scan.ts';
-import type { Readable } from './where-operators.ts';
+import type { Readable } from './compile-where.ts';
 
 // A period of time is grouped as a column after the table's last, whose cell is computed for each row.
 

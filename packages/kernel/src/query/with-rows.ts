@@ -29,7 +29,8 @@ import type { RelatedTables } from './related-tables.ts';
 import { Scan } from './scan.ts';
 import { fetchRow, run, search, type Source } from './search.ts';
 import { Selection, totalOrder } from './selection.ts';
-import { compileWhere, type Predicate } from './where-operators.ts';
+import { compileWhere } from './compile-where.ts';
+import type { Predicate } from './predicate.ts';
 import { type LinkRoute, linkRoute, rangeBehind } from './with-route.ts';
 
 // Adds the related rows of `with` to a finished page, one row at a time. Where the page ends depends only on the sizes of the rows,

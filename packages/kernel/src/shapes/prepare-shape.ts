@@ -1,10 +1,11 @@
 import type { Where } from '../query/query-types.ts';
 import type { Unknowns } from '../validation/validate-value.ts';
-import { isRecord } from '../values/canonical-json.ts';
 import { ColumnList } from '../values/packed-fields.ts';
 import type { WhereShape } from '../values/packed-where.ts';
 import { commandMembers, itemPosition, type Member, queryMembers } from './members.ts';
 import { checkShape } from './shape.ts';
+import { operatorRules, operatorsOf } from '../query/operators.ts';
+import { conditionsIn } from '../query/where-tree.ts';
 
 /** A member whose values follow in each call. */
 export interface Slot {
@@ -12,8 +13,8 @@ export interface Slot {
   readonly member: Member;
   readonly columns: ColumnList | null;
   readonly where: WhereShape | null;
-  /** The operator of each operand of a `where`. */
-  readonly operators: readonly string[];
+  /** The most bytes of each operand of a `where`. */
+  readonly lengthsMax: readonly number[];
   /** The position of a list's items. */
   readonly position: number;
 }
@@ -39,12 +40,10 @@ export interface PreparedShape {
 
 /** Each operator of a valid `where` with its operands, in order. */
 function operatorsIn(where: Unknowns): (readonly [operator: string, operands: readonly unknown[]])[] {
-  return Object.entries(where).flatMap(([name, value]) => {
-    if (name === 'not' || name === 'and' || name === 'or') return ([value].flat() as Unknowns[]).flatMap(operatorsIn);
-    return Object.entries(isRecord(value) ? value : { eq: value })
-      .filter(([operator]) => operator !== 'ignoreCase')
-      .map(([operator, operand]) => [operator, operator === 'in' ? (operand as unknown[]) : [operand]] as const);
-  });
+  return conditionsIn(where as Where)
+    .flatMap(([, given]) => Object.entries(operatorsOf(given)))
+    .filter(([name]) => name !== 'ignoreCase')
+    .map(([name, operand]) => [name, operatorRules(name)?.isList ? (operand as unknown[]) : [operand]]);
 }
 
 export const whereShapeOf = (template: Where): WhereShape => ({
@@ -60,7 +59,7 @@ function slotOf(name: string, member: Member, value: unknown, type: unknown): Sl
     member,
     columns: member.kind === 'fields' ? new ColumnList(Object.keys(value as Unknowns)) : null,
     where: member.kind === 'where' ? whereShapeOf(value as Where) : null,
-    operators: found.flatMap(([operator, operands]) => operands.map(() => operator)),
+    lengthsMax: found.flatMap(([name, operands]) => operands.map(() => operatorRules(name)?.lengthMax ?? Infinity)),
     position: itemPosition(name, type),
   };
 }

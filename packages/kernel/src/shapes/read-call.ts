@@ -3,7 +3,6 @@ import { int64At, tags } from '../codec/packed.ts';
 import type { ParsedCommand } from '../command.ts';
 import { conditionsMax } from '../limits.ts';
 import type { Query } from '../query/query-types.ts';
-import { containsLengthMax } from '../validation/validate-where.ts';
 import { type ColumnList, PackedFields, packedValue, rowOfFields } from '../values/packed-fields.ts';
 import { isJsonTag, PackedJson } from '../values/packed-json.ts';
 import { PackedWhere, plainWhere, type WhereShape } from '../values/packed-where.ts';
@@ -190,12 +189,12 @@ export class CallReader {
     return new PackedFields(names, bytes, this.data, at, columns);
   }
 
-  private where({ where, operators }: Slot, { type, useBytes }: PreparedShape): object | undefined {
+  private where({ where, lengthsMax }: Slot, { type, useBytes }: PreparedShape): object | undefined {
     const { bytes, at: from } = this;
-    for (let i = 0; i < operators.length; i++) {
+    for (let i = 0; i < lengthsMax.length; i++) {
       const { at } = this;
       if (!this.passScalar()) return undefined;
-      if (operators[i] === 'contains' && this.at - at > containsLengthMax) return undefined;
+      if (this.at - at > (lengthsMax[i] as number)) return undefined;
     }
     const packed = new PackedWhere(where as WhereShape, bytes, this.data, from);
     if (!isSearch(type)) return packed;

@@ -2,7 +2,6 @@ import { isNatural, isWellFormed, nestingMax, requestBodyBytesMax } from '@kimbe
 import { PackedWriter, tags } from '../codec/packed.ts';
 import { columnsMax, conditionsMax } from '../limits.ts';
 import type { Unknowns } from '../validation/validate-value.ts';
-import { containsLengthMax } from '../validation/validate-where.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import { writeScalar } from '../values/packed-fields.ts';
 import {
@@ -16,6 +15,7 @@ import {
   shapesPerCallMax,
 } from './members.ts';
 import { close, currentRoots, type Heading, type KnownShape, openList, openRecord, type Step } from './shape-trie.ts';
+import { operatorRules } from '../query/operators.ts';
 
 // Checks a data command or query and packs its values in one pass:
 //   call: tenant id i64 · item
@@ -205,13 +205,14 @@ export class CallWriter {
       if (!hasOwnProperty.call(operators, name)) continue;
       const value = operators[name];
       const { length } = this.values;
+      const rules = operatorRules(name);
       // Each length is a shape of its own, so long lists would only crowd out the others.
-      if (name === 'in' && Array.isArray(value) && value.length > conditionsMax) return null;
+      if (rules?.isList && Array.isArray(value) && value.length > conditionsMax) return null;
       step = step.to(name);
       if (name === 'ignoreCase') step = typeof value === 'boolean' ? step.to(value) : null;
-      else if (name === 'in') step = this.each(step, value, (at, item) => this.operand(at, item));
+      else if (rules?.isList) step = this.each(step, value, (at, item) => this.operand(at, item));
       else step = this.operand(step, value);
-      if (name === 'contains' && this.values.length - length > containsLengthMax) return null;
+      if (this.values.length - length > (rules?.lengthMax ?? Infinity)) return null;
     }
     return step?.to(close) ?? null;
   }

@@ -2,16 +2,13 @@ import { err, isInForce, isWellFormed, nestingMax, ok, protocolVersion, type Res
 import type { KernelError } from '../error.ts';
 import { conditionsMax, inConditionsMax, inValuesMax } from '../limits.ts';
 import type { Where } from '../query/query-types.ts';
-import { isRelationCondition } from '../query/relation-condition.ts';
+import { isRelationCondition } from '../query/where-tree.ts';
 import { withSqlNulls } from '../query/sql-nulls.ts';
 import { invalidField } from '../rejections/invalid-input.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import { isName } from './name.ts';
 import { invalid, type Unknowns, valueProblem } from './validate-value.ts';
-
-const version1Operators = ['eq', 'ne', 'lt', 'lte', 'gt', 'gte', 'in', 'prefix'] as const;
-export type Operator = (typeof version1Operators)[number] | 'contains';
-const conditionMembers: readonly string[] = [...version1Operators, 'contains', 'ignoreCase'];
+import { type Operator, operatorRules, operators } from '../query/operators.ts';
 
 /** Shared by all levels of one `where`. */
 export interface Allowance {
@@ -24,20 +21,28 @@ export interface Allowance {
 /** Characters of a path into a JSON column, including the column's name. */
 const pathLengthMax = 1_024;
 
-/** Characters that `contains` searches for. A search for a longer text can take quadratic time. */
-export const containsLengthMax = 256;
-/** The number of conditions that a `contains` counts as, because it reads the whole value. */
-const containsWeight = 4;
-
 /** Whether the text may be a column name followed by steps. Where the name ends depends on the table. */
 const isPath = (text: string): boolean =>
   text.length <= pathLengthMax && isWellFormed(text) && /^[A-Za-z_][\w-]*[.[]/.test(text);
 
-function ignoreCaseProblem({ ignoreCase, ...operators }: Unknowns, path: string): KernelError | undefined {
+const isKnown = (name: string, version: number): boolean =>
+  name === 'ignoreCase' ? isInForce('rich-queries', version) : version >= (operatorRules(name)?.since ?? Infinity);
+
+const isOrdering = (name: string): boolean => operators[name as Operator].kind === 'order';
+
+function ignoreCaseProblem(
+  { ignoreCase, ...others }: Unknowns,
+  path: string,
+  version: number,
+): KernelError | undefined {
   if (typeof ignoreCase !== 'boolean') return invalidField(path, ['flag', ignoreCase]);
-  const names = Object.keys(operators);
-  if (names.length > 0 && !(ignoreCase && names.some((name) => /^[lg]t/.test(name)))) return undefined;
-  return invalidField(path, ['rule', 'needs eq, ne, in, prefix or contains, and does not apply to lt, lte, gt or gte']);
+  const names = Object.keys(others);
+  if (names.length > 0 && !(ignoreCase && names.some(isOrdering))) return undefined;
+  const [needed, refused] = [false, true].map((orders) => {
+    const known = Object.keys(operators).filter((name) => isKnown(name, version) && isOrdering(name) === orders);
+    return `${known.slice(0, -1).join(', ')} or ${known.at(-1)}`;
+  });
+  return invalidField(path, ['rule', `needs ${needed}, and does not apply to ${refused}`]);
 }
 
 function relationProblem(value: object, path: string, depth: number, allowance: Allowance): KernelError | undefined {
@@ -61,34 +66,35 @@ function checkCondition(value: unknown, path: string, depth: number, allowance: 
     const problem = valueProblem(value, depth);
     return problem === undefined ? undefined : invalidField(path, problem);
   }
-  const known: readonly string[] = isInForce('rich-queries', allowance.version) ? conditionMembers : version1Operators;
-  const operators = Object.keys(value);
-  if (operators.length === 0 || !operators.every((operator) => known.includes(operator))) {
+  const { version } = allowance;
+  const names = Object.keys(value);
+  if (names.length === 0 || !names.every((name) => isKnown(name, version))) {
+    const known = [...Object.keys(operators), 'ignoreCase'].filter((name) => isKnown(name, version));
     return invalidField(path, ['condition', known.join(', ')]);
   }
-  for (const operator of operators) {
-    const operand = value[operator];
-    if (operator === 'contains') {
-      allowance.left -= containsWeight - 1;
-      if ((typeof operand === 'string' || operand instanceof Uint8Array) && operand.length > containsLengthMax) {
-        return invalidField(`${path}.contains`, ['rule', `must be at most ${containsLengthMax} characters long`]);
-      }
+  for (const name of names) {
+    const operand = value[name];
+    const here = `${path}.${name}`;
+    const { weight = 1, lengthMax, isList } = operatorRules(name) ?? {};
+    allowance.left -= weight - 1;
+    if (lengthMax && (typeof operand === 'string' || operand instanceof Uint8Array) && operand.length > lengthMax) {
+      return invalidField(here, ['rule', `must be at most ${lengthMax} characters long`]);
     }
-    if (operator !== 'in') {
+    if (!isList) {
       const problem = valueProblem(operand, depth);
-      if (problem !== undefined) return invalidField(`${path}.${operator}`, problem);
+      if (problem !== undefined) return invalidField(here, problem);
       continue;
     }
     const valuesMax = hasRelations ? inValuesMax : conditionsMax;
-    if (!Array.isArray(operand) || operand.length > valuesMax) return invalidField(`${path}.in`, ['inList', valuesMax]);
+    if (!Array.isArray(operand) || operand.length > valuesMax) return invalidField(here, ['inList', valuesMax]);
     // The first value was counted with the condition.
     allowance.left -= Math.max(Math.min(operand.length, hasRelations ? inConditionsMax : valuesMax) - 1, 0);
     for (let i = 0; i < operand.length; i++) {
       const problem = valueProblem(operand[i], depth);
-      if (problem !== undefined) return invalidField(`${path}.in[${i}]`, problem);
+      if (problem !== undefined) return invalidField(`${here}[${i}]`, problem);
     }
   }
-  return 'ignoreCase' in value ? ignoreCaseProblem(value, `${path}.ignoreCase`) : undefined;
+  return 'ignoreCase' in value ? ignoreCaseProblem(value, `${path}.ignoreCase`, version) : undefined;
 }
 
 /** `depth` counts both lists and objects. */

@@ -2,7 +2,9 @@ import { assert, unreachable } from '@kimberlite/base';
 import { cellAt, type Layout } from '../../values/columns.ts';
 import { keyPart } from '../../values/key.ts';
 import type { Cell, Column, StoredRow } from '../../values/value.ts';
-import type { Predicate, Test } from '../../query/where-operators.ts';
+import { leavesOf, type Predicate, type Test } from '../../query/predicate.ts';
+import { compareValues } from '../../query/comparable.ts';
+import { resultOf } from '../../query/operators.ts';
 
 /** The comparable form of a row's cell. */
 function comparable(column: Column, cell: Cell): string {
@@ -10,37 +12,17 @@ function comparable(column: Column, cell: Cell): string {
   return typeof cell === 'string' ? cell : '';
 }
 
-function passes(test: Test, value: string): boolean {
-  const { operator, operand } = test;
-  switch (operator) {
-    case 'eq':
-      return value === operand;
-    case 'ne':
-      return value !== operand;
-    case 'lt':
-      return value < operand;
-    case 'lte':
-      return value <= operand;
-    case 'gt':
-      return value > operand;
-    case 'gte':
-      return value >= operand;
-    case 'prefix':
-      return value.startsWith(operand);
-    default:
-      return unreachable(operator);
-  }
-}
+const passes = ({ accepts, operand }: Test, value: string): boolean =>
+  accepts === 0 ? value.startsWith(operand) : (accepts & resultOf(compareValues(value, operand))) !== 0;
 
 /** Length, in key bytes, of the longest operand a predicate compares each column with. */
 function operandLengths(predicate: Predicate, columnCount: number): readonly number[] {
   const lengths = new Array<number>(columnCount).fill(0);
-  const pending: Predicate[] = [predicate];
-  for (let part = pending.pop(); part !== undefined; part = pending.pop()) {
+  for (const part of leavesOf(predicate)) {
     if (part.kind === 'test') lengths[part.place] = Math.max(lengths[part.place] as number, part.operand.length);
     else if (part.kind === 'in') {
       for (const { length } of part.operands) lengths[part.place] = Math.max(lengths[part.place] as number, length);
-    } else if ('parts' in part) pending.push(...part.parts);
+    }
   }
   return lengths;
 }

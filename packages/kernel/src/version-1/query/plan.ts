@@ -1,7 +1,7 @@
 import { assert } from '@kimberlite/base';
 import { afterPrefix, nullPart } from '../../values/key.ts';
 import { keyBytesMax, keyColumnsMax } from '../../limits.ts';
-import type { OneOf, Predicate, Test } from '../../query/where-operators.ts';
+import type { OneOf, Predicate, Test } from '../../query/predicate.ts';
 import type { KeyRange } from '../../query/key-ranges.ts';
 import type { Access, Order } from '../../query/routes.ts';
 import type { Plan } from '../../query/query-types.ts';

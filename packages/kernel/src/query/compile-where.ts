@@ -4,21 +4,21 @@ import { relationNotAllowed } from '../rejections/reject-path.ts';
 import { wrongJsonOperator, wrongOperator, wrongPrefixType } from '../rejections/reject-query.ts';
 import { wrongValueType } from '../rejections/reject-row.ts';
 import { columnNotFound } from '../rejections/reject-schema.ts';
-import type { Operator } from '../validation/validate-where.ts';
 import { foldCase, type Folding, foldingOf } from '../values/case-folding.ts';
-import { isJsonValue, isRecord } from '../values/canonical-json.ts';
+import { isJsonValue } from '../values/canonical-json.ts';
 import { kindOf, toCell } from '../values/cell.ts';
 import { columnNames } from '../values/columns.ts';
 import { keyPart, keyPrefix } from '../values/key.ts';
 import { isSoughtAsText, soughtCell } from '../values/sought-cell.ts';
 import type { Cell, Column, JsonValue, Value } from '../values/value.ts';
 import { type Comparable, comparableOf, compareValues } from './comparable.ts';
-import { type DecodedTest, operandsOf } from './decoded-test.ts';
+import { operandsOf } from './decoded-test.ts';
 import { parsePath, type Step } from './json-path.ts';
 import type { Where } from './query-types.ts';
-import type { RelatedTest } from './related-test.ts';
-import { isRelationCondition } from './relation-condition.ts';
+import { isRelationCondition } from './where-tree.ts';
 import { columnRules } from '../values/column-rules.ts';
+import { below, equal, type Operator, operators, operatorsOf } from './operators.ts';
+import { type Group, not, type OneOf, type Predicate, testOf } from './predicate.ts';
 
 // Compiles `where` against a table: names become places, and values become key parts for the planner and comparable
 // values for the matcher. Both have the order that key.ts defines. A json column has equality only.
@@ -31,33 +31,6 @@ export interface Readable {
   readonly places: ReadonlyMap<string, number>;
   readonly references?: readonly { readonly name: string }[];
 }
-
-/** One column, one operator. */
-export interface Test {
-  readonly kind: 'test';
-  readonly place: number;
-  readonly operator: Exclude<Operator, 'in' | 'contains'>;
-  /** A key part, or for json its canonical text. Empty for null in a column that is never null. */
-  readonly operand: string;
-  readonly value: Comparable;
-}
-
-export interface OneOf {
-  readonly kind: 'in';
-  readonly place: number;
-  /** Ascending and distinct. */
-  readonly operands: readonly string[];
-  readonly values: readonly Comparable[];
-  /** Whether the values ascend, so that the matcher can bisect them. */
-  readonly isSorted?: boolean;
-}
-
-export interface Group {
-  readonly kind: 'and' | 'or' | 'not';
-  readonly parts: readonly Predicate[];
-}
-
-export type Predicate = Test | OneOf | DecodedTest | RelatedTest | Group;
 
 type Compiled = Result<Predicate, KernelError>;
 
@@ -82,17 +55,6 @@ interface Target {
   readonly version: number;
 }
 
-const not = (part: Predicate): Predicate => ({ kind: 'not', parts: [part] });
-
-/** The places that a predicate reads, possibly repeated. */
-export function placesIn(predicate: Predicate): readonly number[] {
-  if (predicate.kind === 'related') return predicate.places;
-  return 'place' in predicate ? [predicate.place] : predicate.parts.flatMap(placesIn);
-}
-
-export const decodesCells = (predicate: Predicate): boolean =>
-  'place' in predicate ? predicate.kind === 'decoded' : predicate.parts.some(decodesCells);
-
 /** Undefined if the column's type does not take the value. Every column can be compared with null. */
 const cellOf = ({ column, version }: Target, value: Value): Cell | undefined =>
   value === null ? null : soughtCell(column.type, value, version);
@@ -108,14 +70,14 @@ function operandOf({ type, nullable }: Column, cell: Cell): string {
 const isFraction = ({ column, version }: Target, value: Value): value is number =>
   isInForce('rich-queries', version) && column.type === 'int' && typeof value === 'number' && !Number.isInteger(value);
 
-function compilePrefix(target: Target, value: Value): Compiled {
+function compilePrefix(target: Target, operator: Operator, value: Value): Compiled {
   const { table, place, column } = target;
   const cell = cellOf(target, value);
   if (!hasSubstrings(target) || cell === undefined || cell === null) {
     return err(wrongPrefixType(table, column.name, kindOf(value)));
   }
   const operand = keyPrefix(column.nullable, cell as string | Uint8Array);
-  return ok({ kind: 'test', place, operator: 'prefix', operand, value: comparableOf(column.type, cell) });
+  return ok(testOf(place, operator, operand, comparableOf(column.type, cell)));
 }
 
 /** A test for the values of a map from operands. */
@@ -144,26 +106,24 @@ function compileIn(target: Target, given: readonly Value[]): Compiled {
   return ok(oneOf(place, values, target.version));
 }
 
-function compileComparison(target: Target, operator: Test['operator'], value: Value): Compiled {
+function compileComparison(target: Target, operator: Operator, value: Value): Compiled {
   const { table, place, column } = target;
-  if (column.type === 'json' && operator !== 'eq' && operator !== 'ne') {
-    return err(wrongJsonOperator(table, column.name, operator));
-  }
+  const { kind, accepts = 0 } = operators[operator];
+  if (column.type === 'json' && kind === 'order') return err(wrongJsonOperator(table, column.name, operator));
   if (isFraction(target, value)) {
-    if (operator === 'lt' || operator === 'lte') return compileComparison(target, 'lte', Math.floor(value));
-    if (operator === 'gt' || operator === 'gte') return compileComparison(target, 'gte', Math.ceil(value));
-    const none: Predicate = { kind: 'in', place, operands: [], values: [] };
-    return ok(operator === 'eq' ? none : not(none));
+    if (kind === 'equality') return negatedFor(operator, ok(oneOf(place, new Map())));
+    if (accepts & below) return compileComparison(target, 'lte', Math.floor(value));
+    return compileComparison(target, 'gte', Math.ceil(value));
   }
   const cell = cellOf(target, value);
   if (cell === undefined) return err(wrongValueType(table, column, value));
-  return ok({
-    kind: 'test',
-    place,
-    operator,
-    operand: operandOf(column, cell),
-    value: comparableOf(column.type, cell),
-  });
+  return ok(testOf(place, operator, operandOf(column, cell), comparableOf(column.type, cell)));
+}
+
+/** Turns a test for equal values into its opposite, if the operator asks for different ones. */
+function negatedFor(operator: Operator, test: Compiled): Compiled {
+  const { kind, accepts } = operators[operator];
+  return test.ok && kind === 'equality' && accepts !== equal ? ok(not(test.value)) : test;
 }
 
 function decodedOperand(
@@ -177,44 +137,37 @@ function decodedOperand(
   }
   if (typeof value === 'string' && column.type === 'uuid') return soughtCell('uuid', value, version) as string;
   if (typeof value === 'string') return ignoreCase ? foldCase(value, folding) : value;
-  if (operator === 'prefix') return undefined;
+  const { kind, findsItems } = operators[operator];
+  if (kind === 'substring' && !findsItems) return undefined;
   if (column.type === 'json') return isJsonValue(value) ? value : undefined;
-  return value === null && operator !== 'contains' ? null : undefined;
+  return value === null && kind !== 'substring' ? null : undefined;
 }
 
 function compileDecoded(target: Target, operator: Operator, given: unknown): Compiled {
-  const { table, place, column, steps, ignoreCase } = target;
+  const { table, place, column, steps, ignoreCase, folding, version } = target;
+  const rules = operators[operator];
   const { cell } = columnRules[column.type];
   if (column.type !== 'json' && (!hasSubstrings(target) || (ignoreCase && cell !== 'text'))) {
     return err(wrongOperator(table, column.name, column.type, ignoreCase ? 'ignoreCase' : operator));
   }
   const operands: JsonValue[] = [];
-  for (const value of (operator === 'in' ? given : [given]) as readonly Value[]) {
+  for (const value of (rules.isList ? given : [given]) as readonly Value[]) {
     const operand = decodedOperand(target, operator, value);
     if (operand !== undefined) operands.push(operand);
-    else if (operator === 'prefix') return err(wrongPrefixType(table, column.name, kindOf(value)));
+    else if (rules.isKeyPrefix) return err(wrongPrefixType(table, column.name, kindOf(value)));
     else return err(wrongValueType(table, { ...column, nullable: false }, value));
   }
-  const positive = operator === 'in' || operator === 'ne' ? 'eq' : operator;
-  const test: DecodedTest = {
-    kind: 'decoded',
-    place,
-    steps,
-    operator: positive,
-    ignoreCase,
-    folding: target.folding,
-    ...operandsOf(positive, operands, isSearched(operands.length, target.version)),
-  };
-  return ok(operator === 'ne' ? not(test) : test);
+  const prepared = operandsOf(rules, operands, isSearched(operands.length, version));
+  return negatedFor(operator, ok({ kind: 'decoded', place, steps, rules, ignoreCase, folding, ...prepared }));
 }
 
 function compileOperator(target: Target, operator: Operator, value: unknown): Compiled {
-  if (operator === 'contains' || target.ignoreCase || target.steps.length > 0) {
+  const { kind, isList, isKeyPrefix } = operators[operator];
+  if ((kind === 'substring' && !isKeyPrefix) || target.ignoreCase || target.steps.length > 0) {
     return compileDecoded(target, operator, value);
   }
-  if (operator === 'in') return compileIn(target, value as readonly Value[]);
-  if (operator === 'prefix') return compilePrefix(target, value as Value);
-  return compileComparison(target, operator, value as Value);
+  if (isList) return negatedFor(operator, compileIn(target, value as readonly Value[]));
+  return (isKeyPrefix ? compilePrefix : compileComparison)(target, operator, value as Value);
 }
 
 function unknownName(table: Readable, name: string): KernelError {
@@ -240,20 +193,11 @@ function compileColumn(
         : undefined;
   if (path === undefined) return void parts.push(err(unknownName(table, name)));
   const { place, steps } = path;
-  // Validation accepts an object here only if it consists of operators.
-  const operators = isRecord(given) ? given : { eq: given };
+  const members = operatorsOf(given);
   const column = table.columns[place] as Column;
-  const target: Target = {
-    table,
-    place,
-    column,
-    steps,
-    ignoreCase: operators['ignoreCase'] === true,
-    folding,
-    version,
-  };
-  for (const operator of Object.keys(operators)) {
-    if (operator !== 'ignoreCase') parts.push(compileOperator(target, operator as Operator, operators[operator]));
+  const target: Target = { table, place, column, steps, ignoreCase: members['ignoreCase'] === true, folding, version };
+  for (const operator of Object.keys(members)) {
+    if (operator !== 'ignoreCase') parts.push(compileOperator(target, operator as Operator, members[operator]));
   }
 }
 
