@@ -86,6 +86,8 @@ export const features = {
   'uuid-search': 4,
   /** A connection's live queries advance together in rounds. */
   'live-rounds': 4,
+  /** A refusal gives the index of its invalid command, and a premature command's rejection gives `neededRelease`. */
+  'coded-refusals': 4,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

@@ -44,9 +44,9 @@ function failureOf(bench: Bench): CallFailure | undefined {
   return result?.type === 'failure' ? result.failure : undefined;
 }
 
-function refuseAsInvalid(bench: Bench, message: string): void {
+function refuseAsInvalid(bench: Bench, message: string, more = {}): void {
   const { connection, session, number } = bench.take();
-  const refusal = { reason: 'invalid', retryAfterMs: 0, view: 0, primary: 0, message };
+  const refusal = { reason: 'invalid', retryAfterMs: 0, view: 0, primary: 0, message, ...more };
   bench.reply(connection, { type: 'refused', session, number, refusal });
 }
 
@@ -115,6 +115,15 @@ test('the other commands in the request of a refused one are sent again', () => 
   bench.accept(again);
   expect([first, call, last].map((id) => bench.fate(id))).toEqual(['ok', 'InvalidCommand/not-applied', 'ok']);
   expect(failureOf(bench)?.message).toContain(`Cancel ${needs}`);
+});
+
+test('the index in a refusal decides which command fails, whatever its message says', () => {
+  const bench = benchAt(4);
+  const calls = ['a', 'b', 'c'].map((name) => bench.command(name));
+  bench.flush();
+  refuseAsInvalid(bench, 'command 1: is mentioned', { command: 2 });
+  bench.accept(bench.take());
+  expect(calls.map((id) => bench.fate(id))).toEqual(['ok', 'ok', 'InvalidCommand/not-applied']);
 });
 
 test.each([

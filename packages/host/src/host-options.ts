@@ -63,7 +63,10 @@ export interface HostOptions<State> {
 
 /** Validates a request body before it enters the log. `checksum` has already been verified against the body. */
 export interface Admission {
-  readonly admit: (body: Uint8Array, checksum: Checksum) => Result<void, { readonly message: string }>;
+  readonly admit: (
+    body: Uint8Array,
+    checksum: Checksum,
+  ) => Result<void, { readonly message: string; readonly command?: number }>;
   /** The commands of an admitted request. Without it, a request counts as one call. */
   readonly bodyOf?: (request: { readonly body: Uint8Array; readonly checksum: Checksum }) => {
     readonly commands: readonly unknown[];

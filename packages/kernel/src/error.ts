@@ -115,6 +115,8 @@ export type KernelError =
   | (Rejection<'InvalidCommand'> & {
       /** The invalid field, such as `row.name` or `columns[2].type`. */
       readonly path: string;
+      /** The release that every node needs, if the command uses a feature that is not in force. */
+      readonly neededRelease?: string;
     })
   | (Rejection<'StateTransitionFailed'> & { readonly reason: string });
 

@@ -130,6 +130,19 @@ describe('isolation', () => {
     });
     expect({ runs, balance }).toEqual({ runs: 2, balance: 100 });
   });
+
+  test('a table that is newer than the snapshot causes a new run, and a missing one does not', async () => {
+    const shop = await openShop();
+    let runs = 0;
+    const ended = shop.transact(async (tx) => {
+      await balanceOf(tx, 1);
+      if (++runs === 1) await shop.createTable('newer', { columns: { id: 'int' }, primaryKey: ['id'] });
+      await tx.table('newer').query();
+      await tx.table('none').query();
+    });
+    await expect(ended).rejects.toMatchObject({ code: 'TableNotFound', details: { table: 'none' } });
+    expect(runs).toBe(2);
+  });
 });
 
 describe('digests', () => {

@@ -24,7 +24,7 @@ test.each(['primary', 'backup'])('in version 1, a %s stores what release 7291178
 });
 
 test('in version 1, the client is told to upgrade, and its other commands succeed', () => {
-  const refused = { error: { message: expect.stringContaining('needs protocol version 2') } };
+  const refused = { error: { message: expect.stringContaining('needs protocol version 2'), neededRelease: '0.2.0' } };
   expect(decodeOutcomes(apply(1, 'primary').reply)).toMatchObject({ value: [refused, refused, { ok: true }] });
 });
 

@@ -62,23 +62,31 @@ const checksumOf = (content: unknown): string => nodeHasher(Buffer.from(JSON.str
 export const encodeEnvelope = (version: number, content: unknown): string =>
   `${JSON.stringify({ format: version, checksum: checksumOf(content), catalog: content })}\n`;
 
-export function decodeEnvelope<T>(bytes: Uint8Array, version: number, schema: z.ZodType<T>): Result<T, string> {
+interface EnvelopeError {
+  readonly code: 'damaged' | 'other-format';
+  /** Continues a sentence about the file. */
+  readonly text: string;
+}
+
+export function decodeEnvelope<T>(bytes: Uint8Array, version: number, schema: z.ZodType<T>): Result<T, EnvelopeError> {
   let parsed: z.infer<typeof envelope>;
   try {
     parsed = envelope.parse(JSON.parse(decodeTextFile(bytes)));
   } catch {
-    return err('is not a catalog');
+    return err({ code: 'damaged', text: 'is not a catalog' });
   }
-  if (parsed.format !== version) return err(`has format ${parsed.format}, which needs another release`);
+  if (parsed.format !== version)
+    return err({ code: 'other-format', text: `has format ${parsed.format}, which needs another release` });
   const content = schema.safeParse(parsed.catalog).data;
   return content !== undefined && checksumOf(parsed.catalog) === parsed.checksum
     ? ok(content)
-    : err('does not match its checksum');
+    : err({ code: 'damaged', text: 'does not match its checksum' });
 }
 
 function readCopy(file: string): Result<Catalog, string> {
   try {
-    return decodeEnvelope(readFileSync(file), format, catalogSchema);
+    const decoded = decodeEnvelope(readFileSync(file), format, catalogSchema);
+    return decoded.ok ? decoded : err(decoded.error.text);
   } catch (error) {
     return err(`cannot be read (${(error as NodeJS.ErrnoException).code})`);
   }

@@ -90,8 +90,9 @@ export const catalogDamaged = ({ location }: ObjectStore, reason: string, fix = 
 function decode<T>(store: ObjectStore, name: string, bytes: Uint8Array, schema: z.ZodType<T>): T {
   const decoded = decodeEnvelope(bytes, format, schema);
   if (decoded.ok) return decoded.value;
-  if (decoded.error.startsWith('has format')) throw catalogDamaged(store, `${name} ${decoded.error}`);
-  throw new UnreadableObject(name, `it ${decoded.error}`);
+  const { code, text } = decoded.error;
+  if (code === 'other-format') throw catalogDamaged(store, `${name} ${text}`);
+  throw new UnreadableObject(name, `it ${text}`);
 }
 
 export interface FoundHead {

@@ -22,10 +22,8 @@ export interface Observed {
 const hasNoPast = (error: unknown): boolean =>
   error instanceof KimberliteError && error.code === 'InvalidCommand' && error.details['path'] === 'at';
 
-/** The history no longer reaches the snapshot, or the table is newer. */
-const isOutOfReach = (error: unknown): boolean =>
-  error instanceof KimberliteError &&
-  (error.code === 'PositionUnavailable' || (error.code === 'TableNotFound' && / was created at /.test(error.message)));
+const hasCode = (error: unknown, code: KimberliteError['code']): boolean =>
+  error instanceof KimberliteError && error.code === code;
 
 /** Reads one state of the cluster with any number of concurrent queries. */
 export class Snapshot {
@@ -80,8 +78,16 @@ export class Snapshot {
       return answer.cursor === undefined ? answer : { ...answer, cursor: prefix + answer.cursor };
     } catch (error) {
       if (hasNoPast(error)) return null;
-      throw isOutOfReach(error) ? this.lose(query, 'has no history at the snapshot') : error;
+      const isNewer = hasCode(error, 'TableNotFound') && (await this.hasTablesNow(query));
+      throw isNewer || hasCode(error, 'PositionUnavailable')
+        ? this.lose(query, 'has no history at the snapshot')
+        : error;
     }
+  }
+
+  /** Distinguishes a table that was created after the snapshot from one that does not exist. */
+  private async hasTablesNow(query: Query): Promise<boolean> {
+    return !hasCode(await this.ask(query).catch((error: unknown) => error), 'TableNotFound');
   }
 
   private async move(query: Query): Promise<Observed> {

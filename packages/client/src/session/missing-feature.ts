@@ -3,6 +3,7 @@ import type { ChangeFilter, ClientCommand } from '@kimberlite/kernel';
 import { type MissingFeature, needsVersion, newestFeature, unpack } from '@kimberlite/wire/client';
 import type { Call } from './call-records.ts';
 import type { CallFailure } from './failure.ts';
+import { awaitsUpgrade, isVersion1ColumnProblem } from './released-wording.ts';
 
 // An older release rejects a newer feature as if it were a mistake, and its wording cannot change. The SDK recognizes
 // these rejections and names the release that is needed. The error's code stays.
@@ -17,8 +18,6 @@ const has = (value: unknown, test: (name: string, member: unknown) => boolean): 
   !(value instanceof Uint8Array) &&
   Object.entries(value).some(([name, member]) => test(name, member) || has(member, test));
 
-/** The frozen wording with which protocol version 1 rejects a column or its value. */
-const version1Wording = /^table "[^"]+" has no column |^column "[^"]+" of table "[^"]+" takes a 64-bit integer /;
 const newerTenantColumn = /^(history(Bytes|From|Seconds)|idempotency(Window|Ids|Seconds))$/;
 
 /** Features that pass the validation of version 1, and fail when they meet the table. */
@@ -39,7 +38,7 @@ function schemaFeature(sent: unknown, { code, details }: CallFailure): string | 
 }
 
 function findFeature(call: Call, problem: CallFailure, nodeVersion: number): MissingFeature | null {
-  const isOfSchema = version1Wording.test(problem.message);
+  const isOfSchema = isVersion1ColumnProblem(problem.message);
   // Version 1 rejects tenant 0, which `$revocations` belongs to, as an invalid id.
   if (!isOfSchema && problem.code !== 'InvalidCommand' && problem.code !== 'InvalidTenantId') return null;
   const unpacked = unpack(call.packed);
@@ -52,8 +51,7 @@ function findFeature(call: Call, problem: CallFailure, nodeVersion: number): Mis
   if (Array.isArray(sent)) return lacking('a function', 'functions', nodeVersion);
   const command = (call.type === 'query' ? { type: 'Query', query: sent } : sent) as ClientCommand;
   const found = newestFeature(command);
-  // A primary that has the feature explains that other nodes lack it, but release 0.2.0 does not name a release.
-  return found && (found.version > nodeVersion || problem.message.includes(' needs protocol version ')) ? found : null;
+  return found && (found.version > nodeVersion || awaitsUpgrade(problem.message, nodeVersion)) ? found : null;
 }
 
 /** The feature of an encoded watch filter that a node of this version lacks, if any. */

@@ -5,6 +5,7 @@ import { type CallFailure, failure } from './failure.ts';
 import { failRefusedGrowth } from './heap-refusal.ts';
 import { withMissingFeature } from './missing-feature.ts';
 import { diskFullText, type Refusal, type Reply } from './refusals.ts';
+import { refusedCommand } from './released-wording.ts';
 import { certainlyNotAdmitted } from './request.ts';
 import { restartSending, type SessionState } from './session-state.ts';
 
@@ -54,8 +55,9 @@ export function onRefused(
   if (refusal.reason === 'invalid' && request !== undefined) {
     const certain = certainlyNotAdmitted(request) ? 'not-applied' : 'unknown';
     const message = refusal.message ?? 'the primary rejected the request as invalid';
-    // Every release names the first invalid command of a batch like state. The other commands are sent again.
-    const named = certain === 'not-applied' && request.calls[Number(/\bcommand (\d+): /.exec(message)?.[1]) - 1];
+    // Only the first invalid command of a batch fails. The others are sent again.
+    const index = refusal.command ?? refusedCommand(message, link.version);
+    const named = certain === 'not-applied' && index !== undefined && request.calls[index];
     for (const call of named ? [named] : request.calls) {
       reject(state, link, call, { code: 'InvalidCommand', message, retryable: false, outcome: certain });
     }

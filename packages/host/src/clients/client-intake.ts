@@ -276,8 +276,9 @@ export class ClientIntake<State> {
   }
 
   private refuse(connection: ConnectionId, message: ClientMessage, cause: RefusalCause): void {
-    const { reason, retryAfterMs, ...details } = cause;
-    const refusal = { reason, retryAfterMs, ...this.currentView(), ...details };
+    const { reason, retryAfterMs, command, ...details } = cause;
+    const hasIndex = command !== undefined && isInForce('coded-refusals', this.connections.versionOf(connection));
+    const refusal = { reason, retryAfterMs, ...this.currentView(), ...details, ...(hasIndex && { command }) };
     const { message: text = reason } = details;
     if (message.type === 'request') {
       const { session, number } = message.request;

@@ -91,7 +91,10 @@ export class MessageChecks<State> {
     if (number === 0) return null;
     if (host.hasher(body) !== checksum) return invalid('the checksum does not match the request body');
     const checked = host.stateMachine.admit(body, checksum);
-    if (!checked.ok) return invalid(checked.error.message);
+    if (!checked.ok) {
+      const { message, command } = checked.error;
+      return command === undefined ? invalid(message) : { command, ...invalid(message) };
+    }
     const caller = access.callerOf(connection);
     const calls = caller === undefined ? 1 : (host.stateMachine.bodyOf?.(request).commands.length ?? 1);
     if (caller !== undefined && calls > 1) this.rates.charge(caller, calls - 1);

@@ -80,6 +80,8 @@ export interface Refusal {
   readonly primary: ReplicaId;
   /** What was wrong, for reasons `invalid` and `heap-full`. */
   readonly message?: string;
+  /** For reason `invalid`: the index of the request's first invalid command. */
+  readonly command?: number;
   /** For reason `denied`: the indexes of the request's commands that `message` applies to. */
   readonly denied?: readonly number[];
   /** For reason `heap-full`: the indexes of the commands that do not fit, and the bytes that they need together. */

@@ -159,6 +159,8 @@ export const parsed = <C extends LoggedCommand>(
 export interface AdmissionError {
   readonly code: WireError['code'] | KernelError['code'];
   readonly message: string;
+  /** The index of the first invalid command, if the body has several commands. */
+  readonly command?: number;
 }
 
 /**
@@ -175,7 +177,9 @@ export function readCommands(body: Uint8Array): Result<Body<ParsedCommand>, Admi
     if (checked.ok) valid.push(checked.value);
     else {
       const { code, message } = checked.error;
-      return err({ code, message: commands.length === 1 ? message : `command ${valid.length + 1}: ${message}` });
+      if (commands.length === 1) return err({ code, message });
+      // Released clients read the number from this text.
+      return err({ code, message: `command ${valid.length + 1}: ${message}`, command: valid.length });
     }
   }
   return ok({ commands: valid, heapBytes, expandedBytes: expanded, chained: chainsOf(decoded.value) });

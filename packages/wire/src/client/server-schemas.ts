@@ -127,6 +127,7 @@ const refusal = object({
   view: integer<Refusal['view']>(),
   primary: replica<Refusal['primary']>(),
   message: optional(messageText),
+  command: optional(natural),
   denied: optional(commandIndexes),
   heap: optional(
     object({

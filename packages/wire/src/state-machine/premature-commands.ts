@@ -1,4 +1,4 @@
-import { isInForce, type Result } from '@kimberlite/base';
+import { isInForce, releaseOfVersion, type Result } from '@kimberlite/base';
 import {
   type ClientCommand,
   type KernelError,
@@ -42,10 +42,18 @@ export function explainedReply(
     const path = 'path' in checked.error ? checked.error.path : '';
     const needed = newestFeature(plainCommand(command) as ClientCommand)?.version ?? version + 1;
     const { message } = explainRejection(command, checked.error, needed);
+    const neededRelease = releaseOfVersion[needed] as string;
     return {
       ok: false,
       position: outcome.position,
-      error: { code: 'InvalidCommand', message, retryable: false, path, ...(at !== undefined && { at }) },
+      error: {
+        code: 'InvalidCommand',
+        message,
+        retryable: false,
+        path,
+        neededRelease,
+        ...(at !== undefined && { at }),
+      },
     };
   });
   return encodeOutcomes(explained, isTooMuch);
