@@ -1,51 +1,35 @@
 // The systems of transfers.mjs. Each starts three replicas on loopback and opens the accounts. It returns
 // `transfer(lane, from, to)`, `total()` and, for Kimberlite, `counters()`. Its servers stop when this process exits.
 import assert from 'node:assert/strict';
-import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { chownSync, mkdirSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { createServer } from 'node:net';
-import { join, resolve } from 'node:path';
+import { execFileSync } from 'node:child_process';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { setImmediate as nextIteration } from 'node:timers/promises';
-import { fileURLToPath, pathToFileURL } from 'node:url';
-import { ProcessCluster, waitFor } from '@kimberlite/drill';
 import { cpuSeconds } from '../e2e/fuzz/processes.mjs';
+import {
+  host,
+  range,
+  requireFromWorkingDirectory,
+  serve,
+  startKimberlite,
+  startPostgres,
+  threeFreePorts,
+  until,
+} from './servers.mjs';
 
 export const accounts = 100_000;
 export const openingBalance = 1_000_000_000;
 
 export const kimberliteSystems = {
   increment: (options) => kimberlite(options, increment),
-  function: (options) =>
-    kimberlite(options, callFunction, { functions: fileURLToPath(new URL('transfer-functions.mjs', import.meta.url)) }),
+  function: (options) => kimberlite(options, callFunction, 'transfer-functions.mjs'),
   'read-write': (options) => kimberlite(options, readThenWrite),
 };
 export const otherSystems = { valkey, postgres, tigerbeetle };
 
-const host = '127.0.0.1';
-const patient = { timeoutMs: 60_000 };
-const range = (length) => Array.from({ length }, (_, i) => i);
 const sum = (numbers) => numbers.reduce((total, each) => total + Number(each), 0);
 /** All account ids, in lists that fit into one request. */
 const idLists = () => range(accounts / 5_000).map((list) => range(5_000).map((i) => list * 5_000 + i + 1));
-const requireFromWorkingDirectory = createRequire(resolve('package.json'));
-
-function serve(command, args, { stopSignal = 'SIGKILL', ...options } = {}) {
-  const server = spawn(command, args.map(String), { stdio: 'ignore', ...options });
-  process.on('exit', () => server.kill(stopSignal));
-}
-
-async function threeFreePorts() {
-  const probes = range(3).map(() => createServer().listen(0, host));
-  await Promise.all(probes.map((probe) => once(probe, 'listening')));
-  const ports = probes.map((probe) => probe.address().port);
-  await Promise.all(probes.map((probe) => once(probe.close(), 'close')));
-  return ports;
-}
-
-/** Repeats `test` until it is true. It may fail while a server starts. */
-const until = (what, test) => waitFor(what, async () => (await test().catch(() => false)) || undefined, patient);
 
 function increment(bank, from, to) {
   return bank.transaction((tx) => {
@@ -75,15 +59,10 @@ async function readThenWrite(bank, from, to) {
   }
 }
 
-async function kimberlite({ checkout, directory, connections }, transfer, settings = {}) {
-  const { connect } = await import(pathToFileURL(join(checkout, 'packages/client/dist/index.js')).href);
-  const bin = join(checkout, 'packages/cli/bin/kimberlite.js');
-  const cluster = await ProcessCluster.create({ bin, nodes: 3, directory, settings });
-  process.on('exit', () => cluster.close());
-  cluster.startAll();
-  await cluster.converged(patient.timeoutMs);
+async function kimberlite({ checkout, directory, connections }, transfer, functions) {
+  const { cluster, connect } = await startKimberlite({ checkout, directory, functions });
   const clients = [];
-  while (clients.length < connections) clients.push(await connect({ endpoints: cluster.endpoints }));
+  while (clients.length < connections) clients.push(await connect());
   await clients[0].createTenant({ tenantId: 1, name: 'bank' });
   const banks = clients.map((db) => db.tenant(1));
   await banks[0].createTable('accounts', { columns: { id: 'int', balance: 'int' }, primaryKey: ['id'] });
@@ -161,32 +140,8 @@ const postgresSchema = `
     update accounts set balance = balance + case when a < b then 1 else -1 end where id = greatest(a, b);
   end $$`;
 
-/** A commit waits for one of two standbys. */
 async function postgres({ directory, callers, rate }) {
-  const { Pool } = requireFromWorkingDirectory('pg');
-  const ports = await threeFreePorts();
-  // PostgreSQL refuses to run as root.
-  const user = process.getuid() === 0 ? { uid: 65_534, gid: 65_534, cwd: directory } : {};
-  if ('uid' in user) chownSync(directory, user.uid, user.gid);
-  const data = (i) => join(directory, `postgres-${i}`);
-  const tool = (command, ...args) => execFileSync(command, args.map(String), { stdio: 'pipe', ...user });
-  const settings = ['-c', 'shared_buffers=512MB', '-c', 'synchronous_standby_names=ANY 1 (*)'];
-  const start = (i) =>
-    serve('postgres', ['-D', data(i), '-h', host, '-p', ports[i], '-k', directory, ...settings], {
-      stopSignal: 'SIGQUIT',
-      ...user,
-    });
-  tool('initdb', '-D', data(0), '-U', 'bench', '-A', 'trust', '--no-sync');
-  start(0);
-  const max = rate > 0 ? 64 : Math.min(callers, 64);
-  const pool = new Pool({ host, port: ports[0], user: 'bench', database: 'postgres', max });
-  await until('the primary', () => pool.query('select 1'));
-  for (const i of [1, 2]) {
-    tool('pg_basebackup', '-h', host, '-p', ports[0], '-U', 'bench', '-D', data(i), '-R', '-c', 'fast');
-    start(i);
-  }
-  const standbys = "select 1 from pg_stat_replication where sync_state = 'quorum'";
-  await until('two standbys', async () => (await pool.query(standbys)).rowCount === 2);
+  const pool = await startPostgres(directory, rate > 0 ? 64 : Math.min(callers, 64));
   await pool.query(postgresSchema);
   return {
     transfer: (_, from, to) => pool.query({ name: 'transfer', text: 'select transfer($1, $2)', values: [from, to] }),

@@ -1,0 +1,97 @@
+// Starts three replicas of a system on loopback. The servers stop when this process exits.
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chownSync, readFileSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { createServer } from 'node:net';
+import { join, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { ProcessCluster, waitFor } from '@kimberlite/drill';
+
+export const host = '127.0.0.1';
+const patient = { timeoutMs: 60_000 };
+export const range = (length) => Array.from({ length }, (_, i) => i);
+export const requireFromWorkingDirectory = createRequire(resolve('package.json'));
+
+export function serve(command, args, { stopSignal = 'SIGKILL', ...options } = {}) {
+  const server = spawn(command, args.map(String), { stdio: 'ignore', ...options });
+  process.on('exit', () => server.kill(stopSignal));
+}
+
+export async function threeFreePorts() {
+  const probes = range(3).map(() => createServer().listen(0, host));
+  await Promise.all(probes.map((probe) => once(probe, 'listening')));
+  const ports = probes.map((probe) => probe.address().port);
+  await Promise.all(probes.map((probe) => once(probe.close(), 'close')));
+  return ports;
+}
+
+/** Repeats `test` until it is true. It may fail while a server starts. */
+export const until = (what, test) => waitFor(what, async () => (await test().catch(() => false)) || undefined, patient);
+
+/** Copies a module of functions from this folder, so that the measured nodes serve it their own library. */
+function copyModule(directory, name) {
+  const source = readFileSync(new URL(name, import.meta.url), 'utf8');
+  writeFileSync(join(directory, name), source.replace('@kimberlite/functions', 'kimberlite/functions'));
+  return join(directory, name);
+}
+
+/** Uses the nodes and the SDK of a built checkout. `functions` names a module in this folder. */
+export async function startKimberlite({ checkout, directory, functions }) {
+  const { connect } = await import(pathToFileURL(join(checkout, 'packages/client/dist/index.js')).href);
+  const bin = join(checkout, 'packages/cli/bin/kimberlite.js');
+  const settings = functions === undefined ? {} : { functions: copyModule(directory, functions) };
+  const cluster = await ProcessCluster.create({ bin, nodes: 3, directory, settings });
+  process.on('exit', () => cluster.close());
+  cluster.startAll();
+  await cluster.converged(patient.timeoutMs);
+  const signalAll = (signal) => {
+    for (const { replica } of cluster.members) process.kill(cluster.pid(replica), signal);
+  };
+  return {
+    bin,
+    cluster,
+    connect: () => connect({ endpoints: cluster.endpoints }),
+    // Idle nodes audit their memory and finish checkpoints, which would slow the system that is being measured.
+    pause: () => signalAll('SIGSTOP'),
+    async resume() {
+      signalAll('SIGCONT');
+      await cluster.converged(patient.timeoutMs);
+    },
+  };
+}
+
+/** Returns a pool of connections to the primary. A commit waits for one of two standbys. */
+export async function startPostgres(directory, connections) {
+  const { Pool } = requireFromWorkingDirectory('pg');
+  const ports = await threeFreePorts();
+  // PostgreSQL refuses to run as root.
+  const user = process.getuid() === 0 ? { uid: 65_534, gid: 65_534, cwd: directory } : {};
+  if ('uid' in user) chownSync(directory, user.uid, user.gid);
+  const data = (i) => join(directory, `postgres-${i}`);
+  const tool = (command, ...args) => execFileSync(command, args.map(String), { stdio: 'pipe', ...user });
+  const settings = ['-c', 'shared_buffers=512MB', '-c', 'synchronous_standby_names=ANY 1 (*)'];
+  const start = (i) =>
+    serve('postgres', ['-D', data(i), '-h', host, '-p', ports[i], '-k', directory, ...settings], {
+      stopSignal: 'SIGQUIT',
+      ...user,
+    });
+  tool('initdb', '-D', data(0), '-U', 'bench', '-A', 'trust', '--no-sync');
+  start(0);
+  const pool = new Pool({
+    host,
+    port: ports[0],
+    user: 'bench',
+    database: 'postgres',
+    max: connections,
+    idleTimeoutMillis: 0,
+  });
+  await until('the primary', () => pool.query('select 1'));
+  for (const i of [1, 2]) {
+    tool('pg_basebackup', '-h', host, '-p', ports[0], '-U', 'bench', '-D', data(i), '-R', '-c', 'fast');
+    start(i);
+  }
+  const standbys = "select 1 from pg_stat_replication where sync_state = 'quorum'";
+  await until('two standbys', async () => (await pool.query(standbys)).rowCount === 2);
+  return pool;
+}

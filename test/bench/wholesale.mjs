@@ -1,0 +1,91 @@
+// The five transactions and the mix of TPC-C on two warehouses. It has no think times and narrower rows, so its results are not
+// tpmC figures. Each system has three replicas, and answers once two have synced. Linux only.
+//
+//   node test/bench/wholesale.mjs [--systems kimberlite,postgres] [--checkout DIR,DIR] [--callers 32,256] [--rounds 3]
+//     [--seconds 8] [--warm-up 20] [--items 100000] [--customers 3000] [--directory DIR] [--json]
+//
+//   kimberlite   Functions, called on one connection
+//   postgres     PL/pgSQL at read committed, on at most 32 connections. Needs `postgres`, `initdb` and `pg_basebackup` on PATH,
+//                and pg in the working directory's node_modules.
+//
+// --checkout   Built checkouts whose nodes and SDK are measured, each as a system of its own. Default: this one.
+// --customers  Per district; a warehouse has ten.
+//
+// Each system is loaded and warmed up once, with a client process of its own. Then they alternate, and Kimberlite's nodes are
+// paused while they wait. Figures are medians over the rounds. `ratio` divides the first row's throughput by this row's. Exits
+// with 1 if a call fails or the tables disagree afterwards.
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { readArguments } from '../e2e/fuzz/processes.mjs';
+import { compareInRounds } from './rounds.mjs';
+
+const options = readArguments({
+  systems: 'kimberlite,postgres',
+  checkout: fileURLToPath(new URL('../..', import.meta.url)),
+  callers: '32,256',
+  rounds: 3,
+  seconds: 8,
+  warmUp: 20,
+  items: 100_000,
+  customers: 3000,
+  directory: tmpdir(),
+  json: false,
+});
+const levels = options.callers.split(',').map(Number);
+const checkouts = options.checkout.split(',').map((checkout) => resolve(checkout));
+/** Seconds of load before each round's measurement, in which the queues fill. */
+const settleSeconds = Math.min(options.warmUp, 3);
+
+const systems = [];
+const stopAll = () => Promise.all(systems.map(({ stop }) => stop()));
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, stopAll);
+try {
+  for (const system of options.systems.split(',')) {
+    for (const checkout of system === 'kimberlite' ? checkouts : ['']) {
+      systems.push(start(system, checkout));
+      await systems.at(-1).ask({ callers: levels[0], warmUp: options.warmUp, seconds: 0 });
+    }
+  }
+  const report = [];
+  for (const callers of levels) {
+    const load = { callers, warmUp: settleSeconds, seconds: options.seconds };
+    const rows = await compareInRounds(systems, options.rounds, ({ ask }) => ask(load));
+    report.push(...rows.map((row) => ({ callers, ...row })));
+  }
+  if (options.json) process.stdout.write(`${JSON.stringify(report)}\n`);
+  else console.table(report);
+  for (const { name, ask } of systems) {
+    for (const [kind, count] of Object.entries(await ask('check'))) {
+      process.stderr.write(`${name}: ${count} calls failed: ${kind}\n`);
+      process.exitCode = 1;
+    }
+  }
+} finally {
+  await stopAll();
+}
+
+function start(system, checkout) {
+  const name = checkouts.length > 1 ? `${system} ${checkout}`.trim() : system;
+  const directory = mkdtempSync(join(resolve(options.directory), 'kimberlite-wholesale-'));
+  const settings = JSON.stringify({ ...options, system, checkout, directory });
+  const child = fork(fileURLToPath(new URL('wholesale-run.mjs', import.meta.url)), [settings]);
+  const exited = once(child, 'exit').then(() => []);
+  return {
+    name,
+    async ask(message) {
+      child.send(message);
+      const [answer] = await Promise.race([once(child, 'message'), exited]);
+      if (answer === undefined) throw new Error(`the run of ${name} did not finish`);
+      return answer;
+    },
+    async stop() {
+      child.kill();
+      await exited;
+      rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
+    },
+  };
+}
