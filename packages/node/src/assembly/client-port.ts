@@ -1,0 +1,81 @@
+import { runAction } from '../admin/admin-actions.ts';
+import { credentialsPath, loadedCredentials } from '../admin/diagnostics/routes.ts';
+import { allowsClientPortActions } from '../config/config.ts';
+import { HttpApi } from '../http-api/http-api.ts';
+import { ClientNetwork } from '../network/client/client-network.ts';
+import { InputScheduler } from '../network/client/input-scheduler.ts';
+import { flushCorked } from '../network/cork-socket.ts';
+import type { OriginCheck } from '../network/origin-check.ts';
+import { SocketBudget } from '../network/socket-budget.ts';
+import type { NodeAssembly } from './node-assembly.ts';
+
+/** Sends a due heartbeat at once. Call it during work that keeps timers from firing. */
+function keepHeartbeat({ timers }: NodeAssembly): void {
+  if (timers.fireIfDue('heartbeat')) flushCorked();
+}
+
+export function createInputScheduler(node: NodeAssembly): InputScheduler {
+  const inputs = new InputScheduler({
+    congested: () => keepHeartbeat(node),
+    beforeLargeStep: (bytes) => {
+      keepHeartbeat(node);
+      node.pauses.announceInput(bytes);
+    },
+    used: (holder, ms) => node.host.chargeInput(holder, ms),
+    rested: (ms) => node.metrics.count('client_input_rest_seconds_total', ms / 1000),
+  });
+  node.metrics.watchCounter('client_input_seconds_total', () => inputs.totalMs / 1000);
+  return inputs;
+}
+
+export function createHttpApi(node: NodeAssembly, access: OriginCheck, budget: SocketBudget): HttpApi {
+  return new HttpApi({
+    access,
+    budget,
+    authenticator: node.security.authenticator,
+    isRevoked: (caller) => node.host.access.isRevoked(caller),
+    inputs: node.inputs,
+    subjectLimits: () => node.settings.subjectLimits,
+    callWaitMs: (caller) => node.host.callWaitMs(caller),
+    openStream: (isEncrypted) => node.clients.openLocal(isEncrypted),
+    capacityProblem: () => node.clients.capacityProblem('serve'),
+    versionInForce: () => node.host.status()?.versionInForce ?? 0,
+    unreadBytesMax: node.config.clientQueueBytesTotal,
+    logger: node.logger,
+    metrics: node.metrics,
+  });
+}
+
+export function createClientNetwork(node: NodeAssembly, access: OriginCheck, budget: SocketBudget): ClientNetwork {
+  const { clusterId, replica, clientsMax, clientQueueBytes, clientQueueBytesTotal } = node.config;
+  const { tls, authenticator } = node.security;
+  return new ClientNetwork({
+    access,
+    tls,
+    authenticator,
+    authorize: node.guard.authorize,
+    codec: node.codec,
+    replica,
+    connectionsMax: clientsMax,
+    descriptorsMax: node.descriptors.clients,
+    budget,
+    request: (request, response) => node.api.serve(request, response),
+    forwarding: node.peers.forwarding,
+    isPrimary: () => node.host.status()?.role === 'primary',
+    allowsActions: () => allowsClientPortActions(node.settings.current),
+    act: async (route, meant) =>
+      route === credentialsPath
+        ? loadedCredentials({ config: node.config, security: node.security })
+        : runAction(node.actions, route, { meant, own: clusterId }),
+    queueBytesMax: clientQueueBytes,
+    queueBytesTotalMax: clientQueueBytesTotal,
+    inputs: node.inputs,
+    congested: () => keepHeartbeat(node),
+    opened: (connection) => node.host.clientOpened(connection),
+    authenticated: (connection, credentials) => node.host.access.authenticated(connection, credentials),
+    receive: (connection, frame) => node.host.receiveClientInSteps(connection, frame),
+    closed: (connection) => node.host.clientClosed(connection),
+    logger: node.logger,
+    metrics: node.metrics,
+  });
+}

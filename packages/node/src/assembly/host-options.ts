@@ -1,0 +1,90 @@
+import { randomBytes } from 'node:crypto';
+import type { Clock, HostOptions } from '@kimberlite/host';
+import type { Program } from '@kimberlite/machine/runtime';
+import { membersOf } from '@kimberlite/vsr';
+import { timerWarnings } from '../admin/timer-warning.ts';
+import { failureTiming } from '../config/failure-timing.ts';
+import { versionHoldWarnings } from '../config/version-hold.ts';
+import { chooseStateMachine } from '../machine/choose-state-machine.ts';
+import { claimForMachine } from '../machine/machine-marker.ts';
+import { nodeCrc32, nodeHasher } from '../platform/checksums.ts';
+import { createAppliedEffects } from '../replica-effects.ts';
+import { version } from '../version.ts';
+import type { NodeAssembly } from './node-assembly.ts';
+
+/** Whether the connection to each other member is up. */
+function connectionsOf(node: NodeAssembly): ReadonlyMap<number, boolean> {
+  return node.peers.connections(membersOf(node.host.group()));
+}
+
+export function hostOptionsOf(
+  node: NodeAssembly,
+  program: Program | null,
+  inMemory: boolean,
+  clock: Clock,
+): HostOptions<unknown> {
+  const { clusterId, replica, scrubSeconds, clientQueueBytes, failureTimeoutMs } = node.config;
+  const effects = createAppliedEffects(node.logger, node.metrics);
+  return {
+    cluster: clusterId,
+    replica,
+    replicaCount: node.wipedPeerCheck.founded,
+    hasher: nodeHasher,
+    crc32: nodeCrc32,
+    codec: node.codec,
+    stateMachine: chooseStateMachine(program, node.functions.runner, {
+      heapLimitBytes: node.heap.limitBytes,
+      peerVersions: () =>
+        [...connectionsOf(node)].map(([peer, isUp]) => (isUp && node.peers.hellos()[peer]?.machine?.version) || null),
+      warn: (message) => node.logger.write('warn', message, { alert: 'MachineFailed' }),
+    }),
+    beforeBoot: ({ isEmpty }) => {
+      if (!inMemory) claimForMachine(node.directory.path, program?.machine.name ?? null, isEmpty);
+    },
+    scrubSeconds,
+    timing: failureTiming(failureTimeoutMs),
+    // Refuse a client's queries as overloaded well before its unread replies would disconnect it.
+    answerBytesMax: clientQueueBytes / 4,
+    subjectLimits: () => node.settings.subjectLimits,
+    // Random, so that no two replicas time out together (pitfall 30: identical jitter seeds).
+    seed: randomBytes(4).readUInt32LE(),
+    nonce: randomBytes(16).toString('hex'),
+    ports: {
+      network: node.peers,
+      clients: node.clients,
+      disk: node.directory.disk,
+      clock,
+      timers: node.timers,
+      heap: node.heap,
+      metrics: node.metrics,
+      journal: node.logger,
+      applied: {
+        execute: (applied) => {
+          node.identity.noteApplied();
+          effects.execute(applied);
+        },
+      },
+      removed: () => node.resolveLeft(),
+      fatal: node.onFatal,
+    },
+    members: () => node.members(),
+    connections: () => connectionsOf(node),
+    warnings: () => [
+      ...node.settings.warnings(),
+      ...versionHoldWarnings(node.settings.current.protocolVersionMax, node.host.status()?.versionInForce ?? 0),
+      ...node.security.warnings(),
+      ...node.functions.warnings(),
+      ...node.refusals.warnings(),
+      ...timerWarnings({ host: node.host, machineName: program?.machine.name }),
+    ],
+    describe: () => ({
+      ...node.urls(),
+      ...node.functions.describe(),
+      ...node.zones.describe(),
+      memberPeers: node.peers.peerAddresses(),
+      dataDir: node.directory.path,
+      pid: process.pid,
+      version,
+    }),
+  };
+}

@@ -1,0 +1,96 @@
+import type { LateFault } from '../containment/contain-application.ts';
+import { describeThrown } from '../containment/places.ts';
+import { formatAddress } from '../network/address.ts';
+import { expire } from '../platform/expire.ts';
+import type { RunningNode } from '../running-node.ts';
+import { version } from '../version.ts';
+import type { NodeAssembly } from './node-assembly.ts';
+
+/** How long a stop may take to close its sockets, after `stopGraceMs`. */
+const closeMaxMs = 2000;
+
+/** Opens all ports before the log is read, so that a port in use is reported at once. */
+export async function listen(node: NodeAssembly): Promise<void> {
+  const admin = await node.admin.listen(node.config.admin);
+  const client = await node.clients.listen(node.config.client);
+  const peer = await node.peers.listen(node.config.peer);
+  node.bound = { admin, client, peer };
+}
+
+export async function abandon(node: NodeAssembly): Promise<void> {
+  await node.security.close();
+  node.closing.abort();
+  await Promise.all([node.api.stop(), node.admin.stop(), node.clients.stop(), node.peers.close()]);
+  await node.directory.close();
+}
+
+export function run(node: NodeAssembly): RunningNode {
+  node.heap.start();
+  watchStorage(node);
+  const opened = new Promise<void>((resolve) =>
+    node.host.start(() => {
+      node.identity.checkConfig();
+      if (node.fatal !== null) return;
+      // Dial only now, because the handshake must report what the data directory holds.
+      node.peers.dial();
+      node.zones.start();
+      node.security.opened();
+      resolve();
+    }),
+  );
+  const { endpoint, adminUrl } = node.urls();
+  const { replica, clusterId, replicas } = node.config;
+  const dataDir = node.directory.path;
+  const about = { cluster: clusterId, replicas: replicas.map(formatAddress), dataDir, endpoint, adminUrl, version };
+  node.logger.write('info', `replica ${replica} of ${replicas.length} is starting`, { ...about, pid: process.pid });
+  node.refusals.announce();
+  return {
+    ...node.bound,
+    endpoint,
+    adminUrl,
+    journal: node.logger,
+    opened,
+    checkDue: () => node.host.checkDue(),
+    left: node.left,
+    failed: node.failed,
+    reload: async () => {
+      node.settings.reload(node.logger);
+      if (node.machineName !== undefined) node.refusals.clear();
+      await Promise.all([node.security.reload(), node.functions.reload()]);
+    },
+    reloadFunctions: () => node.functions.reload(),
+    reportLate: (fault) => reportLate(node, fault),
+    reportUncaught: (error) => reportLate(node, { owner: undefined, ...describeThrown(error) }),
+    stop: () => (node.stopping ??= stop(node)),
+  };
+}
+
+function watchStorage(node: NodeAssembly): void {
+  const { lockWarning, watch } = node.directory;
+  if (lockWarning !== undefined) node.logger.write('warn', lockWarning, {});
+  watch({ lost: (error) => node.host.fail(error), modified: (file) => node.host.fileModified(file) });
+}
+
+function reportLate(node: NodeAssembly, fault: LateFault): void {
+  node.functions.failures.late(fault, node.machineName !== undefined ? 'the machine' : 'the functions module');
+}
+
+async function stop(node: NodeAssembly): Promise<void> {
+  node.logger.write('info', 'stopping: handing over', {});
+  node.zones.stop();
+  node.clients.refuseNew();
+  node.api.refuseNew();
+  const handedOver = new Promise<'done'>((resolve) => node.host.stop(() => resolve('done')));
+  const late = await Promise.race([handedOver, node.failed, expire(node.settings.current.stopGraceMs)]);
+  if (late === 'late') node.logger.write('warn', 'the handover did not finish within stopGraceMs; stopping anyway', {});
+  await node.api.stop();
+  node.timers.close();
+  node.heap.close();
+  const saved = node.security.close();
+  node.closing.abort();
+  const closed = Promise.all([node.clients.stop(), node.peers.close(), node.admin.stop()]);
+  await Promise.race([closed, expire(closeMaxMs)]);
+  await Promise.all([saved, node.wipedPeerCheck.close(), node.replayGuard?.close()]);
+  await node.directory.close();
+  node.logger.write('info', 'stopped', {});
+}

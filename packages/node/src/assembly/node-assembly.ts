@@ -1,0 +1,183 @@
+import { randomBytes } from 'node:crypto';
+import { seedRandom } from '@kimberlite/base';
+import { Host, type Logger } from '@kimberlite/host';
+import { createCodec, type MemberAddress } from '@kimberlite/wire';
+import { type AdminGuard, adminGuard } from '../admin/admin-access.ts';
+import type { AdminActions } from '../admin/admin-actions.ts';
+import type { AdminHttp } from '../admin/admin-http.ts';
+import { NodeMetrics } from '../admin/metrics.ts';
+import { ClusterIdentity } from '../cluster-identity.ts';
+import type { NodeConfig } from '../config/config.ts';
+import { failureTiming } from '../config/failure-timing.ts';
+import { LiveSettings } from '../config/live-settings.ts';
+import { authModeOf } from '../config/security-config.ts';
+import { Refusals } from '../containment/refusals.ts';
+import { type FunctionSource, NodeFunctions } from '../functions/node-functions.ts';
+import type { HttpApi } from '../http-api/http-api.ts';
+import { createLogger, NodeLogger } from '../logging/logger.ts';
+import type { LoadedMachine } from '../machine/load-machine.ts';
+import { withWatchedQueries } from '../machine/machine-queries.ts';
+import { ReplayGuard } from '../machine/replay-guard.ts';
+import type { ClientNetwork } from '../network/client/client-network.ts';
+import type { InputScheduler } from '../network/client/input-scheduler.ts';
+import { type DescriptorPlan, planDescriptors } from '../network/descriptor-limit.ts';
+import {
+  advertisedUrls,
+  type BoundAddresses,
+  memberAddresses,
+  type NodeUrls,
+  originCheckOf,
+} from '../network/node-addresses.ts';
+import { PauseNotices } from '../network/peer/pause-notices.ts';
+import type { PeerNetwork } from '../network/peer/peer-network.ts';
+import { WipedPeerCheck } from '../network/peer/wiped-peer-check.ts';
+import { SocketBudget } from '../network/socket-budget.ts';
+import { unauthenticatedMax } from '../network/socket-limits.ts';
+import { nodeCrc32, nodeHasher } from '../platform/checksums.ts';
+import { createClock } from '../platform/clock.ts';
+import { ProcessHeap } from '../platform/process-heap.ts';
+import { NodeTimers } from '../platform/timers.ts';
+import type { StartOptions } from '../running-node.ts';
+import { NodeSecurity, type SecurityFiles } from '../security/node-security.ts';
+import type { DataDirectory } from '../storage/data-directory.ts';
+import { ZoneKeeper } from '../zones/zone-keeper.ts';
+import { createActions, createAdminHttp } from './admin-port.ts';
+import { createClientNetwork, createHttpApi, createInputScheduler } from './client-port.ts';
+import { hostOptionsOf } from './host-options.ts';
+import { createPeerNetwork } from './peer-port.ts';
+
+/**
+ * Creates the parts of one node. They refer to each other, so each factory gets the unfinished assembly. It may read the
+ * parts created before it at once, and the later ones only in callbacks.
+ */
+export class NodeAssembly {
+  /** Null for tables, and for data in memory. */
+  readonly replayGuard: ReplayGuard | null;
+  /** The configuration at the start. `settings` has the current values of the keys that reload. */
+  readonly config: NodeConfig;
+  readonly settings: LiveSettings;
+  readonly directory: DataDirectory;
+  readonly logger: Logger;
+  readonly metrics: NodeMetrics;
+  readonly closing = new AbortController();
+  readonly heap = new ProcessHeap();
+  readonly codec = createCodec({ crc32: nodeCrc32, hasher: nodeHasher });
+  readonly functions: NodeFunctions;
+  readonly refusals: Refusals;
+  /** The name of the application's machine. Undefined for tables. */
+  readonly machineName: string | undefined;
+  readonly wipedPeerCheck: WipedPeerCheck;
+  readonly timers: NodeTimers;
+  readonly descriptors: DescriptorPlan;
+  readonly identity: ClusterIdentity;
+  readonly zones: ZoneKeeper;
+  readonly actions: AdminActions;
+  readonly security: NodeSecurity;
+  readonly guard: AdminGuard;
+  readonly peers: PeerNetwork;
+  readonly pauses: PauseNotices;
+  readonly inputs: InputScheduler;
+  readonly clients: ClientNetwork;
+  readonly api: HttpApi;
+  readonly admin: AdminHttp;
+  readonly host: Host<unknown>;
+  readonly failed: Promise<Error>;
+  readonly left: Promise<void>;
+  resolveLeft: () => void = () => {};
+  bound: BoundAddresses;
+  readonly onFatal: (error: Error) => void;
+  fatal: Error | null = null;
+  stopping: Promise<void> | undefined;
+
+  constructor(
+    options: StartOptions,
+    directory: DataDirectory,
+    securityFiles: SecurityFiles,
+    program: LoadedMachine | null,
+    functions: FunctionSource,
+  ) {
+    const { config, pages, journal: logger, inMemory = false, processMetrics = true } = options;
+    this.metrics = new NodeMetrics({ defaults: processMetrics });
+    this.config = config;
+    this.settings = new LiveSettings(config, options.rereadConfig);
+    this.directory = directory;
+    this.bound = { client: config.client, peer: config.peer, admin: config.admin };
+    this.logger =
+      logger ?? createLogger({ level: config.logLevel, replica: config.replica, position: () => this.host.status() });
+    this.machineName = program?.machine.name;
+    this.refusals = new Refusals(inMemory ? null : directory.path, this.logger);
+    this.functions = new NodeFunctions(functions, this.logger, this.metrics, this.refusals, (ms) =>
+      this.pauses.announce(ms),
+    );
+    const random = seedRandom(randomBytes(4).readUInt32LE());
+    let fail: (error: Error) => void = () => {};
+    this.failed = new Promise((resolve) => {
+      fail = resolve;
+    });
+    this.left = new Promise((resolve) => {
+      this.resolveLeft = resolve;
+    });
+    this.timers = new NodeTimers((timer) => this.host.timerFired(timer));
+    this.wipedPeerCheck = new WipedPeerCheck(inMemory ? null : config.dataDir, this.logger, config.replicas.length);
+    this.descriptors = planDescriptors(config.clientsMax + (authModeOf(config) === 'require' ? unauthenticatedMax : 0));
+    this.security = new NodeSecurity(securityFiles, {
+      config,
+      directory: inMemory ? null : directory.path,
+      issuedTokens: options.issuedTokens,
+      logger: this.logger,
+      metrics: this.metrics,
+    });
+    this.guard = adminGuard(this.security.authenticator, () => this.host);
+    this.peers = createPeerNetwork(this, random, inMemory);
+    this.pauses = new PauseNotices({
+      timers: this.timers,
+      broadcast: (pauseMs) => this.peers.announcePause(pauseMs),
+      primary: () => this.host.status()?.primary,
+    });
+    this.inputs = createInputScheduler(this);
+    const access = originCheckOf(this.settings, () => this.members());
+    const handshakingMax = this.security.authenticator.isRequired ? unauthenticatedMax : undefined;
+    const budget = new SocketBudget('client', this.descriptors.sockets.client, this.logger, handshakingMax);
+    this.api = createHttpApi(this, access, budget);
+    this.clients = createClientNetwork(this, access, budget);
+    this.replayGuard = program === null || inMemory ? null : new ReplayGuard(directory, program, this.logger);
+    this.onFatal = (cause) => {
+      const error = this.replayGuard?.failed(cause) ?? cause;
+      this.fatal = error;
+      this.timers.close();
+      this.logger.write('error', `the replica cannot continue: ${error.message}`, { stack: error.stack });
+      fail(error);
+    };
+    const watched = program && withWatchedQueries(program, this.refusals);
+    const hostOptions = hostOptionsOf(this, watched, inMemory, options.clock ?? createClock());
+    this.host = new Host(this.replayGuard?.protect(hostOptions) ?? hostOptions);
+    const { host, wipedPeerCheck } = this;
+    const machine = program === null ? undefined : { name: program.machine.name, version: program.machine.version };
+    this.identity = new ClusterIdentity({
+      config,
+      host,
+      machine,
+      wipedPeerCheck,
+      logger: this.logger,
+      fail: this.onFatal,
+    });
+    this.zones = new ZoneKeeper({ settings: this.settings, host, peers: this.peers, logger: this.logger });
+    this.actions = createActions(this);
+    host.setVersionMax(config.protocolVersionMax);
+    this.settings.onChange(({ logLevel, failureTimeoutMs, replicas, protocolVersionMax }) => {
+      host.setVersionMax(protocolVersionMax);
+      this.peers.configure(replicas);
+      if (this.logger instanceof NodeLogger) this.logger.setLevel(logLevel);
+      host.setTiming(failureTiming(failureTimeoutMs));
+    });
+    this.admin = createAdminHttp(this, access, pages);
+  }
+
+  urls(): NodeUrls {
+    return advertisedUrls(this.config, this.bound);
+  }
+
+  members(): readonly MemberAddress[] {
+    return memberAddresses(this.host.group(), { replica: this.config.replica, ...this.urls() }, this.peers.hellos());
+  }
+}

@@ -1,0 +1,51 @@
+import type { RandomState } from '@kimberlite/base';
+import { membersOf } from '@kimberlite/vsr';
+import { formatAddress } from '../network/address.ts';
+import { PeerNetwork } from '../network/peer/peer-network.ts';
+import { SocketBudget } from '../network/socket-budget.ts';
+import type { NodeAssembly } from './node-assembly.ts';
+
+export function createPeerNetwork(node: NodeAssembly, random: RandomState, inMemory: boolean): PeerNetwork {
+  const { replica, replicas, peerSecret, peerQueueBytes } = node.config;
+  return new PeerNetwork({
+    replica,
+    addresses: replicas,
+    directory: inMemory ? null : node.directory.path,
+    isMember: (other) => membersOf(node.host.group()).includes(other),
+    hello: () =>
+      node.identity.hello({
+        ...node.urls(),
+        peerAddress: formatAddress(node.settings.current.replicas[replica] ?? node.bound.peer),
+      }),
+    zones: {
+      profile: () => node.zones.profile(),
+      received: (from, profile) => node.zones.received(from, profile),
+      disconnected: (peer) => node.zones.disconnected(peer),
+    },
+    wipedPeerCheck: {
+      problem: (other, their) => {
+        node.identity.noteFences();
+        return node.wipedPeerCheck.problem(other, their);
+      },
+      record: (other, their) => node.wipedPeerCheck.record(other, their),
+    },
+    secret: peerSecret,
+    tls: node.security.tls,
+    codec: node.codec,
+    queueBytesMax: peerQueueBytes,
+    budget: new SocketBudget('peer', node.descriptors.sockets.peer, node.logger),
+    forwarded: (upgrade) => node.clients.acceptForwarded(upgrade),
+    random,
+    receive: (from, frame) => {
+      node.host.receivePeer(from, frame);
+      node.timers.fireBackground();
+    },
+    pausing: (from, pauseMs) => node.pauses.received(from, pauseMs),
+    exited: (peer) => node.host.peerDown(peer),
+    groupMismatch: (message) => {
+      if (node.fatal === null) node.identity.refuseToFound(message);
+    },
+    logger: node.logger,
+    metrics: node.metrics,
+  });
+}
