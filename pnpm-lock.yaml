@@ -139,6 +139,9 @@ importers:
       '@kimberlite/node':
         specifier: workspace:*
         version: link:../node
+      '@kimberlite/operations':
+        specifier: workspace:*
+        version: link:../operations
       '@kimberlite/replay':
         specifier: workspace:*
         version: link:../replay
@@ -414,6 +417,30 @@ importers:
       zod:
         specifier: ^4.6.7
         version: 4.6.7
+
+  packages/operations:
+    dependencies:
+      '@kimberlite/auth':
+        specifier: workspace:*
+        version: link:../auth
+      '@kimberlite/backup':
+        specifier: workspace:*
+        version: link:../backup
+      '@kimberlite/base':
+        specifier: workspace:*
+        version: link:../base
+      '@kimberlite/client':
+        specifier: workspace:*
+        version: link:../client
+      '@kimberlite/node':
+        specifier: workspace:*
+        version: link:../node
+      '@kimberlite/tooling':
+        specifier: workspace:*
+        version: link:../tooling
+      '@kimberlite/wire':
+        specifier: workspace:*
+        version: link:../wire
 
   packages/packaging:
     devDependencies:

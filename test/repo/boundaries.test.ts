@@ -49,6 +49,11 @@ const packages: Record<string, { path: string; may: readonly string[]; pure: boo
     may: ['base', 'kernel', 'vsr', 'log', 'wire', 'machine', 'replay', 'tooling', 'node'],
     pure: false,
   },
+  operations: {
+    path: 'packages/operations',
+    may: ['base', 'wire', 'auth', 'client', 'tooling', 'node', 'backup'],
+    pure: false,
+  },
   cli: {
     path: 'packages/cli',
     may: [
@@ -69,6 +74,7 @@ const packages: Record<string, { path: string; may: readonly string[]; pure: boo
       'drill',
       'import-export',
       'backup',
+      'operations',
     ],
     pure: false,
   },

@@ -1,6 +1,6 @@
 import { quorumsOf, withTls } from '@kimberlite/base';
+import { newestOf, pause } from '@kimberlite/operations';
 import { type Endpoints, type StatusDocument, statusOf } from '@kimberlite/tooling';
-import { newestOf, pause } from './operate.ts';
 import { currentTolerance, type Tolerance } from './tolerance.ts';
 
 /** An epoch starts with a view change, and its backups count as caught up only after the next heartbeats. */

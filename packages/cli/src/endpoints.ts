@@ -1,8 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { redactTokens } from '@kimberlite/base';
-import { type Endpoints, UsageFailure } from '@kimberlite/tooling';
-import { authorityReader, checkToken, type NamedFile, tokenReader } from './client-credentials.ts';
+import {
+  authorityReader,
+  checkToken,
+  type Endpoints,
+  type NamedFile,
+  parseEndpoints,
+  tokenReader,
+  UsageFailure,
+} from '@kimberlite/tooling';
 
 type Urls = Endpoints['urls'];
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -22,35 +28,6 @@ const devNodes = 3;
 /** Client endpoints of a dev cluster: node i listens at base port + i. */
 export const devEndpoints = (basePort: number, nodes: number, scheme = 'ws'): Urls =>
   Array.from({ length: nodes }, (_, i) => `${scheme}://127.0.0.1:${basePort + i}`);
-
-export function parseEndpoints(text: string, where: string): Urls {
-  const parts = text
-    .split(',')
-    .map((part) => part.trim())
-    .filter((part) => part !== '');
-  if (parts.length === 0) throw new UsageFailure(`${where} contains no endpoint. Example: ws://127.0.0.1:7001`);
-  return parts.map((part) => checkEndpoint(part, where));
-}
-
-function checkEndpoint(text: string, where: string): string {
-  const wanted = 'Example: ws://127.0.0.1:7001';
-  const shown = redactTokens(text);
-  if (!/^wss?:\/\//i.test(text)) {
-    throw new UsageFailure(`${where}: "${shown}" is not a ws:// or wss:// URL. ${wanted}`);
-  }
-  let url: URL;
-  try {
-    url = new URL(text);
-  } catch {
-    throw new UsageFailure(`${where}: "${shown}" is not a valid URL. ${wanted}`);
-  }
-  if (url.username !== '' || url.password !== '' || url.pathname !== '/' || url.search !== '' || url.hash !== '') {
-    throw new UsageFailure(
-      `${where}: "${shown}" must not contain credentials, a path, a query or a fragment. ${wanted}`,
-    );
-  }
-  return url.href.replace(/\/$/, '');
-}
 
 /** What the dev cluster in `directory` has recorded about itself. Empty if there is none, or the file is damaged. */
 function devRecord(directory: string): Readonly<Record<string, unknown>> {

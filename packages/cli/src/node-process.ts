@@ -35,10 +35,3 @@ export async function formatNode(config: NodeConfig): Promise<void> {
     throw error;
   }
 }
-
-/** Loads a configuration from the file alone, ignoring environment variables. */
-export function configOfFile(file: string): NodeConfig {
-  const loaded = loadConfig({ file });
-  if (loaded.ok) return loaded.value.config;
-  throw fail('ConfigInvalid', `${file} cannot be used:\n${explainProblems(loaded.error)}`);
-}

@@ -4,12 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readUnverifiedToken } from '@kimberlite/auth';
 import { dayMs } from '@kimberlite/auth/certificates';
+import { configOfFile, writeNewFiles } from '@kimberlite/operations';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { prepareCredentials } from '../src/dev/credentials.ts';
 import { planSecurity, planStart, wipe, writeCluster } from '../src/dev/layout.ts';
 import { resolveEndpoints } from '../src/endpoints.ts';
-import { configOfFile } from '../src/node-process.ts';
-import { writeNewFiles } from '../src/security/new-files.ts';
 import { run } from './harness.ts';
 
 let root: string;

@@ -5,13 +5,13 @@ import { op, type PrepareHeader, view } from '@kimberlite/base';
 import type { ClusterStatus, ReplicaStatus } from '@kimberlite/client';
 import type { HeaderRecord } from '@kimberlite/log';
 import { committedAtLeast, endOfLog } from '@kimberlite/replay';
-import { statusDocument } from '@kimberlite/tooling';
+import { parseEndpoints, statusDocument } from '@kimberlite/tooling';
 import { type DurableState, initialDurableState } from '@kimberlite/vsr';
-import picocolors from 'picocolors';
 import { describe, expect, it } from 'vitest';
 import { Measure } from '../src/bench/measure.ts';
-import { chooseEndpoints, parseEndpoints } from '../src/endpoints.ts';
+import { chooseEndpoints } from '../src/endpoints.ts';
 import { rowsTable } from '../src/rows-table.ts';
+import picocolors from 'picocolors';
 
 describe('endpoints', () => {
   it('are the flag, else the variable, else the local dev cluster', () => {

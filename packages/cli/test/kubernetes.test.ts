@@ -2,13 +2,17 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { checkConfig, loadConfig } from '@kimberlite/node';
+import {
+  copyFiles,
+  type KubernetesApi,
+  type PrepareOptions,
+  prepareVolume,
+  type Secret,
+  secretsOf,
+  VolumeRecord,
+} from '@kimberlite/operations/kubernetes';
 import { fail } from '@kimberlite/tooling';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { KubernetesApi } from '../src/kubernetes/api.ts';
-import { copyFiles } from '../src/kubernetes/copy-files.ts';
-import { type PrepareOptions, prepareVolume } from '../src/kubernetes/prepare-volume.ts';
-import { type Secret, secretsOf } from '../src/kubernetes/secrets.ts';
-import { VolumeRecord } from '../src/kubernetes/volume-record.ts';
 import { run } from './harness.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'kimberlite-pods-'));

@@ -12,13 +12,13 @@ import {
   isUrl,
 } from '@kimberlite/backup';
 import { escapeControls } from '@kimberlite/base';
+import { writeNewFiles } from '@kimberlite/operations';
 import { fail, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
-import { type BackupFlags, type BackupLocation, backupLocation, withBackupFlags } from '../backup-location.ts';
+import { type BackupFlags, backupLocation, type BackupLocation, withBackupFlags } from '../backup-location.ts';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
 import { machineFrom, machineOption } from '../machine-option.ts';
-import { parseTtl } from '../security/arguments.ts';
-import { writeNewFiles } from '../security/new-files.ts';
+import { parseTtl } from '../security-arguments.ts';
 import { terminalReporter } from '../terminal-reporter.ts';
 import { line } from '../terminal.ts';
 

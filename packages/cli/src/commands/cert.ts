@@ -1,21 +1,21 @@
 import { X509Certificate } from 'node:crypto';
 import { dirname, join, resolve } from 'node:path';
 import { authorityDaysDefault, certificateDaysDefault, createAuthority, dayMs } from '@kimberlite/auth/certificates';
-import { UsageFailure } from '@kimberlite/tooling';
-import type { Command } from 'commander';
-import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
-import { configOfFile } from '../node-process.ts';
-import { lifetimeDaysMax, listOf, parseClusterId, parseHost } from '../security/arguments.ts';
-import { namesOfConfig } from '../security/certificate-names.ts';
 import {
   certificateFiles,
+  configOfFile,
   fileNames,
   issueNodeCertificate,
   loopbackHosts,
+  namesOfConfig,
   newAuthorityName,
-} from '../security/credential-files.ts';
-import { writeNewFiles } from '../security/new-files.ts';
-import { readAuthority } from '../security/read-keys.ts';
+  readAuthority,
+  writeNewFiles,
+} from '@kimberlite/operations';
+import { UsageFailure } from '@kimberlite/tooling';
+import type { Command } from 'commander';
+import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
+import { lifetimeDaysMax, listOf, parseClusterId, parseHost } from '../security-arguments.ts';
 import { line } from '../terminal.ts';
 
 interface OutputFlags {

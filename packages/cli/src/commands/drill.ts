@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import {
-  type HandOver,
   acknowledgedMinDefault,
+  type HandOver,
   holdMsDefault,
   observeMsMax,
   remoteRateDefault,
@@ -19,12 +19,13 @@ import {
   runDrills,
   scenarioHelp,
 } from '@kimberlite/drill/front-end';
+import { askPrimary } from '@kimberlite/operations';
 import { type Command, Option } from 'commander';
 import {
   type Context,
   endpointsOf,
-  type ExitCode,
   examples,
+  type ExitCode,
   printJson,
   wholeNumber,
   withCredentials,
@@ -32,9 +33,8 @@ import {
 } from '../context.ts';
 import { nodeCount } from '../dev/node-count.ts';
 import { onSignals } from '../dev/stop-signals.ts';
-import { askPrimary } from '../operate.ts';
-import { line } from '../terminal.ts';
 import { terminalReporter } from '../terminal-reporter.ts';
+import { line } from '../terminal.ts';
 import { version } from '../version.ts';
 
 /** Below this, the pauses between calls would show as write gaps. */

@@ -1,11 +1,11 @@
 import { resolve } from 'node:path';
+import { writeNewFiles } from '@kimberlite/operations';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, withJson } from '../context.ts';
 import { clientEndpoints, clusterFiles, type ClusterPlan } from '../init/cluster-files.ts';
 import { basePortDefault, checkLayout, dataDirDefault, layoutOptions, newClusterId } from '../init/init-options.ts';
 import { filesOfNode, nextSteps } from '../init/next-steps.ts';
-import { listOf, parseClusterId } from '../security/arguments.ts';
-import { writeNewFiles } from '../security/new-files.ts';
+import { listOf, parseClusterId } from '../security-arguments.ts';
 import { line } from '../terminal.ts';
 
 interface Flags extends Omit<ClusterPlan, 'clusterId' | 'basePort' | 'settings'> {

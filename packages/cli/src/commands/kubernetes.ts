@@ -2,19 +2,25 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { resolve } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
+import { type Messages, pause } from '@kimberlite/operations';
+import {
+  anyPeerListens,
+  awaitSpare,
+  configuredIn,
+  kubernetesApi,
+  ownPod,
+  podsMax,
+  prepareVolume,
+  runSidecar,
+  secretsOf,
+  type SecretsOptions,
+  VolumeRecord,
+  zoneOfHost,
+} from '@kimberlite/operations/kubernetes';
 import { fail, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
-import { type Context, examples, printJson, wholeNumber } from '../context.ts';
-import { kubernetesApi } from '../kubernetes/api.ts';
-import { awaitSpare, ownPod } from '../kubernetes/await-spare.ts';
-import { anyPeerListens } from '../kubernetes/peer-probe.ts';
-import { configuredIn, podsMax } from '../kubernetes/pod-files.ts';
-import { prepareVolume } from '../kubernetes/prepare-volume.ts';
-import { secretsOf, type SecretsOptions } from '../kubernetes/secrets.ts';
-import { runSidecar, zoneOfHost } from '../kubernetes/sidecar.ts';
-import { VolumeRecord } from '../kubernetes/volume-record.ts';
+import { type Context, endpointsOf, examples, printJson, wholeNumber } from '../context.ts';
 import { configFrom } from '../node-process.ts';
-import { pause } from '../operate.ts';
 import { line } from '../terminal.ts';
 
 interface PodFlags {
@@ -97,8 +103,17 @@ function addSidecar(group: Command, context: Context): void {
     .action(async (from: string[], { replica, to, permits, settings, account, zone: given, host }: SidecarFlags) => {
       // The first process of a container ignores a signal that it does not handle.
       process.once('SIGTERM', () => process.exit(0));
-      const zone = given || (host && (await zoneOfHost(context, kubernetesApi(context.env, account), host)));
-      await runSidecar(context, { replica, from, to, permits, settings: { ...(zone && { zone }), ...settings } });
+      const { out, err } = context.terminal;
+      const messages: Messages = { info: (text) => line(out, text), warn: (text) => line(err, text) };
+      const zone = given || (host && (await zoneOfHost(messages, kubernetesApi(context.env, account), host)));
+      await runSidecar(messages, {
+        replica,
+        from,
+        to,
+        permits,
+        settings: { ...(zone && { zone }), ...settings },
+        endpointsWith: (tokenFile) => endpointsOf(context, { tokenFile }),
+      });
     });
 }
 

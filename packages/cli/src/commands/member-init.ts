@@ -1,17 +1,17 @@
+import { resolve } from 'node:path';
 import { escapeControls, replicasMax } from '@kimberlite/base';
 import { isLoopback } from '@kimberlite/node';
+import { ClusterDirectory, DirectoryLogin, replaceWithBackup, retiredName } from '@kimberlite/operations';
 import { fail } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
+import { type DirectoryFlags, withDirectory } from '../directory-flags.ts';
 import { nodeConfigFile } from '../init/node-config.ts';
 import { memberConfig } from '../member/member-config.ts';
 import { memberCertificate, setupToken } from '../member/member-files.ts';
 import { filesOfMember, memberSteps } from '../member/member-steps.ts';
 import { Roster } from '../member/roster.ts';
-import { parseHost } from '../security/arguments.ts';
-import { ClusterDirectory, type DirectoryFlags, retiredName, withDirectory } from '../security/cluster-directory.ts';
-import { DirectoryLogin } from '../security/directory-login.ts';
-import { replaceWithBackup } from '../security/replace-files.ts';
+import { parseHost } from '../security-arguments.ts';
 import { line } from '../terminal.ts';
 
 interface Flags extends DirectoryFlags {
@@ -50,7 +50,7 @@ export function addMemberInit(member: Command, context: Context): void {
 
 async function initMember(context: Context, flags: Flags): Promise<void> {
   const { host } = flags;
-  const directory = new ClusterDirectory(context, flags);
+  const directory = new ClusterDirectory(resolve(context.directory, flags.dir));
   if (directory.configs.every(({ tlsCert }) => tlsCert === undefined)) {
     const fix = "Copy a node's configuration, as docs/operations/membership.md describes.";
     throw fail(

@@ -1,5 +1,6 @@
 import { replicasMax } from '@kimberlite/base';
 import { formatAddress, formatJoining, type NodeConfig } from '@kimberlite/node';
+import { askPrimary, newestOf, pause } from '@kimberlite/operations';
 import { type Endpoints, fail, type StatusDocument, statusOf, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { awaitTolerance } from '../await-tolerance.ts';
@@ -13,7 +14,6 @@ import {
   withCluster,
 } from '../context.ts';
 import { configFrom, type NodeFlags } from '../node-process.ts';
-import { askPrimary, newestOf, pause } from '../operate.ts';
 import { endpointsFor } from '../peer-endpoints.ts';
 import { table } from '../rows-table.ts';
 import { line } from '../terminal.ts';

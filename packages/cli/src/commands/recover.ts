@@ -1,10 +1,10 @@
 import { isEmptyDirectory } from '@kimberlite/backup';
 import { createDirectory, formatReplacement, type NodeConfig, saveAddressHints } from '@kimberlite/node';
+import { askPrimary, newestOf, pause } from '@kimberlite/operations';
 import { type Endpoints, fail, reportOf, statusOf, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import { type ClusterOptions, type Context, examples, printJson, withCluster } from '../context.ts';
 import { configFrom, type NodeFlags } from '../node-process.ts';
-import { askPrimary, newestOf, pause } from '../operate.ts';
 import { endpointsFor } from '../peer-endpoints.ts';
 import { line } from '../terminal.ts';
 import { withConfigFlags } from './start.ts';

@@ -1,11 +1,21 @@
+import { resolve } from 'node:path';
+import { escapeControls } from '@kimberlite/base';
+import { ClusterDirectory, DirectoryLogin, type Messages } from '@kimberlite/operations';
+import {
+  authorityCredential,
+  type Credential,
+  NextStep,
+  Rotation,
+  signingKeyCredential,
+  type StepOptions,
+} from '@kimberlite/operations/rotate';
 import { type Command, Option } from 'commander';
-import { type Context, examples, wholeNumber, withJson } from '../context.ts';
-import { authorityCredential } from '../rotate/authority.ts';
-import { NextStep, type RotateFlags } from '../rotate/next-step.ts';
-import { type Credential, Rotation } from '../rotate/rotation.ts';
-import { signingKeyCredential } from '../rotate/signing-key.ts';
-import { ClusterDirectory, withDirectory } from '../security/cluster-directory.ts';
-import { DirectoryLogin } from '../security/directory-login.ts';
+import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
+import { type DirectoryFlags, withDirectory } from '../directory-flags.ts';
+import { line } from '../terminal.ts';
+
+type RotateFlags = DirectoryFlags & StepOptions;
+type CredentialOf = (directory: ClusterDirectory) => Credential;
 
 const waitDefaultSeconds = 600;
 const waitMaxSeconds = 3600;
@@ -19,7 +29,7 @@ export function addRotate(program: Command, context: Context): void {
     .command('rotate')
     .summary('replace the CA or the signing key without downtime')
     .description(`Replace the CA or the signing key while clients keep working.\n${eachRun}`);
-  const add = (name: string, credentialOf: (directory: ClusterDirectory) => Credential): Command =>
+  const add = (name: string, credentialOf: CredentialOf): Command =>
     withJson(withDirectory(rotate.command(name)))
       .addOption(
         new Option('--wait [seconds]', 'wait until every node has loaded the new files')
@@ -27,11 +37,7 @@ export function addRotate(program: Command, context: Context): void {
           .argParser(wholeNumber('--wait', 0, waitMaxSeconds)),
       )
       .option('--dry-run', 'check the nodes and name the next step without writing anything')
-      .action(async (flags: RotateFlags) => {
-        const directory = new ClusterDirectory(context, flags);
-        const login = await DirectoryLogin.open(context, directory, flags, 'admin');
-        await new NextStep(context, new Rotation(credentialOf(directory), directory), login, flags).run();
-      });
+      .action((flags: RotateFlags) => takeStep(context, credentialOf, flags));
   const ca = add('ca', authorityCredential)
     .summary("replace the CA and the nodes' certificates")
     .description(
@@ -51,4 +57,17 @@ export function addRotate(program: Command, context: Context): void {
   examples(ca, [caExample, forwarded]);
   examples(key, [keyExample]);
   examples(rotate, [caExample, keyExample]);
+}
+
+async function takeStep(context: Context, credentialOf: CredentialOf, flags: RotateFlags): Promise<void> {
+  const directory = new ClusterDirectory(resolve(context.directory, flags.dir));
+  const login = await DirectoryLogin.open(context, directory, flags, 'admin');
+  const messages: Messages = {
+    info: (text) => {
+      if (flags.json !== true) line(context.terminal.out, escapeControls(text));
+    },
+    warn: (text) => line(context.terminal.err, escapeControls(text)),
+  };
+  const result = await new NextStep(messages, new Rotation(credentialOf(directory), directory), login, flags).run();
+  if (flags.json === true) printJson(context, { ok: true, ...result });
 }

@@ -2,13 +2,11 @@ import { access, constants } from 'node:fs/promises';
 import { basename, dirname, resolve } from 'node:path';
 import { escapeControls } from '@kimberlite/base';
 import { advertisedUrls, loadConfig, type NodeConfig } from '@kimberlite/node';
-import { type Endpoints, reportOf, UsageFailure } from '@kimberlite/tooling';
+import { writeNewFiles } from '@kimberlite/operations';
+import { collectDump, readLog, type Sources } from '@kimberlite/operations/sysdump';
+import { type Endpoints, readAuthorities, reportOf, UsageFailure } from '@kimberlite/tooling';
 import type { Command } from 'commander';
-import { readAuthorities } from '../client-credentials.ts';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
-import { writeNewFiles } from '../security/new-files.ts';
-import { collectDump, type Sources } from '../sysdump/collect.ts';
-import { readLog } from '../sysdump/read-log.ts';
 import { line } from '../terminal.ts';
 
 interface SysdumpOptions extends ClusterOptions {

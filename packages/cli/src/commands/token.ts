@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 import { createToken, generateSigningKey, readUnverifiedToken, type Role } from '@kimberlite/auth';
 import { readUnverifiedHolder } from '@kimberlite/auth/verifier';
 import { roles } from '@kimberlite/base';
+import { fileNames, readCredential, readSigningKey, signingKeyFiles, writeNewFiles } from '@kimberlite/operations';
 import { CliFailure, fail, reportOf, UsageFailure, withClient } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
 import {
@@ -14,10 +15,7 @@ import {
   withCluster,
   withJson,
 } from '../context.ts';
-import { listOf, parseTtl } from '../security/arguments.ts';
-import { fileNames, signingKeyFiles } from '../security/credential-files.ts';
-import { writeNewFiles } from '../security/new-files.ts';
-import { readCredential, readSigningKey } from '../security/read-keys.ts';
+import { listOf, parseTtl } from '../security-arguments.ts';
 import { line } from '../terminal.ts';
 
 interface CreateFlags {

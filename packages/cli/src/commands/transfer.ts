@@ -1,3 +1,4 @@
+import { askPrimary, newestOf, pause } from '@kimberlite/operations';
 import { type Endpoints, fail, type StatusDocument, statusOf } from '@kimberlite/tooling';
 import type { Command } from 'commander';
 import {
@@ -9,7 +10,6 @@ import {
   wholeNumber,
   withCluster,
 } from '../context.ts';
-import { askPrimary, newestOf, pause } from '../operate.ts';
 import { describePlacement, holdSecondsOf, isMisplaced } from '../placement-text.ts';
 import { line } from '../terminal.ts';
 

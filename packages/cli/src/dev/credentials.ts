@@ -2,7 +2,6 @@ import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateSigningKey } from '@kimberlite/auth';
 import { createAuthority } from '@kimberlite/auth/certificates';
-import { CliFailure, fail } from '@kimberlite/tooling';
 import {
   adminTokenFile,
   certificateFiles,
@@ -10,10 +9,13 @@ import {
   issueNodeCertificate,
   loopbackHosts,
   newAuthorityName,
+  type NewFile,
+  readAuthority,
+  readSigningKey,
   signingKeyFiles,
-} from '../security/credential-files.ts';
-import { type NewFile, writeNewFiles } from '../security/new-files.ts';
-import { readAuthority, readSigningKey } from '../security/read-keys.ts';
+  writeNewFiles,
+} from '@kimberlite/operations';
+import { CliFailure, fail } from '@kimberlite/tooling';
 import type { DevCluster } from './layout.ts';
 
 /** What `dev` needs to query its own secure nodes. */

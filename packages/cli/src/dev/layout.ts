@@ -2,8 +2,8 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, w
 import { join } from 'node:path';
 import { isHex128 } from '@kimberlite/base';
 import { isDirectoryLocked } from '@kimberlite/node';
+import { fileNames, securityKeys } from '@kimberlite/operations';
 import { type CliFailure, fail, syncPath } from '@kimberlite/tooling';
-import { fileNames, securityKeys } from '../security/credential-files.ts';
 import { isDevNodeCount, nodesText } from './node-count.ts';
 import { leavingGraceMs, retryMs } from './ports.ts';
 

@@ -4,12 +4,11 @@ import { fileURLToPath } from 'node:url';
 import { expectMachine } from '@kimberlite/backup';
 import { escapeControls } from '@kimberlite/base';
 import { type LoadedFunctions, type LoadedMachine, type Reloaded, writeMachineMarker } from '@kimberlite/node';
+import { configOfFile, exportLines, fileNames } from '@kimberlite/operations';
 import type { Context } from '../context.ts';
 import { chooseEndpoints } from '../endpoints.ts';
 import { machineFrom, requireFunctions } from '../machine-option.ts';
-import { configOfFile, formatNode } from '../node-process.ts';
-import { fileNames } from '../security/credential-files.ts';
-import { exportLines } from '../security/shell-lines.ts';
+import { formatNode } from '../node-process.ts';
 import { line } from '../terminal.ts';
 import { type DevCredentials, prepareCredentials } from './credentials.ts';
 import {

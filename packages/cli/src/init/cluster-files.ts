@@ -2,18 +2,18 @@ import { posix } from 'node:path';
 import { generateSigningKey, type SigningKeyPair } from '@kimberlite/auth';
 import { certificateDaysDefault, createAuthority, dayMs } from '@kimberlite/auth/certificates';
 import { formatAddress, type NodeConfig } from '@kimberlite/node';
-import { portsOf } from '../dev/layout.ts';
 import {
   adminTokenFile,
+  type Authority,
   certificateFiles,
   issueNodeCertificate,
   loopbackHosts,
   newAuthorityName,
+  type NewFile,
   securityKeys,
   signingKeyFiles,
-} from '../security/credential-files.ts';
-import type { NewFile } from '../security/new-files.ts';
-import type { Authority } from '../security/read-keys.ts';
+} from '@kimberlite/operations';
+import { portsOf } from '../dev/layout.ts';
 import { addressValues, type ConfigValues, nodeConfigFile } from './node-config.ts';
 
 export interface ClusterPlan {

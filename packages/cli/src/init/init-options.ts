@@ -3,7 +3,7 @@ import { isLoopback } from '@kimberlite/node';
 import { UsageFailure } from '@kimberlite/tooling';
 import { Option } from 'commander';
 import { type Context, wholeNumber } from '../context.ts';
-import { listOf, parseHost } from '../security/arguments.ts';
+import { listOf, parseHost } from '../security-arguments.ts';
 import { line } from '../terminal.ts';
 import type { ClusterPlan } from './cluster-files.ts';
 

@@ -1,8 +1,7 @@
 import { join } from 'node:path';
 import { certificateDaysDefault } from '@kimberlite/auth/certificates';
 import { isLoopback } from '@kimberlite/node';
-import { adminTokenDays, fileNames, securityKeys } from '../security/credential-files.ts';
-import { exportLines, shellWord } from '../security/shell-lines.ts';
+import { adminTokenDays, exportLines, fileNames, securityKeys, shellWord } from '@kimberlite/operations';
 import { clientEndpoints, type ClusterPlan } from './cluster-files.ts';
 
 /** The files that one node's host needs. */

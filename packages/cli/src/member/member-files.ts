@@ -1,19 +1,20 @@
 import { certificateDaysDefault, dayMs } from '@kimberlite/auth/certificates';
 import type { NodeConfig } from '@kimberlite/node';
-import { fail } from '@kimberlite/tooling';
-import { namesOfConfig } from '../security/certificate-names.ts';
-import type { ClusterDirectory } from '../security/cluster-directory.ts';
 import {
   adminTokenFile,
   certificateFiles,
+  type ClusterDirectory,
   fileNames,
   issueNodeCertificate,
   loopbackHosts,
+  namesOfConfig,
+  type NewFile,
   pairName,
-} from '../security/credential-files.ts';
-import { readable } from '../security/directory-login.ts';
-import type { NewFile } from '../security/new-files.ts';
-import { readAuthority, readSigningKey } from '../security/read-keys.ts';
+  readable,
+  readAuthority,
+  readSigningKey,
+} from '@kimberlite/operations';
+import { fail } from '@kimberlite/tooling';
 
 /** The token is left on a node's host, so it lasts only long enough to set the node up. */
 const setupTokenDays = 1;

@@ -1,8 +1,6 @@
 import type { NodeConfig } from '@kimberlite/node';
+import { configName, fileNames, pairName, shellWord } from '@kimberlite/operations';
 import type { ConfigValues } from '../init/node-config.ts';
-import { configName } from '../security/cluster-directory.ts';
-import { fileNames, pairName } from '../security/credential-files.ts';
-import { shellWord } from '../security/shell-lines.ts';
 
 export interface PreparedMember {
   readonly host: string;

@@ -1,13 +1,11 @@
+import { createPublicKey } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { createPublicKey } from 'node:crypto';
 import { explainProblems, type NodeConfig, parseConfigText } from '@kimberlite/node';
+import { configOfFile, fileNames, readAuthority, readCredential, readSigningKey } from '@kimberlite/operations';
 import { fail } from '@kimberlite/tooling';
 import type { ClusterKeys } from '../init/cluster-files.ts';
 import type { ConfigValues } from '../init/node-config.ts';
-import { configOfFile } from '../node-process.ts';
-import { fileNames } from '../security/credential-files.ts';
-import { readAuthority, readCredential, readSigningKey } from '../security/read-keys.ts';
 
 /** Keys that `init` derives for each node. The other keys are the same on all nodes. */
 export const isNodeKey = (key: string): boolean =>

@@ -1,6 +1,7 @@
 import { join, posix, resolve } from 'node:path';
-import { type RestoreOptions, restoreNodes } from '@kimberlite/backup';
+import { restoreNodes, type RestoreOptions } from '@kimberlite/backup';
 import { configKeys, flagOf, isLoopback } from '@kimberlite/node';
+import { fileNames } from '@kimberlite/operations';
 import { UsageFailure } from '@kimberlite/tooling';
 import { type Context, printJson } from '../context.ts';
 import { clientEndpoints, clusterFiles, type ClusterPlan, dataDirOf, nodeConfig } from '../init/cluster-files.ts';
@@ -9,8 +10,7 @@ import { filesOfNode, nextSteps } from '../init/next-steps.ts';
 import type { ConfigValues } from '../init/node-config.ts';
 import { machineFrom } from '../machine-option.ts';
 import type { NodeFlags } from '../node-process.ts';
-import { listOf, parseClusterId } from '../security/arguments.ts';
-import { fileNames } from '../security/credential-files.ts';
+import { listOf, parseClusterId } from '../security-arguments.ts';
 import { line } from '../terminal.ts';
 import { layoutOf } from './keep-layout.ts';
 import { isNodeKey, type OldCluster, readOldCluster } from './old-cluster.ts';

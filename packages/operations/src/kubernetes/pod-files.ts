@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileNames } from '../security/credential-files.ts';
+import { fileNames } from '../directory/credential-files.ts';
 
 /** The changes of membership that an operator can allow one pod to make. */
 export const permits = ['recover', 'join'] as const;

@@ -2,11 +2,11 @@ import { mkdirSync, renameSync, rmSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import type { LoadedBundle } from '@kimberlite/node';
 import { syncPath } from '@kimberlite/tooling';
-import { type ClusterDirectory, retiredName } from '../security/cluster-directory.ts';
-import { type RotationKind, rotationFiles } from '../security/credential-files.ts';
-import { readable } from '../security/directory-login.ts';
-import type { NewFile } from '../security/new-files.ts';
-import { createDirectoryWith, replaceFile, replaceWithBackup } from '../security/replace-files.ts';
+import { type ClusterDirectory, retiredName } from '../directory/cluster-directory.ts';
+import { rotationFiles, type RotationKind } from '../directory/credential-files.ts';
+import { readable } from '../directory/directory-login.ts';
+import type { NewFile } from '../directory/new-files.ts';
+import { createDirectoryWith, replaceFile, replaceWithBackup } from '../directory/replace-files.ts';
 import { Bundle, type Entry, type Fingerprinter } from './bundle.ts';
 import { type Member, nameOf } from './members.ts';
 

@@ -1,8 +1,6 @@
-import { isIP, isIPv6 } from 'node:net';
-import { domainToASCII } from 'node:url';
 import { dayMs } from '@kimberlite/auth/certificates';
 import { isHex128 } from '@kimberlite/base';
-import { parseAddress } from '@kimberlite/node';
+import { canonicalHost } from '@kimberlite/operations';
 import { UsageFailure } from '@kimberlite/tooling';
 
 /** For `argParser`: a comma-separated list. Repeating the option extends it. */
@@ -13,20 +11,6 @@ export const listOf =
     if (items.length === 0) throw new UsageFailure(`${flag} is empty. Give it a comma-separated list.`);
     return [...earlier, ...items.map((item) => parse(item, flag))];
   };
-
-/** A host as a client compares it with a certificate, or null if it is not one that a client can dial. */
-export function canonicalHost(text: string): string | null {
-  const bare = text.replace(/^\[(.*)\]$/, '$1');
-  if (isIPv6(bare)) {
-    const host = domainToASCII(`[${bare}]`).slice(1, -1);
-    return host === '' || host === '::' ? null : host;
-  }
-  if (/[/\\?#%\s]/.test(text)) return null;
-  const host = domainToASCII(text).replace(/\.$/, '');
-  // URLs read "3" and "010.0.0.1" as other IPv4 addresses.
-  if (isIP(host) !== 0 && (host !== text || host === '0.0.0.0')) return null;
-  return parseAddress(`${host}:1`).ok ? host : null;
-}
 
 export function parseHost(text: string, flag: string): string {
   const host = canonicalHost(text);

@@ -1,50 +1,54 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { reportOf, statusOf } from '@kimberlite/tooling';
-import { type Context, endpointsOf } from '../context.ts';
+import { type Endpoints, reportOf, statusOf } from '@kimberlite/tooling';
+import type { Messages } from '../messages.ts';
 import { askPrimary, newestOf, pause } from '../operate.ts';
-import { line } from '../terminal.ts';
 import type { KubernetesApi } from './api.ts';
 import { copyFiles, type CopyOptions } from './copy-files.ts';
 import { permitFile } from './pod-files.ts';
+
+export interface SidecarOptions extends CopyOptions {
+  /** The cluster's endpoints, with the token in this file. */
+  readonly endpointsWith: (tokenFile: string) => Endpoints;
+}
 
 /** As often as a node rereads its files. */
 const pollMs = 1000;
 const zoneLabel = 'topology.kubernetes.io/zone';
 
 /** The zone of a Kubernetes host. The zone only guides the choice of a primary, so a node can start without one. */
-export async function zoneOfHost(context: Context, api: KubernetesApi, host: string): Promise<string | undefined> {
+export async function zoneOfHost(messages: Messages, api: KubernetesApi, host: string): Promise<string | undefined> {
   try {
     return (await api.get(`/api/v1/nodes/${host}`))?.metadata?.labels?.[zoneLabel];
   } catch (error) {
-    line(context.terminal.err, `warning: the node starts without a zone. ${reportOf(error).message}`);
+    messages.warn(`warning: the node starts without a zone. ${reportOf(error).message}`);
     return undefined;
   }
 }
 
 /** Keeps the node's files current, and promotes a node that was allowed to join. Runs until the process ends. */
-export async function runSidecar(context: Context, options: CopyOptions): Promise<void> {
+export async function runSidecar(messages: Messages, options: SidecarOptions): Promise<void> {
   const { replica, permits } = options;
   const copy = (): void => {
     const changed = copyFiles(options);
-    if (changed.length > 0) line(context.terminal.out, `updated ${changed.join(', ')}`);
+    if (changed.length > 0) messages.info(`updated ${changed.join(', ')}`);
   };
   const tokenFile = join(permits, permitFile(replica, 'join'));
   let isVoter = false;
   const promote = async (): Promise<void> => {
     if (isVoter || !existsSync(tokenFile)) return;
-    const endpoints = endpointsOf(context, { tokenFile });
+    const endpoints = options.endpointsWith(tokenFile);
     isVoter = newestOf((await statusOf(endpoints)).replicas).voters.includes(replica);
-    if (isVoter) return line(context.terminal.out, `replica ${replica} is a voter`);
+    if (isVoter) return messages.info(`replica ${replica} is a voter`);
     const { ok, reason } = await askPrimary(endpoints, `/members/${replica}/promote`);
     if (ok !== true) throw new Error(`replica ${replica} cannot be promoted yet: ${String(reason)}`);
   };
   // Separate loops, because an unreachable cluster must not delay a renewed certificate.
-  await Promise.all([repeat(context, copy), repeat(context, promote)]);
+  await Promise.all([repeat(messages, copy), repeat(messages, promote)]);
 }
 
 /** Reports a failure when it differs from the previous one. */
-async function repeat(context: Context, step: () => void | Promise<void>): Promise<never> {
+async function repeat(messages: Messages, step: () => void | Promise<void>): Promise<never> {
   let previous = '';
   for (;;) {
     try {
@@ -52,7 +56,7 @@ async function repeat(context: Context, step: () => void | Promise<void>): Promi
       previous = '';
     } catch (error) {
       const { message } = reportOf(error);
-      if (message !== previous) line(context.terminal.err, `waiting: ${message}`);
+      if (message !== previous) messages.warn(`waiting: ${message}`);
       previous = message;
     }
     await pause(pollMs);

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { formatAddress } from '@kimberlite/node';
 import { fail, reportOf } from '@kimberlite/tooling';
-import type { Context } from '../context.ts';
 
 /** The fields of a Kubernetes object, or of an error status, that the pods read. */
 export interface ApiObject {
@@ -28,7 +27,7 @@ const notFound = 404;
 const conflict = 409;
 
 /** `account` is a directory with the `token` and `ca.crt` of the pod's service account. */
-export function kubernetesApi(env: Context['env'], account: string): KubernetesApi {
+export function kubernetesApi(env: Readonly<NodeJS.ProcessEnv>, account: string): KubernetesApi {
   function open(method: string, path: string, body?: string): Promise<IncomingMessage> {
     const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = env;
     if (!host || !port) throw new Error('KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not set');

@@ -1,4 +1,4 @@
-import { ownSubject } from '../security/directory-login.ts';
+import { ownSubject } from '../directory/directory-login.ts';
 import type { Member } from './members.ts';
 
 /** A node notes the token of each open connection and backup stream about once a second. */

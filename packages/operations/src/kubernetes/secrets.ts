@@ -2,11 +2,10 @@ import { join } from 'node:path';
 import { createToken } from '@kimberlite/auth';
 import { dayMs } from '@kimberlite/auth/certificates';
 import type { NodeConfig } from '@kimberlite/node';
-import { fail, UsageFailure } from '@kimberlite/tooling';
-import { readAuthorities } from '../client-credentials.ts';
-import { configOfFile } from '../node-process.ts';
-import { fileNames } from '../security/credential-files.ts';
-import { readCredential, readSigningKey } from '../security/read-keys.ts';
+import { fail, readAuthorities, UsageFailure } from '@kimberlite/tooling';
+import { configOfFile } from '../directory/config-file.ts';
+import { fileNames } from '../directory/credential-files.ts';
+import { readCredential, readSigningKey } from '../directory/read-keys.ts';
 import { configFile, configuredIn, keyPairFiles, manual, type Permit, permitFile, permits } from './pod-files.ts';
 
 export interface SecretsOptions extends Partial<Readonly<Record<Permit, readonly number[]>>> {

@@ -1,21 +1,36 @@
 import { escapeControls } from '@kimberlite/base';
 import { isLoopback } from '@kimberlite/node';
 import { CliFailure, fail } from '@kimberlite/tooling';
-import { type Context, printJson } from '../context.ts';
+import type { DirectoryLogin, LoginOptions } from '../directory/directory-login.ts';
+import { shellWord } from '../directory/shell-lines.ts';
+import type { Messages } from '../messages.ts';
 import { pause } from '../operate.ts';
-import type { DirectoryFlags } from '../security/cluster-directory.ts';
-import type { DirectoryLogin } from '../security/directory-login.ts';
-import { shellWord } from '../security/shell-lines.ts';
-import { line } from '../terminal.ts';
 import { type Member, nameOf, surveyMembers } from './members.ts';
 import type { Copy, Rotation, Step } from './rotation.ts';
 
-export interface RotateFlags extends DirectoryFlags {
+export interface StepOptions extends Pick<LoginOptions, 'tokenFile'> {
   /** Seconds. */
   readonly wait?: number;
   readonly dryRun?: boolean;
   readonly cutOff?: boolean;
 }
+
+export interface StepResult {
+  /** The last step whose files are written. */
+  readonly step: Step | 0;
+  readonly files: readonly string[];
+  readonly copies: readonly Copy[];
+  readonly todo: readonly string[];
+  readonly isLoaded: boolean;
+  readonly isComplete: boolean;
+  readonly dryRun?: true;
+  /** Where the replaced files are, once the rotation is complete. */
+  readonly retired?: string;
+}
+
+type Outcome = Pick<StepResult, 'step' | 'isLoaded'> & Partial<StepResult>;
+
+const resultOf = (outcome: Outcome): StepResult => ({ files: [], copies: [], todo: [], isComplete: false, ...outcome });
 
 /** A node rereads its files every second, so a check right after a copy allows for this much. */
 const reloadMs = 3000;
@@ -39,31 +54,31 @@ const destination = ({ host, path }: Copy): string => shellWord(`${host}:${path}
 
 /** One run of `kimberlite rotate`: checks every member, then writes the files of the next step. */
 export class NextStep {
-  private readonly context: Context;
+  private readonly messages: Messages;
   private readonly rotation: Rotation;
   private readonly login: DirectoryLogin;
-  private readonly flags: RotateFlags;
+  private readonly options: StepOptions;
 
-  constructor(context: Context, rotation: Rotation, login: DirectoryLogin, flags: RotateFlags) {
-    this.context = context;
+  constructor(messages: Messages, rotation: Rotation, login: DirectoryLogin, options: StepOptions) {
+    this.messages = messages;
     this.rotation = rotation;
     this.login = login;
-    this.flags = flags;
+    this.options = options;
   }
 
-  async run(): Promise<void> {
-    const { rotation, flags } = this;
+  async run(): Promise<StepResult> {
+    const { rotation, options } = this;
     const { written, members, objections } = await this.checkWritten();
     if (members.length > 0) {
       const state = written === 0 ? 'answer' : `have loaded the files of step ${written}`;
       this.say(`All ${members.length} members ${state}.`);
     }
-    for (const objection of objections) this.warn(`warning: ${objection}`);
-    if (flags.dryRun === true) {
+    for (const objection of objections) this.messages.warn(`warning: ${objection}`);
+    if (options.dryRun === true) {
       this.say(
         written === 3 ? 'The next run ends the rotation.' : `The next run writes step ${following[written]} of 3.`,
       );
-      return this.report({ step: written, isLoaded: true, dryRun: true });
+      return resultOf({ step: written, isLoaded: true, dryRun: true });
     }
     if (written === 3) return this.finish({ step: 3 });
     const step = following[written];
@@ -72,14 +87,14 @@ export class NextStep {
     this.instruct(step, copies, members);
     const result = { step, files, copies, todo: rotation.credential.texts[step].todo };
     const again = `\`kimberlite rotate ${rotation.credential.kind}\``;
-    if (flags.wait === undefined) {
+    if (options.wait === undefined) {
       this.say(`Then run ${again} again${step === 3 ? ', which checks every node and ends the rotation' : ''}.`);
-      return this.report({ ...result, isLoaded: false });
+      return resultOf({ ...result, isLoaded: false });
     }
-    await this.awaitLoaded(step, flags.wait);
+    await this.awaitLoaded(step, options.wait);
     if (step === 3) return this.finish(result);
     this.say(`Every node has loaded the files of step ${step}. When the clients are ready too, run ${again} again.`);
-    this.report({ ...result, isLoaded: true });
+    return resultOf({ ...result, isLoaded: true });
   }
 
   private async check(): Promise<Check> {
@@ -91,10 +106,10 @@ export class NextStep {
       isLockedOut &&
       written < 2 &&
       rotation.credential.kind === 'signing-key' &&
-      this.flags.tokenFile === undefined
+      this.options.tokenFile === undefined
     ) {
       if (written === 0)
-        this.warn('warning: the nodes accept no key or token in this directory, so they were not checked.');
+        this.messages.warn('warning: the nodes accept no key or token in this directory, so they were not checked.');
       const uncopied = `No node accepts the new key. Copy ${rotation.credential.bundleName} to every node.`;
       return { written, members, problems: written === 0 ? [] : [uncopied], objections: [], mayClear: true };
     }
@@ -113,7 +128,7 @@ export class NextStep {
 
   /** Rejects unless the next step is safe. */
   private async checkWritten(): Promise<Check> {
-    const { wait, cutOff = false } = this.flags;
+    const { wait, cutOff = false } = this.options;
     const untilMs = performance.now() + reloadMs;
     for (;;) {
       const check = await this.check();
@@ -140,7 +155,7 @@ export class NextStep {
       // A node that already has its files loads them within `reloadMs`, and needs no mention.
       const isEarly = performance.now() - startMs < reloadMs;
       for (const problem of isEarly ? [] : check.problems) {
-        if (!said.has(problem)) this.warn(`waiting: ${problem}`);
+        if (!said.has(problem)) this.messages.warn(`waiting: ${problem}`);
         said.add(problem);
       }
       await pause(isEarly ? pollMs : slowPollMs);
@@ -162,24 +177,15 @@ export class NextStep {
     this.say(...todo, '');
   }
 
-  private finish(result: object): void {
+  private finish(result: Omit<Outcome, 'isLoaded'>): StepResult {
     const retired = this.rotation.finish();
     this.say(`The rotation is complete: no node trusts the old ${this.rotation.credential.noun}.`);
     this.say(`The replaced files are in ${retired}. You may delete them.`);
-    this.report({ ...result, isLoaded: true, isComplete: true, retired });
+    return resultOf({ ...result, isLoaded: true, isComplete: true, retired });
   }
 
   private say(...lines: readonly string[]): void {
-    if (this.flags.json !== true) for (const text of lines) line(this.context.terminal.out, escapeControls(text));
-  }
-
-  private warn(text: string): void {
-    line(this.context.terminal.err, escapeControls(text));
-  }
-
-  private report(result: object): void {
-    if (this.flags.json === true)
-      printJson(this.context, { ok: true, files: [], copies: [], todo: [], isComplete: false, ...result });
+    for (const text of lines) this.messages.info(text);
   }
 }
 

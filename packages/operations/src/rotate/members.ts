@@ -1,6 +1,6 @@
 import type { ReplicaStatus } from '@kimberlite/client';
 import type { LoadedCredentials } from '@kimberlite/node';
-import { type DirectoryLogin, isRefused } from '../security/directory-login.ts';
+import { type DirectoryLogin, isRefused } from '../directory/directory-login.ts';
 
 /** What one member has loaded. */
 export interface Member extends LoadedCredentials {

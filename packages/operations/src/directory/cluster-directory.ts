@@ -2,31 +2,8 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { NodeConfig } from '@kimberlite/node';
 import { fail, reportOf } from '@kimberlite/tooling';
-import type { Command } from 'commander';
-import type { Context } from '../context.ts';
-import { configOfFile } from '../node-process.ts';
+import { configOfFile } from './config-file.ts';
 import { readCredential } from './read-keys.ts';
-
-export interface DirectoryFlags {
-  readonly dir: string;
-  readonly endpoints?: string;
-  readonly tokenFile?: string;
-  readonly ca?: string;
-  readonly json?: boolean;
-}
-
-export const withDirectory = (command: Command): Command =>
-  command
-    .option('--dir <dir>', 'work in this directory, which `kimberlite init` wrote', '.')
-    .option(
-      '--endpoints <list>',
-      "find the members at these endpoints (default: those in the directory's configurations)",
-    )
-    .option(
-      '--token-file <file>',
-      "log in with this token (default: one from the directory's signing key, or admin.token)",
-    )
-    .option('--ca <file>', "also trust this certificate authority, besides the directory's");
 
 export const configName = (replica: number): string => `node-${replica}.yaml`;
 
@@ -53,8 +30,8 @@ export class ClusterDirectory {
   /** Ordered by replica. */
   readonly configs: readonly [NodeConfig, ...NodeConfig[]];
 
-  constructor(context: Context, { dir }: DirectoryFlags) {
-    this.path = resolve(context.directory, dir);
+  constructor(path: string) {
+    this.path = resolve(path);
     const [first, ...rest] = readConfigs(this.path);
     if (first === undefined) throw fail('ConfigInvalid', `${this.path} has no node-N.yaml.`, advice);
     const other = rest.find(({ clusterId }) => clusterId !== first.clusterId);

@@ -2,17 +2,27 @@ import { resolve } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { createToken } from '@kimberlite/auth';
 import { type Role, withTls } from '@kimberlite/base';
-import { clusterStatus, type ClusterStatus } from '@kimberlite/client';
+import { type ClusterStatus, clusterStatus } from '@kimberlite/client';
 import { advertisedUrls } from '@kimberlite/node';
-import { type Endpoints, fail } from '@kimberlite/tooling';
-import { checkToken, readAuthorities, tokenReader } from '../client-credentials.ts';
-import type { Context } from '../context.ts';
-import { parseEndpoints } from '../endpoints.ts';
+import { checkToken, type Endpoints, fail, parseEndpoints, readAuthorities, tokenReader } from '@kimberlite/tooling';
 import { relayAction, type RelayTarget } from '../operate.ts';
-import { type Asked, askDocument } from '../sysdump/ask-node.ts';
-import type { ClusterDirectory, DirectoryFlags } from './cluster-directory.ts';
+import { askDocument, type Asked } from '../sysdump/ask-node.ts';
+import type { ClusterDirectory } from './cluster-directory.ts';
 import { fileNames, rotationFiles } from './credential-files.ts';
 import { readSigningKey } from './read-keys.ts';
+
+export interface LoginContext {
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** Relative paths start here. */
+  readonly directory: string;
+}
+
+/** Replace the directory's endpoints and tokens, and add to its CA. */
+export interface LoginOptions {
+  readonly endpoints?: string;
+  readonly tokenFile?: string;
+  readonly ca?: string;
+}
 
 /** The subject of the tokens that a command signs for its own use. */
 export const ownSubject = 'kimberlite cli';
@@ -33,14 +43,14 @@ export function readable<T>(names: readonly string[], read: (name: string) => T)
 
 /** The likeliest first. During a rotation, the nodes differ in which keys they trust. */
 async function tokensOf(
-  context: Context,
+  context: LoginContext,
   directory: ClusterDirectory,
-  flags: DirectoryFlags,
+  options: LoginOptions,
   role: Role,
 ): Promise<readonly string[]> {
   const tokenIn = (path: string): string =>
     tokenReader({ source: '--token-file', path: resolve(context.directory, path) })();
-  if (flags.tokenFile !== undefined) return [tokenIn(flags.tokenFile)];
+  if (options.tokenFile !== undefined) return [tokenIn(options.tokenFile)];
   const keys = readable([fileNames.signingKey, rotationFiles('signing-key').newKey], (name) =>
     readSigningKey(directory.file(name)),
   );
@@ -54,7 +64,7 @@ async function tokensOf(
   ];
 }
 
-function authoritiesOf(context: Context, directory: ClusterDirectory, flags: DirectoryFlags): string {
+function authoritiesOf(context: LoginContext, directory: ClusterDirectory, options: LoginOptions): string {
   const { newPublic, oldPublic } = rotationFiles('ca');
   const read = (source: string) => (path: string) =>
     readAuthorities({ source, path: resolve(context.directory, path) });
@@ -62,7 +72,7 @@ function authoritiesOf(context: Context, directory: ClusterDirectory, flags: Dir
   return [
     read('the CA file')(directory.file(fileNames.ca)),
     ...readable([directory.file(newPublic), directory.file(oldPublic), context.env['KIMBERLITE_CA'] ?? ''], read('')),
-    ...(flags.ca === undefined ? [] : [read('--ca')(flags.ca)]),
+    ...(options.ca === undefined ? [] : [read('--ca')(options.ca)]),
     ...(hasPublicCertificate ? rootCertificates : []),
   ].join('\n');
 }
@@ -91,18 +101,18 @@ export class DirectoryLogin {
 
   /** @param role That of the tokens that it signs for itself. */
   static async open(
-    context: Context,
+    context: LoginContext,
     directory: ClusterDirectory,
-    flags: DirectoryFlags,
+    options: LoginOptions,
     role: Role = 'read',
   ): Promise<DirectoryLogin> {
     const hasTls = directory.configs.some(({ tlsCert }) => tlsCert !== undefined);
-    const ca = hasTls ? authoritiesOf(context, directory, flags) : undefined;
+    const ca = hasTls ? authoritiesOf(context, directory, options) : undefined;
     const urls =
-      flags.endpoints === undefined
+      options.endpoints === undefined
         ? directory.configs.map((config) => advertisedUrls(config, config).endpoint)
-        : parseEndpoints(flags.endpoints, '--endpoints');
-    const tokens = await tokensOf(context, directory, flags, role);
+        : parseEndpoints(options.endpoints, '--endpoints');
+    const tokens = await tokensOf(context, directory, options, role);
     return new DirectoryLogin(directory.clusterId, hasTls ? urls.map(withTls) : urls, ca, tokens);
   }
 

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { escapeControls, parseToken, redactTokens } from '@kimberlite/base';
-import { UsageFailure } from '@kimberlite/tooling';
+import { UsageFailure } from '../failure.ts';
 
 /** A file, and the flag or variable that named it. */
 export interface NamedFile {

@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
 import type { NodeConfig } from '@kimberlite/node';
-import { canonicalHost } from './arguments.ts';
+import { canonicalHost } from './canonical-host.ts';
 
 /** A certificate's alternative names. */
 export interface CertificateNames {

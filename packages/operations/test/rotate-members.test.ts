@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import type { DirectoryLogin } from '../src/directory/directory-login.ts';
 import { surveyMembers } from '../src/rotate/members.ts';
-import type { DirectoryLogin } from '../src/security/directory-login.ts';
 import type { Asked } from '../src/sysdump/ask-node.ts';
 
 it.each<[Asked, string]>([

@@ -2,18 +2,18 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { createAuthority } from '@kimberlite/auth/certificates';
 import type { LoadedCertificate } from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
-import { namesOfCertificates } from '../security/certificate-names.ts';
-import type { ClusterDirectory } from '../security/cluster-directory.ts';
+import { namesOfCertificates } from '../directory/certificate-names.ts';
+import type { ClusterDirectory } from '../directory/cluster-directory.ts';
 import {
   certificateFiles,
   fileNames,
   issueNodeCertificate,
   newAuthorityName,
   pairName,
-} from '../security/credential-files.ts';
-import { readable } from '../security/directory-login.ts';
-import type { NewFile } from '../security/new-files.ts';
-import { readAuthority } from '../security/read-keys.ts';
+} from '../directory/credential-files.ts';
+import { readable } from '../directory/directory-login.ts';
+import type { NewFile } from '../directory/new-files.ts';
+import { readAuthority } from '../directory/read-keys.ts';
 import { certificateFingerprint } from './bundle.ts';
 import type { Member } from './members.ts';
 import type { Credential, Rotation } from './rotation.ts';

@@ -1,0 +1,17 @@
+import { isIP, isIPv6 } from 'node:net';
+import { domainToASCII } from 'node:url';
+import { parseAddress } from '@kimberlite/node';
+
+/** A host as a client compares it with a certificate, or null if it is not one that a client can dial. */
+export function canonicalHost(text: string): string | null {
+  const bare = text.replace(/^\[(.*)\]$/, '$1');
+  if (isIPv6(bare)) {
+    const host = domainToASCII(`[${bare}]`).slice(1, -1);
+    return host === '' || host === '::' ? null : host;
+  }
+  if (/[/\\?#%\s]/.test(text)) return null;
+  const host = domainToASCII(text).replace(/\.$/, '');
+  // URLs read "3" and "010.0.0.1" as other IPv4 addresses.
+  if (isIP(host) !== 0 && (host !== text || host === '0.0.0.0')) return null;
+  return parseAddress(`${host}:1`).ok ? host : null;
+}
