@@ -55,8 +55,8 @@ export const inFunctions: readonly Canary[] = [
     name: "a mutation's read of an absent row is not logged",
     patches: [
       kernel(
-        'const digest = rowDigest(draft, row);',
-        'if (row === undefined) return ok(null);\nconst digest = rowDigest(draft, row);',
+        'const digest = rowDigest(this.draft, row);',
+        'if (row === undefined) return undefined;\nconst digest = rowDigest(this.draft, row);',
       ),
     ],
     caughtBy: { kind: 'serializability', message: 'saw' },
@@ -81,9 +81,23 @@ export const inFunctions: readonly Canary[] = [
   },
   {
     ...inPrograms,
+    id: '77.8',
+    name: "a stale guard: a mutation's changes are stored although its tenant's rows have changed since its run",
+    patches: [kernel('input.lanes(table.digest);', '')],
+    caughtBy: { kind: 'serializability', message: 'saw' },
+  },
+  {
+    ...inPrograms,
+    id: '77.9',
+    name: "a mutation's changes are stored although the run that it follows was stale",
+    patches: [kernel('draft.lastRunPosition === position - 1', 'true')],
+    caughtBy: { kind: 'serializability', message: 'saw' },
+  },
+  {
+    ...inPrograms,
     id: '78.1',
     name: "a call commits twice, because its idempotency key is not logged with the run's writes",
-    patches: [functions('const id = isRemembered(ending) ? key : undefined;', 'const id = undefined;')],
+    patches: [functions('isRemembered(ending) ? key : undefined', 'undefined')],
     caughtBy: { kind: 'serializability', message: 'commits twice' },
     fast: true,
   },

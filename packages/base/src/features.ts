@@ -82,6 +82,8 @@ export const features = {
   'full-folding': 4,
   /** The log describes a request's sender, whose rights then limit cascades and replays. */
   'logged-senders': 4,
+  /** A mutation is logged as its changes behind a guard, and may run while the op before it replicates. */
+  'logged-runs': 4,
   /** A uuid column can be searched with any text. */
   'uuid-search': 4,
   /** A connection's live queries advance together in rounds. */

@@ -31,9 +31,9 @@ const parents = (primary: Primary) => [...new Set(primary.rows('lines').map(({ o
 test('the calls of one op commit with the uuids that they saw, among other writes and rejected calls', () => {
   const primary = shop();
   const round = [call('order', true), insert(2), call('order', false), insert(1)];
-  // The fork does not know of this request, so its positions are too low.
+  // The fork only counts the commands of this other tenant.
   const unseen = primary.request([insert(2), insert(2)]);
-  const results = primary.commit([unseen, ...primary.expand([primary.request(Array(10).fill(round).flat())])]);
+  const results = primary.commit(primary.expand([unseen, primary.request(Array(10).fill(round).flat())]));
   expect(results.flatMap((result) => result?.code ?? [])).toEqual(Array(10).fill('FunctionRejected'));
   expect(parents(primary)).toEqual(results.filter((result) => typeof result === 'string'));
   expect(primary.rows('orders').map((row) => row.id)).toEqual(expect.arrayContaining(parents(primary)));

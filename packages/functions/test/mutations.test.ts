@@ -128,7 +128,7 @@ describe('the calls of one op', () => {
   });
 });
 
-describe('a run that missed a write conflicts, and changes nothing', () => {
+describe.each([3, 4])('in protocol version %d, a run that missed a write conflicts, and changes nothing', (version) => {
   test.each([
     [
       'a changed row',
@@ -144,6 +144,7 @@ describe('a run that missed a write conflicts, and changes nothing', () => {
     ],
   ])('%s', (_, stale, overtaking) => {
     const primary = shop();
+    primary.version = version;
     const expanded = primary.expand([primary.request([stale])]);
     primary.send([overtaking]);
     const before = [primary.rows('stock'), primary.rows('orders')];
@@ -151,11 +152,15 @@ describe('a run that missed a write conflicts, and changes nothing', () => {
     expect([primary.rows('stock'), primary.rows('orders')]).toEqual(before);
   });
 
-  test('but not for a row outside its range', () => {
+  test('but writes outside its range do not starve it', () => {
     const primary = shop();
-    const expanded = primary.expand([primary.request([call('count')])]);
-    primary.send([insert('orders', { customer: 'other' })]);
-    expect(primary.commit(expanded)).toEqual([0]);
+    primary.version = version;
+    const attempt = () => {
+      const expanded = primary.expand([primary.request([call('count')])]);
+      primary.send([insert('orders', { customer: 'other' })]);
+      return codes(primary.commit(expanded))[0];
+    };
+    expect([attempt(), attempt()]).toEqual([version === 3 ? 0 : 'Conflict', 0]);
   });
 });
 

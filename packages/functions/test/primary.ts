@@ -30,7 +30,9 @@ export const call = (name, input?, more = {}) => ({
 /** A primary's state machine with functions, beside a backup's that has no module. */
 export class Primary {
   readonly runs = [];
+  readonly effects = [];
   readonly runner;
+  readonly kernel = createKernelStateMachine();
   readonly machine;
   state;
   version = protocolVersion;
@@ -42,7 +44,7 @@ export class Primary {
   constructor(functions, tables, sandbox = untimed) {
     this.runner = new FunctionRunner({ sandbox, hasher, observe: (run) => this.runs.push(run) });
     this.runner.load(functions);
-    this.machine = withFunctions(createKernelStateMachine(), this.runner);
+    this.machine = withFunctions(this.kernel, this.runner);
     this.state = this.machine.initial();
     this.send([
       { type: 'CreateTenant', tenantId: 1, name: 'one' },
@@ -59,15 +61,11 @@ export class Primary {
     ]);
   }
 
-  /** Expands requests as one op, which must leave the state as it was. */
-  expand(requests) {
+  /** Expands requests as one op, which must leave the state as it was. `inFlight` has the requests of each earlier op. */
+  expand(requests, inFlight = []) {
+    const opOf = (each, i) => ({ op: this.op + 1 + i, timestamp: this.timestamp, version: this.version, requests: each });
     const before = stateHash(this.state);
-    const bodies = this.machine.expand(this.state, {
-      op: this.op + 1,
-      timestamp: this.timestamp,
-      version: this.version,
-      requests,
-    });
+    const bodies = this.machine.expand(this.state, { ...opOf(requests, inFlight.length), inFlight: inFlight.map(opOf) });
     expect(recomputeStateHash(this.state)).toBe(before);
     return bodies.map((body, i) => ({ ...requests[i], body }));
   }
@@ -78,7 +76,7 @@ export class Primary {
     // A backup admits requests too, before it refuses them.
     for (const machine of [this.machine, this.backup])
       expect(machine.admit(body, checksum)).toEqual({ ok: true, value: undefined });
-    return { client: 'c', body, checksum, caller };
+    return { client: 'c', session: 1, body, checksum, caller };
   }
 
   /** Applies an op on both replicas, and returns each call's result or error. */
@@ -87,6 +85,7 @@ export class Primary {
     const outcomes = requests.flatMap((request) => {
       const applied = this.machine.apply(this.state, { ...when, ...request });
       this.state = applied.state;
+      this.effects.push(...applied.effects);
       this.backupState = this.backup.apply(this.backupState, { ...when, ...request }).state;
       return decodeOutcomes(applied.reply).value;
     });

@@ -9,6 +9,7 @@ import type {
   WriteCommand,
 } from './command.ts';
 import { version1QueryMembers } from './validation/validate-query.ts';
+import { partsOf } from './runs/logged-run.ts';
 
 // The facts about each command. The SDK loads this file, so it must not import the code that applies commands.
 
@@ -206,9 +207,11 @@ export const takesIdempotencyId = (
 export const usesTenantWindow = (command: LoggedCommand): command is CommandWith<{ idempotency: 'tenant' }> =>
   commandDefinitions[command.type].idempotency === 'tenant';
 
+const typeAddsData = ({ type }: Pick<LoggedCommand, 'type'>): boolean => commandDefinitions[type].addsData;
+
 /** Whether the command can grow the state. */
 export function addsData(command: LoggedCommand): boolean {
-  return command.type === 'Transaction' ? command.commands.some(addsData) : commandDefinitions[command.type].addsData;
+  return command.type === 'Transaction' ? partsOf(command).some(typeAddsData) : typeAddsData(command);
 }
 
 /** The members that each type of command may have. */

@@ -538,6 +538,8 @@ export interface TimerRun {
   readonly scheduledAt: number;
   readonly dueAt: number;
   readonly transaction: Transaction;
+  /** The transaction's encoded guard and changes. Ignored before protocol version 4. */
+  readonly run?: Uint8Array;
   /** The next due time of a cron schedule, if it has one. */
   readonly nextAt: number | null;
   /** The due times of a cron schedule that have passed since `dueAt`. Ignored before protocol version 4. */

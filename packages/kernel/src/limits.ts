@@ -60,6 +60,8 @@ export const joinsMax = 32;
 export const transactionPartsMax = 256;
 /** Maximum reads that one transaction carries. As many reads by key fill about a quarter of a request. */
 export const transactionReadsMax = 4_096;
+/** Bytes of a mutation's logged changes after which its commands are logged instead. With one more row they fit a request. */
+export const runChangeBytesMax = 524_288;
 /** Rows in an answer when the query names no limit. */
 export const queryLimitDefault = 1_000;
 /** Maximum rows in one page. */

@@ -31,9 +31,12 @@ import {
   type WriteStep,
 } from './programs.ts';
 import { projectFunctions } from './project-functions.ts';
+import type { ProposedRequest } from '@kimberlite/vsr';
 
 /** The share of requests that count for the wrong tenant, in half of the boots. */
 const wrongGroupRate = 0.3;
+/** The share of the requests in flight that a fork then misses. */
+const missedRate = 0.8;
 /** In half of the boots, a query function is left after each query, as if its tables were large. */
 const oneQueryWork = 1;
 /** The chance of one more bad release in a boot, and when and for how long it is loaded. */
@@ -153,12 +156,19 @@ export function machineWithPrograms(options: ProgramMachineOptions): KernelState
   const functions = { ...functionsOf(random, sandbox), ...projectFunctions(sandbox) };
   runner.load(functions);
   planBadRelease(runner, functions, options);
-  const machine = withFunctions(createKernelStateMachine(), runner);
-  const { weigh } = machine;
-  if (weigh === undefined || randomChance(random, 0.5)) return machine;
-  // The primary then runs calls while writes to their tenant are in flight. That mistake must cost only a retry.
+  const kernel = createKernelStateMachine();
+  if (randomChance(random, 0.5)) return withFunctions(kernel, runner);
+  // Guards and checked reads then meet conflicts equally often.
+  const machine = withFunctions({ ...kernel, mustCheckReads: () => randomChance(random, 0.5) }, runner);
+  const { weigh, expand } = machine;
+  if (weigh === undefined || expand === undefined) return machine;
+  // The primary then runs calls while writes to their tenant are in flight, and misses some. That must cost only a retry.
+  const mayMiss = (request: ProposedRequest): ProposedRequest =>
+    randomChance(random, missedRate) ? { ...request, number: -1, isHalted: true } : request;
   return {
     ...machine,
+    expand: (state, { inFlight = [], ...op }) =>
+      expand(state, { inFlight: inFlight.map((each) => ({ ...each, requests: each.requests.map(mayMiss) })), ...op }),
     weigh: (state, request) => {
       const load = weigh(state, request);
       return randomChance(random, wrongGroupRate) ? { ...load, group: -1 } : load;

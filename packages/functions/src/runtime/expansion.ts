@@ -1,18 +1,10 @@
 import { type Caller, encodeUtf8, isInForce } from '@kimberlite/base';
-import {
-  type ClientCommand,
-  type DueCall,
-  Fork,
-  type Invoke,
-  type KernelState,
-  type Recording,
-  type TimerRun,
-} from '@kimberlite/kernel';
+import type { DueCall, Fork, Invoke, KernelState, ParsedCommand, Recording, TimerRun } from '@kimberlite/kernel';
 import { type ProposedOp, type ProposedRequest, systemClient } from '@kimberlite/vsr';
 import type { Body, KernelStateMachine } from '@kimberlite/wire';
 import { countCronTimes, nextCronTime } from './cron.ts';
 import { startBytesMax, startMsMax } from './limits.ts';
-import { type CronProgress, encodeRequest, encodeTimerRuns, type Ran, RanTimer } from './logged-bodies.ts';
+import { type CronProgress, encodeRequest, encodeTimerRuns, isRemembered, type Ran, RanTimer } from './logged-bodies.ts';
 import {
   type Call,
   callerOf,
@@ -22,16 +14,14 @@ import {
   readsAllTables,
   timerCaller,
 } from './runner.ts';
+import { Forecast } from './forecast.ts';
 
 /** A client's request, and the run of each call in it by the command's index. */
 interface Request {
-  readonly body: Body<ClientCommand>;
+  readonly body: Body<ParsedCommand>;
   readonly runs: readonly (Ran | undefined)[];
   readonly hasCalls: boolean;
 }
-
-/** The tenants that an op calls functions of. */
-type Tenants = ReadonlySet<number | undefined>;
 
 /** The endings that rest on what the run has read and written. The others are logged without that. */
 const isRecorded = ({ failure }: Ending): boolean =>
@@ -55,13 +45,17 @@ export class Expansion {
   /** Null if the sandbox has terminated the work. */
   private endedMs: number | null = null;
   private resultBytes = 0;
-  /** Each client's latest request that the log will halt. Running those that follow from it would be wasted. */
-  private readonly halted = new Map<string, number>();
+  private readonly machine: KernelStateMachine;
+  /** The tenants that the op calls functions of. */
+  private readonly tenants = new Set<number>();
+  /** The idempotency keys that the op's runs take, each after its tenant. */
+  private readonly keys = new Set<string>();
   /** For each request that has been started, when that was, and the time of its longest handler. */
   private readonly times: { readonly startedMs: number; longestMs: number }[] = [];
 
-  constructor(runner: FunctionRunner, machine: Pick<KernelStateMachine, 'bodyOf'>, op: ProposedOp) {
+  constructor(runner: FunctionRunner, machine: KernelStateMachine, op: ProposedOp) {
     this.runner = runner;
+    this.machine = machine;
     this.op = op;
     this.requests = op.requests.map((request) => {
       if (request.client === systemClient) return null;
@@ -74,6 +68,7 @@ export class Expansion {
   }
 
   private plan({ tenantId, name, input, idempotencyId: key }: Invoke, holder: Caller | undefined): Ran {
+    this.tenants.add(tenantId);
     const call: Call = {
       kind: 'mutation',
       tenantId,
@@ -94,7 +89,9 @@ export class Expansion {
   /** Without `mayRunTimers`, due mutations stay due. */
   run(state: KernelState, mayRunTimers: boolean): Uint8Array[] {
     const { runner, op, requests } = this;
-    const terminated = runner.guard(() => this.runAll(new Fork(state, op), mayRunTimers), 'mutation', startMsMax.call);
+    const forecast = new Forecast(this.machine, state, op, this.tenants);
+    const work = (): void => this.runAll(forecast, mayRunTimers);
+    const terminated = forecast.fork.checkingRows(() => runner.guard(work, 'mutation', startMsMax.call));
     if (terminated !== null && this.current !== null)
       Object.assign(this.current, { ending: terminated, recording: null });
     this.reportTimes();
@@ -130,16 +127,16 @@ export class Expansion {
     return this.hasTime(fork, this.timerRuns.length === 0 ? startMsMax.call : startMsMax.timer);
   }
 
-  private runAll(fork: Fork, mayRunTimers: boolean): void {
+  private runAll(forecast: Forecast, mayRunTimers: boolean): void {
+    const { fork } = forecast;
     this.beganMs = this.runner.sandbox.nowMs();
-    const tenants = new Set(this.requests.flatMap((request) => request?.runs.map((ran) => ran?.call.tenantId) ?? []));
     const last = this.requests.findLastIndex((request) => request?.hasCalls !== false);
     for (let i = 0; i <= last; i++) {
       const request = this.requests[i] as Request | null;
       if (i > 0 && !this.hasTime(fork, startMsMax.request)) break;
       this.times.push({ startedMs: this.runner.sandbox.nowMs(), longestMs: 0 });
       this.started = i + 1;
-      if (request !== null) this.runUnlessHalted(fork, request, this.op.requests[i] as ProposedRequest, tenants);
+      if (request !== null) this.runRequest(forecast, request, this.op.requests[i] as ProposedRequest);
       else
         fork.fireTimers((due, recording) =>
           mayRunTimers && this.hasTimeForTimer(fork) ? this.runTimer(due, recording) : undefined,
@@ -148,26 +145,30 @@ export class Expansion {
     this.endedMs = this.runner.sandbox.nowMs();
   }
 
-  private runUnlessHalted(fork: Fork, request: Request, proposed: ProposedRequest, tenants: Tenants): void {
-    const { client, number = 0, floor = 0, isHalted = floor <= (this.halted.get(client) ?? -1) } = proposed;
-    if (isHalted || !this.runRequest(fork, request, tenants)) this.halted.set(client, number);
+  private runRequest(forecast: Forecast, { body: { commands, chained }, runs }: Request, proposed: ProposedRequest): void {
+    const mayHalt = isInForce('halted-requests', this.op.version);
+    forecast.request(proposed, commands.length, (i) => {
+      const ran = runs[i];
+      const isChained = chained?.[i] === true;
+      if (ran === undefined) return forecast.command(commands[i], isChained);
+      return this.settle(forecast.fork, ran) || !(mayHalt && isChained);
+    });
   }
 
-  /** Returns false if it has stopped at a call that halts the request. */
-  private runRequest(fork: Fork, { body, runs }: Request, tenants: Tenants): boolean {
-    const mayHalt = isInForce('halted-requests', this.op.version);
-    for (const [i, command] of body.commands.entries()) {
-      const ran = runs[i];
-      if (ran === undefined && 'tenantId' in command && tenants.has(command.tenantId)) fork.apply(command);
-      else if (ran === undefined || fork.needsNoRun(ran.call.tenantId, ran.key?.id)) fork.skip(1);
-      else {
-        const halts = mayHalt && body.chained?.[i] === true;
-        if (!this.hasTime(fork, startMsMax.call)) return !halts;
-        fork.record(ran.call.tenantId, (recording) => this.runCall(ran, recording).failure === undefined);
-        if (halts && ran.ending === notRun) return false;
-      }
+  /** Gives a call its position, and runs it if need be. Returns false if its client must send it again. */
+  private settle(fork: Fork, ran: Ran): boolean {
+    const { tenantId } = ran.call;
+    const key = ran.key && `${tenantId} ${ran.key.id}`;
+    const needsNoRun = (key !== undefined && this.keys.has(key)) || fork.needsNoRun(tenantId, ran.key?.id);
+    if (needsNoRun || !this.hasTime(fork, startMsMax.call)) {
+      fork.skip(1);
+      return needsNoRun;
     }
-    return true;
+    fork.record(tenantId, (recording) => this.runCall(ran, recording).failure === undefined);
+    const { recording, ending } = ran;
+    if (recording === null) fork.forgetRun();
+    else if (key !== undefined && isRemembered(ending) && recording.rejection?.retryable !== true) this.keys.add(key);
+    return ending !== notRun;
   }
 
   private runCall(ran: Ran, recording: Recording): Ending {

@@ -1,23 +1,6 @@
 import { requestBodyBytesMax } from '@kimberlite/base';
-import {
-  type ClientCommand,
-  type CommandInput,
-  type DueCall,
-  plainCommand,
-  type Recording,
-  type TimerRun,
-  type Transaction,
-  validate,
-} from '@kimberlite/kernel';
-import {
-  type Body,
-  chainCommand,
-  compactItemBytesMax,
-  encodeCommand,
-  encodeCommands,
-  encodeShapedCommand,
-  joinCommands,
-} from '@kimberlite/wire';
+import { type ClientCommand, type CommandInput, type DueCall, plainCommand, type Recording, type TimerRun, type Transaction, validate, withRun } from '@kimberlite/kernel';
+import { type Body, chainCommand, compactItemBytesMax, encodeCommand, encodeCommands, encodeShapedCommand, ExpandedBodyWriter, guardBytesMax, joinCommands } from '@kimberlite/wire';
 import { type Call, type Ending, type FunctionRunner, notRun } from './runner.ts';
 
 // Encodes the runs of mutations as the bodies that the primary logs.
@@ -39,12 +22,15 @@ const emptyCallBytes = 768;
 const callBytesMax = bodyBytesMax - 1_024;
 
 /** A failure of the module is not remembered, so that the key can be used again once the module is fixed. */
-const isRemembered = ({ failure }: Ending): boolean =>
+export const isRemembered = ({ failure }: Ending): boolean =>
   failure === undefined || failure === 'FunctionRejected' || failure === 'Conflict' || failure === 'NotRun';
 
+const loggedKey = ({ key, ending }: Ran): Ran['key'] => (isRemembered(ending) ? key : undefined);
+
 /** Empty lists are left out, which gives the transaction a shape. */
-function transactionOf({ call, key, ending, recording }: Ran): CommandInput {
-  const id = isRemembered(ending) ? key : undefined;
+function transactionOf(ran: Ran): CommandInput {
+  const { call, ending, recording } = ran;
+  const id = loggedKey(ran);
   return {
     type: 'Transaction',
     tenantId: call.tenantId,
@@ -67,6 +53,33 @@ function encode(command: CommandInput): Uint8Array {
 
 const withoutRun = (ran: Ran, ending: Ending): CommandInput => transactionOf({ ...ran, ending, recording: null });
 
+const body = new ExpandedBodyWriter();
+
+/** With its chain, and its tag in an expanded body. */
+const itemBytes = (item: Uint8Array): number => compactItemBytesMax(item) + 2;
+
+/** Adds a call in the first form that takes at most `bytesMax`: its changes, its commands, or neither. Returns its bytes. */
+function addCall(items: Uint8Array[], ran: Ran, isChained: boolean, bytesMax: number, runner: FunctionRunner): number {
+  const { call, ending } = ran;
+  let run = ran.recording?.run;
+  let fitsAlone = false;
+  if (run?.changes != null) {
+    const bytes = body.addCall({ tenantId: call.tenantId, run, ending, key: loggedKey(ran) }, isChained, bytesMax);
+    if (bytes <= bytesMax) return bytes;
+    fitsAlone = bytes <= callBytesMax;
+  }
+  let item = encode(transactionOf(ran));
+  const isTooLarge = compactItemBytesMax(item) > callBytesMax && !fitsAlone;
+  if (isTooLarge || itemBytes(item) + guardBytesMax > bytesMax) {
+    run = undefined;
+    if (isTooLarge) item = encode(withoutRun(ran, runner.tooLarge(call, callBytesMax)));
+    if (!isTooLarge || itemBytes(item) > bytesMax) item = encode(withoutRun(ran, notRun));
+  }
+  body.addOther(run);
+  items.push(isChained ? chainCommand(item) : item);
+  return itemBytes(item) + (run === undefined ? 0 : guardBytesMax);
+}
+
 /** The request with a transaction for each call. Null if its other commands leave no space for that. */
 export function encodeRequest(
   { commands, chained }: Body<ClientCommand>,
@@ -77,22 +90,24 @@ export function encodeRequest(
     runs[i] === undefined ? encode(plainCommand(command) as CommandInput) : null,
   );
   let freeBytes = others.reduce(
-    (free, item) => free - (item === null ? emptyCallBytes : compactItemBytesMax(item) + 1),
+    (free, item) => free - (item === null ? emptyCallBytes : itemBytes(item)),
     bodyBytesMax,
   );
   if (freeBytes < 0) return null;
-  const items = others.map((other, i) => {
-    const ran = runs[i] as Ran;
-    let item = other ?? encode(transactionOf(ran));
+  const items: Uint8Array[] = [];
+  body.begin();
+  for (let i = 0; i < others.length; i++) {
+    const other = others[i] ?? null;
+    const isChained = chained?.[i] === true;
     if (other === null) {
-      if (compactItemBytesMax(item) > callBytesMax)
-        item = encode(withoutRun(ran, runner.tooLarge(ran.call, callBytesMax)));
-      if (compactItemBytesMax(item) + 1 > freeBytes + emptyCallBytes) item = encode(withoutRun(ran, notRun));
-      freeBytes += emptyCallBytes - compactItemBytesMax(item) - 1;
+      freeBytes += emptyCallBytes;
+      freeBytes -= addCall(items, runs[i] as Ran, isChained, freeBytes, runner);
+    } else {
+      body.addOther();
+      items.push(isChained ? chainCommand(other) : other);
     }
-    return chained?.[i] === true ? chainCommand(item) : item;
-  });
-  return joinCommands(items);
+  }
+  return body.finish(joinCommands(items));
 }
 
 /** What the kernel, which has no calendar, needs to know of a timer's cron schedule. */
@@ -115,7 +130,7 @@ export class RanTimer implements Ran {
   /** A timer keeps only the code of a failure, so it needs no text. */
   logged(): TimerRun {
     const { tenantId, timer, scheduledAt, dueAt } = this.due;
-    const { reads = [], commands = [] } = this.recording ?? {};
+    const { reads = [], commands = [], run } = this.recording ?? {};
     const { failure, isTerminated } = this.ending;
     const transaction: Transaction = {
       type: 'Transaction',
@@ -126,7 +141,7 @@ export class RanTimer implements Ran {
       result: '',
       ...(failure && { failure }),
     };
-    return { timer, scheduledAt, dueAt, transaction, ...this.progress, ...(isTerminated && { isTerminated }) };
+    return withRun({ timer, scheduledAt, dueAt, transaction, ...this.progress, ...(isTerminated && { isTerminated }) }, run);
   }
 }
 

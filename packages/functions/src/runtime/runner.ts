@@ -321,7 +321,7 @@ export class FunctionRunner {
       rejected?.isWrite === true ? { rejectedWrite: true, ...described } : described,
       tookMs,
     );
-    // The log repeats the write, and so gives the caller its rejection.
+    // The log has the write's rejection, or repeats the write, and gives that to the caller.
     return rejected?.isWrite === true ? { result: '', failure: 'Conflict' } : ending;
   }
 

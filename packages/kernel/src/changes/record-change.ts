@@ -62,6 +62,8 @@ export function recordChange(draft: Draft, table: TableState, change: RowChange)
   if (!isInternalTable(table.name)) storeChange(draft, table, change, null);
 }
 
+const valueBytes = (row: RowChange['after']): number => (row === null ? 0 : row.to - row.from);
+
 /** Stores a change. It is announced by `effect`, or else by its own WriteToLog. */
 export function storeChange(
   draft: Draft,
@@ -69,6 +71,7 @@ export function storeChange(
   change: RowChange,
   effect: Effect | null,
 ): void {
+  draft.changedRowBytes += valueBytes(change.before) + valueBytes(change.after);
   // Nothing reads the history of a fork.
   if (draft.edit.branch === forkBranch)
     return void draft.countChange(change.after?.countedBytes(draft.accounting) ?? 0);

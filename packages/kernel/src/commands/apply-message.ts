@@ -11,7 +11,7 @@ import { messageColumns, messagesTable } from '../state/internal-tables.ts';
 import { RowRecord } from '../state/row-record.ts';
 import type { PackedFields } from '../values/packed-fields.ts';
 import { writeJsonCell } from '../values/packed-json.ts';
-import { readCell } from '../values/row-view.ts';
+import type { RowView } from '../values/row-view.ts';
 
 const record = new RowRecord();
 /** The seed of the hashes of the latest tenant's messages. */
@@ -32,23 +32,34 @@ export function applyMessage(
   writeJsonCell(writer, command.message, command.message.from);
   const bytes = writer.data.getInt32(at + 1);
   if (bytes > messageBytesMax) return messageTooLarge(bytes, messageBytesMax);
+  storeMessage(draft, tenantId, record.seal(messageSeed(tenantId), ''), record.hash);
+  return undefined;
+}
+
+export function messageSeed(tenantId: number): Digest {
   if (seeded.tenantId !== tenantId) seeded = { tenantId, seed: rowSeed(tenantId, messagesTable) };
-  const after = record.seal(seeded.seed, '');
+  return seeded.seed;
+}
+
+/** Stores a sealed row of a topic, an inbox and a message. */
+export function storeMessage(draft: Draft, tenantId: number, after: RowView, afterHash: Digest): void {
+  const { position } = draft;
+  const inbox = after.cell(1);
+  draft.changeWriter?.put(messagesTable, '', after, null);
   storeChange(
     draft,
     { tenantId, name: messagesTable, columns: messageColumns },
-    { key: '', before: null, after, beforeHash: zeroDigest, afterHash: record.hash },
-    command.type === 'Publish'
+    { key: '', before: null, after, beforeHash: zeroDigest, afterHash },
+    typeof inbox !== 'string'
       ? { type: 'BroadcastMessage', topic: `changes/${tenantId}`, position }
       : {
           type: 'SendMessage',
           tenantId,
           session: 0,
-          inbox: command.inbox,
+          inbox,
           position,
           notice: 'DirectMessage',
-          message: readCell(writer, at) as string,
+          message: after.cell(2) as string,
         },
   );
-  return undefined;
 }

@@ -1,5 +1,5 @@
 import { err, ok, type Result } from '@kimberlite/base';
-import { type Plain, scratch } from '../codec/packed.ts';
+import { type Plain, type PlainRecord, scratch } from '../codec/packed.ts';
 import type { Read } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { bulkWork, rowsExaminedMax } from '../limits.ts';
@@ -22,14 +22,19 @@ import { spend, workProblem } from './write-limits.ts';
 /** Hashing a row up to this size costs no more than finding it. */
 const smallRowBytes = 1_024;
 
+/** Counts the work of reading a row, or returns why the command or its op has none left. */
+export function rowReadProblem(draft: Draft, row: RowView | undefined): KernelError | undefined {
+  if (row === undefined || row.to - row.cellsAt <= smallRowBytes) return undefined;
+  const problem = workProblem(draft, 'small');
+  if (problem === undefined) spend(draft, Math.ceil((row.to - row.cellsAt) * bulkWork.byte));
+  return problem;
+}
+
 /** The digest of a row's values. It leaves out the version, which the primary cannot know for a row that is not committed yet. */
 export function rowDigest(draft: Draft, row: RowView | undefined): Result<number, KernelError> {
   if (row === undefined) return ok(0);
-  if (row.to - row.cellsAt > smallRowBytes) {
-    const problem = workProblem(draft, 'small');
-    if (problem !== undefined) return err(problem);
-    spend(draft, Math.ceil((row.to - row.cellsAt) * bulkWork.byte));
-  }
+  const problem = rowReadProblem(draft, row);
+  if (problem !== undefined) return err(problem);
   scratch.reset().range(row.memory.data, row.cellsAt, row.to);
   return ok(scratchDigest());
 }
@@ -41,8 +46,19 @@ export interface DigestedAnswer {
   readonly digest: number;
 }
 
-/** Runs a query within the limits of the command and its op. */
-export function digestedQuery(draft: Draft, query: Query): Result<DigestedAnswer, KernelError> {
+/** The size of a value in packed form, if its text is ASCII. */
+function packedBytesMin(value: unknown): number {
+  if (typeof value === 'string' || value instanceof Uint8Array) return 5 + value.length;
+  if (value === null || typeof value === 'boolean') return 1;
+  if (typeof value !== 'object') return 9;
+  let bytes = 5;
+  if (Array.isArray(value)) for (const item of value) bytes += packedBytesMin(item);
+  else for (const name in value) bytes += 4 + name.length + packedBytesMin((value as PlainRecord)[name]);
+  return bytes;
+}
+
+/** Runs a query within the limits of the command and its op. Without `isDigested`, the digest is 0. */
+export function digestedQuery(draft: Draft, query: Query, isDigested = true): Result<DigestedAnswer, KernelError> {
   const problem = workProblem(draft, 'small');
   if (problem !== undefined) return err(problem);
   const effort = new Effort(true);
@@ -50,8 +66,9 @@ export function digestedQuery(draft: Draft, query: Query): Result<DigestedAnswer
   spendOnSearch(draft, Math.min(effort.examined, rowsExaminedMax), effort.work);
   spend(draft, bulkWork.command);
   if (!answered.ok) return answered;
-  const digest = answerDigest(answered.value);
-  spend(draft, Math.ceil(scratch.length * bulkWork.decodedByte));
+  const digest = isDigested ? answerDigest(answered.value) : 0;
+  const bytes = isDigested ? scratch.length : packedBytesMin([answered.value.rows, false]);
+  spend(draft, Math.ceil(bytes * bulkWork.decodedByte));
   return ok({ answer: answered.value, digest });
 }
 

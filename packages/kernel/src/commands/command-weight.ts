@@ -1,5 +1,6 @@
 import type { LoggedCommand } from '../command.ts';
 import type { CommandResult } from '../outcome.ts';
+import { partsOf } from '../runs/logged-run.ts';
 
 const rowsWritten = (result: CommandResult | null | undefined): number =>
   result !== null && result !== undefined && 'count' in result ? Math.max(1, result.count) : 1;
@@ -7,6 +8,6 @@ const rowsWritten = (result: CommandResult | null | undefined): number =>
 /** The number of single writes that a command stands for: at least one for each of its parts, or else one for each row. */
 export function commandWeight(command: LoggedCommand, result: CommandResult | undefined): number {
   if (command.type !== 'Transaction') return rowsWritten(result);
-  if (result === undefined || !('results' in result)) return Math.max(1, command.commands.length);
+  if (result === undefined || !('results' in result)) return Math.max(1, partsOf(command).length);
   return result.results.reduce((sum, part) => sum + rowsWritten(part), 0);
 }

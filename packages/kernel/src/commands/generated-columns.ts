@@ -9,6 +9,7 @@ import type { PackedFields } from '../values/packed-fields.ts';
 import type { RowView } from '../values/row-view.ts';
 import type { Cell, Column } from '../values/value.ts';
 import { nextUuid } from './generated-uuids.ts';
+import { forkBranch } from '../collections/ordered-map.ts';
 
 // A table with a generated id keeps the highest id that it has ever held, given or generated, and generates the next one.
 // Generated ids stay below 2^53, so that they are always numbers. Larger ids that a client gives cannot collide with them.
@@ -72,8 +73,6 @@ function entityOf(table: TableState): Entity {
   }
   const { key, created, lastId } = table;
   if (entity.key !== key || entity.created !== created || entity.lastId !== lastId) {
-    // A function's run can be terminated while the hash is half written.
-    entity.key = '';
     digestEntity(entity.hash, part.table, key, tablePlain(table, entity.columns));
     entity.key = key;
     entity.created = created;
@@ -85,7 +84,10 @@ function entityOf(table: TableState): Entity {
 /** Raises the counter of a draft's own table to the id of a row that was just written. */
 export function noteId(draft: Draft, table: TableState, id: Cell | undefined): void {
   if (typeof id !== 'number' || table.lastId === null || id <= table.lastId) return;
-  draft.digest.subtract(entityOf(table).hash);
+  draft.changeWriter?.counter(table.name, id);
+  // Nothing reads the hash of a fork.
+  const isHashed = draft.edit.branch !== forkBranch;
+  if (isHashed) draft.digest.subtract(entityOf(table).hash);
   table.lastId = id;
-  draft.digest.add(entityOf(table).hash);
+  if (isHashed) draft.digest.add(entityOf(table).hash);
 }

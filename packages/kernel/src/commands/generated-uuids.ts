@@ -9,8 +9,8 @@ import { tenantKey } from '../values/key.ts';
 // The time is the op's, and no two ops share one. The counter numbers the tenant's uuids in the op, so they never repeat, and
 // sort in the order of their inserts. It starts at a hash, which like the last 32 bits tells tenants apart.
 //
-// A fork must generate the same uuids as the log. It knows the op and all of the tenant's commands in it, but neither the
-// commands of other tenants nor its positions, so those play no part.
+// A fork must generate the same uuids as the log. It knows the op and all of the tenant's commands in it, but not the
+// commands of other tenants, nor before protocol version 4 its positions, so those play no part.
 
 const input = new PackedWriter(64);
 const hash = new Digest();
@@ -31,12 +31,18 @@ function hashOf({ timestamp, op }: Draft, tenantId: number, count: number): numb
 
 const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, '0');
 
+/** The number of uuids that the tenant has generated in this op. */
+export const uuidCount = (draft: Draft, tenantId: number): number => draft.uuidCounts?.get(tenantKey(tenantId)) ?? 0;
+
+export function setUuidCount(draft: Draft, tenantId: number, count: number): void {
+  draft.changeWriter?.counter('', count);
+  draft.uuidCounts = (draft.uuidCounts ?? OrderedMap.empty<number>()).set(tenantKey(tenantId), count, draft.edit);
+}
+
 /** The tenant's next uuid. A savepoint's rollback takes it back. */
 export function nextUuid(draft: Draft, tenantId: number): string {
-  const counts = draft.uuidCounts ?? OrderedMap.empty<number>();
-  const key = tenantKey(tenantId);
-  const count = counts.get(key) ?? 0;
-  draft.uuidCounts = counts.set(key, count + 1, draft.edit);
+  const count = uuidCount(draft, tenantId);
+  setUuidCount(draft, tenantId, count + 1);
   const ms = hex(Math.floor(draft.timestamp / 1000), 12);
   const fraction = hex(Math.floor(((draft.timestamp % 1000) * 0x1000) / 1000), 3);
   const counter = hex(variant + (hashOf(draft, tenantId, -1) & counterStartMask) + count, 8);

@@ -21,6 +21,7 @@ function readTimerRun(value: unknown): TimerRun | null {
     dueAt,
     transaction: transaction.value,
     nextAt,
+    ...(value['run'] instanceof Uint8Array && { run: value['run'] }),
     ...(isNatural(missed) && { missed }),
   };
   return value['isTerminated'] === true ? { isTerminated: true, ...run } : run;

@@ -19,6 +19,8 @@ import { callOf, readTimer, type TimerRow } from './timer-row.ts';
 import { applyTransaction } from './transaction.ts';
 import { beginCommand, spend } from './write-limits.ts';
 import { parseCommand } from '../shapes/parse-command.ts';
+import { guardedBy, partsOf } from '../runs/logged-run.ts';
+import { decodeRun } from '../runs/run-codec.ts';
 
 /** Undefined only if memory is damaged, which must not stop the replica before the comparison with its peers. */
 function transactionOf(draft: Draft, tenantId: number, packed: Uint8Array): Transaction | undefined {
@@ -38,7 +40,7 @@ export interface DueCall {
 }
 
 /** Gives the run of a due call. Without one, the timer stays due. */
-export type RunOf = (due: DueCall) => TimerRun | undefined;
+export type RunOf = (due: DueCall, hasConflicted: boolean) => TimerRun | undefined;
 
 function run(draft: Draft, stored: Transaction | undefined): KernelError | undefined {
   if (stored === undefined) return invalidInLog('commands');
@@ -48,7 +50,7 @@ function run(draft: Draft, stored: Transaction | undefined): KernelError | undef
   if (error !== undefined) draft.result = undefined;
   if (error === undefined || isInForce('fair-shares', draft.version)) countCommand(draft, transaction);
   draft.result = undefined;
-  spend(draft, timerWork.part * (transaction.if.length + transaction.commands.length));
+  spend(draft, timerWork.part * (transaction.if.length + partsOf(transaction).length));
   return error;
 }
 
@@ -136,15 +138,22 @@ export function runScheduled(
   return 'handled';
 }
 
+/** Undefined if the run is malformed. */
+function calledTransaction({ version }: Draft, { transaction, run: encoded }: TimerRun): Transaction | undefined {
+  if (encoded === undefined || !isInForce('logged-runs', version)) return transaction;
+  const decoded = decodeRun(encoded);
+  return decoded && guardedBy(decoded, transaction);
+}
+
 /** A timer is run at most once in a command, so that its name identifies its run. */
 function runCall(draft: Draft, key: string, timer: TimerRow, due: DueCall, runOf: RunOf): 'handled' | 'blocked' {
   const { tenantId } = due;
   const isRewritten = (): boolean => draft.table(tenantId, timersTable)?.rows.get(key)?.version === draft.position;
-  const called = isRewritten() ? undefined : runOf(due);
+  const called = isRewritten() ? undefined : runOf(due, timer.lastError === 'Conflict');
   if (called === undefined) return 'blocked';
   let isBlocked = false;
   alertOfWork(draft, tenantId, () => {
-    const error = run(draft, called.transaction);
+    const error = run(draft, calledTransaction(draft, called));
     isBlocked = error !== undefined && (error.code === 'Conflict' || isCrowdedOut(error));
     if (error?.code === 'Conflict') noteConflict(draft, key, timer, due);
     if (!isBlocked && !isRewritten()) recordCall(draft, key, timer, due, called, error);

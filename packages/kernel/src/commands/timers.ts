@@ -69,7 +69,9 @@ function fireInOrder(draft: Draft): void {
 /** The op's work so far, including that of rejected transactions. */
 function workDone(draft: Draft): number {
   const { opWork, opSurcharge } = spentIn(draft, draft.op).writes;
-  return opWork + opSurcharge + Math.ceil(draft.storedChangeBytes * bulkWork.byte);
+  // A fork keeps no history, and must end each turn where the log will.
+  const bytes = isInForce('logged-runs', draft.version) ? draft.changedRowBytes : draft.storedChangeBytes;
+  return opWork + opSurcharge + Math.ceil(bytes * bulkWork.byte);
 }
 
 /**

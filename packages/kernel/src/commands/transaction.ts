@@ -12,11 +12,13 @@ import type { KernelError } from '../error.ts';
 import { returnedBytesMax, transactionPartsMax } from '../limits.ts';
 import type { CommandResult } from '../outcome.ts';
 import type { PackedFields } from '../values/packed-fields.ts';
-import { callFailure } from '../rejections/reject-call.ts';
+import { callFailure, conflict } from '../rejections/reject-call.ts';
 import { tenantNotFound } from '../rejections/reject-schema.ts';
-import { reserveReturned } from './write-limits.ts';
+import { reserveReturned, spend, surcharge } from './write-limits.ts';
 import { preconditionFailed } from '../rejections/reject-row.ts';
-import { within } from '../rejections/stored-rejection.ts';
+import { restoreRejection, within } from '../rejections/stored-rejection.ts';
+import { type LoggedRun, runOf } from '../runs/logged-run.ts';
+import { isCurrent, storeChanges } from '../runs/store-run.ts';
 
 // A transaction runs under a savepoint, which its first rejection rolls back.
 
@@ -75,6 +77,8 @@ export function applyAlone(draft: Draft, command: TransactionPart<PackedFields>)
 }
 
 export function applyTransaction(draft: Draft, command: Transaction<PackedFields>): KernelError | undefined {
+  const run = runOf(command);
+  if (run !== undefined) return applyRun(draft, command, run);
   const { tenantId, if: conditions, commands } = command;
   assert(conditions.length <= transactionPartsMax, 'a transaction has a bounded number of preconditions');
   assert(commands.length <= transactionPartsMax, 'a transaction has a bounded number of commands');
@@ -87,6 +91,31 @@ export function applyTransaction(draft: Draft, command: Transaction<PackedFields
     commands.length === 0 ||
     (isPlain && commands.length === 1 && !handlerOf(commands[0] as TransactionPart<PackedFields>).needsSavepoint);
   return isSimple ? applyParts(draft, command) : draft.atomically(applyParts, command);
+}
+
+/** Applies a mutation that the primary has run. Once the guard holds, nothing that the run has checked can fail. */
+function applyRun(draft: Draft, command: Transaction<PackedFields>, run: LoggedRun): KernelError | undefined {
+  const { tenantId, failure, result = '' } = command;
+  const { changes } = run;
+  if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
+  if (!isCurrent(draft, tenantId, run)) return conflict(tenantId, null);
+  if (changes !== null) {
+    if (changes.work > 0) spend(draft, changes.work);
+    if (changes.surcharge > 0) surcharge(draft, changes.surcharge);
+    if (changes.rejection !== undefined || failure !== undefined) {
+      draft.lastRunPosition = draft.position;
+      return changes.rejection === undefined ? endRun(draft, command, result) : restoreRejection(changes.rejection);
+    }
+  }
+  const problem = draft.atomically(changes === null ? applyParts : applyChanges, command);
+  if (problem === undefined) draft.lastRunPosition = draft.position;
+  return problem;
+}
+
+function applyChanges(draft: Draft, command: Transaction<PackedFields>): KernelError | undefined {
+  const { tenantId, result = '' } = command;
+  const changes = runOf(command)?.changes;
+  return changes && storeChanges(draft, tenantId, changes) ? endRun(draft, command, result) : conflict(tenantId, null);
 }
 
 const noReads: readonly never[] = [];

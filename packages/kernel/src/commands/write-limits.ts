@@ -9,7 +9,7 @@ import { type KernelState, noWrites, spentIn, type TableState, type WritesSpent 
 // sent again.
 
 /** What has been spent, with the counts of an earlier session or command reset. */
-function spentNow(draft: Draft): WritesSpent {
+export function spentNow(draft: Draft): WritesSpent {
   const { session, position } = draft;
   const { writes } = spentIn(draft, draft.op);
   if (writes.position === position) return writes;
@@ -30,8 +30,8 @@ function spentNow(draft: Draft): WritesSpent {
 
 function setWrites(draft: Draft, writes: WritesSpent): void {
   const spent = spentIn(draft, draft.op);
-  const { op, examined, answerBytes, filled, reclaimed, changeBytes, uuidCounts, tenantId, isRenewed } = spent;
-  draft.spent = { op, examined, answerBytes, filled, reclaimed, changeBytes, uuidCounts, writes, tenantId, isRenewed };
+  const { op, examined, answerBytes, filled, reclaimed, changeBytes, uuidCounts, lastRunPosition, tenantId, isRenewed } = spent;
+  draft.spent = { op, examined, answerBytes, filled, reclaimed, changeBytes, uuidCounts, lastRunPosition, writes, tenantId, isRenewed };
 }
 
 /** The state in which a request starts. Each has a reply of its own, even if its session has several requests in one op. */

@@ -67,7 +67,7 @@ function newEntries(
   return entries;
 }
 
-function oldEntries(draft: Draft, table: TableState, key: string, row: RowView | null): Entries {
+function entriesOf(draft: Draft, table: TableState, key: string, row: RowView | null): Entries {
   if (row === null || table.indexes.length === 0) return noEntries;
   return table.indexes.map((indexKey) => {
     const index = draft.indexOf(indexKey);
@@ -110,6 +110,9 @@ function moveCopies(draft: Draft, own: TableState, key: string, old: RowView | n
   if (row !== null) draft.count(own.tenantId, changeCopies(draft, own, key, row, 1));
 }
 
+const growthOf = ({ accounting }: Draft, row: RowView, old: RowView | null): number =>
+  row.countedBytes(accounting) - (old === null ? 0 : old.countedBytes(accounting));
+
 /** Checks and stores the row in `record`, in place of `old`. `isExempt` skips the quotas and the budget. */
 export function writeRow(draft: Draft, table: TableState, key: string, old: RowView | null, isExempt = false): Failure {
   const row = record.seal(table.seed, key);
@@ -121,15 +124,29 @@ export function writeRow(draft: Draft, table: TableState, key: string, old: RowV
   if (broken !== undefined) return broken;
   const tooMany = old === null && !isExempt ? draft.rowsProblem(table.tenantId) : undefined;
   if (tooMany !== undefined) return tooMany;
-  const isProjected = table.projections.length > 0;
-  const groupsGrowth = isProjected ? projectionsGrowth(draft, table, key, row) : 0;
+  const groupsGrowth = table.projections.length > 0 ? projectionsGrowth(draft, table, key, row) : 0;
   if (typeof groupsGrowth !== 'number') return groupsGrowth;
-  const rowGrowth = row.countedBytes(draft.accounting) - (old === null ? 0 : old.countedBytes(draft.accounting));
-  const former = oldEntries(draft, table, key, old);
-  const growth = rowGrowth + entriesBytes(draft, entries) - entriesBytes(draft, former);
+  const former = entriesOf(draft, table, key, old);
+  const growth = growthOf(draft, row, old) + entriesBytes(draft, entries) - entriesBytes(draft, former);
   const full = isExempt ? undefined : draft.growthProblem(table.tenantId, growth + groupsGrowth);
   if (full !== undefined) return full;
+  draft.changeWriter?.put(table.name, key, row, old);
+  storeRow(draft, table, key, row, old, entries, former);
+  return undefined;
+}
 
+/** Stores the row that is sealed in `record`, without any check. */
+export function storeRow(
+  draft: Draft,
+  table: TableState,
+  key: string,
+  row: RowView,
+  old: RowView | null,
+  entries = entriesOf(draft, table, key, row),
+  former = entriesOf(draft, table, key, old),
+): void {
+  const rowGrowth = growthOf(draft, row, old);
+  const growth = rowGrowth + entriesBytes(draft, entries) - entriesBytes(draft, former);
   const own = draft.ownTable(table);
   own.rowBytes += rowGrowth;
   const beforeHash = old === null ? zeroDigest : subtractHash(draft, own, old);
@@ -138,16 +155,16 @@ export function writeRow(draft: Draft, table: TableState, key: string, old: RowV
   moveEntries(draft, own, former, entries, key);
   if (moveExpiry(draft, own, key, old?.expiresAt, row.expiresAt)) draft.timerMoved = true;
   draft.count(own.tenantId, growth, old === null ? 1 : 0);
-  if (isProjected) moveInProjections(draft, own, key, old, row);
+  if (own.projections.length > 0) moveInProjections(draft, own, key, old, row);
   if (isCopied(own, key)) moveCopies(draft, own, key, old, row);
   recordChange(draft, own, { key, before: old, after: row, beforeHash, afterHash: record.hash });
   own.rows = own.rows.put(key, record.writer.data, record.at, draft.edit);
-  return undefined;
 }
 
 export function removeRow(draft: Draft, table: TableState, key: string, old: RowView): void {
+  draft.changeWriter?.remove(table.name, key, old);
   const own = draft.ownTable(table);
-  const entries = oldEntries(draft, own, key, old);
+  const entries = entriesOf(draft, own, key, old);
   const rowBytes = old.countedBytes(draft.accounting);
   own.rowBytes -= rowBytes;
   const beforeHash = subtractHash(draft, own, old);
@@ -185,6 +202,7 @@ export function addInternalRow(draft: Draft, table: TableState, key: string, row
 
 /** Moves the expiry of a row that has one. That is no write: the row keeps its version and size, and nothing can reject it. */
 export function postponeExpiry(draft: Draft, table: TableState, key: string, expiresAt: number): void {
+  draft.changeWriter?.abandon();
   const own = draft.ownTable(table);
   const old = own.rows.get(key);
   assert(old?.expiresAt !== undefined, 'a postponed row expires');

@@ -32,7 +32,7 @@ const isSameReference = (a: StoredReference, b: StoredReference): boolean =>
 export function makeAlteration(table: TableState, altered: TableState, created: number, filled = ''): Alteration {
   const differs = (by: 'type' | 'nullable'): number[] =>
     table.columns.flatMap((column, place) => (column[by] === altered.columns[place]?.[by] ? [] : place));
-  const empty = { rows: emptyRows(), expiries: emptyEntries(), rowBytes: 0, digest: new Digest() };
+  const empty = { rows: emptyRows(table.seed), expiries: emptyEntries(), rowBytes: 0, digest: new Digest() };
   return {
     created,
     filled,

@@ -8,6 +8,7 @@ import type { IndexState, TableState } from '../state/state.ts';
 import type { StoredFolding } from '../values/case-folding.ts';
 import type { Column } from '../values/value.ts';
 import { compileRules } from './value-rules.ts';
+import { rowSeed } from '../state/entry-digest.ts';
 
 /** A reference as its table stores it. The table with the reference is the child, and the one it names is the parent. */
 export interface StoredReference {
@@ -79,7 +80,7 @@ export const allReferences = ({ references, alteration }: TableState): readonly 
 
 /** An empty table with the rules of its columns. */
 export function newTable(parts: TableParts): TableState {
-  const bare = makeTable(parts, emptyRows());
+  const bare = makeTable(parts, emptyRows(rowSeed(parts.tenantId, parts.name)));
   const rules = compileRules(bare);
   assert(rules.ok, 'only a check can fail to compile');
   return rules.value === null ? bare : { ...bare, rules: rules.value };

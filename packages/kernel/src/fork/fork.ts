@@ -1,17 +1,29 @@
+import { features, isInForce } from '@kimberlite/base';
 import { applyOne } from '../commands/apply.ts';
 import { countCommand, rateWaitUs } from '../commands/rate-quota.ts';
 import type { DueCall } from '../commands/run-scheduled.ts';
 import { fireInTurns } from '../commands/timers.ts';
-import { beginCommand, beginTenant } from '../commands/write-limits.ts';
+import { beginCommand, beginTenant, spentNow } from '../commands/write-limits.ts';
 import { forkBranch } from '../collections/ordered-map.ts';
-import type { ClientCommand, TimerRun } from '../command.ts';
+import type { ClientCommand, Parsed, TimerRun } from '../command.ts';
 import { callNotRun } from '../rejections/reject-call.ts';
 import { Draft } from '../state/draft.ts';
 import { recall } from '../state/idempotency.ts';
 import type { KernelState } from '../state/state.ts';
-import { utf8Key } from '../values/key.ts';
+import { intOfKey, utf8Key } from '../values/key.ts';
 import { Recording } from './recording.ts';
+import { PackedWriter } from '../codec/packed.ts';
+import { isTransactionPart } from '../command-definitions.ts';
+import type { Outcome } from '../outcome.ts';
+import { storedForm } from '../rejections/stored-rejection.ts';
+import { ChangeWriter } from '../runs/change-entries.ts';
+import type { RunChanges } from '../runs/logged-run.ts';
+import { outgrowsBudget } from '../runs/store-run.ts';
+import { tenantDigest } from '../runs/tenant-digest.ts';
+import { turnKey } from '../state/expiry.ts';
+import { rowChecks } from '../state/row-record.ts';
 import { parseCommand } from '../shapes/parse-command.ts';
+import { withRun } from '../runs/run-codec.ts';
 
 /** The op that a fork stands for. */
 export interface ForkedOp {
@@ -20,35 +32,88 @@ export interface ForkedOp {
   readonly version: number;
 }
 
-/** Returned to a savepoint to roll it back. */
-const rollBack = callNotRun();
+/** Returned to a savepoint to roll back a run that has failed, and one that has not. */
+const failed = callNotRun();
+const undone = callNotRun();
 
 /**
  * A private continuation of a state, on which the primary runs the functions of its next op. Each run sees the ones before it. The
  * fork only reads what the state holds, so it can be abandoned in the middle of any call. It is valid until the state is written.
  *
- * No outcome depends on a fork: the log checks every read again. It keeps no history, and its positions can be too low.
+ * A fork keeps no history, and may lack commands. The log therefore checks each run: by its guard, or else read by read.
  */
 export class Fork {
   private readonly draft: Draft;
+  /** The entries of all runs. */
+  private readonly entries = new PackedWriter(1_024);
+  /** The tenants whose runs get no guard. */
+  private readonly unguarded = new Set<number>();
+  /** Whether the fork's rows may differ from their hashes, so that no guard would be sound. */
+  private mayBeInconsistent = false;
+  /** The latest run that the next one can name as its predecessor. */
+  private readonly last = { tenantId: 0, position: 0 };
 
-  constructor(state: KernelState, { op, timestamp, version }: ForkedOp) {
+  constructor(state: KernelState, op: ForkedOp) {
     this.draft = new Draft({ ...state, branch: forkBranch });
+    this.enter(op);
+    this.noteBuilds();
+  }
+
+  /** Continues with a later op. */
+  enter({ op, timestamp, version }: ForkedOp): void {
     this.draft.enterOp(op);
     this.draft.timestamp = timestamp;
     this.draft.version = version;
   }
 
-  /** Bytes of the rows and messages that have been written. */
-  get writtenBytes(): number {
-    return this.draft.storedChangeBytes;
+  /** Starts a request. Timers record the session that has set them. */
+  beginRequest(session: number): void {
+    this.draft.session = session;
   }
 
-  /** Applies a command that shares the op with the functions. */
+  /** Bytes of the rows and messages that the op has written. */
+  get writtenBytes(): number {
+    return Math.max(this.draft.storedChangeBytes, this.entries.length);
+  }
+
+  /** Makes the log check each read of the tenant's later runs. They then conflict only with changes to what they have read. */
+  checkReadsOf(tenantId: number): void {
+    this.unguarded.add(tenantId);
+  }
+
+  /** A build advances with the commands of all tenants, and its progress decides which writes are valid. */
+  private noteBuilds(): void {
+    for (const at = this.draft.work.ascend(); at.key !== undefined; at.next()) this.checkReadsOf(intOfKey(at.value.key));
+  }
+
+  /** Runs `work`, and compares each row that it reads with its hash. The sandbox must be inside, so that this always ends. */
+  checkingRows<T>(work: () => T): T {
+    rowChecks.isOn = isInForce('logged-runs', this.draft.version);
+    try {
+      return work();
+    } finally {
+      rowChecks.isOn = false;
+      rowChecks.foundDamage = false;
+    }
+  }
+
+  /** Whether a TimerFired would find work of this tenant. */
+  isDue(tenantId: number): boolean {
+    const turn = turnKey(this.draft, tenantId);
+    return turn !== undefined && intOfKey(turn) <= this.draft.timestamp;
+  }
+
+  /** Applies a command that precedes a function in the log. */
   apply(command: ClientCommand): void {
+    this.applyParsed(parseCommand(command));
+  }
+
+  applyParsed(command: Parsed): Outcome {
     const { draft } = this;
-    const { position, op, timestamp, version } = draft;
-    applyOne(draft, { position: position + 1, op, timestamp, session: 0, command: parseCommand(command), version });
+    const { position, op, timestamp, session, version } = draft;
+    const outcome = applyOne(draft, { position: position + 1, op, timestamp, session, command, version });
+    if (command.type !== 'Transaction' && !isTransactionPart(command)) this.noteBuilds();
+    return outcome;
   }
 
   /** Passes over commands that no function can see. */
@@ -65,30 +130,82 @@ export class Fork {
 
   /** Records one transaction. Its writes stay in the fork if `run` returns true, which it must not do after a rejected write. */
   record(tenantId: number, run: (recording: Recording) => boolean): void {
-    const { draft } = this;
+    const { draft, last } = this;
     draft.position += 1;
     beginTenant(draft, tenantId);
-    const recording = new Recording(draft, tenantId);
-    if (draft.atomically(() => (run(recording) ? undefined : rollBack), null) !== undefined) return;
-    countCommand(draft, { type: 'Transaction', tenantId, if: [], commands: recording.commands });
-    draft.effects.length = 0;
+    const recording = new Recording(draft, tenantId, this.isGuarded(tenantId));
+    const follows = last.tenantId === tenantId && last.position === draft.position - 1;
+    if (this.attempt(recording, run, follows, true)) {
+      countCommand(draft, { type: 'Transaction', tenantId, if: [], commands: recording.commands });
+      if (draft.effects.length > 0) draft.effects.length = 0;
+    }
+    if (recording.run?.changes == null) return;
+    last.tenantId = tenantId;
+    last.position = draft.position;
+  }
+
+  /** Call it if the latest call is logged without its run, so that the next one does not rely on that. */
+  forgetRun(): void {
+    this.last.tenantId = 0;
   }
 
   /** Does the work of a TimerFired. `run` records each due mutation, or returns undefined to leave its timer due. */
   fireTimers(run: (due: DueCall, recording: Recording) => TimerRun | undefined): void {
     const { draft } = this;
     draft.position += 1;
-    fireInTurns(draft, (due) => {
-      let recorded: TimerRun | undefined;
-      const { spent } = draft;
+    fireInTurns(draft, (due, hasConflicted) => {
+      const { spent, changedRowBytes } = draft;
+      const recording = new Recording(draft, due.tenantId, !hasConflicted && this.isGuarded(due.tenantId));
+      let recorded = undefined as TimerRun | undefined;
+      const succeeds = (): boolean => {
+        recorded = run(due, recording);
+        return recorded !== undefined && recorded.transaction.failure === undefined;
+      };
       beginCommand(draft);
       // The timer then applies the recorded transaction, exactly as it will in the log.
-      draft.atomically(() => {
-        recorded = run(due, new Recording(draft, due.tenantId));
-        return rollBack;
-      }, null);
+      this.attempt(recording, succeeds, false, false);
       draft.spent = spent;
-      return recorded;
+      draft.changedRowBytes = changedRowBytes;
+      return recorded?.run === undefined ? recorded : withRun(recorded, recording.run);
     });
+  }
+
+  private isGuarded(tenantId: number): boolean {
+    return this.draft.version >= features['logged-runs'] && !this.mayBeInconsistent && !this.unguarded.has(tenantId);
+  }
+
+  /** Runs a handler under a savepoint, and completes its recording. Returns whether it has succeeded. */
+  private attempt(recording: Recording, run: (recording: Recording) => boolean, follows: boolean, keepsWrites: boolean): boolean {
+    const { draft } = this;
+    const { position, usedBytes } = draft;
+    const writer = recording.run === undefined ? null : new ChangeWriter(this.entries);
+    const digest = writer === null || follows ? null : tenantDigest(draft, recording.tenantId);
+    draft.changeWriter = writer;
+    const problem = draft.atomically(() => {
+      if (!run(recording)) return failed;
+      if (outgrowsBudget(draft, usedBytes)) writer?.abandon();
+      if (!keepsWrites) draft.defer(() => undone);
+      return undefined;
+    }, null);
+    draft.changeWriter = null;
+    const hasSucceeded = problem === undefined || problem === undone;
+    if (!hasSucceeded && problem !== failed) recording.rejection = problem;
+    this.mayBeInconsistent ||= recording.isWriting || rowChecks.foundDamage;
+    if (writer !== null && !rowChecks.foundDamage)
+      recording.run = { position, digest, changes: this.changesOf(recording, writer, hasSucceeded) };
+    return hasSucceeded;
+  }
+
+  /** Null if the log must repeat the run's commands. */
+  private changesOf({ commands, rejection: error }: Recording, writer: ChangeWriter, hasSucceeded: boolean): RunChanges | null {
+    const { entries } = this;
+    if (!hasSucceeded) writer.abandon();
+    else if (!writer.isComplete) return null;
+    const rejection = error && storedForm(error);
+    // Only the log knows what other tenants have left of the budget.
+    if (error !== undefined && (rejection === undefined || error.code === 'QuotaExceeded')) return null;
+    const { commandWork: work, commandSurcharge: surcharge } = spentNow(this.draft);
+    // A termination can interrupt the growth of the buffer, but not change what it holds.
+    return { parts: commands, work, surcharge, rejection, memory: entries, from: writer.from, to: entries.length };
   }
 }

@@ -1,6 +1,6 @@
 import { assert, err, ok, type Result } from '@kimberlite/base';
 import { checkedKey } from '../commands/apply-row.ts';
-import { digestedQuery, rowDigest, writeDigest } from '../commands/check-read.ts';
+import { digestedQuery, rowDigest, rowReadProblem, writeDigest } from '../commands/check-read.ts';
 import { handlerOf } from '../commands/transaction.ts';
 import type { Read, TransactionPart } from '../command.ts';
 import type { KernelError } from '../error.ts';
@@ -13,16 +13,30 @@ import type { Reader } from './reader.ts';
 import { typesProblem } from '../constraints/expected-types.ts';
 import type { ExpectedTypes } from '../values/column-types.ts';
 import { parseCommand, parseFields } from '../shapes/parse-command.ts';
+import { within } from '../rejections/stored-rejection.ts';
+import type { LoggedRun } from '../runs/logged-run.ts';
+import type { RowView } from '../values/row-view.ts';
 
-/** Runs a mutation's reads and writes on a fork, and records them as the parts of a Transaction. It must end at the first error. */
+/** No command has the position 0. */
+const staleRun: LoggedRun = { position: 0, digest: null, changes: null };
+
+/** Runs a mutation's reads and writes on a fork, and records what the log needs of them. It must end at the first error. */
 export class Recording implements Reader {
   readonly tenantId: number;
+  /** With a `run`, only the results that its guard does not determine. */
   readonly reads: Read[] = [];
   /** Includes a write that was rejected, so that the log decides whether it is. */
   readonly commands: TransactionPart[] = [];
+  /** Undefined if the log is to check each read. It is stale until the fork completes it, because a termination may come first. */
+  run: LoggedRun | undefined;
+  /** The rejection of a write. */
+  rejection: KernelError | undefined = undefined;
+  /** Stays true if a write throws, as on a stack overflow. The fork may then be inconsistent. */
+  isWriting = false;
   private readonly draft: Draft;
 
-  constructor(draft: Draft, tenantId: number) {
+  constructor(draft: Draft, tenantId: number, isGuarded = false) {
+    this.run = isGuarded ? staleRun : undefined;
     this.draft = draft;
     this.tenantId = tenantId;
   }
@@ -47,16 +61,22 @@ export class Recording implements Reader {
     const key = checkedKey(table, parseFields(name, fields), draft.version);
     if (typeof key !== 'string') return err(key);
     const row = table.rows.get(key);
-    const digest = rowDigest(draft, row);
-    if (!digest.ok) return digest;
-    this.reads.push({ after: this.commands.length, table: name, key: fields, digest: digest.value });
+    const problem = this.run === undefined ? this.addRowRead(name, fields, row) : rowReadProblem(draft, row);
+    if (problem !== undefined) return err(problem);
     return ok(row === undefined ? null : showRow(table.columns, row));
   }
 
+  private addRowRead(table: string, key: Row, row: RowView | undefined): KernelError | undefined {
+    const digest = rowDigest(this.draft, row);
+    if (!digest.ok) return digest.error;
+    this.reads.push({ after: this.commands.length, table, key, digest: digest.value });
+    return undefined;
+  }
+
   query(query: Query): Result<QueryAnswer, KernelError> {
-    const found = digestedQuery(this.draft, query);
+    const found = digestedQuery(this.draft, query, this.run === undefined);
     if (!found.ok) return found;
-    this.reads.push({ after: this.commands.length, query, digest: found.value.digest });
+    if (this.run === undefined) this.reads.push({ after: this.commands.length, query, digest: found.value.digest });
     return ok(found.value.answer);
   }
 
@@ -66,12 +86,18 @@ export class Recording implements Reader {
     assert(part.tenantId === this.tenantId, 'a transaction is about one tenant');
     const after = this.commands.push(part);
     const parsed = parseCommand(part);
+    const { deferredCount } = draft;
+    this.isWriting = true;
     const problem = handlerOf(parsed).apply(draft, parsed);
+    draft.attributeDeferred(deferredCount, 'commands', after - 1);
+    if (problem !== undefined) this.rejection = within(`commands[${after - 1}]`, problem);
+    this.isWriting = false;
     const { result } = draft;
     draft.result = undefined;
     if (problem !== undefined) return err(problem);
     if (result === undefined || ('inserted' in result && !('row' in result))) return ok(undefined);
-    this.reads.push({ after, digest: writeDigest(result) });
+    // The limits of an op can end a search early, which matters if the run is logged as commands.
+    if (this.run === undefined || 'more' in result) this.reads.push({ after, digest: writeDigest(result) });
     return ok(result);
   }
 }

@@ -10,6 +10,7 @@ import type { KeyRange } from './key-ranges.ts';
 import { Matcher } from './matcher.ts';
 import type { Leg, Route } from './routes.ts';
 import { anyRow } from './predicate.ts';
+import { rowChecks } from '../state/row-record.ts';
 
 /** The row that a sink is being offered. */
 export interface Offer {
@@ -173,6 +174,7 @@ export class Scan implements Offer {
   private load(memory: Memory, at: number): void {
     if (this.memory !== memory) this.memory = memory;
     this.at = at;
+    if (rowChecks.isOn) (this.table.rows as RecordMap<StoredRow>).read(memory, at);
     // In a table's past, a record without a hash refers to a row in the change log.
     if (isHashedAt(memory.data, at)) this.cells.loadValue(memory, valueAt(memory.data, at));
     else this.cells.load(this.row());

@@ -52,7 +52,7 @@ export function within(part: string, error: KernelError): KernelError {
 const damaged = 'the command was rejected, but the stored reason is damaged; send it again as a new command';
 
 /** Never throws: damaged state must not stop a replica before the comparison with its peers repairs it. */
-function rebuild({ kind, args, at }: StoredRejection): KernelError {
+export function restoreRejection({ kind, args, at }: StoredRejection): KernelError {
   try {
     const build = builders.get(kind) as Build<readonly unknown[]>;
     const error = storedAs({ kind, args }, build(...args));
@@ -67,7 +67,7 @@ export function withoutKey(error: KernelError): KernelError {
   if (!('key' in error)) return error;
   const stored = storedForm(error);
   if (stored === undefined) return { ...error, key: {} };
-  return rebuild({ ...stored, args: stored.args.map((arg) => (arg === error.key ? {} : arg)) });
+  return restoreRejection({ ...stored, args: stored.args.map((arg) => (arg === error.key ? {} : arg)) });
 }
 
 export function storeOutcome(outcome: Outcome): StoredOutcome {
@@ -81,5 +81,5 @@ export const isStoredRejection = (error: unknown): error is StoredRejection =>
 /** The inverse of `storeOutcome`, with the messages of this release. */
 export function restoreOutcome(stored: StoredOutcome): Outcome {
   if (stored.ok || !isStoredRejection(stored.error)) return stored as Outcome;
-  return { ok: false, error: rebuild(stored.error), position: stored.position };
+  return { ok: false, error: restoreRejection(stored.error), position: stored.position };
 }

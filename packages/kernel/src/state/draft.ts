@@ -25,6 +25,7 @@ import {
   type TableState,
   type TenantState,
 } from './state.ts';
+import type { ChangeWriter } from '../runs/change-entries.ts';
 
 /** A test that a later write of the same command may still satisfy. */
 type Deferred = () => KernelError | undefined;
@@ -84,6 +85,12 @@ export class Draft {
   private opChangeBytes = 0;
   /** `uuidCounts` of `spent`, kept apart because a rollback restores it. */
   uuidCounts: Spent['uuidCounts'];
+  /** `lastRunPosition` of `spent`, kept apart because every run sets it. */
+  lastRunPosition: number;
+  /** Bytes of the old and new rows that this draft has changed. A fork counts them exactly as the log does. */
+  changedRowBytes = 0;
+  /** Receives each change while a fork runs a mutation. */
+  changeWriter: ChangeWriter | null = null;
   /** The session that sent the current command. */
   session: number;
   /** The timer whose mutation is running. */
@@ -129,6 +136,7 @@ export class Draft {
     this.replayed = state.metrics.replayed;
     this.spent = state.spent;
     this.uuidCounts = state.spent.op === state.op ? state.spent.uuidCounts : null;
+    this.lastRunPosition = state.spent.op === state.op ? state.spent.lastRunPosition : -1;
     this.session = 0;
     this.result = undefined;
     this.lastTable = undefined;
@@ -142,6 +150,8 @@ export class Draft {
     if (op === this.op) return;
     this.setOpChangeBytes(0);
     this.uuidCounts = null;
+    this.lastRunPosition = -1;
+    this.changedRowBytes = 0;
     this.op = op;
   }
 
@@ -209,6 +219,7 @@ export class Draft {
         reclaimed,
         changeBytes: this.opChangeBytes,
         uuidCounts: this.uuidCounts,
+        lastRunPosition: this.lastRunPosition,
         writes,
         tenantId,
         isRenewed,
@@ -258,9 +269,10 @@ export class Draft {
     }
     dropEdit(this.edit);
     for (let i = 0; i < records.length; i += 2) Object.assign(records[i] as object, records[i + 1]);
-    const { spent, opChangeBytes, version, session, runningTimer, effects } = this;
+    const { spent, opChangeBytes, changedRowBytes, version, session, runningTimer, effects } = this;
     Object.assign(this, new Draft(saved), { edit, timerMoved, result, spent, version, session, runningTimer, effects });
     this.savepoint = savepoint;
+    this.changedRowBytes = changedRowBytes;
     this.setOpChangeBytes(opChangeBytes);
     effects.length = effectCount;
     return problem;

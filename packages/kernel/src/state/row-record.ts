@@ -12,7 +12,7 @@ import {
   writeByteString,
 } from '../pages/record.ts';
 import { RowView } from '../values/row-view.ts';
-import { Digest } from './digest.ts';
+import { Digest, isSameHash } from './digest.ts';
 
 // A table stores each row as a record followed by its hash, so that replacing or deleting the row needs no rehash and the
 // audit can check the row by itself.
@@ -22,7 +22,26 @@ export type RowMap = ByteMap<RowView>;
 export const readRow = (memory: Memory, at: number): RowView =>
   new RowView(memory, valueAt(memory.data, at), keyLengthAt(memory.data, at));
 
-export const emptyRows = (): RowMap => ByteMap.empty(readRow);
+/**
+ * While `isOn`, each row that is read from a table is compared with its hash. No backup repeats the reads of a logged run, so
+ * damage to the primary's memory would otherwise spread to them.
+ */
+export const rowChecks = { isOn: false, foundDamage: false };
+
+const storedHash = new Digest();
+const freshHash = new Digest();
+
+function checkRow(seed: Digest, { data }: Memory, at: number, { to }: RowView): void {
+  if (!isSameHash(storedHash.read(data, to), freshHash.hash(seed, data, at + keyOffset, to))) rowChecks.foundDamage = true;
+}
+
+/** `seed` is that of the table's hashes. */
+export const emptyRows = (seed: Digest): RowMap =>
+  ByteMap.empty((memory, at) => {
+    const row = readRow(memory, at);
+    if (rowChecks.isOn) checkRow(seed, memory, at, row);
+    return row;
+  });
 
 /** The offset of the value in a `RowRecord`: the longest key fits before it. */
 const valueFrom = keyOffset + keyBytesMax + valueLengthBytes;

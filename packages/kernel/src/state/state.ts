@@ -183,6 +183,8 @@ export interface Spent {
   readonly changeBytes: number;
   /** The uuids that it has generated, by `tenantKey`. Null if there are none. */
   readonly uuidCounts: OrderedMap<number> | null;
+  /** The position of its latest logged run that ended as it did on the primary's fork, or -1. */
+  readonly lastRunPosition: number;
   readonly writes: WritesSpent;
   /** From protocol version 3: the tenant of the latest command, and whether `writes` has been reset for a tenant. */
   readonly tenantId: number;
@@ -268,6 +270,7 @@ const nothingSpent = {
   reclaimed: 0,
   changeBytes: 0,
   uuidCounts: null,
+  lastRunPosition: -1,
   writes: noWrites,
   tenantId: 0,
   isRenewed: false,

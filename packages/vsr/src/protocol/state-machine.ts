@@ -54,7 +54,13 @@ export interface ProposedRequest extends Pick<AppliedRequest, 'client' | 'checks
   /** If an earlier request of the op is halted, so is this one, unless its floor is above that one's number. */
   readonly number?: number;
   readonly floor?: number;
+  readonly session?: number;
+  /** Set if the session rules will pass over it, so that `apply` never gets it. */
+  readonly isSkipped?: boolean;
 }
+
+/** An op that is prepared but not applied. Its requests have their logged bodies. */
+export type OpInFlight = Pick<ProposedOp, 'op' | 'timestamp' | 'version' | 'requests'>;
 
 /** The op that the primary is about to prepare. */
 export interface ProposedOp {
@@ -62,6 +68,8 @@ export interface ProposedOp {
   readonly timestamp: number;
   readonly version: number;
   readonly requests: readonly ProposedRequest[];
+  /** From protocol version 4: the ops between the applied state and this one. */
+  readonly inFlight?: readonly OpInFlight[];
   /** Receives the time spent on each request in order, and that of its longest handler. */
   readonly spent?: (request: ProposedRequest, tookMs: number, longestMs: number) => void;
 }
@@ -74,7 +82,7 @@ export interface RequestLoad {
   readonly work: number;
   /** Whether it is large, or may turn out to be. Only one op with such requests is in the pipeline at a time. */
   readonly isBulk: boolean;
-  /** Whether it must be expanded. Its group then waits until the applied state has all of that group's earlier ops. */
+  /** Whether it must be expanded. Its group then waits until the applied state has that group's ordinary ops. */
   readonly needsExpansion?: boolean;
 }
 

@@ -1,11 +1,11 @@
-import { assert, isInForce, prepareBodyBytesMax, requestBodyBytesMax, requestsPerPrepareMax } from '@kimberlite/base';
+import { assert, isInForce, prepareBody, prepareBodyBytesMax, requestBodyBytesMax, requestsPerPrepareMax } from '@kimberlite/base';
 import { awaitRest, mustRest, type Sent, senderKey } from '../core/shares.ts';
-import { emptyBatchBytes, requestBytes } from '../protocol/batch.ts';
+import { decodeBatch, emptyBatchBytes, requestBytes } from '../protocol/batch.ts';
 import type { ClientRequest } from '../protocol/client-messages.ts';
-import type { ProposedOp, ProposedRequest } from '../protocol/state-machine.ts';
-import { systemClient, systemRequest } from '../protocol/system-op.ts';
+import type { OpInFlight, ProposedOp, ProposedRequest } from '../protocol/state-machine.ts';
+import { decodeSystemOp, systemClient, systemRequest } from '../protocol/system-op.ts';
 import type { Replica } from '../replica.ts';
-import { followsHalt } from '../sessions/rules.ts';
+import { followsHalt, sessionFacts, sessionRow } from '../sessions/rules.ts';
 import type { WeighedRequest } from './state.ts';
 
 // The state machine may replace the bodies of an op's requests before the primary prepares it, such as a call by the writes that
@@ -64,6 +64,30 @@ function charger<S>(r: Replica<S>): NonNullable<ProposedOp['spent']> {
   };
 }
 
+/** The request, with what the session table already says about it. */
+function withVerdict<S>(r: Replica<S>, request: WeighedRequest): ProposedRequest {
+  const { apply } = sessionRow(sessionFacts(r, request, { inFlight: false, queueFull: false }));
+  if (apply !== 'run') return { isSkipped: true, ...request };
+  return followsHalt(r, request) ? { isHalted: true, ...request } : request;
+}
+
+function opsInFlight<S>(r: Replica<S>): OpInFlight[] {
+  const version = r.versions.inForce;
+  const ops: OpInFlight[] = [];
+  for (let op = r.applied + 1; op <= r.head && isInForce('logged-runs', version); op++) {
+    const prepare = r.wal.bodies.get(op);
+    const batch = prepare && decodeBatch(prepareBody(prepare));
+    if (prepare === undefined || !batch?.ok) break;
+    const requests = batch.value.flatMap((request): ProposedRequest | never[] => {
+      if (request.client !== systemClient) return withVerdict(r, request);
+      const system = decodeSystemOp(request.body);
+      return system?.type === 'command' ? { ...request, body: system.body } : [];
+    });
+    ops.push({ op, timestamp: prepare.header.timestamp, version, requests });
+  }
+  return ops;
+}
+
 /**
  * The requests to log: the scheduled `command` if there is one, and then as many of the batch as were expanded and fit. There is
  * at least one.
@@ -74,9 +98,9 @@ export function expandBatch<S>(
   command: Uint8Array | null,
   batch: readonly WeighedRequest[],
 ): ClientRequest[] {
-  const requests = batch.map((each): ProposedRequest => (followsHalt(r, each) ? { isHalted: true, ...each } : each));
+  const requests = batch.map((each) => withVerdict(r, each));
   if (command !== null) requests.unshift({ client: systemClient, checksum: r.hasher(command), body: command });
-  const op = { op: r.head + 1, timestamp, version: r.versions.inForce, requests, spent: charger(r) };
+  const op = { op: r.head + 1, timestamp, version: r.versions.inForce, requests, inFlight: opsInFlight(r), spent: charger(r) };
   const bodies = r.machine.expand?.(r.state, op) ?? [];
   const logged: ClientRequest[] = [];
   let bytes = emptyBatchBytes;

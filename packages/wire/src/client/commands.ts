@@ -25,6 +25,7 @@ import { chainedCall, expandedBytes, isShaped, readShapedQuery } from '../compac
 import { isCompact } from '../compact/shapes.ts';
 import { pack, unpack, unpackViews } from '../encoding/msgpack.ts';
 import { type WireError, wireError } from '../wire-error.ts';
+import { cutExpandedBody, describeCall, isExpandedBody, readExpandedBody } from '../compact/expanded-body.ts';
 
 // A request's body is a msgpack array of commands, or compact (see compact/request-body.ts). Each command can be packed
 // when it is issued and the packed ones joined when the batch closes, so that the size of a batch is known while it grows.
@@ -98,15 +99,19 @@ const asPlain = (command: BodyCommand): unknown =>
 
 /**
  * Decodes a request body of either form into unvalidated plain commands. Byte strings may be views of the body.
- * Deterministic, and never throws.
+ * A logged run is summarised. Deterministic, and never throws.
  */
 export function decodeCommands(body: Uint8Array): Result<readonly unknown[], WireError> {
-  const decoded = decodeBody(body, true);
-  return decoded.ok ? ok(decoded.value.commands.map(asPlain)) : decoded;
+  const expanded = isExpandedBody(body) ? readExpandedBody(body) : null;
+  const decoded = decodeBody(expanded?.ordinary ?? body, true);
+  if (!decoded.ok) return decoded;
+  const plain = decoded.value.commands.map(asPlain);
+  return ok(expanded?.items.map(({ call }) => (call === undefined ? plain.shift() : describeCall(call))) ?? plain);
 }
 
 /** A body with only the first commands of this one, and their chains. Null if it has no more than that, or is malformed. */
 export function cutCommands(body: Uint8Array, count: number): Uint8Array | null {
+  if (isExpandedBody(body)) return cutExpandedBody(body, count);
   const decoded = decodeBody(body, true);
   if (!decoded.ok || decoded.value.commands.length <= count) return null;
   const chained = chainsOf(decoded.value);

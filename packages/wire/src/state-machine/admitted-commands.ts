@@ -55,6 +55,10 @@ export class AdmittedCommands {
     }
   }
 
+  cached(checksum: Checksum): Body<ParsedCommand> | undefined {
+    return this.byChecksum.get(checksum)?.body;
+  }
+
   peek(checksum: Checksum): readonly ParsedCommand[] | undefined {
     return this.byChecksum.get(checksum)?.body?.commands;
   }

@@ -36,13 +36,11 @@ import {
   type Query,
   type QueryCommand,
   queryReplyBytesMax,
-  readInternal,
   refounded,
   returnedBy,
   rowsExaminedMax,
   spentIn,
   stateHash,
-  validateInVersion,
 } from '@kimberlite/kernel';
 import {
   type Applied,
@@ -50,26 +48,15 @@ import {
   type DueCommand,
   firstVersion,
   type StateMachine,
-  systemClient,
 } from '@kimberlite/vsr';
 import { type AccessPolicy, kernelAccessPolicy } from '../access/access-policy.ts';
 import { decodeSender, encodeSender, lateDenial, ownerAt, type Sender } from '../access/logged-sender.ts';
 import { AdmittedCommands, type Sent } from './admitted-commands.ts';
 import { answerQuery, startQuery } from './answer-query.ts';
-import {
-  type AdmissionError,
-  type Body,
-  decodeBody,
-  encodeCommands,
-  chainsOf,
-  parsed,
-  readCommands,
-  unchained,
-} from '../client/commands.ts';
+import { type AdmissionError, type Body, encodeCommands, readCommands } from '../client/commands.ts';
 import type { ChangeFeed } from '../client/change-feed.ts';
 import { changeFeed } from './kernel-change-feed.ts';
 import { encodeOutcomeRun } from '../compact/outcome-run.ts';
-import { Unvalidated } from '../compact/request-body.ts';
 import { isShaped } from '../compact/shaped-calls.ts';
 import { isCompact } from '../compact/shapes.ts';
 import { type HeapModel, kernelHeapModel } from './heap-model.ts';
@@ -79,9 +66,12 @@ import { asHalted, cutOutcome, isHaltedReply } from '../client/outcomes.ts';
 import { encodeVersion1Outcomes } from '../version-1/outcomes.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
 import { explainedReply, isPremature, needsUpgrade } from './premature-commands.ts';
-import { isInvoke, requestLoad } from './request-load.ts';
+import { requestLoad } from './request-load.ts';
 import type { WireError } from '../wire-error.ts';
 import { encodeReply, eraseReply, restoreReply } from './stored-reply.ts';
+import { type Logged, readLogged, wasExpanded } from './read-logged.ts';
+import { StaleRuns } from './stale-runs.ts';
+import { isExpandedBody } from '../compact/expanded-body.ts';
 
 // Adapts the kernel to the replica, which passes only bytes. This code runs on every replica for every committed
 // request, so it must not throw and may depend only on its arguments. Admitted commands are valid, but a log can
@@ -103,6 +93,7 @@ interface Run {
   /** Whether each command of the request is chained to the one before it. */
   readonly chained: readonly boolean[] | undefined;
   readonly sender: Sender | undefined;
+  readonly staleRuns: StaleRuns;
   readonly outcomes: Outcome[];
   /** The tenant of each outcome with returned rows, by its index. */
   owners: Map<number, number> | undefined;
@@ -122,7 +113,7 @@ interface Run {
 }
 
 /** Whether the outcome of a chained command halts its request. A call is logged as a transaction with a result, or as it came. */
-function isHalting(command: Parsed, outcome: Outcome, version: number): boolean {
+export function isHalting(command: Parsed, outcome: Outcome, version: number): boolean {
   if (outcome.ok || !isInForce('halted-requests', version)) return false;
   const isCall = command.type === 'Invoke' || (command.type === 'Transaction' && command.result !== undefined);
   return isCall && (outcome.error.code === 'Conflict' || isCrowdedOut(outcome.error));
@@ -155,6 +146,7 @@ function applyValid(run: Run, commands: readonly Parsed[], when: When, session: 
     const entry = { position: first + i, op, timestamp, session, command, version, isChained, owner };
     const outcome = batch.applyParsed(entry, owner && lateDenial(owner, command, batch));
     noteOutcome(run, command, outcome);
+    if (!outcome.ok) run.staleRuns.note(command, outcome.error, timestamp);
     run.isHalted = isChained && isHalting(command, outcome, version);
   }
   run.state = batch.finish();
@@ -226,50 +218,21 @@ function applyAll(run: Run, commands: readonly Result<Parsed, KernelError>[], re
   applyValid(run, writes, request, request.session);
 }
 
-type Logged = Pick<Body<Result<Parsed, KernelError>>, 'commands' | 'chained'>;
-
-/** Decodes a request, and validates each command by the protocol version in force. */
-function readLogged(
-  { body, client }: AppliedRequest,
-  version: number,
-  allowsCompact: boolean,
-): Result<Logged, WireError> {
-  const decoded = decodeBody(
-    body,
-    allowsCompact,
-    isInForce('shaped-calls', version),
-    undefined,
-    isInForce('definitions', version),
-  );
-  if (!decoded.ok) return decoded;
-  const items = decoded.value.commands;
-  const chained = isInForce('chained-commands', version) ? chainsOf(decoded.value) : undefined;
-  const read = client === systemClient ? readInternal : (value: unknown) => parsed(validateInVersion(value, version));
-  const commands = items.map((item) =>
-    item instanceof Unvalidated ? read(chained === undefined ? item.value : unchained(item)) : ok(item),
-  );
-  return ok({ commands, chained });
-}
-
 function apply(
   state: KernelState,
   request: AppliedRequest,
   admitted: Body<ParsedCommand> | undefined,
+  staleRuns: StaleRuns,
 ): Applied<KernelState> {
   const version = request.version ?? firstVersion;
   const isCompactRequest = isCompact(request.body) && isInForce('compact-requests', version);
-  // A request with calls keeps its checksum, but the log has their transactions.
-  const isExpanded = isInForce('expanded-requests', version) && admitted?.commands.some(isInvoke) === true;
-  // Admission validates by the newest version, which may accept more than the one in force.
-  const isUsable = admitted !== undefined && !isExpanded && version >= protocolVersion;
-  const logged: Result<Logged, WireError> = isUsable
-    ? ok({ commands: admitted.commands.map(ok), chained: admitted.chained })
-    : readLogged(request, version, isCompactRequest);
+  const logged = readLogged(request, version, admitted);
   const run: Run = {
     state: beforeRequest(state),
     version,
     chained: logged.ok ? logged.value.chained : undefined,
     sender: isInForce('logged-senders', version) ? request.sender && decodeSender(request.sender) : undefined,
+    staleRuns,
     outcomes: [],
     owners: undefined,
     effects: [],
@@ -283,9 +246,9 @@ function apply(
   if (logged.ok) applyAll(run, logged.value.commands, request);
   else rejectInvalid(run, invalid(`The request cannot be read: ${logged.error.message}.`), request);
   const hasNewerCommand =
-    admitted !== undefined && !isUsable && !isExpanded && logged.ok && logged.value.commands.some((each) => !each.ok);
+    admitted !== undefined && version < protocolVersion && !wasExpanded(admitted, version) && logged.ok && logged.value.commands.some((each) => !each.ok);
   const { checkpoint, compact, deleted, dueChanged } = run;
-  const short = isCompactRequest && !run.isHalted ? encodeOutcomeRun(run.outcomes, isShaped(request.body)) : null;
+  const short = isCompactRequest && !run.isHalted ? encodeOutcomeRun(run.outcomes, isShaped(request.body) || isExpandedBody(request.body)) : null;
   const stable =
     short === null && hasStableReplies(run)
       ? encodeReply(run.outcomes, isTooMuch(run), run.owners, run.isHalted)
@@ -336,6 +299,10 @@ export interface KernelStateMachine extends StateMachine<KernelState>, ChangeFee
   readonly needsUpgrade?: (body: Uint8Array, versionInForce: number) => boolean;
   /** The commands of an admitted request. */
   readonly bodyOf: (request: Sent) => Body<ParsedCommand>;
+  /** The commands of a request that is in the log but not applied. */
+  readonly loggedOf: (request: Sent & Pick<AppliedRequest, 'client'>, version: number) => Result<Logged, WireError>;
+  /** Whether a guard of the tenant has failed lately, so that its next op should do without. Ask once per op. */
+  readonly mustCheckReads: (tenantId: number, timestamp: number) => boolean;
   readonly heapModel: HeapModel<KernelState>;
   readonly access: AccessPolicy<KernelState>;
 }
@@ -352,6 +319,7 @@ export function createKernelStateMachine({
   heapLimitBytes,
 }: KernelStateMachineOptions = {}): KernelStateMachine {
   const admitted = new AdmittedCommands(heapLimitBytes);
+  const staleRuns = new StaleRuns();
   const heldTimers = new HeldTimers();
   return {
     initial: initialState,
@@ -366,11 +334,13 @@ export function createKernelStateMachine({
       return ok(undefined);
     },
     bodyOf: (request) => admitted.bodyOf(request),
+    loggedOf: (request, version) => readLogged(request, version, admitted.cached(request.checksum)),
+    mustCheckReads: (tenantId, timestamp) => staleRuns.take(tenantId, timestamp),
     isPremature,
     needsUpgrade,
     apply: (state, request) => {
       heldTimers.expire(request.timestamp);
-      return applyFirstCommand(state, request) ?? apply(state, request, admitted.take(request.checksum));
+      return applyFirstCommand(state, request) ?? apply(state, request, admitted.take(request.checksum), staleRuns);
     },
     weigh: (state, request) => requestLoad(state, admitted.contentOf(request)),
     describeSender: (request) => encodeSender(request.caller, admitted.bodyOf(request).commands),

@@ -1,0 +1,69 @@
+import { Fork, type KernelState, type Parsed } from '@kimberlite/kernel';
+import type { ProposedOp, ProposedRequest } from '@kimberlite/vsr';
+import { isHalting, type KernelStateMachine } from '@kimberlite/wire';
+
+/**
+ * Keeps a fork where the log will be: with the same positions, and the same rows for the tenants that an op calls functions of. The
+ * commands of other tenants are only counted. A mistake costs a conflict.
+ */
+export class Forecast {
+  readonly fork: Fork;
+  private readonly tenants: ReadonlySet<number>;
+  private readonly version: number;
+  /** Each client's latest request that the log will halt. */
+  private readonly halted = new Map<string, number>();
+
+  /** Applies the ops in flight, and enters `op`. */
+  constructor(machine: KernelStateMachine, state: KernelState, op: ProposedOp, tenants: ReadonlySet<number>) {
+    const { inFlight = [] } = op;
+    this.fork = new Fork(state, inFlight[0] ?? op);
+    this.tenants = tenants;
+    this.version = op.version;
+    for (const earlier of inFlight) {
+      this.fork.enter(earlier);
+      for (const request of earlier.requests) this.applyLogged(machine, request);
+    }
+    this.fork.enter(op);
+    for (const tenantId of tenants) if (machine.mustCheckReads(tenantId, op.timestamp)) this.fork.checkReadsOf(tenantId);
+  }
+
+  /** Goes through a request. `step` must take the position of one command, and returns false if that halts the request. */
+  request(request: ProposedRequest, commands: number, step: (index: number) => boolean): void {
+    if (request.isSkipped === true) return;
+    const { client, session = 0, number = 0, floor = 0 } = request;
+    let { isHalted = floor <= (this.halted.get(client) ?? -1) } = request;
+    let next = 0;
+    this.fork.beginRequest(session);
+    while (next < commands && !isHalted) isHalted = !step(next++);
+    this.fork.skip(commands - next);
+    if (isHalted) this.halted.set(client, number);
+  }
+
+  /** The step for a command that needs no handler. It is undefined if it is invalid. */
+  command(command: Parsed | undefined, isChained: boolean): boolean {
+    if (command === undefined || !this.matters(command)) {
+      this.fork.skip(1);
+      return true;
+    }
+    const outcome = this.fork.applyParsed(command);
+    return !(isChained && isHalting(command, outcome, this.version));
+  }
+
+  private matters(command: Parsed): boolean {
+    if (command.type === 'TimerFired') return [...this.tenants].some((tenantId) => this.fork.isDue(tenantId));
+    // A call that was not run halts its client's commands for every tenant.
+    if (command.type === 'Transaction' && command.failure === 'NotRun') return true;
+    return 'tenantId' in command && this.tenants.has(command.tenantId);
+  }
+
+  private applyLogged(machine: KernelStateMachine, request: ProposedRequest): void {
+    if (request.isSkipped === true) return;
+    const logged = machine.loggedOf(request, this.version);
+    if (!logged.ok) return this.fork.skip(1);
+    const { commands, chained } = logged.value;
+    this.request(request, commands.length, (i) => {
+      const command = commands[i];
+      return this.command(command?.ok ? command.value : undefined, chained?.[i] === true);
+    });
+  }
+}

@@ -1,0 +1,267 @@
+import { recomputeStateHash, stateHash } from '@kimberlite/kernel';
+import { cutCommands, decodeCommands, encodeCommands } from '@kimberlite/wire';
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import { namedKey } from '../../kernel/src/values/key.ts';
+import { defineFunctions, mutation, reject, z } from '../src/index.ts';
+import { call, Primary } from './primary.ts';
+
+/** A step is a table or null, a method, and its arguments. */
+const app = defineFunctions({
+  run: mutation(z.any(), ({ tx }, steps) => {
+    const seen = [];
+    for (const [table, method, ...given] of steps) {
+      if (method === 'reject') return reject('No', seen);
+      seen.push((table === null ? tx : tx.table(table))[method](...given) ?? null);
+    }
+    return seen;
+  }),
+});
+const run = (...steps) => call('run', steps);
+const command = (type, table, more) => ({ type, tenantId: 1, table, ...more });
+const range = (length, make) => Array.from({ length }, (_, i) => make(i));
+
+function start() {
+  const primary = new Primary(app, []);
+  const create = (table, columns, more?) => command('CreateTable', table, { columns, primaryKey: ['id'], ...more });
+  const references = (onDelete) => ({ references: { of: { columns: ['team'], table: 'teams', onDelete } } });
+  const results = primary.send([
+    { type: 'CreateTenant', tenantId: 2, name: 'two' },
+    create('teams', { id: 'int', n: 'int', name: 'text?' }, { checks: { small: { n: { lt: 9 } } } }),
+    create('users', { id: { type: 'int', generated: 'id' }, team: 'int', bio: 'text?' }, references('cascade')),
+    create('notes', { id: { type: 'uuid', generated: 'uuid' }, team: 'int?' }, references('setNull')),
+    command('CreateIndex', 'teams', { index: 'names', columns: ['name'], unique: true }),
+    command('CreateProjection', 'users', { projection: 'sizes', groupBy: ['team'], aggregates: { n: 'count' } }),
+    command('InsertMany', 'teams', { rows: range(3, (id) => ({ id, n: 0 })) }),
+  ]);
+  expect(results.filter(Boolean)).toEqual([]);
+  return primary;
+}
+
+const expand = (primary, ...commands) => primary.expand([primary.request(commands)]);
+const hasChanges = ([{ body }]) => decodeCommands(body).value.map((each) => 'changed' in each);
+const codes = (results) => results.map((result) => result?.code ?? 'ok');
+const bump = ['teams', 'increment', { id: 0 }, { n: 1 }];
+const look = ['teams', 'get', { id: 0 }];
+const elsewhere = { type: 'Publish', tenantId: 2, topic: 't', message: 1 };
+
+const choice = (make) =>
+  fc.tuple(fc.noBias(fc.nat(999)), fc.nat(3), fc.nat(9)).map(([pick, id, n]) => {
+    const all = make(id, n);
+    return all[pick % all.length];
+  });
+const anyStep = choice((id, n) => [
+  ['teams', 'get', { id }],
+  ['teams', 'upsert', { id, n, name: 'é'.repeat(3 * n) }],
+  ['teams', 'upsert', { id, n }, { ttlMs: 1 + n }],
+  ['teams', 'increment', { id }, { n: 1 }, { returning: true }],
+  ['teams', 'delete', { id }],
+  ['users', 'insert', { team: id }],
+  ['users', 'insertMany', range(1 + id, () => ({ team: 0, bio: 'b' }))],
+  ['users', 'updateWhere', { team: id }, { bio: 'b'.repeat(n) }],
+  ['users', 'deleteWhere', { team: id }, { limit: 1 }],
+  ['users', 'query', { select: ['id', '$version'] }],
+  ['notes', 'insert', { team: id }],
+  ['sizes', 'query', {}],
+  [null, 'publish', 'topic', { n }],
+  [null, 'send', 'inbox', n],
+  [null, 'schedule', `t${id}`, { afterMs: n }, 'run', [bump, ['notes', 'insert', { team: id }]]],
+  [null, 'cancel', `t${id}`],
+  [null, 'reject'],
+]);
+const anyCall = fc
+  .tuple(fc.array(anyStep, { maxLength: 4 }), fc.nat(15))
+  .map(([steps, key]) => call('run', steps, key < 3 ? { idempotencyId: `k${key}` } : {}));
+const anyOther = choice((id, n) => [
+  elsewhere,
+  command('Upsert', 'teams', { row: { id, n } }),
+  command('Insert', 'notes', { row: {} }),
+  command('AlterTable', 'users', { add: { [`c${id}`]: 'int?' } }),
+  { type: 'SetQuota', tenantId: 1, quotaRows: 4 + n, quotaCommandsPerSecond: 20 + 10 * n },
+]);
+
+test('logged changes give the same state, effects and outcomes as checked reads, also behind ops in flight', () => {
+  const some = (item, maxLength) => fc.array(item, { minLength: 1, maxLength });
+  const anyOp = some(some(fc.oneof(anyCall, anyCall, anyCall, anyOther), 3), 2);
+  const seen = new Set();
+  fc.assert(
+    fc.property(some(some(anyOp, 3), 4), (rounds) => {
+      const [ours, checked] = [start(), start()];
+      checked.kernel.mustCheckReads = () => true;
+      const requests = (primary, op) => op.map((commands) => primary.request(commands));
+      for (const ops of rounds) {
+        const pipeline = [];
+        const expected = [];
+        if (ours.machine.due(ours.state) !== null) {
+          pipeline.push(ours.dueAfter(5));
+          // The timers' runs have the released form, and are applied by the same rules.
+          checked.version = 3;
+          const due = checked.dueAfter(5);
+          checked.version = ours.version;
+          expected.push(...checked.commit(due));
+          if (decodeCommands(pipeline[0][0].body).value[0].runs?.[0]?.run) seen.add('timer');
+        }
+        for (const op of ops) {
+          pipeline.push(ours.expand(requests(ours, op), pipeline));
+          const released = checked.expand(requests(checked, op));
+          expect(hasChanges(released)).not.toContain(true);
+          expected.push(...checked.commit(released));
+        }
+        expect(pipeline.flatMap((op) => ours.commit(op))).toEqual(expected);
+        expect(stateHash(ours.state)).toBe(stateHash(checked.state));
+        for (const each of [...codes(expected), ...pipeline.flatMap(hasChanges)]) seen.add(each);
+      }
+      const rest = (primary) => [
+        primary.state.usedBytes,
+        ['sizes', '$indexes', '$tenants'].map((table) => primary.rows(table)),
+        primary.effects.map((each) => (each.type === 'WriteToLog' ? [each.position, each.table, each.after?.cells] : each)),
+      ];
+      expect(rest(ours)).toEqual(rest(checked));
+    }),
+    { seed: 1, numRuns: 80 },
+  );
+  const rejections = ['ReferenceViolation', 'UniqueViolation', 'CheckViolation', 'QuotaExceeded', 'FunctionRejected'];
+  expect([...seen]).toEqual(expect.arrayContaining([true, 'timer', 'DuplicateIdempotencyId', ...rejections]));
+  expect(seen).not.toContain('Conflict');
+});
+
+describe('the guard', () => {
+  /** Runs calls at the right positions, on a fork that has missed these commands. */
+  function missing(primary, missed, calls) {
+    const op = primary.expand([primary.request(missed.map(() => elsewhere)), primary.request(calls)]);
+    const results = codes(primary.commit([primary.request(missed), op[1]]));
+    expect(results.splice(0, missed.length)).toEqual(missed.map(() => 'ok'));
+    return results;
+  }
+  const set = (n) => command('Update', 'teams', { key: { id: 1 }, set: { n } });
+  const passing = (table) => [command('Insert', table, { row: { team: 0 } }), command('DeleteWhere', table, { where: {} })];
+
+  test.each([
+    ['a row that changed and changed back', [set(1), set(0)]],
+    ['a generated id', passing('users')],
+    ['a generated uuid', passing('notes')],
+    ['a column', [command('AlterTable', 'teams', { rename: { name: 'title' } })]],
+    ['a check', [command('AlterTable', 'teams', { addChecks: { zero: { n: 0 } } })]],
+    ['an index', [command('CreateIndex', 'users', { index: 'bios', columns: ['bio'], unique: true })]],
+    ['a projection', [{ type: 'DropProjection', tenantId: 1, projection: 'sizes' }]],
+    ['a table', [command('DropTable', 'notes', {})]],
+    ['a quota', [{ type: 'SetQuota', tenantId: 1, quotaRows: 3 }]],
+  ])('fails after %s, and so do the runs that follow', (_, missed) => {
+    expect(missing(start(), missed, [run(bump), run(look)])).toEqual(['Conflict', 'Conflict']);
+  });
+
+  test("holds after another tenant's write", () => {
+    expect(missing(start(), [{ ...elsewhere, message: 2 }], [run(bump), run(look)])).toEqual(['ok', 'ok']);
+  });
+
+  test('fails if the log passes over an earlier request', () => {
+    const primary = start();
+    const [, second] = primary.expand([run(bump), run(look)].map((each) => primary.request([each])));
+    expect(codes(primary.commit([primary.request([elsewhere]), second]))).toEqual(['ok', 'Conflict']);
+  });
+
+  test('leaves the budget to the log, and returns after a while', () => {
+    const primary = start();
+    const grow = run(['users', 'insert', { team: 0, bio: 'b'.repeat(200_000) }]);
+    primary.send(range(5, () => grow));
+    const lower = { type: 'SetBudget', budgetBytes: primary.state.usedBytes + 100_000 };
+    expect(missing(primary, [lower], [grow])).toEqual(['Conflict']);
+    primary.timestamp += 1_000_000;
+    expect(range(2, () => hasChanges(expand(primary, run(bump))))).toEqual([[false], [true]]);
+    expect(primary.send([grow])).toMatchObject([{ code: 'QuotaExceeded', scope: 'cluster', at: 'commands[0]' }]);
+  });
+
+  test.each([[look], [bump], [['teams', 'query', { where: { n: 0 } }]]])('fails if %j has met damaged memory', (step) => {
+    const primary = start();
+    const row = primary.state.tables.get(namedKey(1, 'teams')).rows.ascend().value;
+    const flip = () => (row.memory.bytes[row.locate(1) + 8] ^= 1);
+    primary.runner.sandbox = { nowMs: () => 0, run: (work) => (flip(), work(), flip(), 'done') };
+    expect(codes(primary.send([run(step)]))).toEqual(['Conflict']);
+  });
+});
+
+describe('with thousands of wide rows', () => {
+  function filled(more = {}) {
+    const primary = start();
+    const rows = range(700, () => ({ team: 1, bio: 'a'.repeat(1000) }));
+    primary.commit(range(3, () => primary.request([command('InsertMany', 'users', { rows, ...more })])));
+    return primary;
+  }
+
+  test.each([
+    ['a small update', ['users', 'updateWhere', {}, { team: 2 }], true, [{ team: 2, n: 2100 }]],
+    ['a cascade', ['teams', 'delete', { id: 1 }], true, []],
+    ['a rewrite', ['users', 'updateWhere', {}, { team: 0, bio: 'b'.repeat(1000) }], false, [{ team: 0, n: 2100 }]],
+  ])('%s fits a request', (_, step, isLoggedAsChanges, sizes) => {
+    const primary = filled();
+    const op = expand(primary, run(step));
+    expect([hasChanges(op), codes(primary.commit(op)), primary.rows('sizes')]).toEqual([[isLoggedAsChanges], ['ok'], sizes]);
+  });
+
+  test('reads are checked one by one during a build', () => {
+    const primary = filled();
+    const op = expand(primary, run(bump), command('CreateIndex', 'users', { index: 'i', columns: ['id'] }), run(bump));
+    expect([hasChanges(op), codes(primary.commit(op))]).toEqual([[true, false, false], ['ok', 'ok', 'ok']]);
+    expect(hasChanges(expand(primary, run(bump)))).toEqual([false]);
+  });
+
+  test('a backlog of expiries causes no conflict for a timer or a call', () => {
+    const primary = filled({ ttlMs: 1 });
+    primary.send([run([null, 'schedule', 't', { afterMs: 2 }, 'run', [bump]])]);
+    const due = primary.dueAfter(5);
+    const op = primary.expand([primary.request([run(look)])], [due]);
+    primary.commit(due);
+    expect([hasChanges(op), primary.commit(op)]).toMatchObject([[true], [[{ n: 1 }]]]);
+    expect(primary.rows('sizes')[0].n).toSatisfy((n) => n > 0 && n < 2100);
+  });
+});
+
+describe('a logged body', () => {
+  const calls = [
+    run(bump, ['users', 'insert', { team: 1, bio: 'é' }, { ttlMs: 9 }], ['teams', 'delete', { id: 1 }]),
+    elsewhere,
+    call('run', [['notes', 'insert', {}], [null, 'send', 'inbox', 1]], { idempotencyId: 'k' }),
+    call('run', [['teams', 'insert', { id: 0, n: 0 }]], { idempotencyId: 'l' }),
+    run([null, 'schedule', 't', { afterMs: 1 }, 'run', []]),
+  ];
+
+  test('cannot come from a client, and is neither made nor read under protocol version 3', () => {
+    const primary = start();
+    const op = expand(primary, ...calls);
+    const withRun = { type: 'Transaction', tenantId: 1, result: '', run: { position: 9, digest: null, changes: null } };
+    for (const body of [op[0].body, encodeCommands([withRun])]) expect(primary.machine.admit(body, 'new').ok).toBe(false);
+    primary.version = 3;
+    expect(codes(primary.commit(op))).toEqual(['InvalidCommand']);
+    expect(decodeCommands(expand(primary, run(look))[0].body).value).toMatchObject([{ reads: [{ table: 'teams' }] }]);
+  });
+
+  test('can be shown and cut', () => {
+    const primary = start();
+    const [request] = expand(primary, ...calls);
+    expect(decodeCommands(request.body).value[0]).toMatchObject({
+      type: 'Transaction',
+      commands: [{ type: 'Increment' }, { type: 'Insert' }, { type: 'Delete' }],
+      changed: ['teams', 'users'].map((table) => ({ table, written: 1, deleted: 1 })),
+    });
+    expect(codes(primary.commit([{ ...request, body: cutCommands(request.body, 2) }]))).toEqual(['ok', 'ok']);
+  });
+
+  test('never throws or spoils the state, however it is damaged', () => {
+    const primary = start();
+    const [request] = expand(primary, ...calls);
+    const { machine, state, timestamp, version } = primary;
+    const place = fc.noBias(fc.nat(request.body.length - 1));
+    const edits = fc.array(fc.tuple(place, fc.oneof(fc.nat(9), fc.nat(255))), { minLength: 1, maxLength: 3 });
+    fc.assert(
+      fc.property(edits, fc.option(place, { freq: 2, nil: undefined }), (changes, end) => {
+        const body = request.body.slice(0, end);
+        for (const [at, byte] of changes) body[at] = byte;
+        decodeCommands(body);
+        cutCommands(body, 2);
+        const applied = machine.apply(state, { ...request, body, op: state.op + 1, timestamp, version });
+        expect(recomputeStateHash(applied.state)).toBe(stateHash(applied.state));
+      }),
+      { seed: 1, numRuns: 2000 },
+    );
+  });
+});
