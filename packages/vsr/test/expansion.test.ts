@@ -42,6 +42,25 @@ test('only one expanded op is in the pipeline at a time', () => {
   expect(commit()).toEqual(['11@0', '21@1', '12@1']);
 });
 
+test.each([
+  [4, '111', [[], ['11']]],
+  [3, '111', [[]]],
+  [4, '112', [[]]],
+  [4, '141', [[]]],
+])('in protocol version %d, the requests of clients %s are expanded behind %j before any commit', (version, clients, expected) => {
+  const seen = [];
+  const expand = (_, { requests: [first], inFlight }) => {
+    seen.push(inFlight.flatMap(({ requests }) => requests.map(({ body }) => textOf(body))));
+    return [first.body];
+  };
+  const { node, send, commit } = primary({ expand }, version);
+  for (const client of clients) send(client);
+  expect(seen).toHaveLength(1);
+  for (let i = 0; i < 2; i++) node.send({ type: 'timer', timer: 'go-on' });
+  expect(seen).toEqual(expected);
+  expect(commit()).toHaveLength(3);
+});
+
 test("an op's replies leave before the next expansion starts", () => {
   const { node, send } = primary();
   for (const client of '12') send(client);

@@ -15,6 +15,7 @@ import { readCommitted } from '../repair/fetch.ts';
 import type { Replica } from '../replica.ts';
 import { openAdmission } from '../requests/admission.ts';
 import { startPrepares } from './pipeline.ts';
+import { mayOverlap } from '../requests/expansion.ts';
 
 // Acknowledges, commits and applies ops. These share a module because they are mutually recursive: applying an op can
 // complete the epoch prefix, which releases acks, which commit more ops.
@@ -141,7 +142,7 @@ export function afterApply<S>(r: Replica<S>, hasApplied: boolean): void {
   if (r.reading.queries.size > 0) answerConfirmed(r);
   if (r.reading.positionQueries.size > 0) answerPositions(r);
   openAdmission(r);
-  const isExpansionNext = r.applied === r.head && r.intake.queue.some(({ load }) => load?.needsExpansion === true);
+  const isExpansionNext = (r.applied === r.head || mayOverlap(r)) && r.intake.queue.some(({ load }) => load?.needsExpansion === true);
   if (!hasApplied || !isExpansionNext || !isNormalPrimary(r)) return startPrepares(r);
   // An expansion takes long, so it gets a step of its own. Meanwhile clients get their replies, and backups apply the last op.
   sendHeartbeat(r);

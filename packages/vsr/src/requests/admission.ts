@@ -6,7 +6,7 @@ import { decodeBatch, requestBytes, senderBytesMax } from '../protocol/batch.ts'
 import type { ClientRequest, RefusalReason } from '../protocol/client-messages.ts';
 import { systemClient, systemRequest } from '../protocol/system-op.ts';
 import type { Replica } from '../replica.ts';
-import { canExpand, expandBatch, leastUsedFirst, withoutResting } from './expansion.ts';
+import { canExpand, expandBatch, leastUsedFirst, mayOverlap, withoutResting } from './expansion.ts';
 import { takeFairBatch } from './fair-queue.ts';
 import { OpLoad } from './op-load.ts';
 import {
@@ -140,7 +140,7 @@ export function takeBatch<S>(
 ): readonly ClientRequest[] {
   const load = new OpLoad(r.intake.prepared, r.applied);
   const { ready, resting } = withoutResting(r, r.intake.queue);
-  load.holdFor(ready);
+  load.holdFor(ready, mayOverlap(r));
   const { batch: fair, rest } = takeFairBatch(ready, load);
   const isExpanded = command !== null || (fair.some((request) => request.load?.needsExpansion) && canExpand(r));
   const batch = isExpanded ? leastUsedFirst(r, fair) : fair;

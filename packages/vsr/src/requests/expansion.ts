@@ -7,12 +7,24 @@ import { decodeSystemOp, systemClient, systemRequest } from '../protocol/system-
 import type { Replica } from '../replica.ts';
 import { followsHalt, sessionFacts, sessionRow } from '../sessions/rules.ts';
 import type { WeighedRequest } from './state.ts';
+import { armTimer } from '../core/timers.ts';
 
 // The state machine may replace the bodies of an op's requests before the primary prepares it, such as a call by the writes that
 // it made. A request keeps the client's checksum, so the session table recognises a retry whatever another expansion would give.
 
 export const canExpand = <S>(r: Replica<S>): boolean =>
   r.machine.expand !== undefined && isInForce('expanded-requests', r.versions.inForce);
+
+/**
+ * Whether an op may be expanded while the one before it replicates. The `go-on` timer runs after each expansion, so that the
+ * primary handles messages between two.
+ */
+export const mayOverlap = <S>(r: Replica<S>): boolean =>
+  r.head === r.applied + 1 &&
+  isInForce('logged-runs', r.versions.inForce) &&
+  !r.armed.has('go-on') &&
+  !r.shares.hasSlowCallers &&
+  r.intake.queuedByGroup.size === 1;
 
 /** Scheduled commands can be of any group, so together they count as one caller. */
 const scheduler: Sent = { client: systemClient };
@@ -102,6 +114,7 @@ export function expandBatch<S>(
   if (command !== null) requests.unshift({ client: systemClient, checksum: r.hasher(command), body: command });
   const op = { op: r.head + 1, timestamp, version: r.versions.inForce, requests, inFlight: opsInFlight(r), spent: charger(r) };
   const bodies = r.machine.expand?.(r.state, op) ?? [];
+  if (isInForce('logged-runs', op.version)) armTimer(r, 'go-on', 0);
   const logged: ClientRequest[] = [];
   let bytes = emptyBatchBytes;
   for (const body of bodies.slice(0, requestsPerPrepareMax)) {

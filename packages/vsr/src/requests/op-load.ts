@@ -7,9 +7,9 @@ import type { PreparedLoad } from './state.ts';
 // Applying a full op of bulk requests blocks the primary, and then the backups. The next op is a gap without such requests. It
 // commits once the backups have caught up, and what has arrived meanwhile gets ahead of the next bulk op.
 
-// A request that needs expansion should see every earlier write of its group, or it will probably be rejected. Its whole group
-// therefore waits until the pipeline has none of that group's ops. It also waits for any other expanded op, so that the primary
-// handles messages between two expansions.
+// A request that needs expansion must see every earlier write of its group. Its whole group waits until the pipeline has none of
+// that group's ops, so that the primary need not execute them twice. It also waits for any other expanded op, whose commit it would
+// delay. The exception is an expanded op of that group alone: it is cheap to repeat, and no other group waits for it.
 
 /** The work of a group's ordinary requests in the pipeline, from which its further ones wait. */
 const groupWorkMax = 2;
@@ -50,13 +50,15 @@ export class OpLoad {
   }
 
   /** Holds back the groups whose requests cannot be expanded yet. Call it before `admits`. */
-  holdFor(queue: readonly { readonly load?: RequestLoad }[]): void {
+  holdFor(queue: readonly { readonly load?: RequestLoad }[], mayOverlap = false): void {
     for (const { load } of queue) {
       if (load?.needsExpansion !== true) continue;
       const { group } = load;
       const blocks = ({ isExpanded, ordinary, bulkGroups }: PreparedLoad): boolean =>
         isExpanded === true || ordinary.has(group) || bulkGroups?.includes(group) === true;
-      if (this.pipeline.some(blocks)) this.held.add(group);
+      const isOwn = ({ isExpanded, ordinary, bulk }: PreparedLoad): boolean =>
+        isExpanded === true && bulk === 'none' && ordinary.size === 1 && ordinary.has(group);
+      if (this.pipeline.some(blocks) && !(mayOverlap && this.pipeline.every(isOwn))) this.held.add(group);
     }
   }
 
