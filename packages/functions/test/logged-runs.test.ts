@@ -114,7 +114,9 @@ test('logged changes give the same state, effects and outcomes as checked reads,
       const rest = (primary) => [
         primary.state.usedBytes,
         ['sizes', '$indexes', '$tenants'].map((table) => primary.rows(table)),
-        primary.effects.map((each) => (each.type === 'WriteToLog' ? [each.position, each.table, each.after?.cells] : each)),
+        primary.effects.map((each) =>
+          each.type === 'WriteToLog' ? [each.position, each.table, each.after?.cells] : each,
+        ),
       ];
       expect(rest(ours)).toEqual(rest(checked));
     }),
@@ -134,7 +136,10 @@ describe('the guard', () => {
     return results;
   }
   const set = (n) => command('Update', 'teams', { key: { id: 1 }, set: { n } });
-  const passing = (table) => [command('Insert', table, { row: { team: 0 } }), command('DeleteWhere', table, { where: {} })];
+  const passing = (table) => [
+    command('Insert', table, { row: { team: 0 } }),
+    command('DeleteWhere', table, { where: {} }),
+  ];
 
   test.each([
     ['a row that changed and changed back', [set(1), set(0)]],
@@ -171,13 +176,16 @@ describe('the guard', () => {
     expect(primary.send([grow])).toMatchObject([{ code: 'QuotaExceeded', scope: 'cluster', at: 'commands[0]' }]);
   });
 
-  test.each([[look], [bump], [['teams', 'query', { where: { n: 0 } }]]])('fails if %j has met damaged memory', (step) => {
-    const primary = start();
-    const row = primary.state.tables.get(namedKey(1, 'teams')).rows.ascend().value;
-    const flip = () => (row.memory.bytes[row.locate(1) + 8] ^= 1);
-    primary.runner.sandbox = { nowMs: () => 0, run: (work) => (flip(), work(), flip(), 'done') };
-    expect(codes(primary.send([run(step)]))).toEqual(['Conflict']);
-  });
+  test.each([[look], [bump], [['teams', 'query', { where: { n: 0 } }]]])(
+    'fails if %j has met damaged memory',
+    (step) => {
+      const primary = start();
+      const row = primary.state.tables.get(namedKey(1, 'teams')).rows.ascend().value;
+      const flip = () => (row.memory.bytes[row.locate(1) + 8] ^= 1);
+      primary.runner.sandbox = { nowMs: () => 0, run: (work) => (flip(), work(), flip(), 'done') };
+      expect(codes(primary.send([run(step)]))).toEqual(['Conflict']);
+    },
+  );
 });
 
 describe('with thousands of wide rows', () => {
@@ -195,13 +203,20 @@ describe('with thousands of wide rows', () => {
   ])('%s fits a request', (_, step, isLoggedAsChanges, sizes) => {
     const primary = filled();
     const op = expand(primary, run(step));
-    expect([hasChanges(op), codes(primary.commit(op)), primary.rows('sizes')]).toEqual([[isLoggedAsChanges], ['ok'], sizes]);
+    expect([hasChanges(op), codes(primary.commit(op)), primary.rows('sizes')]).toEqual([
+      [isLoggedAsChanges],
+      ['ok'],
+      sizes,
+    ]);
   });
 
   test('reads are checked one by one during a build', () => {
     const primary = filled();
     const op = expand(primary, run(bump), command('CreateIndex', 'users', { index: 'i', columns: ['id'] }), run(bump));
-    expect([hasChanges(op), codes(primary.commit(op))]).toEqual([[true, false, false], ['ok', 'ok', 'ok']]);
+    expect([hasChanges(op), codes(primary.commit(op))]).toEqual([
+      [true, false, false],
+      ['ok', 'ok', 'ok'],
+    ]);
     expect(hasChanges(expand(primary, run(bump)))).toEqual([false]);
   });
 
@@ -220,7 +235,14 @@ describe('a logged body', () => {
   const calls = [
     run(bump, ['users', 'insert', { team: 1, bio: 'é' }, { ttlMs: 9 }], ['teams', 'delete', { id: 1 }]),
     elsewhere,
-    call('run', [['notes', 'insert', {}], [null, 'send', 'inbox', 1]], { idempotencyId: 'k' }),
+    call(
+      'run',
+      [
+        ['notes', 'insert', {}],
+        [null, 'send', 'inbox', 1],
+      ],
+      { idempotencyId: 'k' },
+    ),
     call('run', [['teams', 'insert', { id: 0, n: 0 }]], { idempotencyId: 'l' }),
     run([null, 'schedule', 't', { afterMs: 1 }, 'run', []]),
   ];
@@ -229,7 +251,8 @@ describe('a logged body', () => {
     const primary = start();
     const op = expand(primary, ...calls);
     const withRun = { type: 'Transaction', tenantId: 1, result: '', run: { position: 9, digest: null, changes: null } };
-    for (const body of [op[0].body, encodeCommands([withRun])]) expect(primary.machine.admit(body, 'new').ok).toBe(false);
+    for (const body of [op[0].body, encodeCommands([withRun])])
+      expect(primary.machine.admit(body, 'new').ok).toBe(false);
     primary.version = 3;
     expect(codes(primary.commit(op))).toEqual(['InvalidCommand']);
     expect(decodeCommands(expand(primary, run(look))[0].body).value).toMatchObject([{ reads: [{ table: 'teams' }] }]);

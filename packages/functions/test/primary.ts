@@ -63,9 +63,17 @@ export class Primary {
 
   /** Expands requests as one op, which must leave the state as it was. `inFlight` has the requests of each earlier op. */
   expand(requests, inFlight = []) {
-    const opOf = (each, i) => ({ op: this.op + 1 + i, timestamp: this.timestamp, version: this.version, requests: each });
+    const opOf = (each, i) => ({
+      op: this.op + 1 + i,
+      timestamp: this.timestamp,
+      version: this.version,
+      requests: each,
+    });
     const before = stateHash(this.state);
-    const bodies = this.machine.expand(this.state, { ...opOf(requests, inFlight.length), inFlight: inFlight.map(opOf) });
+    const bodies = this.machine.expand(this.state, {
+      ...opOf(requests, inFlight.length),
+      inFlight: inFlight.map(opOf),
+    });
     expect(recomputeStateHash(this.state)).toBe(before);
     return bodies.map((body, i) => ({ ...requests[i], body }));
   }

@@ -47,19 +47,22 @@ test.each([
   [3, '111', [[]]],
   [4, '112', [[]]],
   [4, '141', [[]]],
-])('in protocol version %d, the requests of clients %s are expanded behind %j before any commit', (version, clients, expected) => {
-  const seen = [];
-  const expand = (_, { requests: [first], inFlight }) => {
-    seen.push(inFlight.flatMap(({ requests }) => requests.map(({ body }) => textOf(body))));
-    return [first.body];
-  };
-  const { node, send, commit } = primary({ expand }, version);
-  for (const client of clients) send(client);
-  expect(seen).toHaveLength(1);
-  for (let i = 0; i < 2; i++) node.send({ type: 'timer', timer: 'go-on' });
-  expect(seen).toEqual(expected);
-  expect(commit()).toHaveLength(3);
-});
+])(
+  'in protocol version %d, the requests of clients %s are expanded behind %j before any commit',
+  (version, clients, expected) => {
+    const seen = [];
+    const expand = (_, { requests: [first], inFlight }) => {
+      seen.push(inFlight.flatMap(({ requests }) => requests.map(({ body }) => textOf(body))));
+      return [first.body];
+    };
+    const { node, send, commit } = primary({ expand }, version);
+    for (const client of clients) send(client);
+    expect(seen).toHaveLength(1);
+    for (let i = 0; i < 2; i++) node.send({ type: 'timer', timer: 'go-on' });
+    expect(seen).toEqual(expected);
+    expect(commit()).toHaveLength(3);
+  },
+);
 
 test("an op's replies leave before the next expansion starts", () => {
   const { node, send } = primary();

@@ -4,7 +4,14 @@ import { type ProposedOp, type ProposedRequest, systemClient } from '@kimberlite
 import type { Body, KernelStateMachine } from '@kimberlite/wire';
 import { countCronTimes, nextCronTime } from './cron.ts';
 import { startBytesMax, startMsMax } from './limits.ts';
-import { type CronProgress, encodeRequest, encodeTimerRuns, isRemembered, type Ran, RanTimer } from './logged-bodies.ts';
+import {
+  type CronProgress,
+  encodeRequest,
+  encodeTimerRuns,
+  isRemembered,
+  type Ran,
+  RanTimer,
+} from './logged-bodies.ts';
 import {
   type Call,
   callerOf,
@@ -145,7 +152,11 @@ export class Expansion {
     this.endedMs = this.runner.sandbox.nowMs();
   }
 
-  private runRequest(forecast: Forecast, { body: { commands, chained }, runs }: Request, proposed: ProposedRequest): void {
+  private runRequest(
+    forecast: Forecast,
+    { body: { commands, chained }, runs }: Request,
+    proposed: ProposedRequest,
+  ): void {
     const mayHalt = isInForce('halted-requests', this.op.version);
     forecast.request(proposed, commands.length, (i) => {
       const ran = runs[i];

@@ -24,7 +24,8 @@ export class Forecast {
       for (const request of earlier.requests) this.applyLogged(machine, request);
     }
     this.fork.enter(op);
-    for (const tenantId of tenants) if (machine.mustCheckReads(tenantId, op.timestamp)) this.fork.checkReadsOf(tenantId);
+    for (const tenantId of tenants)
+      if (machine.mustCheckReads(tenantId, op.timestamp)) this.fork.checkReadsOf(tenantId);
   }
 
   /** Goes through a request. `step` must take the position of one command, and returns false if that halts the request. */

@@ -1,6 +1,26 @@
 import { requestBodyBytesMax } from '@kimberlite/base';
-import { type ClientCommand, type CommandInput, type DueCall, plainCommand, type Recording, type TimerRun, type Transaction, validate, withRun } from '@kimberlite/kernel';
-import { type Body, chainCommand, compactItemBytesMax, encodeCommand, encodeCommands, encodeShapedCommand, ExpandedBodyWriter, guardBytesMax, joinCommands } from '@kimberlite/wire';
+import {
+  type ClientCommand,
+  type CommandInput,
+  type DueCall,
+  plainCommand,
+  type Recording,
+  type TimerRun,
+  type Transaction,
+  validate,
+  withRun,
+} from '@kimberlite/kernel';
+import {
+  type Body,
+  chainCommand,
+  compactItemBytesMax,
+  encodeCommand,
+  encodeCommands,
+  encodeShapedCommand,
+  ExpandedBodyWriter,
+  guardBytesMax,
+  joinCommands,
+} from '@kimberlite/wire';
 import { type Call, type Ending, type FunctionRunner, notRun } from './runner.ts';
 
 // Encodes the runs of mutations as the bodies that the primary logs.
@@ -141,7 +161,10 @@ export class RanTimer implements Ran {
       result: '',
       ...(failure && { failure }),
     };
-    return withRun({ timer, scheduledAt, dueAt, transaction, ...this.progress, ...(isTerminated && { isTerminated }) }, run);
+    return withRun(
+      { timer, scheduledAt, dueAt, transaction, ...this.progress, ...(isTerminated && { isTerminated }) },
+      run,
+    );
   }
 }
 

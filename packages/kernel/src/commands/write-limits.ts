@@ -30,8 +30,31 @@ export function spentNow(draft: Draft): WritesSpent {
 
 function setWrites(draft: Draft, writes: WritesSpent): void {
   const spent = spentIn(draft, draft.op);
-  const { op, examined, answerBytes, filled, reclaimed, changeBytes, uuidCounts, lastRunPosition, tenantId, isRenewed } = spent;
-  draft.spent = { op, examined, answerBytes, filled, reclaimed, changeBytes, uuidCounts, lastRunPosition, writes, tenantId, isRenewed };
+  const {
+    op,
+    examined,
+    answerBytes,
+    filled,
+    reclaimed,
+    changeBytes,
+    uuidCounts,
+    lastRunPosition,
+    tenantId,
+    isRenewed,
+  } = spent;
+  draft.spent = {
+    op,
+    examined,
+    answerBytes,
+    filled,
+    reclaimed,
+    changeBytes,
+    uuidCounts,
+    lastRunPosition,
+    writes,
+    tenantId,
+    isRenewed,
+  };
 }
 
 /** The state in which a request starts. Each has a reply of its own, even if its session has several requests in one op. */

@@ -83,7 +83,8 @@ export class Fork {
 
   /** A build advances with the commands of all tenants, and its progress decides which writes are valid. */
   private noteBuilds(): void {
-    for (const at = this.draft.work.ascend(); at.key !== undefined; at.next()) this.checkReadsOf(intOfKey(at.value.key));
+    for (const at = this.draft.work.ascend(); at.key !== undefined; at.next())
+      this.checkReadsOf(intOfKey(at.value.key));
   }
 
   /** Runs `work`, and compares each row that it reads with its hash. The sandbox must be inside, so that this always ends. */
@@ -175,7 +176,12 @@ export class Fork {
   }
 
   /** Runs a handler under a savepoint, and completes its recording. Returns whether it has succeeded. */
-  private attempt(recording: Recording, run: (recording: Recording) => boolean, follows: boolean, keepsWrites: boolean): boolean {
+  private attempt(
+    recording: Recording,
+    run: (recording: Recording) => boolean,
+    follows: boolean,
+    keepsWrites: boolean,
+  ): boolean {
     const { draft } = this;
     const { position, usedBytes } = draft;
     const writer = recording.run === undefined ? null : new ChangeWriter(this.entries);
@@ -197,7 +203,11 @@ export class Fork {
   }
 
   /** Null if the log must repeat the run's commands. */
-  private changesOf({ commands, rejection: error }: Recording, writer: ChangeWriter, hasSucceeded: boolean): RunChanges | null {
+  private changesOf(
+    { commands, rejection: error }: Recording,
+    writer: ChangeWriter,
+    hasSucceeded: boolean,
+  ): RunChanges | null {
     const { entries } = this;
     if (!hasSucceeded) writer.abandon();
     else if (!writer.isComplete) return null;

@@ -124,7 +124,8 @@ export class ChangeReader extends VarintReader {
       this.tail = this.varint();
       this.bytesAt = this.take(this.varint());
     }
-    if (this.kind > entryKinds.counter || this.tableIndex >= tables.length || this.key.length > keyBytesMax) this.failed = true;
+    if (this.kind > entryKinds.counter || this.tableIndex >= tables.length || this.key.length > keyBytesMax)
+      this.failed = true;
     return !this.failed;
   }
 }

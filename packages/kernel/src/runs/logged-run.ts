@@ -45,4 +45,3 @@ export const guardedBy = <T extends object>(run: LoggedRun, transaction: T): T =
 /** The writes that a transaction counts for. */
 export const partsOf = (transaction: { readonly commands: RunChanges['parts'] }): RunChanges['parts'] =>
   runOf(transaction)?.changes?.parts ?? transaction.commands;
-

@@ -29,13 +29,20 @@ const listParts = (): RunChanges['parts'] => Object.keys(partCodes).map((type) =
 const partsByCode = /* @__PURE__ */ listParts();
 
 /** The endings that rest on a run, by their codes. */
-const runFailures: readonly (CallFailureKind | undefined)[] = [undefined, 'FunctionRejected', 'FunctionFailed', 'Conflict'];
+const runFailures: readonly (CallFailureKind | undefined)[] = [
+  undefined,
+  'FunctionRejected',
+  'FunctionFailed',
+  'Conflict',
+];
 
 const runFlags = { digest: 1, changes: 2, rejection: 4 } as const;
 const callFlags = { result: 1, key: 2 } as const;
 
 export function writeRun(writer: PackedWriter, { position, digest, changes }: LoggedRun): void {
-  writer.u8((digest ? runFlags.digest : 0) | (changes ? runFlags.changes : 0) | (changes?.rejection ? runFlags.rejection : 0));
+  writer.u8(
+    (digest ? runFlags.digest : 0) | (changes ? runFlags.changes : 0) | (changes?.rejection ? runFlags.rejection : 0),
+  );
   writeVarint(writer, position);
   if (digest !== null) writer.lanes(digest);
   if (changes === null) return;
@@ -81,7 +88,11 @@ export function readRun(reader: VarintReader): LoggedRun {
   const flags = reader.u8();
   const position = reader.varint();
   const digest = flags & runFlags.digest ? new Digest(reader.u32(), reader.u32(), reader.u32(), reader.u32()) : null;
-  return { position, digest, changes: flags & runFlags.changes ? readChanges(reader, (flags & runFlags.rejection) !== 0) : null };
+  return {
+    position,
+    digest,
+    changes: flags & runFlags.changes ? readChanges(reader, (flags & runFlags.rejection) !== 0) : null,
+  };
 }
 
 /** Adds the run to a timer's transaction. Its changes replace the commands. */
@@ -108,7 +119,10 @@ export interface CallParts {
   readonly key: { readonly id: string; readonly fingerprint: string } | undefined;
 }
 
-export function writeLoggedCall(writer: PackedWriter, { tenantId, run, ending: { result, failure }, key }: CallParts): void {
+export function writeLoggedCall(
+  writer: PackedWriter,
+  { tenantId, run, ending: { result, failure }, key }: CallParts,
+): void {
   writer.u8((result === '' ? 0 : callFlags.result) | (key === undefined ? 0 : callFlags.key));
   writeVarint(writer, tenantId);
   writer.u8(runFailures.indexOf(failure));
@@ -130,10 +144,21 @@ export function readLoggedCall(reader: VarintReader): LoggedCall {
   const result = flags & callFlags.result ? reader.text() : '';
   const idempotencyId = flags & callFlags.key ? reader.text() : undefined;
   const fingerprint = flags & callFlags.key ? reader.text() : undefined;
-  const isKeyValid = idempotencyId === undefined || (idempotencyId !== '' && utf8Key(idempotencyId).length <= idempotencyIdBytesMax);
+  const isKeyValid =
+    idempotencyId === undefined || (idempotencyId !== '' && utf8Key(idempotencyId).length <= idempotencyIdBytesMax);
   if (tenantId === 0 || code >= runFailures.length || !isKeyValid) reader.failed = true;
   const failure = runFailures[code];
   const run = readRun(reader);
   // Absent members are undefined, so that all calls have one hidden class.
-  return { type: 'Transaction', tenantId, if: none, commands: none, result, failure, idempotencyId, fingerprint, run } as LoggedCall;
+  return {
+    type: 'Transaction',
+    tenantId,
+    if: none,
+    commands: none,
+    result,
+    failure,
+    idempotencyId,
+    fingerprint,
+    run,
+  } as LoggedCall;
 }

@@ -72,7 +72,8 @@ export function storeChanges(draft: Draft, tenantId: number, { memory, from, to 
       tables.push(found && draft.ownTable(found));
     }
     const table = tables[entry.tableIndex];
-    if (!(table === undefined ? storeOutsideTables(draft, tenantId, entry) : storeInTable(draft, table, entry))) return false;
+    if (!(table === undefined ? storeOutsideTables(draft, tenantId, entry) : storeInTable(draft, table, entry)))
+      return false;
   }
   return !entry.failed && !outgrowsBudget(draft, usedBytes);
 }

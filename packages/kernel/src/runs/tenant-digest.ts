@@ -71,7 +71,8 @@ export function tenantDigest(draft: Draft, tenantId: number): Digest {
   input.cell(tenant?.quotaBytes ?? null);
   input.cell(tenant?.quotaRows ?? null);
   const prefix = tenantKey(tenantId);
-  for (const at = draft.tables.ascend(prefix); at.key?.startsWith(prefix) === true; at.next()) addTable(draft, at.value);
+  for (const at = draft.tables.ascend(prefix); at.key?.startsWith(prefix) === true; at.next())
+    addTable(draft, at.value);
   const digest = new Digest();
   input.hash(digest, zeroDigest);
   return digest;

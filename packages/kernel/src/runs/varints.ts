@@ -30,7 +30,11 @@ export class VarintReader {
   }
 
   static of(bytes: Uint8Array, from = 0): VarintReader {
-    return new VarintReader({ bytes, data: new DataView(bytes.buffer, bytes.byteOffset, bytes.length) }, from, bytes.length);
+    return new VarintReader(
+      { bytes, data: new DataView(bytes.buffer, bytes.byteOffset, bytes.length) },
+      from,
+      bytes.length,
+    );
   }
 
   get isDone(): boolean {

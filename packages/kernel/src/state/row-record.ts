@@ -32,7 +32,8 @@ const storedHash = new Digest();
 const freshHash = new Digest();
 
 function checkRow(seed: Digest, { data }: Memory, at: number, { to }: RowView): void {
-  if (!isSameHash(storedHash.read(data, to), freshHash.hash(seed, data, at + keyOffset, to))) rowChecks.foundDamage = true;
+  if (!isSameHash(storedHash.read(data, to), freshHash.hash(seed, data, at + keyOffset, to)))
+    rowChecks.foundDamage = true;
 }
 
 /** `seed` is that of the table's hashes. */

@@ -142,7 +142,8 @@ export function afterApply<S>(r: Replica<S>, hasApplied: boolean): void {
   if (r.reading.queries.size > 0) answerConfirmed(r);
   if (r.reading.positionQueries.size > 0) answerPositions(r);
   openAdmission(r);
-  const isExpansionNext = (r.applied === r.head || mayOverlap(r)) && r.intake.queue.some(({ load }) => load?.needsExpansion === true);
+  const isExpansionNext =
+    (r.applied === r.head || mayOverlap(r)) && r.intake.queue.some(({ load }) => load?.needsExpansion === true);
   if (!hasApplied || !isExpansionNext || !isNormalPrimary(r)) return startPrepares(r);
   // An expansion takes long, so it gets a step of its own. Meanwhile clients get their replies, and backups apply the last op.
   sendHeartbeat(r);

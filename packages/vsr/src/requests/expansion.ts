@@ -1,4 +1,11 @@
-import { assert, isInForce, prepareBody, prepareBodyBytesMax, requestBodyBytesMax, requestsPerPrepareMax } from '@kimberlite/base';
+import {
+  assert,
+  isInForce,
+  prepareBody,
+  prepareBodyBytesMax,
+  requestBodyBytesMax,
+  requestsPerPrepareMax,
+} from '@kimberlite/base';
 import { awaitRest, mustRest, type Sent, senderKey } from '../core/shares.ts';
 import { decodeBatch, emptyBatchBytes, requestBytes } from '../protocol/batch.ts';
 import type { ClientRequest } from '../protocol/client-messages.ts';
@@ -112,7 +119,14 @@ export function expandBatch<S>(
 ): ClientRequest[] {
   const requests = batch.map((each) => withVerdict(r, each));
   if (command !== null) requests.unshift({ client: systemClient, checksum: r.hasher(command), body: command });
-  const op = { op: r.head + 1, timestamp, version: r.versions.inForce, requests, inFlight: opsInFlight(r), spent: charger(r) };
+  const op = {
+    op: r.head + 1,
+    timestamp,
+    version: r.versions.inForce,
+    requests,
+    inFlight: opsInFlight(r),
+    spent: charger(r),
+  };
   const bodies = r.machine.expand?.(r.state, op) ?? [];
   if (isInForce('logged-runs', op.version)) armTimer(r, 'go-on', 0);
   const logged: ClientRequest[] = [];

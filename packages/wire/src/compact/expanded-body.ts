@@ -1,5 +1,17 @@
 import { commandsPerRequestMax } from '@kimberlite/base';
-import { type CallParts, changedRows, type LoggedCall, type LoggedRun, PackedWriter, plainCommand, readLoggedCall, readRun, VarintReader, writeLoggedCall, writeRun } from '@kimberlite/kernel';
+import {
+  type CallParts,
+  changedRows,
+  type LoggedCall,
+  type LoggedRun,
+  PackedWriter,
+  plainCommand,
+  readLoggedCall,
+  readRun,
+  VarintReader,
+  writeLoggedCall,
+  writeRun,
+} from '@kimberlite/kernel';
 import { compactMarker } from './shapes.ts';
 
 // From protocol version 4, the primary logs a request whose mutations it has run as:

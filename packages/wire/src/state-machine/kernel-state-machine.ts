@@ -42,13 +42,7 @@ import {
   spentIn,
   stateHash,
 } from '@kimberlite/kernel';
-import {
-  type Applied,
-  type AppliedRequest,
-  type DueCommand,
-  firstVersion,
-  type StateMachine,
-} from '@kimberlite/vsr';
+import { type Applied, type AppliedRequest, type DueCommand, firstVersion, type StateMachine } from '@kimberlite/vsr';
 import { type AccessPolicy, kernelAccessPolicy } from '../access/access-policy.ts';
 import { decodeSender, encodeSender, lateDenial, ownerAt, type Sender } from '../access/logged-sender.ts';
 import { AdmittedCommands, type Sent } from './admitted-commands.ts';
@@ -246,9 +240,16 @@ function apply(
   if (logged.ok) applyAll(run, logged.value.commands, request);
   else rejectInvalid(run, invalid(`The request cannot be read: ${logged.error.message}.`), request);
   const hasNewerCommand =
-    admitted !== undefined && version < protocolVersion && !wasExpanded(admitted, version) && logged.ok && logged.value.commands.some((each) => !each.ok);
+    admitted !== undefined &&
+    version < protocolVersion &&
+    !wasExpanded(admitted, version) &&
+    logged.ok &&
+    logged.value.commands.some((each) => !each.ok);
   const { checkpoint, compact, deleted, dueChanged } = run;
-  const short = isCompactRequest && !run.isHalted ? encodeOutcomeRun(run.outcomes, isShaped(request.body) || isExpandedBody(request.body)) : null;
+  const short =
+    isCompactRequest && !run.isHalted
+      ? encodeOutcomeRun(run.outcomes, isShaped(request.body) || isExpandedBody(request.body))
+      : null;
   const stable =
     short === null && hasStableReplies(run)
       ? encodeReply(run.outcomes, isTooMuch(run), run.owners, run.isHalted)

@@ -1,5 +1,12 @@
 import { isInForce, ok, protocolVersion, type Result } from '@kimberlite/base';
-import { guardedBy, type KernelError, type Parsed, type ParsedCommand, readInternal, validateInVersion } from '@kimberlite/kernel';
+import {
+  guardedBy,
+  type KernelError,
+  type Parsed,
+  type ParsedCommand,
+  readInternal,
+  validateInVersion,
+} from '@kimberlite/kernel';
 import { type AppliedRequest, systemClient } from '@kimberlite/vsr';
 import { type Body, chainsOf, decodeBody, parsed, unchained } from '../client/commands.ts';
 import { isExpandedBody, readExpandedBody } from '../compact/expanded-body.ts';
@@ -12,10 +19,7 @@ type Request = Pick<AppliedRequest, 'body' | 'client'>;
 export type Logged = Pick<Body<Result<Parsed, KernelError>>, 'commands' | 'chained'>;
 
 /** Decodes a request, and validates each command by the protocol version in force. */
-function readOrdinary(
-  { body, client }: Request,
-  version: number,
-): Result<Logged, WireError> {
+function readOrdinary({ body, client }: Request, version: number): Result<Logged, WireError> {
   const decoded = decodeBody(
     body,
     isInForce('compact-requests', version),
@@ -57,11 +61,17 @@ function readExpanded({ body, client }: Request, version: number): Result<Logged
 }
 
 /** The commands of a request in the log. `admitted` is what this replica has read of the client's body, if anything. */
-export function readLogged(request: Request, version: number, admitted: Body<ParsedCommand> | undefined): Result<Logged, WireError> {
+export function readLogged(
+  request: Request,
+  version: number,
+  admitted: Body<ParsedCommand> | undefined,
+): Result<Logged, WireError> {
   if (isExpandedBody(request.body) && isInForce('logged-runs', version)) return readExpanded(request, version);
   // Admission validates by the newest version, which may accept more than the one in force.
   const isUsable = admitted !== undefined && version >= protocolVersion && !wasExpanded(admitted, version);
-  return isUsable ? ok({ commands: admitted.commands.map(ok), chained: admitted.chained }) : readOrdinary(request, version);
+  return isUsable
+    ? ok({ commands: admitted.commands.map(ok), chained: admitted.chained })
+    : readOrdinary(request, version);
 }
 
 /** A request with calls keeps its checksum, but the log has their transactions. */
