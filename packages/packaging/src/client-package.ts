@@ -1,14 +1,17 @@
 import { copyFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { writeEntryPoints } from './entry-points.ts';
+import { entryPoints, writeEntryPoint } from './entry-points.ts';
 import { readManifest, writeManifest } from './manifest.ts';
 import { vendor } from './vendor.ts';
 
 /** Assembles the standalone `@kimberlite/client` package in `destination`, ready for `npm pack`. */
 export function writeClientPackage(repository: string, destination: string): void {
   const source = join(repository, 'packages/client');
-  writeEntryPoints(join(destination, 'dist'), ['client', 'functions-client']);
-  vendor([source], join(destination, 'dist'));
+  const dist = join(destination, 'dist');
+  for (const entry of ['client', 'functions-client'] as const) writeEntryPoint(dist, entry, entryPoints[entry]);
+  // Without a manifest here, an import would resolve to the enclosing package of the same name.
+  writeFileSync(join(dist, 'package.json'), '{ "type": "module" }\n');
+  vendor([source], dist);
   copyFileSync(join(repository, 'LICENSE'), join(destination, 'LICENSE'));
   cpSync(join(repository, 'docs'), join(destination, 'docs'), { recursive: true });
   const readme = readFileSync(join(source, 'README.md'), 'utf8');

@@ -1,32 +1,48 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Entry points that are not named after their package. */
-const modules: Readonly<Record<string, string>> = {
-  'functions-client': 'client/functions',
-  'machine-client': 'client/machine',
-};
+/** The module behind each entry point, by what follows `kimberlite/`. */
+export const entryPoints = {
+  auth: '@kimberlite/auth',
+  client: '@kimberlite/client',
+  functions: '@kimberlite/functions',
+  'functions-client': '@kimberlite/client/functions',
+  machine: '@kimberlite/machine',
+  'machine-client': '@kimberlite/client/machine',
+  testing: '@kimberlite/testing',
+} as const;
 
-/** By extension. `import` and `require` load the same module, so `instanceof KimberliteError` holds across both. */
-function filesOf(name: string): Readonly<Record<string, string>> {
-  const specifier = `@kimberlite/${modules[name] ?? name}`;
-  const reexport = `export * from '${specifier}';\n`;
-  return {
-    js: reexport,
-    'd.ts': reexport,
-    cjs: `module.exports = require('${specifier}');\n`,
-    'd.cts': `// @ts-ignore Node 20.19 can require an ES module, but "module": "node16" rejects it.\n${reexport}`,
+/** They need Node's APIs, so the tarball has no separate modules of them. */
+const onlyBundled: readonly string[] = ['auth', 'testing'];
+
+/** `import` and `require` load the same module, so `instanceof KimberliteError` holds across both. */
+export function writeEntryPoint(directory: string, name: string, code: string, types: string = code): void {
+  const declarations = `export * from '${types}';\n`;
+  const files = {
+    js: `export * from '${code}';\n`,
+    'd.ts': declarations,
+    cjs: `module.exports = require('${code}');\n`,
+    'd.cts': `// @ts-ignore Node 20.19 can require an ES module, but "module": "node16" rejects it.\n${declarations}`,
   };
+  mkdirSync(directory, { recursive: true });
+  for (const [extension, text] of Object.entries(files)) writeFileSync(join(directory, `${name}.${extension}`), text);
 }
 
-/** Replaces `directory` with entry points for these packages. They resolve to the workspace until packages are vendored there. */
-export function writeEntryPoints(directory: string, names: readonly string[]): void {
+/**
+ * Replaces `directory` with the root's entry points. They resolve to the workspace until packages are vendored there.
+ *
+ * The root's `imports` give Node the bundle, and browsers the separate modules. Its `exports` must not make this choice: a
+ * test runner may resolve them as for a browser, and the SDK would then have other classes than `kimberlite/testing`.
+ */
+export function writeRootEntryPoints(directory: string): void {
   rmSync(directory, { recursive: true, force: true });
-  mkdirSync(directory, { recursive: true });
-  // Without a manifest here, an import would resolve to the enclosing package of the same name.
-  writeFileSync(join(directory, 'package.json'), '{ "type": "module" }\n');
-  for (const name of names) {
-    for (const [extension, text] of Object.entries(filesOf(name)))
-      writeFileSync(join(directory, `${name}.${extension}`), text);
+  for (const [name, specifier] of Object.entries(entryPoints)) {
+    writeEntryPoint(directory, name, `#entry/${name}`, specifier);
+    const bundled = `@kimberlite/cli/bundle/${name}.js`;
+    const targets = { node: bundled, browser: onlyBundled.includes(name) ? bundled : specifier };
+    for (const [platform, target] of Object.entries(targets)) {
+      mkdirSync(join(directory, platform), { recursive: true });
+      writeFileSync(join(directory, platform, `${name}.js`), `export * from '${target}';\n`);
+    }
   }
 }

@@ -4,11 +4,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { bundleCli } from './bundle-cli.ts';
+import { bundle } from './bundle.ts';
 import { writeClientPackage } from './client-package.ts';
-import { writeEntryPoints } from './entry-points.ts';
+import { writeRootEntryPoints } from './entry-points.ts';
+import { vendorFullPackage } from './full-package.ts';
 import { undoGlobalLink } from './global-link.ts';
-import { vendor } from './vendor.ts';
 
 const repository = fileURLToPath(new URL('../../../', import.meta.url));
 
@@ -27,19 +27,11 @@ function packClient(npmFlags: readonly string[]): number {
 const [step, ...flags] = process.argv.slice(2);
 switch (step) {
   case 'entry-points':
-    writeEntryPoints(join(repository, 'dist'), [
-      'client',
-      'auth',
-      'testing',
-      'functions',
-      'functions-client',
-      'machine',
-      'machine-client',
-    ]);
-    await bundleCli(repository);
+    writeRootEntryPoints(join(repository, 'dist'));
+    await bundle(repository);
     break;
   case 'prepare':
-    vendor([join(repository, 'packages/cli'), join(repository, 'packages/testing')], join(repository, 'dist'));
+    vendorFullPackage(repository);
     undoGlobalLink(repository, process.env);
     break;
   case 'pack-client':

@@ -1,9 +1,18 @@
-import { cpSync, existsSync, realpathSync, rmSync } from 'node:fs';
-import { basename, dirname, join, relative } from 'node:path';
+import { copyFileSync, existsSync, mkdirSync, readdirSync, realpathSync, rmSync } from 'node:fs';
+import { dirname, join, posix } from 'node:path';
 import { readManifest, writeManifest } from './manifest.ts';
 
 /** The parts of a workspace package that ship. Source maps point into `src`. */
-const shippedPaths = ['dist', 'src', 'bin/kimberlite.js'];
+const ownFiles = /^(dist\/|src\/|bin\/kimberlite\.js$)/;
+
+/** The sources, tests and prebuilt browser bundles that make up half of these libraries. */
+const unusedFiles: Readonly<Record<string, RegExp>> = {
+  msgpackr: /^dist\/.*\.(js|map)$/,
+  zod: /^src\//,
+};
+
+/** Whether to ship a file. `source` is the directory of its package, and `path` is relative to that, with slashes. */
+export type FileFilter = (file: { readonly name: string; readonly source: string; readonly path: string }) => boolean;
 
 /** The source directory of each package, by name. */
 type Sources = Map<string, string>;
@@ -12,13 +21,17 @@ type Sources = Map<string, string>;
  * Replaces `destination/node_modules` with copies of packages and everything they need at run time.
  * Optional dependencies are left out: they are native add-ons, which would tie the tarball to one platform.
  */
-export function vendor(packageDirectories: readonly string[], destination: string): void {
+export function vendor(
+  packageDirectories: readonly string[],
+  destination: string,
+  ships: FileFilter = () => true,
+): void {
   const modules = join(destination, 'node_modules');
   const topLevel: Sources = new Map();
 
   const place = (name: string, source: string, parent: string, nested: Sources): void => {
     const target = join(parent, name);
-    copyPackage(source, target);
+    copyPackage(source, target, ships);
     const visible = new Map(nested);
     // Choose every location before descending: a nested copy also shadows the top level for its siblings.
     const steps = dependenciesOf(source).flatMap(([dependency, directory]) => {
@@ -40,6 +53,13 @@ export function vendor(packageDirectories: readonly string[], destination: strin
   for (const [name, source] of roots) place(name, source, modules, new Map());
 }
 
+/** The directories of these packages, and of all that they need at run time. */
+export function withDependencies(packageDirectories: readonly string[]): ReadonlySet<string> {
+  const found = new Set(packageDirectories.map((path) => realpathSync(path)));
+  for (const source of found) for (const [, directory] of dependenciesOf(source)) found.add(directory);
+  return found;
+}
+
 function dependenciesOf(source: string): [name: string, directory: string][] {
   return Object.keys(readManifest(source).dependencies ?? {}).map((name) => [name, locate(name, source)]);
 }
@@ -53,27 +73,35 @@ function locate(name: string, dependent: string): string {
   throw new Error(`${dependent} needs ${name}, which is not installed; delete node_modules and run \`npm run build\``);
 }
 
-function copyPackage(source: string, target: string): void {
+function copyPackage(source: string, target: string, ships: FileFilter): void {
   const { dependencies, devDependencies, ...manifest } = readManifest(source);
-  if (!manifest.name.startsWith('@kimberlite/')) return copy(source, target);
-  for (const path of shippedPaths) {
-    if (existsSync(join(source, path)))
-      copy(join(source, path), join(target, path), (file) => isStaleOutput(source, file));
+  const { name } = manifest;
+  const isOwn = name.startsWith('@kimberlite/');
+  const isUsed = (path: string): boolean =>
+    isOwn ? ownFiles.test(path) && !isStaleOutput(source, path) : !unusedFiles[name]?.test(path);
+  mkdirSync(target, { recursive: true });
+  for (const path of filesIn(source)) {
+    if (!ships({ name, source, path }) || !isUsed(path)) continue;
+    mkdirSync(dirname(join(target, path)), { recursive: true });
+    copyFileSync(join(source, path), join(target, path));
   }
   // `main` and `types` serve resolvers that ignore `exports`.
-  writeManifest(target, { ...manifest, main: './dist/index.js', types: './dist/index.d.ts' });
+  if (isOwn) writeManifest(target, { ...manifest, main: './dist/index.js', types: './dist/index.d.ts' });
 }
 
 /** The compiler keeps the output of a source file that was moved or deleted. Bundles have no declaration file. */
 function isStaleOutput(packageDirectory: string, file: string): boolean {
-  const [, name] = /^dist[\\/](.+)\.(?:js|d\.ts)(?:\.map)?$/.exec(relative(packageDirectory, file)) ?? [];
+  const [, name] = /^dist\/(.+)\.(?:js|d\.ts)(?:\.map)?$/.exec(file) ?? [];
   if (name === undefined) return false;
   const has = (path: string): boolean => existsSync(join(packageDirectory, path));
   return has(`dist/${name}.d.ts`) && !has(`src/${name}.ts`) && !has(`src/${name}.tsx`);
 }
 
-function copy(from: string, to: string, isLeftOver = (_path: string): boolean => false): void {
-  const filter = (path: string): boolean =>
-    basename(path) !== 'node_modules' && !path.endsWith('.tsbuildinfo') && !isLeftOver(path);
-  cpSync(from, to, { recursive: true, dereference: true, filter });
+function filesIn(source: string, folder = ''): string[] {
+  return readdirSync(join(source, folder), { withFileTypes: true })
+    .filter(({ name }) => name !== 'node_modules' && !name.endsWith('.tsbuildinfo'))
+    .flatMap((entry) => {
+      const path = posix.join(folder, entry.name);
+      return entry.isDirectory() ? filesIn(source, path) : path;
+    });
 }

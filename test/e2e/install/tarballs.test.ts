@@ -98,6 +98,17 @@ describe.each(packages)('$specifier', ({ project, file, specifier, name: package
     expect(warnings).toEqual([]);
   });
 
+  test('reaches a node from a CommonJS bundle for a server', async () => {
+    const contents = `import { connect } from '${specifier}';
+      connect({ endpoints: ['ws://127.0.0.1:${basePort}'] }).then(async (db) => {
+        console.log((await db.query({ tenantId: 0, table: '$tenants' })).rows[0].name);
+        await db.close();
+      });`;
+    const outfile = join(project.path, 'server.cjs');
+    await build({ stdin: { contents, resolveDir: project.path }, bundle: true, platform: 'node', outfile });
+    expect(await project.run(process.execPath, outfile)).toBe('clinic\n');
+  });
+
   async function bundle(contents: string): Promise<{ inputs: string[]; gzippedBytes: number }> {
     const stdin = { contents, resolveDir: project.path };
     const options = { bundle: true, minify: true, format: 'esm', platform: 'browser', metafile: true } as const;
@@ -122,6 +133,44 @@ describe.each(packages)('$specifier', ({ project, file, specifier, name: package
     const { gzippedBytes } = await bundle(`export * from '${packageName}/functions-client';`);
     expect(gzippedBytes).toBeLessThanOrEqual(bundleBytesMax);
   });
+});
+
+test('the entry points share their classes', async () => {
+  full.write(
+    'classes.mjs',
+    `import { Database, KimberliteError } from 'kimberlite/client';
+     import * as functions from 'kimberlite/functions';
+     import * as functionsClient from 'kimberlite/functions-client';
+     import * as machine from 'kimberlite/machine';
+     import * as machineClient from 'kimberlite/machine-client';
+     import { startDatabase } from 'kimberlite/testing';
+     const db = await startDatabase();
+     const error = await db.query({ tenantId: 9, table: 'none' }).catch((error) => error);
+     console.log(
+       db instanceof Database,
+       error instanceof KimberliteError,
+       error instanceof functionsClient.KimberliteError,
+       error instanceof machineClient.KimberliteError,
+       functions.z.ZodError === machine.z.ZodError,
+       error.constructor.name,
+     );
+     await db.close();`,
+  );
+  expect(await full.run(process.execPath, 'classes.mjs')).toBe('true true true true true KimberliteError\n');
+});
+
+test('only the libraries of the SDK have modules beside the bundle, and the others keep their licences', () => {
+  const modules = join(full.path, 'node_modules/kimberlite/dist/node_modules');
+  const files = readdirSync(modules, { recursive: true, encoding: 'utf8' });
+  const withCode = new Set(files.filter((path) => /\.[cm]?js$/.test(path)).map((path) => path.split('/')[0]));
+  expect([...withCode].sort()).toEqual(['@kimberlite', 'croner', 'msgpackr', 'ws', 'zod']);
+  expect(files).toContain('pino/LICENSE');
+});
+
+test.each(['functions', 'machine', 'machine-client'])('kimberlite/%s bundles for a browser', async (name) => {
+  const stdin = { contents: `export * from 'kimberlite/${name}';`, resolveDir: full.path };
+  const { warnings } = await build({ stdin, bundle: true, format: 'esm', platform: 'browser', write: false });
+  expect(warnings).toEqual([]);
 });
 
 test('kimberlite/auth signs a token', async () => {

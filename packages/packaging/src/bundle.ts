@@ -1,6 +1,7 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { build, type Plugin } from 'esbuild';
+import { entryPoints } from './entry-points.ts';
 
 /** Keeps `import.meta.url` pointing at each module's own file. The packages are siblings in a checkout and in the tarball. */
 const originalUrls = (repository: string, outdir: string): Plugin => ({
@@ -14,22 +15,35 @@ const originalUrls = (repository: string, outdir: string): Plugin => ({
   },
 });
 
-/** Joins the CLI's modules into a few files. Loading hundreds of them would be most of a command's or a node's start. */
-export async function bundleCli(repository: string): Promise<void> {
+/** For the CommonJS libraries. It avoids `import.meta`, so that an application can still bundle the SDK as CommonJS. */
+const requireBuiltin = `const require = (id) => {
+  const builtin = process.getBuiltinModule(id);
+  if (builtin === undefined) throw new Error(id + ' is not part of the bundle');
+  return builtin;
+};`;
+
+/**
+ * Joins all that Node runs into a few files, because loading hundreds of modules would be most of a start. Each module
+ * is in exactly one file, so the CLI and the entry points share their classes.
+ */
+export async function bundle(repository: string): Promise<void> {
   const outdir = join(repository, 'packages/cli/dist/bundle');
   rmSync(outdir, { recursive: true, force: true });
   await build({
     absWorkingDir: repository,
-    entryPoints: ['packages/cli/dist/index.js'],
+    entryPoints: {
+      index: 'packages/cli/dist/index.js',
+      'sim-worker': 'sim/dist/front-end/worker.js',
+      ...entryPoints,
+    },
     outdir,
     bundle: true,
     splitting: true,
     format: 'esm',
     platform: 'node',
-    // Optional native add-ons of ws.
+    // Optional native add-ons, which ws does without.
     external: ['bufferutil', 'utf-8-validate'],
-    // For the CommonJS libraries.
-    banner: { js: "const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);" },
+    banner: { js: requireBuiltin },
     plugins: [originalUrls(repository, outdir)],
   });
 }

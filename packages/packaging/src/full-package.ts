@@ -1,0 +1,30 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { vendor, withDependencies } from './vendor.ts';
+
+/** What the bundle reads from its packages at run time, and the types of the entry points that need Node. */
+const besideBundle: Readonly<Record<string, RegExp>> = {
+  '@kimberlite/auth': /\.d\.ts$/,
+  '@kimberlite/cli': /^(bin|dist\/bundle)\//,
+  '@kimberlite/dashboard': /^dist\/(dashboard|replay)-page\.(js|css)$/,
+  '@kimberlite/sim': /^dist\/report-page\//,
+  '@kimberlite/testing': /\.d\.ts$/,
+};
+
+/** Every bundled library keeps its licence, and its manifest for tools that list versions. */
+const notices = /^package\.json$|(^|\/)(licen[cs]e|copying|(copyright)?notice)[^/]*$/i;
+
+/** Fills the root's `dist/node_modules`. Only the packages that a browser can import keep their modules beside the bundle. */
+export function vendorFullPackage(repository: string): void {
+  const packages = (...names: string[]): string[] => names.map((name) => join(repository, 'packages', name));
+  const forBrowsers = withDependencies(packages('client', 'functions', 'machine'));
+  vendor(
+    packages('cli', 'testing'),
+    join(repository, 'dist'),
+    ({ name, source, path }) => forBrowsers.has(source) || (besideBundle[name] ?? notices).test(path),
+  );
+  // The simulator finds its worker by the name of its package.
+  const worker = join(repository, 'dist/node_modules/@kimberlite/sim/dist/front-end/worker.js');
+  mkdirSync(dirname(worker), { recursive: true });
+  writeFileSync(worker, "import '@kimberlite/cli/bundle/sim-worker.js';\n");
+}
