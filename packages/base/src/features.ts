@@ -78,6 +78,8 @@ export const features = {
   'cron-missed': 4,
   /** Tables remember replaced settings, and calls may carry `types`. */
   definitions: 4,
+  /** Reads by key, timers' calls, a transaction's reads and all members of a query have shapes. */
+  'all-shapes': 4,
   /** `ignoreCase` follows a frozen Unicode table. */
   'full-folding': 4,
   /** The log describes a request's sender, whose rights then limit cascades and replays. */

@@ -60,8 +60,8 @@ export type CommandResult = Result<Extract<Outcome, { readonly ok: true }>, Call
 
 /** `Database.exec` in two steps, for a caller that forms the batches itself. */
 export interface CommandSender {
-  /** Validates a command that was parsed from JSON. Without `mayBeCompact`, the result can be chained. */
-  readonly encode: (command: unknown, mayBeCompact: boolean) => Result<EncodedCommand, CallFailure>;
+  /** Validates a command that was parsed from JSON. */
+  readonly encode: (command: unknown) => Result<EncodedCommand, CallFailure>;
   /** The commands of one event-loop iteration form one request, if they fit and the client has no other calls. */
   readonly send: (command: EncodedCommand, timeoutMs: number) => Promise<CommandResult>;
 }
@@ -76,11 +76,11 @@ export function commandSender(client: Database): CommandSender {
   const driver = internals.get(client)?.driver;
   assert(driver !== undefined, 'every client has internals');
   return {
-    encode: (command, mayBeCompact) => {
+    encode: (command) => {
       const mistake = checkCommand(command);
       if (mistake !== null) return err(mistake);
-      const compact = mayBeCompact || driver.acceptsShapes ? driver.encodeShort(command as CommandInput) : null;
-      if (compact !== null) return encoded(compact, command as CommandInput);
+      const shaped = driver.encodeShort(command as CommandInput);
+      if (shaped !== null) return encoded(shaped, command as CommandInput);
       const valid = validate(command);
       return valid.ok ? encoded(encodeCommand(valid.value), command as CommandInput) : err(rejection(valid.error));
     },

@@ -71,7 +71,7 @@ async function exercise(version: number) {
   const table = db.tenant(1).table('t');
   const key = { id: 1, part: 'a' };
   for (let i = 0; i < 10; i++) await table.get(key);
-  if (version === 2) await vi.waitFor(() => expect(server.compactCalls).toBeGreaterThan(0));
+  if (version > 2) await vi.waitFor(() => expect(server.compactCalls).toBeGreaterThan(0));
   const data = Uint8Array.of(1, 2);
   const calls = [
     () => table.insert({ ...key, data }, { idempotencyKey: 'k', ttlMs: 60_000 }),
@@ -94,9 +94,11 @@ async function exercise(version: number) {
   return { results, compactCalls: server.compactCalls };
 }
 
-test('calls give the same results and errors in both forms', async () => {
-  const [plain, compact] = [await exercise(1), await exercise(2)];
-  expect(compact.results).toEqual(plain.results);
+test('calls give the same results and errors in every form', async () => {
+  const [plain, ...shaped] = [await exercise(2), await exercise(3), await exercise(4)];
   expect(plain.compactCalls).toBe(0);
-  expect(compact.compactCalls).toBeGreaterThan(10);
+  for (const { results, compactCalls } of shaped) {
+    expect(results).toEqual(plain.results);
+    expect(compactCalls).toBeGreaterThan(10);
+  }
 });

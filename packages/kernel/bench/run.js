@@ -2,7 +2,7 @@
 // Started by main.js with the number of rows; prints its figures as JSON.
 import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { setImmediate as turn } from 'node:timers/promises';
-import { encodeCompactCommand, joinCommands } from '../../wire/dist/client/index.js';
+import { encodeShapedCommand, joinCommands } from '../../wire/dist/client/index.js';
 import { readCommands } from '../../wire/dist/index.js';
 import { decode, encode, idempotencyWindowDefault, query, stateHash } from '../dist/index.js';
 import { intKey } from '../dist/values/key.js';
@@ -92,7 +92,7 @@ function writes(driver, name, items, make) {
 /** Decodes, validates and applies, as a backup does with a request. */
 function fromWire(driver, name, keys, make) {
   inBatches(keys, make, (raw) => {
-    const body = joinCommands(raw.map(encodeCompactCommand));
+    const body = joinCommands(raw.map((command) => encodeShapedCommand(command)));
     watch(name).run(raw.length, () => driver.applyEntries(driver.entriesOf(readCommands(body).value.commands)));
   });
 }

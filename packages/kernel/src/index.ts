@@ -53,10 +53,12 @@ export {
   validateChangeFilter,
 } from './changes/read-changes.ts';
 export { ChangeRouter, type Working } from './changes/change-router.ts';
-export { type Fields, PackedFields, rowOfFields } from './values/packed-fields.ts';
+export { ColumnList, type Fields, PackedFields, rowOfFields } from './values/packed-fields.ts';
 export { type PreparedShape, prepareShape } from './shapes/prepare-shape.ts';
-export { CallReader, plainCommand } from './shapes/read-call.ts';
+export { CallReader, type KeyRead, plainCommand } from './shapes/read-call.ts';
 export { parseCommand, parseFields } from './shapes/parse-command.ts';
+export { acceptsMember } from './shapes/members.ts';
+export { storedCellEnd } from './shapes/check-values.ts';
 export { CallWriter } from './shapes/write-call.ts';
 export { cascadeTables, connectedTables } from './constraints/relations.ts';
 export { checkId, columnId, columnTypeId, referenceId, renamedId } from './constraints/setting-ids.ts';
@@ -100,7 +102,7 @@ export {
 export { withVersion1Wording } from './version-1/wording.ts';
 export { validate, validateInVersion } from './validation/validate.ts';
 export { validateQuery } from './validation/validate-query.ts';
-export { isName } from './validation/name.ts';
+export { isName, isSelectable } from './validation/name.ts';
 export { isRecord } from './values/canonical-json.ts';
 export type { RowView } from './values/row-view.ts';
 export type * from './values/value.ts';

@@ -37,8 +37,8 @@ export {
   readCommands,
 } from './client/commands.ts';
 export { ByteReader } from './compact/byte-reader.ts';
-export { encodeShapedCommand, encodeShapedQuery } from './compact/shaped-calls.ts';
-export { encodeCompactCommand, encodeCompactGet } from './compact/encode-calls.ts';
+export { encodeShapedCommand, encodeShapedGet, encodeShapedQuery } from './compact/shaped-calls.ts';
+export { encodeCompactCommand, encodeCompactGet } from './version-2/encode-calls.ts';
 export { unpack, unpackViews } from './encoding/msgpack.ts';
 export { packStable } from './encoding/stable-msgpack.ts';
 export { parseJson, parseJsonOrLines, toBase64, toJson } from './encoding/json.ts';

@@ -1,8 +1,8 @@
 import type { CommandInput, KernelState } from '@kimberlite/kernel';
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { keyQuery } from '../src/compact/key-query.ts';
-import { isCompact } from '../src/compact/shapes.ts';
+import { isCompact } from '../src/compact/marker.ts';
 import {
   type ClientMessage,
   decodeQuery,
@@ -10,6 +10,7 @@ import {
   encodeCommands,
   encodeCompactGet,
   encodeQuery,
+  encodeShapedGet,
   validate,
   validateQuery,
 } from '../src/index.ts';
@@ -47,7 +48,6 @@ const select = fc.option(
 const gets = fc
   .tuple(keyed, select)
   .map(([{ tenantId, table, key }, names]) => [tenantId as number, table, key, names] as const);
-const compactGet = gets.map((get) => encodeCompactGet(...get)).filter((body) => body !== null);
 
 /** With the order of the columns, which `toEqual` ignores. */
 function answer(state: KernelState, body: Uint8Array) {
@@ -55,45 +55,53 @@ function answer(state: KernelState, body: Uint8Array) {
   return { decoded, columns: decoded.ok && decoded.value.ok ? decoded.value.value.rows.map(Object.keys) : [] };
 }
 
-it('a compact get has the answer of the query that it stands for', () => {
-  let directRows = 0;
-  const property = fc.property(anyState, gets, (state, get) => {
-    const body = encodeCompactGet(...get);
-    if (body === null) return;
-    expect(validateQuery(keyQuery(...get)).ok).toBe(true);
-    const found = answer(state(), body);
-    expect(found).toEqual(answer(state(), encodeQuery(keyQuery(...get))));
-    if (isCompact(machine.query(state(), body))) directRows += found.columns.length;
-  });
-  fc.assert(property, { seed, numRuns: 2000 });
-  expect(directRows).toBeGreaterThan(200);
-});
+describe.each([
+  ['compact', encodeCompactGet],
+  ['shaped', encodeShapedGet],
+])('in %s form', (_form, encode) => {
+  const bodies = gets.map((get) => encode(...get)).filter((body) => body !== null);
 
-it('a damaged compact get is refused, or else has the answer of what it decodes to', () => {
-  const property = fc.property(anyState, compactGet, damage, (state, intact, change) => {
-    const body = change(intact);
-    const decoded = decodeQuery(body);
-    const found = answer(state(), body);
-    if (!decoded.ok) return void expect(found.decoded).toMatchObject({ value: { error: { code: 'InvalidCommand' } } });
-    const valid = validateQuery(decoded.value);
-    expect(found).toEqual(answer(state(), encodeQuery(valid.ok ? valid.value : expect.unreachable())));
+  it('a get has the answer of the query that it stands for', () => {
+    let directRows = 0;
+    const property = fc.property(anyState, gets, (state, get) => {
+      const body = encode(...get);
+      if (body === null) return;
+      expect(validateQuery(keyQuery(...get)).ok).toBe(true);
+      const found = answer(state(), body);
+      expect(found).toEqual(answer(state(), encodeQuery(keyQuery(...get))));
+      if (isCompact(machine.query(state(), body))) directRows += found.columns.length;
+    });
+    fc.assert(property, { seed, numRuns: 2000 });
+    expect(directRows).toBeGreaterThan(200);
   });
-  fc.assert(property, { seed, numRuns: 2000 });
-});
 
-it('a damaged answer never throws, and one that is cut short is refused', () => {
-  const property = fc.property(anyState, compactGet, damage, (state, body, change) => {
-    const intact = machine.query(state(), body);
-    decodeQueryAnswer(change(intact));
-    expect(decodeQueryAnswer(intact.subarray(0, -1)).ok).toBe(false);
+  it('a damaged get is refused, or else has the answer of what it decodes to', () => {
+    const property = fc.property(anyState, bodies, damage, (state, intact, change) => {
+      const body = change(intact);
+      const decoded = decodeQuery(body);
+      const found = answer(state(), body);
+      if (!decoded.ok)
+        return void expect(found.decoded).toMatchObject({ value: { error: { code: 'InvalidCommand' } } });
+      const valid = validateQuery(decoded.value);
+      expect(found).toEqual(answer(state(), encodeQuery(valid.ok ? valid.value : expect.unreachable())));
+    });
+    fc.assert(property, { seed, numRuns: 2000 });
   });
-  fc.assert(property, { seed, numRuns: 2000 });
-});
 
-it('a compact get needs a token for its tenant and table', () => {
-  const isAllowed = (tenantId: number, table: string): boolean => {
-    const message = { type: 'query', query: { body: encodeCompactGet(tenantId, table, { id: 1 }) } } as ClientMessage;
-    return machine.access.authorize({ role: 'read', tenantId: 1, tables: ['t'] }, message).allowed;
-  };
-  expect([isAllowed(1, 't'), isAllowed(2, 't'), isAllowed(1, 'u')]).toEqual([true, false, false]);
+  it('a damaged answer never throws, and one that is cut short is refused', () => {
+    const property = fc.property(anyState, bodies, damage, (state, body, change) => {
+      const intact = machine.query(state(), body);
+      decodeQueryAnswer(change(intact));
+      expect(decodeQueryAnswer(intact.subarray(0, -1)).ok).toBe(false);
+    });
+    fc.assert(property, { seed, numRuns: 2000 });
+  });
+
+  it('a get needs a token for its tenant and table', () => {
+    const isAllowed = (tenantId: number, table: string): boolean => {
+      const message = { type: 'query', query: { body: encode(tenantId, table, { id: 1 }) } } as ClientMessage;
+      return machine.access.authorize({ role: 'read', tenantId: 1, tables: ['t'] }, message).allowed;
+    };
+    expect([isAllowed(1, 't'), isAllowed(2, 't'), isAllowed(1, 'u')]).toEqual([true, false, false]);
+  });
 });

@@ -2,7 +2,7 @@ import { commandsPerRequestMax, crc32, type Grant, ok, requestBodyBytesMax, sha2
 import { type CommandInput, type KernelState, stateHash } from '@kimberlite/kernel';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { isCompact } from '../src/compact/shapes.ts';
+import { isCompact } from '../src/compact/marker.ts';
 import { sealFrame } from '../src/frame.ts';
 import {
   type ClientMessage,
@@ -23,7 +23,6 @@ import { applyBody, damage, machine, rowCommand, withTables } from './compact-ca
 
 const seed = 23_001;
 const upsert = (row: object) => ({ type: 'Upsert', tenantId: 1, table: 't', row }) as CommandInput;
-const compact = (command: unknown): Uint8Array => encodeCompactCommand(command) ?? expect.unreachable();
 
 function normalised(command: unknown): CommandInput {
   const valid = validate(command);
@@ -35,9 +34,19 @@ const batch = fc.array(
   { minLength: 1, maxLength: 8 },
 );
 
-/** As the SDK encodes them. */
-const compactBody = (commands: readonly unknown[]): Uint8Array =>
-  joinCommands(commands.map((command) => encodeCompactCommand(command) ?? encodeCommand(normalised(command))));
+/** As release 0.2.0 encodes them: a heading that the body has already is replaced by its index. */
+function compactBody(commands: readonly unknown[]): Uint8Array {
+  const calls = commands.map((command) => encodeCompactCommand(command) ?? encodeCommand(normalised(command)));
+  if (!calls.every(isCompact)) return joinCommands(calls);
+  const headings: string[] = [];
+  const items = calls.flatMap((call) => {
+    const heading = call.subarray(0, 11 + (call[1] << 8) + call[2]);
+    const index = headings.indexOf(heading.join());
+    if (index < 0) headings.push(heading.join());
+    return index < 0 ? [...call] : [1, index >> 8, index, ...call.subarray(heading.length)];
+  });
+  return Uint8Array.from([0xc1, ...items]);
+}
 const msgpackBody = (commands: readonly unknown[]): Uint8Array => encodeCommands(commands.map(normalised));
 
 function run(bodies: readonly Uint8Array[], state: KernelState = withTables()) {
@@ -97,7 +106,7 @@ describe('compact requests', () => {
   it('refuse a column that is named twice, and too many commands', () => {
     const twice = compactBody([upsert({ a: null, b: null })]).map((byte) => (byte === 0x62 ? 0x61 : byte));
     expect(readCommands(twice).ok).toBe(false);
-    const full = joinCommands(Array.from({ length: commandsPerRequestMax }, () => compact(upsert({ id: null }))));
+    const full = compactBody(Array(commandsPerRequestMax).fill(upsert({ id: null })));
     expect(readCommands(full).ok).toBe(true);
     expect(readCommands(Uint8Array.of(...full, ...full.slice(-5))).ok).toBe(false);
   });

@@ -21,6 +21,7 @@ const simple = fc.oneof(
   fc.record({ f: fc.record({ lte: small }), on: values.on }),
   fc.record({ s: fc.record({ contains: mostly(word, fc.constant('x'.repeat(257))), ignoreCase: fc.boolean() }) }),
   fc.record({ 'j.a': small }),
+  fc.record({ u: some({ none: fc.record({ s: word }), some: mostly(fc.record({ n: small }), strange) }) }),
   some({ j: json, at: values.at, b: values.b, other: small }),
 );
 export const where = mostly(
@@ -88,12 +89,26 @@ const timing = mostly(
   fc.oneof(fc.record({ afterMs: small }), fc.record({ at: mostly(fc.constant(1.9e15), strange) })),
   some({ afterMs: small, everyMs: fc.constantFrom(1, 60_000), at: fc.constant(1.9e15), ifNotExists: fc.boolean() }),
 );
-const schedule = (part) => of('Schedule', fc.record({ timer: label }), timing, parts(part));
+const call = merged(
+  fc.record({ call: merged(fc.record({ name: label, input: label }), rarely({ cron: label, timeZone: label })) }),
+  mostly(some({ if: fc.constant([]), commands: fc.constant([]) }), parts(write)),
+);
+const schedule = (part) =>
+  of('Schedule', fc.record({ timer: label }), timing, fc.oneof(parts(part), parts(part), call));
 const transaction = of('Transaction', parts(mostly(write, schedule(mostly(write, schedule(write))))));
 
+const digest = mostly(fc.nat(1), strange);
+const query = merged(
+  fc.record({ tenantId: mostly(fc.constant(1), small), table }),
+  some({ where, limit: small, at: fc.record({ position: small }) }),
+);
 const read = merged(
-  fc.record({ digest: mostly(fc.nat(1), strange) }),
-  fc.oneof(fc.record({ table, key }), fc.constant({})),
+  fc.oneof(
+    fc.record({ table, key, digest }),
+    fc.record({ digest }),
+    fc.record({ table, key, version: small }),
+    fc.record({ query, digest }),
+  ),
   some({ after: small }),
   rarely({ version: small, where, exists: fc.boolean(), tenantId: fc.constant(1) }),
 );
@@ -102,7 +117,7 @@ const run = of(
   fc.record({ result: mostly(fc.constantFrom('', '"é"'), strange) }),
   some({
     reads: fc.array(mostly(read, strange), { maxLength: 2 }),
-    commands: fc.array(write, { minLength: 1, maxLength: 2 }),
+    commands: fc.array(write, { maxLength: 2 }),
   }),
   rarely({ failure: mostly(fc.constantFrom('FunctionRejected', 'Conflict', 'NotRun'), strange), fingerprint: label }),
 );

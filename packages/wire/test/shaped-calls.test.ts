@@ -1,4 +1,4 @@
-import { encodeUtf8, type Grant, ok, requestBodyBytesMax, sha256Hasher } from '@kimberlite/base';
+import { encodeUtf8, type Grant, ok, protocolVersion, requestBodyBytesMax, sha256Hasher } from '@kimberlite/base';
 import { commandHash, conditionsMax, stateHash } from '@kimberlite/kernel';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -19,7 +19,8 @@ import { applyBody, damage, machine, withTables } from './compact-calls.ts';
 import { dataCommand } from './data-commands.ts';
 
 const seed = 36_001;
-const shaped = (command): Uint8Array => encodeShapedCommand(command) ?? expect.unreachable();
+const newest = (command) => encodeShapedCommand(command, undefined, true, protocolVersion);
+const shaped = (command): Uint8Array => newest(command) ?? expect.unreachable();
 const upsert = (row, more = {}) => ({ type: 'Upsert', tenantId: 1, table: 't', row, ...more });
 const add = (id, where) => ({ type: 'Increment', tenantId: 1, table: 't', key: { id }, add: { n: 1 }, where });
 const transaction = (...commands) => ({ type: 'Transaction', tenantId: 1, commands });
@@ -31,10 +32,10 @@ function normal(command) {
 
 /** As the SDK encodes them. */
 const shapedBody = (commands) =>
-  joinCommands(commands.map((command) => encodeShapedCommand(command) ?? encodeCommand(normal(command))));
+  joinCommands(commands.map((command) => newest(command) ?? encodeCommand(normal(command))));
 const msgpackBody = (commands) => encodeCommands(commands.map(normal));
 
-function run(bodies: readonly Uint8Array[], version = 3) {
+function run(bodies: readonly Uint8Array[], version: number = protocolVersion) {
   let state = withTables();
   const outcomes = bodies.map((body) => {
     const applied = applyBody(state, body, version);
@@ -62,7 +63,7 @@ describe('shaped calls', () => {
     const types = new Set();
     const commands = [dataCommand, rawCommand].flatMap((each) => fc.sample(each, { seed, numRuns: 4000 }));
     for (const command of commands) {
-      const call = encodeShapedCommand(command);
+      const call = newest(command);
       if (call === null) continue;
       const valid = normal(command);
       const body = joinCommands([call]);
@@ -114,11 +115,16 @@ describe('shaped calls', () => {
   const zero = [3, 0, 0, 0, 0, 0, 0, 0, 0];
   const row = { type: 'Upsert', table: 't', row: { j: 1 } };
   const guarded = (where) => ({ type: 'Increment', table: 't', key: { id: 1 }, add: { n: 1 }, where });
+  const calling = { type: 'Schedule', timer: 'x', afterMs: 0, call: { name: 'f', input: 'x' } };
+  const reading = { type: 'Transaction', result: 'x', reads: [] };
+  const readOf = (tenantId) => ({ query: { tenantId, table: 't' }, digest: 0 });
   const name = (text: string) => [0, 0, 0, encodeUtf8(text).length, ...encodeUtf8(text)];
 
   it.each([
     ['a part', [envelope, cancel], [0, 0, 1, 1, ...timer]],
     ['a record', [row], [0, 9, 0, 0, 0, 2, ...name('😀'), 0, ...name('\uffff'), 0]],
+    ['a call', [calling], [0, ...timer, ...zero, ...timer]],
+    ['a read of a query', [reading, readOf(1)], [0, ...timer, 0, 1, 1, ...zero]],
     ['a guard', [guarded({ n: 1 })], [0, ...zero, ...zero, 0]],
   ])('accept %s', (_name, shapes, values) => {
     expect(readCommands(bodyOf(shapes, values)).ok).toBe(true);
@@ -132,6 +138,9 @@ describe('shaped calls', () => {
     ['a transaction in a transaction', [envelope, cancel], [0, 0, 1, 0, 0, 1, 1, ...timer]],
     ['a part with an idempotency key', [envelope, { ...cancel, idempotencyId: 'x' }], [0, 0, 1, 1, ...timer, ...timer]],
     ['a precondition as a command', [{ table: 't', key: { id: 1 } }], [0, ...zero]],
+    ['a call beside preconditions', [{ ...calling, if: [] }], [0, ...timer, ...zero, ...timer, 0, 0]],
+    ['a read in another tenant', [reading, readOf(2)], [0, ...timer, 0, 1, 1, ...zero]],
+    ['a read by key as a command', [{ type: 'Get', table: 't', key: { id: 1 } }], [0, ...zero]],
     ['a shape that the heading lacks', [cancel], [1, ...timer]],
     ['an option out of range', [{ ...row, ttlMs: 1 }], [0, 0, ...zero]],
     ['a null to add', [guarded({})], [0, ...zero, 0]],
@@ -280,6 +289,20 @@ describe('shaped calls', () => {
     machine.admit(body, sha256Hasher(body));
     expect([2, 3].map((version) => machine.isPremature(body, version))).toEqual([true, false]);
     expect(run([body], 2).outcomes).toMatchObject([ok([{ error: { code: 'InvalidCommand' } }])]);
+  });
+
+  it.each([
+    ['a call', calling],
+    ['a read of a query', { ...reading, reads: [{ query: { tenantId: 7, table: 't', where: { n: 5 } }, digest: 3 }] }],
+    ['a read of a version', { ...reading, reads: [{ table: 't', key: { id: 1 }, version: 4 }] }],
+    ['a condition on related rows', { type: 'DeleteWhere', table: 't', where: { u: { some: { n: 5 } } } }],
+  ])('have a shape for %s only from protocol version 4', (_name, given) => {
+    const command = normal({ tenantId: 7, ...given });
+    expect(encodeShapedCommand(command)).toBeNull();
+    const body = joinCommands([shaped(command)]);
+    expect(decodeCommands(body)).toEqual(ok([command]));
+    const isRead = (version) => run([body], version).outcomes[0].value[0].error.code !== 'InvalidCommand';
+    expect([3, 4].map(isRead)).toEqual([false, true]);
   });
 
   it('are authorized part by part', () => {

@@ -1,4 +1,4 @@
-import { type Grant, ok } from '@kimberlite/base';
+import { type Grant, ok, protocolVersion } from '@kimberlite/base';
 import { validateQuery } from '@kimberlite/kernel';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -21,6 +21,14 @@ const { state } = applyBody(withTables(), encodeCommands(rows), 3);
 const answer = (body) => decodeQueryAnswer(machine.query(state, body));
 const asMsgpack = (query) => encodeQuery(validateQuery(query).value ?? expect.unreachable());
 
+const newer = [
+  { at: { position: 6 } },
+  { at: { timestamp: 5 } },
+  { groupBy: ['s'], aggregates: { total: { sum: 'n' } }, having: { total: { gt: 1 } } },
+  { with: { u: { limit: 7, where: { n: 4 }, select: ['n'], with: { tenantId: true, type: { where: { s: 'b' } } } } } },
+  { where: { u: { none: { s: { contains: 'a' } }, some: { n: 2 } } } },
+];
+
 const query = fc
   .record(
     {
@@ -39,6 +47,7 @@ const query = fc
             ],
           },
           { groupBy: ['s'], aggregates: { total: { sum: 'n' } } },
+          ...newer,
         ),
         fc.constantFrom(
           { select: [] },
@@ -47,6 +56,10 @@ const query = fc
           { cursor: 1 },
           { type: 'Query' },
           { at: 1 },
+          { at: true },
+          { with: {} },
+          { with: { u: { cursor: 'x' } } },
+          { with: { u: { limit: 0 } } },
           { nulls: 'sql' },
           { key: { id: 1 } },
         ),
@@ -56,8 +69,8 @@ const query = fc
   )
   .map(({ more, ...rest }) => ({ ...rest, ...more }));
 
-const shaped = fc.sample(query, { seed, numRuns: 3000 }).flatMap((each) => {
-  const body = encodeShapedQuery(each);
+const shaped = fc.sample(query, { seed, numRuns: 4000 }).flatMap((each) => {
+  const body = encodeShapedQuery(each, protocolVersion);
   return body === null ? [] : [{ query: each, body }];
 });
 
@@ -66,6 +79,12 @@ describe('shaped queries', () => {
     expect(shaped.length).toBeGreaterThan(1000);
     for (const { query, body } of shaped) expect(answer(body)).toEqual(answer(asMsgpack(query)));
     expect(shaped.filter(({ body }) => answer(body).value.value?.rows.length > 0).length).toBeGreaterThan(300);
+  });
+
+  it.each(newer)('have a shape for %j only from protocol version 4', (more) => {
+    const asked = { tenantId: 7, table: 't', ...more };
+    expect(encodeShapedQuery(asked, 3)).toBeNull();
+    expect(decodeQuery(encodeShapedQuery(asked, 4))).toEqual(ok(asked));
   });
 
   it('continue from a cursor', () => {

@@ -1,4 +1,4 @@
-import { assert, type ClientId, type Hasher, randomU32 } from '@kimberlite/base';
+import { assert, type ClientId, features, type Hasher, randomU32 } from '@kimberlite/base';
 import { type CallResult, type ClientSession, createClientSession, type SessionInput } from '@kimberlite/client';
 import type { CommandInput, KernelError, Outcome, Query } from '@kimberlite/kernel';
 import type { ReadLevel } from '@kimberlite/vsr';
@@ -90,7 +90,7 @@ export class SdkClient implements ClusterClient {
     const timeoutMs = this.options.giveUpUs / 1000;
     const compact =
       this.session?.acceptsShapes() === true
-        ? encodeShapedCommand(command)
+        ? encodeShapedCommand(command, undefined, true, this.shapesVersion)
         : this.session?.acceptsCompact() === true
           ? encodeCompactCommand(command)
           : null;
@@ -130,8 +130,15 @@ export class SdkClient implements ClusterClient {
     return (position) => settled?.({ session, serial, issuedUs, kind, call, position });
   }
 
+  private get shapesVersion(): number {
+    return features[this.session?.acceptsTypes() === true ? 'all-shapes' : 'shaped-calls'];
+  }
+
   private packQuery(query: Query): Uint8Array {
-    return (this.session?.acceptsShapes() === true ? encodeShapedQuery(query) : null) ?? encodeQuery(query);
+    return (
+      (this.session?.acceptsShapes() === true ? encodeShapedQuery(query, this.shapesVersion) : null) ??
+      encodeQuery(query)
+    );
   }
 
   crash(): void {

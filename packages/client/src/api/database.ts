@@ -128,12 +128,14 @@ export class Database implements Executor {
   ): Promise<QueryResult> {
     const converted = convertInput(query, conversion);
     let packed = this.driver.encodeShortQuery(converted);
-    let isOfTime = false;
+    // A query has a shape only if its `at` is in normal form.
+    let at = packed === null ? undefined : (converted as Query).at;
     if (packed === null) {
       const valid = validQuery(converted);
-      packed = encodeQuery(valid);
-      isOfTime = valid.at !== undefined && 'timestamp' in valid.at;
+      packed = this.driver.encodeShortQuery(valid) ?? encodeQuery(valid);
+      at = valid.at;
     }
+    const isOfTime = at !== undefined && 'timestamp' in at;
     const level = levelOf(options.consistency);
     const askOnce = (): Promise<CallResult> => this.driver.query(packed, level, options, isBarrier);
     const { answer, staleForUs } = answerOf(await (isOfTime ? awaitTimestamp(askOnce) : askOnce()));

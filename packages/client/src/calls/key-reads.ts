@@ -1,5 +1,5 @@
 import type { Query, Row } from '@kimberlite/kernel';
-import { encodeCompactGet, keyQuery } from '@kimberlite/wire/client';
+import { keyQuery } from '@kimberlite/wire/client';
 import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
 import type { GetOptions } from './call-types.ts';
@@ -8,7 +8,7 @@ import { internals } from './internals.ts';
 import { answerOf, levelOf, withBigints } from './read-results.ts';
 import { type RowMapping, withExpected } from './row-mapping.ts';
 
-// `Table.get`. The compact form needs the driver, which is not part of a database's public interface.
+// `Table.get`. Its shaped form needs the driver, which is not part of a database's public interface.
 
 function onlyRow(rows: readonly Row[], table: string): Row | null {
   if (rows.length < 2) return rows[0] ?? null;
@@ -34,7 +34,7 @@ export function readByKey(
     }
     const { select } = options;
     const own = internals.get(database);
-    const packed = own?.driver.acceptsCompact === true ? encodeCompactGet(tenantId, table, key, select) : null;
+    const packed = own?.driver.encodeGet(tenantId, table, key, select) ?? null;
     if (own === undefined || packed === null || (mapping !== undefined && select?.some((name) => name.includes('.')))) {
       return database
         .query(checked(keyQuery(tenantId, table, key, select), mapping), options)

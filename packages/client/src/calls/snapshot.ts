@@ -1,7 +1,7 @@
 import type { Query } from '@kimberlite/kernel';
 import { answerDigest, encodeQuery, type TypedAnswer } from '@kimberlite/wire/client';
 import type { CallOptions } from '../driver/call-options.ts';
-import type { Driver } from '../driver/driver.ts';
+import type { TableDriver } from '../driver/table-driver.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { answerOf, levelOf } from './read-results.ts';
 
@@ -34,10 +34,10 @@ export class Snapshot {
   private readonly projections = new Set<string>();
   /** Resolves when the read that may set the position has ended. */
   private moving: Promise<void> | undefined;
-  private readonly driver: Driver;
+  private readonly driver: TableDriver;
   private readonly options: () => CallOptions;
 
-  constructor(driver: Driver, options: () => CallOptions) {
+  constructor(driver: TableDriver, options: () => CallOptions) {
     this.driver = driver;
     this.options = options;
   }
@@ -63,7 +63,8 @@ export class Snapshot {
 
   /** Runs a query outside the snapshot: at a position, or linearizably. */
   async ask(query: Query, position?: number): Promise<TypedAnswer> {
-    const packed = encodeQuery(position === undefined ? query : { at: { position }, ...query });
+    const asked = position === undefined ? query : { at: { position }, ...query };
+    const packed = this.driver.encodeShortQuery(asked) ?? encodeQuery(asked);
     const level = levelOf(position === undefined ? undefined : { atLeast: position });
     return answerOf(await this.driver.pinnedQuery(packed, level, this.options())).answer;
   }

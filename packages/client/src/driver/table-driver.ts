@@ -1,4 +1,5 @@
-import { encodeCompactCommand, encodeShapedCommand, encodeShapedQuery } from '@kimberlite/wire/client';
+import { features } from '@kimberlite/base';
+import { encodeShapedCommand, encodeShapedGet, encodeShapedQuery } from '@kimberlite/wire/client';
 import type { Access } from '../access/access.ts';
 import type { ClientTiming } from '../session/limits.ts';
 import { anyFeature } from '../session/missing-feature.ts';
@@ -17,31 +18,28 @@ export class TableDriver extends Driver {
     super(access, endpoints, timing, onNotice, anyFeature, new ReturnedSizes());
   }
 
-  /** Whether calls may be encoded in compact form. */
-  get acceptsCompact(): boolean {
-    return this.session.acceptsCompact();
-  }
-
-  /** Whether calls may be encoded as shapes and values. */
-  get acceptsShapes(): boolean {
-    return this.session.acceptsShapes();
-  }
-
   /** Whether the cluster checks the `types` of a call. */
   get acceptsTypes(): boolean {
     return this.session.acceptsTypes();
   }
 
-  /** Null if the query needs `validateQuery` and MessagePack. */
-  encodeShortQuery(query: unknown): Uint8Array | null {
-    return this.acceptsShapes ? encodeShapedQuery(query) : null;
+  private get shapesVersion(): number {
+    return this.acceptsTypes ? features['all-shapes'] : features['shaped-calls'];
   }
 
-  /** Encodes an unvalidated command in the fastest form that the cluster reads. Null if it needs `validate` and MessagePack. */
-  encodeShort(command: object, idempotencyId?: string, takesWhere = true): Uint8Array | null {
-    if (this.acceptsShapes) return encodeShapedCommand(command, idempotencyId, takesWhere);
-    if (!this.acceptsCompact) return null;
-    return encodeCompactCommand(idempotencyId === undefined ? command : withId(command, idempotencyId));
+  /** Null if the read must be sent as a query. */
+  encodeGet(tenantId: number, table: string, key: object, select?: readonly string[]): Uint8Array | null {
+    return this.session.acceptsShapes() && this.acceptsTypes ? encodeShapedGet(tenantId, table, key, select) : null;
+  }
+
+  /** Null if the query needs `validateQuery` first, or MessagePack. */
+  encodeShortQuery(query: unknown): Uint8Array | null {
+    return this.session.acceptsShapes() ? encodeShapedQuery(query, this.shapesVersion) : null;
+  }
+
+  /** The same for a command. */
+  encodeShort(command: object, id?: string, takesWhere = true): Uint8Array | null {
+    return this.session.acceptsShapes() ? encodeShapedCommand(command, id, takesWhere, this.shapesVersion) : null;
   }
 }
 

@@ -65,7 +65,7 @@ export type SessionInput =
     }
   /** Releases an undecided command, or replaces it with a linearizable query that is no longer. Follow it with `flush`. */
   | { readonly type: 'decide'; readonly call: CallId; readonly query?: Uint8Array | undefined }
-  /** A query, packed by `encodeQuery`, or by `encodeShapedQuery` or `encodeCompactGet` if the session accepts that. */
+  /** A query, packed by `encodeQuery`, or by `encodeShapedQuery` or `encodeShapedGet` if the session accepts that. */
   | {
       readonly type: 'query';
       readonly call: CallId;

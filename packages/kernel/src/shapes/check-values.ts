@@ -34,6 +34,10 @@ export function checkedEnd(packed: Packed, at: number, depth = 0): number {
   return at + 9 <= bytes.length && isNumber(data, tag, at + 1) ? at + 9 : malformed;
 }
 
+/** The same for a value in the form of a stored cell. */
+export const storedCellEnd = (packed: Packed, at: number): number =>
+  (packed.bytes[at] as number) <= tags.bytes ? checkedEnd(packed, at) : malformed;
+
 function jsonEnd(packed: Packed, from: number, depth: number): number {
   const { bytes, data } = packed;
   if (from + 5 > bytes.length) return malformed;

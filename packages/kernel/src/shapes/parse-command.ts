@@ -88,7 +88,7 @@ const parseRows = (table: string, rows: readonly Fields[]): PackedFields[] =>
 function parseItem(item: Unknowns): object {
   const { type, table } = item;
   const isWrite = type !== undefined && table !== undefined;
-  const parsed = isWrite ? blankWrite({ type, table }, item['tenantId']) : {};
+  const parsed = isWrite ? blankWrite(type, item['tenantId'], table) : {};
   for (const name in item) {
     if (isWrite && (name === 'type' || name === 'tenantId' || name === 'table')) continue;
     const value = item[name];

@@ -18,12 +18,20 @@ const none: readonly never[] = [];
 export const isSearch = (type: unknown): boolean =>
   type === 'UpdateWhere' || type === 'DeleteWhere' || type === 'Query';
 
-/** An item with its constants. */
-function blank(shape: PreparedShape, tenantId: number): Item {
-  const { type, table, query, types } = shape;
-  if (query !== undefined) return { ...query, tenantId };
-  if (shape.positions === positions.read) return { after: undefined, table, key: undefined, digest: undefined };
-  if (type === undefined) return { table, key: undefined, exists: shape.exists, version: undefined, where: undefined };
+/** A valid read by primary key. It stands for a query with a limit of two, whose second row shows that the key is incomplete. */
+export interface KeyRead {
+  readonly tenantId: number;
+  readonly table: string;
+  readonly key: PackedFields;
+  readonly select: readonly string[] | undefined;
+}
+
+/** An item before its slots are filled. */
+function blank({ type, table, positions: at }: PreparedShape, tenantId: number): Item {
+  if (at === positions.get) return { tenantId, table, key: undefined, select: undefined };
+  if (at === positions.query) return { tenantId, table };
+  if (at === positions.read) return { after: undefined, table, key: undefined, digest: undefined };
+  if (type === undefined) return { table, key: undefined, exists: undefined, version: undefined, where: undefined };
   if (type === 'Transaction') {
     return {
       type,
@@ -33,26 +41,25 @@ function blank(shape: PreparedShape, tenantId: number): Item {
       idempotencyId: undefined,
       reads: undefined,
       result: undefined,
-      failure: shape.failure,
+      failure: undefined,
       fingerprint: undefined,
-      types,
+      types: undefined,
     };
   }
-  if (type === 'Schedule') return { type, tenantId, if: none, commands: none, ifNotExists: shape.ifNotExists, types };
-  return table === undefined ? { type, tenantId } : blankWrite(shape, tenantId);
+  if (type === 'Schedule') return { type, tenantId, if: none, commands: none };
+  return table === undefined ? { type, tenantId } : blankWrite(type, tenantId, table);
 }
 
 /** All writes have the same members in the same order, so that the engine sees one class of object wherever they are read. */
-export function blankWrite(shape: Partial<PreparedShape>, tenantId: unknown): Item {
-  const { type, table, types } = shape;
+export function blankWrite(type: unknown, tenantId: unknown, table: unknown): Item {
   return {
     type,
     tenantId,
     table,
-    returning: shape.returning,
-    orderBy: shape.orderBy,
-    merge: shape.merge,
-    types,
+    returning: undefined,
+    orderBy: undefined,
+    merge: undefined,
+    types: undefined,
     key: undefined,
     row: undefined,
     rows: undefined,
@@ -75,7 +82,7 @@ export class CallReader {
   readonly data: DataView;
   /** The offset after the latest call. */
   at = 0;
-  /** The commands, preconditions and rows so far. */
+  /** The commands, preconditions, rows and nested records so far. */
   items = 0;
   /** The bytes of values and shapes that were expanded into objects. */
   decodedBytes = 0;
@@ -112,6 +119,11 @@ export class CallReader {
     return this.read(shapes, at, positions.query) as Query | null;
   }
 
+  /** The same for a read by key. */
+  readGet(shapes: readonly PreparedShape[], at: number): KeyRead | null {
+    return this.read(shapes, at, positions.get) as KeyRead | null;
+  }
+
   private read(shapes: readonly PreparedShape[], at: number, position: number): object | null {
     if (at + 8 > this.bytes.length) return null;
     const tenantId = int64At(this.data, at);
@@ -134,7 +146,10 @@ export class CallReader {
     if (this.isTooLarge) return null;
     const { slots } = shape;
     if (position === positions.row) return this.fields((slots[0] as Slot).columns as ColumnList, true) ?? null;
-    const item = blank(shape, this.tenantId);
+    return this.fill(blank(shape, this.tenantId), slots, shape);
+  }
+
+  private fill(item: Item, slots: readonly Slot[], shape: PreparedShape): Item | null {
     for (let i = 0; i < slots.length; i++) {
       const slot = slots[i] as Slot;
       const value = this.member(slot, shape);
@@ -166,7 +181,12 @@ export class CallReader {
         return member.accepts(value, shape.type) ? value : undefined;
       }
       case 'constant':
-        return undefined;
+        return slot.normal;
+      case 'tenant':
+        return this.tenantId;
+      case 'record':
+        this.items++;
+        return slot.slots.length === 0 ? slot.normal : (this.fill({}, slot.slots, shape) ?? undefined);
     }
   }
 
@@ -189,7 +209,10 @@ export class CallReader {
     return new PackedFields(names, bytes, this.data, at, columns);
   }
 
-  private where({ where, lengthsMax }: Slot, { type, useBytes }: PreparedShape): object | undefined {
+  private where(
+    { where, lengthsMax }: Slot,
+    { type, positions: position, useBytes }: PreparedShape,
+  ): object | undefined {
     const { bytes, at: from } = this;
     for (let i = 0; i < lengthsMax.length; i++) {
       const { at } = this;
@@ -197,7 +220,7 @@ export class CallReader {
       if (this.at - at > (lengthsMax[i] as number)) return undefined;
     }
     const packed = new PackedWhere(where as WhereShape, bytes, this.data, from);
-    if (!isSearch(type)) return packed;
+    if (!isSearch(type) && position !== positions.read) return packed;
     this.decodedBytes += useBytes + this.at - from;
     return plainWhere(packed);
   }

@@ -1,6 +1,6 @@
 import { encodeUtf8 } from '@kimberlite/base';
 import { ColumnList } from '../values/packed-fields.ts';
-import { type CallShape, checkShape } from './shape.ts';
+import { type PreparedShape, prepareShape } from './prepare-shape.ts';
 
 // Finds the shape of a call while its values are written, without building anything. Each name or constant of the call is a
 // step in a trie, so calls of one shape end at the same node.
@@ -8,11 +8,6 @@ import { type CallShape, checkShape } from './shape.ts';
 export const openRecord = Symbol('{');
 export const openList = Symbol('[');
 export const close = Symbol('}');
-
-/** A valid shape, with the text that is sent. */
-export interface KnownShape extends CallShape {
-  readonly text: Uint8Array;
-}
 
 /** The shapes of one call. */
 export interface Heading {
@@ -75,11 +70,10 @@ export class Step {
   }
 
   /** The same as a shape. Null if it is invalid. */
-  shape(): KnownShape | null {
-    if (this.known !== undefined) return this.known as KnownShape | null;
+  shape(): PreparedShape | null {
+    if (this.known !== undefined) return this.known as PreparedShape | null;
     const text = encodeUtf8(this.json());
-    const shape = text.length > shapeBytesMax ? null : checkShape(text);
-    return (this.known = shape && { text, ...shape });
+    return (this.known = text.length > shapeBytesMax ? null : prepareShape(text));
   }
 
   /** The columns that are the steps up to here, after the name of their table. */
@@ -93,7 +87,7 @@ export class Step {
   /** The heading whose shapes are the steps up to here. */
   heading(): Heading {
     if (this.known !== undefined) return this.known as Heading;
-    const texts = (this.tokens() as KnownShape[]).map(({ text }) => text);
+    const texts = (this.tokens() as PreparedShape[]).map(({ text }) => text);
     const bytes = new Uint8Array(texts.reduce((sum, { length }) => sum + 2 + length, 1));
     bytes[0] = texts.length;
     let at = 1;

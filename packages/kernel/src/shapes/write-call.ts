@@ -1,20 +1,20 @@
-import { isNatural, isWellFormed, nestingMax, requestBodyBytesMax } from '@kimberlite/base';
+import { features, isNatural, isWellFormed, nestingMax, requestBodyBytesMax } from '@kimberlite/base';
 import { PackedWriter, tags } from '../codec/packed.ts';
 import { columnsMax, conditionsMax } from '../limits.ts';
 import type { Unknowns } from '../validation/validate-value.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import { writeScalar } from '../values/packed-fields.ts';
 import {
-  commandMembers,
   itemPosition,
   type Member,
   type Members,
   positions,
-  queryMembers,
+  membersAt,
   shapeDefinitionBytes,
   shapesPerCallMax,
 } from './members.ts';
-import { close, currentRoots, type Heading, type KnownShape, openList, openRecord, type Step } from './shape-trie.ts';
+import type { PreparedShape } from './prepare-shape.ts';
+import { close, currentRoots, type Heading, openList, openRecord, type Step } from './shape-trie.ts';
 import { operatorRules } from '../query/operators.ts';
 
 // Checks a data command or query and packs its values in one pass:
@@ -27,21 +27,32 @@ import { operatorRules } from '../query/operators.ts';
 const expandedBytesMax = requestBodyBytesMax - 64;
 /** Steps of one constant or `where`. It ends the walk of an object that contains itself. */
 const stepsMax = 16 * conditionsMax;
+/** The same for the records within one item. A valid `with` has fewer members. */
+const nestedMembersMax = 512;
 const placeholder = 1;
 
 const { hasOwnProperty } = Object.prototype;
+
+/** A shape with a list of commands stands for at least one, and a shape with `call` has no lists. */
+const isNeedlessList = (item: Unknowns, name: string, value: unknown): boolean =>
+  Array.isArray(value) &&
+  value.length === 0 &&
+  (name === 'if' ? item['call'] : name === 'commands' ? (item['call'] ?? item['result']) : undefined) !== undefined;
 
 /** Writes one call at a time. Its fields describe the latest. */
 export class CallWriter {
   readonly values = new PackedWriter();
   /** The size of the call with each shape written out at each use, which is what bounds a request. */
   expandedBytes = 0;
-  private readonly shapes: KnownShape[] = [];
+  /** The first protocol version that accepts the call. */
+  since = 0;
+  private readonly shapes: PreparedShape[] = [];
   private shapeCount = 0;
   private roots = currentRoots();
   private tenantId = 0;
   private takesWhere = true;
   private stepsLeft = 0;
+  private membersLeft = 0;
 
   /**
    * Returns the heading of an unvalidated command, or null if it is invalid or has no shape. `idempotencyId` replaces the
@@ -54,6 +65,11 @@ export class CallWriter {
   /** The same for a query. */
   writeQuery(query: unknown): Heading | null {
     return this.write(query, positions.query, undefined, true);
+  }
+
+  /** The same for a `KeyRead` with a plain key. */
+  writeGet(get: unknown): Heading | null {
+    return this.write(get, positions.get, undefined, true);
   }
 
   /** Writes only the operands of a `where`, and returns the end of its steps. Null if it has no shape. */
@@ -71,6 +87,7 @@ export class CallWriter {
     this.takesWhere = takesWhere;
     this.roots = currentRoots();
     this.shapeCount = 0;
+    this.since = features['shaped-calls'];
     this.expandedBytes = 0;
     this.values.reset().i64(tenantId);
     if (this.item(call, position, idempotencyId) === null) return null;
@@ -80,8 +97,9 @@ export class CallWriter {
     return step.heading();
   }
 
-  private item(item: unknown, position: number, idempotencyId?: unknown): KnownShape | null {
+  private item(item: unknown, position: number, idempotencyId?: unknown): PreparedShape | null {
     if (!isRecord(item)) return null;
+    this.membersLeft = nestedMembersMax;
     const indexAt = this.values.length;
     this.values.u8(0);
     const { shapes } = this.roots;
@@ -97,6 +115,7 @@ export class CallWriter {
     if (index === this.shapeCount) {
       this.shapes[this.shapeCount++] = shape;
       this.expandedBytes += shapeDefinitionBytes;
+      if (shape.since > this.since) this.since = shape.since;
     }
     this.values.bytes[indexAt] = index;
     this.expandedBytes += shape.useBytes;
@@ -105,15 +124,19 @@ export class CallWriter {
 
   private members(from: Step, item: Unknowns, position: number, idempotencyId: unknown): Step | null {
     const { type } = item;
-    const isQuery = position === positions.query;
-    const known = isQuery ? queryMembers : commandMembers;
-    let step: Step | null = isQuery ? from.to('type').to('Query') : from;
+    const known = membersAt(position);
+    let step: Step | null = from;
+    if (position === positions.query || position === positions.get) {
+      if (type !== undefined) return null;
+      step = from.to('type').to(position === positions.get ? 'Get' : 'Query');
+    }
     if (idempotencyId !== undefined) step = this.member(step, known, 'idempotencyId', idempotencyId, type);
     for (const name in item) {
       if (step === null) return null;
       if (!hasOwnProperty.call(item, name)) continue;
       const value = name === 'type' ? type : item[name];
       if (value === undefined || (idempotencyId !== undefined && name === 'idempotencyId')) continue;
+      if (isNeedlessList(item, name, value)) continue;
       if (name !== 'tenantId') step = this.member(step, known, name, value, type);
       else if (value !== this.tenantId || position === positions.precondition || position === positions.read)
         return null;
@@ -133,6 +156,10 @@ export class CallWriter {
         return isRecord(value) ? this.fields(step, value, member.takesNull) : null;
       case 'where':
         return this.takesWhere ? this.where(step, value, 0) : null;
+      case 'tenant':
+        return value === this.tenantId ? step.to(placeholder) : null;
+      case 'record':
+        return isRecord(value) ? this.record(step, value, member.members) : value === true ? step.to(value) : null;
       case 'json':
         return typeof value !== 'bigint' && !(value instanceof Uint8Array) && this.value(value, 0)
           ? step.to(placeholder)
@@ -142,6 +169,15 @@ export class CallWriter {
       case 'value':
         return member.accepts(value, type) && this.value(value, 0) ? step.to(member.placeholder) : null;
     }
+  }
+
+  private record(from: Step, record: Unknowns, known: Members): Step | null {
+    let step: Step | null = from.to(openRecord);
+    for (const name in record) {
+      if (step === null || --this.membersLeft < 0) return null;
+      if (hasOwnProperty.call(record, name)) step = this.member(step, known, name, record[name], undefined);
+    }
+    return step?.to(close) ?? null;
   }
 
   private constant(from: Step, value: unknown, depth: number): Step | null {
@@ -193,12 +229,12 @@ export class CallWriter {
       if (name === 'not') step = this.where(step, value, depth + 1);
       else if (name === 'and' || name === 'or')
         step = this.each(step, value, (at, item) => this.where(at, item, depth + 1));
-      else step = isRecord(value) ? this.operators(step, value) : this.operand(step, value);
+      else step = isRecord(value) ? this.operators(step, value, depth) : this.operand(step, value);
     }
     return step?.to(close) ?? null;
   }
 
-  private operators(from: Step, operators: Unknowns): Step | null {
+  private operators(from: Step, operators: Unknowns, depth: number): Step | null {
     let step: Step | null = from.to(openRecord);
     for (const name in operators) {
       if (step === null || --this.stepsLeft < 0) return null;
@@ -210,6 +246,7 @@ export class CallWriter {
       if (rules?.isList && Array.isArray(value) && value.length > conditionsMax) return null;
       step = step.to(name);
       if (name === 'ignoreCase') step = typeof value === 'boolean' ? step.to(value) : null;
+      else if (name === 'some' || name === 'none') step = this.where(step, value, depth + 1);
       else if (rules?.isList) step = this.each(step, value, (at, item) => this.operand(at, item));
       else step = this.operand(step, value);
       if (this.values.length - length > (rules?.lengthMax ?? Infinity)) return null;

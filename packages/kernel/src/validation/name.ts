@@ -16,3 +16,6 @@ export function isName(value: unknown): value is string {
   }
   return !reserved.has(value);
 }
+
+/** Whether a read by key may select it. */
+export const isSelectable = (name: unknown): boolean => name === '$version' || name === '$expiresAt' || isName(name);

@@ -89,7 +89,7 @@ function* planOf(
     }
     yield largeLengthOf(command);
     const keyed = key === undefined ? command : withId(command, count === 1 ? key : `${key}#${i}`);
-    const encoded = sender.encode(keyed, count === 1);
+    const encoded = sender.encode(keyed);
     if (encoded.ok) commands.push(encoded.value);
     else invalid.set(i, reportOf(encoded.error));
   }
@@ -98,7 +98,7 @@ function* planOf(
   resize(response.expectedBytes);
   if (key === undefined || count < 2) return ok({ response, commands, claims: [], unclaimedFirst: undefined });
   const encodeAll = (all: readonly unknown[]): readonly EncodedCommand[] =>
-    all.map((command) => sender.encode(command, false)).flatMap((encoded) => (encoded.ok ? [encoded.value] : []));
+    all.map((command) => sender.encode(command)).flatMap((encoded) => (encoded.ok ? [encoded.value] : []));
   const claims = encodeAll(yield* claimsOf(key, given.value));
   if (invalid.has(0)) return ok({ response, commands, claims, unclaimedFirst: undefined });
   yield largeLengthOf(given.value[0]);

@@ -1,4 +1,4 @@
-import { type Caller, commandsPerRequestMax, type Grant, unreachable } from '@kimberlite/base';
+import { type Caller, commandsPerRequestMax, type Grant, protocolVersion, unreachable } from '@kimberlite/base';
 import { type ClientCommand, isRevoked, type KernelState } from '@kimberlite/kernel';
 import type { ClientMessage } from '../client/client-message.ts';
 import { decodeBody, decodeQuery, readCommands } from '../client/commands.ts';
@@ -59,7 +59,7 @@ const callRoleValuesMax = 16 * commandsPerRequestMax;
 function screen({ role }: Grant, body: Uint8Array): string | null {
   // Every value takes at least a byte.
   if (role !== 'call' || body.length <= callRoleValuesMax) return null;
-  const decoding = decodeBody(body, true, true, callRoleValuesMax);
+  const decoding = decodeBody(body, protocolVersion, callRoleValuesMax);
   if (decoding.ok) return null;
   return `a token with the call role can only call functions, but this request holds something else (${decoding.error.message})`;
 }

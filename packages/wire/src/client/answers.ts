@@ -9,7 +9,7 @@ import {
   type Row,
 } from '@kimberlite/kernel';
 import { decodeRowAnswer } from '../compact/row-answer.ts';
-import { isCompact } from '../compact/shapes.ts';
+import { isCompact } from '../compact/marker.ts';
 import { pack, unpack } from '../encoding/msgpack.ts';
 import { isKernelError } from './outcomes.ts';
 import { type WireError, wireError } from '../wire-error.ts';

@@ -8,7 +8,7 @@ import {
   type VersionRange,
 } from '@kimberlite/base';
 import { packCalls, unpackCallReplies } from '../compact/call-frames.ts';
-import { isCompact } from '../compact/shapes.ts';
+import { isCompact } from '../compact/marker.ts';
 import { packFrameBody } from '../encoding/msgpack.ts';
 import { handshakeVersion, openFrame, sealFrame } from '../frame.ts';
 import type { WireError } from '../wire-error.ts';

@@ -3,7 +3,9 @@ import {
   commandsPerRequestMax,
   concatBytes,
   err,
+  features,
   ok,
+  protocolVersion,
   requestBodyBytesMax,
   type Result,
 } from '@kimberlite/base';
@@ -12,6 +14,7 @@ import {
   type Command,
   type CommandInput,
   type KernelError,
+  type KeyRead,
   type LoggedCommand,
   type Parsed,
   type Query,
@@ -19,11 +22,12 @@ import {
   plainCommand,
   validate,
 } from '@kimberlite/kernel';
-import { queryOfGet, readCompactGet } from '../compact/key-query.ts';
+import { queryOfGet } from '../compact/key-query.ts';
 import { joinCompactBody, msgpackItemBytes, readCompactBody, Unvalidated } from '../compact/request-body.ts';
 import { chainedCall, expandedBytes, isShaped, readShapedQuery } from '../compact/shaped-calls.ts';
-import { isCompact } from '../compact/shapes.ts';
+import { isCompact } from '../compact/marker.ts';
 import { pack, unpack, unpackViews } from '../encoding/msgpack.ts';
+import { readCompactGet } from '../version-2/read-calls.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 import { cutExpandedBody, describeCall, isExpandedBody, readExpandedBody } from '../compact/expanded-body.ts';
 
@@ -103,7 +107,7 @@ const asPlain = (command: BodyCommand): unknown =>
  */
 export function decodeCommands(body: Uint8Array): Result<readonly unknown[], WireError> {
   const expanded = isExpandedBody(body) ? readExpandedBody(body) : null;
-  const decoded = decodeBody(expanded?.ordinary ?? body, true);
+  const decoded = decodeBody(expanded?.ordinary ?? body);
   if (!decoded.ok) return decoded;
   const plain = decoded.value.commands.map(asPlain);
   return ok(expanded?.items.map(({ call }) => (call === undefined ? plain.shift() : describeCall(call))) ?? plain);
@@ -112,7 +116,7 @@ export function decodeCommands(body: Uint8Array): Result<readonly unknown[], Wir
 /** A body with only the first commands of this one, and their chains. Null if it has no more than that, or is malformed. */
 export function cutCommands(body: Uint8Array, count: number): Uint8Array | null {
   if (isExpandedBody(body)) return cutExpandedBody(body, count);
-  const decoded = decodeBody(body, true);
+  const decoded = decodeBody(body);
   if (!decoded.ok || decoded.value.commands.length <= count) return null;
   const chained = chainsOf(decoded.value);
   const first = decoded.value.commands.slice(0, count).map(asPlain);
@@ -120,20 +124,18 @@ export function cutCommands(body: Uint8Array, count: number): Uint8Array | null 
 }
 
 /**
- * Without `allowsCompact`, a compact body is malformed MessagePack, as it is to a release of protocol version 1. That version
+ * Under protocol version 1, a compact body is malformed MessagePack, as it is to that release. That version
  * hashes these messages, and those of `unpackViews`, if such a body reaches the log.
  */
 export function decodeBody(
   body: Uint8Array,
-  allowsCompact: boolean,
-  allowsShapes = allowsCompact,
+  version: number = protocolVersion,
   valuesMax = Number.POSITIVE_INFINITY,
-  allowsTypes = true,
 ): Result<Body<BodyCommand>, WireError> {
   if (body.length > requestBodyBytesMax) {
     return wireError('too-large', `a request body of ${body.length} bytes; at most ${requestBodyBytesMax} are allowed`);
   }
-  if (allowsCompact && isCompact(body)) return readCompactBody(body, allowsShapes, valuesMax, allowsTypes);
+  if (version >= features['compact-requests'] && isCompact(body)) return readCompactBody(body, version, valuesMax);
   const unpacked = unpackViews(body, valuesMax);
   if (!unpacked.ok) return unpacked;
   const { value, heapBytes } = unpacked.value;
@@ -148,12 +150,16 @@ export function decodeBody(
 /** Encodes a query body. */
 export const encodeQuery = (query: Query): Uint8Array => pack(query);
 
+/** Reads and validates a query body that is not MessagePack. Null if it is malformed. */
+export const readBinaryQuery = (body: Uint8Array): Query | KeyRead | null =>
+  isShaped(body) ? readShapedQuery(body) : readCompactGet(body);
+
 /** Decodes a query body of any form without validating it. Never throws. */
 export function decodeQuery(body: Uint8Array, valuesMax?: number): Result<unknown, WireError> {
   if (!isCompact(body)) return unpack(body, valuesMax);
-  const get = isShaped(body) ? null : readCompactGet(body);
-  const query = isShaped(body) ? readShapedQuery(body) : get && queryOfGet(get);
-  return query === null ? wireError('shape', 'a compact query is malformed') : ok(query);
+  const read = readBinaryQuery(body);
+  if (read === null) return wireError('shape', 'a compact query is malformed');
+  return ok('key' in read ? queryOfGet(read) : read);
 }
 
 export const parsed = <C extends LoggedCommand>(
@@ -173,7 +179,7 @@ export interface AdmissionError {
  * accepted body is replicated unchanged.
  */
 export function readCommands(body: Uint8Array): Result<Body<ParsedCommand>, AdmissionError> {
-  const decoded = decodeBody(body, true);
+  const decoded = decodeBody(body);
   if (!decoded.ok) return decoded;
   const { commands, heapBytes, expandedBytes: expanded } = decoded.value;
   const valid: ParsedCommand[] = [];

@@ -6,11 +6,10 @@ export { type ClientCodec, createClientCodec } from './client-codec.ts';
 export type * from './client-message.ts';
 export { replicaUrl } from './client-url.ts';
 export { clusterHealth } from './cluster-health.ts';
-export { encodeCompactCommand, encodeCompactGet } from '../compact/encode-calls.ts';
 export { keyQuery } from '../compact/key-query.ts';
 export { invokeEncoder, machineCallEncoder } from '../compact/machine-calls.ts';
-export { encodeShapedCommand, encodeShapedQuery } from '../compact/shaped-calls.ts';
-export { isCompact } from '../compact/shapes.ts';
+export { encodeShapedCommand, encodeShapedGet, encodeShapedQuery } from '../compact/shaped-calls.ts';
+export { isCompact } from '../compact/marker.ts';
 export {
   batchOverheadBytes,
   chainCommand,

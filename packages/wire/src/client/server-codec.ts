@@ -1,6 +1,6 @@
 import { crc32, frameBytesMax, isInForce, ownVersions, type Result } from '@kimberlite/base';
 import { packCallReplies, unpackCalls } from '../compact/call-frames.ts';
-import { isCompact } from '../compact/shapes.ts';
+import { isCompact } from '../compact/marker.ts';
 import { packFrameBody } from '../encoding/msgpack.ts';
 import { handshakeVersion, openFrame, sealFrame } from '../frame.ts';
 import { valuesPerFrameMax } from '../limits.ts';

@@ -85,3 +85,16 @@ export class ByteReader {
     return floatBits.getFloat64(0);
   }
 }
+
+let lastBuffer: ArrayBufferLike | undefined;
+let lastData = floatBits as DataView;
+
+/** A reader at `at` in the body, and a view with the reader's offsets. Successive queries share a buffer, and so the view. */
+export function viewOf(body: Uint8Array, at: number): { readonly reader: ByteReader; readonly data: DataView } {
+  const { buffer, byteOffset } = body;
+  if (lastBuffer !== buffer) lastData = new DataView((lastBuffer = buffer));
+  return {
+    reader: new ByteReader(new Uint8Array(buffer, 0, byteOffset + body.length), byteOffset + at),
+    data: lastData,
+  };
+}

@@ -15,7 +15,7 @@ import { frameHeaderBytes } from '../frame.ts';
 import { messagesPerFrameMax } from '../limits.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 import { ByteReader } from './byte-reader.ts';
-import { compactMarker } from './shapes.ts';
+import { compactMarker } from './marker.ts';
 import { SlabWriter } from './slab-writer.ts';
 
 // From protocol version 2, a frame that holds only calls or only their results and changes has a fixed binary body: `compactMarker`,

@@ -1,4 +1,4 @@
-import { decodeUtf8, isUtf8, isWellFormed } from '@kimberlite/base';
+import { decodeUtf8, isWellFormed } from '@kimberlite/base';
 import type { Cell } from '@kimberlite/kernel';
 import type { ByteReader } from './byte-reader.ts';
 import type { SlabWriter } from './slab-writer.ts';
@@ -80,16 +80,11 @@ export function readCell(reader: ByteReader): Cell {
   }
 }
 
-/** Validates `count` cells as `readCell` does, without building text or byte strings. */
-export function checkCells(reader: ByteReader, count: number): void {
-  for (let i = 0; i < count; i++) {
-    const tag = reader.bytes[reader.at];
-    if (tag !== textTag && tag !== bytesTag) {
-      readCell(reader);
-      continue;
-    }
-    reader.take(1);
-    const from = reader.take(reader.u32());
-    if (tag === textTag && !isUtf8(reader.bytes, from, reader.at)) reader.fail();
+/** Reads a count byte, then each name as a length byte and ASCII. The caller validates the names. */
+export function readNames(reader: ByteReader): readonly string[] {
+  const names: string[] = [];
+  for (let left = reader.u8(); left > 0 && !reader.failed; left--) {
+    names.push(decodeUtf8(reader.bytes, reader.take(reader.u8()), reader.at) ?? '');
   }
+  return names;
 }

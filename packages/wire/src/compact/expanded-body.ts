@@ -12,7 +12,7 @@ import {
   writeLoggedCall,
   writeRun,
 } from '@kimberlite/kernel';
-import { compactMarker } from './shapes.ts';
+import { compactMarker } from './marker.ts';
 
 // From protocol version 4, the primary logs a request whose mutations it has run as:
 //   `compactMarker` · `expandedTag` · length u32 · an ordinary body with the other commands · an item for each command

@@ -1,10 +1,9 @@
-import { commandsPerRequestMax, ok, type Result } from '@kimberlite/base';
-import { CallReader, type ParsedCommand, PackedFields, type PreparedShape, type RowCommand } from '@kimberlite/kernel';
+import { commandsPerRequestMax, features, ok, type Result } from '@kimberlite/base';
+import { CallReader, type ParsedCommand, type PreparedShape } from '@kimberlite/kernel';
 import { unpackViews } from '../encoding/msgpack.ts';
+import { type Heading, readHeading, readRowCommand } from '../version-2/read-calls.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 import { ByteReader } from './byte-reader.ts';
-import { checkCells } from './cells.ts';
-import { readRowOptions } from './row-options.ts';
 import {
   headingId,
   isChainedCall,
@@ -14,7 +13,7 @@ import {
   shapedTag,
   shapedValuesAt,
 } from './shaped-calls.ts';
-import { compactMarker, type Heading, headingBytes, isCompact, readHeading } from './shapes.ts';
+import { compactMarker, isCompact } from './marker.ts';
 import { SlabWriter } from './slab-writer.ts';
 
 // A compact request body is `compactMarker` and 1 to `commandsPerRequestMax` commands, each in one of these forms:
@@ -35,23 +34,7 @@ const chainTag = 4;
 /** Bytes that a compact body adds to a MessagePack command. */
 export const msgpackItemBytes = 5;
 
-/** The newest headings that a command is compared with. An older one is written again. */
-const headingsSearchedMax = 16;
-
 const bodies = new SlabWriter();
-
-function hasSameHeading(a: Uint8Array, b: Uint8Array): boolean {
-  for (let i = headingBytes(a) - 1; i > 0; i--) if (a[i] !== b[i]) return false;
-  return true;
-}
-
-/** The index of the command's heading, or -1 after adding it. */
-function findOrAddHeading(headings: Uint8Array[], command: Uint8Array): number {
-  const oldest = Math.max(0, headings.length - headingsSearchedMax);
-  for (let i = headings.length - 1; i >= oldest; i--) if (hasSameHeading(command, headings[i] as Uint8Array)) return i;
-  headings.push(command);
-  return -1;
-}
 
 /** The index of a shaped call's heading, or -1 after adding it. */
 function findOrAddShapes(ids: number[], call: Uint8Array): number {
@@ -61,22 +44,16 @@ function findOrAddShapes(ids: number[], call: Uint8Array): number {
   return index;
 }
 
-/** Joins commands from `encodeShapedCommand`, `encodeCompactCommand` and `encodeCommand`. */
+/** Joins encoded commands of any form. */
 export function joinCompactBody(commands: readonly Uint8Array[]): Uint8Array {
-  const headings: Uint8Array[] = [];
   const shapeIds: number[] = [];
   const repeats: number[] = [];
   let bytesMax = 2;
   for (const command of commands) {
-    const hasShapes = isShaped(command);
-    const repeat = hasShapes
-      ? findOrAddShapes(shapeIds, command)
-      : isCompact(command)
-        ? findOrAddHeading(headings, command)
-        : -1;
+    const repeat = isShaped(command) ? findOrAddShapes(shapeIds, command) : -1;
     repeats.push(repeat);
     bytesMax += msgpackItemBytes + command.length;
-    if (repeat >= 0) bytesMax -= hasShapes ? shapedValuesAt(command) : headingBytes(command);
+    if (repeat >= 0) bytesMax -= shapedValuesAt(command);
   }
   bodies.begin(bytesMax);
   bodies.u8(compactMarker);
@@ -90,9 +67,9 @@ function writeItem(command: Uint8Array, repeat: number): void {
   let from = 0;
   if (hasShapes && isChainedCall(command)) bodies.u8(chainTag);
   if (repeat >= 0) {
-    bodies.u8(hasShapes ? repeatShapesTag : repeatTag);
+    bodies.u8(repeatShapesTag);
     bodies.u16(repeat);
-    from = hasShapes ? shapedValuesAt(command) : headingBytes(command);
+    from = shapedValuesAt(command);
   } else if (hasShapes) {
     bodies.u8(shapesTag);
     from = shapedHeadingAt;
@@ -130,38 +107,10 @@ const shapeHeapBytesPerByte = 16;
 const itemHeapBytes = 400;
 const decodedHeapBytesPerByte = 32;
 
-function readFields(reader: ByteReader, data: DataView, names: readonly string[]): PackedFields {
-  const fields = new PackedFields(names, reader.bytes, data, reader.at);
-  checkCells(reader, names.length);
-  return fields;
-}
-
-function readRowCommand(
-  reader: ByteReader,
-  data: DataView,
-  { tenantId, shape }: Heading,
-): RowCommand<PackedFields> | null {
-  const { kind: type, table } = shape;
-  if (type === 'Get') return null;
-  const options = readRowOptions(reader, type);
-  const fields = readFields(reader, data, shape.names);
-  let command: RowCommand<PackedFields>;
-  if (type === 'Update') command = { type, tenantId, table, key: fields, set: readFields(reader, data, shape.others) };
-  else if (type === 'Delete') command = { type, tenantId, table, key: fields };
-  else command = { type, tenantId, table, row: fields };
-  if (reader.failed) return null;
-  return options === null ? command : Object.assign(command, options);
-}
-
 /** Deterministic, and never throws. */
-export function readCompactBody(
-  body: Uint8Array,
-  allowsShapes = true,
-  valuesMax = Number.POSITIVE_INFINITY,
-  allowsTypes = true,
-): Result<CompactBody, WireError> {
+export function readCompactBody(body: Uint8Array, version: number, valuesMax: number): Result<CompactBody, WireError> {
   const data = new DataView(body.buffer, body.byteOffset, body.length);
-  const calls = allowsShapes && isShaped(body) ? new CallReader(body, data) : null;
+  const calls = version >= features['shaped-calls'] && isShaped(body) ? new CallReader(body, data) : null;
   const reader = new ByteReader(body, calls === null ? 1 : 2);
   const shapeLists: (readonly PreparedShape[])[] = [];
   const headings: Heading[] = [];
@@ -183,7 +132,7 @@ export function readCompactBody(
     if (calls !== null && (tag === shapesTag || tag === repeatShapesTag)) {
       const from = reader.at;
       const shapes = tag === shapesTag ? readShapes(reader) : shapeLists[reader.u16()];
-      if (!allowsTypes && shapes?.some(({ types }) => types !== undefined)) return malformed();
+      if (tag === shapesTag && shapes?.some(({ since }) => since > version)) return malformed();
       if (shapes && tag === shapesTag) calls.countDefinitions(shapes.length);
       const command = shapes && !reader.failed ? calls.readCommand(shapes, reader.at) : null;
       if (!shapes || command === null) return malformed();
@@ -205,13 +154,14 @@ export function readCompactBody(
       commands.push(new Unvalidated(unpacked.value.value));
       continue;
     }
+    const start = reader.at;
     const heading = tag === repeatTag ? headings[reader.u16()] : tag === compactMarker ? readHeading(reader) : null;
-    const command = heading ? readRowCommand(reader, data, heading) : null;
-    if (!heading || command === null) return malformed();
-    if (tag === compactMarker) {
+    if (heading && tag === compactMarker) {
       headings.push(heading);
-      heapBytes += shapeHeapBytesPerByte * heading.shape.encoded.length;
+      heapBytes += shapeHeapBytesPerByte * (reader.at - start);
     }
+    const command = heading && readRowCommand(reader, data, heading);
+    if (!command) return malformed();
     heapBytes += commandHeapBytes;
     commands.push(command);
   }

@@ -1,13 +1,12 @@
 import { ok, type Result } from '@kimberlite/base';
-import { type Cell, type ColumnType, columnTypes, type Row, type Value } from '@kimberlite/kernel';
+import { type Cell, type ColumnType, columnTypes, isSelectable, type Row, type Value } from '@kimberlite/kernel';
 import type { TypedAnswer } from '../client/answers.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 import { ByteReader } from './byte-reader.ts';
-import { readCell } from './cells.ts';
-import { isSelectable, readNames } from './name-lists.ts';
+import { readCell, readNames } from './cells.ts';
 import { ParseCache } from './parse-cache.ts';
 
-// The answer to a compact Get by primary key:
+// The answer to a read by primary key:
 //   `compactMarker` · length of the columns u16 · columns · position i64 · timestamp i64 · a cell per column
 // The columns are a list of names, then each one's index in `columnTypes` as a byte. There are none if no row was found. A json cell is its text.
 

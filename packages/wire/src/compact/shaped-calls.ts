@@ -1,7 +1,16 @@
-import { CallReader, CallWriter, type PreparedShape, prepareShape, type Query } from '@kimberlite/kernel';
-import { ByteReader } from './byte-reader.ts';
+import { features } from '@kimberlite/base';
+import {
+  CallReader,
+  CallWriter,
+  type Expecting,
+  type KeyRead,
+  type PreparedShape,
+  prepareShape,
+  type Query,
+} from '@kimberlite/kernel';
+import { type ByteReader, viewOf } from './byte-reader.ts';
 import { ParseCache } from './parse-cache.ts';
-import { compactMarker } from './shapes.ts';
+import { compactMarker } from './marker.ts';
 import { SlabWriter } from './slab-writer.ts';
 
 // From protocol version 3, every data command can be sent as a shape and packed values (see kernel/src/shapes). Until it joins
@@ -43,26 +52,48 @@ const calls = new SlabWriter();
 let isWriting = false;
 
 /**
- * Encodes an unvalidated data command for `joinCommands`, or returns null if it is invalid or has no shape. The result may
- * be sent only while protocol version 3 or later is in force. Never throws.
+ * Encodes an unvalidated data command for `joinCommands`, or returns null if it is invalid or has no shape. Never throws.
  * @param idempotencyId Replaces the command's own.
  * @param takesWhere If false, a command with conditions yields null.
+ * @param version A protocol version that is in force. The default is the first one with shapes.
  */
-export function encodeShapedCommand(command: unknown, idempotencyId?: string, takesWhere = true): Uint8Array | null {
-  return encodeShaped(command, false, idempotencyId, takesWhere);
-}
+export const encodeShapedCommand = (
+  command: unknown,
+  idempotencyId?: string,
+  takesWhere = true,
+  version?: number,
+): Uint8Array | null => encodeShaped(command, 'command', version, idempotencyId, takesWhere);
 
 /** The same for the body of a query. */
-export function encodeShapedQuery(query: unknown): Uint8Array | null {
-  return encodeShaped(query, true, undefined, true);
-}
+export const encodeShapedQuery = (query: unknown, version?: number): Uint8Array | null =>
+  encodeShaped(query, 'query', version);
 
-function encodeShaped(call: unknown, isQuery: boolean, id: string | undefined, takesWhere: boolean): Uint8Array | null {
+/** The same for the query that `keyQuery` builds from these arguments. It needs protocol version 4. */
+export const encodeShapedGet = (
+  tenantId: number,
+  table: string,
+  key: object,
+  select?: readonly string[],
+): Uint8Array | null => encodeShaped({ tenantId, table, key, select }, 'get', features['all-shapes']);
+
+function encodeShaped(
+  call: unknown,
+  kind: 'command' | 'query' | 'get',
+  version = 0,
+  id?: string,
+  takesWhere = true,
+): Uint8Array | null {
   if (isWriting) return null;
   isWriting = true;
   try {
-    const heading = isQuery ? callWriter.writeQuery(call) : callWriter.writeCommand(call, id, takesWhere);
-    if (heading === null) return null;
+    const isQuery = kind !== 'command';
+    const heading = !isQuery
+      ? callWriter.writeCommand(call, id, takesWhere)
+      : kind === 'get'
+        ? callWriter.writeGet(call)
+        : callWriter.writeQuery(call);
+    if (heading === null || (callWriter.since > version && callWriter.since > leastVersion(call as Expecting)))
+      return null;
     const { values } = callWriter;
     calls.begin(shapedHeadingAt + heading.bytes.length + values.length);
     calls.u8(compactMarker);
@@ -84,6 +115,10 @@ function encodeShaped(call: unknown, isQuery: boolean, id: string | undefined, t
   }
 }
 
+/** A call with `types` needs their version in any form. */
+const leastVersion = ({ types }: Expecting): number =>
+  types === undefined ? features['shaped-calls'] : features.definitions;
+
 const preparedShapes = /* @__PURE__ */ new ParseCache(prepareShape);
 
 /** Reads and validates the shapes of a heading. Null if it is malformed. */
@@ -99,11 +134,11 @@ export function readShapes(reader: ByteReader): readonly PreparedShape[] | null 
 }
 
 /** Reads and validates the body of a shaped query. Null if it is malformed. Never throws. */
-export function readShapedQuery(body: Uint8Array): Query | null {
-  const reader = new ByteReader(body, 2);
+export function readShapedQuery(body: Uint8Array): Query | KeyRead | null {
+  const { reader, data } = viewOf(body, 2);
   const shapes = readShapes(reader);
   if (shapes === null || reader.failed) return null;
-  const values = new CallReader(body, new DataView(body.buffer, body.byteOffset, body.length));
-  const query = values.readQuery(shapes, reader.at);
-  return values.at === body.length ? query : null;
+  const values = new CallReader(reader.bytes, data);
+  const query = shapes[0]?.type === 'Get' ? values.readGet(shapes, reader.at) : values.readQuery(shapes, reader.at);
+  return values.at === reader.bytes.length ? query : null;
 }

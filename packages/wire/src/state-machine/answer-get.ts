@@ -5,16 +5,16 @@ import {
   columnTypes,
   findPackedRow,
   type KernelState,
+  type KeyRead,
   type PackedRowRead,
   type RowView,
 } from '@kimberlite/kernel';
 import { sentType } from '../client/sent-type.ts';
 import { cellBytesMax, writeCell } from '../compact/cells.ts';
-import type { CompactGet } from '../compact/key-query.ts';
-import { compactMarker } from '../compact/shapes.ts';
+import { compactMarker } from '../compact/marker.ts';
 import { SlabWriter } from '../compact/slab-writer.ts';
 
-// Answers a compact Get by copying the row's stored cells. compact/row-answer.ts has the layout.
+// Answers a read by key by copying the row's stored cells. compact/row-answer.ts has the layout.
 
 type Table = PackedRowRead['table'];
 
@@ -29,7 +29,7 @@ const fixedBytes = 19;
 const writer = new SlabWriter();
 
 /** The places of the columns to show. Null if `select` names an unknown one. */
-function shownPlaces({ columns, places }: Table, select: readonly string[]): readonly number[] | null {
+function shownPlaces({ columns, places }: Table, select: readonly string[] = []): readonly number[] | null {
   const shown: number[] = [];
   if (select.length === 0) {
     for (let place = 0; place < columns.length; place++) if (columns[place]?.name !== '') shown.push(place);
@@ -85,9 +85,9 @@ function writeColumns(table: Table, shown: readonly number[]): void {
 }
 
 /** Null unless the Get names a whole primary key and known columns of a table; the kernel's `query` handles the rest. */
-export function answerGet(state: KernelState, { tenantId, shape, key }: CompactGet): Uint8Array | null {
-  const found = findPackedRow(state, tenantId, shape.table, key);
-  const selected = found === undefined ? null : shownPlaces(found.table, shape.others);
+export function answerGet(state: KernelState, { tenantId, table: name, key, select }: KeyRead): Uint8Array | null {
+  const found = findPackedRow(state, tenantId, name, key);
+  const selected = found === undefined ? null : shownPlaces(found.table, select);
   if (found === undefined || selected === null) return null;
   const { table, row } = found;
   const shown = row === null ? [] : selected;

@@ -1,4 +1,4 @@
-import { err, ok, replyBytesMax } from '@kimberlite/base';
+import { err, ok, replyBytesMax, type Result } from '@kimberlite/base';
 import {
   answerTypes,
   foldingOf,
@@ -14,10 +14,8 @@ import {
 import type { Present, RunningQuery } from '@kimberlite/vsr';
 import { relatedQueryDenial } from '../access/related-tables.ts';
 import { encodeQueryAnswer, packAnswer, tooLarge } from '../client/answers.ts';
-import { decodeQuery } from '../client/commands.ts';
-import { readCompactGet } from '../compact/key-query.ts';
-import { isShaped } from '../compact/shaped-calls.ts';
-import { isCompact } from '../compact/shapes.ts';
+import { decodeQuery, readBinaryQuery } from '../client/commands.ts';
+import { isCompact } from '../compact/marker.ts';
 import { answerGet } from './answer-get.ts';
 
 // Reads outside the log. The replica measures their work in entries, each worth about a lookup by key.
@@ -77,6 +75,13 @@ class TableQuery implements RunningQuery {
   }
 }
 
+function validQuery(body: Uint8Array): Result<Query, KernelError> {
+  const decoded = decodeQuery(body);
+  if (decoded.ok) return validateQuery(decoded.value);
+  const message = `The query cannot be read: ${decoded.error.message}.`;
+  return err({ code: 'InvalidCommand', message, retryable: false, path: '' });
+}
+
 /** Answers a read by primary key or an invalid query at once, and prepares any other. */
 export function startQuery(
   state: KernelState,
@@ -86,18 +91,14 @@ export function startQuery(
 ): Uint8Array | RunningQuery {
   const laterCommands = present === undefined ? 0 : Math.min(present.state.position - state.position, laterCommandsMax);
   present?.examined(Math.floor(body.length / bytesPerEntry + laterCommands / laterCommandsPerEntry));
-  const get = isCompact(body) && !isShaped(body) ? readCompactGet(body) : null;
-  const direct = get === null ? null : answerGet(state, get);
+  const read = isCompact(body) ? readBinaryQuery(body) : null;
+  const isGet = read !== null && 'key' in read;
+  const direct = isGet ? answerGet(state, read) : null;
   if (direct !== null) {
     present?.examined(getEntries);
     return direct;
   }
-  const decoded = decodeQuery(body);
-  if (!decoded.ok) {
-    const message = `The query cannot be read: ${decoded.error.message}.`;
-    return encodeQueryAnswer(err<KernelError>({ code: 'InvalidCommand', message, retryable: false, path: '' }));
-  }
-  const valid = isShaped(body) ? ok(decoded.value as Query) : validateQuery(decoded.value);
+  const valid = read === null || isGet ? validQuery(body) : ok(read);
   if (!valid.ok) return encodeQueryAnswer(valid);
   // The schema may have gained a reference since the query was admitted.
   const message = present?.caller === undefined ? null : relatedQueryDenial(present.caller, valid.value, state);

@@ -52,7 +52,7 @@ import type { ChangeFeed } from '../client/change-feed.ts';
 import { changeFeed } from './kernel-change-feed.ts';
 import { encodeOutcomeRun } from '../compact/outcome-run.ts';
 import { isShaped } from '../compact/shaped-calls.ts';
-import { isCompact } from '../compact/shapes.ts';
+import { isCompact } from '../compact/marker.ts';
 import { type HeapModel, kernelHeapModel } from './heap-model.ts';
 import { applyFirstCommand, firstCommand } from './finish-restore.ts';
 import { pack } from '../encoding/msgpack.ts';

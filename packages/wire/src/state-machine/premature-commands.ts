@@ -12,7 +12,7 @@ import { decodeCommands } from '../client/commands.ts';
 import { explainRejection, newestFeature } from '../client/missing-feature.ts';
 import { encodeOutcomes } from '../client/outcomes.ts';
 import { isShaped } from '../compact/shaped-calls.ts';
-import { isCompact } from '../compact/shapes.ts';
+import { isCompact } from '../compact/marker.ts';
 
 // Every replica rejects a command of a protocol version that is not in force, and stores the error of a release that does
 // not know it. Only the reply that the primary sends gives the real reason.

@@ -20,13 +20,7 @@ export type Logged = Pick<Body<Result<Parsed, KernelError>>, 'commands' | 'chain
 
 /** Decodes a request, and validates each command by the protocol version in force. */
 function readOrdinary({ body, client }: Request, version: number): Result<Logged, WireError> {
-  const decoded = decodeBody(
-    body,
-    isInForce('compact-requests', version),
-    isInForce('shaped-calls', version),
-    undefined,
-    isInForce('definitions', version),
-  );
+  const decoded = decodeBody(body, version);
   if (!decoded.ok) return decoded;
   const items = decoded.value.commands;
   const chained = isInForce('chained-commands', version) ? chainsOf(decoded.value) : undefined;
