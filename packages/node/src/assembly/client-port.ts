@@ -71,6 +71,7 @@ export function createClientNetwork(node: NodeAssembly, access: OriginCheck, bud
     queueBytesTotalMax: clientQueueBytesTotal,
     inputs: node.inputs,
     congested: () => keepHeartbeat(node),
+    accepted: () => node.timers.deferred.noteAccepted(),
     opened: (connection) => node.host.clientOpened(connection),
     authenticated: (connection, credentials) => node.host.access.authenticated(connection, credentials),
     receive: (connection, frame) => node.host.receiveClientInSteps(connection, frame),

@@ -1,4 +1,5 @@
 import type { HostTimer, Timers } from '@kimberlite/host';
+import { DeferredWork } from './deferred-work.ts';
 
 /** Timers of background work. They wait a little for the process to wake anyway, which costs more than most of the work. */
 const backgroundTimers: readonly HostTimer[] = ['ping', 'audit', 'scrub'];
@@ -27,6 +28,7 @@ interface Allowance {
  * arrived during a process stall are handled before the timeout (pitfall 28: a timeout despite heartbeats).
  */
 export class NodeTimers implements Timers {
+  readonly deferred: DeferredWork = new DeferredWork();
   private readonly armed = new Map<HostTimer, Armed>();
   private readonly fired: (timer: HostTimer) => void;
   private readonly allowances = new Map<HostTimer, readonly Allowance[]>();
@@ -61,7 +63,7 @@ export class NodeTimers implements Timers {
     // `setTimeout` waits at least a millisecond, which would dominate work that continues in the next iteration.
     if (delayMs > 0)
       armed.timeout = setTimeout(this.wake, delayMs + (isBackground ? backgroundSlackMs : 0), timer, armed);
-    else setImmediate(this.fire, timer, armed);
+    else this.defer(() => this.fire(timer, armed));
   };
 
   private readonly wake = (timer: HostTimer, armed: Armed): void => {
@@ -128,9 +130,7 @@ export class NodeTimers implements Timers {
   };
 
   /** Runs after every ready socket has been read, so that the requests of one event-loop iteration share a prepare. */
-  readonly defer = (callback: () => void): void => {
-    setImmediate(callback);
-  };
+  readonly defer: Timers['defer'] = this.deferred.add;
 
   close(): void {
     this.closed = true;

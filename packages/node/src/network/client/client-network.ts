@@ -65,6 +65,8 @@ export interface ClientNetworkOptions {
   readonly inputs: InputScheduler;
   /** Called while sockets are being read, which alone can delay timers. */
   readonly congested?: () => void;
+  /** Called for each TCP connection. */
+  readonly accepted?: () => void;
   readonly closed: (connection: ConnectionId) => void;
   readonly logger: Logger;
   readonly metrics: NodeMetrics;
@@ -105,6 +107,7 @@ export class ClientNetwork implements Clients {
     options.tls?.protect(server, 'client', options.budget);
     options.budget.guard(server);
     limitPipelining(server, pipelinedMax.client, options.congested);
+    server.on('connection', () => options.accepted?.());
     server.on('request', options.request);
     server.on('upgrade', (request, socket, head) => this.enqueue(socket, () => this.route({ request, socket, head })));
     this.server = server;
