@@ -92,6 +92,8 @@ export const features = {
   'live-rounds': 4,
   /** A refusal gives the index of its invalid command, and a premature command's rejection gives `neededRelease`. */
   'coded-refusals': 4,
+  /** A status reply says whether its sender is certainly the primary. */
+  'leading-status': 4,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

@@ -2,7 +2,7 @@ import { randomFloat, seedRandom } from '@kimberlite/base';
 import { expect, it } from 'vitest';
 import { tickMs, waitTickMs } from '../src/session/limits.ts';
 import { DistantCluster } from './distant-cluster.ts';
-import { Bench } from './scripted-server.ts';
+import { Bench, statusOf } from './scripted-server.ts';
 
 /** Waits for the reply to one call, and returns whether the client asked for a status or dialled meanwhile. */
 function probesWithin(bench: Bench, waitMs: number): boolean {
@@ -112,4 +112,34 @@ it('a client whose handshakes keep timing out abandons fewer of them', () => {
   issue({ type: 'linearizable' });
   cluster.run(20_000);
   expect(cluster.dials.length).toBeLessThan(16);
+});
+
+it('a slow primary that confirms its role causes no dial, until it stops confirming', () => {
+  const bench = new Bench();
+  bench.protocolVersion = 4;
+  bench.open();
+  bench.command('a');
+  bench.flush();
+  const { connection } = bench.take();
+  bench.dials = [];
+  bench.asked.length = 0;
+  for (let i = 0; i < 100; i++) {
+    bench.tick(50);
+    if (bench.asked.splice(0).length > 0)
+      bench.deliver(connection, [{ ...statusOf(0, bench.members), isLeading: true }]);
+  }
+  expect(bench.dials).toEqual([]);
+  bench.tick(2100);
+  expect(bench.dials).not.toEqual([]);
+});
+
+it('a dial does not time out while it waits behind others of its process', () => {
+  let isQueued = true;
+  const bench = new Bench({}, undefined, { isDialQueued: () => isQueued });
+  bench.flush();
+  bench.tick(4000);
+  expect(bench.dials).toHaveLength(1);
+  isQueued = false;
+  bench.tick(1100);
+  expect(bench.dials).toHaveLength(2);
 });

@@ -156,3 +156,16 @@ test.each(['primary', 'backup'])('a %s whose disk hangs does not count towards t
   hosts.run(2_000);
   expect(clusterHealth(hosts.rows())).toEqual(healthy);
 });
+
+test('only a primary with fresh replies from its quorum confirms its role, to clients that can parse that', () => {
+  const hosts = new Hosts();
+  const leading = (version = 4) =>
+    hosts.statuses(version).flatMap(({ row, isLeading }) => (isLeading ? [row.replica] : []));
+  hosts.send(write);
+  hosts.run(10);
+  expect(leading()).toEqual([hosts.primary]);
+  expect(leading(3)).toEqual([]);
+  hosts.drops = () => true;
+  hosts.run(160);
+  expect(leading()).toEqual([]);
+});

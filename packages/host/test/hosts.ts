@@ -101,12 +101,16 @@ export class Hosts {
 
   /** Every replica's status row, as a client of that version receives it. */
   rows(version = ownVersions.newest) {
+    return this.statuses(version).map(({ row }) => row);
+  }
+
+  statuses(version = ownVersions.newest) {
     for (const replica of this.all.keys()) {
       this.connect(version, replica);
       this.post({ type: 'status' }, replica);
     }
     this.run(1);
-    return this.received.splice(0).flatMap((message) => (message.type === 'status' ? [message.row] : []));
+    return this.received.splice(0).filter((message) => message.type === 'status');
   }
 
   private post(message: object, replica = this.primary): void {

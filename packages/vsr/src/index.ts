@@ -9,7 +9,7 @@ export { MemoryDamage } from './divergence/quarantine.ts';
 export { type Divergence, type QuarantineCause, trustedState } from './divergence/state.ts';
 export { markOfApplied, ReplayMismatch, type StateMark } from './divergence/state-marks.ts';
 export { encodeReplica, hashReplica } from './encode-replica.ts';
-export { hearsOthers, isCaughtUp } from './failure-detection/reachability.ts';
+export { hearsOthers, isCaughtUp, isLeading } from './failure-detection/reachability.ts';
 export { Preview } from './preview.ts';
 export { decodeBatch, encodeBatch } from './protocol/batch.ts';
 export type * from './protocol/client-messages.ts';

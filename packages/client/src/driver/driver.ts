@@ -103,6 +103,7 @@ export class Driver {
         random: seedRandom(seed),
         timing,
         forwarding: true,
+        isDialQueued: platform.isDialQueued,
         nearest: true,
         credentials: tokens,
         requiresTls,

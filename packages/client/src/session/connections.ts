@@ -29,6 +29,8 @@ export class Link extends MeasuredLink {
   repliedMs: number = this.receivedMs;
   /** When the first call since that reply was sent, even if its caller has given up; infinity if none was. */
   unansweredMs: number = Infinity;
+  /** When its node last confirmed that it is the primary, if it has sent no reply to a call since. */
+  leadingMs: number = -Infinity;
   /** When it stopped taking new calls because a newer token arrived. */
   outdatedMs?: number;
 }
@@ -320,6 +322,7 @@ export class Connections {
   #checkScout(nowMs: number): void {
     const { scout, known } = this;
     if (scout === null || scout.phase === 'ready') return;
+    scout.excuseQueueing(nowMs);
     // The timeout restarts when the socket opens. Dropping it then would waste the work done at both ends.
     const waitedMs = nowMs - scout.receivedMs;
     // A scout gets less time if it blocks a dial to the primary, or its address is probably unreachable.

@@ -4,7 +4,7 @@ import type { Credential } from './credentials.ts';
 import type { ConnectionNumber, SessionOptions, SessionOutput } from './session-types.ts';
 
 export type Welcome = Extract<ServerMessage, { type: 'welcome' }>;
-export type LinkOptions = Pick<SessionOptions, 'codec' | 'credentials'>;
+export type LinkOptions = Pick<SessionOptions, 'codec' | 'credentials' | 'isDialQueued'>;
 export type EmitLinkOutput = (output: Extract<SessionOutput, { type: 'connect' | 'disconnect' | 'send' }>) => void;
 
 /** Round trips kept. Noise only ever adds time, so the shortest of them is the distance. */
@@ -60,6 +60,11 @@ export class MeasuredLink {
 
   close(): void {
     this.#emit({ type: 'disconnect', connection: this.number });
+  }
+
+  /** Restarts the handshake's timeout while it may be waiting behind others of this process. */
+  excuseQueueing(nowMs: number): void {
+    if (this.welcome === null && this.#options.isDialQueued?.(this.endpoint)) this.receivedMs = nowMs;
   }
 
   /** Returns false, and sends nothing, if there is no usable token. */

@@ -46,12 +46,14 @@ function onMessage(state: SessionState, link: Link, message: ServerMessage, nowM
       if (state.links.learn(message.view, message.primary)) restartSending(state);
       return;
     case 'reply':
+      link.leadingMs = -Infinity;
       return onReply(state, link, message.reply, nowMs);
     case 'error':
       return onError(state, link, message, nowMs);
     case 'notice':
       return onNotice(state, message);
     case 'status':
+      if (message.isLeading) link.leadingMs = nowMs;
       state.links.onStatus(link, message.row, nowMs);
       if (message.row.cluster === state.links.cluster) state.version.learn(message.row.versionInForce);
       return state.policy.learn(message.row.epoch, message.row.members);

@@ -32,6 +32,8 @@ export interface SessionOptions {
    * @default false
    */
   readonly forwarding?: boolean;
+  /** Whether the transport is queueing dials to this endpoint, and the endpoint is answering them. */
+  readonly isDialQueued?: ((endpoint: string) => boolean) | undefined;
   /**
    * Whether to measure round trips, and read from the nearest healthy replica where any replica may answer.
    * @default false

@@ -1,4 +1,4 @@
-import { unreachable } from '@kimberlite/base';
+import { isInForce, unreachable } from '@kimberlite/base';
 import { failure } from './failure.ts';
 import { expire, giveUp, requireToken } from './give-up.ts';
 import { idleTickMs, restTickMs, stallMs, tickMs, waitTickMs } from './limits.ts';
@@ -11,6 +11,8 @@ import { createSessionState, restartSending, type SessionState } from './session
 import type { ClientSession, SessionInput, SessionOptions, SessionOutput, SessionView } from './session-types.ts';
 
 const empty: readonly SessionOutput[] = [];
+/** The part of the silence timeout after which the client asks whether its node still leads. */
+const askShare = 0.6;
 const closedText = 'The client was closed.';
 
 /**
@@ -134,7 +136,7 @@ export class Session implements ClientSession {
     flight.roundTripMs = links.active?.roundTripMs ?? 0;
     if (links.retireOutdated(nowMs)) sender.loseWire();
     if (calls.size === 0) links.releaseQuiet();
-    const isFailing = isActiveFailing(state, nowMs);
+    const isFailing = checkActive(state, nowMs);
     if (links.maintain(nowMs, isFailing, isFailing && flight.hasWeakQuery())) restartSending(state);
     sender.loseLate(nowMs);
     if (state.version.shouldAsk(links.active?.version ?? 0, nowMs)) links.askStatus(nowMs);
@@ -157,19 +159,23 @@ function onlyAwaitsReplies({ calls, links, refusals }: SessionState, nowMs: numb
   return calls.nextDeadlineMs > nowMs + 2 * waitTickMs;
 }
 
-/** Whether the active connection is missing, refuses calls, or is silent with calls in flight. */
-function isActiveFailing(
-  { links, refusals, timing, sender, flight, listenedMs }: SessionState,
-  nowMs: number,
-): boolean {
+/** Probes a slow primary. Returns whether the active connection is missing, refuses calls, or is silent with calls in flight. */
+function checkActive({ links, refusals, timing, sender, flight, listenedMs }: SessionState, nowMs: number): boolean {
   const { active } = links;
   if (active === null) return true;
   if (refusals.isNodeSpecific) return true;
-  const before = nowMs - flight.adaptedMs(timing.silenceMs, nowMs);
-  if (active.repliedMs >= before) return false;
+  const silenceMs = flight.adaptedMs(timing.silenceMs, nowMs);
   // A saturated process must not blame the node: the extra connections would only slow both down further.
-  if (listenedMs < timing.silenceMs) return false;
-  return Math.min(active.unansweredMs, sender.registrationSentMs ?? nowMs, flight.oldestSentMs()) < before;
+  if (listenedMs < askShare * timing.silenceMs) return false;
+  const waitingMs = Math.min(active.unansweredMs, sender.registrationSentMs ?? nowMs, flight.oldestSentMs());
+  const silentMs = nowMs - Math.max(active.repliedMs, waitingMs);
+  if (silentMs <= askShare * silenceMs) return false;
+  // Asking a slow primary whether it still leads costs far less than dialling the other nodes.
+  const isDue = nowMs - active.askedMs > (active.leadingMs < active.askedMs ? silenceMs : timing.deadLinkMs / 2);
+  if (isDue && isInForce('leading-status', active.version)) links.askStatus(nowMs);
+  // A confirmation from before the wait says nothing about it.
+  if (active.leadingMs > Math.max(waitingMs, nowMs - timing.deadLinkMs)) return false;
+  return silentMs > silenceMs && listenedMs >= timing.silenceMs;
 }
 
 function refuseClosed(input: SessionInput): readonly SessionOutput[] {

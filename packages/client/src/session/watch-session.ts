@@ -187,6 +187,7 @@ export class Watches {
     }
     if (link === null) return this.#dial(nowMs);
     link.receivedMs = Math.min(nowMs, link.receivedMs + lostMs);
+    link.excuseQueueing(nowMs);
     const quietMs = nowMs - link.receivedMs;
     if (link.welcome === null) {
       const welcomeMs = backoffMs(timing.greetingTimeoutMs, this.#unwelcomed, { doublingsMax: unwelcomedMax });

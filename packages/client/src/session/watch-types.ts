@@ -9,7 +9,8 @@ import type { CallId, SessionInput, SessionOptions, SessionOutput } from './sess
 export type WatchId = number;
 
 /** Options for {@link WatchSession}. */
-export interface WatchSessionOptions extends Pick<SessionOptions, 'credentials' | 'nearest' | 'requiresTls'> {
+export interface WatchSessionOptions
+  extends Pick<SessionOptions, 'credentials' | 'isDialQueued' | 'nearest' | 'requiresTls'> {
   readonly endpoints: readonly string[];
   /** Must differ from the id used for calls, because a node replies to each id on one connection. */
   readonly client: ClientId;

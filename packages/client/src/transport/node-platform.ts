@@ -101,7 +101,7 @@ export function nodePlatform(openStream?: () => Duplex): Platform {
   };
   const defer: Platform['defer'] = (work) => setImmediate(work);
   return {
-    dial: paceTlsDials(safely(dial, defer)),
+    ...paceTlsDials(safely(dial, defer)),
     awaitsDns: (endpoint) => URL.canParse(endpoint) && resolver.isStalled(new URL(endpoint).hostname),
     defer,
     hasher: (bytes) => hash('sha256', bytes, 'hex').slice(0, 32) as ReturnType<Hasher>,

@@ -2,9 +2,13 @@ import type { Platform, Socket } from './socket.ts';
 
 /** Unfinished TLS dials of this process, per endpoint. */
 const handshakesMax = 32;
+/** An endpoint that has completed no handshake for this long may be down. */
+const progressMs = 1_000;
 
 interface Queue {
   running: number;
+  /** When a handshake last succeeded. */
+  openedMs: number;
   readonly waiting: (() => void)[];
 }
 
@@ -13,11 +17,15 @@ interface Queue {
  * much CPU time that each misses its deadline, and so does every retry. The newest dial goes first, because it has the
  * most time left.
  */
-export function paceTlsDials(dial: Platform['dial']): Platform['dial'] {
+export function paceTlsDials(dial: Platform['dial']): Required<Pick<Platform, 'dial' | 'isDialQueued'>> {
   const queues = new Map<string, Queue>();
-  return (endpoint, listener, ca) => {
+  const isDialQueued = (endpoint: string): boolean => {
+    const queue = queues.get(endpoint);
+    return queue !== undefined && queue.waiting.length > 0 && performance.now() - queue.openedMs < progressMs;
+  };
+  const pacedDial: Platform['dial'] = (endpoint, listener, ca) => {
     if (!/^wss:/i.test(endpoint)) return dial(endpoint, listener, ca);
-    const queue = queues.get(endpoint) ?? { running: 0, waiting: [] };
+    const queue = queues.get(endpoint) ?? { running: 0, openedMs: -Infinity, waiting: [] };
     queues.set(endpoint, queue);
     let socket: Socket | undefined;
     let isHandshaking = false;
@@ -29,6 +37,7 @@ export function paceTlsDials(dial: Platform['dial']): Platform['dial'] {
       if (queue.running === 0) queues.delete(endpoint);
     };
     const onOpen = (): void => {
+      queue.openedMs = performance.now();
       release();
       listener.onOpen();
     };
@@ -55,4 +64,5 @@ export function paceTlsDials(dial: Platform['dial']): Platform['dial'] {
       close: () => socket?.close() ?? cancel(),
     };
   };
+  return { dial: pacedDial, isDialQueued };
 }

@@ -22,6 +22,8 @@ export interface Platform {
   readonly dial: (endpoint: string, listener: SocketListener, ca?: string) => Socket;
   /** Whether dials of this endpoint are stalled on a slow DNS lookup. A browser does not reveal that. */
   readonly awaitsDns: (endpoint: string) => boolean;
+  /** As in `SessionOptions`. */
+  readonly isDialQueued?: (endpoint: string) => boolean;
   /** Runs `work` after the current event-loop iteration, so that the calls of one iteration are batched. */
   readonly defer: (work: () => void) => void;
   readonly hasher: Hasher;

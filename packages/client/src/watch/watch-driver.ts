@@ -83,6 +83,7 @@ export class WatchDriver {
         timing,
         reached,
         forwarding: true,
+        isDialQueued: platform.isDialQueued,
         nearest: true,
         credentials: tokens,
         requiresTls,

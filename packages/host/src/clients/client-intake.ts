@@ -15,6 +15,7 @@ import {
   type ClientReply,
   type ClientRequest,
   type Event,
+  isLeading,
   type Replica,
   settledView,
   trustedState,
@@ -232,13 +233,18 @@ export class ClientIntake<State> {
       case 'unwatch':
         return this.watches.close(connection, message.watch);
       case 'status':
-        return this.send(connection, {
-          type: 'status',
-          row: this.access.visibleStatus(connection, this.intake.statusRow()),
-        });
+        return this.onStatus(connection);
       default:
         unreachable(message);
     }
+  }
+
+  private onStatus(connection: ConnectionId): void {
+    const { replica } = this;
+    const row = this.access.visibleStatus(connection, this.intake.statusRow());
+    const isUnderstood = isInForce('leading-status', this.connections.versionOf(connection));
+    const leads = isUnderstood && replica !== undefined && isLeading(replica, this.ports.clock.read().monotonicUs);
+    this.send(connection, { type: 'status', row, ...(leads && { isLeading: true }) });
   }
 
   private onHello(connection: ConnectionId, hello: Hello): void {

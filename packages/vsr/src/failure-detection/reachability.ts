@@ -18,6 +18,10 @@ export function hearsOthers<S>(r: Replica<S>): boolean {
   return r.status === 'normal' && r.detector.primaryHeardUs !== null && r.detector.primaryHeardUs >= sinceUs;
 }
 
+/** Whether this is a primary whose quorum has replied within most of the shortest heartbeat timeout. It is a hint, not a lease. */
+export const isLeading = <S>(r: Replica<S>, nowUs: number): boolean =>
+  isNormalPrimary(r) && heardSince(r, nowUs - 0.75 * r.timing.heartbeatTimeoutFloorMs * 1000) >= r.quorums.replication;
+
 /** Whether the replica recently had all commits applied. One that can receive but not send may lag forever. */
 export function isCaughtUp<S>(r: Replica<S>): boolean {
   if (isNormalPrimary(r)) return r.applied === r.commit;

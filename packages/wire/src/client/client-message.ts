@@ -211,7 +211,8 @@ export type ServerMessage =
   /** Ends a round: the last result that was sent for each live query of the set holds at `position`. Since protocol version 4. */
   | { readonly type: 'live-round'; readonly set: number; readonly position: number }
   | WatchEnded
-  | { readonly type: 'status'; readonly row: StatusRow }
+  /** `isLeading`: the sender is the primary, and had replies from a quorum too recently for another to have been elected. */
+  | { readonly type: 'status'; readonly row: StatusRow; readonly isLeading?: boolean }
   /** An unsolicited notice, delivered at most once. */
   | { readonly type: 'notice'; readonly position: number; readonly notice: string; readonly message: string }
   /** The last message before the node closes the connection. */

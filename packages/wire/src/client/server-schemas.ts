@@ -197,7 +197,7 @@ const serverMessages = [
   welcome,
   object({ type: literal('view'), view: integer<Welcome['view']>(), primary: replica<Welcome['primary']>() }),
   object({ type: literal('reply'), reply }),
-  object({ type: literal('status'), row: statusRow }),
+  object({ type: literal('status'), row: statusRow, isLeading: optional(boolean) }),
   object({
     type: literal('changes'),
     watch: natural,
