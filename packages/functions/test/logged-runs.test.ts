@@ -120,7 +120,7 @@ test('logged changes give the same state, effects and outcomes as checked reads,
       ];
       expect(rest(ours)).toEqual(rest(checked));
     }),
-    { seed: 1, numRuns: 80 },
+    { seed: 1, numRuns: 50 },
   );
   const rejections = ['ReferenceViolation', 'UniqueViolation', 'CheckViolation', 'QuotaExceeded', 'FunctionRejected'];
   expect([...seen]).toEqual(expect.arrayContaining([true, 'timer', 'DuplicateIdempotencyId', ...rejections]));

@@ -16,10 +16,11 @@ import { columnNames, isDropped } from '../values/columns.ts';
 import { keyPart } from '../values/key.ts';
 import { PackedFields, packedEnd, packedValue } from '../values/packed-fields.ts';
 import { isJsonTag, writeJsonCell } from '../values/packed-json.ts';
-import { packedKeyPart, type RowView } from '../values/row-view.ts';
+import type { RowView } from '../values/row-view.ts';
 import { soughtCell } from '../values/sought-cell.ts';
 import type { Cell, Column, Value } from '../values/value.ts';
 import { generatedCell } from './generated-columns.ts';
+import { KeyBuilder } from '../values/key-builder.ts';
 
 // Checks a command's fields against a table, and turns them into a key or a row's value. A packed value that is already in
 // its column's stored form is copied as bytes, and any other is converted. The order of the checks decides which of several
@@ -85,6 +86,7 @@ export class FieldReader {
 const given = new FieldReader();
 /** The index of the field for each place, or -1. */
 const indexes = new Int32Array(columnPlacesMax);
+const keys = new KeyBuilder();
 
 /** The checked cells of a row, a key or an update, by place. They are valid until this object is filled again. */
 export class RowCells {
@@ -170,7 +172,7 @@ export class RowCells {
   keyOf(table: TableState, fields: PackedFields, version: number, isRow = false): string | KernelError {
     this.open(table, fields);
     const { keyPlaces, columns } = table;
-    let key = '';
+    keys.begin();
     for (let i = 0; i < keyPlaces.length; i++) {
       const place = keyPlaces[i] as number;
       const column = columns[place] as Column;
@@ -184,9 +186,10 @@ export class RowCells {
           : this.take(table, place, index, version);
       if (failure !== undefined) return failure;
       const at = this.offsets[place] as number;
-      key += at < 0 ? keyPart(column.type, false, this.cells[place] as Cell) : packedKeyPart(column, this.packed, at);
+      if (at < 0) keys.add(keyPart(column.type, false, this.cells[place] as Cell));
+      else keys.addCell(column, this.packed, at);
     }
-    return isRow || given.names.length === keyPlaces.length ? key : surplusInKey(table);
+    return isRow || given.names.length === keyPlaces.length ? keys.finish() : surplusInKey(table);
   }
 
   set(place: number, cell: Cell): void {

@@ -10,6 +10,7 @@ import type { IndexState, TableState } from '../state/state.ts';
 import type { Column, StoredRow, Value } from '../values/value.ts';
 import { packedKeyPart, RowView } from '../values/row-view.ts';
 import { SpellingSearch } from './spellings.ts';
+import { KeyBuilder } from '../values/key-builder.ts';
 
 /** The key of a row: the key parts of its primary key columns. */
 export function rowKey(table: Layout & Pick<TableState, 'keyPlaces'>, row: StoredRow): string {
@@ -26,11 +27,18 @@ export function keyPartAt(table: Layout, row: StoredRow, place: number): string 
   return keyPart(column.type, column.nullable, cellAt(table, row, place));
 }
 
+const keys = /* @__PURE__ */ new KeyBuilder();
+
 /** The joined key parts of some columns of a row. */
 export function indexPartsKey(table: Layout, places: readonly number[], row: StoredRow): string {
-  let key = '';
-  for (let i = 0; i < places.length; i++) key += keyPartAt(table, row, places[i] as number);
-  return key;
+  if (places.length === 1) return keyPartAt(table, row, places[0] as number);
+  keys.begin();
+  for (const place of places) {
+    const at = row instanceof RowView ? row.locate(place) : -1;
+    if (at < 0) keys.add(keyPartAt(table, row, place));
+    else keys.addCell(table.columns[place] as Column, (row as RowView).memory, at);
+  }
+  return keys.finish();
 }
 
 /** The key parts of a row's columns in an index. */

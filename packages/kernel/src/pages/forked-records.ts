@@ -91,7 +91,8 @@ export class ForkedRecords {
   /** Returns whether the key is new. */
   put(key: string, source: DataView, from: number): boolean {
     const sizeBytes = recordBytes(source, from);
-    if (slab.used + sizeBytes > slab.block.bytes.length) slab = { block: new Block(Math.max(slabBytes, sizeBytes)), used: 0 };
+    if (slab.used + sizeBytes > slab.block.bytes.length)
+      slab = { block: new Block(Math.max(slabBytes, sizeBytes)), used: 0 };
     const { block, used } = slab;
     slab.used += sizeBytes;
     copyRange(block.data, used, source, from, sizeBytes);

@@ -7,7 +7,7 @@ import type { Effect } from '../effect.ts';
 import type { KernelError } from '../error.ts';
 import { emptyWindow, type IdempotencyWindow } from './idempotency-window.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
-import { type Accounting, opChangeBytesMax } from '../limits.ts';
+import { type Accounting, opChangeBytesMax, tablesPerTenantMax } from '../limits.ts';
 import { dropEdit, type Edit, endEdit, newEdit, type OrderedMap } from '../collections/ordered-map.ts';
 import type { CommandResult } from '../outcome.ts';
 import type { ProjectionState } from '../derived/projection.ts';
@@ -36,6 +36,9 @@ const attributed =
     const problem = test();
     return problem && within(part, problem);
   };
+
+/** The key of the latest table with each name. Building it costs more than the lookup. */
+const tableKeys = new Map<string, Pick<TableState, 'tenantId' | 'key'>>();
 
 interface Savepoint {
   /** The edit token before it. */
@@ -231,8 +234,13 @@ export class Draft {
   table(tenantId: number, name: string): TableState | undefined {
     const last = this.lastTable;
     if (last !== undefined && last.tenantId === tenantId && last.name === name) return last;
-    const found = this.tables.get(namedKey(tenantId, name));
-    if (found !== undefined) this.lastTable = found;
+    const known = tableKeys.get(name);
+    const isKnown = known?.tenantId === tenantId;
+    const found = this.tables.get(isKnown ? known.key : namedKey(tenantId, name));
+    if (found === undefined) return undefined;
+    if (tableKeys.size === tablesPerTenantMax) tableKeys.clear();
+    if (!isKnown) tableKeys.set(found.name, { tenantId, key: found.key });
+    this.lastTable = found;
     return found;
   }
 
