@@ -36,6 +36,7 @@ export type { MigrateOptions, Migration, Schema } from './api/migrate.ts';
 export type { BackfillValue, MigrationStep } from './schema/migration-steps.ts';
 export type { WhereOf, WithOf } from './schema/query-types.ts';
 export type { InsertOf, KeyOf, RowOf, UpdateOf } from './schema/row-types.ts';
+export type { TableWrites } from './schema/table-writes.ts';
 export type { TypedReadingTable, TypedTable, TypedTransactionTable } from './schema/typed-table.ts';
 export { Database } from './api/database.ts';
 export { Table } from './api/table.ts';

@@ -17,23 +17,18 @@ import { scanRows } from '../calls/scan.ts';
 import type { Dated, Default, Fields, Found, Only, Returned, RowInput, WhereInput } from '../calls/typed-rows.ts';
 import { commandOptions, type Draft, finishCommand, moveOptions } from '../calls/write-commands.ts';
 import type {
-  Counted,
   DeleteSettings,
-  DeleteWhereSettings,
   Expiry,
-  GuardedSettings,
   IfVersion,
   InsertSettings,
-  Matched,
   MergeSettings,
   ReturningInput,
   RowSettings,
-  UpdateWhereSettings,
   WithRow,
-  WithRows,
 } from '../calls/write-types.ts';
 import { type LiveQuery, liveQuery } from '../live/live-query.ts';
 import type { LiveOptions } from '../live/live-types.ts';
+import { performWrite, TableWrites, type Untyped } from '../schema/table-writes.ts';
 import type { TableWatchOptions, Watch } from '../watch/watch.ts';
 import { tableRounds } from './table-rounds.ts';
 import { convertResult } from './write-results.ts';
@@ -44,10 +39,11 @@ type LiveInput = Omit<ScanQuery, 'at'>;
 /**
  * A handle for one table, returned by `Tenant.table`. Rows and keys are plain objects that map column names to values.
  * A failed call rejects with a {@link KimberliteError}.
- *
- * A write's result has `row`, or `rows` for several, only if you pass `returning`.
  */
-export class Table<R extends object = Row, New extends object = RowInput<R>> {
+export class Table<R extends object = Row, New extends object = RowInput<R>> extends TableWrites<
+  Untyped<R, New | Dated<New>>,
+  'client'
+> {
   /** The id of the tenant that owns the table. */
   readonly tenantId: number;
   /** The name of the table or projection. */
@@ -56,39 +52,62 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
   private readonly mapping: RowMapping | undefined;
 
   constructor(database: Executor, tenantId: number, name: string, mapping?: RowMapping) {
+    super();
     this.database = database;
     this.tenantId = tenantId;
     this.name = name;
     this.mapping = mapping;
   }
 
-  // The second overload of each released write keeps a function that returns a plain `WriteResult` assignable to it.
+  // The last overload of each of these writes keeps a function that returns a plain `WriteResult` assignable to it.
   // With overloads, the compiler compares such a function for `Names = any`, which returns no row.
 
-  /**
-   * Inserts a row. An omitted column takes its default, or null if it is nullable.
-   * @throws `DuplicateKey` if a row has that primary key.
-   * @example
-   * const { position } = await patients.insert({ id: 1, name: 'Ada' });
-   */
-  insert<const Names extends ReturningInput = never>(
+  override insert<const Names extends ReturningInput = never>(
     row: New | Dated<New>,
     options?: WriteOptions & InsertSettings<Names>,
   ): Promise<WriteResult & WithRow<Returned<R, Names>>>;
-  insert(row: New | Dated<New>, options?: WriteOptions & InsertSettings<never>): Promise<WriteResult>;
-  insert(row: New | Dated<New>, options?: WriteOptions & InsertSettings<ReturningInput>): Promise<WriteResult> {
+  override insert(row: New | Dated<New>, options?: WriteOptions & InsertSettings<never>): Promise<WriteResult>;
+  override insert(
+    row: New | Dated<New>,
+    options?: WriteOptions & InsertSettings<ReturningInput>,
+  ): Promise<WriteResult> {
     return this.writeRow({ type: 'Insert', tenantId: this.tenantId, table: this.name, row }, options);
   }
 
-  /**
-   * Inserts up to 10,000 rows: all of them or none.
-   * @throws `DuplicateKey` if a row has one of the primary keys.
-   */
-  insertMany<const Names extends ReturningInput = never>(
-    rows: readonly (New | Dated<New>)[],
-    options?: WriteOptions & InsertSettings<Names>,
-  ): Promise<WriteResult & Counted & WithRows<Returned<R, Names>>> {
-    return this.write({ type: 'InsertMany', rows }, options);
+  override update<const Names extends ReturningInput = never>(
+    key: Fields<R>,
+    set: Fields<R>,
+    options?: WriteOptions & RowSettings<Names>,
+  ): Promise<WriteResult & WithRow<Returned<R, Names>>>;
+  override update(key: Fields<R>, set: Fields<R>, options?: WriteOptions & RowSettings<never>): Promise<WriteResult>;
+  override update(
+    key: Fields<R>,
+    set: Fields<R>,
+    options?: WriteOptions & RowSettings<ReturningInput>,
+  ): Promise<WriteResult> {
+    return this.writeRow({ type: 'Update', tenantId: this.tenantId, table: this.name, key, set }, options);
+  }
+
+  override upsert<const Names extends ReturningInput = never>(
+    row: Fields<R>,
+    options: WriteOptions & MergeSettings<Names>,
+  ): Promise<WriteResult & WithRow<Returned<R, Names>>>;
+  override upsert<const Names extends ReturningInput = never>(
+    row: New | Dated<New>,
+    options?: WriteOptions & RowSettings<Names>,
+  ): Promise<WriteResult & WithRow<Returned<R, Names>>>;
+  override upsert(row: New | Dated<New>, options?: WriteOptions & RowSettings<never>): Promise<WriteResult>;
+  override upsert(row: object, options?: WriteOptions & RowSettings<ReturningInput>): Promise<WriteResult> {
+    return this.writeRow({ type: 'Upsert', tenantId: this.tenantId, table: this.name, row }, options);
+  }
+
+  override delete<const Names extends ReturningInput = never>(
+    key: Fields<R>,
+    options?: WriteOptions & DeleteSettings<Names>,
+  ): Promise<WriteResult & WithRow<Returned<R, Names>>>;
+  override delete(key: Fields<R>, options?: WriteOptions & DeleteSettings<never>): Promise<WriteResult>;
+  override delete(key: Fields<R>, options?: WriteOptions & DeleteSettings<ReturningInput>): Promise<WriteResult> {
+    return this.writeRow({ type: 'Delete', tenantId: this.tenantId, table: this.name, key }, options);
   }
 
   /**
@@ -99,114 +118,8 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
    */
   load(rows: Iterable<New | Dated<New>> | AsyncIterable<New | Dated<New>>, options?: LoadOptions): Promise<Loaded> {
     const insert = (batch: readonly object[], each: WriteOptions): Promise<WriteResult> =>
-      this.write({ type: 'InsertMany', rows: batch }, each);
+      this[performWrite]({ type: 'InsertMany', rows: batch }, each);
     return loadRows(insert, rows, options);
-  }
-
-  /**
-   * Changes some columns of an existing row. The row keeps its expiry unless the options set one.
-   * @param key Every column of the primary key.
-   * @param set The new values. It may repeat the key, which cannot change.
-   * @throws `RowNotFound` if the row does not exist, or `PreconditionFailed` if `ifVersion` does not match.
-   * @example
-   * await patients.update({ id: 1 }, { ward: 2 }, { ifVersion: position });
-   */
-  update<const Names extends ReturningInput = never>(
-    key: Fields<R>,
-    set: Fields<R>,
-    options?: WriteOptions & RowSettings<Names>,
-  ): Promise<WriteResult & WithRow<Returned<R, Names>>>;
-  update(key: Fields<R>, set: Fields<R>, options?: WriteOptions & RowSettings<never>): Promise<WriteResult>;
-  update(key: Fields<R>, set: Fields<R>, options?: WriteOptions & RowSettings<ReturningInput>): Promise<WriteResult> {
-    return this.writeRow({ type: 'Update', tenantId: this.tenantId, table: this.name, key, set }, options);
-  }
-
-  /**
-   * Atomically adds to columns of an existing row. A null counts as 0, and overflow is an error.
-   * @throws `RowNotFound` if the row does not exist, or `PreconditionFailed` if it does not match `where`.
-   * @example
-   * await accounts.increment({ id: 1 }, { balance: -30 }, { where: { balance: { gte: 30 } } });
-   */
-  increment<const Names extends ReturningInput = never>(
-    key: Fields<R>,
-    amounts: Fields<R>,
-    options?: WriteOptions & GuardedSettings<R, Names, 'add'>,
-  ): Promise<WriteResult & WithRow<Returned<R, Names>>> {
-    return this.write({ type: 'Increment', key, add: amounts }, options);
-  }
-
-  /** Like {@link increment}, but stores the lesser of each current and given value. It replaces a null. */
-  min<const Names extends ReturningInput = never>(
-    key: Fields<R>,
-    values: Fields<R>,
-    options?: WriteOptions & GuardedSettings<R, Names, 'min'>,
-  ): Promise<WriteResult & WithRow<Returned<R, Names>>> {
-    return this.write({ type: 'Increment', key, min: values }, options);
-  }
-
-  /** Like {@link increment}, but stores the greater of each current and given value. It replaces a null. */
-  max<const Names extends ReturningInput = never>(
-    key: Fields<R>,
-    values: Fields<R>,
-    options?: WriteOptions & GuardedSettings<R, Names, 'max'>,
-  ): Promise<WriteResult & WithRow<Returned<R, Names>>> {
-    return this.write({ type: 'Increment', key, max: values }, options);
-  }
-
-  /**
-   * Atomically updates up to `limit` matching rows, 10,000 by default. `{}` matches every row. The result's `more` is
-   * true if further rows matched.
-   * @example
-   * const { rows } = await jobs.updateWhere({ worker: null }, { worker: 'a' }, { limit: 1, returning: true });
-   */
-  updateWhere<const Names extends ReturningInput = never>(
-    where: WhereInput,
-    set: Fields<R>,
-    options?: WriteOptions & UpdateWhereSettings<R, Names>,
-  ): Promise<WriteResult & Matched & WithRows<Returned<R, Names>>> {
-    return this.write({ type: 'UpdateWhere', where, set }, options);
-  }
-
-  /**
-   * Inserts a row, or replaces the entire row with that primary key, including its expiry. An omitted column
-   * takes its default, not its old value, unless you pass `merge: true`.
-   * @throws `PreconditionFailed` if `ifVersion` does not match.
-   */
-  upsert<const Names extends ReturningInput = never>(
-    row: Fields<R>,
-    options: WriteOptions & MergeSettings<Names>,
-  ): Promise<WriteResult & WithRow<Returned<R, Names>>>;
-  upsert<const Names extends ReturningInput = never>(
-    row: New | Dated<New>,
-    options?: WriteOptions & RowSettings<Names>,
-  ): Promise<WriteResult & WithRow<Returned<R, Names>>>;
-  upsert(row: New | Dated<New>, options?: WriteOptions & RowSettings<never>): Promise<WriteResult>;
-  upsert(row: object, options?: WriteOptions & RowSettings<ReturningInput>): Promise<WriteResult> {
-    return this.writeRow({ type: 'Upsert', tenantId: this.tenantId, table: this.name, row }, options);
-  }
-
-  /**
-   * Deletes the row with this primary key.
-   * @throws `RowNotFound` if the row does not exist, or `PreconditionFailed` if `ifVersion` does not match.
-   */
-  delete<const Names extends ReturningInput = never>(
-    key: Fields<R>,
-    options?: WriteOptions & DeleteSettings<Names>,
-  ): Promise<WriteResult & WithRow<Returned<R, Names>>>;
-  delete(key: Fields<R>, options?: WriteOptions & DeleteSettings<never>): Promise<WriteResult>;
-  delete(key: Fields<R>, options?: WriteOptions & DeleteSettings<ReturningInput>): Promise<WriteResult> {
-    return this.writeRow({ type: 'Delete', tenantId: this.tenantId, table: this.name, key }, options);
-  }
-
-  /**
-   * Atomically deletes up to `limit` matching rows, 10,000 by default. `{}` matches every row. The result's `more` is
-   * true if further rows matched.
-   */
-  deleteWhere<const Names extends ReturningInput = never>(
-    where: WhereInput,
-    options?: WriteOptions & DeleteWhereSettings<Names>,
-  ): Promise<WriteResult & Matched & WithRows<Returned<R, Names>>> {
-    return this.write({ type: 'DeleteWhere', where }, options);
   }
 
   /**
@@ -319,14 +232,14 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> {
     options: (WriteOptions & IfVersion & Expiry<number | Date>) | undefined,
   ): Promise<Result> {
     if (this.mapping !== undefined || (options != null && ('returning' in options || 'merge' in options)))
-      return this.write(command, options);
+      return this[performWrite](command, options);
     if (options?.ifVersion !== undefined && command.type !== 'Insert') command['ifVersion'] = options.ifVersion;
     if (options?.expiresAt !== undefined && command.type !== 'Delete') command['expiresAt'] = options.expiresAt;
     if (options?.ttlMs !== undefined && command.type !== 'Delete') command['ttlMs'] = options.ttlMs;
     return this.database.exec(command as unknown as CommandInput, options) as Promise<Result>;
   }
 
-  private async write<Result>(draft: Draft, options: WriteOptions | undefined): Promise<Result> {
+  protected async [performWrite]<Result>(draft: Draft, options: WriteOptions | undefined): Promise<Result> {
     const { database, tenantId, name, mapping } = this;
     draft['tenantId'] = tenantId;
     draft['table'] = name;

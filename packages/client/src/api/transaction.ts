@@ -13,23 +13,10 @@ import type { Executor } from '../calls/executor.ts';
 import type { Timing } from '../calls/timer-types.ts';
 import type { Dated, Fields, Known, Returned, RowInput, WhereInput } from '../calls/typed-rows.ts';
 import { checkGuard, commandOptions, type Draft, finishCommand, moveOptions } from '../calls/write-commands.ts';
-import type {
-  Chained,
-  Counted,
-  DeleteSettings,
-  DeleteWhereSettings,
-  GuardedSettings,
-  InsertSettings,
-  Matched,
-  MergeSettings,
-  Pending,
-  ReturningInput,
-  RowSettings,
-  UpdateWhereSettings,
-  WithRows,
-} from '../calls/write-types.ts';
+import type { Chained, MergeSettings, ReturningInput, RowSettings } from '../calls/write-types.ts';
 import { invalidOption } from '../driver/call-options.ts';
 import type { TableDefinition } from '../schema/define-table.ts';
+import { performWrite, TableWrites, type Untyped } from '../schema/table-writes.ts';
 import type { TypedTransactionTable } from '../schema/typed-table.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { type Target, targetOf } from './target.ts';
@@ -85,11 +72,16 @@ function addCondition(recording: Recording, condition: object): void {
  * Records a transaction's writes to one table. The methods take what those of `Table` take, and can be chained. Nothing
  * is sent until the callback returns.
  */
-export class TransactionTable<R extends object = Row> {
+export class TransactionTable<R extends object = Row> extends TableWrites<
+  Untyped<R, RowInput<R> | Dated<R>>,
+  'transaction',
+  TransactionTable<R>
+> {
   private readonly target: Target;
   private readonly recording: Recording;
 
   constructor(target: Target, recording: Recording) {
+    super();
     this.target = target;
     this.recording = recording;
   }
@@ -104,98 +96,20 @@ export class TransactionTable<R extends object = Row> {
     return this;
   }
 
-  /** Inserts a row. The transaction fails if a row has that primary key. */
-  insert<const Names extends ReturningInput = never>(
-    row: RowInput<R> | Dated<R>,
-    options?: InsertSettings<Names>,
-  ): Chained<TransactionTable<R>, Returned<R, Names>, this> {
-    return this.note({ type: 'Insert', row }, options);
-  }
-
-  /** Inserts several rows, as one of the transaction's commands. */
-  insertMany<const Names extends ReturningInput = never>(
-    rows: readonly (RowInput<R> | Dated<R>)[],
-    options?: InsertSettings<Names>,
-  ): TransactionTable<R> & Pending<Counted & WithRows<Returned<R, Names>>> {
-    return this.note({ type: 'InsertMany', rows }, options);
-  }
-
-  /** Changes columns outside the primary key. The transaction fails if the row does not exist. */
-  update<const Names extends ReturningInput = never>(
-    key: Fields<R>,
-    set: Fields<R>,
-    options?: RowSettings<Names>,
-  ): Chained<TransactionTable<R>, Returned<R, Names>, this> {
-    return this.note({ type: 'Update', key, set }, options);
-  }
-
-  /** Adds to columns. The transaction fails if the row does not exist or does not match `where`. */
-  increment<const Names extends ReturningInput = never>(
-    key: Fields<R>,
-    amounts: Fields<R>,
-    options?: GuardedSettings<R, Names, 'add'>,
-  ): Chained<TransactionTable<R>, Returned<R, Names>, this> {
-    return this.note({ type: 'Increment', key, add: amounts }, options);
-  }
-
-  /** Like {@link increment}, but stores the lesser of each current and given value. */
-  min<const Names extends ReturningInput = never>(
-    key: Fields<R>,
-    values: Fields<R>,
-    options?: GuardedSettings<R, Names, 'min'>,
-  ): Chained<TransactionTable<R>, Returned<R, Names>, this> {
-    return this.note({ type: 'Increment', key, min: values }, options);
-  }
-
-  /** Like {@link increment}, but stores the greater of each current and given value. */
-  max<const Names extends ReturningInput = never>(
-    key: Fields<R>,
-    values: Fields<R>,
-    options?: GuardedSettings<R, Names, 'max'>,
-  ): Chained<TransactionTable<R>, Returned<R, Names>, this> {
-    return this.note({ type: 'Increment', key, max: values }, options);
-  }
-
-  /** Updates up to `limit` matching rows, if there are any. */
-  updateWhere<const Names extends ReturningInput = never>(
-    where: WhereInput,
-    set: Fields<R>,
-    options?: UpdateWhereSettings<R, Names>,
-  ): TransactionTable<R> & Pending<Matched & WithRows<Returned<R, Names>>> {
-    return this.note({ type: 'UpdateWhere', where, set }, options);
-  }
-
-  /** Inserts a row, or replaces the entire row, or with `merge` what it names. `ifVersion: 0` requires that the row does not exist. */
-  upsert<const Names extends ReturningInput = never>(
+  override upsert<const Names extends ReturningInput = never>(
     row: Fields<R>,
     options: MergeSettings<Names>,
   ): Chained<TransactionTable<R>, Returned<R, Names>, this>;
-  upsert<const Names extends ReturningInput = never>(
+  override upsert<const Names extends ReturningInput = never>(
     row: RowInput<R> | Dated<R>,
     options?: RowSettings<Names>,
   ): Chained<TransactionTable<R>, Returned<R, Names>, this>;
-  upsert(row: object, options?: RowSettings<ReturningInput>): unknown {
-    return this.note({ type: 'Upsert', row }, options);
-  }
-
-  /** Deletes a row. The transaction fails if the row does not exist. */
-  delete<const Names extends ReturningInput = never>(
-    key: Fields<R>,
-    options?: DeleteSettings<Names>,
-  ): Chained<TransactionTable<R>, Returned<R, Names>, this> {
-    return this.note({ type: 'Delete', key }, options);
-  }
-
-  /** Deletes up to `limit` matching rows, if there are any. */
-  deleteWhere<const Names extends ReturningInput = never>(
-    where: WhereInput,
-    options?: DeleteWhereSettings<Names>,
-  ): TransactionTable<R> & Pending<Matched & WithRows<Returned<R, Names>>> {
-    return this.note({ type: 'DeleteWhere', where }, options);
+  override upsert(row: object, options?: RowSettings<ReturningInput>): unknown {
+    return this[performWrite]({ type: 'Upsert', row }, options);
   }
 
   /** A write with a result returns a new handle, by which the callback can name that result. */
-  private note<Handle>(draft: Draft, options: object | undefined): Handle {
+  protected [performWrite](draft: Draft, options: object | undefined): unknown {
     const { target, recording } = this;
     assertOpen(recording);
     draft['table'] = target.name;
@@ -208,11 +122,10 @@ export class TransactionTable<R extends object = Row> {
     if (target.mapping !== undefined) recording.types = target.mapping.writeTypes(command, recording.types);
     const index = recording.commands.push(copyInput(command)) - 1;
     recording.targets[index] = target;
-    if (command['returning'] === undefined && commandDefinitions[draft.type].rows !== 'many')
-      return this as unknown as Handle;
+    if (command['returning'] === undefined && commandDefinitions[draft.type].rows !== 'many') return this;
     const handle = new TransactionTable(target, recording);
     (recording.pending ??= new Map()).set(handle, index);
-    return handle as Handle;
+    return handle;
   }
 }
 

@@ -1,6 +1,5 @@
 import type { OrderBy } from '@kimberlite/kernel';
 import type { WriteOptions, WriteResult } from './call-types.ts';
-import type { Fields, WhereInput } from './typed-rows.ts';
 
 // The options and results that untyped and typed tables share, inside and outside transactions.
 
@@ -25,9 +24,9 @@ export interface IfVersion {
 }
 
 /** Makes an upsert change only what it names. */
-export interface Merge {
-  /** If the row exists, it keeps the columns and the expiry that the call does not name. */
-  readonly merge: boolean;
+export interface Merging<Merge> {
+  /** If the row exists, it keeps the columns and the expiry that the call does not name. The row needs only its key. */
+  readonly merge?: Merge;
 }
 
 /** What a write returns: `true` for all columns, or a list that may include `$version` and `$expiresAt`. */
@@ -71,17 +70,12 @@ export interface FirstRows<Order = OrderBy> {
   readonly limit?: number;
 }
 
-// The options of each write to an untyped table, apart from those of the call.
+// The options in the overloads of untyped tables, apart from those of the call.
 
 export type InsertSettings<Names> = Expiry<number | Date> & Returning<Names>;
 export type RowSettings<Names> = InsertSettings<Names> & IfVersion;
-export type MergeSettings<Names> = RowSettings<Names> & Merge;
+export type MergeSettings<Names> = RowSettings<Names> & { readonly merge: boolean };
 export type DeleteSettings<Names> = IfVersion & Returning<Names>;
-export type DeleteWhereSettings<Names> = FirstRows & Returning<Names>;
-export type UpdateWhereSettings<R, Names> = FirstRows & InsertSettings<Names> & Omit<Assignments<Fields<R>>, 'set'>;
-export type GuardedSettings<R, Names, Own extends string> = RowSettings<Names> &
-  Guard<WhereInput> &
-  Omit<Assignments<Fields<R>>, Own>;
 
 /** The outcome of `insertMany`. */
 export interface Counted {

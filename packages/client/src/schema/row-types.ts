@@ -73,3 +73,13 @@ export type Picked<R, S> = Flat<
     (('*' extends S ? keyof R : never) | S) & (keyof R | '$version' | '$expiresAt')
   >
 >;
+
+/** What `returning` asks for of the row `R`; `never` without it. */
+export type ReturnedOf<R, Columns> = Columns extends readonly (infer Name)[] ? Picked<R, Name> : R;
+
+/** Without `returning`, an insert returns the primary key if the cluster can generate it. */
+export type InsertedOf<D extends TableDefinition, R, Columns> = [Columns] extends [never]
+  ? [Extract<D['columns'][KeyNames<D>], { readonly generated: 'id' | 'uuid' }>] extends [never]
+    ? never
+    : Picked<R, D['primaryKey'][number]>
+  : ReturnedOf<R, Columns>;

@@ -1,21 +1,7 @@
 import type { MomentInput } from '@kimberlite/kernel';
-import type { QueryResult, ReadOptions, ScanOptions, WriteOptions, WriteResult } from '../calls/call-types.ts';
+import type { QueryResult, ReadOptions, ScanOptions } from '../calls/call-types.ts';
 import type { Loaded, LoadOptions } from '../calls/load.ts';
-import type {
-  Assignments,
-  Chained,
-  Counted,
-  Expiry,
-  FirstRows,
-  Guard,
-  IfVersion,
-  Matched,
-  Pending,
-  Returning,
-  ReturningInput,
-  WithRow,
-  WithRows,
-} from '../calls/write-types.ts';
+import type { Expiry } from '../calls/write-types.ts';
 import type { LiveQuery } from '../live/live-query.ts';
 import type { LiveOptions } from '../live/live-types.ts';
 import type { Watch, WatchOptions } from '../watch/watch.ts';
@@ -26,66 +12,17 @@ import type {
   AggregatesOf,
   Grouping,
   GuardOf,
-  Ordering,
   OrderNames,
   ResultOf,
   Selected,
   SelectNames,
-  Sortable,
   TypedQuery,
-  WhereOf,
 } from './query-types.ts';
-import type {
-  AmountsOf,
-  BoundsOf,
-  ChangesOf,
-  InsertOf,
-  KeyNames,
-  KeyOf,
-  Picked,
-  RowOf,
-  Selectable,
-  UpdateOf,
-  UpsertOf,
-} from './row-types.ts';
+import type { InsertOf, KeyOf, RowOf } from './row-types.ts';
+import type { Defined, TableWrites } from './table-writes.ts';
 
 // The handles of defined tables. At run time they are a `Table` and a `TransactionTable` with a schema mapping. Each
 // method has one signature, because the compiler's errors for overloads are hard to read.
-
-export type Returnable<D extends TableDefinition> = ReturningInput<Selectable<D> | '*'>;
-
-/** The row that `returning` asks for; `never` without it. */
-export type Returned<D extends TableDefinition, Columns, Int> = Columns extends readonly (infer Name)[]
-  ? Picked<RowOf<D, Int>, Name>
-  : RowOf<D, Int>;
-
-/** Without `returning`, an insert returns the primary key if the cluster can generate it. */
-export type Inserted<D extends TableDefinition, Columns, Int> = [Columns] extends [never]
-  ? [Extract<D['columns'][KeyNames<D>], { readonly generated: 'id' | 'uuid' }>] extends [never]
-    ? never
-    : Picked<RowOf<D, Int>, D['primaryKey'][number]>
-  : Returned<D, Columns, Int>;
-
-export type InsertSettings<Columns> = Expiry<Date> & Returning<Columns>;
-export type RowSettings<Columns> = InsertSettings<Columns> & IfVersion;
-type Changes<D extends TableDefinition> = Assignments<UpdateOf<D>, AmountsOf<D>, BoundsOf<D>>;
-
-export type GuardedSettings<D extends TableDefinition, Columns, Own extends string> = RowSettings<Columns> &
-  Guard<GuardOf<D>> &
-  Omit<Changes<D>, Own>;
-
-export type DeleteWhereSettings<D extends TableDefinition, Columns> = FirstRows<Ordering<Sortable<D>>> &
-  Returning<Columns>;
-
-export type UpdateWhereSettings<D extends TableDefinition, Columns> = DeleteWhereSettings<D, Columns> &
-  Expiry<Date> &
-  Omit<Changes<D>, 'set'>;
-
-/** The option that makes an upsert change only what it names. */
-export interface Merging<Merge> {
-  /** If the row exists, it keeps the columns and the expiry that the call does not name. The row needs only its key. */
-  readonly merge?: Merge;
-}
 
 /** Which changes a watch yields. */
 interface WatchFilter<D extends TableDefinition> extends Pick<TypedQuery<D>, 'nulls'> {
@@ -112,28 +49,11 @@ interface Page extends Past {
  * and an `undefined` field of a row is absent. A failed call rejects with a `KimberliteError`.
  * @typeParam Int How int columns are returned: `bigint` for a client with `ints: 'bigint'`.
  */
-export interface TypedTable<D extends TableDefinition, Int = number> {
+export interface TypedTable<D extends TableDefinition, Int = number> extends TableWrites<Defined<D, Int>, 'client'> {
   /** The id of the tenant that owns the table. */
   readonly tenantId: number;
   /** The name of the table. */
   readonly name: string;
-
-  /**
-   * Inserts a row. If the table generates keys, the result's `row` has the primary key.
-   * @throws `DuplicateKey` if a row has that primary key.
-   * @example
-   * const { row } = await patients.insert({ name: 'Ada' }, { returning: true });
-   */
-  insert<const Columns extends Returnable<D> = never, Given = unknown>(
-    row: Writing<InsertOf<D>, Given>,
-    options?: WriteOptions & InsertSettings<Columns>,
-  ): Promise<WriteResult & WithRow<Inserted<D, Columns, Int>>>;
-
-  /** Inserts up to 10,000 rows: all of them or none. */
-  insertMany<const Columns extends Returnable<D> = never, Given = unknown>(
-    rows: WritingAll<InsertOf<D>, Given>,
-    options?: WriteOptions & InsertSettings<Columns>,
-  ): Promise<WriteResult & Counted & WithRows<Inserted<D, Columns, Int>>>;
 
   /**
    * Inserts any number of rows, in order, in batches that fit a request. **It is not atomic.** If a batch fails, the earlier
@@ -146,81 +66,6 @@ export interface TypedTable<D extends TableDefinition, Int = number> {
       | AsyncIterable<Writing<InsertOf<D>, Given>>,
     options?: LoadOptions & Expiry<Date>,
   ): Promise<Loaded>;
-
-  /**
-   * Inserts a row, or replaces the entire row with that primary key, including its expiry. An omitted column takes its
-   * default, not its old value, unless you pass `merge: true`.
-   */
-  upsert<const Columns extends Returnable<D> = never, Given = unknown, Merge extends boolean = false>(
-    row: Writing<UpsertOf<D, Merge>, Given>,
-    options?: WriteOptions & RowSettings<Columns> & Merging<Merge>,
-  ): Promise<WriteResult & WithRow<Inserted<D, Columns, Int>>>;
-
-  /**
-   * Changes some columns of an existing row. `set` may repeat the key, which cannot change.
-   * @throws `RowNotFound` if the row does not exist.
-   */
-  update<const Columns extends Returnable<D> = never, Given = unknown>(
-    key: KeyOf<D>,
-    set: Writing<ChangesOf<D>, Given>,
-    options?: WriteOptions & RowSettings<Columns>,
-  ): Promise<WriteResult & WithRow<Returned<D, Columns, Int>>>;
-
-  /**
-   * Atomically adds to columns of an existing row. A null counts as 0, and overflow is an error.
-   * @throws `RowNotFound` if the row does not exist, or `PreconditionFailed` if it does not match `where`.
-   * @example
-   * await accounts.increment({ id: 1 }, { balance: -30 }, { where: { balance: { gte: 30 } } });
-   */
-  increment<const Columns extends Returnable<D> = never>(
-    key: KeyOf<D>,
-    amounts: AmountsOf<D>,
-    options?: WriteOptions & GuardedSettings<D, Columns, 'add'>,
-  ): Promise<WriteResult & WithRow<Returned<D, Columns, Int>>>;
-
-  /** Like {@link increment}, but stores the lesser of each current and given value. It replaces a null. */
-  min<const Columns extends Returnable<D> = never>(
-    key: KeyOf<D>,
-    values: BoundsOf<D>,
-    options?: WriteOptions & GuardedSettings<D, Columns, 'min'>,
-  ): Promise<WriteResult & WithRow<Returned<D, Columns, Int>>>;
-
-  /** Like {@link increment}, but stores the greater of each current and given value. It replaces a null. */
-  max<const Columns extends Returnable<D> = never>(
-    key: KeyOf<D>,
-    values: BoundsOf<D>,
-    options?: WriteOptions & GuardedSettings<D, Columns, 'max'>,
-  ): Promise<WriteResult & WithRow<Returned<D, Columns, Int>>>;
-
-  /**
-   * Atomically updates up to `limit` matching rows, 10,000 by default. `{}` matches every row. The result's `more` is
-   * true if further rows matched.
-   * @example
-   * const { rows } = await jobs.updateWhere({ worker: null }, { worker: 'a' }, { limit: 1, returning: true });
-   */
-  updateWhere<const Columns extends Returnable<D> = never, Given = unknown>(
-    where: WhereOf<D>,
-    set: Writing<UpdateOf<D>, Given>,
-    options?: WriteOptions & UpdateWhereSettings<D, Columns>,
-  ): Promise<WriteResult & Matched & WithRows<Returned<D, Columns, Int>>>;
-
-  /**
-   * Deletes the row with this primary key.
-   * @throws `RowNotFound` if the row does not exist.
-   */
-  delete<const Columns extends Returnable<D> = never>(
-    key: KeyOf<D>,
-    options?: WriteOptions & IfVersion & Returning<Columns>,
-  ): Promise<WriteResult & WithRow<Returned<D, Columns, Int>>>;
-
-  /**
-   * Atomically deletes up to `limit` matching rows, 10,000 by default. `{}` matches every row. The result's `more` is
-   * true if further rows matched.
-   */
-  deleteWhere<const Columns extends Returnable<D> = never>(
-    where: WhereOf<D>,
-    options?: WriteOptions & DeleteWhereSettings<D, Columns>,
-  ): Promise<WriteResult & Matched & WithRows<Returned<D, Columns, Int>>>;
 
   /** Returns the row with this primary key, or null if there is none. */
   get<S extends SelectNames<D> | '*' = '*'>(
@@ -273,77 +118,13 @@ export interface TypedTable<D extends TableDefinition, Int = number> {
  * Records a transaction's writes to a defined table. The methods take what those of {@link TypedTable} take, and can be
  * chained. Nothing is sent until the callback returns.
  */
-export interface TypedTransactionTable<D extends TableDefinition, Int = number> {
+export interface TypedTransactionTable<D extends TableDefinition, Int = number>
+  extends TableWrites<Defined<D, Int>, 'transaction', TypedTransactionTable<D, Int>> {
   /** Requires that a row exists before the transaction, or that it satisfies `exists: false`, `version` or `where`. */
   require(
     key: KeyOf<D>,
     condition?: { readonly exists?: boolean; readonly version?: number; readonly where?: GuardOf<D> },
   ): TypedTransactionTable<D, Int>;
-
-  /** Inserts a row. The transaction fails if a row has that primary key. */
-  insert<const Columns extends Returnable<D> = never, Given = unknown>(
-    row: Writing<InsertOf<D>, Given>,
-    options?: InsertSettings<Columns>,
-  ): Chained<TypedTransactionTable<D, Int>, Inserted<D, Columns, Int>>;
-
-  /** Inserts several rows, as one of the transaction's commands. */
-  insertMany<const Columns extends Returnable<D> = never, Given = unknown>(
-    rows: WritingAll<InsertOf<D>, Given>,
-    options?: InsertSettings<Columns>,
-  ): TypedTransactionTable<D, Int> & Pending<Counted & WithRows<Inserted<D, Columns, Int>>>;
-
-  /** Inserts a row, or replaces the entire row, or with `merge` what it names. `ifVersion: 0` requires that the row does not exist. */
-  upsert<const Columns extends Returnable<D> = never, Given = unknown, Merge extends boolean = false>(
-    row: Writing<UpsertOf<D, Merge>, Given>,
-    options?: RowSettings<Columns> & Merging<Merge>,
-  ): Chained<TypedTransactionTable<D, Int>, Inserted<D, Columns, Int>>;
-
-  /** Changes columns outside the primary key. The transaction fails if the row does not exist. */
-  update<const Columns extends Returnable<D> = never, Given = unknown>(
-    key: KeyOf<D>,
-    set: Writing<ChangesOf<D>, Given>,
-    options?: RowSettings<Columns>,
-  ): Chained<TypedTransactionTable<D, Int>, Returned<D, Columns, Int>>;
-
-  /** Adds to columns. The transaction fails if the row does not exist or does not match `where`. */
-  increment<const Columns extends Returnable<D> = never>(
-    key: KeyOf<D>,
-    amounts: AmountsOf<D>,
-    options?: GuardedSettings<D, Columns, 'add'>,
-  ): Chained<TypedTransactionTable<D, Int>, Returned<D, Columns, Int>>;
-
-  /** Like {@link increment}, but stores the lesser of each current and given value. */
-  min<const Columns extends Returnable<D> = never>(
-    key: KeyOf<D>,
-    values: BoundsOf<D>,
-    options?: GuardedSettings<D, Columns, 'min'>,
-  ): Chained<TypedTransactionTable<D, Int>, Returned<D, Columns, Int>>;
-
-  /** Like {@link increment}, but stores the greater of each current and given value. */
-  max<const Columns extends Returnable<D> = never>(
-    key: KeyOf<D>,
-    values: BoundsOf<D>,
-    options?: GuardedSettings<D, Columns, 'max'>,
-  ): Chained<TypedTransactionTable<D, Int>, Returned<D, Columns, Int>>;
-
-  /** Updates up to `limit` matching rows, if there are any. */
-  updateWhere<const Columns extends Returnable<D> = never, Given = unknown>(
-    where: WhereOf<D>,
-    set: Writing<UpdateOf<D>, Given>,
-    options?: UpdateWhereSettings<D, Columns>,
-  ): TypedTransactionTable<D, Int> & Pending<Matched & WithRows<Returned<D, Columns, Int>>>;
-
-  /** Deletes a row. The transaction fails if the row does not exist. */
-  delete<const Columns extends Returnable<D> = never>(
-    key: KeyOf<D>,
-    options?: IfVersion & Returning<Columns>,
-  ): Chained<TypedTransactionTable<D, Int>, Returned<D, Columns, Int>>;
-
-  /** Deletes up to `limit` matching rows, if there are any. */
-  deleteWhere<const Columns extends Returnable<D> = never>(
-    where: WhereOf<D>,
-    options?: DeleteWhereSettings<D, Columns>,
-  ): TypedTransactionTable<D, Int> & Pending<Matched & WithRows<Returned<D, Columns, Int>>>;
 }
 
 /** A defined table in `Tenant.transact`. It reads the transaction's snapshot, and records writes. */

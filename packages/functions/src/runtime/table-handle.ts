@@ -5,9 +5,12 @@ import {
   finishCommand,
   KimberliteError,
   moveOptions,
+  performWrite,
   rejection,
   type RowMapping,
   returnedShape,
+  TableWrites,
+  type Untyped,
   untyped,
 } from '@kimberlite/client/internal';
 import { checkRow, type ExpectedTypes, type Query, type Row, validateQuery } from '@kimberlite/kernel';
@@ -31,12 +34,13 @@ export const untypedMapping: RowMapping = {
 const noResult = Object.freeze({});
 
 /** What `tx.table` returns. `table-types.ts` has its public types. */
-export class TableHandle {
+export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
   readonly #session: Session;
   readonly #name: string;
   readonly #mapping: RowMapping;
 
   constructor(session: Session, name: string, mapping: RowMapping) {
+    super();
     this.#session = session;
     this.#name = name;
     this.#mapping = mapping;
@@ -87,47 +91,7 @@ export class TableHandle {
     if (problem !== undefined) throw new KimberliteError(rejection(problem));
   }
 
-  insert(row: object, options: Options): object {
-    return this.#write({ type: 'Insert', row }, options);
-  }
-
-  insertMany(rows: readonly object[], options: Options): object {
-    return this.#write({ type: 'InsertMany', rows }, options);
-  }
-
-  upsert(row: object, options: Options): object {
-    return this.#write({ type: 'Upsert', row }, options);
-  }
-
-  update(key: object, set: object, options: Options): object {
-    return this.#write({ type: 'Update', key, set }, options);
-  }
-
-  increment(key: object, add: object, options: Options): object {
-    return this.#write({ type: 'Increment', key, add }, options);
-  }
-
-  min(key: object, min: object, options: Options): object {
-    return this.#write({ type: 'Increment', key, min }, options);
-  }
-
-  max(key: object, max: object, options: Options): object {
-    return this.#write({ type: 'Increment', key, max }, options);
-  }
-
-  updateWhere(where: object, set: object, options: Options): object {
-    return this.#write({ type: 'UpdateWhere', where, set }, options);
-  }
-
-  delete(key: object, options: Options): object {
-    return this.#write({ type: 'Delete', key }, options);
-  }
-
-  deleteWhere(where: object, options: Options): object {
-    return this.#write({ type: 'DeleteWhere', where }, options);
-  }
-
-  #write(draft: Draft, options: Options): object {
+  [performWrite](draft: Draft, options: Options): object {
     return this.#session.step(() => {
       draft['table'] = this.#name;
       const others: Readonly<Record<string, unknown>> = moveOptions(draft, options, commandOptions);

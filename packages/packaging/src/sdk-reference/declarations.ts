@@ -34,6 +34,8 @@ export interface Declaration {
   readonly overloads: readonly Overload[];
   readonly fields: readonly Field[];
   readonly methods: ReadonlyMap<string, readonly Overload[]>;
+  /** The classes and interfaces that it extends. */
+  readonly bases: readonly Declared[];
   /** The types that it extends or is defined by. */
   readonly uses: readonly Declared[];
 }
@@ -125,7 +127,9 @@ function membersOf(checker: Checker, members: readonly ast.Node[]): Pick<Declara
   for (const member of members) {
     // Constructors have no name. Applications get every instance from a function.
     const { name, type, postfixToken } = member as Partial<ast.PropertyDeclaration>;
-    if (name === undefined || /^private\b/.test(member.getText()) || isInternal(member)) continue;
+    if (name === undefined || /^(private|protected)\b/.test(member.getText()) || isInternal(member)) continue;
+    // The base class documents it.
+    if (/^override\b/.test(member.getText()) && docstringOf(member).text === '') continue;
     const text = name.getText();
     if (callableOf(member) !== undefined) callables.set(text, [...(callables.get(text) ?? []), member]);
     else if (type !== undefined && !text.startsWith('[')) {
@@ -155,6 +159,7 @@ export function declarationOf(checker: Checker, { name, declarations }: Declared
     overloads: [],
     fields: [],
     methods: new Map(),
+    bases: [],
     uses: [],
   };
   const upTo = (end: number): string => slice(node, node.getStart(), end).replace(/^export /, '');
@@ -183,7 +188,8 @@ export function declarationOf(checker: Checker, { name, declarations }: Declared
       .replace(/\s+implements .*/s, '')
       .trim();
     const code = bases.length > 0 || node.typeParameters !== undefined ? head : null;
-    return { ...plain, code, ...membersOf(checker, node.members), uses: typesIn(checker, bases) };
+    const extended = bases.flatMap(({ types }) => [...types].flatMap((base) => typesIn(checker, [base]).slice(0, 1)));
+    return { ...plain, code, ...membersOf(checker, node.members), bases: extended, uses: typesIn(checker, bases) };
   }
   const type = ast.isVariableDeclaration(node) ? node.type : undefined;
   return { ...plain, code: type === undefined ? null : `const ${upTo(type.end)}`, uses: typesIn(checker, [type]) };

@@ -7,6 +7,8 @@ export interface Links {
   readonly to: (symbol: Declared) => string | undefined;
   /** For the target of a docstring's link, such as `Tenant.lock`, or `release` within `Lock`. */
   readonly toName: (name: string, within: Declaration) => string | undefined;
+  /** Links to the methods that a class or an interface inherits. */
+  readonly toInherited: (heir: Declaration) => string[];
 }
 
 /** The anchor that GitHub gives a heading. */
@@ -95,6 +97,7 @@ export function sectionOf(declaration: Declaration, links: Links): string[] {
     ...overloads.flatMap(overload),
     fields.length === 0 ? '' : table(),
     ...sentence('Methods:', methods.size > 3 ? methodLinks : []),
+    ...sentence('Inherited methods:', links.toInherited(declaration)),
     ...[...methods].flatMap(([method, all]) => [
       `### ${name}${method.startsWith('[') ? '' : '.'}${method}`,
       ...all.flatMap(overload),

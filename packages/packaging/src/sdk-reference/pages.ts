@@ -21,15 +21,16 @@ export const entryPoints: readonly EntryPoint[] = [
     introduction: `The SDK for Node and browsers. The [SDK guide](../../guides/sdk.md) introduces it, and [Errors](../errors.md) lists the codes.
 
 \`connect\` returns a \`Database\`, its \`tenant\` returns a \`Tenant\`, and that has the tables and transactions. A table is a
-\`TypedTable\` if you pass a definition from \`defineTable\`, and a \`Table\` if you pass its name.
+\`TypedTable\` if you pass a definition from \`defineTable\`, and a \`Table\` if you pass its name. \`TableWrites\` has the writes of both.
 
 Under each signature, "Options" lists every option and links to its meaning and default. A type without a link, such as
-\`WithRow\` or \`InsertSettings\`, is a helper that the compiler resolves from your arguments.`,
+\`Input\` or \`Inserted\`, is a helper that the compiler resolves from your arguments.`,
     first: [
       'connect',
       'Database',
       'Tenant',
       'Table',
+      'TableWrites',
       'TransactionBuilder',
       'TransactionTable',
       'defineTable',
@@ -45,7 +46,9 @@ Under each signature, "Options" lists every option and links to its meaning and 
   {
     name: 'functions',
     source: 'packages/functions/src/index.ts',
-    introduction: 'Defines the functions that run beside the tables. See [Functions](../../guides/functions.md).',
+    introduction: `Defines the functions that run beside the tables. See [Functions](../../guides/functions.md).
+
+It also exports the SDK's [\`defineTable\`](client.md#definetable), [\`defineSchema\`](client.md#defineschema) and [\`json\`](client.md#json), with their types.`,
     first: ['defineFunctions', 'mutation', 'query', 'reject', 'MutationContext', 'QueryContext'],
   },
   {

@@ -26,6 +26,7 @@ function withProject<T>(repository: string, use: (project: Project) => T): T {
   try {
     const paths = {
       '@kimberlite/wire/client': [join(repository, 'packages/wire/src/client/index.ts')],
+      '@kimberlite/client/internal': [join(repository, 'packages/client/src/internal.ts')],
       '@kimberlite/*': [join(repository, 'packages/*/src/index.ts')],
     };
     const compilerOptions = { module: 'nodenext', lib: ['esnext', 'dom'], types: [], strict: true, paths };
@@ -103,7 +104,16 @@ function linksFrom(page: string, entries: ReadonlyMap<Declared, Entry>): Links {
   };
   const named = (name: string): Entry | undefined =>
     [...entries.values()].find(({ declaration }) => declaration.name === name);
+  const inherited = ({ bases, methods }: Declaration): [method: string, owner: Entry][] =>
+    bases
+      .flatMap((base) => entries.get(base) ?? [])
+      .flatMap((owner) => [
+        ...[...owner.declaration.methods.keys()].map((method): [string, Entry] => [method, owner]),
+        ...inherited(owner.declaration),
+      ])
+      .filter(([method]) => !methods.has(method));
   return {
+    toInherited: (heir) => inherited(heir).map(([method, owner]) => link(method, address(owner, method))),
     to: (symbol) => address(entries.get(symbol)),
     toName: (target, within) => {
       const [name = '', member] = target.split('.');

@@ -1,0 +1,228 @@
+import type { OrderBy } from '@kimberlite/kernel';
+import type { WriteOptions, WriteResult } from '../calls/call-types.ts';
+import type { Fields, Returned, WhereInput } from '../calls/typed-rows.ts';
+import type { Draft } from '../calls/write-commands.ts';
+import type {
+  Assignments,
+  Chained,
+  Counted,
+  Expiry,
+  FirstRows,
+  Guard,
+  IfVersion,
+  Matched,
+  Merging,
+  Pending,
+  Returning,
+  ReturningInput,
+  WithRow,
+  WithRows,
+} from '../calls/write-types.ts';
+import type { TableDefinition } from './define-table.ts';
+import type { Writing, WritingAll } from './json-column.ts';
+import type { GuardOf, Ordering, Sortable, WhereOf } from './query-types.ts';
+import type * as Rows from './row-types.ts';
+
+/** What the writes of a defined table take. */
+export type Defined<D extends TableDefinition, Int> = {
+  isDefined: true;
+  definition: D;
+  row: Rows.RowOf<D, Int>;
+  key: Rows.KeyOf<D>;
+  insert: Rows.InsertOf<D>;
+  changes: Rows.ChangesOf<D>;
+  update: Rows.UpdateOf<D>;
+  amounts: Rows.AmountsOf<D>;
+  bounds: Rows.BoundsOf<D>;
+  where: WhereOf<D>;
+  guard: GuardOf<D>;
+  order: Ordering<Sortable<D>>;
+  returning: ReturningInput<Rows.Selectable<D> | '*'>;
+  time: Date;
+};
+
+/** What the writes of a table without a definition take. */
+export type Untyped<R, New> = Record<'key' | 'changes' | 'update' | 'amounts' | 'bounds', Fields<R>> & {
+  isDefined: false;
+  definition: never;
+  row: R;
+  insert: New;
+  where: WhereInput;
+  guard: WhereInput;
+  order: OrderBy;
+  returning: ReturningInput;
+  time: number | Date;
+};
+
+type Types = Record<keyof Untyped<never, never>, unknown> & { definition: TableDefinition };
+type Place = 'client' | 'transaction' | 'handler';
+
+// These conditions test only literals, so the compiler resolves them even if the table's own type is a type parameter.
+
+type IfDefined<T extends Types, Then, Else> = T['isDefined'] extends true ? Then : Else;
+type Input<T extends Types, K extends keyof T, Given> = IfDefined<T, Writing<T[K], Given>, T[K]>;
+type Inputs<T extends Types, Given> = IfDefined<T, WritingAll<T['insert'], Given>, readonly T['insert'][]>;
+type Changed<T extends Types, Names> = IfDefined<T, Rows.ReturnedOf<T['row'], Names>, Returned<T['row'], Names>>;
+type Inserted<T extends Types, Names> = IfDefined<
+  T,
+  Rows.InsertedOf<T['definition'], T['row'], Names>,
+  Changed<T, Names>
+>;
+
+type Options<P, Names> = P extends 'client' ? WriteOptions & Returning<Names> : Returning<Names>;
+type Further<T extends Types, Own extends string> = Expiry<T['time']> &
+  Omit<Assignments<T['update'], T['amounts'], T['bounds']>, Own>;
+
+type One<P, Handle, Row, Next> = P extends 'client'
+  ? Promise<WriteResult & WithRow<Row>>
+  : P extends 'transaction'
+    ? Chained<Handle, Row, Next>
+    : WithRow<Row>;
+
+type Many<P, Handle, Count, Row> = P extends 'client'
+  ? Promise<WriteResult & Count & WithRows<Row>>
+  : P extends 'transaction'
+    ? Handle & Pending<Count & WithRows<Row>>
+    : Count & WithRows<Row>;
+
+/** Names the method by which a subclass of {@link TableWrites} performs a write. */
+export const performWrite: unique symbol = Symbol('performWrite');
+
+/** The base class does not declare the method, because an application's test doubles would then need it too. */
+const write = (table: object, draft: Draft, options: unknown): never =>
+  (table as { [performWrite](draft: Draft, options: unknown): never })[performWrite](draft, options);
+
+/**
+ * The writes of every table handle. A result has `row`, or `rows` for several, if you pass `returning`.
+ *
+ * | Handle | A write returns | If the write fails |
+ * | --- | --- | --- |
+ * | {@link Table}, {@link TypedTable} | A promise of its result with a {@link WriteResult}. It also takes {@link WriteOptions}. | The promise rejects. |
+ * | {@link TransactionTable}, {@link TypedTransactionTable} | The handle, for chaining. It is also a {@link Pending} result if there is one. | The transaction fails. |
+ * | {@link MutationTable}, {@link UntypedMutationTable} | Its result, at once. | The mutation fails. |
+ * @typeParam T The types of the arguments: {@link Defined} or {@link Untyped}.
+ * @typeParam P Where the handle is used.
+ * @typeParam H The handle that a write in a transaction returns.
+ */
+export abstract class TableWrites<T extends Types, P extends Place, H = never> {
+  /**
+   * Inserts a row. An omitted column takes its default, or null if it is nullable. If a defined table generates keys, the
+   * result's `row` has the primary key.
+   * @throws `DuplicateKey` if a row has that primary key.
+   * @example
+   * const { row } = await patients.insert({ name: 'Ada' }, { returning: true });
+   */
+  insert<const Names extends T['returning'] = never, Given = unknown>(
+    row: Input<T, 'insert', Given>,
+    options?: Options<P, Names> & Expiry<T['time']>,
+  ): One<P, H, Inserted<T, Names>, IfDefined<T, H, this>> {
+    return write(this, { type: 'Insert', row }, options);
+  }
+
+  /**
+   * Inserts up to 10,000 rows as one write: all of them or none.
+   * @throws `DuplicateKey` if a row has one of the primary keys.
+   */
+  insertMany<const Names extends T['returning'] = never, Given = unknown>(
+    rows: Inputs<T, Given>,
+    options?: Options<P, Names> & Expiry<T['time']>,
+  ): Many<P, H, Counted, Inserted<T, Names>> {
+    return write(this, { type: 'InsertMany', rows }, options);
+  }
+
+  /**
+   * Inserts a row, or replaces the entire row with that primary key, including its expiry. An omitted column takes its
+   * default, not its old value, unless you pass `merge: true`.
+   * @throws `PreconditionFailed` if `ifVersion` does not match.
+   */
+  upsert<const Names extends T['returning'] = never, Given = unknown, Merge extends boolean = false>(
+    row: IfDefined<T, Writing<Rows.UpsertOf<T['definition'], Merge>, Given>, T['insert']>,
+    options?: Options<P, Names> & Expiry<T['time']> & IfVersion & Merging<IfDefined<T, Merge, boolean>>,
+  ): One<P, H, Inserted<T, Names>, IfDefined<T, H, this>> {
+    return write(this, { type: 'Upsert', row }, options);
+  }
+
+  /**
+   * Changes some columns of an existing row. The row keeps its expiry unless the options set one.
+   * @param key Every column of the primary key.
+   * @param set The new values. It may repeat the key, which cannot change.
+   * @throws `RowNotFound` if the row does not exist, or `PreconditionFailed` if `ifVersion` does not match.
+   * @example
+   * await patients.update({ id: 1 }, { ward: 2 }, { ifVersion: position });
+   */
+  update<const Names extends T['returning'] = never, Given = unknown>(
+    key: T['key'],
+    set: Input<T, 'changes', Given>,
+    options?: Options<P, Names> & Expiry<T['time']> & IfVersion,
+  ): One<P, H, Changed<T, Names>, IfDefined<T, H, this>> {
+    return write(this, { type: 'Update', key, set }, options);
+  }
+
+  /**
+   * Atomically adds to columns of an existing row. A null counts as 0, and overflow is an error.
+   * @throws `RowNotFound` if the row does not exist, or `PreconditionFailed` if it does not match `where`.
+   * @example
+   * await accounts.increment({ id: 1 }, { balance: -30 }, { where: { balance: { gte: 30 } } });
+   */
+  increment<const Names extends T['returning'] = never>(
+    key: T['key'],
+    amounts: T['amounts'],
+    options?: Options<P, Names> & IfVersion & Guard<T['guard']> & Further<T, 'add'>,
+  ): One<P, H, Changed<T, Names>, IfDefined<T, H, this>> {
+    return write(this, { type: 'Increment', key, add: amounts }, options);
+  }
+
+  /** Like {@link increment}, but stores the lesser of each current and given value. It replaces a null. */
+  min<const Names extends T['returning'] = never>(
+    key: T['key'],
+    values: T['bounds'],
+    options?: Options<P, Names> & IfVersion & Guard<T['guard']> & Further<T, 'min'>,
+  ): One<P, H, Changed<T, Names>, IfDefined<T, H, this>> {
+    return write(this, { type: 'Increment', key, min: values }, options);
+  }
+
+  /** Like {@link increment}, but stores the greater of each current and given value. It replaces a null. */
+  max<const Names extends T['returning'] = never>(
+    key: T['key'],
+    values: T['bounds'],
+    options?: Options<P, Names> & IfVersion & Guard<T['guard']> & Further<T, 'max'>,
+  ): One<P, H, Changed<T, Names>, IfDefined<T, H, this>> {
+    return write(this, { type: 'Increment', key, max: values }, options);
+  }
+
+  /**
+   * Atomically updates up to `limit` matching rows, 10,000 by default. `{}` matches every row. The result's `more` is
+   * true if further rows matched.
+   * @example
+   * const { rows } = await jobs.updateWhere({ worker: null }, { worker: 'a' }, { limit: 1, returning: true });
+   */
+  updateWhere<const Names extends T['returning'] = never, Given = unknown>(
+    where: T['where'],
+    set: Input<T, 'update', Given>,
+    options?: Options<P, Names> & FirstRows<T['order']> & Further<T, 'set'>,
+  ): Many<P, H, Matched, Changed<T, Names>> {
+    return write(this, { type: 'UpdateWhere', where, set }, options);
+  }
+
+  /**
+   * Deletes the row with this primary key.
+   * @throws `RowNotFound` if the row does not exist, or `PreconditionFailed` if `ifVersion` does not match.
+   */
+  delete<const Names extends T['returning'] = never>(
+    key: T['key'],
+    options?: Options<P, Names> & IfVersion,
+  ): One<P, H, Changed<T, Names>, IfDefined<T, H, this>> {
+    return write(this, { type: 'Delete', key }, options);
+  }
+
+  /**
+   * Atomically deletes up to `limit` matching rows, 10,000 by default. `{}` matches every row. The result's `more` is
+   * true if further rows matched.
+   */
+  deleteWhere<const Names extends T['returning'] = never>(
+    where: T['where'],
+    options?: Options<P, Names> & FirstRows<T['order']>,
+  ): Many<P, H, Matched, Changed<T, Names>> {
+    return write(this, { type: 'DeleteWhere', where }, options);
+  }
+}
