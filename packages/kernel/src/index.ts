@@ -73,7 +73,7 @@ export { PackedWriter, unpack as unpackStored } from './codec/packed.ts';
 export { queryMemoryBytesMax } from './query/effort.ts';
 export { type Answered, answerColumns, query, QueryRun } from './query/query.ts';
 export { type AnswerTypes, answerTypes, type RelatedTypes } from './query/answer-types.ts';
-export { queryTables, relatedTablesOf } from './query/query-tables.ts';
+export { hasRelations, queryTables, relatedTablesOf } from './query/query-tables.ts';
 export { queryTooSlow } from './rejections/reject-query.ts';
 export { invalidInLog, opQueryLimitReached, replyTooLarge, tableNotListed } from './rejections/reject-request.ts';
 export type * from './query/query-types.ts';
@@ -115,6 +115,7 @@ export { type CallParts, readLoggedCall, readRun, withRun, writeLoggedCall, writ
 export { VarintReader } from './runs/varints.ts';
 export { Fork, type ForkedOp } from './fork/fork.ts';
 export { catchUpTenant, PresentQuery, type Reader, type Source, StateReader } from './fork/reader.ts';
+export { TableCalls } from './fork/table-calls.ts';
 export type { Recording } from './fork/recording.ts';
 export { mayFollowRelations, ownConditions } from './query/own-conditions.ts';
 export { answerDigest } from './query/result-digest.ts';

@@ -44,13 +44,17 @@ function unlessEmpty(fields: unknown): unknown {
   return undefined;
 }
 
+/** Makes an insert return the key that the cluster generates, unless the caller has chosen what it returns. */
+export function returnGeneratedKey(draft: Draft, mapping: RowMapping | undefined): void {
+  if (mapping?.generatedKey !== undefined && draft['returning'] === undefined && ('row' in draft || 'rows' in draft))
+    draft['returning'] = mapping.generatedKey;
+}
+
 /** Converts a typed table's values, and drops empty assignments, as in `updateWhere(where, {}, { add })`. */
 export function finishCommand(draft: Draft, mapping: RowMapping | undefined): Draft {
-  const { type, returning = mapping?.generatedKey } = draft;
+  returnGeneratedKey(draft, mapping);
   const command = mapping?.input(draft) ?? draft;
-  if (type === 'Insert' || type === 'InsertMany' || type === 'Upsert') {
-    if (returning !== undefined) command['returning'] = returning;
-  } else if (type === 'Increment' || type === 'UpdateWhere') {
+  if (draft.type === 'Increment' || draft.type === 'UpdateWhere') {
     checkGuard(draft);
     const { set, add, min, max } = command;
     if (set !== undefined) command['set'] = unlessEmpty(set);

@@ -7,6 +7,7 @@ import {
   relatedTablesOf,
   requiredConditions,
   type Row,
+  rowOfFields,
   type Source,
   type Where,
 } from '@kimberlite/kernel';
@@ -87,7 +88,7 @@ export function dependenciesOf(
   };
   for (const source of sources) {
     if ('key' in source) {
-      readsOf(source.table).keys.push(source.key);
+      readsOf(source.table).keys.push(rowOfFields(source.key));
       continue;
     }
     const { table: name, where = {} } = source.query;

@@ -1,9 +1,11 @@
 import { protocolVersion, type Result } from '@kimberlite/base';
-import { checkCommand, KimberliteError, rejection } from '@kimberlite/client/internal';
+import { checkCommand, copyInput, KimberliteError, rejection } from '@kimberlite/client/internal';
 import {
   checkPart,
   type CommandResult,
   type KernelError,
+  type Parsed,
+  parseCommand,
   type Reader,
   type Recording,
   type RelatedQuery,
@@ -18,20 +20,6 @@ export interface Problem {
   readonly error: unknown;
   /** Set if the kernel rejected a read or a write. */
   readonly rejected?: { readonly error: KernelError; readonly isWrite: boolean };
-}
-
-function hasObject(row: Row): boolean {
-  for (const name in row) if (typeof row[name] === 'object' && row[name] !== null) return true;
-  return false;
-}
-
-/** Whether validation has left objects of the handler in the write. It could change them before they are logged. */
-function sharesObjects(part: TransactionPart): boolean {
-  if (part.type === 'Insert' || part.type === 'Upsert') return hasObject(part.row);
-  if (part.type === 'Update') return hasObject(part.set) || hasObject(part.key);
-  if (part.type === 'Delete') return hasObject(part.key);
-  if (part.type !== 'Increment' || part.where !== undefined) return true;
-  return [part.key, part.set, part.add, part.min, part.max].some((row) => row !== undefined && hasObject(row));
 }
 
 /** The reads and writes of one run of a handler. The first error ends them, as in a SQL transaction. */
@@ -108,8 +96,21 @@ export class Session {
     );
   }
 
-  /** Validates and applies a write. */
+  /** Validates and applies a write. It takes a copy, because the handler could change its objects before they are logged. */
   write(command: object): CommandResult | undefined {
+    const { tenantId } = this.writable();
+    const mistake = checkCommand(command);
+    if (mistake !== null) throw new KimberliteError(mistake);
+    return this.apply(parseCommand(this.take(checkPart(copyInput(command), tenantId, protocolVersion, false))));
+  }
+
+  apply(part: Parsed<TransactionPart['type']>): CommandResult | undefined {
+    const recording = this.writable();
+    if ('returning' in part && part.returning !== true && part.returning?.includes('$version')) throw unknownVersion();
+    return this.take(recording.write(part), true);
+  }
+
+  private writable(): Recording {
     const { recording } = this;
     if (recording === null) throw new TypeError('a query cannot write; define the function with mutation');
     if (recording.commands.length === transactionPartsMax) {
@@ -117,11 +118,7 @@ export class Session {
         `a mutation may write ${transactionPartsMax} times; use insertMany, updateWhere or deleteWhere`,
       );
     }
-    const mistake = checkCommand(command);
-    if (mistake !== null) throw new KimberliteError(mistake);
-    const part = this.take(checkPart(command, recording.tenantId, protocolVersion, false));
-    if ('returning' in part && part.returning !== true && part.returning?.includes('$version')) throw unknownVersion();
-    return this.take(recording.write(sharesObjects(part) ? structuredClone(part) : part), true);
+    return recording;
   }
 }
 

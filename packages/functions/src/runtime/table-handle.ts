@@ -1,88 +1,107 @@
 import {
   commandOptions,
-  convertInput,
+  copyInput,
   type Draft,
   finishCommand,
   KimberliteError,
   moveOptions,
   performWrite,
   rejection,
-  type RowMapping,
   returnedShape,
+  returnGeneratedKey,
   TableWrites,
   type Untyped,
-  untyped,
 } from '@kimberlite/client/internal';
-import { checkRow, type ExpectedTypes, type Query, type Row, validateQuery } from '@kimberlite/kernel';
+import {
+  checkRow,
+  type ExpectedTypes,
+  hasRelations,
+  parseFields,
+  type Query,
+  type Row,
+  rowOfFields,
+  validateQuery,
+} from '@kimberlite/kernel';
 import { keyQuery } from '@kimberlite/wire';
 import type { Page } from '../table-types.ts';
+import type { PreparedTable } from './prepared-table.ts';
 import { type Session, unknownVersion } from './session.ts';
 
 type Options = object | undefined;
-
-/** The conversions of a table without a definition. */
-export const untypedMapping: RowMapping = {
-  input: (input) => convertInput(input, untyped),
-  output: () => (row) => row,
-  changes: () => (change) => change,
-  queryTypes: () => undefined,
-  writeTypes: () => undefined,
-  isSettled: () => true,
-  generatedKey: undefined,
-};
 
 const noResult = Object.freeze({});
 
 /** What `tx.table` returns. `table-types.ts` has its public types. */
 export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
   readonly #session: Session;
-  readonly #name: string;
-  readonly #mapping: RowMapping;
+  readonly #table: PreparedTable;
 
-  constructor(session: Session, name: string, mapping: RowMapping) {
+  constructor(session: Session, table: PreparedTable) {
     super();
     this.#session = session;
-    this.#name = name;
-    this.#mapping = mapping;
+    this.#table = table;
   }
 
-  get(given: object, { select }: { readonly select?: readonly string[] } = {}): Row | null {
-    const session = this.#session;
-    return session.step(() => {
-      const key = session.take(checkRow(this.#mapping.input({ key: given }).key, 'key'));
-      const { reader } = session;
-      if (select !== undefined || !reader.isTable(this.#name)) {
-        const { rows } = this.#read(keyQuery(reader.tenantId, this.#name, key, select));
-        if (rows.length > 1)
-          throw new TypeError(`key: matches several rows of "${this.#name}"; give the whole primary key`);
-        return rows[0] ?? null;
-      }
-      session.countRead();
-      const row = session.take(reader.get(this.#name, key));
-      this.#expect(this.#mapping.queryTypes());
-      return row && this.#mapping.output()(row);
-    });
+  get(key: object, options?: { readonly select?: readonly string[] }): Row | null {
+    return this.#session.step(() => this.#get(key, options?.select));
   }
 
   query(given: object = {}): Page<Row> {
     const { tenantId } = this.#session.reader;
-    return this.#session.step(() => this.#read(this.#mapping.input({ ...given, tenantId, table: this.#name })));
+    const { name: table, mapping } = this.#table;
+    return this.#session.step(() => this.#read(mapping.input(Object.assign({}, given, { tenantId, table }))));
+  }
+
+  [performWrite](draft: Draft, options: Options): object {
+    return this.#session.step(() => this.#write(draft, options));
+  }
+
+  #get(given: object, select: readonly string[] | undefined): Row | null {
+    const session = this.#session;
+    const table = this.#table;
+    const { reader } = session;
+    const { name, mapping } = table;
+    const key =
+      table.calls.key(given) ??
+      parseFields(name, session.take(checkRow(copyInput(mapping.input({ key: given }).key), 'key')));
+    const stored = reader.table(name);
+    if (select !== undefined || stored === undefined) {
+      const { rows } = this.#read(keyQuery(reader.tenantId, name, rowOfFields(key), select));
+      if (rows.length > 1) throw new TypeError(`key: matches several rows of "${name}"; give the whole primary key`);
+      return rows[0] ?? null;
+    }
+    session.countRead();
+    const row = session.take(reader.get(stored, key));
+    if (table.matches(stored)) return row && table.withDates(row);
+    this.#expect(mapping.queryTypes());
+    return row && mapping.output()(row);
   }
 
   #read(given: object): Page<Row> {
     const session = this.#session;
-    const query: Query = structuredClone(session.take(validateQuery(given)));
+    const { name, mapping, withDates } = this.#table;
+    const query: Query = copyInput(session.take(validateQuery(given)));
     if (query.at !== undefined) throw new TypeError('at: a function reads only the present; remove it');
     // A fork lacks some of what they show, such as the size of the history, so the log would never confirm the read.
-    if (session.recording !== null && this.#name.startsWith('$'))
-      throw new TypeError(`a mutation cannot read the system table "${this.#name}"; read it in a query`);
-    if (query.select?.includes('$version') === true && session.hasWritten(this.#name)) throw unknownVersion();
+    if (session.recording !== null && name.startsWith('$'))
+      throw new TypeError(`a mutation cannot read the system table "${name}"; read it in a query`);
+    if (query.select?.includes('$version') === true && session.hasWritten(name)) throw unknownVersion();
     session.countRead();
     const { rows: found, cursor } = session.take(session.reader.query(query));
-    this.#expect(this.#mapping.queryTypes(query));
+    const isAsDefined = this.#isAsDefined(true);
+    if (!isAsDefined) this.#expect(mapping.queryTypes(query));
     if (session.showsOwnVersion(found, query)) throw unknownVersion();
-    const rows = found.map(this.#mapping.output(query));
+    const areWhole = (query.select ?? query.groupBy ?? query.aggregates) === undefined;
+    const rows = found.map(isAsDefined && areWhole ? withDates : mapping.output(query));
     return cursor === undefined ? { rows } : { rows, cursor };
+  }
+
+  /** Whether a call can only meet columns that are as the definition says. A search can also reach those of related tables. */
+  #isAsDefined(isSearch: boolean): boolean {
+    const table = this.#table;
+    if (table.layout === null) return true;
+    const stored = this.#session.reader.table(table.name);
+    return stored !== undefined && table.matches(stored) && !(isSearch && hasRelations(stored));
   }
 
   /** A read calls this afterwards, so that a live call which fails here runs again when the table is altered. */
@@ -91,21 +110,29 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     if (problem !== undefined) throw new KimberliteError(rejection(problem));
   }
 
-  [performWrite](draft: Draft, options: Options): object {
-    return this.#session.step(() => {
-      draft['table'] = this.#name;
-      const others: Readonly<Record<string, unknown>> = moveOptions(draft, options, commandOptions);
-      for (const name in others) {
-        if (others[name] !== undefined)
-          throw new TypeError(`${name}: is not an option of this write in a mutation; remove it`);
-      }
-      const command = finishCommand(draft, this.#mapping);
-      this.#expect(this.#mapping.writeTypes(command));
-      const result = this.#session.write(command);
-      if (result === undefined) return noResult;
-      const convert = this.#mapping.output(returnedShape(command['returning']));
-      if ('row' in result) return { row: convert(result.row) };
-      return 'rows' in result ? { ...result, rows: result.rows.map(convert) } : result;
-    });
+  #write(draft: Draft, options: Options): object {
+    const session = this.#session;
+    const { mapping, calls } = this.#table;
+    const others: Readonly<Record<string, unknown>> = moveOptions(draft, options, commandOptions);
+    for (const name in others) {
+      if (others[name] !== undefined)
+        throw new TypeError(`${name}: is not an option of this write in a mutation; remove it`);
+    }
+    returnGeneratedKey(draft, mapping);
+    const isAsDefined = this.#isAsDefined(draft.type === 'UpdateWhere' || draft.type === 'DeleteWhere');
+    const prepared = isAsDefined ? calls.write(draft, session.reader.tenantId) : null;
+    const result = prepared === null ? session.write(this.#commandOf(draft, isAsDefined)) : session.apply(prepared);
+    if (result === undefined) return noResult;
+    const convert = mapping.output(returnedShape(draft['returning']));
+    if ('row' in result) return { row: convert(result.row) };
+    return 'rows' in result ? { ...result, rows: result.rows.map(convert) } : result;
+  }
+
+  #commandOf(draft: Draft, isAsDefined: boolean): Draft {
+    const { name, mapping } = this.#table;
+    draft['table'] = name;
+    const command = finishCommand(draft, mapping);
+    if (!isAsDefined) this.#expect(mapping.writeTypes(command));
+    return command;
   }
 }

@@ -1,26 +1,11 @@
-import {
-  convertInput,
-  encodeValue,
-  type RowMapping,
-  schemaMapping,
-  type TableDefinition,
-  untyped,
-} from '@kimberlite/client/internal';
+import { convertInput, encodeValue, type TableDefinition, untyped } from '@kimberlite/client/internal';
 import type { CallTiming } from '../context.ts';
 import type { Mutation, Query } from '../definition.ts';
 import { nextCronTime } from './cron.ts';
 import { parseInput } from './parse-input.ts';
+import { preparedTable } from './prepared-table.ts';
 import type { Session } from './session.ts';
-import { TableHandle, untypedMapping } from './table-handle.ts';
-
-const mappings = new WeakMap<TableDefinition, RowMapping>();
-
-function mappingOf(definition: TableDefinition): RowMapping {
-  let mapping = mappings.get(definition);
-  if (mapping === undefined)
-    mappings.set(definition, (mapping = schemaMapping(definition, {}, { acceptsTypes: true })));
-  return mapping;
-}
+import { TableHandle } from './table-handle.ts';
 
 export type FindFunction = (name: string) => Mutation | Query | undefined;
 
@@ -37,9 +22,7 @@ export class Transaction {
   }
 
   table(table: string | TableDefinition): TableHandle {
-    if (typeof table === 'string') return new TableHandle(this.#session, table, untypedMapping);
-    const mapping = mappingOf(table);
-    return new TableHandle(this.#session, table.name, mapping);
+    return new TableHandle(this.#session, preparedTable(table));
   }
 
   publish(topic: string, message: unknown): void {

@@ -1,3 +1,4 @@
+import { performance } from 'node:perf_hooks';
 import { createContext, Script } from 'node:vm';
 import type { Sandbox } from './ports.ts';
 

@@ -4,31 +4,30 @@ import type { KernelError } from '../error.ts';
 import { Effort, type Steps } from '../query/effort.ts';
 import { type Answered, presentSteps } from '../query/query.ts';
 import type { FollowedRelation, Query, QueryAnswer } from '../query/query-types.ts';
-import { tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
-import { findTenant, type KernelState } from '../state/state.ts';
+import { type KernelState, type TableState } from '../state/state.ts';
 import { showRow } from '../values/cell.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
+import type { PackedFields } from '../values/packed-fields.ts';
 import type { Row } from '../values/value.ts';
 import { typesProblem } from '../constraints/expected-types.ts';
 import type { ExpectedTypes } from '../values/column-types.ts';
-import { parseFields } from '../shapes/parse-command.ts';
 
 /** How a function reads one tenant's tables. */
 export interface Reader {
   readonly tenantId: number;
-  /** Whether `get` can read from this name. A projection or a system table needs `query`. */
-  isTable(name: string): boolean;
+  /** Undefined also for a projection or a system table, which need `query`. It is valid until the next write. */
+  table(name: string): TableState | undefined;
   /** Why the tables do not have these types. It does not count as a read. */
   typesProblem(types: ExpectedTypes): KernelError | undefined;
   /** The row with this validated primary key, or null. */
-  get(table: string, key: Row): Result<Row | null, KernelError>;
+  get(table: TableState, key: PackedFields): Result<Row | null, KernelError>;
   /** Runs a validated query. */
   query(query: Query): Result<QueryAnswer, KernelError>;
 }
 
 /** One read: a row by its key, or a query with the levels of its `with`. */
 export type Source =
-  | { readonly table: string; readonly key: Row }
+  | { readonly table: string; readonly key: PackedFields }
   | { readonly query: Query; readonly followed?: readonly FollowedRelation[] };
 
 /**
@@ -82,27 +81,25 @@ export class StateReader implements Reader {
   /** What has been read, in order. Reads that failed are included. */
   readonly sources: Source[] = [];
   protected readonly state: KernelState;
+  private last: TableState | undefined;
 
   constructor(state: KernelState, tenantId: number) {
     this.state = state;
     this.tenantId = tenantId;
   }
 
-  isTable(name: string): boolean {
-    return this.state.tables.has(namedKey(this.tenantId, name));
+  table(name: string): TableState | undefined {
+    if (this.last?.name !== name) this.last = this.state.tables.get(namedKey(this.tenantId, name));
+    return this.last;
   }
 
   typesProblem(types: ExpectedTypes): KernelError | undefined {
     return typesProblem(this.state, this.tenantId, types);
   }
 
-  get(name: string, fields: Row): Result<Row | null, KernelError> {
-    const { state, tenantId } = this;
-    this.sources.push({ table: name, key: fields });
-    const table = state.tables.get(namedKey(tenantId, name));
-    if (table === undefined)
-      return err(findTenant(state, tenantId) ? tableNotFound(tenantId, name) : tenantNotFound(tenantId));
-    const key = checkedKey(table, parseFields(name, fields));
+  get(table: TableState, fields: PackedFields): Result<Row | null, KernelError> {
+    this.sources.push({ table: table.name, key: fields });
+    const key = checkedKey(table, fields);
     if (typeof key !== 'string') return err(key);
     const row = table.rows.get(key);
     return ok(row === undefined ? null : showRow(table.columns, row));

@@ -2,17 +2,18 @@ import { assert, err, ok, type Result } from '@kimberlite/base';
 import { checkedKey } from '../commands/apply-row.ts';
 import { digestedQuery, rowDigest, rowReadProblem, writeDigest } from '../commands/check-read.ts';
 import { handlerOf } from '../commands/transaction.ts';
-import type { Read, TransactionPart } from '../command.ts';
+import type { Parsed, Read, TransactionPart } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import type { CommandResult } from '../outcome.ts';
 import type { Query, QueryAnswer } from '../query/query-types.ts';
 import type { Draft } from '../state/draft.ts';
+import type { TableState } from '../state/state.ts';
+import { type PackedFields, rowOfFields } from '../values/packed-fields.ts';
 import { showRow } from '../values/cell.ts';
 import type { Row } from '../values/value.ts';
 import type { Reader } from './reader.ts';
 import { typesProblem } from '../constraints/expected-types.ts';
 import type { ExpectedTypes } from '../values/column-types.ts';
-import { parseCommand, parseFields } from '../shapes/parse-command.ts';
 import { within } from '../rejections/stored-rejection.ts';
 import type { LoggedRun } from '../runs/logged-run.ts';
 import type { RowView } from '../values/row-view.ts';
@@ -26,7 +27,7 @@ export class Recording implements Reader {
   /** With a `run`, only the results that its guard does not determine. */
   readonly reads: Read[] = [];
   /** Includes a write that was rejected, so that the log decides whether it is. */
-  readonly commands: TransactionPart[] = [];
+  readonly commands: Parsed<TransactionPart['type']>[] = [];
   /** Undefined if the log is to check each read. It is stale until the fork completes it, because a termination may come first. */
   run: LoggedRun | undefined;
   /** The rejection of a write. */
@@ -46,22 +47,21 @@ export class Recording implements Reader {
     return this.draft.position;
   }
 
-  isTable(name: string): boolean {
-    return this.draft.table(this.tenantId, name) !== undefined;
+  table(name: string): TableState | undefined {
+    return this.draft.table(this.tenantId, name);
   }
 
   typesProblem(types: ExpectedTypes): KernelError | undefined {
     return typesProblem(this.draft, this.tenantId, types);
   }
 
-  get(name: string, fields: Row): Result<Row | null, KernelError> {
-    const { draft, tenantId } = this;
-    const table = draft.table(tenantId, name);
-    if (table === undefined) return err(draft.missingTable(tenantId, name));
-    const key = checkedKey(table, parseFields(name, fields), draft.version);
+  get(table: TableState, fields: PackedFields): Result<Row | null, KernelError> {
+    const { draft } = this;
+    const key = checkedKey(table, fields, draft.version);
     if (typeof key !== 'string') return err(key);
     const row = table.rows.get(key);
-    const problem = this.run === undefined ? this.addRowRead(name, fields, row) : rowReadProblem(draft, row);
+    const problem =
+      this.run === undefined ? this.addRowRead(table.name, rowOfFields(fields), row) : rowReadProblem(draft, row);
     if (problem !== undefined) return err(problem);
     return ok(row === undefined ? null : showRow(table.columns, row));
   }
@@ -81,14 +81,13 @@ export class Recording implements Reader {
   }
 
   /** Applies a validated write. What it returns is a read too, so an Upsert's `inserted` alone is withheld. */
-  write(part: TransactionPart): Result<CommandResult | undefined, KernelError> {
+  write(part: Parsed<TransactionPart['type']>): Result<CommandResult | undefined, KernelError> {
     const { draft } = this;
     assert(part.tenantId === this.tenantId, 'a transaction is about one tenant');
     const after = this.commands.push(part);
-    const parsed = parseCommand(part);
     const { deferredCount } = draft;
     this.isWriting = true;
-    const problem = handlerOf(parsed).apply(draft, parsed);
+    const problem = handlerOf(part).apply(draft, part);
     draft.attributeDeferred(deferredCount, 'commands', after - 1);
     if (problem !== undefined) this.rejection = within(`commands[${after - 1}]`, problem);
     this.isWriting = false;

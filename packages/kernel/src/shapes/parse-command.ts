@@ -25,16 +25,16 @@ let slab = /* @__PURE__ */ new PackedWriter(slabBytes);
 
 const { hasOwnProperty } = Object.prototype;
 
-/** The offset in `slab` of the values that follow. */
-function begin(): number {
+/** The buffer for the values that follow. */
+export function freeSlab(): PackedWriter {
   if (slab.length > slabBytes - freeBytesMin) slab = new PackedWriter(slabBytes);
-  return slab.length;
+  return slab;
 }
 
 /** Packs a valid row, key or assignment for a table of this name. */
 export function parseFields(table: string, fields: Fields): PackedFields {
   if (fields instanceof PackedFields) return fields;
-  const from = begin();
+  const from = freeSlab().length;
   let step = currentRoots().columns.to(table);
   for (const name in fields) {
     if (!hasOwnProperty.call(fields, name)) continue;
@@ -49,9 +49,9 @@ export function parseFields(table: string, fields: Fields): PackedFields {
 
 const guards = /* @__PURE__ */ new CallWriter();
 
-function parseGuard(table: string, where: unknown): PackedWhere {
+export function parseGuard(table: string, where: unknown): PackedWhere {
   if (where instanceof PackedWhere) return where;
-  const from = begin();
+  const from = freeSlab().length;
   const step = guards.writeWhere(currentRoots().guards.to(table), where);
   if (step === null) return new PackedWhere({ template: where as Where, runs: null }, slab.bytes, slab.data, from);
   slab.range(guards.values.data, 0, guards.values.length);
@@ -61,7 +61,7 @@ function parseGuard(table: string, where: unknown): PackedWhere {
 
 function parseMessage(message: unknown): PackedJson {
   if (message instanceof PackedJson) return message;
-  const from = begin();
+  const from = freeSlab().length;
   slab.plain(message as Plain);
   return new PackedJson(slab.bytes, slab.data, from);
 }

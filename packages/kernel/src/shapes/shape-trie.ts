@@ -114,10 +114,17 @@ function jsonOf(tokens: Iterator<unknown>): string {
 }
 
 /** The first steps of each kind of path. */
-export type Roots = Readonly<Record<'shapes' | 'headings' | 'columns' | 'guards', Step>>;
+export type Roots = Readonly<Record<'shapes' | 'headings' | 'columns' | 'guards' | 'keys' | 'writes', Step>>;
 
 const root = (): Step => new Step(null, null);
-const newRoots = (): Roots => ({ shapes: root(), headings: root(), columns: root(), guards: root() });
+const newRoots = (): Roots => ({
+  shapes: root(),
+  headings: root(),
+  columns: root(),
+  guards: root(),
+  keys: root(),
+  writes: root(),
+});
 let roots = newRoots();
 
 export function currentRoots(): Roots {
