@@ -18,7 +18,7 @@ export class Cells {
   memory: Packed = repacked;
   data: DataView = repacked.data;
   /** By place. Only the places given to the constructor are set. */
-  readonly offsets: number[];
+  readonly offsets: number[] = [];
   /** Bytes of text that have been compared, copied or decoded, as a measure of work. */
   bytesRead = 0;
   private kept: PackedWriter | null = null;
@@ -30,7 +30,7 @@ export class Cells {
   constructor(table: Layout, places: readonly number[]) {
     this.table = table;
     this.places = places;
-    this.offsets = new Array<number>(Math.max(-1, ...places) + 1).fill(0);
+    for (const place of places) while (this.offsets.length <= place) this.offsets.push(0);
     for (const place of places) {
       if (table.columns[place]?.type === 'decimal') (this.isDecimal ??= this.offsets.map(() => false))[place] = true;
     }

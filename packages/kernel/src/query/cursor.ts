@@ -3,7 +3,7 @@ import { keyPartAt } from '../derived/index-entry.ts';
 import type { QueryTable } from '../state/state.ts';
 import type { StoredRow } from '../values/value.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
-import { type Plain, pack, scratch, unpack } from '../codec/packed.ts';
+import { type Plain, scratch, tags, unpack } from '../codec/packed.ts';
 import type { Query } from './query-types.ts';
 import type { Restored } from '../restore/restore.ts';
 import { parseBase64, toBase64 } from '../values/text-forms.ts';
@@ -39,13 +39,6 @@ function shapeOf({ query, restored, table: { columns, keyPlaces }, order }: Scop
   return out.hex();
 }
 
-/** A loop is many times faster than `Uint8Array.from` with a callback, and a part may be as long as a row. */
-function byteString(text: string): Uint8Array {
-  const bytes = new Uint8Array(text.length);
-  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
-  return bytes;
-}
-
 interface Paged {
   readonly query: Query;
   readonly table: QueryTable;
@@ -55,9 +48,20 @@ interface Paged {
 /** The cursor of a page that ends with this row. */
 export function cursorAfter({ query, table, order }: Paged, restored: Restored | null, last: StoredRow): string {
   assert(table.keyPlaces.length > 0, 'a cursor includes the primary key');
-  const part = (place: number): Uint8Array => byteString(keyPartAt(table, last, place));
-  const parts = [order.map(({ place }) => part(place)), table.keyPlaces.map(part)];
-  return toBase64(pack([shapeOf({ query, table, order, restored }), ...parts]));
+  const shape = shapeOf({ query, table, order, restored });
+  // The packed form of `[shape, order, key]`, written without a buffer for each part.
+  scratch.reset().u8(tags.list);
+  scratch.u32(3);
+  scratch.cell(shape);
+  for (const places of [order.map(({ place }) => place), table.keyPlaces]) {
+    scratch.u8(tags.list);
+    scratch.u32(places.length);
+    for (const place of places) {
+      scratch.u8(tags.bytes);
+      scratch.byteString(keyPartAt(table, last, place));
+    }
+  }
+  return toBase64(scratch.bytes.subarray(0, scratch.length));
 }
 
 function byteStrings(value: Plain | undefined, count: number): readonly string[] | undefined {

@@ -5,7 +5,7 @@ import { foldCase, type Folding } from '../values/case-folding.ts';
 import { afterPrefix, keyPart, keyPrefix } from '../values/key.ts';
 import type { Column } from '../values/value.ts';
 import type { Comparable } from './comparable.ts';
-import { type KeyRange, narrow, type Narrowing, withPrefixes } from './key-ranges.ts';
+import { Bounds, type KeyRange, type Narrowing, withPrefixes } from './key-ranges.ts';
 import { anyRow, mapTerms, type Predicate, testOf } from './predicate.ts';
 
 // An index that ignores case holds folded text. It narrows a search by what the condition implies about that text.
@@ -67,7 +67,7 @@ function sharedPrefix({ low, high }: KeyRange): string {
 /** The ranges of the index that hold every matching row. */
 export function narrowFolded(predicate: Predicate, folded: Folded): Pick<Narrowing, 'ranges' | 'score'> {
   const implied = mapTerms(predicate, (term) => impliedByFolding(term, folded));
-  const { ranges, score } = narrow(implied, folded.places);
+  const { ranges, score } = new Bounds(implied).narrow(folded.places);
   if (folded.partialEntries === undefined) return { ranges, score };
   const search = new SpellingSearch(folded.partialEntries);
   const others = ranges.flatMap((range) => search.otherSpellings(sharedPrefix(range)));

@@ -19,18 +19,13 @@ interface Interval {
   readonly isPoint: boolean;
 }
 
-/** The values that a column can have in a matching row. */
-interface Values {
-  /** Ascending and disjoint. */
-  readonly intervals: readonly Interval[];
-  /** Every row with such a value matches. */
-  readonly isExact: boolean;
-}
+/** The values that a column can have in a matching row, ascending and disjoint. */
+type Values = readonly Interval[];
 
 /** Above every byte string. */
 const top = '\u0100';
 const span = (low: string, high: string): Interval[] => (low < high ? [{ low, high, isPoint: false }] : []);
-const anything: Values = { intervals: span('', top), isExact: false };
+const anything: Values = span('', top);
 const endOf = (part: string): string => afterPrefix(part) ?? top;
 const point = (part: string): Interval => ({ low: part, high: endOf(part), isPoint: true });
 
@@ -42,7 +37,7 @@ const rangesMax = 1_024;
 /** A longer list still combines with single values of other columns, if repeating those takes at most this many bytes each. */
 const repeatedBytesMax = 256;
 
-const isSingle = ([only, other]: readonly Interval[]): boolean =>
+const isSingle = ([only, other]: Values): boolean =>
   only !== undefined && other === undefined && only.low.length + only.high.length <= 2 * repeatedBytesMax;
 
 function complement(intervals: readonly Interval[]): Interval[] {
@@ -50,7 +45,8 @@ function complement(intervals: readonly Interval[]): Interval[] {
   return [...gaps, ...span(intervals.at(-1)?.high ?? '', top)];
 }
 
-function intersection(a: readonly Interval[], b: readonly Interval[]): Interval[] {
+function intersection(a: Values, b: Values): Values {
+  if (a === anything || b === anything) return a === anything ? b : a;
   const shared: Interval[] = [];
   for (let i = 0, j = 0; i < a.length && j < b.length; ) {
     const x = a[i] as Interval;
@@ -91,37 +87,38 @@ function remembered(predicate: Predicate, place: number, values: Values, inputs:
   return values;
 }
 
-function groupValues(kind: Group['kind'], lists: (readonly Interval[])[], isExact: boolean): Values {
-  if (kind === 'or') return { intervals: union(lists.flat()), isExact };
-  if (kind === 'not') return isExact ? { intervals: complement(lists.flat()), isExact } : anything;
-  // Long lists go last, so that each is passed only once.
-  lists.sort((a, b) => Number(a.length > rangesMax) - Number(b.length > rangesMax));
-  return { intervals: lists.reduce(intersection, anything.intervals), isExact };
+/** Whether every row matches that has one of the column's values. */
+function isDecidedBy(predicate: Predicate, place: number): boolean {
+  if (predicate.kind === 'test' || predicate.kind === 'in') return predicate.place === place;
+  return 'parts' in predicate && predicate.parts.every((part) => isDecidedBy(part, place));
+}
+
+function groupValues(group: Group, place: number): Values {
+  if (group.kind === 'not' && !isDecidedBy(group, place)) return anything;
+  let shared = anything;
+  let inputs = 0;
+  const lists: Values[] = [];
+  for (const part of group.parts) {
+    const values = valuesOf(part, place);
+    inputs += values.length;
+    // Long lists go last, so that each is passed only once.
+    if (group.kind === 'and' && values.length <= rangesMax) shared = intersection(shared, values);
+    else lists.push(values);
+  }
+  if (group.kind === 'and') return remembered(group, place, lists.reduce(intersection, shared), inputs);
+  return remembered(group, place, (group.kind === 'or' ? union : complement)(lists.flat()), inputs);
 }
 
 function valuesOf(predicate: Predicate, place: number): Values {
-  if (predicate.kind === 'decoded' || predicate.kind === 'related') return anything;
-  if ('place' in predicate && predicate.place !== place) return anything;
-  if (predicate.kind === 'test') {
-    return { intervals: intervalsOf(predicate.accepts, clip(predicate.operand)), isExact: true };
-  }
+  const { kind } = predicate;
+  if (kind === 'test')
+    return predicate.place === place ? intervalsOf(predicate.accepts, clip(predicate.operand)) : anything;
+  if (kind === 'decoded' || kind === 'related' || (kind === 'in' && predicate.place !== place)) return anything;
   const known = longValues.get(predicate)?.get(place);
   if (known !== undefined) return known;
-  if (predicate.kind === 'in') {
-    const intervals = union(predicate.operands.map((operand) => point(clip(operand))));
-    return remembered(predicate, place, { intervals, isExact: true }, intervals.length);
-  }
-  const parts = predicate.parts.map((part) => valuesOf(part, place));
-  const isExact = parts.every((part) => part.isExact);
-  const lists = parts.map((part) => part.intervals);
-  const inputs = lists.reduce((sum, { length }) => sum + length, 0);
-  return remembered(predicate, place, groupValues(predicate.kind, lists, isExact), inputs);
-}
-
-/** The key part that a column has in every matching row, if there is one. */
-export function constantOf(predicate: Predicate, place: number): string | undefined {
-  const [only, other] = valuesOf(predicate, place).intervals;
-  return only?.isPoint === true && other === undefined ? only.low : undefined;
+  if (kind !== 'in') return groupValues(predicate, place);
+  const values = union(predicate.operands.map((operand) => point(clip(operand))));
+  return remembered(predicate, place, values, values.length);
 }
 
 const rangeOf = ({ low, high }: Interval): KeyRange => ({ low, high: high === top ? undefined : high });
@@ -139,31 +136,50 @@ export interface Narrowing {
   readonly isExact: boolean;
 }
 
-/** The ranges of a map whose keys consist of the columns at `places`. */
-export function narrow(predicate: Predicate, places: readonly number[]): Narrowing {
-  let intervals: readonly Interval[] = [point('')];
-  let score = 0;
-  let used = 0;
-  for (const place of places) {
-    const own = valuesOf(predicate, place).intervals;
-    if (own.length * intervals.length > rangesMax && !isSingle(own) && !isSingle(intervals)) break;
-    used += 1;
-    if (own[0]?.low === '' && own[0].high === top) break;
-    intervals = intervals.flatMap((prefix) =>
-      own.map(({ low, high, isPoint }) => ({
-        low: prefix.low + low,
-        high: high === top ? prefix.high : prefix.low + high,
-        isPoint,
-      })),
-    );
-    const isListed = own.every(({ isPoint }) => isPoint);
-    score += isListed ? 2 : 1;
-    if (!isListed) break;
+const allKeys: Values = [{ low: '', high: top, isPoint: true }];
+
+/** What a condition implies about each column. It is derived once for all the indexes that have the column. */
+export class Bounds {
+  readonly conjuncts: readonly Predicate[];
+  private readonly predicate: Predicate;
+  private readonly byPlace: (Values | undefined)[] = [];
+
+  constructor(predicate: Predicate) {
+    this.predicate = predicate;
+    this.conjuncts = conjunctsOf(predicate);
   }
-  const usedPlaces = places.slice(0, used);
-  return {
-    ranges: intervals.map(rangeOf),
-    score,
-    isExact: conjunctsOf(predicate).every((part) => usedPlaces.some((place) => valuesOf(part, place).isExact)),
-  };
+
+  /** The key part that a column has in every matching row, if there is one. */
+  constantAt(place: number): string | undefined {
+    const values = this.valuesAt(place);
+    return values.length === 1 && values[0]?.isPoint ? values[0].low : undefined;
+  }
+
+  /** The ranges of a map whose keys consist of the columns at `places`. */
+  narrow(places: readonly number[]): Narrowing {
+    let intervals = allKeys;
+    let score = 0;
+    let used = 0;
+    for (const place of places) {
+      const own = this.valuesAt(place);
+      if (own.length * intervals.length > rangesMax && !isSingle(own) && !isSingle(intervals)) break;
+      used += 1;
+      if (own[0]?.low === '' && own[0].high === top) break;
+      const longer: Interval[] = [];
+      for (const prefix of intervals) {
+        for (const { low, high, isPoint } of own)
+          longer.push({ low: prefix.low + low, high: high === top ? prefix.high : prefix.low + high, isPoint });
+      }
+      intervals = longer;
+      const isListed = own.every(({ isPoint }) => isPoint);
+      score += isListed ? 2 : 1;
+      if (!isListed) break;
+    }
+    const isExact = this.conjuncts.every((part) => places.some((place, i) => i < used && isDecidedBy(part, place)));
+    return { ranges: intervals.map(rangeOf), score, isExact };
+  }
+
+  private valuesAt(place: number): Values {
+    return (this.byPlace[place] ??= valuesOf(this.predicate, place));
+  }
 }

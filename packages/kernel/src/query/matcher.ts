@@ -53,7 +53,10 @@ export class Matcher {
   constructor(predicate: Predicate, table: Layout, otherPlaces: readonly number[] = []) {
     this.predicate = predicate;
     this.columns = table.columns;
-    this.cells = new Cells(table, [...new Set([...placesIn(predicate), ...otherPlaces])]);
+    const places: number[] = [];
+    for (const place of placesIn(predicate)) if (!places.includes(place)) places.push(place);
+    for (const place of otherPlaces) if (!places.includes(place)) places.push(place);
+    this.cells = new Cells(table, places);
     this.extraWork = (comparisonsIn(predicate) + (this.cells.offsets.length >> 1)) >> 2;
   }
 

@@ -22,6 +22,7 @@ import { columnNotFound, jsonHasNoOrder, tableNotFound, tenantNotFound } from '.
 import { findTenant, type KernelState, type QueryTable } from '../state/state.ts';
 import { revocationsTable, sessionsTable, systemTable, tablesWithSelected, visibleTimers } from './system-tables.ts';
 import { isSystemTable, selectsTimerWork } from '../validation/validate-query.ts';
+import { oncePerForm } from './query-forms.ts';
 
 // Resolves the names in a query to places in its table.
 
@@ -57,6 +58,8 @@ export interface Prepared {
   readonly table: QueryTable;
   readonly predicate: Predicate;
   readonly order: readonly Order[];
+  /** `order`, then the primary key in the last direction. */
+  readonly totalOrder: readonly Order[];
   readonly after: Place | undefined;
   readonly limit: number;
   /** Places of the selected columns. Negative numbers stand for `$version` and `$expiresAt`. */
@@ -87,7 +90,7 @@ export function findTable(state: QueryState, query: Query): Result<QueryTable, K
 
 export const isGrouped = ({ groupBy, aggregates }: Query): boolean => groupBy !== undefined || aggregates !== undefined;
 
-function prepareOrder(table: QueryTable, query: Query): Result<readonly Order[], KernelError> {
+function prepareOrder(table: QueryTable, query: Pick<Query, 'orderBy'>): Result<readonly Order[], KernelError> {
   const order: Order[] = [];
   for (const by of query.orderBy ?? []) {
     const name = typeof by === 'string' ? by : by.column;
@@ -102,12 +105,22 @@ function prepareOrder(table: QueryTable, query: Query): Result<readonly Order[],
   return ok(order);
 }
 
+function totalOrder(table: QueryTable, order: readonly Order[]): readonly Order[] {
+  const descending = order.at(-1)?.descending ?? false;
+  const total: Order[] = [];
+  const has = (place: number): boolean => total.some((by) => by.place === place);
+  for (const by of [...order, ...table.keyPlaces.map((place) => ({ place, descending }))]) {
+    if (!has(by.place) && !table.keyPlaces.every(has)) total.push(by);
+  }
+  return total;
+}
+
 const besideCells: ReadonlyMap<string, number> = new Map([
   ['$version', -1],
   ['$expiresAt', -2],
 ]);
 
-function prepareShown(table: QueryTable, query: Query): Result<readonly number[], KernelError> {
+function prepareShown(table: QueryTable, query: Pick<Query, 'select'>): Result<readonly number[], KernelError> {
   if (query.select === undefined) return ok(ownPlaces(table));
   const shown: number[] = [];
   for (const name of query.select) {
@@ -123,6 +136,13 @@ function prepareShown(table: QueryTable, query: Query): Result<readonly number[]
   }
   return ok([...new Set(shown)]);
 }
+
+const resolveNames = oncePerForm(['orderBy', 'select'], (table, query) => {
+  const order = prepareOrder(table, query);
+  if (!order.ok) return order;
+  const shown = prepareShown(table, query);
+  return shown.ok ? ok({ order: order.value, total: totalOrder(table, order.value), shown: shown.value }) : shown;
+});
 
 /** How `explain` shows the index of a reference, such as `orders(customerId)`. */
 export const referenceAccessName = ({ name, columns }: QueryTable, places: readonly number[]): string =>
@@ -161,14 +181,13 @@ export function prepare(
   where: Where | undefined,
   compile = (given: Where) => compileWhere(table, given, state.version, state.folding),
 ): Result<Prepared, KernelError> {
-  const order = prepareOrder(table, query);
-  if (!order.ok) return order;
-  const shown = prepareShown(table, query);
-  if (!shown.ok) return shown;
+  const names = resolveNames(table, query);
+  if (!names.ok) return names;
+  const { order, total, shown } = names.value;
   const predicate = compile(where ?? {});
   if (!predicate.ok) return predicate;
   const decode = (asked: Query, text: string): Place | undefined =>
-    decodeCursor({ query: asked, table, order: order.value, restored: state.restored }, text);
+    decodeCursor({ query: asked, table, order, restored: state.restored }, text);
   let after = query.cursor === undefined ? undefined : decode(query, query.cursor);
   // Paging through a snapshot starts in the present, and continues at the position of its first page.
   if (query.cursor !== undefined && isInForce('rich-queries', state.version ?? protocolVersion)) {
@@ -188,9 +207,10 @@ export function prepare(
     query,
     table,
     predicate: predicate.value,
-    order: order.value,
+    order,
+    totalOrder: total,
     after,
     limit: query.limit ?? queryLimitDefault,
-    shown: shown.value,
+    shown,
   });
 }

@@ -22,33 +22,37 @@ import { RelatedTables } from './related-tables.ts';
 import { compileRelated } from './related-where.ts';
 import type { Route } from './routes.ts';
 import { describeRoute, fetchRow, type Source } from './search.ts';
-import { afterOf, heapWork, Selection, totalOrder } from './selection.ts';
+import { afterOf, heapWork, Selection } from './selection.ts';
 import { groupingOf, groupsFor, type QueryGrouping } from './time-groups.ts';
 import { version1Query } from '../version-1/query/query.ts';
 import type { Predicate } from './predicate.ts';
 import { WithRows } from './with-rows.ts';
 import { typesProblem } from '../constraints/expected-types.ts';
+import { oncePerForm } from './query-forms.ts';
 
 export type Answered = Result<QueryAnswer, KernelError>;
 
 /** The answer with the page of a finished selection. */
 function answerFrom(
   state: QueryState,
-  { names }: RelatedTables,
+  related: RelatedTables,
   prepared: Prepared,
   selection: Selection,
   fetch: (key: string) => StoredRow,
-  plan: Plan,
+  route: Route,
+  { sorted, examined }: Pick<Plan, 'sorted' | 'examined'>,
 ): Answered {
-  const { page, hasMore, keys } = selection;
-  const lastKey = keys.at(-1);
-  return ok({
-    rows: page.rows,
-    ...(hasMore && lastKey !== undefined && { cursor: cursorAfter(prepared, state.restored, fetch(lastKey)) }),
-    position: state.position,
-    timestamp: state.timestamp,
-    ...(prepared.query.explain === true && { plan: names.length === 0 ? plan : { ...plan, related: names } }),
-  });
+  const { position, timestamp } = state;
+  const { rows } = selection.page;
+  const lastKey = selection.hasMore ? selection.keys.at(-1) : undefined;
+  const answer: QueryAnswer & { plan?: Plan } =
+    lastKey === undefined
+      ? { rows, position, timestamp }
+      : { rows, cursor: cursorAfter(prepared, state.restored, fetch(lastKey)), position, timestamp };
+  if (prepared.query.explain !== true) return ok(answer);
+  const { names } = related;
+  answer.plan = Object.assign(describeRoute(route), { sorted, examined }, names.length > 0 && { related: names });
+  return ok(answer);
 }
 
 function* answerRows(state: QueryState, related: RelatedTables, own: Source, asked: Query): Steps<Answered> {
@@ -58,7 +62,7 @@ function* answerRows(state: QueryState, related: RelatedTables, own: Source, ask
   const { source, prepared } = resolved.value;
   const withRows = asked.with && WithRows.prepare(related, own.table, asked.with);
   if (withRows?.ok === false) return withRows;
-  const order = totalOrder(prepared);
+  const order = prepared.totalOrder;
   const found = yield* searchRelated(source, {
     predicate: prepared.predicate,
     order,
@@ -73,11 +77,8 @@ function* answerRows(state: QueryState, related: RelatedTables, own: Source, ask
   yield* sink.finish(fetch);
   const problem = withRows && (yield* withRows.value.addTo(sink));
   if (problem !== undefined) return err(problem);
-  const plan = Object.assign(describeRoute(route), {
-    sorted: route.orderedColumns < order.length,
-    examined: effort.examined,
-  });
-  return answerFrom(state, related, prepared, sink, fetch, plan);
+  const plan = { sorted: route.orderedColumns < order.length, examined: effort.examined };
+  return answerFrom(state, related, prepared, sink, fetch, route, plan);
 }
 
 interface Aggregated {
@@ -101,18 +102,24 @@ function* aggregate(
   return ok({ size: sink.size, row: (group) => sink.row(group, version), route });
 }
 
+const resolveGroups = oncePerForm(['groupBy', 'aggregates'], (table, asked) => {
+  const grouping = groupingOf(table, asked);
+  return grouping.ok ? ok({ grouping: grouping.value, groups: groupTable(grouping.value, table) }) : grouping;
+});
+
 function* answerGroups(state: QueryState, related: RelatedTables, own: Source, asked: Query): Steps<Answered> {
   const joined = withJoins(related, own, asked);
   if (!joined.ok) return joined;
   const source = joined.value;
   const { table, effort } = source;
-  const grouping = groupingOf(table, asked);
-  if (!grouping.ok) return grouping;
+  const resolved = resolveGroups(table, asked);
+  if (!resolved.ok) return resolved;
+  const { grouping, groups } = resolved.value;
   const predicate = compileRelated(related, own.table, asked.where ?? {});
   if (!predicate.ok) return predicate;
-  const prepared = prepare(state, groupTable(grouping.value, table), asked, asked.having);
+  const prepared = prepare(state, groups, asked, asked.having);
   if (!prepared.ok) return prepared;
-  const aggregated = yield* aggregate(source, predicate.value, grouping.value, state.position);
+  const aggregated = yield* aggregate(source, predicate.value, grouping, state.position);
   if (!aggregated.ok) return aggregated;
   const { size, row, route } = aggregated.value;
   const selection = new Selection(prepared.value, 0, effort);
@@ -136,13 +143,10 @@ function* answerGroups(state: QueryState, related: RelatedTables, own: Source, a
     if (effort.isOverMemory) return err(queryTooLarge(table, queryMemoryBytesMax));
     if (effort.isDue) yield;
   }
-  const plan = Object.assign(describeRoute(route), {
-    sorted: asked.orderBy !== undefined,
-    examined: effort.examined + size,
-  });
+  const plan = { sorted: asked.orderBy !== undefined, examined: effort.examined + size };
   const fetch = (key: string): StoredRow => row(Number(key));
   yield* selection.finish(fetch);
-  return answerFrom(state, related, prepared.value, selection, fetch, plan);
+  return answerFrom(state, related, prepared.value, selection, fetch, route, plan);
 }
 
 /** With `latestUs` null, the query's `at` is ignored. */
@@ -222,6 +226,6 @@ export function answerColumns(own: QueryTable, asked: Query, state?: Tables): re
   const joined = state && joinedTable(state, own, asked);
   const table = joined?.ok ? joined.value : own;
   if (!isGrouped(asked)) return table.columns;
-  const grouping = groupingOf(table, asked);
-  return grouping.ok ? grouping.value.columns : [];
+  const resolved = resolveGroups(table, asked);
+  return resolved.ok ? resolved.value.grouping.columns : [];
 }

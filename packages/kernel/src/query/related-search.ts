@@ -84,10 +84,11 @@ function* listed(test: RelatedTest, held: Held): Steps<Predicate | null> {
 }
 
 /** The tests whose keys could narrow the search. One that passes without a parent can only if that means a null in one column. */
-function listable(predicate: Predicate): readonly RelatedTest[] {
-  if (predicate.kind === 'and' || predicate.kind === 'or') return predicate.parts.flatMap(listable);
-  if (predicate.kind !== 'related') return [];
-  return !predicate.ifMissing || (predicate.places.length === 1 && !predicate.tables.mayDangle) ? [predicate] : [];
+function listable(predicate: Predicate, found: RelatedTest[] = []): readonly RelatedTest[] {
+  if (predicate.kind === 'and' || predicate.kind === 'or') for (const part of predicate.parts) listable(part, found);
+  if (predicate.kind !== 'related') return found;
+  if (!predicate.ifMissing || (predicate.places.length === 1 && !predicate.tables.mayDangle)) found.push(predicate);
+  return found;
 }
 
 type Searched<S> = Result<Found<S>, KernelError>;

@@ -2,8 +2,8 @@ import { inValuesMax } from '../limits.ts';
 import type { RecordMap } from '../pages/record-map.ts';
 import { afterPrefix } from '../values/key.ts';
 import { type Folded, narrowFolded } from './folded-index.ts';
-import { constantOf, type KeyRange, narrow } from './key-ranges.ts';
-import { conjunctsOf, not, type Predicate } from './predicate.ts';
+import { Bounds, type KeyRange } from './key-ranges.ts';
+import { not, type Predicate } from './predicate.ts';
 
 // Lists the ways to find a query's rows. search.ts chooses among them.
 
@@ -60,35 +60,34 @@ function seek({ low, high }: KeyRange, prefix: string, descending: boolean): Key
   return { low, high: end !== undefined && (high === undefined || end < high) ? end : high };
 }
 
-function routeThrough(access: Access, { predicate, order, after }: Wanted): Route {
+function routeThrough(access: Access, { predicate, order, after }: Wanted, bounds: Bounds): Route {
   if (access.folded !== undefined) {
     const { ranges, score } = narrowFolded(predicate, access.folded);
     return { legs: [{ access, ranges, filter: predicate }], score, orderedColumns: 0, descending: false };
   }
-  const { ranges, score, isExact } = narrow(predicate, access.places);
+  const { ranges, score, isExact } = bounds.narrow(access.places);
   // A column that is equal in all matching rows, or that came earlier in the key, does not affect their order.
-  const known = new Map<number, string>();
-  for (const place of order.length === 0 ? [] : access.places) {
-    const constant = constantOf(predicate, place);
-    if (constant !== undefined) known.set(place, constant);
-  }
+  const { places } = access;
+  const known = order.length === 0 ? [] : places.map((place) => bounds.constantAt(place));
   let descending: boolean | undefined;
   let orderedColumns = 0;
-  const constants = known.size;
+  let isOrderedByKey = false;
   for (const by of order) {
-    if (!known.has(by.place)) {
+    const at = places.indexOf(by.place);
+    if (at < 0 || known[at] === undefined) {
       descending ??= by.descending;
-      if (by.place !== access.places.find((place) => !known.has(place)) || by.descending !== descending) break;
-      known.set(by.place, after?.get(by.place) ?? '');
+      if (at < 0 || at !== known.indexOf(undefined) || by.descending !== descending) break;
+      // An index's keys have a column twice if it is in the primary key too.
+      for (let i = at; i < places.length; i++) if (places[i] === by.place) known[i] = after?.get(by.place) ?? '';
+      isOrderedByKey = true;
     }
     orderedColumns += 1;
   }
   // Constants alone do not let a scan end early, unless they are the whole order.
-  if (known.size === constants && orderedColumns < order.length) orderedColumns = 0;
+  if (!isOrderedByKey && orderedColumns < order.length) orderedColumns = 0;
   const isDescending = descending === true && orderedColumns > 0;
-  const unknown = access.places.findIndex((place) => !known.has(place));
-  const leading = after === undefined ? [] : access.places.slice(0, unknown < 0 ? undefined : unknown);
-  const prefix = leading.map((place) => known.get(place)).join('');
+  let prefix = '';
+  for (let i = 0; after !== undefined && known[i] !== undefined; i++) prefix += known[i];
   const rest = prefix === '' ? ranges : ranges.map((range) => seek(range, prefix, isDescending));
   const leg = { access, ranges: rest, filter: isExact ? null : predicate };
   return { legs: [leg], score, orderedColumns, descending: isDescending };
@@ -101,7 +100,7 @@ function branchesByAccess(
 ): ReadonlyMap<Access, readonly Predicate[]> | undefined {
   const grouped = new Map<Access, Predicate[]>();
   for (const branch of branches) {
-    const scores = accesses.map(({ places }) => narrow(branch, places).score);
+    const scores = accesses.map(({ places }) => new Bounds(branch).narrow(places).score);
     const best = Math.max(...scores);
     if (best === 0) return undefined;
     const access = accesses[scores.indexOf(best)] as Access;
@@ -111,8 +110,7 @@ function branchesByAccess(
 }
 
 /** A union of several accesses for an `or`. Each leg leaves out the rows that an earlier leg finds. */
-function unionRoute(accesses: readonly Access[], predicate: Predicate): Route | undefined {
-  const conjuncts = conjunctsOf(predicate);
+function unionRoute(accesses: readonly Access[], { conjuncts }: Bounds): Route | undefined {
   for (const either of conjuncts) {
     const grouped = either.kind === 'or' ? branchesByAccess(accesses, either.parts) : undefined;
     if (grouped === undefined || grouped.size < 2) continue;
@@ -121,7 +119,7 @@ function unionRoute(accesses: readonly Access[], predicate: Predicate): Route | 
       const own: Predicate = { kind: 'or', parts: branches };
       const filter: Predicate = { kind: 'and', parts: [own, ...required] };
       required.push(not(own));
-      const { ranges, isExact } = narrow(filter, access.places);
+      const { ranges, isExact } = new Bounds(filter).narrow(access.places);
       return { access, ranges, filter: isExact ? null : filter };
     });
     return { legs, score: 1, orderedColumns: 0, descending: false };
@@ -134,14 +132,15 @@ const plannedRangesMax = 4 * inValuesMax;
 
 /** The route through the primary key, then every other that narrows the search or saves sorting. */
 export function routesFor(accesses: readonly Access[], wanted: Wanted): readonly Route[] {
+  const bounds = new Bounds(wanted.predicate);
   const routes: Route[] = [];
   let ranges = 0;
   for (const access of accesses) {
-    const route = routeThrough(access, wanted);
+    const route = routeThrough(access, wanted, bounds);
     if (routes.length === 0 || route.score > 0 || route.orderedColumns > 0) routes.push(route);
     ranges += route.legs[0]?.ranges.length ?? 0;
     if (ranges > plannedRangesMax) break;
   }
-  const union = accesses.length > 1 ? unionRoute(accesses, wanted.predicate) : undefined;
+  const union = accesses.length > 1 ? unionRoute(accesses, bounds) : undefined;
   return union === undefined ? routes : [...routes, union];
 }

@@ -61,7 +61,8 @@ const rangeWork = 4;
 /** The routes to the rows, with the work of deriving them charged. */
 export function plan({ accesses, effort }: Source, wanted: Wanted): readonly Route[] {
   const routes = routesFor(accesses, wanted);
-  const ranges = routes.flatMap(({ legs }) => legs).reduce((sum, leg) => sum + leg.ranges.length, 0);
+  let ranges = 0;
+  for (const { legs } of routes) for (const leg of legs) ranges += leg.ranges.length;
   effort.chargePlanning(rangeWork * (ranges + accesses.length * comparisonsIn(wanted.predicate)));
   return routes;
 }
@@ -93,7 +94,9 @@ class Candidate<S extends Sink> {
     if (route.score > 0) return;
     const { size } = source.table.rows;
     const isIndex = route.legs[0]?.access.kind === 'index';
-    Object.assign(this.keys, { isDone: true, examined: size, cost: isIndex ? size * lookupWork : size });
+    this.keys.isDone = true;
+    this.keys.examined = size;
+    this.keys.cost = isIndex ? size * lookupWork : size;
   }
 
   /** The work of reading all its rows; until they are counted, a lower bound. */

@@ -23,17 +23,6 @@ interface Entry {
   readonly bytes: number;
 }
 
-/** The complete order of a result: `orderBy`, then the primary key in the last direction. */
-export function totalOrder({ table, order }: Prepared): readonly Order[] {
-  const descending = order.at(-1)?.descending ?? false;
-  const total: Order[] = [];
-  const has = (place: number): boolean => total.some((by) => by.place === place);
-  for (const by of [...order, ...table.keyPlaces.map((place) => ({ place, descending }))]) {
-    if (!has(by.place) && !table.keyPlaces.every(has)) total.push(by);
-  }
-  return total;
-}
-
 export function afterOf({ table, order, after }: Prepared): After | undefined {
   if (after === undefined) return undefined;
   const places = [...table.keyPlaces, ...order.map(({ place }) => place)];
@@ -63,7 +52,7 @@ export class Selection implements Sink {
   /** The rows arrive sorted by the first `orderedColumns` of `totalOrder`. */
   constructor(prepared: Prepared, orderedColumns: number, effort: Effort) {
     this.prepared = prepared;
-    this.order = totalOrder(prepared);
+    this.order = prepared.totalOrder;
     this.effort = effort;
     this.after = afterOf(prepared);
     this.page = new Page(prepared);

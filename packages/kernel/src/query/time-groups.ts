@@ -35,7 +35,7 @@ export interface QueryGrouping extends Grouping {
 
 export function groupingOf(
   table: Readable,
-  { groupBy = [], aggregates = {} }: Query,
+  { groupBy = [], aggregates = {} }: Pick<Query, 'groupBy' | 'aggregates'>,
 ): Result<QueryGrouping, KernelError> {
   const periods: Period[] = [];
   const added = groupBy.filter((by) => typeof by !== 'string');

@@ -1,9 +1,8 @@
 import { afterPrefix } from '../values/key.ts';
-import { type KeyRange, narrow } from './key-ranges.ts';
+import { Bounds, type KeyRange } from './key-ranges.ts';
 import type { Prepared } from './prepare-query.ts';
 import type { Access, Route } from './routes.ts';
 import { plan, type Source } from './search.ts';
-import { totalOrder } from './selection.ts';
 
 // The related rows of one row agree in the columns of the link. A map whose keys start with those columns is therefore planned
 // once, for the rest of its keys, and each row only supplies the prefix.
@@ -19,11 +18,11 @@ export interface LinkRoute extends Route {
 function routeBehind(source: Source, prepared: Prepared, linked: readonly number[], access: Access): LinkRoute {
   const { predicate, query } = prepared;
   const isFree = (place: number): boolean => !linked.includes(place);
-  const total = totalOrder(prepared);
+  const total = prepared.totalOrder;
   const order = total.filter(({ place }) => isFree(place));
   const accesses = [{ ...access, places: access.places.filter(isFree) }];
   const { orderedColumns, descending } = plan({ ...source, accesses }, { predicate, order })[0] as Route;
-  const { ranges, score, isExact } = narrow(predicate, access.places.slice(linked.length));
+  const { ranges, score, isExact } = new Bounds(predicate).narrow(access.places.slice(linked.length));
   // One row has few related rows, so a single range around them costs less than a search for each.
   const rest = { low: ranges[0]?.low ?? '', high: ranges.length === 0 ? '' : ranges.at(-1)?.high };
   const unordered = order[orderedColumns];

@@ -28,7 +28,7 @@ import type { With } from './query-types.ts';
 import type { RelatedTables } from './related-tables.ts';
 import { Scan } from './scan.ts';
 import { fetchRow, run, search, type Source } from './search.ts';
-import { Selection, totalOrder } from './selection.ts';
+import { Selection } from './selection.ts';
 import { compileWhere } from './compile-where.ts';
 import type { Predicate } from './predicate.ts';
 import { type LinkRoute, linkRoute, rangeBehind } from './with-route.ts';
@@ -112,7 +112,7 @@ class Level {
     } else {
       const found = yield* search(source, {
         predicate: { kind: 'and', parts: [link as Predicate, prepared.predicate] },
-        order: totalOrder(prepared),
+        order: prepared.totalOrder,
         askedOrder: prepared.order,
         sortWork: 0,
         sinkFor: ({ orderedColumns }) => new Selection(prepared, orderedColumns, effort),

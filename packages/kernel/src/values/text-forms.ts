@@ -51,10 +51,13 @@ export function parseBase64(text: string): Uint8Array | undefined {
 
 const alphabetCodes = Uint8Array.from(alphabet, (digit) => digit.charCodeAt(0));
 const paddingCode = '='.charCodeAt(0);
+/** Allocating a buffer takes longer than encoding a cursor. */
+const shortCodes = /* @__PURE__ */ new Uint8Array(512);
 
 /** Builds bytes and converts them once. Concatenated strings would take many times the memory, and cursors are long. */
 export function toBase64(bytes: Uint8Array): string {
-  const codes = new Uint8Array(Math.ceil(bytes.length / 3) * 4).fill(paddingCode);
+  const length = Math.ceil(bytes.length / 3) * 4;
+  const codes = (length > shortCodes.length ? new Uint8Array(length) : shortCodes).fill(paddingCode, 0, length);
   let at = 0;
   for (let i = 0; i < bytes.length; i += 3) {
     const left = bytes.length - i;
@@ -68,7 +71,7 @@ export function toBase64(bytes: Uint8Array): string {
     if (left > 2) codes[at + 3] = alphabetCodes[word & 63] as number;
     at += 4;
   }
-  const text = decodeUtf8(codes);
+  const text = decodeUtf8(codes, 0, length);
   assert(text !== undefined, 'the digits are ASCII');
   return text;
 }
