@@ -1,4 +1,4 @@
-import { err, features, ok, type Result } from '@kimberlite/base';
+import { err, ok, type Result } from '@kimberlite/base';
 import { type Plain, Prepacked } from '../codec/packed.ts';
 import type { AlterTable, Reference } from '../command.ts';
 import type { KernelError } from '../error.ts';
@@ -126,7 +126,7 @@ export function alteredChecks(
     ok({ name, where: new Prepacked(where as Plain), folding: foldingToStore(where, version) }),
   );
   if (!checks.ok || addChecks === undefined) return checks;
-  const allowance = { left: conditionsMax, version: features.constraints };
+  const allowance = { left: conditionsMax, version };
   const isOver = checks.value.some(({ where }) => whereProblem(where.value(), '', allowance) !== undefined);
   return isOver ? err(tooManyConditions(table, conditionsMax)) : checks;
 }
