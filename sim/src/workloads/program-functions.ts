@@ -31,12 +31,13 @@ import {
   type WriteStep,
 } from './programs.ts';
 import { projectFunctions } from './project-functions.ts';
-import type { ProposedRequest } from '@kimberlite/vsr';
+import { type ProposedOp, systemClient } from '@kimberlite/vsr';
+import type { KernelState } from '@kimberlite/kernel';
 
 /** The share of requests that count for the wrong tenant, in half of the boots. */
 const wrongGroupRate = 0.3;
-/** The share of the requests in flight that a fork then misses. */
-const missedRate = 0.8;
+/** The share of expansions in those boots that get the rows of the previous one. */
+const laggingRate = 0.3;
 /** In half of the boots, a query function is left after each query, as if its tables were large. */
 const oneQueryWork = 1;
 /** The chance of one more bad release in a boot, and when and for how long it is loaded. */
@@ -162,13 +163,20 @@ export function machineWithPrograms(options: ProgramMachineOptions): KernelState
   const machine = withFunctions({ ...kernel, mustCheckReads: () => randomChance(random, 0.5) }, runner);
   const { weigh, expand } = machine;
   if (weigh === undefined || expand === undefined) return machine;
-  // The primary then runs calls while writes to their tenant are in flight, and misses some. That must cost only a retry.
-  const mayMiss = (request: ProposedRequest): ProposedRequest =>
-    randomChance(random, missedRate) ? { ...request, number: -1, isHalted: true } : request;
+  // The primary then runs calls while writes to their tenant are in flight, or on old rows. That must cost only a retry.
+  let previous: KernelState | undefined;
+  const mayLag = (state: KernelState, { requests }: ProposedOp): KernelState => {
+    const older = previous ?? state;
+    previous = state;
+    // A handler fails for good if its table is missing, and a timer that keeps conflicting is postponed.
+    const isSafe = older.tables.size === state.tables.size && requests[0]?.client !== systemClient;
+    return isSafe && older.op <= state.op && randomChance(random, laggingRate)
+      ? { ...older, position: state.position }
+      : state;
+  };
   return {
     ...machine,
-    expand: (state, { inFlight = [], ...op }) =>
-      expand(state, { inFlight: inFlight.map((each) => ({ ...each, requests: each.requests.map(mayMiss) })), ...op }),
+    expand: (state, op) => expand(mayLag(state, op), op),
     weigh: (state, request) => {
       const load = weigh(state, request);
       return randomChance(random, wrongGroupRate) ? { ...load, group: -1 } : load;
