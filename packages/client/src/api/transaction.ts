@@ -22,7 +22,7 @@ import { KimberliteError } from '../session/failure.ts';
 import { type Target, targetOf } from './target.ts';
 import { type Convert, convertResult, hasRows } from './write-results.ts';
 import { type Expected, withExpected } from '../calls/row-mapping.ts';
-import { copyInput } from '../calls/copy-input.ts';
+import { copyInput, copyMembers } from '../calls/copy-input.ts';
 
 /** A precondition that may hold Dates. */
 export interface PreconditionInput extends Omit<Precondition, 'key' | 'where'> {
@@ -120,7 +120,7 @@ export class TransactionTable<R extends object = Row> extends TableWrites<
     }
     const command = finishCommand(draft, target.mapping);
     if (target.mapping !== undefined) recording.types = target.mapping.writeTypes(command, recording.types);
-    const index = recording.commands.push(copyInput(command)) - 1;
+    const index = recording.commands.push(copyMembers(command)) - 1;
     recording.targets[index] = target;
     if (command['returning'] === undefined && commandDefinitions[draft.type].rows !== 'many') return this;
     const handle = new TransactionTable(target, recording);

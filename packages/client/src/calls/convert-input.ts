@@ -36,6 +36,8 @@ export interface Conversion {
   readonly isSql: boolean;
   /** Whether an `undefined` field of a row counts as absent. In a key it never does. */
   readonly omitsUndefined: boolean;
+  /** Columns whose values and operands are never converted. */
+  readonly plainColumns?: ReadonlySet<string>;
 }
 
 /** Converts the conditions at every level of a `with`. */
@@ -89,6 +91,20 @@ function ignoresNullRule(where: unknown): boolean {
       if (operator !== 'eq' && ((operator !== 'gt' && operator !== 'gte') || condition[operator] === null))
         return false;
     }
+  }
+  return true;
+}
+
+/** Recognises the usual write, which needs no conversion, in a fraction of the time that converting it takes. */
+function isPlainWrite(input: unknown, columns: ReadonlySet<string>): boolean {
+  const members = input as Readonly<Record<string, Readonly<Record<string, unknown>>>>;
+  for (const name in members) {
+    const member = members[name];
+    if (name === 'where') {
+      if (!ignoresNullRule(member)) return false;
+    } else if (typeof member !== 'object') continue;
+    else if (name !== 'key' && name !== 'row' && name !== 'set' && name !== 'add') return false;
+    for (const column in member) if (member[column] === undefined || !columns.has(column)) return false;
   }
   return true;
 }
@@ -151,7 +167,8 @@ function convertMembers<T>(input: T, conversion: Conversion, depth: number): T {
 /** Converts a command, a precondition, a query or a watch filter. Throws a {@link KimberliteError} for a bad value. */
 export function convertInput<T>(input: T, conversion: Conversion): T {
   try {
-    return convertMembers(input, conversion, 0);
+    const { plainColumns } = conversion;
+    return plainColumns && isPlainWrite(input, plainColumns) ? input : convertMembers(input, conversion, 0);
   } catch (error) {
     if (error instanceof KimberliteError) throw error;
     // Only a getter or a proxy throws anything else, and validation reports it.

@@ -8,14 +8,17 @@ const depthMax = 4 * nestingMax;
 /** Each object takes at least a byte of a request. */
 let objectsLeft = 0;
 
+const { hasOwnProperty } = Object.prototype;
+
 function copyAt(value: unknown, depth: number): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (depth > depthMax || --objectsLeft < 0) throw new RangeError('too large to copy');
   if (isRecord(value)) {
-    const copy: Record<string, unknown> = { ...value };
-    for (const name in copy) {
-      const member = copy[name];
-      if (typeof member === 'object' && Object.hasOwn(copy, name)) copy[name] = copyAt(member, depth + 1);
+    // A spread is several times slower once it has met many kinds of object.
+    const copy: Record<string, unknown> = {};
+    for (const name in value) {
+      if (name === '__proto__') throw new RangeError('not a valid name');
+      if (hasOwnProperty.call(value, name)) copy[name] = copyAt(value[name], depth + 1);
     }
     return copy;
   }
@@ -33,4 +36,13 @@ export function copyInput<T>(input: T): T {
     // The input is invalid, and validation words the error.
     return input;
   }
+}
+
+/** The same for a command that the SDK has built, in which only the members are the caller's. */
+export function copyMembers(command: Record<string, unknown>): object {
+  for (const name in command) {
+    const member = command[name];
+    if (typeof member === 'object' && hasOwnProperty.call(command, name)) command[name] = copyInput(member);
+  }
+  return command;
 }

@@ -17,6 +17,7 @@ export interface Draft {
 export const commandOptions: readonly string[] =
   'returning ifVersion ttlMs expiresAt where orderBy limit set add min max merge'.split(' ');
 
+const { hasOwnProperty } = Object.prototype;
 const noOptions: Members = {};
 
 /** Adds the named options to a command of the SDK's own, and returns the other options. An option never replaces an argument. */
@@ -39,9 +40,9 @@ export function checkGuard(guarded: object): void {
 }
 
 function unlessEmpty(fields: unknown): unknown {
-  if (!isRecord(fields)) return fields;
-  for (const name in fields) if (Object.hasOwn(fields, name)) return fields;
-  return undefined;
+  if (typeof fields !== 'object' || ArrayBuffer.isView(fields)) return fields;
+  for (const name in fields) if (hasOwnProperty.call(fields, name)) return fields;
+  return isRecord(fields) ? undefined : fields;
 }
 
 /** Makes an insert return the key that the cluster generates, unless the caller has chosen what it returns. */

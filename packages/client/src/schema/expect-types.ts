@@ -1,6 +1,6 @@
 import { isRecord, mapOperands, operatorRules, typeSet, visitWhere, type WhereVisitor } from '@kimberlite/kernel';
 import type { Expected } from '../calls/row-mapping.ts';
-import { anyType, type Compatible, compatibleTypes, typesForValue } from './compatible-types.ts';
+import { anyType, type Compatible, typesForValue } from './compatible-types.ts';
 import type { TableLayout } from './table-layout.ts';
 
 // Collects the `types` of a call from the columns that it uses. The call is not yet validated, so anything malformed is skipped.
@@ -19,27 +19,39 @@ const columnOf = (item: unknown): unknown => (isRecord(item) ? item['column'] : 
 const searchedAsText = typeSet('uuid');
 
 function expectColumn(into: Expected, layout: TableLayout, path: unknown, use: Use, only = anyType): void {
-  if (typeof path !== 'string' || path === '$expiresAt') return;
-  const sets = compatibleTypes.get(layout.types.get(path));
+  if (typeof path !== 'string') return;
+  const sets = layout.columns.get(path)?.sets;
   if (sets === undefined) {
     const dot = path.indexOf('.');
     const related = dot < 0 ? undefined : layout.related(path.slice(0, dot));
     if (related !== undefined) expectColumn(into, related, path.slice(dot + 1), use, only);
     return;
   }
-  const { name } = layout.definition;
-  // A table or a column may be called "constructor".
-  const columns = (Object.hasOwn(into, name) ? into[name] : undefined) ?? (into[name] = {});
-  const earlier = columns[path];
-  columns[path] = (typeof earlier === 'number' ? earlier : anyType) & sets[use] & only;
+  narrow(columnsOf(into, layout), path, sets[use] & only);
+}
+
+type Columns = Record<string, number>;
+
+/** A table or a column may be called "constructor", so these two test the type of what they find. */
+function columnsOf(into: Expected, { definition: { name } }: TableLayout): Columns {
+  const columns = into[name];
+  return typeof columns === 'object' && name !== '__proto__' ? columns : (into[name] = {});
+}
+
+function narrow(columns: Columns, name: string, set: number): void {
+  const earlier = columns[name];
+  if (earlier !== set) columns[name] = typeof earlier === 'number' ? earlier & set : set;
 }
 
 function expectFields(into: Expected, layout: TableLayout, fields: unknown, use: Use): void {
   if (fields === undefined || !isRecord(fields)) return;
   for (const name in fields) {
+    const column = layout.columns.get(name);
+    if (column === undefined) continue;
     const value = fields[name];
     // A null counts too, so that calls which differ only in their nulls have one shape.
-    expectColumn(into, layout, name, use, value === null ? anyType : typesForValue(layout.types.get(name), value));
+    const only = value === null ? anyType : typesForValue(column.type, value);
+    narrow(columnsOf(into, layout), name, column.sets[use] & only);
   }
 }
 
@@ -70,7 +82,7 @@ function expectShown(into: Expected, layout: TableLayout, select: unknown): void
 
 function expectSearch(into: Expected, layout: TableLayout, where: unknown, orderBy: unknown): void {
   if (where !== undefined) visitWhere(where, conditionsOf(into, layout));
-  for (const by of listOf(orderBy)) expectColumn(into, layout, columnOf(by), 'order');
+  if (orderBy !== undefined) for (const by of listOf(orderBy)) expectColumn(into, layout, columnOf(by), 'order');
 }
 
 /** Adds what a write, a precondition or a watch filter expects. */
@@ -78,7 +90,7 @@ export function expectOfWrite(into: Expected, layout: TableLayout, call: object)
   const { key, row, rows, set, add, min, max, where, orderBy, returning } = call as Members;
   expectFields(into, layout, key, 'value');
   expectFields(into, layout, row ?? set, 'value');
-  for (const each of listOf(rows)) expectFields(into, layout, each, 'value');
+  if (rows !== undefined) for (const each of listOf(rows)) expectFields(into, layout, each, 'value');
   expectFields(into, layout, add, 'sum');
   expectFields(into, layout, min, 'order');
   expectFields(into, layout, max, 'order');

@@ -28,6 +28,7 @@ export function schemaMapping(
     // A client with SQL's null rules applies them itself.
     isSql: nulls !== 'sql',
     omitsUndefined: true,
+    plainColumns: new Set(layout.names.filter((name) => types.get(name) !== 'timestamp')),
   };
   const output = new Output(layout, ints === 'bigint');
   const isGenerated = (name: string): boolean => {

@@ -2,6 +2,7 @@ import { isRecord } from '@kimberlite/kernel';
 import type { Conditions } from '../calls/convert-input.ts';
 import type { ResultShape, StoredTypes } from '../calls/row-mapping.ts';
 import { isNullable, typeOf } from './columns.ts';
+import { type Compatible, compatibleTypes } from './compatible-types.ts';
 import { relationOf } from './define-schema.ts';
 import type { TableDefinition } from './define-table.ts';
 import { timeConditions } from './time-conditions.ts';
@@ -23,13 +24,20 @@ export class TableLayout {
   readonly required: ReadonlySet<string>;
   /** The types of the columns, and of `$expiresAt`. */
   readonly types = new Map([['$expiresAt', 'timestamp']]);
+  /** The type of each defined column, and the types that may stand for it. */
+  readonly columns = new Map<string, { readonly type: string; readonly sets: Compatible }>();
   readonly conditions: Conditions;
 
   constructor(definition: TableDefinition) {
     this.definition = definition;
     this.names = Object.keys(definition.columns);
     this.required = new Set(this.names.filter((name) => !isNullable(definition.columns[name])));
-    for (const [name, column] of Object.entries(definition.columns)) this.types.set(name, typeOf(column));
+    for (const [name, column] of Object.entries(definition.columns)) {
+      const type = typeOf(column);
+      const sets = compatibleTypes.get(type);
+      this.types.set(name, type);
+      if (sets !== undefined) this.columns.set(name, { type, sets });
+    }
     const own = timeConditions((name) => this.typeAt(name));
     this.conditions = {
       ...own,

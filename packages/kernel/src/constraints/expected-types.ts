@@ -1,5 +1,6 @@
 import type { KernelError } from '../error.ts';
 import { columnRenamed, unexpectedType } from '../rejections/reject-definition.ts';
+import type { Draft } from '../state/draft.ts';
 import type { KernelState, TableState } from '../state/state.ts';
 import { columnTypes, type ExpectedTypes } from '../values/column-types.ts';
 import { namedKey } from '../values/key.ts';
@@ -15,14 +16,14 @@ function wasRenamed({ replaced }: TableState, name: string): boolean {
 
 /** A missing table or column passes, unless the column has another name now. The call itself fails if it needs one. */
 export function typesProblem(
-  { tables, projections }: Pick<KernelState, 'tables' | 'projections'>,
+  schema: Pick<KernelState, 'tables' | 'projections'> & Partial<Pick<Draft, 'table'>>,
   tenantId: number,
   types: ExpectedTypes,
 ): KernelError | undefined {
   for (const name in types) {
-    const key = namedKey(tenantId, name);
-    const stored = tables.get(key);
-    const table = stored ?? projections.get(key)?.view;
+    // A draft remembers its latest table.
+    const stored = schema.table?.(tenantId, name) ?? schema.tables.get(namedKey(tenantId, name));
+    const table = stored ?? schema.projections.get(namedKey(tenantId, name))?.view;
     if (table === undefined) continue;
     const expected = types[name];
     for (const column in expected) {

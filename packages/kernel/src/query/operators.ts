@@ -56,9 +56,10 @@ export const operators: Readonly<Record<Operator, OperatorRules>> = {
   },
 };
 
+const byName: ReadonlyMap<string, OperatorRules> = new Map(Object.entries(operators));
+
 /** Undefined for `ignoreCase` and for an unknown name. */
-export const operatorRules = (name: string): OperatorRules | undefined =>
-  Object.hasOwn(operators, name) ? operators[name as Operator] : undefined;
+export const operatorRules = (name: string): OperatorRules | undefined => byName.get(name);
 
 /** A column's condition as an object. A bare value stands for `eq`. */
 export const operatorsOf = (given: unknown): Readonly<Record<string, unknown>> =>
