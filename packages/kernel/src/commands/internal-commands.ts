@@ -9,10 +9,10 @@ import { invalid, type Unknowns } from '../validation/validate-value.ts';
 
 type InternalType = InternalCommand['type'];
 
-function readTimerRun(value: unknown): TimerRun | null {
+function readTimerRun(value: unknown, version: number): TimerRun | null {
   if (!isRecord(value)) return null;
   const { timer, scheduledAt, dueAt, nextAt, missed } = value;
-  const transaction = validateInVersion(value['transaction'], features.functions);
+  const transaction = validateInVersion(value['transaction'], Math.max(version, features.functions));
   if (!transaction.ok || transaction.value.type !== 'Transaction' || typeof timer !== 'string') return null;
   if (!isNatural(scheduledAt) || !isNatural(dueAt) || !(nextAt === null || isNatural(nextAt))) return null;
   const run = {
@@ -27,13 +27,13 @@ function readTimerRun(value: unknown): TimerRun | null {
   return value['isTerminated'] === true ? { isTerminated: true, ...run } : run;
 }
 
-function readTimerFired({ runs }: Unknowns): TimerFired | null {
+function readTimerFired({ runs }: Unknowns, version: number): TimerFired | null {
   if (!Array.isArray(runs)) return { type: 'TimerFired' };
-  const read = runs.map(readTimerRun);
+  const read = runs.map((run) => readTimerRun(run, version));
   return read.every((run) => run !== null) ? { type: 'TimerFired', runs: read } : null;
 }
 
-const readers: { readonly [Type in InternalType]: (value: Unknowns) => CommandOf<Type> | null } = {
+const readers: { readonly [Type in InternalType]: (value: Unknowns, version: number) => CommandOf<Type> | null } = {
   TimerFired: readTimerFired,
   ContinueWork: () => ({ type: 'ContinueWork' }),
   ReclaimHistory: ({ limitBytes }) => (isNatural(limitBytes) ? { type: 'ReclaimHistory', limitBytes } : null),
@@ -42,8 +42,11 @@ const readers: { readonly [Type in InternalType]: (value: Unknowns) => CommandOf
 const isInternalType = (type: unknown): type is InternalType =>
   typeof type === 'string' && Object.hasOwn(readers, type);
 
-/** Parses an internal command from the log. Accepts a value of any type. */
-export function readInternal(value: unknown): Result<InternalCommand, KernelError> {
-  const command = isRecord(value) && isInternalType(value['type']) ? readers[value['type']](value) : null;
+/** Parses an internal command from the log, by the protocol version in force. Accepts a value of any type. */
+export function readInternal(
+  value: unknown,
+  version: number = features.functions,
+): Result<InternalCommand, KernelError> {
+  const command = isRecord(value) && isInternalType(value['type']) ? readers[value['type']](value, version) : null;
   return command === null ? invalid('type', ['notInternal']) : ok(command);
 }

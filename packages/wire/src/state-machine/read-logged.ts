@@ -24,7 +24,8 @@ function readOrdinary({ body, client }: Request, version: number): Result<Logged
   if (!decoded.ok) return decoded;
   const items = decoded.value.commands;
   const chained = isInForce('chained-commands', version) ? chainsOf(decoded.value) : undefined;
-  const read = client === systemClient ? readInternal : (value: unknown) => parsed(validateInVersion(value, version));
+  const read = (value: unknown): Result<Parsed, KernelError> =>
+    client === systemClient ? readInternal(value, version) : parsed(validateInVersion(value, version));
   const commands = items.map((item) =>
     item instanceof Unvalidated ? read(chained === undefined ? item.value : unchained(item)) : ok(item),
   );
