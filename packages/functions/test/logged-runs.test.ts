@@ -1,4 +1,4 @@
-import { recomputeStateHash, stateHash } from '@kimberlite/kernel';
+import { decode, encode, recomputeStateHash, stateHash } from '@kimberlite/kernel';
 import { cutCommands, decodeCommands, encodeCommands } from '@kimberlite/wire';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -127,6 +127,29 @@ test('logged changes give the same state, effects and outcomes as checked reads,
   expect(seen).not.toContain('Conflict');
 });
 
+test('a rejection shows a key in the order of its columns', () => {
+  const primary = start();
+  primary.send([command('CreateTable', 'pairs', { columns: { z: 'int', a: 'int' }, primaryKey: ['z', 'a'] })]);
+  const insert = run(['pairs', 'insert', { z: 1, a: 2 }]);
+  const results = primary.send([insert, insert, run(bump)]);
+  expect(codes(results)).toEqual(['ok', 'DuplicateKey', 'ok']);
+  expect(results[1].message).toContain('z=1, a=2');
+});
+
+test.each([
+  [3, 'InvalidCommand'],
+  [4, 'ok'],
+])("a timer's run is validated by protocol version %i while that is in force", (version, code) => {
+  const primary = start();
+  primary.send([run([null, 'schedule', 't', { afterMs: 1 }, 'run', [['teams', 'query', {}]]])]);
+  primary.version = 3;
+  const [request] = primary.dueAfter(5);
+  const [fired] = decodeCommands(request.body).value;
+  fired.runs[0].transaction.reads[0].query.types = {};
+  primary.version = version;
+  expect(codes(primary.commit([{ ...request, body: encodeCommands([fired]) }]))).toEqual([code]);
+});
+
 describe('the guard', () => {
   /** Runs calls at the right positions, on a fork that has missed these commands. */
   function missing(primary, missed, calls) {
@@ -157,6 +180,25 @@ describe('the guard', () => {
 
   test("holds after another tenant's write", () => {
     expect(missing(start(), [{ ...elsewhere, message: 2 }], [run(bump), run(look)])).toEqual(['ok', 'ok']);
+  });
+
+  test('holds on a replica that has loaded a checkpoint', () => {
+    const primary = start();
+    for (const version of [3, 4]) {
+      primary.version = version;
+      const where = { name: { ne: 'É', ignoreCase: true }, n: { lt: 8n } };
+      const aggregates = { z: 'count', a: { sum: 'n' } };
+      const results = primary.send([
+        command('CreateIndex', 'teams', { index: `a${version}`, columns: ['name'], ignoreCase: true }),
+        command('CreateProjection', 'teams', { projection: `p${9 - version}`, where, aggregates }),
+        command('AlterTable', 'teams', { addChecks: { [`c${9 - version}`]: where } }),
+        run([null, 'schedule', 't', { afterMs: 9 }, 'run', []], ['users', 'insert', { team: 0 }]),
+      ]);
+      expect(codes(results)).toEqual(['ok', 'ok', 'ok', 'ok']);
+    }
+    const op = expand(primary, run(bump), run(look));
+    primary.state = decode(encode(primary.state)).value;
+    expect([...hasChanges(op), ...codes(primary.commit(op))]).toEqual([true, true, 'ok', 'ok']);
   });
 
   test('fails if the log passes over an earlier request', () => {
@@ -208,6 +250,19 @@ describe('with thousands of wide rows', () => {
       ['ok'],
       sizes,
     ]);
+  });
+
+  test('the log repeats a search that is too long to hash, and so finds damage beyond the hashed rows', () => {
+    const primary = filled();
+    const search = ['users', 'query', { where: { bio: { prefix: 'c' } } }];
+    const calls = [run(search, bump), run(search, [null, 'reject']), run(look)];
+    const op = expand(primary, ...calls);
+    expect(hasChanges(op)).toEqual([false, false, true]);
+    expect(codes(primary.commit(op))).toEqual(['ok', 'FunctionRejected', 'ok']);
+    const row = primary.state.tables.get(namedKey(1, 'users')).rows.descend().value;
+    const flip = () => (row.memory.bytes[row.locate(2) + 5] ^= 2);
+    primary.runner.sandbox = { nowMs: () => 0, run: (work) => (flip(), work(), flip(), 'done') };
+    expect(codes(primary.send(calls.slice(1)))).toEqual(['Conflict', 'ok']);
   });
 
   test('reads are checked one by one during a build', () => {

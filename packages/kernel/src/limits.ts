@@ -62,6 +62,8 @@ export const transactionPartsMax = 256;
 export const transactionReadsMax = 4_096;
 /** Bytes of a mutation's logged changes after which its commands are logged instead. With one more row they fit a request. */
 export const runChangeBytesMax = 524_288;
+/** Bytes of rows that one read or write of a mutation compares with their hashes. Repeating a longer search costs less than that. */
+export const checkedBytesMax = { read: 524_288, write: 8_388_608 } as const;
 /** Rows in an answer when the query names no limit. */
 export const queryLimitDefault = 1_000;
 /** Maximum rows in one page. */

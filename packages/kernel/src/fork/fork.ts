@@ -14,6 +14,8 @@ import { intOfKey, utf8Key } from '../values/key.ts';
 import { Recording } from './recording.ts';
 import { PackedWriter } from '../codec/packed.ts';
 import { isTransactionPart } from '../command-definitions.ts';
+import type { KernelError } from '../error.ts';
+import { checkedBytesMax } from '../limits.ts';
 import type { Outcome } from '../outcome.ts';
 import { storedForm } from '../rejections/stored-rejection.ts';
 import { ChangeWriter } from '../runs/change-entries.ts';
@@ -35,6 +37,12 @@ export interface ForkedOp {
 /** Returned to a savepoint to roll back a run that has failed, and one that has not. */
 const failed = callNotRun();
 const undone = callNotRun();
+
+/** Only the log knows what other tenants have left of the budget. Packing a rejection would sort the columns of its key. */
+function mayBeLogged(error: KernelError): boolean {
+  const names = 'key' in error ? Object.keys(error.key ?? {}) : [];
+  return error.code !== 'QuotaExceeded' && names.every((name, i) => (names[i - 1] ?? '') < name);
+}
 
 /**
  * A private continuation of a state, on which the primary runs the functions of its next op. Each run sees the ones before it. The
@@ -90,6 +98,7 @@ export class Fork {
   /** Runs `work`, and compares each row that it reads with its hash. The sandbox must be inside, so that this always ends. */
   checkingRows<T>(work: () => T): T {
     rowChecks.isOn = isInForce('logged-runs', this.draft.version);
+    rowChecks.bytesLeft = checkedBytesMax.write;
     try {
       return work();
     } finally {
@@ -209,11 +218,10 @@ export class Fork {
     hasSucceeded: boolean,
   ): RunChanges | null {
     const { entries } = this;
+    if (!writer.isComplete) return null;
     if (!hasSucceeded) writer.abandon();
-    else if (!writer.isComplete) return null;
     const rejection = error && storedForm(error);
-    // Only the log knows what other tenants have left of the budget.
-    if (error !== undefined && (rejection === undefined || error.code === 'QuotaExceeded')) return null;
+    if (error !== undefined && (rejection === undefined || !mayBeLogged(error))) return null;
     const { commandWork: work, commandSurcharge: surcharge } = spentNow(this.draft);
     // A termination can interrupt the growth of the buffer, but not change what it holds.
     return { parts: commands, work, surcharge, rejection, memory: entries, from: writer.from, to: entries.length };

@@ -17,6 +17,9 @@ import type { ExpectedTypes } from '../values/column-types.ts';
 import { within } from '../rejections/stored-rejection.ts';
 import type { LoggedRun } from '../runs/logged-run.ts';
 import type { RowView } from '../values/row-view.ts';
+import { checkedBytesMax } from '../limits.ts';
+import { answerDigest } from '../query/result-digest.ts';
+import { rowChecks } from '../state/row-record.ts';
 
 /** No command has the position 0. */
 const staleRun: LoggedRun = { position: 0, digest: null, changes: null };
@@ -59,6 +62,7 @@ export class Recording implements Reader {
     const { draft } = this;
     const key = checkedKey(table, fields, draft.version);
     if (typeof key !== 'string') return err(key);
+    rowChecks.bytesLeft = checkedBytesMax.read;
     const row = table.rows.get(key);
     const problem =
       this.run === undefined ? this.addRowRead(table.name, rowOfFields(fields), row) : rowReadProblem(draft, row);
@@ -74,9 +78,14 @@ export class Recording implements Reader {
   }
 
   query(query: Query): Result<QueryAnswer, KernelError> {
+    rowChecks.bytesLeft = checkedBytesMax.read;
     const found = digestedQuery(this.draft, query, this.run === undefined);
     if (!found.ok) return found;
     if (this.run === undefined) this.reads.push({ after: this.commands.length, query, digest: found.value.digest });
+    else if (rowChecks.bytesLeft < 0) {
+      this.draft.changeWriter?.abandon();
+      this.reads.push({ after: this.commands.length, query, digest: answerDigest(found.value.answer) });
+    }
     return ok(found.value.answer);
   }
 
@@ -86,10 +95,12 @@ export class Recording implements Reader {
     assert(part.tenantId === this.tenantId, 'a transaction is about one tenant');
     const after = this.commands.push(part);
     const { deferredCount } = draft;
+    rowChecks.bytesLeft = checkedBytesMax.write;
     this.isWriting = true;
     const problem = handlerOf(part).apply(draft, part);
     draft.attributeDeferred(deferredCount, 'commands', after - 1);
     if (problem !== undefined) this.rejection = within(`commands[${after - 1}]`, problem);
+    if (rowChecks.bytesLeft < 0) draft.changeWriter?.abandon();
     this.isWriting = false;
     const { result } = draft;
     draft.result = undefined;

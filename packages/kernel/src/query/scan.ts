@@ -174,7 +174,7 @@ export class Scan implements Offer {
   private load(memory: Memory, at: number): void {
     if (this.memory !== memory) this.memory = memory;
     this.at = at;
-    if (rowChecks.isOn) (this.table.rows as RecordMap<StoredRow>).read(memory, at);
+    if (rowChecks.isOn && rowChecks.bytesLeft >= 0) (this.table.rows as RecordMap<StoredRow>).read(memory, at);
     // In a table's past, a record without a hash refers to a row in the change log.
     if (isHashedAt(memory.data, at)) this.cells.loadValue(memory, valueAt(memory.data, at));
     else this.cells.load(this.row());

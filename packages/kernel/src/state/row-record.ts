@@ -24,14 +24,15 @@ export const readRow = (memory: Memory, at: number): RowView =>
 
 /**
  * While `isOn`, each row that is read from a table is compared with its hash. No backup repeats the reads of a logged run, so
- * damage to the primary's memory would otherwise spread to them.
+ * damage to the primary's memory would otherwise spread to them. Once `bytesLeft` is negative, rows go unchecked.
  */
-export const rowChecks = { isOn: false, foundDamage: false };
+export const rowChecks = { isOn: false, foundDamage: false, bytesLeft: 0 };
 
 const storedHash = new Digest();
 const freshHash = new Digest();
 
 function checkRow(seed: Digest, { data }: Memory, at: number, { to }: RowView): void {
+  rowChecks.bytesLeft -= to - at;
   if (!isSameHash(storedHash.read(data, to), freshHash.hash(seed, data, at + keyOffset, to)))
     rowChecks.foundDamage = true;
 }
@@ -40,7 +41,7 @@ function checkRow(seed: Digest, { data }: Memory, at: number, { to }: RowView): 
 export const emptyRows = (seed: Digest): RowMap =>
   ByteMap.empty((memory, at) => {
     const row = readRow(memory, at);
-    if (rowChecks.isOn) checkRow(seed, memory, at, row);
+    if (rowChecks.isOn && rowChecks.bytesLeft >= 0) checkRow(seed, memory, at, row);
     return row;
   });
 
