@@ -23,8 +23,9 @@ describe.skipIf(skipped !== null)(title, () => {
 
   const primary = () => fixture.cluster.primary();
   const backup = async (): Promise<number> => ((await primary()) + 1) % 3;
-  const quarantines = (replica: number): number =>
-    fixture.cluster.log(replica).split('this replica is quarantined').length - 1;
+  const logged = (replica: number, text: string): number => fixture.cluster.log(replica).split(text).length - 1;
+  const quarantines = (replica: number): number => logged(replica, 'this replica is quarantined');
+  const rebuilds = (replica: number): number => logged(replica, 'quarantine ended');
 
   const keepText = async (text: string) => void (await rows(fixture).upsert({ id: 1000, value: 0, text }));
   const keepOutcome = async (idempotencyKey: string) =>
@@ -66,12 +67,15 @@ describe.skipIf(skipped !== null)(title, () => {
       const replica = await pick();
       const pid = fixture.cluster.pid(replica) ?? 0;
       const before = [0, 1, 2].map(quarantines);
+      const rebuildsBefore = rebuilds(replica);
 
       const problems = await problemsDuring(async () => {
         expect(flipText(pid, text, form)).toBeGreaterThan(0);
         await until('the replica is quarantined', async () => quarantines(replica) > (before[replica] ?? 0), 10_000);
-        await until('its state is rebuilt', async () => countText(pid, text, form) > 0);
+        // Do not poll its memory: each scan stops the replica and the clients, which would leave them almost no time.
+        await until('its state is rebuilt', () => rebuilds(replica) > rebuildsBefore);
       });
+      expect(countText(pid, text, form)).toBeGreaterThan(0);
       expect(problems).toEqual([]);
       await fixture.cluster.converged();
       const wasQuarantined = [0, 1, 2].map((other) => quarantines(other) > (before[other] ?? 0));
