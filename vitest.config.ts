@@ -68,13 +68,15 @@ function project(name: string, test: { exclude?: string[] } & Record<string, unk
 /** A few simulator seeds, and one cluster with functions and live queries through failovers. */
 const smoke = ['test/e2e/sim/campaign.test.ts', 'test/e2e/watch/live-calls.test.ts'];
 
+/** These packages are pure, so their unit tests share a process and load the code once. */
+const core = 'packages/{base,kernel,vsr,log,host}/test/**/*.test.ts';
+const notUnit = [named('slow'), named('long'), named('mock'), named('alone')];
+
 /** `npm test` runs the first part, and `npm run test:rest` the second. */
 const parts = {
   quick: [
-    project('unit', {
-      include: ['packages/*/test/**/*.test.ts'],
-      exclude: [named('slow'), named('long'), named('mock'), named('alone')],
-    }),
+    project('unit-core', { include: [core], exclude: notUnit, isolate: false }),
+    project('unit', { include: ['packages/*/test/**/*.test.ts'], exclude: [core, ...notUnit] }),
     project('smoke', { include: smoke, maxWorkers: 2, sequence: { groupOrder: 1 } }),
   ],
   rest: [
