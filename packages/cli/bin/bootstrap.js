@@ -10,7 +10,7 @@ function requireNode() {
   if (major > 20 || (major === 20 && minor >= 19)) return;
   throw new BootstrapError(
     `Kimberlite needs Node 20.19 or later; this is ${process.versions.node} (${process.execPath}).`,
-    'Install a current Node from https://nodejs.org and run the same command again.',
+    'Install Node 24 from https://nodejs.org and run the same command again.',
   );
 }
 
