@@ -107,7 +107,7 @@ export class Session {
   apply(part: Parsed<TransactionPart['type']>): CommandResult | undefined {
     const recording = this.writable();
     if ('returning' in part && part.returning !== true && part.returning?.includes('$version')) throw unknownVersion();
-    return this.take(recording.write(part), true);
+    return this.take(recording.writeParsed(part), true);
   }
 
   private writable(): Recording {

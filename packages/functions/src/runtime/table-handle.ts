@@ -16,7 +16,6 @@ import {
   checkRow,
   type ExpectedTypes,
   hasRelations,
-  parseFields,
   type Query,
   type Row,
   rowOfFields,
@@ -61,9 +60,7 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     const table = this.#table;
     const { reader } = session;
     const { name, mapping } = table;
-    const key =
-      table.calls.key(given) ??
-      parseFields(name, session.take(checkRow(copyInput(mapping.input({ key: given }).key), 'key')));
+    const key = table.calls.key(given) ?? session.take(checkRow(copyInput(mapping.input({ key: given }).key), 'key'));
     const stored = reader.table(name);
     if (select !== undefined || stored === undefined) {
       const { rows } = this.#read(keyQuery(reader.tenantId, name, rowOfFields(key), select));
@@ -71,7 +68,7 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
       return rows[0] ?? null;
     }
     session.countRead();
-    const row = session.take(reader.get(stored, key));
+    const row = session.take(reader.get(name, key));
     if (table.matches(stored)) return row && table.withDates(row);
     this.#expect(mapping.queryTypes());
     return row && mapping.output()(row);

@@ -4,10 +4,12 @@ import type { KernelError } from '../error.ts';
 import { Effort, type Steps } from '../query/effort.ts';
 import { type Answered, presentSteps } from '../query/query.ts';
 import type { FollowedRelation, Query, QueryAnswer } from '../query/query-types.ts';
-import { type KernelState, type TableState } from '../state/state.ts';
+import { tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
+import { findTenant, type KernelState, type TableState } from '../state/state.ts';
+import { parseFields } from '../shapes/parse-command.ts';
 import { showRow } from '../values/cell.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
-import type { PackedFields } from '../values/packed-fields.ts';
+import type { Fields } from '../values/packed-fields.ts';
 import type { Row } from '../values/value.ts';
 import { typesProblem } from '../constraints/expected-types.ts';
 import type { ExpectedTypes } from '../values/column-types.ts';
@@ -20,14 +22,14 @@ export interface Reader {
   /** Why the tables do not have these types. It does not count as a read. */
   typesProblem(types: ExpectedTypes): KernelError | undefined;
   /** The row with this validated primary key, or null. */
-  get(table: TableState, key: PackedFields): Result<Row | null, KernelError>;
+  get(table: string, key: Fields): Result<Row | null, KernelError>;
   /** Runs a validated query. */
   query(query: Query): Result<QueryAnswer, KernelError>;
 }
 
 /** One read: a row by its key, or a query with the levels of its `with`. */
 export type Source =
-  | { readonly table: string; readonly key: PackedFields }
+  | { readonly table: string; readonly key: Fields }
   | { readonly query: Query; readonly followed?: readonly FollowedRelation[] };
 
 /**
@@ -88,6 +90,10 @@ export class StateReader implements Reader {
     this.tenantId = tenantId;
   }
 
+  isTable(name: string): boolean {
+    return this.table(name) !== undefined;
+  }
+
   table(name: string): TableState | undefined {
     if (this.last?.name !== name) this.last = this.state.tables.get(namedKey(this.tenantId, name));
     return this.last;
@@ -97,9 +103,13 @@ export class StateReader implements Reader {
     return typesProblem(this.state, this.tenantId, types);
   }
 
-  get(table: TableState, fields: PackedFields): Result<Row | null, KernelError> {
-    this.sources.push({ table: table.name, key: fields });
-    const key = checkedKey(table, fields);
+  get(name: string, fields: Fields): Result<Row | null, KernelError> {
+    const { state, tenantId } = this;
+    this.sources.push({ table: name, key: fields });
+    const table = this.table(name);
+    if (table === undefined)
+      return err(findTenant(state, tenantId) ? tableNotFound(tenantId, name) : tenantNotFound(tenantId));
+    const key = checkedKey(table, parseFields(name, fields));
     if (typeof key !== 'string') return err(key);
     const row = table.rows.get(key);
     return ok(row === undefined ? null : showRow(table.columns, row));

@@ -8,7 +8,8 @@ import type { CommandResult } from '../outcome.ts';
 import type { Query, QueryAnswer } from '../query/query-types.ts';
 import type { Draft } from '../state/draft.ts';
 import type { TableState } from '../state/state.ts';
-import { type PackedFields, rowOfFields } from '../values/packed-fields.ts';
+import { type Fields, rowOfFields } from '../values/packed-fields.ts';
+import { parseCommand, parseFields } from '../shapes/parse-command.ts';
 import { showRow } from '../values/cell.ts';
 import type { Row } from '../values/value.ts';
 import type { Reader } from './reader.ts';
@@ -50,6 +51,10 @@ export class Recording implements Reader {
     return this.draft.position;
   }
 
+  isTable(name: string): boolean {
+    return this.table(name) !== undefined;
+  }
+
   table(name: string): TableState | undefined {
     return this.draft.table(this.tenantId, name);
   }
@@ -58,9 +63,11 @@ export class Recording implements Reader {
     return typesProblem(this.draft, this.tenantId, types);
   }
 
-  get(table: TableState, fields: PackedFields): Result<Row | null, KernelError> {
+  get(name: string, fields: Fields): Result<Row | null, KernelError> {
     const { draft } = this;
-    const key = checkedKey(table, fields, draft.version);
+    const table = this.table(name);
+    if (table === undefined) return err(draft.missingTable(this.tenantId, name));
+    const key = checkedKey(table, parseFields(name, fields), draft.version);
     if (typeof key !== 'string') return err(key);
     rowChecks.bytesLeft = checkedBytesMax.read;
     const row = table.rows.get(key);
@@ -90,7 +97,11 @@ export class Recording implements Reader {
   }
 
   /** Applies a validated write. What it returns is a read too, so an Upsert's `inserted` alone is withheld. */
-  write(part: Parsed<TransactionPart['type']>): Result<CommandResult | undefined, KernelError> {
+  write(part: TransactionPart): Result<CommandResult | undefined, KernelError> {
+    return this.writeParsed(parseCommand(part));
+  }
+
+  writeParsed(part: Parsed<TransactionPart['type']>): Result<CommandResult | undefined, KernelError> {
     const { draft } = this;
     assert(part.tenantId === this.tenantId, 'a transaction is about one tenant');
     const after = this.commands.push(part);
