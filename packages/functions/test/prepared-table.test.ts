@@ -2,7 +2,8 @@ import { protocolVersion } from '@kimberlite/base';
 import { checkCommand, finishCommand } from '@kimberlite/client/internal';
 import { checkPart, parseCommand, plainCommand } from '@kimberlite/kernel';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { Step } from '../../kernel/src/shapes/shape-trie.ts';
 import { defineFunctions, defineTable, mutation, z } from '../src/index.ts';
 import { preparedTable } from '../src/runtime/prepared-table.ts';
 import { call, Primary } from './primary.ts';
@@ -97,4 +98,12 @@ test('a prepared table notices that a column has been altered', () => {
   const alter = { type: 'AlterTable', tenantId: 1, table: 'items', change: { n: { nullable: true } } };
   expect(primary.send([alter, insert({ id: 2 })])).toEqual([undefined, undefined]);
   expect(primary.send([call('run', 2)])[0].message).toMatch(/column "n" of table "items" has null/);
+});
+
+test('an invalid name, which may be of any size, does not enter the cache of forms', () => {
+  const { calls } = preparedTable('x'.repeat(10_000));
+  const steps = vi.spyOn(Step.prototype, 'to');
+  onTestFinished(() => steps.mockRestore());
+  expect([calls.key({ id: 1 }), calls.write({ type: 'Delete', key: { id: 1 } }, 1)]).toEqual([null, null]);
+  expect(steps.mock.calls.length).toBe(0);
 });

@@ -5,6 +5,7 @@ import { commandMembers } from '../shapes/members.ts';
 import { freeSlab, parseGuard } from '../shapes/parse-command.ts';
 import { blankWrite, plainCommand } from '../shapes/read-call.ts';
 import { currentRoots, type Step } from '../shapes/shape-trie.ts';
+import { isName } from '../validation/name.ts';
 import { checkPart } from '../validation/validate-transaction.ts';
 import { type Unknowns, valueProblem } from '../validation/validate-value.ts';
 import { checkWhere } from '../validation/validate-where.ts';
@@ -29,14 +30,17 @@ const { hasOwnProperty } = Object.prototype;
 export class TableCalls {
   private readonly table: string;
   private readonly rules: ArgumentRules;
+  /** The cache of forms keeps this object alive, and does not weigh its name. An invalid one may be of any size. */
+  private readonly hasValidName: boolean;
 
   constructor(table: string, rules: ArgumentRules) {
     this.table = table;
     this.rules = rules;
+    this.hasValidName = isName(table);
   }
 
   key(given: unknown): PackedFields | null {
-    const key = this.fields(given, true);
+    const key = this.hasValidName ? this.fields(given, true) : null;
     if (key === null) return null;
     const form = currentRoots().keys.to(key.list);
     form.known ??= this.isValid({ type: 'Delete', table: this.table, key });
@@ -46,7 +50,7 @@ export class TableCalls {
   /** `given` has the command's members, without its table. */
   write(given: Unknowns, tenantId: number): Parsed<WriteCommand['type']> | null {
     const { type } = given;
-    if (type === 'UpdateWhere' || type === 'DeleteWhere') return null;
+    if (!this.hasValidName || type === 'UpdateWhere' || type === 'DeleteWhere') return null;
     const write = blankWrite(type, tenantId, this.table);
     let form = currentRoots().writes.to(this).to(type);
     for (const name in given) {
