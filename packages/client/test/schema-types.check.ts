@@ -17,6 +17,8 @@ import {
   type TableWatchOptions,
   type Tenant,
   type TransactionResult,
+  type TypedTable,
+  type TypedTransactionTable,
   type Watch,
   type WriteResult,
 } from '../src/index.ts';
@@ -256,3 +258,7 @@ export function releasedTestDoubles(write: () => Promise<WriteResult>) {
   const owner: Pick<Tenant, 'transaction'> = { transaction: async () => ({ ...(await write()), results: [] }) };
   return { table, owner };
 }
+
+// A test double that is built by spreading another keeps its writes.
+type Doubles = [TypedTable<typeof visitsTable>, TypedTransactionTable<typeof visitsTable>];
+export const spreadDoubles = ([table, inTransaction]: Doubles): Doubles => [{ ...table }, { ...inTransaction }];

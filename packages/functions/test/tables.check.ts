@@ -30,3 +30,7 @@ tx.table('posts').upsert({ id: 1 }, { merge: true });
 tx.table('posts').query({ with: { replies: { where: { at: new Date() } } } });
 // @ts-expect-error: unknown relation
 posts.query({ with: { parent: true, repiles: true } });
+
+// A test double that is built by spreading another keeps its writes.
+const untypedPosts = tx.table('posts');
+export const doubles: [typeof posts, typeof untypedPosts] = [{ ...posts }, { ...untypedPosts }];

@@ -88,10 +88,6 @@ type Many<P, Handle, Count, Row> = P extends 'client'
 /** Names the method by which a subclass of {@link TableWrites} performs a write. */
 export const performWrite: unique symbol = Symbol('performWrite');
 
-/** The base class does not declare the method, because an application's test doubles would then need it too. */
-const write = (table: object, draft: Draft, options: unknown): never =>
-  (table as { [performWrite](draft: Draft, options: unknown): never })[performWrite](draft, options);
-
 /**
  * The writes of every table handle. A result has `row`, or `rows` for several, if you pass `returning`.
  *
@@ -104,7 +100,7 @@ const write = (table: object, draft: Draft, options: unknown): never =>
  * @typeParam P Where the handle is used.
  * @typeParam H The handle that a write in a transaction returns.
  */
-export abstract class TableWrites<T extends Types, P extends Place, H = never> {
+export interface TableWrites<T extends Types, P extends Place, H = never> {
   /**
    * Inserts a row. An omitted column takes its default, or null if it is nullable. If a defined table generates keys, the
    * result's `row` has the primary key.
@@ -115,9 +111,7 @@ export abstract class TableWrites<T extends Types, P extends Place, H = never> {
   insert<const Names extends T['returning'] = never, Given = unknown>(
     row: Input<T, 'insert', Given>,
     options?: Options<P, Names> & Expiry<T['time']>,
-  ): One<P, H, Inserted<T, Names>, IfDefined<T, H, this>> {
-    return write(this, { type: 'Insert', row }, options);
-  }
+  ): One<P, H, Inserted<T, Names>, IfDefined<T, H, this>>;
 
   /**
    * Inserts up to 10,000 rows as one write: all of them or none.
@@ -126,9 +120,7 @@ export abstract class TableWrites<T extends Types, P extends Place, H = never> {
   insertMany<const Names extends T['returning'] = never, Given = unknown>(
     rows: Inputs<T, Given>,
     options?: Options<P, Names> & Expiry<T['time']>,
-  ): Many<P, H, Counted, Inserted<T, Names>> {
-    return write(this, { type: 'InsertMany', rows }, options);
-  }
+  ): Many<P, H, Counted, Inserted<T, Names>>;
 
   /**
    * Inserts a row, or replaces the entire row with that primary key, including its expiry. An omitted column takes its
@@ -138,9 +130,7 @@ export abstract class TableWrites<T extends Types, P extends Place, H = never> {
   upsert<const Names extends T['returning'] = never, Given = unknown, Merge extends boolean = false>(
     row: IfDefined<T, Writing<Rows.UpsertOf<T['definition'], Merge>, Given>, T['insert']>,
     options?: Options<P, Names> & Expiry<T['time']> & IfVersion & Merging<IfDefined<T, Merge, boolean>>,
-  ): One<P, H, Inserted<T, Names>, IfDefined<T, H, this>> {
-    return write(this, { type: 'Upsert', row }, options);
-  }
+  ): One<P, H, Inserted<T, Names>, IfDefined<T, H, this>>;
 
   /**
    * Changes some columns of an existing row. The row keeps its expiry unless the options set one.
@@ -154,9 +144,7 @@ export abstract class TableWrites<T extends Types, P extends Place, H = never> {
     key: T['key'],
     set: Input<T, 'changes', Given>,
     options?: Options<P, Names> & Expiry<T['time']> & IfVersion,
-  ): One<P, H, Changed<T, Names>, IfDefined<T, H, this>> {
-    return write(this, { type: 'Update', key, set }, options);
-  }
+  ): One<P, H, Changed<T, Names>, IfDefined<T, H, this>>;
 
   /**
    * Atomically adds to columns of an existing row. A null counts as 0, and overflow is an error.
@@ -168,27 +156,21 @@ export abstract class TableWrites<T extends Types, P extends Place, H = never> {
     key: T['key'],
     amounts: T['amounts'],
     options?: Options<P, Names> & IfVersion & Guard<T['guard']> & Further<T, 'add'>,
-  ): One<P, H, Changed<T, Names>, IfDefined<T, H, this>> {
-    return write(this, { type: 'Increment', key, add: amounts }, options);
-  }
+  ): One<P, H, Changed<T, Names>, IfDefined<T, H, this>>;
 
   /** Like {@link increment}, but stores the lesser of each current and given value. It replaces a null. */
   min<const Names extends T['returning'] = never>(
     key: T['key'],
     values: T['bounds'],
     options?: Options<P, Names> & IfVersion & Guard<T['guard']> & Further<T, 'min'>,
-  ): One<P, H, Changed<T, Names>, IfDefined<T, H, this>> {
-    return write(this, { type: 'Increment', key, min: values }, options);
-  }
+  ): One<P, H, Changed<T, Names>, IfDefined<T, H, this>>;
 
   /** Like {@link increment}, but stores the greater of each current and given value. It replaces a null. */
   max<const Names extends T['returning'] = never>(
     key: T['key'],
     values: T['bounds'],
     options?: Options<P, Names> & IfVersion & Guard<T['guard']> & Further<T, 'max'>,
-  ): One<P, H, Changed<T, Names>, IfDefined<T, H, this>> {
-    return write(this, { type: 'Increment', key, max: values }, options);
-  }
+  ): One<P, H, Changed<T, Names>, IfDefined<T, H, this>>;
 
   /**
    * Atomically updates up to `limit` matching rows, 10,000 by default. `{}` matches every row. The result's `more` is
@@ -200,9 +182,7 @@ export abstract class TableWrites<T extends Types, P extends Place, H = never> {
     where: T['where'],
     set: Input<T, 'update', Given>,
     options?: Options<P, Names> & FirstRows<T['order']> & Further<T, 'set'>,
-  ): Many<P, H, Matched, Changed<T, Names>> {
-    return write(this, { type: 'UpdateWhere', where, set }, options);
-  }
+  ): Many<P, H, Matched, Changed<T, Names>>;
 
   /**
    * Deletes the row with this primary key.
@@ -211,9 +191,7 @@ export abstract class TableWrites<T extends Types, P extends Place, H = never> {
   delete<const Names extends T['returning'] = never>(
     key: T['key'],
     options?: Options<P, Names> & IfVersion,
-  ): One<P, H, Changed<T, Names>, IfDefined<T, H, this>> {
-    return write(this, { type: 'Delete', key }, options);
-  }
+  ): One<P, H, Changed<T, Names>, IfDefined<T, H, this>>;
 
   /**
    * Atomically deletes up to `limit` matching rows, 10,000 by default. `{}` matches every row. The result's `more` is
@@ -222,7 +200,56 @@ export abstract class TableWrites<T extends Types, P extends Place, H = never> {
   deleteWhere<const Names extends T['returning'] = never>(
     where: T['where'],
     options?: Options<P, Names> & FirstRows<T['order']>,
-  ): Many<P, H, Matched, Changed<T, Names>> {
-    return write(this, { type: 'DeleteWhere', where }, options);
+  ): Many<P, H, Matched, Changed<T, Names>>;
+}
+
+/** The types are declared apart, because the compiler drops a class's methods from a spread, such as that of a test double. */
+abstract class Writes implements Record<keyof TableWrites<Types, Place>, unknown> {
+  abstract [performWrite](draft: Draft, options: unknown): unknown;
+
+  insert(row: unknown, options: unknown): unknown {
+    return this[performWrite]({ type: 'Insert', row }, options);
+  }
+
+  insertMany(rows: unknown, options: unknown): unknown {
+    return this[performWrite]({ type: 'InsertMany', rows }, options);
+  }
+
+  upsert(row: unknown, options: unknown): unknown {
+    return this[performWrite]({ type: 'Upsert', row }, options);
+  }
+
+  update(key: unknown, set: unknown, options: unknown): unknown {
+    return this[performWrite]({ type: 'Update', key, set }, options);
+  }
+
+  increment(key: unknown, amounts: unknown, options: unknown): unknown {
+    return this[performWrite]({ type: 'Increment', key, add: amounts }, options);
+  }
+
+  min(key: unknown, values: unknown, options: unknown): unknown {
+    return this[performWrite]({ type: 'Increment', key, min: values }, options);
+  }
+
+  max(key: unknown, values: unknown, options: unknown): unknown {
+    return this[performWrite]({ type: 'Increment', key, max: values }, options);
+  }
+
+  updateWhere(where: unknown, set: unknown, options: unknown): unknown {
+    return this[performWrite]({ type: 'UpdateWhere', where, set }, options);
+  }
+
+  delete(key: unknown, options: unknown): unknown {
+    return this[performWrite]({ type: 'Delete', key }, options);
+  }
+
+  deleteWhere(where: unknown, options: unknown): unknown {
+    return this[performWrite]({ type: 'DeleteWhere', where }, options);
   }
 }
+
+export const TableWrites = Writes as unknown as abstract new <
+  T extends Types,
+  P extends Place,
+  H = never,
+>() => TableWrites<T, P, H>;
