@@ -1,64 +1,41 @@
-// `kimberlite bench` on three nodes of this checkout and of other builds, each with its own client. Linux only.
+// Linearizable reads by key, and upserts, on three nodes of this checkout and of other builds, each with its own SDK. Linux only.
 //
-//   node test/bench/beside-release.mjs --against BUILT_CHECKOUT[,ANOTHER] [--modes read,write] [--rounds 5] [--seconds 3]
-//     [--warm-up 4] [--callers 1000] [--connections 10] [--directory DIR]
+//   node test/bench/beside-release.mjs --against BUILT_CHECKOUT[,ANOTHER] [--modes read,write] [--rounds 40] [--seconds 0.5]
+//     [--warm-up 6] [--callers 1000] [--connections 10] [--directory DIR]
 //
-// The load is that of beside-etcd.mjs. Each cluster starts once, warms up with each mode, and is paused while another is measured.
-// Every client leaves out its first two seconds. `ratio` divides the first row's throughput by this row's.
-import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
+// The load is that of `kimberlite bench` in beside-etcd.mjs: 10,000 rows with 256-byte values. Clusters and clients start once, so
+// rounds can be short enough for the builds to meet the same noise. `ratio` divides the first row's throughput by this row's.
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { readArguments } from '../e2e/fuzz/processes.mjs';
-import { compareInRounds } from './rounds.mjs';
-import { startKimberlite } from './servers.mjs';
-import { timedRun } from './timed-run.mjs';
+import { compareInRounds, startClient } from './rounds.mjs';
 
 const options = readArguments({
   against: '',
   modes: 'read,write',
-  rounds: 5,
-  seconds: 3,
-  warmUp: 4,
+  rounds: 40,
+  seconds: 0.5,
+  warmUp: 6,
   callers: 1000,
   connections: 10,
   directory: tmpdir(),
 });
-const checkouts = [fileURLToPath(new URL('../..', import.meta.url)), ...options.against.split(',').filter(Boolean)];
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+const { callers, warmUp, seconds, rounds } = options;
+/** Seconds of load before each round's measurement, in which the queues fill. */
+const settleSeconds = 0.1;
 
-const systems = [];
-for (const checkout of checkouts.map((path) => resolve(path))) {
-  const directory = mkdtempSync(join(resolve(options.directory), 'kimberlite-beside-release-'));
-  const system = await startKimberlite({ checkout, directory });
-  process.on('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }));
-  system.pause();
-  systems.push({ name: checkout, ...system });
-}
-for (const mode of options.modes.split(',')) {
-  if (options.warmUp > 0) for (const system of systems) await bench(system, mode, 0, options.warmUp);
-  const rows = await compareInRounds(systems, options.rounds, (system) => bench(system, mode, 2, options.seconds));
-  console.table(rows.map((row) => ({ mode, ...row })));
-}
-process.exit(0);
-
-async function bench({ bin, cluster, pause, resume }, mode, warmUp, seconds) {
-  const { callers: clients, connections } = options;
-  const flags = {
-    endpoints: cluster.endpoints,
-    mode,
-    clients,
-    connections,
-    seconds,
-    'warm-up': warmUp,
-    'value-bytes': 256,
-  };
-  const args = Object.entries(flags).flatMap(([name, value]) => [`--${name}`, String(value)]);
-  await resume();
-  const { stdout } = await timedRun(process.execPath, [bin, 'bench', '--json', ...args]);
-  pause();
-  const { opsPerSecond, p50Ms, p99Ms, errors } = JSON.parse(stdout);
-  assert.equal(errors, 0, 'no call fails');
-  return { perSecond: opsPerSecond, p50Ms, p99Ms };
+const systems = [fileURLToPath(new URL('../..', import.meta.url)), ...options.against.split(',').filter(Boolean)]
+  .map((path) => resolve(path))
+  .map((checkout) => startClient(checkout, 'beside-release-run.mjs', { checkout, ...options }));
+try {
+  for (const mode of options.modes.split(',')) {
+    for (const { ask } of systems) await ask({ mode, callers, warmUp, seconds: 0 });
+    const rows = await compareInRounds(systems, rounds, ({ ask }) =>
+      ask({ mode, callers, warmUp: settleSeconds, seconds }),
+    );
+    console.table(rows.map((row) => ({ mode, ...row })));
+  }
+} finally {
+  await Promise.all(systems.map(({ stop }) => stop()));
 }

@@ -1,4 +1,9 @@
 // Compares systems in alternating rounds, because a shared host changes its speed within minutes.
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { median } from '../e2e/fuzz/processes.mjs';
 
 /**
@@ -21,4 +26,27 @@ export async function compareInRounds(systems, rounds, measure) {
     const range = `${rounded(Math.min(...ratios))}–${rounded(Math.max(...ratios))}`;
     return { system: name, ...Object.fromEntries(medians), ratio: rounded(median(ratios)), range };
   });
+}
+
+/** Runs a script of this folder, which starts one system in a new directory and answers each message. */
+export function startClient(name, script, options) {
+  const directory = mkdtempSync(join(resolve(options.directory), 'kimberlite-bench-'));
+  const settings = JSON.stringify({ ...options, directory });
+  const child = fork(fileURLToPath(new URL(script, import.meta.url)), [settings]);
+  for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => child.kill());
+  const exited = once(child, 'exit').then(() => []);
+  return {
+    name,
+    async ask(message) {
+      child.send(message);
+      const [answer] = await Promise.race([once(child, 'message'), exited]);
+      if (answer === undefined) throw new Error(`the run of ${name} did not finish`);
+      return answer;
+    },
+    async stop() {
+      child.kill();
+      await exited;
+      rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
+    },
+  };
 }

@@ -49,7 +49,6 @@ export async function startKimberlite({ checkout, directory, functions }) {
     for (const { replica } of cluster.members) process.kill(cluster.pid(replica), signal);
   };
   return {
-    bin,
     cluster,
     connect: () => connect({ endpoints: cluster.endpoints }),
     // Idle nodes audit their memory and finish checkpoints, which would slow the system that is being measured.

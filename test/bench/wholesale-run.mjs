@@ -1,8 +1,7 @@
 // The client of one system in wholesale.mjs. It answers each message of its parent: a load to measure, or 'check'.
 import assert from 'node:assert/strict';
 import { on } from 'node:events';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { latencyFigures } from './offered-load.mjs';
+import { closedLoop } from './closed-loop.mjs';
 import { range } from './servers.mjs';
 import { districts, systems, warehouses } from './wholesale-systems.mjs';
 
@@ -21,7 +20,7 @@ const failures = {};
 let orders = 0;
 for await (const [message] of messages) {
   await resume?.();
-  const answer = await (message === 'check' ? check() : measure(message));
+  const answer = await (message === 'check' ? check() : closedLoop(callNext, message));
   pause?.();
   process.send(answer);
 }
@@ -39,34 +38,17 @@ function nextCall() {
   return percent <= 96 ? ['status', { w, d, c }] : ['stockLevel', { w, d }];
 }
 
-/** Each caller waits for its call before it starts the next. Failed calls do not count towards the figures. */
-async function measure({ callers, warmUp, seconds }) {
-  let isRunning = true;
-  let latencies = [];
-  const lanes = range(callers).map(async () => {
-    while (isRunning) {
-      const [name, input] = nextCall();
-      const calledMs = performance.now();
-      try {
-        await call(name, input);
-      } catch (error) {
-        const kind = `${name} ${error.code}`;
-        failures[kind] = (failures[kind] ?? 0) + 1;
-        continue;
-      }
-      latencies.push(performance.now() - calledMs);
-      if (name === 'newOrder') orders++;
-    }
-  });
-  await sleep(warmUp * 1000);
-  latencies = [];
-  const beganMs = performance.now();
-  await sleep(seconds * 1000);
-  isRunning = false;
-  const perSecond = Math.round((1000 * latencies.length) / (performance.now() - beganMs));
-  const { p50Ms, p99Ms } = latencyFigures(Float64Array.from(latencies));
-  await Promise.all(lanes);
-  return { perSecond, p50Ms, p99Ms };
+async function callNext() {
+  const [name, input] = nextCall();
+  try {
+    await call(name, input);
+  } catch (error) {
+    const kind = `${name} ${error.code}`;
+    failures[kind] = (failures[kind] ?? 0) + 1;
+    return false;
+  }
+  if (name === 'newOrder') orders++;
+  return true;
 }
 
 /** Returns the number of failed calls of each kind. */

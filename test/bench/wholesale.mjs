@@ -14,14 +14,11 @@
 // Each system is loaded and warmed up once, with a client process of its own. Then they alternate, and Kimberlite's nodes are
 // paused while they wait. Figures are medians over the rounds. `ratio` divides the first row's throughput by this row's. Exits
 // with 1 if a call fails or the tables disagree afterwards.
-import { fork } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { readArguments } from '../e2e/fuzz/processes.mjs';
-import { compareInRounds } from './rounds.mjs';
+import { compareInRounds, startClient } from './rounds.mjs';
 
 const options = readArguments({
   systems: 'kimberlite,postgres',
@@ -41,12 +38,11 @@ const checkouts = options.checkout.split(',').map((checkout) => resolve(checkout
 const settleSeconds = Math.min(options.warmUp, 3);
 
 const systems = [];
-const stopAll = () => Promise.all(systems.map(({ stop }) => stop()));
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, stopAll);
 try {
   for (const system of options.systems.split(',')) {
     for (const checkout of system === 'kimberlite' ? checkouts : ['']) {
-      systems.push(start(system, checkout));
+      const name = checkouts.length > 1 ? `${system} ${checkout}`.trim() : system;
+      systems.push(startClient(name, 'wholesale-run.mjs', { ...options, system, checkout }));
       await systems.at(-1).ask({ callers: levels[0], warmUp: options.warmUp, seconds: 0 });
     }
   }
@@ -65,27 +61,5 @@ try {
     }
   }
 } finally {
-  await stopAll();
-}
-
-function start(system, checkout) {
-  const name = checkouts.length > 1 ? `${system} ${checkout}`.trim() : system;
-  const directory = mkdtempSync(join(resolve(options.directory), 'kimberlite-wholesale-'));
-  const settings = JSON.stringify({ ...options, system, checkout, directory });
-  const child = fork(fileURLToPath(new URL('wholesale-run.mjs', import.meta.url)), [settings]);
-  const exited = once(child, 'exit').then(() => []);
-  return {
-    name,
-    async ask(message) {
-      child.send(message);
-      const [answer] = await Promise.race([once(child, 'message'), exited]);
-      if (answer === undefined) throw new Error(`the run of ${name} did not finish`);
-      return answer;
-    },
-    async stop() {
-      child.kill();
-      await exited;
-      rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
-    },
-  };
+  await Promise.all(systems.map(({ stop }) => stop()));
 }

@@ -1,0 +1,26 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { latencyFigures } from './offered-load.mjs';
+
+/** Each caller waits for `call(lane, step)` before it starts the next. A call that resolves to false does not count. */
+export async function closedLoop(call, { callers, warmUp, seconds }) {
+  let isRunning = true;
+  const latencies = [];
+  const lanes = Array.from({ length: callers }, async (_, lane) => {
+    let calledMs = performance.now();
+    for (let step = 0; isRunning; step++) {
+      const counts = (await call(lane, step)) !== false;
+      const nowMs = performance.now();
+      if (counts) latencies.push(nowMs - calledMs);
+      calledMs = nowMs;
+    }
+  });
+  await sleep(warmUp * 1000);
+  latencies.length = 0;
+  const beganMs = performance.now();
+  await sleep(seconds * 1000);
+  isRunning = false;
+  const perSecond = Math.round((1000 * latencies.length) / (performance.now() - beganMs));
+  const { p50Ms, p99Ms } = latencyFigures(Float64Array.from(latencies));
+  await Promise.all(lanes);
+  return { perSecond, p50Ms, p99Ms };
+}
