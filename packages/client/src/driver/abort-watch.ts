@@ -1,9 +1,15 @@
 /** A call's link in the list of the calls that share its signal. A list costs far less per call than a set. */
-export interface AbortLink {
+export class AbortLink {
   readonly call: number;
   readonly watched: Watched;
   previous: AbortLink | null;
-  next: AbortLink | null;
+  next: AbortLink | null = null;
+
+  constructor(call: number, watched: Watched) {
+    this.call = call;
+    this.watched = watched;
+    this.previous = watched.newest;
+  }
 }
 
 interface Watched {
@@ -23,7 +29,7 @@ export class AbortWatch {
 
   watch(signal: AbortSignal, call: number): AbortLink {
     const watched = this.#watched.get(signal) ?? this.#listen(signal);
-    const link = { call, watched, previous: watched.newest, next: null };
+    const link = new AbortLink(call, watched);
     if (watched.newest !== null) watched.newest.next = link;
     watched.newest = link;
     return link;

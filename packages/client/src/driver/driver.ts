@@ -38,14 +38,21 @@ type Settled = Exclude<CallResult, { type: 'failure' }>;
 
 type CallInput = Extract<SessionInput, { type: 'command' | 'query' }>;
 
-interface Waiter {
+class Waiter {
   readonly settle: (result: CallResult) => void;
   readonly abortLink: AbortLink | null;
   /** The tenant that a command writes to. Null for a call that may overtake other calls. */
   readonly tenantId: number | undefined | null;
   readonly untilMs: number;
   /** Set while the result waits for the client's live queries. */
-  held: CallResult | null;
+  held: CallResult | null = null;
+
+  constructor(settle: Waiter['settle'], abortLink: AbortLink | null, tenantId: Waiter['tenantId'], untilMs: number) {
+    this.settle = settle;
+    this.abortLink = abortLink;
+    this.tenantId = tenantId;
+    this.untilMs = untilMs;
+  }
 }
 
 /** The interval between checks of the connect timeout. */
@@ -278,8 +285,9 @@ export class Driver {
       const abortLink = signal === undefined ? null : this.#aborts.watch(signal, input.call);
       const nowMs = performance.now();
       const untilMs = nowMs + (input.timeoutMs ?? this.callTimeoutMs);
-      this.#waiters.add(input.call, { settle, abortLink, tenantId, untilMs, held: null });
-      this.#input(input, nowMs);
+      this.#waiters.add(input.call, new Waiter(settle, abortLink, tenantId, untilMs));
+      // The flush sets the ticker, once for all calls.
+      for (const output of this.session.step(input, nowMs)) this.#execute(output);
       this.#scheduleFlush();
     });
   }
@@ -293,8 +301,8 @@ export class Driver {
     });
   }
 
-  #input(input: SessionInput, nowMs = performance.now()): void {
-    for (const output of this.session.step(input, nowMs)) this.#execute(output);
+  #input(input: SessionInput): void {
+    for (const output of this.session.step(input, performance.now())) this.#execute(output);
     if (this.#closed === null) this.#ticker.set(this.session.tickInMs());
   }
 

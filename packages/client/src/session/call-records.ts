@@ -1,11 +1,16 @@
 import type { Checksum, RequestNumber } from '@kimberlite/base';
 import type { MeasuredLink } from './measured-link.ts';
-import type { CallId, Level } from './session-types.ts';
+import type { CallId, Level, SessionInput } from './session-types.ts';
 
 // A call and the request or query that carries it refer to each other.
+//
+// Every record that lives as long as a call is an instance of a class. After one burst of calls, V8 would allocate a literal's
+// objects in the old generation, where they keep each later call's result alive until a full collection.
+
+const linearizable: Level = { type: 'linearizable' };
 
 /** One call of the SDK: a command or a query, until it is settled. */
-export interface Call {
+export class Call {
   readonly id: CallId;
   type: 'command' | 'query';
   packed: Uint8Array;
@@ -26,8 +31,24 @@ export interface Call {
   /** Scaled when the call is batched. */
   replyShare: number;
   /** The request or query that carries it; null while it is in the queue. */
-  at: Request | QueryInFlight | null;
-  settled: boolean;
+  at: Request | QueryInFlight | null = null;
+  settled = false;
+
+  constructor(input: Extract<SessionInput, { type: 'command' | 'query' }>, deadlineMs: number) {
+    const isQuery = input.type === 'query';
+    this.id = input.call;
+    this.type = input.type;
+    this.packed = input.packed;
+    this.isUndecided = !isQuery && input.isUndecided === true;
+    this.isMutation = !isQuery && input.isMutation === true;
+    this.level = isQuery ? input.level : linearizable;
+    this.deadlineMs = deadlineMs;
+    this.isBarrier = isQuery && input.isBarrier === true;
+    this.isPinned = isQuery && input.isPinned === true;
+    this.ordinaryShare = isQuery ? 0 : (input.replyShare ?? 0);
+    this.returnsFrom = isQuery ? undefined : input.returnsFrom;
+    this.replyShare = this.ordinaryShare;
+  }
 }
 
 /**
@@ -61,7 +82,7 @@ export interface Request {
 }
 
 /** A query that was taken from the queue. */
-export interface QueryInFlight {
+export class QueryInFlight {
   readonly query: number;
   readonly call: Call;
   /** The query runs after this request and before any later one; 0 if it need not wait. */
@@ -69,11 +90,18 @@ export interface QueryInFlight {
   /** The highest op that the client had seen when it first sent the query. */
   readonly seenOp: number;
   /** It is awaited on the active link. */
-  onWire: boolean;
+  onWire = false;
   /** The link to a nearer replica on which it is awaited instead. */
-  near: MeasuredLink | null;
-  attempts: number;
-  sentMs: number;
+  near: MeasuredLink | null = null;
+  attempts = 0;
+  sentMs = 0;
   /** See {@link Request.arrivedMs}. */
-  arrivedMs: number;
+  arrivedMs = 0;
+
+  constructor(query: number, call: Call, after: RequestNumber, seenOp: number) {
+    this.query = query;
+    this.call = call;
+    this.after = after;
+    this.seenOp = seenOp;
+  }
 }

@@ -1,10 +1,16 @@
-interface Entry<T> {
+class Entry<T> {
   readonly key: number;
   readonly value: T;
   /** The next entry in the same bucket. */
-  chained: Entry<T> | null;
+  chained: Entry<T> | null = null;
   older: Entry<T> | null;
-  newer: Entry<T> | null;
+  newer: Entry<T> | null = null;
+
+  constructor(key: number, value: T, older: Entry<T> | null) {
+    this.key = key;
+    this.value = value;
+    this.older = older;
+  }
 }
 
 const initialBucketBits = 4;
@@ -40,7 +46,7 @@ export class NumberMap<T> {
   /** The key must be new. */
   add(key: number, value: T): void {
     if (this.size === this.#buckets.length) this.#grow();
-    const entry: Entry<T> = { key, value, chained: null, older: this.#newest, newer: null };
+    const entry = new Entry(key, value, this.#newest);
     if (this.#newest === null) this.#oldest = entry;
     else this.#newest.newer = entry;
     this.#newest = entry;

@@ -1,14 +1,12 @@
 import { assert, requestBodyBytesMax } from '@kimberlite/base';
 import { batchOverheadBytes } from '@kimberlite/wire/client';
 import { CallQueue } from './call-queue.ts';
-import type { Call, QueryInFlight, Request } from './call-records.ts';
+import { Call, type QueryInFlight, type Request } from './call-records.ts';
 import { type CallFailure, failure } from './failure.ts';
 import { pendingBytesMax, pendingCallsMax } from './limits.ts';
 import { NumberMap } from './number-map.ts';
 import type { ReturnedSizes } from './returned-sizes.ts';
 import type { CallId, CallResult, SessionInput, SessionOutput } from './session-types.ts';
-
-const linearizable = { type: 'linearizable' } as const;
 
 /** The unsettled calls, with their deadlines and total size. Each is settled exactly once. */
 export class PendingCalls {
@@ -45,27 +43,7 @@ export class PendingCalls {
     if (problem !== null) {
       return this.#emit({ type: 'settled', call: input.call, result: { type: 'failure', failure: problem } });
     }
-    const level = input.type === 'query' ? input.level : linearizable;
-    const isBarrier = input.type === 'query' && input.isBarrier === true;
-    const { call: id, type, packed } = input;
-    const replyShare = input.type === 'command' ? (input.replyShare ?? 0) : 0;
-    const returnsFrom = input.type === 'command' ? input.returnsFrom : undefined;
-    const call: Call = {
-      id,
-      type,
-      packed,
-      isUndecided: input.type === 'command' && input.isUndecided === true,
-      isMutation: input.type === 'command' && input.isMutation === true,
-      level,
-      deadlineMs,
-      isBarrier,
-      isPinned: input.type === 'query' && input.isPinned === true,
-      ordinaryShare: replyShare,
-      returnsFrom,
-      replyShare,
-      at: null,
-      settled: false,
-    };
+    const call = new Call(input, deadlineMs);
     this.#live.add(call.id, call);
     this.#bytes += call.packed.length;
     this.nextDeadlineMs = Math.min(this.nextDeadlineMs, call.deadlineMs);

@@ -1,5 +1,5 @@
 import { backoffMs, assert, type Hasher, type RequestNumber, requestNumber, sessionWindowMax } from '@kimberlite/base';
-import type { Call, QueryInFlight, Request } from './call-records.ts';
+import { type Call, QueryInFlight, type Request } from './call-records.ts';
 import { isLarge } from './crowded-out.ts';
 import { bytesInFlightMax, type ClientTiming, queriesInFlightMax, replySharesInFlightMax } from './limits.ts';
 import { NumberMap } from './number-map.ts';
@@ -95,17 +95,7 @@ export class RequestsInFlight {
     const after = this.requests.has(last) ? last : noRequest;
     const number = this.#nextQuery++;
     if (call.level.type === 'linearizable') this.#lastIssued = noRequest;
-    const query = {
-      query: number,
-      call,
-      after,
-      seenOp: this.#seenOp,
-      onWire: false,
-      near: null,
-      attempts: 0,
-      sentMs: 0,
-      arrivedMs: 0,
-    };
+    const query = new QueryInFlight(number, call, after, this.#seenOp);
     this.queries.add(number, query);
     // Prune here too, because a client that never writes does not call `isHeldBack`.
     if (call.isBarrier) this.#barriers = [...this.#barriers.filter((earlier) => this.queries.has(earlier)), number];

@@ -85,7 +85,8 @@ export class Session implements ClientSession {
     const state = this.#state;
     const near = this.#near;
     const { links } = state;
-    if ('connection' in input && near.take(input, nowMs)) return this.#advance(nowMs);
+    const isCall = input.type === 'query' || input.type === 'command';
+    if (!isCall && 'connection' in input && near.take(input, nowMs)) return this.#advance(nowMs);
     if (input.type === 'query' && input.level.type !== 'linearizable' && !input.isPinned && state.options.nearest) {
       near.readMs = nowMs;
     }

@@ -6,13 +6,16 @@ import { setFlagsFromString } from 'node:v8';
  */
 const fewerCollections = '--heap-growing-percent=300';
 
+/** After one burst, V8 would allocate the records of all later requests in the old generation, although they die young. */
+const youngRequests = '--no-allocation-site-pretenuring';
+
 /**
  * Options by V8's major version. The others optimize a function after fewer calls: most of the request path runs once per op,
  * so by default it stays unoptimized for thousands of ops. V8 prints an error for an option that it does not know, so later
  * versions keep their defaults.
  */
 const optionsByVersion: Readonly<Record<string, readonly string[]>> = {
-  11: [fewerCollections, '--interrupt-budget=8000'],
+  11: [fewerCollections, youngRequests, '--interrupt-budget=8000'],
   12: [fewerCollections],
   13: [fewerCollections, '--invocation-count-for-maglev=50', '--invocation-count-for-turbofan=500'],
 };
