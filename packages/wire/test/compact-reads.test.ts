@@ -75,6 +75,13 @@ describe.each([
     expect(directRows).toBeGreaterThan(200);
   });
 
+  it('a get that is cut short is refused, although its buffer holds the rest', () => {
+    const property = fc.property(anyState, bodies, (state, body) => {
+      expect(machine.query(state(), body.subarray(0, -1))).toEqual(machine.query(state(), body.slice(0, -1)));
+    });
+    fc.assert(property, { seed, numRuns: 100 });
+  });
+
   it('a damaged get is refused, or else has the answer of what it decodes to', () => {
     const property = fc.property(anyState, bodies, damage, (state, intact, change) => {
       const body = change(intact);

@@ -128,8 +128,9 @@ export class AccessGuard<State> {
   }
 
   visibleReply(connection: ConnectionId, reply: ClientReply): ClientReply {
+    if (reply.type !== 'outcome') return reply;
     const caller = this.callers.get(connection);
-    if (caller === undefined || reply.type !== 'outcome') return reply;
+    if (caller === undefined) return reply;
     const body = visibleOutcomes(caller, reply.body);
     return body === reply.body ? reply : { ...reply, body };
   }

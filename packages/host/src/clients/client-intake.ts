@@ -65,6 +65,9 @@ function bodyBytesOf(message: ClientMessage): number {
   return message.type === 'watch' ? message.body.length : 0;
 }
 
+/** Small queries share a step, because timing a step costs as much as admitting one of them. */
+const smallQueries = { bytesMax: 256, perStep: 16 } as const;
+
 interface Arrival {
   readonly connection: ConnectionId;
   readonly request: ClientRequest;
@@ -192,8 +195,14 @@ export class ClientIntake<State> {
       this.disconnect(connection, errorCodeOf(messages.error.code), messages.error.message);
       return;
     }
+    let freeQueries = 0;
     for (const message of messages.value) {
-      yield bodyBytesOf(message);
+      const bytes = bodyBytesOf(message);
+      const isSmall = message.type === 'query' && bytes <= smallQueries.bytesMax;
+      if (!isSmall || freeQueries-- === 0) {
+        freeQueries = isSmall ? smallQueries.perStep - 1 : 0;
+        yield bytes;
+      }
       if (!this.connections.isOpen(connection)) return;
       this.onClientMessage(connection, message);
     }

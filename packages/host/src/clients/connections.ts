@@ -3,6 +3,7 @@ import type { ServerMessage } from '@kimberlite/wire';
 import type { ConnectionId } from '../ports.ts';
 
 interface Connection {
+  readonly id: ConnectionId;
   /** Null until its hello was accepted. */
   client: ClientId | null;
   /** The negotiated protocol version. */
@@ -30,23 +31,32 @@ export class Connections {
   private readonly byClient = new Map<ClientId, ConnectionId[]>();
   private readonly waiting = new Set<ConnectionId>();
   private readonly answerBytesMax: number;
+  /** Messages arrive and leave in runs for one connection. */
+  private last: Connection | undefined = undefined;
 
   constructor(answerBytesMax = answerBytesMaxDefault) {
     this.answerBytesMax = answerBytesMax;
   }
 
+  private find(id: ConnectionId): Connection | undefined {
+    if (this.last?.id !== id) this.last = this.byConnection.get(id);
+    return this.last;
+  }
+
   open(id: ConnectionId): void {
-    this.byConnection.set(id, { client: null, version: 0, outbox: [], answerBytes: 0, outcomes: new Map() });
+    this.last = { id, client: null, version: 0, outbox: [], answerBytes: 0, outcomes: new Map() };
+    this.byConnection.set(id, this.last);
   }
 
   close(id: ConnectionId): void {
     this.detach(id);
     this.byConnection.delete(id);
+    this.last = undefined;
     this.waiting.delete(id);
   }
 
   identify(id: ConnectionId, client: ClientId, version: number): void {
-    const connection = this.byConnection.get(id);
+    const connection = this.find(id);
     if (connection === undefined) return;
     this.detach(id);
     connection.client = client;
@@ -66,20 +76,20 @@ export class Connections {
   }
 
   isOpen(id: ConnectionId): boolean {
-    return this.byConnection.has(id);
+    return this.find(id) !== undefined;
   }
 
   clientOf(id: ConnectionId): ClientId | null {
-    return this.byConnection.get(id)?.client ?? null;
+    return this.find(id)?.client ?? null;
   }
 
   versionOf(id: ConnectionId): number {
-    return this.byConnection.get(id)?.version ?? 0;
+    return this.find(id)?.version ?? 0;
   }
 
   /** Queues a message for one connection. Nothing happens if it has closed. */
   send(id: ConnectionId, message: ServerMessage): void {
-    const connection = this.byConnection.get(id);
+    const connection = this.find(id);
     if (connection === undefined) return;
     connection.outbox.push(message);
     this.waiting.add(id);
@@ -92,7 +102,7 @@ export class Connections {
 
   /** Counts an answer against the bound; false when the client already has too much to read. */
   admitAnswer(id: ConnectionId, sizeBytes: number, waitingBytes: number): boolean {
-    const connection = this.byConnection.get(id);
+    const connection = this.find(id);
     if (connection === undefined) return false;
     const before = connection.answerBytes + waitingBytes;
     if (before > 0 && before + sizeBytes > this.answerBytesMax) return false;
@@ -105,7 +115,7 @@ export class Connections {
    * frame; sending it once bounds a flush by the size of the session table.
    */
   admitOutcome(id: ConnectionId, session: SessionNumber, number: RequestNumber): boolean {
-    const outcomes = this.byConnection.get(id)?.outcomes;
+    const outcomes = this.find(id)?.outcomes;
     if (outcomes === undefined || outcomes.get(number) === session) return false;
     outcomes.set(number, session);
     return true;
@@ -127,7 +137,7 @@ export class Connections {
   /** Rewrites the queued messages. `change` returns null to drop one. */
   revise(change: (message: ServerMessage) => ServerMessage | null): void {
     for (const id of this.waiting) {
-      const connection = this.byConnection.get(id);
+      const connection = this.find(id);
       if (connection !== undefined) connection.outbox = connection.outbox.flatMap((message) => change(message) ?? []);
     }
   }
@@ -135,7 +145,7 @@ export class Connections {
   /** Empties the outboxes, calling `send` once per connection. */
   flush(send: (id: ConnectionId, messages: readonly ServerMessage[], version: number) => void): void {
     for (const id of this.waiting) {
-      const connection = this.byConnection.get(id);
+      const connection = this.find(id);
       if (connection === undefined) continue;
       const { outbox: messages, version } = connection;
       connection.outbox = [];

@@ -32,7 +32,7 @@ export class RequestTimer {
       arrivals = { write: new Map(), read: new Map() };
       this.arrivals.set(connection, arrivals);
     }
-    const waiting = arrivals[kind];
+    const waiting = kind === 'read' ? arrivals.read : arrivals.write;
     if (waiting.has(number)) return;
     // Some requests never get a reply, such as those that a client abandons during a view change.
     if (waiting.size >= timedRequestsMax) waiting.clear();
@@ -44,9 +44,9 @@ export class RequestTimer {
   replied(connection: ConnectionId, reply: ClientReply): void {
     switch (reply.type) {
       case 'outcome':
-        return this.finish(connection, 'write', reply.number);
+        return this.finish(this.arrivals.get(connection)?.write, reply.number, this.answered.write);
       case 'answer':
-        return this.finish(connection, 'read', reply.query);
+        return this.finish(this.arrivals.get(connection)?.read, reply.query, this.answered.read);
       case 'refused':
       case 'mismatch':
         return this.forget(connection, 'write', reply.number);
@@ -81,11 +81,10 @@ export class RequestTimer {
     read.length = 0;
   }
 
-  private finish(connection: ConnectionId, kind: RequestKind, number: number): void {
-    const waiting = this.arrivals.get(connection)?.[kind];
+  private finish(waiting: Map<number, number> | undefined, number: number, answered: number[]): void {
     const arrivedUs = waiting?.get(number);
     if (arrivedUs === undefined) return;
     waiting?.delete(number);
-    this.answered[kind].push(arrivedUs);
+    answered.push(arrivedUs);
   }
 }

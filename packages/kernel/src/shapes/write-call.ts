@@ -106,7 +106,9 @@ export class CallWriter {
     const end =
       position === positions.row
         ? this.fields(shapes.to('row'), item, true)
-        : this.members(shapes, item, position, idempotencyId);
+        : position === positions.get
+          ? this.keyRead(shapes, item)
+          : this.members(shapes, item, position, idempotencyId);
     const shape = end === null || end === shapes ? null : end.shape();
     if (shape === null || (shape.positions & position) === 0) return null;
     let index = 0;
@@ -122,13 +124,21 @@ export class CallWriter {
     return this.expandedBytes + this.values.length > expandedBytesMax ? null : shape;
   }
 
+  /** The most frequent call has fixed members, which need no lookup. */
+  private keyRead(from: Step, { table, key, select }: Unknowns): Step | null {
+    if (typeof table !== 'string' || !isRecord(key)) return null;
+    const step = this.fields(from.to('type').to('Get').to('table').to(table).to('key'), key, true);
+    if (step === null || select === undefined) return step;
+    return this.member(step, membersAt(positions.get), 'select', select, undefined);
+  }
+
   private members(from: Step, item: Unknowns, position: number, idempotencyId: unknown): Step | null {
     const { type } = item;
     const known = membersAt(position);
     let step: Step | null = from;
-    if (position === positions.query || position === positions.get) {
+    if (position === positions.query) {
       if (type !== undefined) return null;
-      step = from.to('type').to(position === positions.get ? 'Get' : 'Query');
+      step = from.to('type').to('Query');
     }
     if (idempotencyId !== undefined) step = this.member(step, known, 'idempotencyId', idempotencyId, type);
     for (const name in item) {

@@ -113,5 +113,12 @@ export function afterPrefix(prefix: string): string | undefined {
 /** Key of a tenant in state. */
 export const tenantKey = (tenantId: number): string => intKey(tenantId);
 
+/** Most calls name the same table as the one before, and a new string is slow to compare. */
+let lastNamed = { tenantId: -1, name: '', key: '' };
+
 /** The state key of a table, index or projection. Names are ASCII, so they need no encoding. */
-export const namedKey = (tenantId: number, name: string): string => `${intKey(tenantId)}${name}\u0000`;
+export function namedKey(tenantId: number, name: string): string {
+  if (lastNamed.tenantId !== tenantId || lastNamed.name !== name)
+    lastNamed = { tenantId, name, key: `${intKey(tenantId)}${name}\u0000` };
+  return lastNamed.key;
+}

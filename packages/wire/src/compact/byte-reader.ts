@@ -1,5 +1,11 @@
 const floatBits = new DataView(new ArrayBuffer(8));
 
+export const i32At = (bytes: Uint8Array, at: number): number =>
+  ((bytes[at] as number) << 24) |
+  ((bytes[at + 1] as number) << 16) |
+  ((bytes[at + 2] as number) << 8) |
+  (bytes[at + 3] as number);
+
 /**
  * Reads big-endian fields from untrusted bytes. Never throws: after malformed input `failed` is true and results are
  * meaningless, so a decoder checks it before it uses them. It avoids a DataView, which costs more to create than a call
@@ -43,15 +49,8 @@ export class ByteReader {
   }
 
   i32(): number {
-    const { bytes } = this;
     const at = this.take(4);
-    if (this.failed) return 0;
-    return (
-      ((bytes[at] as number) << 24) |
-      ((bytes[at + 1] as number) << 16) |
-      ((bytes[at + 2] as number) << 8) |
-      (bytes[at + 3] as number)
-    );
+    return this.failed ? 0 : i32At(this.bytes, at);
   }
 
   u32(): number {
@@ -60,8 +59,10 @@ export class ByteReader {
 
   /** A safe integer. */
   i64(): number {
-    const high = this.i32();
-    const low = this.i32();
+    const at = this.take(8);
+    if (this.failed) return 0;
+    const high = i32At(this.bytes, at);
+    const low = i32At(this.bytes, at + 4);
     if (high === low >> 31) return low;
     const value = high * 0x1_0000_0000 + (low >>> 0);
     if (!Number.isSafeInteger(value)) this.fail();
@@ -86,15 +87,21 @@ export class ByteReader {
   }
 }
 
-let lastBuffer: ArrayBufferLike | undefined;
-let lastData = floatBits as DataView;
+let last = {
+  buffer: null as ArrayBufferLike | null,
+  bytes: new Uint8Array(0) as Uint8Array,
+  data: floatBits as DataView,
+};
 
-/** A reader at `at` in the body, and a view with the reader's offsets. Successive queries share a buffer, and so the view. */
-export function viewOf(body: Uint8Array, at: number): { readonly reader: ByteReader; readonly data: DataView } {
+/**
+ * A reader at `at` in the body, and a view with the reader's offsets. Both cover the body's whole buffer, which successive queries
+ * share, so the caller must reject what does not stop exactly at `end`.
+ */
+export function viewOf(
+  body: Uint8Array,
+  at: number,
+): { readonly reader: ByteReader; readonly data: DataView; readonly end: number } {
   const { buffer, byteOffset } = body;
-  if (lastBuffer !== buffer) lastData = new DataView((lastBuffer = buffer));
-  return {
-    reader: new ByteReader(new Uint8Array(buffer, 0, byteOffset + body.length), byteOffset + at),
-    data: lastData,
-  };
+  if (last.buffer !== buffer) last = { buffer, bytes: new Uint8Array(buffer), data: new DataView(buffer) };
+  return { reader: new ByteReader(last.bytes, byteOffset + at), data: last.data, end: byteOffset + body.length };
 }

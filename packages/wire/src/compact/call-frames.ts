@@ -16,7 +16,7 @@ import { messagesPerFrameMax } from '../limits.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 import { ByteReader } from './byte-reader.ts';
 import { compactMarker } from './marker.ts';
-import { SlabWriter } from './slab-writer.ts';
+import { slabBytes, SlabWriter } from './slab-writer.ts';
 
 // From protocol version 2, a frame that holds only calls or only their results and changes has a fixed binary body: `compactMarker`,
 // then for each message a tag byte, its numbers as i64, and its body after a u32 length.
@@ -143,8 +143,14 @@ function takeCallBody(reader: ByteReader): number {
   return reader.take(length);
 }
 
-/** Bodies are copied, because a waiting call must not keep its whole frame alive. */
-function readCall(reader: ByteReader): Call | null {
+function copyToSlab(bytes: Uint8Array, from: number, to: number): Uint8Array {
+  queryBodies.begin(to - from);
+  queryBodies.range(bytes, from, to);
+  return queryBodies.finish();
+}
+
+/** Bodies are copied, because a waiting call must not keep a large frame alive. */
+function readCall(reader: ByteReader, isInSlab: boolean): Call | null {
   const { bytes } = reader;
   const tag = reader.u8();
   const session = reader.natural() as SessionNumber;
@@ -168,9 +174,8 @@ function readCall(reader: ByteReader): Call | null {
         : { type: 'at-least', position: reader.natural() };
   const from = takeCallBody(reader);
   if (reader.failed) return null;
-  queryBodies.begin(reader.at - from);
-  queryBodies.range(bytes, from, reader.at);
-  return { type: 'query', query: { session, query, after, level, body: queryBodies.finish() } };
+  const body = isInSlab ? bytes.subarray(from, reader.at) : copyToSlab(bytes, from, reader.at);
+  return { type: 'query', query: { session, query, after, level, body } };
 }
 
 function readReply(reader: ByteReader): ServerMessage | null {
@@ -206,7 +211,11 @@ function readAll<T>(body: Uint8Array, read: (reader: ByteReader) => T | null): R
 }
 
 /** Never throws. */
-export const unpackCalls = (body: Uint8Array): Result<readonly ClientMessage[], WireError> => readAll(body, readCall);
+export function unpackCalls(body: Uint8Array): Result<readonly ClientMessage[], WireError> {
+  // One copy of a small frame of queries costs less than a copy of each.
+  const isInSlab = body.length <= slabBytes && body[1] !== requestTag;
+  return readAll(isInSlab ? copyToSlab(body, 0, body.length) : body, (reader) => readCall(reader, isInSlab));
+}
 
 /** Never throws. The replies' bodies are views of one copy of the frame. */
 export const unpackCallReplies = (body: Uint8Array): Result<readonly ServerMessage[], WireError> =>

@@ -8,7 +8,7 @@ import {
   prepareShape,
   type Query,
 } from '@kimberlite/kernel';
-import { type ByteReader, viewOf } from './byte-reader.ts';
+import { type ByteReader, i32At, viewOf } from './byte-reader.ts';
 import { ParseCache } from './parse-cache.ts';
 import { compactMarker } from './marker.ts';
 import { SlabWriter } from './slab-writer.ts';
@@ -30,12 +30,7 @@ export const shapedHeadingAt = 19;
 
 export const isShaped = (bytes: Uint8Array): boolean => bytes[0] === compactMarker && bytes[1] === shapedTag;
 
-const u32At = (call: Uint8Array, at: number): number =>
-  (((call[at] as number) << 24) |
-    ((call[at + 1] as number) << 16) |
-    ((call[at + 2] as number) << 8) |
-    (call[at + 3] as number)) >>>
-  0;
+const u32At = (call: Uint8Array, at: number): number => i32At(call, at) >>> 0;
 
 /** What the call counts for towards the limit of a request. */
 export const expandedBytes = (call: Uint8Array): number => u32At(call, expandedAt);
@@ -135,10 +130,10 @@ export function readShapes(reader: ByteReader): readonly PreparedShape[] | null 
 
 /** Reads and validates the body of a shaped query. Null if it is malformed. Never throws. */
 export function readShapedQuery(body: Uint8Array): Query | KeyRead | null {
-  const { reader, data } = viewOf(body, 2);
+  const { reader, data, end } = viewOf(body, 2);
   const shapes = readShapes(reader);
   if (shapes === null || reader.failed) return null;
   const values = new CallReader(reader.bytes, data);
   const query = shapes[0]?.type === 'Get' ? values.readGet(shapes, reader.at) : values.readQuery(shapes, reader.at);
-  return values.at === reader.bytes.length ? query : null;
+  return values.at === end ? query : null;
 }

@@ -1,7 +1,7 @@
 import { assert, encodeUtf8Into } from '@kimberlite/base';
 
 /** Bytes of a shared buffer. A result that is kept keeps all of its slab alive, so slabs are small. */
-const slabBytes = 16_384;
+export const slabBytes = 16_384;
 /** Bytes up to which a loop copies faster than a view and `set`. */
 const loopBytesMax = 64;
 

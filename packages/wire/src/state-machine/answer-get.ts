@@ -1,4 +1,4 @@
-import { replyBytesMax } from '@kimberlite/base';
+import { encodeUtf8, replyBytesMax } from '@kimberlite/base';
 import {
   type Cell,
   type Column,
@@ -23,8 +23,8 @@ const expiryPlace = -2;
 const versionColumn: Column = { name: '$version', type: 'int', nullable: false };
 const expiryColumn: Column = { name: '$expiresAt', type: 'timestamp', nullable: true };
 
-/** Bytes of the marker, the length of the columns, the position and the timestamp. */
-const fixedBytes = 19;
+/** Bytes of the position and the timestamp. */
+const fixedBytes = 16;
 
 const writer = new SlabWriter();
 
@@ -74,33 +74,58 @@ function writeCells(table: Table, row: RowView, shown: readonly number[]): void 
   }
 }
 
-function writeColumns(table: Table, shown: readonly number[]): void {
-  writer.u8(shown.length);
-  for (const place of shown) {
-    const { name } = columnAt(table, place);
-    writer.u8(name.length);
-    for (let i = 0; i < name.length; i++) writer.u8(name.charCodeAt(i));
-  }
-  for (const place of shown) writer.u8(columnTypes.indexOf(sentType(columnAt(table, place).type)));
+/** What the answers for one selection of a table's columns share. */
+interface Layout {
+  readonly select: KeyRead['select'];
+  readonly shown: readonly number[];
+  /** Whether it shows the first columns in their order, so that their cells are one range of a row. */
+  readonly isPrefix: boolean;
+  /** The answer's bytes before its position. */
+  readonly heading: Uint8Array;
+}
+
+function headingOf(shown: readonly Column[]): Uint8Array {
+  const names = shown.flatMap(({ name }) => [name.length, ...encodeUtf8(name)]);
+  const listed = [shown.length, ...names, ...shown.map(({ type }) => columnTypes.indexOf(sentType(type)))];
+  return Uint8Array.from([compactMarker, listed.length >> 8, listed.length, ...listed]);
+}
+
+const noRowHeading = headingOf([]);
+
+/** The latest layouts of each table, by its columns. The calls of one shape share their `select`. */
+const layouts = new WeakMap<Table['columns'], readonly Layout[]>();
+/** Bounds the memory per table. Few applications read one table in more ways. */
+const layoutsPerTableMax = 8;
+
+function layoutOf(table: Table, select: Layout['select']): Layout | null {
+  const known = layouts.get(table.columns) ?? [];
+  for (const layout of known) if (layout.select === select) return layout;
+  const shown = shownPlaces(table, select);
+  if (shown === null) return null;
+  const isPrefix = shown.every((place, i) => place === i);
+  const layout = { select, shown, isPrefix, heading: headingOf(shown.map((place) => columnAt(table, place))) };
+  layouts.set(table.columns, [layout, ...known.slice(0, layoutsPerTableMax - 1)]);
+  return layout;
 }
 
 /** Null unless the Get names a whole primary key and known columns of a table; the kernel's `query` handles the rest. */
 export function answerGet(state: KernelState, { tenantId, table: name, key, select }: KeyRead): Uint8Array | null {
   const found = findPackedRow(state, tenantId, name, key);
-  const selected = found === undefined ? null : shownPlaces(found.table, select);
-  if (found === undefined || selected === null) return null;
+  const layout = found === undefined ? null : layoutOf(found.table, select);
+  if (found === undefined || layout === null) return null;
   const { table, row } = found;
-  const shown = row === null ? [] : selected;
-  let columnsBytes = 1;
-  for (const place of shown) columnsBytes += 2 + columnAt(table, place).name.length;
-  const bytesMax = fixedBytes + columnsBytes + (row === null ? 0 : cellsBytesMax(table, row, shown));
+  const { shown } = layout;
+  const heading = row === null ? noRowHeading : layout.heading;
+  const isRange = row !== null && layout.isPrefix && row.locate(shown.length - 1) >= 0;
+  const cellsBytes =
+    row === null ? 0 : isRange ? endOf(row, shown.length - 1) - row.cellsAt : cellsBytesMax(table, row, shown);
+  const bytesMax = heading.length + fixedBytes + cellsBytes;
   if (bytesMax > replyBytesMax) return null;
   writer.begin(bytesMax);
-  writer.u8(compactMarker);
-  writer.u16(columnsBytes);
-  writeColumns(table, shown);
+  writer.raw(heading);
   writer.i64(state.position);
   writer.i64(state.timestamp);
-  if (row !== null) writeCells(table, row, shown);
+  if (isRange) writer.range(row.memory.bytes, row.cellsAt, row.cellsAt + cellsBytes);
+  else if (row !== null) writeCells(table, row, shown);
   return writer.finish();
 }

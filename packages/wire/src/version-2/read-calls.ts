@@ -102,11 +102,11 @@ export function readRowCommand(
 }
 
 export function readCompactGet(body: Uint8Array): KeyRead | null {
-  const { reader, data } = viewOf(body, 1);
+  const { reader, data, end } = viewOf(body, 1);
   const heading = readHeading(reader);
   if (heading?.layout.kind !== 'Get') return null;
   const { table, columns, others } = heading.layout;
   const key = readFields(reader, data, columns);
   const select = others.names.length === 0 ? undefined : others.names;
-  return reader.isComplete ? { tenantId: heading.tenantId, table, key, select } : null;
+  return !reader.failed && reader.at === end ? { tenantId: heading.tenantId, table, key, select } : null;
 }
