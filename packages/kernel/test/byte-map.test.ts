@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { dropEdit, type Edit, endEdit, newEdit } from '../src/collections/ordered-map.ts';
 import { ByteMap } from '../src/pages/byte-map.ts';
 import { byteStringAt, valueAt, valueEnd, writeByteString } from '../src/pages/record.ts';
+import { intKey } from '../src/values/key.ts';
 import { Draw } from './histories/draw.ts';
 import { buffersOf } from './reachable.ts';
 
@@ -89,6 +90,22 @@ test('every version stays a sorted map, whichever versions are written, read or 
     { seed: 20261225, numRuns: 12 },
   );
   expect(pagesMax).toBeGreaterThan(48);
+});
+
+test('evenly spaced keys are found, and no others, also once writes have changed the spacing', () => {
+  const [edit, model] = [newEdit(), new Map<string, string>()];
+  const keys = Array.from({ length: 3_000 }, (_, i) => intKey(i - 500));
+  let map = empty();
+  for (const stride of [3, 7, 3, 7, 1]) {
+    for (const key of keys.filter((_, i) => i % stride === 0)) {
+      if (model.delete(key)) map = map.delete(key, edit);
+      else {
+        model.set(key, key);
+        map = put(map, key, key, edit);
+      }
+    }
+    expect(keys.filter((key) => map.get(key) !== model.get(key))).toEqual([]);
+  }
 });
 
 const keyOf = (i: number): string => `${(i * 7_919) % 100_003}`.padStart(8, '0');

@@ -83,6 +83,8 @@ export function emptyChangeLog(tenantId: number, floor: number, edit: Edit | nul
 
 /** What a link hashes: the previous link, four i64, three hashes and the table's name. The last 16 bytes are the hash's slack. */
 const linked = new DataView(new ArrayBuffer(96 + nameLengthMax + 16));
+/** The name that is in `linked`. */
+let linkedTable = '';
 
 function setLanes(at: number, { a, b, c, d }: Lanes): void {
   linked.setInt32(at, a);
@@ -106,7 +108,9 @@ function linkChange(link: Digest, origin: Origin, table: string, columns: Lanes,
   setLanes(48, columns);
   setLanes(64, change.beforeHash);
   setLanes(80, change.afterHash);
-  link.hash(zeroDigest, linked, 0, writeByteString(linked, 96, table));
+  if (table !== linkedTable) writeByteString(linked, 96, table);
+  linkedTable = table;
+  link.hash(zeroDigest, linked, 0, 96 + table.length);
 }
 
 const beforeRecord = new RowRecord();

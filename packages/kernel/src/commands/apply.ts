@@ -146,9 +146,9 @@ function runOnce(draft: Draft, command: ParsedCommand, id: string, version = 1, 
 }
 
 function run(draft: Draft, { command, idempotencyId, version, owner }: CommittedCommand<Parsed>): Outcome {
-  if (!takesIdempotencyId(command)) return runFirst(draft, command);
-  const id = idempotencyId ?? command.idempotencyId;
-  return id === undefined ? runFirst(draft, command) : runOnce(draft, command, id, version, owner);
+  const id = idempotencyId ?? (command as { readonly idempotencyId?: string }).idempotencyId;
+  if (id === undefined || !takesIdempotencyId(command)) return runFirst(draft, command);
+  return runOnce(draft, command, id, version, owner);
 }
 
 /** Applies one command to the draft, which keeps its effects. With `refusal`, the command only takes its position. */

@@ -39,7 +39,8 @@ export function noteUse(tenant: TenantState | undefined): void {
 /** Call it after the command has been applied. */
 export function alertOfUse(draft: Draft, tenantId: number): void {
   const tenant = draft.tenant(tenantId);
-  if (tenant !== undefined) compare(draft, tenant, draft.session);
+  if (tenant !== undefined && (tenant.quotaBytes ?? tenant.quotaRows ?? tenant.quotaTables) !== null)
+    compare(draft, tenant, draft.session);
 }
 
 /** Runs a tenant's background work. No client is notified, because the current command may belong to another tenant. */

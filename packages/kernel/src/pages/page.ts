@@ -46,6 +46,9 @@ export class Page {
   liveBytes = 0;
   /** End of the records, including replaced and removed ones. */
   private used = 0;
+  /** Hints for `guess`: the first head, and the distance to the last. The distance is 0 while guessing fails. */
+  private firstHead = 0;
+  private headSpan = 0;
 
   constructor(owner: Edit, low: string, skip: number, liveBytes: number) {
     this.owner = owner;
@@ -63,8 +66,36 @@ export class Page {
 
   /** The slot of a key in the page's range. If it is absent, the complement (`~`) of the slot that it would get. */
   search(key: string): number {
+    const head = headOfKey(key, this.skip);
+    const guessed = this.guess(head);
+    if (guessed >= 0) {
+      // Such records mostly lie in key order too, so the cache misses for the record can overlap that for its slot.
+      const { data } = this;
+      const sizeBytes = (this.used / this.count) | 0;
+      prefetched.bits = data.getUint8(guessed * sizeBytes) | data.getUint8((guessed + 1) * sizeBytes - 1);
+      if (compareKey(data, this.offset(guessed), key, this.skip) === 0) return guessed;
+    }
+    const index = this.bisect(key, head);
+    if (index >= 0) this.learnSpacing(head, index);
+    return index;
+  }
+
+  /** The slot that the head has if keys are evenly spaced, as serial ids are, or -1. It spares reading the other slots. */
+  private guess(head: number): number {
+    if (this.headSpan === 0) return -1;
+    const index = (((head - this.firstHead) * (this.count - 1)) / (this.headSpan >>> 0) + 0.5) | 0;
+    return index < this.count ? index : -1;
+  }
+
+  private learnSpacing(head: number, index: number): void {
+    const { data, firstSlot, count } = this;
+    this.firstHead = data.getInt32(firstSlot, true);
+    this.headSpan = (data.getInt32(firstSlot - (count - 1) * slotBytes, true) - this.firstHead) | 0;
+    if (this.guess(head) !== index) this.headSpan = 0;
+  }
+
+  private bisect(key: string, head: number): number {
     const { data, firstSlot, skip } = this;
-    const head = headOfKey(key, skip);
     let low = 0;
     let high = this.count;
     if (skip === 0 && high > 0) {

@@ -112,12 +112,16 @@ export function copyRange(target: DataView, at: number, source: DataView, from: 
     new Uint8Array(target.buffer, target.byteOffset + at, length).set(range);
     return;
   }
-  let i = 0;
-  for (; i + 8 <= length; i += 8) {
+  if (length < 8) {
+    for (let i = 0; i < length; i++) target.setUint8(at + i, source.getUint8(from + i));
+    return;
+  }
+  // The last step may overlap the one before it.
+  for (let next = 0; next < length; next += 8) {
+    const i = Math.min(next, length - 8);
     target.setInt32(at + i, source.getInt32(from + i, true), true);
     target.setInt32(at + i + 4, source.getInt32(from + i + 4, true), true);
   }
-  for (; i < length; i++) target.setUint8(at + i, source.getUint8(from + i));
 }
 
 /** Memory that holds records. `stamp` changes whenever a record in it may have moved or changed. */

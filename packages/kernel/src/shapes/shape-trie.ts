@@ -32,7 +32,7 @@ export class Step {
   private last: Step | null = null;
   private children: Map<unknown, Step> | null = null;
   /** What the steps up to here stand for. Its type depends on the root. */
-  known: unknown;
+  known: unknown = undefined;
 
   constructor(parent: Step | null, token: unknown) {
     this.parent = parent;

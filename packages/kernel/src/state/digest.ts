@@ -11,6 +11,9 @@ import type { Lanes } from '../values/value.ts';
  */
 const hexUnits = new Array<number>(32).fill(0);
 
+/** The carry out of a 32-bit sum. It has no branch, because the processor cannot predict the carries of hashes. */
+const carry = (x: number, y: number, sum: number): number => ((x & y) | ((x | y) & ~sum)) >>> 31;
+
 /** A sum of hashes. Mutable; copy before sharing. */
 export class Digest implements Lanes {
   a: number;
@@ -52,24 +55,24 @@ export class Digest implements Lanes {
 
   /** this := this + other (mod 2^128). */
   add(other: Lanes): void {
-    const a = (this.a >>> 0) + (other.a >>> 0);
-    const b = (this.b >>> 0) + (other.b >>> 0) + (a > 0xffffffff ? 1 : 0);
-    const c = (this.c >>> 0) + (other.c >>> 0) + (b > 0xffffffff ? 1 : 0);
-    this.d = (this.d + other.d + (c > 0xffffffff ? 1 : 0)) | 0;
-    this.a = a | 0;
-    this.b = b | 0;
-    this.c = c | 0;
+    const a = (this.a + other.a) | 0;
+    const b = (this.b + other.b + carry(this.a, other.a, a)) | 0;
+    const c = (this.c + other.c + carry(this.b, other.b, b)) | 0;
+    this.d = (this.d + other.d + carry(this.c, other.c, c)) | 0;
+    this.a = a;
+    this.b = b;
+    this.c = c;
   }
 
   /** this := this - other (mod 2^128). */
   subtract(other: Lanes): void {
-    const a = (this.a >>> 0) - (other.a >>> 0);
-    const b = (this.b >>> 0) - (other.b >>> 0) - (a < 0 ? 1 : 0);
-    const c = (this.c >>> 0) - (other.c >>> 0) - (b < 0 ? 1 : 0);
-    this.d = (this.d - other.d - (c < 0 ? 1 : 0)) | 0;
-    this.a = a | 0;
-    this.b = b | 0;
-    this.c = c | 0;
+    const a = (this.a - other.a) | 0;
+    const b = (this.b - other.b - carry(a, other.a, this.a)) | 0;
+    const c = (this.c - other.c - carry(b, other.b, this.b)) | 0;
+    this.d = (this.d - other.d - carry(c, other.c, this.c)) | 0;
+    this.a = a;
+    this.b = b;
+    this.c = c;
   }
 
   /** 32 lower-case hex digits, most significant first. */
