@@ -1,7 +1,8 @@
 import { decode, encode, recomputeStateHash, stateHash } from '@kimberlite/kernel';
 import { cutCommands, decodeCommands, encodeCommands } from '@kimberlite/wire';
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import { ForkedRecords } from '../../kernel/src/pages/forked-records.ts';
 import { namedKey } from '../../kernel/src/values/key.ts';
 import { defineFunctions, mutation, reject, z } from '../src/index.ts';
 import { call, Primary } from './primary.ts';
@@ -205,6 +206,17 @@ describe('the guard', () => {
     const primary = start();
     const [, second] = primary.expand([run(bump), run(look)].map((each) => primary.request([each])));
     expect(codes(primary.commit([primary.request([elsewhere]), second]))).toEqual(['ok', 'Conflict']);
+  });
+
+  test('is not used after a write has thrown halfway', () => {
+    const primary = start();
+    const put = vi.spyOn(ForkedRecords.prototype, 'put').mockImplementationOnce(() => {
+      throw new RangeError('Maximum call stack size exceeded');
+    });
+    const op = expand(primary, run(bump), run(bump));
+    put.mockRestore();
+    expect(hasChanges(op)).toEqual([true, false]);
+    expect(codes(primary.commit(op))).toEqual(['FunctionFailed', 'ok']);
   });
 
   test('leaves the budget to the log, and returns after a while', () => {
