@@ -13,7 +13,11 @@ import type { Requests } from './requests.ts';
 type OutcomeReply = Extract<ClientReply, { readonly type: 'outcome' }>;
 
 const withoutMessages = (outcomes: readonly Outcome[]): string =>
-  textOf(outcomes.map((each) => (isInvalid(each) ? { ...each, error: { ...each.error, message: '' } } : each)));
+  textOf(
+    outcomes.map((each) =>
+      isInvalid(each) ? { ...each, error: { ...each.error, message: '', neededRelease: null } } : each,
+    ),
+  );
 
 const isInvalid = (outcome: Outcome): outcome is Outcome & { readonly ok: false } =>
   !outcome.ok && outcome.error.code === 'InvalidCommand';
