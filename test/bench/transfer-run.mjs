@@ -1,11 +1,13 @@
-// One run of transfers.mjs: starts a system, loads it, checks the total and sends the figures to the parent.
+// The client of one system in transfers.mjs. It measures each load that its parent sends, and checks the total at the end.
 import assert from 'node:assert/strict';
+import { on } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { latencyFigures, offerLoad } from './offered-load.mjs';
 import { accounts, kimberliteSystems, openingBalance, otherSystems } from './transfer-systems.mjs';
 
 const options = JSON.parse(process.argv[2]);
-const { callers, rate, seconds, warmUp, skew } = options;
+const { callers, rate, skew } = options;
+const messages = on(process, 'message');
 // The systems stop their servers on `exit`.
 for (const event of ['SIGINT', 'SIGTERM', 'disconnect']) process.on(event, () => process.exit(1));
 
@@ -14,10 +16,15 @@ for (let i = 0, sum = 0; i < accounts; i++) cumulative[i] = sum += (i + 1) ** -s
 
 const connections = rate > 0 ? options.connections : Math.min(options.connections, callers);
 const system = await { ...kimberliteSystems, ...otherSystems }[options.system]({ ...options, connections });
-const figures = await (rate > 0 ? openLoop() : closedLoop());
-assert.equal(await system.total(), accounts * openingBalance, 'transfers leave the total unchanged');
-const rounded = Object.entries(figures).map(([name, value]) => [name, Number(value.toFixed(2))]);
-process.send(Object.fromEntries(rounded), () => process.exit(0));
+for await (const [load] of messages) {
+  if (load === 'check') {
+    assert.equal(await system.total(), accounts * openingBalance, 'transfers leave the total unchanged');
+    process.send({});
+    continue;
+  }
+  const figures = await (rate > 0 ? openLoop(load) : closedLoop(load));
+  process.send(Object.fromEntries(Object.entries(figures).map(([name, value]) => [name, Number(value.toFixed(2))])));
+}
 
 /** An account from 1 to `accounts`. */
 function pick() {
@@ -39,7 +46,7 @@ function transfer(lane) {
 }
 
 /** Adds the processor time per transfer, and the checkpoints, to the figures that `load` returns. */
-async function withCosts(load) {
+async function withCosts(seconds, load) {
   const before = system.counters?.();
   const cpuBefore = process.cpuUsage();
   const loaded = await load();
@@ -54,7 +61,7 @@ async function withCosts(load) {
 }
 
 /** Each caller waits for its transfer before it starts the next. A failed call ends the run. */
-async function closedLoop() {
+async function closedLoop({ warmUp, seconds }) {
   let isRunning = true;
   let latencies = null;
   const lanes = Array.from({ length: callers }, async (_, lane) => {
@@ -66,7 +73,7 @@ async function closedLoop() {
   });
   await sleep(warmUp * 1000);
   const measured = [];
-  const costs = await withCosts(async () => {
+  const costs = await withCosts(seconds, async () => {
     const beganMs = performance.now();
     latencies = measured;
     await sleep(seconds * 1000);
@@ -79,9 +86,9 @@ async function closedLoop() {
 }
 
 /** A call that is not made, because too many are in flight, counts as failed: the latencies do not show it. */
-async function openLoop() {
+async function openLoop({ warmUp, seconds }) {
   await offerLoad(transfer, { opsPerSecond: rate, seconds: warmUp });
-  return withCosts(async () => {
+  return withCosts(seconds, async () => {
     const offered = await offerLoad(transfer, { opsPerSecond: rate, seconds });
     const { throughput, p50Ms, p99Ms, maxMs, errors, skipped, unanswered } = offered;
     return { perSecond: throughput, p50Ms, p99Ms, maxMs, failed: errors + skipped + unanswered };

@@ -18,16 +18,15 @@
 //              counts from a call's intended start, which includes up to 2 ms of the generator's timer. For a run through
 //              checkpoints: --systems increment --rate HALF_THE_PEAK --seconds 300 --rounds 1
 //
-// One system runs at a time, on new servers and in a new client process. The order is reversed in every other round. Figures
+// Each system starts once, with a client process of its own. They take turns, in reverse order every other round. Figures
 // are medians over the rounds, except the slowest call. `ratio` and `p50Ratio` divide the first row's throughput and median
 // latency by this row's, round by round. Exits with 1 if a call fails or the total of all balances changes.
-import { fork, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { median, readArguments } from '../e2e/fuzz/processes.mjs';
+import { compareInRounds, startClient } from './rounds.mjs';
 import { kimberliteSystems, otherSystems } from './transfer-systems.mjs';
 
 const hasTigerBeetle = spawnSync('tigerbeetle', ['version']).status === 0;
@@ -47,13 +46,22 @@ const options = readArguments({
 const checkouts = options.checkout.split(',').map((checkout) => resolve(checkout));
 const rows = options.systems.split(',').flatMap(rowsOf);
 
-let child;
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => child?.kill(signal));
-for (let round = 0; round < options.rounds; round++) {
-  for (const row of round % 2 === 0 ? rows : rows.toReversed()) {
-    row.runs.push(await run(row));
-    process.stderr.write(`round ${round + 1} ${row.name}: ${JSON.stringify(row.runs.at(-1))}\n`);
+/** Seconds of load before each round's measurement, in which the queues fill. */
+const settleSeconds = 0.3;
+
+try {
+  for (const row of rows) {
+    const { name, system, checkout } = row;
+    row.client = startClient(name, 'transfer-run.mjs', { ...options, system, checkout });
+    await row.client.ask({ warmUp: options.warmUp, seconds: 2 });
   }
+  await compareInRounds(rows, options.rounds, async ({ client, runs }) => {
+    runs.push(await client.ask({ warmUp: settleSeconds, seconds: options.seconds }));
+    return runs.at(-1);
+  });
+  for (const { client } of rows) await client.ask('check');
+} finally {
+  await Promise.all(rows.map(({ client }) => client?.stop()));
 }
 const report = rows.map(summarize);
 if (options.json) process.stdout.write(`${JSON.stringify(report)}\n`);
@@ -69,21 +77,6 @@ function rowsOf(system) {
   }
   const nameOf = (checkout) => (checkouts.length > 1 ? `${system} ${checkout}` : system);
   return checkouts.map((checkout) => ({ name: nameOf(checkout), system, checkout, runs: [] }));
-}
-
-async function run({ name, system, checkout }) {
-  const directory = mkdtempSync(join(resolve(options.directory), 'kimberlite-transfers-'));
-  const settings = JSON.stringify({ ...options, system, checkout, directory });
-  child = fork(fileURLToPath(new URL('transfer-run.mjs', import.meta.url)), [settings]);
-  let figures;
-  child.on('message', (message) => {
-    figures = message;
-  });
-  const [code] = await once(child, 'close');
-  rmSync(directory, { recursive: true, force: true, maxRetries: 10 });
-  if (code === 0 && figures !== undefined) return figures;
-  process.stderr.write(`the run of ${name} did not finish\n`);
-  process.exit(1);
 }
 
 function summarize({ name, runs }) {
