@@ -7,6 +7,8 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createClock } from '../src/platform/clock.ts';
 import { createLogger, openLogStream } from '../src/logging/logger.ts';
 import { nodeCrc32, nodeDecodeText, nodeHasher } from '../src/platform/checksums.ts';
+import { statSync } from 'node:fs';
+import { threadCpuMs } from '../src/containment/thread-time.ts';
 import { backgroundSlackMs, NodeTimers } from '../src/platform/timers.ts';
 import { truncateUtf8 } from '../src/network/truncate-utf8.ts';
 import { eventually } from './eventually.ts';
@@ -238,4 +240,12 @@ it('text is truncated at a character boundary', () => {
   expect(truncateUtf8('é'.repeat(10), 20)).toBe('é'.repeat(10));
   expect(truncateUtf8('é'.repeat(11), 20)).toBe(`${'é'.repeat(8)}…`);
   expect(new TextEncoder().encode(truncateUtf8('😀'.repeat(50), 123)).length).toBeLessThanOrEqual(123);
+});
+
+it("reading the thread's CPU time keeps the result of an interrupted stat", () => {
+  const { statValues } = process.binding('fs');
+  statSync('.');
+  const before = [...statValues];
+  expect(threadCpuMs()).toBeGreaterThan(0);
+  expect([...statValues]).toEqual(before);
 });
