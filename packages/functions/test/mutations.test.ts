@@ -164,7 +164,7 @@ describe.each([3, 4])('in protocol version %d, a run that missed a write conflic
   });
 });
 
-test('a query does not see a call that was issued after it, and its handler builds no overlay', () => {
+test('a query does not see a call that was issued after it, and only overlays that exist are updated for its handler', () => {
   const backlogs = [];
   const primary = shop(3, timed());
   primary.send([call('order', {})], user('ann'));
@@ -176,7 +176,10 @@ test('a query does not see a call that was issued after it, and its handler buil
     return (work(), 'done');
   };
   expect(primary.ask('mine', {}, user('ann'), before)).toEqual([{ id: 1 }]);
-  expect(backlogs).toEqual([[0, 0]]);
+  primary.send([call('order', {})], user('ann'));
+  expect(primary.ask('mine', {}, user('ann'), before)).toEqual([{ id: 1 }]);
+  expect(backlogs[0]).toEqual([1, 1]);
+  expect(backlogs.at(-1)).toEqual([0, 2]);
 });
 
 test('a rejected write fails the call with its own error, even if the handler catches it', () => {

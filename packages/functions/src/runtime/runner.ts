@@ -143,6 +143,7 @@ export class FunctionRunner {
   loads = 0;
   /** The time of the latest run, without entering the sandbox and without stalls of the host. */
   lastRunMs = 0;
+  private enteredMs = 0;
   private readonly attempts = new Attempts();
   /** For each function, how many of its runs in a row were slow. */
   private readonly slowRuns = new Map<string, number>();
@@ -202,7 +203,7 @@ export class FunctionRunner {
    */
   guard(work: () => void, kind: Call['kind'], startMs: number): Ending | null {
     const { sandbox } = this;
-    const enteredMs = sandbox.nowMs();
+    const enteredMs = (this.enteredMs = sandbox.nowMs());
     const wantedMs = this.attempts.timeoutMs(kind, enteredMs);
     const timeoutMs = Math.max(startMs + handlerMsMax + handlerSlackMs, wantedMs);
     if (wantedMs > 0) this.mayBlock?.(timeoutMs);
@@ -260,7 +261,7 @@ export class FunctionRunner {
     session.isOpen = false;
     ending = session.problem ?? ending;
     const tookMs = this.sandbox.nowMs() - startedMs;
-    this.lastRunMs = this.withoutStall(name, tookMs);
+    this.lastRunMs = this.withoutStall(name, startedMs, tookMs);
     if ('error' in ending) ending = this.endWith(ending, call, definition, tookMs);
     else {
       const outcome =
@@ -273,14 +274,16 @@ export class FunctionRunner {
   }
 
   /** A busy host makes any run slow now and then. A function that is slow every time without computing blocks the process itself. */
-  private withoutStall(name: string, tookMs: number): number {
+  private withoutStall(name: string, startedMs: number, tookMs: number): number {
     if (tookMs < slowHandlerMs) {
       if (this.slowRuns.size > 0) this.slowRuns.delete(name);
       return tookMs;
     }
     const slowRuns = (this.slowRuns.get(name) ?? 0) + 1;
     this.slowRuns.set(name, slowRuns);
-    return slowRuns >= 3 ? tookMs : Math.min(tookMs, this.sandbox.cpuMs?.() ?? tookMs);
+    // The CPU time is that of the whole entry, including the runs before this one.
+    const cpuMs = (this.sandbox.cpuMs?.() ?? Infinity) - (startedMs - this.enteredMs);
+    return slowRuns >= 3 ? tookMs : Math.max(0, Math.min(tookMs, cpuMs));
   }
 
   private attempt(definition: Mutation | Query, call: Call, session: Session, timestamp: number): Ending {

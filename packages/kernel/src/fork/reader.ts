@@ -1,7 +1,8 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import { checkedKey } from '../commands/apply-row.ts';
 import type { KernelError } from '../error.ts';
-import { Effort, type Steps } from '../query/effort.ts';
+import type { RecordMap } from '../pages/record-map.ts';
+import { Effort, type Steps, undoneWritesMax } from '../query/effort.ts';
 import { type Answered, presentSteps } from '../query/query.ts';
 import type { FollowedRelation, Query, QueryAnswer } from '../query/query-types.ts';
 import { tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
@@ -32,20 +33,26 @@ export type Source =
   | { readonly table: string; readonly key: Fields }
   | { readonly query: Query; readonly followed?: readonly FollowedRelation[] };
 
+/** A handler can safely build a small new overlay itself, and most maps are not read at all. */
+function catchUp(map: RecordMap<unknown> | undefined): void {
+  if (map === undefined) return;
+  const { writes, overlayBytes } = map.backlog;
+  if (overlayBytes > 0 || writes > undoneWritesMax) map.catchUp(Number.POSITIVE_INFINITY);
+}
+
 /**
- * Prepares an earlier state for a `StateReader`, until the next write. Reading such a state builds overlays that other readers
- * share, and a termination could leave them half built.
+ * Prepares an earlier state for a `StateReader`, until the next write. Reading such a state extends overlays that other readers
+ * share, and a termination could leave them half written.
  */
 export function catchUpTenant(state: KernelState, tenantId: number): void {
   const prefix = tenantKey(tenantId);
-  const all = Number.POSITIVE_INFINITY;
   for (const table = state.tables.ascend(prefix); table.key?.startsWith(prefix); table.next()) {
-    table.value.rows.catchUp(all);
-    table.value.expiries.catchUp(all);
+    catchUp(table.value.rows);
+    catchUp(table.value.expiries);
   }
   for (const index = state.indexes.ascend(prefix); index.key?.startsWith(prefix); index.next())
-    index.value.entries.catchUp(all);
-  state.idempotency.get(prefix)?.outcomes.catchUp(all);
+    catchUp(index.value.entries);
+  catchUp(state.idempotency.get(prefix)?.outcomes);
 }
 
 /** A function's query, which is answered in slices. Its state must be one that later commands leave valid, not a draft. */

@@ -101,16 +101,18 @@ export class ByteMap<V> extends RecordMap<V> {
     return overlay ?? this.newestTree;
   }
 
+  /** A new overlay is assigned last, so the handler that builds it may be terminated. */
   catchUp(recordsMax: number): boolean {
-    const { later } = this;
-    if (later === null) return true;
-    for (let records = 0; records < recordsMax; records++) {
-      if (!later.next()) return true;
-      this.undoneUntil += 1;
-      this.overlay ??= new Overlay(this.newestTree);
-      undoInto(this.overlay, later);
-    }
-    return false;
+    if (this.later === null || this.undoneUntil === this.loggedWrites) return true;
+    const later = this.later.copy();
+    const overlay = this.overlay ?? new Overlay(this.newestTree);
+    let records = 0;
+    for (; records < recordsMax && later.next(); records++) undoInto(overlay, later);
+    if (records === 0) return false;
+    this.overlay = overlay;
+    this.later = later;
+    this.undoneUntil += records;
+    return records < recordsMax;
   }
 
   /** The map with a copy of the record at `from`, whose key is `key`. A map that `edit` made is changed in place. */

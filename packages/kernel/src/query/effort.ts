@@ -22,7 +22,7 @@ export const bytesPerWork = 16;
  * Later writes that a read may undo in passing, and that a slice undoes if there are more: a few milliseconds. It is large so
  * that a query can keep up with a busy table.
  */
-const undoneWritesMax = 4_096;
+export const undoneWritesMax = 4_096;
 /** Planning below this much work is not reported as rows examined. */
 const freePlanningWork = 256;
 

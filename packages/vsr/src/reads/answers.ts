@@ -99,7 +99,8 @@ function firstSlice<S>(r: Replica<S>, due: DueAnswer<S>, next: ReadonlyMap<Clien
 /** Gives slices to the running queries, until their share of the step is used. Returns false if all that remain must rest. */
 export function advanceRunning<S>(r: Replica<S>): boolean {
   const { answering } = r.reading;
-  const end = answering.examined + runningExaminedMax;
+  const start = answering.examined;
+  let end = start + runningExaminedMax;
   const mayStart = ({ run, due }: RunningAnswer<S>): boolean => !mustRest(r, run.group, due.query);
   // Slices are equal, so taking turns shares them. Handlers are not, so the callers that have used the least time go first.
   let lowestRank = Number.POSITIVE_INFINITY;
@@ -114,9 +115,12 @@ export function advanceRunning<S>(r: Replica<S>): boolean {
       answering.running.next((each) => each.run.runsHandler !== true || mayStart(each));
     if (next === undefined) return false;
     const { due, run } = next;
+    const { runsHandler = false } = run;
     const before = answering.examined++;
     const body = r.now - due.takenUs < queryRunMsMax * 1000 ? run.advance() : run.timedOut(queryRunMsMax);
     charge(r, due.query, before);
+    // Handlers that had to wait get the time of first slices. Otherwise they would fall ever further behind a stream of mutations.
+    if (runsHandler && body !== null) end = Math.min(start + examinedAtOnceMax, end + answering.examined - before);
     if (body === null) answering.running.noteSlice(next);
     else {
       answering.running.remove(next);

@@ -11,6 +11,7 @@ import { decodeBatch, emptyBatchBytes, requestBytes } from '../protocol/batch.ts
 import type { ClientRequest } from '../protocol/client-messages.ts';
 import type { OpInFlight, ProposedOp, ProposedRequest } from '../protocol/state-machine.ts';
 import { decodeSystemOp, systemClient, systemRequest } from '../protocol/system-op.ts';
+import type { DueAnswer } from '../reads/state.ts';
 import type { Replica } from '../replica.ts';
 import { followsHalt, sessionFacts, sessionRow } from '../sessions/rules.ts';
 import type { WeighedRequest } from './state.ts';
@@ -43,18 +44,34 @@ export function schedulerRests<S>(r: Replica<S>): boolean {
   return rests;
 }
 
+/** A query of this age holds back its client's later mutations. An older one is waiting for something else. */
+const overdueUs = { min: 50_000, max: 2_000_000 } as const;
+
+/** Every write makes a captured state costlier to read, so queries that have fallen behind would never catch up. */
+function followsOverdueQuery<S>(r: Replica<S>, { client, number }: ClientRequest): boolean {
+  const { waiting, running } = r.reading.answering;
+  const isOverdue = ({ query, takenUs }: DueAnswer<S>): boolean =>
+    query.after < number && r.now - takenUs > overdueUs.min && r.now - takenUs < overdueUs.max;
+  const [unstarted] = waiting.get(client)?.values() ?? [];
+  const [oldest] = running.of(client)?.values() ?? [];
+  if (unstarted !== undefined && isOverdue(unstarted)) return true;
+  return oldest?.slices === 1 && oldest.run.runsHandler === true && isOverdue(oldest.due);
+}
+
 /** Sets aside each request whose caller may not start a handler now, with the later requests of its client. */
 export function withoutResting<S>(
   r: Replica<S>,
   queue: WeighedRequest[],
 ): { readonly ready: WeighedRequest[]; readonly resting: readonly WeighedRequest[] } {
-  if (!r.shares.hasSlowCallers) return { ready: queue, resting: [] };
+  const { count, running } = r.reading.answering;
+  if (!r.shares.hasSlowCallers && count + running.size === 0) return { ready: queue, resting: [] };
   const clients = new Set<string>();
   const ready: WeighedRequest[] = [];
   const resting: WeighedRequest[] = [];
   for (const request of queue) {
     const { client, load } = request;
-    if (load?.needsExpansion === true && mustRest(r, load.group, request)) clients.add(client);
+    if (load?.needsExpansion === true && (mustRest(r, load.group, request) || followsOverdueQuery(r, request)))
+      clients.add(client);
     (clients.has(client) ? resting : ready).push(request);
   }
   if (resting.length > 0) awaitRest(r);
