@@ -176,7 +176,9 @@ test('a query does not see a call that was issued after it, and only overlays th
     return (work(), 'done');
   };
   expect(primary.ask('mine', {}, user('ann'), before)).toEqual([{ id: 1 }]);
-  primary.send([call('order', {})], user('ann'));
+  // A whole scan gives the table an overlay.
+  before.tables.get(namedKey(1, 'orders')).rows.ascend();
+  primary.send([call('order', {})], user('bob'));
   expect(primary.ask('mine', {}, user('ann'), before)).toEqual([{ id: 1 }]);
   expect(backlogs[0]).toEqual([1, 1]);
   expect(backlogs.at(-1)).toEqual([0, 2]);

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { closeSync, constants, mkdtempSync, openSync, readSync, rmSync } from 'node:fs';
+import { closeSync, constants, mkdtempSync, openSync, readSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32, decodeUtf8, encodeUtf8, sha256Hasher } from '@kimberlite/base';
@@ -7,7 +7,6 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createClock } from '../src/platform/clock.ts';
 import { createLogger, openLogStream } from '../src/logging/logger.ts';
 import { nodeCrc32, nodeDecodeText, nodeHasher } from '../src/platform/checksums.ts';
-import { statSync } from 'node:fs';
 import { threadCpuMs } from '../src/containment/thread-time.ts';
 import { backgroundSlackMs, NodeTimers } from '../src/platform/timers.ts';
 import { truncateUtf8 } from '../src/network/truncate-utf8.ts';

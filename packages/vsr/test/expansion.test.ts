@@ -158,3 +158,15 @@ test('a request is halted if it was sent without knowing that its predecessor wa
   node.send({ type: 'client-requests', requests: floors.map((floor, i) => request('a', session, i + 1, floor)) });
   expect(halted).toEqual([false, false, true, true, false, false]);
 });
+
+test("a call waits for its own client's overdue query", () => {
+  const startQuery = (_, body) => ({ group: 1, memoryBytes: 0, runsHandler: true, advance: () => body });
+  const { node, send, commit } = primary({ startQuery });
+  const query = { client: request('1', 0, 0).client, session: 0, query: 1, after: 0, level: { type: 'local' }, body: bytesOf('') };
+  node.send({ type: 'client-queries', queries: [query] });
+  node.later(60);
+  send('12');
+  expect(commit()).toEqual(['21@0']);
+  for (const timer of ['answer', 'rest']) node.send({ type: 'timer', timer });
+  expect(commit()).toEqual(['21@0', '11@1']);
+});

@@ -184,3 +184,17 @@ test('a tenant with one connection is not outnumbered by a tenant with many', ()
   for (let step = 0; step < 45; step++) node.send({ type: 'timer', timer: 'answer' });
   expect(node.replies.filter(({ query }) => query >= 200)).toHaveLength(20);
 });
+
+test('handlers that have waited get as much of a step as first slices', () => {
+  const startQuery = (_, body, { examined }) => ({
+    group: 1,
+    memoryBytes: 0,
+    runsHandler: true,
+    advance: () => (examined(2_500), body),
+  });
+  const node = alone({ ...byteMachine, startQuery });
+  const asked = { client: clientOf('a'), session: 0, after: 0, level: { type: 'local' }, body: bytesOf('') };
+  node.send({ type: 'client-queries', queries: Array.from({ length: 8 }, (_, query) => ({ ...asked, query })) });
+  node.send({ type: 'timer', timer: 'answer' });
+  expect(node.replies).toHaveLength(4);
+});
