@@ -60,23 +60,39 @@ export type Node<V> = Leaf<V> | Branch<V>;
 
 const two32 = 0x1_0000_0000;
 
-/**
- * The first eight bytes of a key as a number that never reverses key order. A search compares these numbers, which
- * avoids a cache miss per string. The head of an int key within 2^53 is the int itself. Keys with equal heads are
- * compared as strings.
- */
-export function headOf(key: string): number {
-  let high = 0;
-  let low = 0;
-  if (key.length >= 8) {
-    high = (key.charCodeAt(0) << 24) | (key.charCodeAt(1) << 16) | (key.charCodeAt(2) << 8) | key.charCodeAt(3);
-    low = (key.charCodeAt(4) << 24) | (key.charCodeAt(5) << 16) | (key.charCodeAt(6) << 8) | key.charCodeAt(7);
-  } else {
-    for (let i = 0; i < 4; i++) high = (high << 8) | (i < key.length ? key.charCodeAt(i) : 0);
-    for (let i = 4; i < 8; i++) low = (low << 8) | (i < key.length ? key.charCodeAt(i) : 0);
-  }
-  return (high ^ 0x80000000) * two32 + (low >>> 0);
+/** The ints of a composite key that can affect its head, and the int that gives half of a fraction. */
+const headIntsMax = 4;
+const fractionScale = 4_096;
+
+/** Four bytes of a key, padded with zeros. */
+function wordAt(key: string, at: number): number {
+  if (at + 4 <= key.length)
+    return (
+      (key.charCodeAt(at) << 24) |
+      (key.charCodeAt(at + 1) << 16) |
+      (key.charCodeAt(at + 2) << 8) |
+      key.charCodeAt(at + 3)
+    );
+  let word = 0;
+  for (let i = at; i < at + 4; i++) word = (word << 8) | (i < key.length ? key.charCodeAt(i) : 0);
+  return word;
 }
+
+function headFrom(key: string, at: number): number {
+  const high = wordAt(key, at) ^ 0x80000000;
+  const head = high * two32 + (wordAt(key, at + 4) >>> 0);
+  const next = at + 8;
+  if (high !== 0 || next >= key.length || next === 8 * headIntsMax || key.charCodeAt(next) < 0x80) return head;
+  // The rest is not negative. Each operation keeps or reverses order despite rounding, and the fraction is at most 1.
+  return head + (1 - fractionScale / (headFrom(key, next) + fractionScale));
+}
+
+/**
+ * The start of a key as a number that never reverses key order. A search compares these numbers, which avoids a cache miss per
+ * string. The head of an int key within 2^53 is the int itself. Many composite keys share a small first int, so the following ones
+ * add a fraction. Keys with equal heads are compared as strings.
+ */
+export const headOf = (key: string): number => headFrom(key, 0);
 
 /** First index whose key is at least `key`. */
 export function lowerBound({ keys, heads }: Node<unknown>, head: number, key: string): number {

@@ -27,6 +27,8 @@ const undoBytesMin = 4_194_304;
 
 /** Narrow reads of an old version that scan the undo log. Together they cost less than building the whole overlay. */
 const scansMax = 32;
+/** What a scan for one key counts for. */
+const keyScanShare = 1 / 2;
 
 /** The tree of all maps that were never written. */
 const emptyTree = new PageTree();
@@ -89,9 +91,12 @@ export class ByteMap<V> extends RecordMap<V> {
   }
 
   private recordsBetween(later: UndoReader, low: string, high: string): RecordSource {
-    this.scans += 1;
+    const isOneKey = low === high;
+    this.scans += isOneKey ? keyScanShare : 1;
     let overlay: Overlay | null = null;
     while (later.next()) {
+      // Keys mostly differ in their last byte.
+      if (isOneKey && compareKey(later.data, later.at, low, Math.max(0, low.length - 1)) !== 0) continue;
       if (compareKey(later.data, later.at, low, 0) < 0 || compareKey(later.data, later.at, high, 0) > 0) continue;
       overlay ??= new Overlay(this.newestTree);
       undoInto(overlay, later);
