@@ -229,7 +229,10 @@ export class Disks {
     const [, sequence] = /^headers-(\d+)\.wal$/.exec(file) ?? [];
     if (sequence !== undefined) return Number.parseInt(sequence, 10) * simHeaderSlots;
     const storage = this.storageOf(replica);
-    const isThere = ({ segment, offset, id }: Place): boolean => storage.holds(segment, offset + frameBytes, id);
+    // The replica cannot know that an injected fault has hit a later copy.
+    const isThere = ({ segment, offset, id }: Place): boolean =>
+      storage.holds(segment, offset + frameBytes, id) ||
+      (segment !== file && storage.isDamaged(segment, offset + frameBytes, id.length));
     const wasThere = ({ segment }: Place): boolean => segment === file;
     let highest = 0;
     for (const [op, places] of this.places[replica] ?? []) {
