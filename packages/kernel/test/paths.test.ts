@@ -105,7 +105,9 @@ test('relations and long lists need protocol version 3', () => {
   for (const where of [{ customer: { some: {} } }, { id: { in: upTo(257) } }]) {
     const command = { type: 'DeleteWhere', ...of('orders', { where }) };
     expect([2, 3].map((version) => validateInVersion(command, version).ok)).toEqual([false, true]);
-    expect(new CallWriter().writeCommand(command, undefined, true)).toBeNull();
+    const writer = new CallWriter();
+    const shapedSince = writer.writeCommand(command, undefined, true) && writer.since;
+    expect(shapedSince).toBe('customer' in where ? 4 : null);
   }
 });
 

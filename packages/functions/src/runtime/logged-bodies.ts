@@ -55,7 +55,7 @@ function transactionOf(ran: Ran): CommandInput {
     type: 'Transaction',
     tenantId: call.tenantId,
     reads: recording?.reads.length ? recording.reads : undefined,
-    commands: recording?.commands.length ? recording.commands.map(plainCommand) : undefined,
+    commands: recording?.parts.length ? recording.commands : undefined,
     result: ending.result,
     failure: ending.failure,
     idempotencyId: id?.id,
@@ -157,7 +157,7 @@ export class RanTimer implements Ran {
       tenantId,
       if: [],
       reads,
-      commands: commands.map(plainCommand) as Transaction['commands'],
+      commands,
       result: '',
       ...(failure && { failure }),
     };

@@ -80,13 +80,13 @@ export class Session {
 
   /** Whether this run has written to the table. */
   hasWritten(table: string): boolean {
-    return this.recording?.commands.some((part) => 'table' in part && part.table === table) === true;
+    return this.recording?.parts.some((part) => 'table' in part && part.table === table) === true;
   }
 
   /** Whether a result has the `$version` of a row that this run has written, perhaps by a cascade. */
   showsOwnVersion(rows: readonly Row[], asked: true | RelatedQuery): boolean {
     const { recording } = this;
-    if (recording === null || recording.commands.length === 0) return false;
+    if (recording === null || recording.parts.length === 0) return false;
     if (rows.some((row) => row['$version'] === recording.position)) return true;
     return Object.entries(asked === true ? {} : (asked.with ?? {})).some(([name, related]) =>
       this.showsOwnVersion(
@@ -113,7 +113,7 @@ export class Session {
   private writable(): Recording {
     const { recording } = this;
     if (recording === null) throw new TypeError('a query cannot write; define the function with mutation');
-    if (recording.commands.length === transactionPartsMax) {
+    if (recording.parts.length === transactionPartsMax) {
       throw new RangeError(
         `a mutation may write ${transactionPartsMax} times; use insertMany, updateWhere or deleteWhere`,
       );

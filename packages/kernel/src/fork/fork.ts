@@ -146,7 +146,7 @@ export class Fork {
     const recording = new Recording(draft, tenantId, this.isGuarded(tenantId));
     const follows = last.tenantId === tenantId && last.position === draft.position - 1;
     if (this.attempt(recording, run, follows, true)) {
-      countCommand(draft, { type: 'Transaction', tenantId, if: [], commands: recording.commands });
+      countCommand(draft, { type: 'Transaction', tenantId, if: [], commands: recording.parts });
       if (draft.effects.length > 0) draft.effects.length = 0;
     }
     if (recording.run?.changes == null) return;
@@ -213,7 +213,7 @@ export class Fork {
 
   /** Null if the log must repeat the run's commands. */
   private changesOf(
-    { commands, rejection: error }: Recording,
+    { parts, rejection: error }: Recording,
     writer: ChangeWriter,
     hasSucceeded: boolean,
   ): RunChanges | null {
@@ -224,6 +224,6 @@ export class Fork {
     if (error !== undefined && (rejection === undefined || !mayBeLogged(error))) return null;
     const { commandWork: work, commandSurcharge: surcharge } = spentNow(this.draft);
     // A termination can interrupt the growth of the buffer, but not change what it holds.
-    return { parts: commands, work, surcharge, rejection, memory: entries, from: writer.from, to: entries.length };
+    return { parts, work, surcharge, rejection, memory: entries, from: writer.from, to: entries.length };
   }
 }

@@ -10,6 +10,7 @@ import type { Draft } from '../state/draft.ts';
 import type { TableState } from '../state/state.ts';
 import { type Fields, rowOfFields } from '../values/packed-fields.ts';
 import { parseCommand, parseFields } from '../shapes/parse-command.ts';
+import { plainCommand } from '../shapes/read-call.ts';
 import { showRow } from '../values/cell.ts';
 import type { Row } from '../values/value.ts';
 import type { Reader } from './reader.ts';
@@ -31,7 +32,7 @@ export class Recording implements Reader {
   /** With a `run`, only the results that its guard does not determine. */
   readonly reads: Read[] = [];
   /** Includes a write that was rejected, so that the log decides whether it is. */
-  readonly commands: Parsed<TransactionPart['type']>[] = [];
+  readonly parts: Parsed<TransactionPart['type']>[] = [];
   /** Undefined if the log is to check each read. It is stale until the fork completes it, because a termination may come first. */
   run: LoggedRun | undefined;
   /** The rejection of a write. */
@@ -44,6 +45,11 @@ export class Recording implements Reader {
     this.run = isGuarded ? staleRun : undefined;
     this.draft = draft;
     this.tenantId = tenantId;
+  }
+
+  /** The writes as plain commands. */
+  get commands(): TransactionPart[] {
+    return this.parts.map(plainCommand) as TransactionPart[];
   }
 
   /** The `$version` that the rows which it writes have on the fork. */
@@ -80,7 +86,7 @@ export class Recording implements Reader {
   private addRowRead(table: string, key: Row, row: RowView | undefined): KernelError | undefined {
     const digest = rowDigest(this.draft, row);
     if (!digest.ok) return digest.error;
-    this.reads.push({ after: this.commands.length, table, key, digest: digest.value });
+    this.reads.push({ after: this.parts.length, table, key, digest: digest.value });
     return undefined;
   }
 
@@ -88,10 +94,10 @@ export class Recording implements Reader {
     rowChecks.bytesLeft = checkedBytesMax.read;
     const found = digestedQuery(this.draft, query, this.run === undefined);
     if (!found.ok) return found;
-    if (this.run === undefined) this.reads.push({ after: this.commands.length, query, digest: found.value.digest });
+    if (this.run === undefined) this.reads.push({ after: this.parts.length, query, digest: found.value.digest });
     else if (rowChecks.bytesLeft < 0) {
       this.draft.changeWriter?.abandon();
-      this.reads.push({ after: this.commands.length, query, digest: answerDigest(found.value.answer) });
+      this.reads.push({ after: this.parts.length, query, digest: answerDigest(found.value.answer) });
     }
     return ok(found.value.answer);
   }
@@ -104,7 +110,7 @@ export class Recording implements Reader {
   writeParsed(part: Parsed<TransactionPart['type']>): Result<CommandResult | undefined, KernelError> {
     const { draft } = this;
     assert(part.tenantId === this.tenantId, 'a transaction is about one tenant');
-    const after = this.commands.push(part);
+    const after = this.parts.push(part);
     const { deferredCount } = draft;
     rowChecks.bytesLeft = checkedBytesMax.write;
     this.isWriting = true;
