@@ -279,9 +279,10 @@ describe('a faulty handler fails alone, and is reported with its line', () => {
       },
     ]);
     const before = primary.rows('stock');
-    // A termination is not the handler's fault while this process is starved.
+    // A termination is not the handler's fault while this process is starved. One during the rollback gives a conflict.
     let code = 'QuotaExceeded';
-    for (let i = 0; i < 10 && code === 'QuotaExceeded'; i++) [code] = codes(primary.send([call('misbehave', how)]));
+    for (let i = 0; i < 10 && ['QuotaExceeded', 'Conflict'].includes(code); i++)
+      [code] = codes(primary.send([call('misbehave', how)]));
     expect(['FunctionFailed', 'StateTransitionFailed']).toContain(code);
     expect(primary.rows('stock')).toEqual(before);
   });
