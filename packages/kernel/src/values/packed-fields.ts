@@ -6,7 +6,7 @@ import type { Cell, Column, Row, Value } from './value.ts';
 /** The column names that the calls of one shape share, and their places in the table that such a call last wrote to. */
 export class ColumnList {
   readonly names: readonly string[];
-  private columns: readonly Column[] | null = null;
+  private tablePlaces: ReadonlyMap<string, number> | null = null;
   private places: readonly number[] = [];
   private order: readonly number[] | undefined;
 
@@ -14,14 +14,14 @@ export class ColumnList {
     this.names = names;
   }
 
-  /** The place of each name, or -1. A table gets a new list of columns whenever it is altered. */
+  /** The place of each name, or -1. A table gets a new map of places whenever it is altered. */
   placesIn(table: {
     readonly columns: readonly Column[];
     readonly places: ReadonlyMap<string, number>;
   }): readonly number[] {
-    if (this.columns !== table.columns) {
+    if (this.tablePlaces !== table.places) {
       this.places = this.names.map((name) => table.places.get(name) ?? -1);
-      this.columns = table.columns;
+      this.tablePlaces = table.places;
     }
     return this.places;
   }
