@@ -71,7 +71,7 @@ async function simulate(...args: string[]) {
 
 test('a sound module passes under faults, and every function runs, also a timer that is due much later', async () => {
   const faults = ['crash', 'partition', 'torn-write'];
-  const report = await simulate('sim', '--functions', app(), '--seed', '1', '--faults', faults.join());
+  const report = await simulate('sim', '--functions', app(), '--seed', '2', '--faults', faults.join());
   expect(report).toMatchObject({ code: 0, runs: 1, failure: null, faults });
   for (const name of ['hold', 'cancel', 'expire', 'mine']) expect(report.functions[name].succeeded).toBeGreaterThan(0);
 });
