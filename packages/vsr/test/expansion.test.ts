@@ -162,7 +162,14 @@ test('a request is halted if it was sent without knowing that its predecessor wa
 test("a call waits for its own client's overdue query", () => {
   const startQuery = (_, body) => ({ group: 1, memoryBytes: 0, runsHandler: true, advance: () => body });
   const { node, send, commit } = primary({ startQuery });
-  const query = { client: request('1', 0, 0).client, session: 0, query: 1, after: 0, level: { type: 'local' }, body: bytesOf('') };
+  const query = {
+    client: request('1', 0, 0).client,
+    session: 0,
+    query: 1,
+    after: 0,
+    level: { type: 'local' },
+    body: bytesOf(''),
+  };
   node.send({ type: 'client-queries', queries: [query] });
   node.later(60);
   send('12');
