@@ -18,6 +18,8 @@ import type { ExpectedTypes } from '../values/column-types.ts';
 /** How a function reads one tenant's tables. */
 export interface Reader {
   readonly tenantId: number;
+  /** Whether `get` can read from this name. */
+  isTable(name: string): boolean;
   /** Undefined also for a projection or a system table, which need `query`. It is valid until the next write. */
   table(name: string): TableState | undefined;
   /** Why the tables do not have these types. It does not count as a read. */
