@@ -7,7 +7,6 @@ import {
   relatedTablesOf,
   requiredConditions,
   type Row,
-  rowOfFields,
   type Source,
   type Where,
 } from '@kimberlite/kernel';
@@ -88,7 +87,7 @@ export function dependenciesOf(
   };
   for (const source of sources) {
     if ('key' in source) {
-      readsOf(source.table).keys.push(rowOfFields(source.key));
+      readsOf(source.table).keys.push(source.key);
       continue;
     }
     const { table: name, where = {} } = source.query;

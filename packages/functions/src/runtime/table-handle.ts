@@ -61,7 +61,7 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     const { reader } = session;
     const { name, mapping } = table;
     const key = table.calls.key(given) ?? session.take(checkRow(copyInput(mapping.input({ key: given }).key), 'key'));
-    const stored = reader.table(name);
+    const stored = reader.table?.(name);
     if (select !== undefined || stored === undefined) {
       const { rows } = this.#read(keyQuery(reader.tenantId, name, rowOfFields(key), select));
       if (rows.length > 1) throw new TypeError(`key: matches several rows of "${name}"; give the whole primary key`);
@@ -97,13 +97,13 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
   #isAsDefined(isSearch: boolean): boolean {
     const table = this.#table;
     if (table.layout === null) return true;
-    const stored = this.#session.reader.table(table.name);
+    const stored = this.#session.reader.table?.(table.name);
     return stored !== undefined && table.matches(stored) && !(isSearch && hasRelations(stored));
   }
 
   /** A read calls this afterwards, so that a live call which fails here runs again when the table is altered. */
   #expect(types: ExpectedTypes | undefined): void {
-    const problem = types && this.#session.reader.typesProblem(types);
+    const problem = types && this.#session.reader.typesProblem?.(types);
     if (problem !== undefined) throw new KimberliteError(rejection(problem));
   }
 

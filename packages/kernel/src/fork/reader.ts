@@ -10,20 +10,20 @@ import { findTenant, type KernelState, type TableState } from '../state/state.ts
 import { parseFields } from '../shapes/parse-command.ts';
 import { showRow } from '../values/cell.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
-import type { Fields } from '../values/packed-fields.ts';
+import { type Fields, rowOfFields } from '../values/packed-fields.ts';
 import type { Row } from '../values/value.ts';
 import { typesProblem } from '../constraints/expected-types.ts';
 import type { ExpectedTypes } from '../values/column-types.ts';
 
-/** How a function reads one tenant's tables. */
+/** How a function reads one tenant's tables. Without `table`, every read is a query. */
 export interface Reader {
   readonly tenantId: number;
   /** Whether `get` can read from this name. */
   isTable(name: string): boolean;
   /** Undefined also for a projection or a system table, which need `query`. It is valid until the next write. */
-  table(name: string): TableState | undefined;
+  table?(name: string): TableState | undefined;
   /** Why the tables do not have these types. It does not count as a read. */
-  typesProblem(types: ExpectedTypes): KernelError | undefined;
+  typesProblem?(types: ExpectedTypes): KernelError | undefined;
   /** The row with this validated primary key, or null. */
   get(table: string, key: Fields): Result<Row | null, KernelError>;
   /** Runs a validated query. */
@@ -32,7 +32,7 @@ export interface Reader {
 
 /** One read: a row by its key, or a query with the levels of its `with`. */
 export type Source =
-  | { readonly table: string; readonly key: Fields }
+  | { readonly table: string; readonly key: Row }
   | { readonly query: Query; readonly followed?: readonly FollowedRelation[] };
 
 /** A handler can safely build a small new overlay itself, and most maps are not read at all. */
@@ -114,7 +114,7 @@ export class StateReader implements Reader {
 
   get(name: string, fields: Fields): Result<Row | null, KernelError> {
     const { state, tenantId } = this;
-    this.sources.push({ table: name, key: fields });
+    this.sources.push({ table: name, key: rowOfFields(fields) });
     const table = this.table(name);
     if (table === undefined)
       return err(findTenant(state, tenantId) ? tableNotFound(tenantId, name) : tenantNotFound(tenantId));
