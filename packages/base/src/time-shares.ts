@@ -15,6 +15,10 @@ const pauseShare = 1 / 4;
 const pauseMsMax = 30;
 /** The longest rest, however many callers are slow. */
 const restMsMax = 2_000;
+/** The longest that a slow caller waits for its tenant's bulk op, which a view change may have discarded. */
+const bulkTurnMsMax = 500;
+/** The longest that bulk writes wait for a slow caller of their tenant to start, and again after its handler. */
+const slowTurnMsMax = 150;
 
 interface Use {
   usedMs: number;
@@ -26,7 +30,13 @@ interface Use {
 interface TenantUse {
   usedMs: number;
   readonly callers: Map<string, Use>;
+  /** Its bulk writes and slow handlers take turns, so that another tenant's call does not wait for both. */
+  turn: 'slow' | 'bulk' | 'bulk-awaited' | 'after-bulk';
+  /** Until when slow callers wait during a bulk op, and otherwise bulk writes. */
+  turnEndsMs: number;
 }
+
+const isBulkTurn = ({ turn }: TenantUse): boolean => turn === 'bulk' || turn === 'bulk-awaited';
 
 /** Identifies a token's subject across its connections. A caller without one is identified by `otherwise`, such as its client. */
 export const callerKey = (caller: Caller | undefined, otherwise: string): string =>
@@ -77,15 +87,49 @@ export class TimeShares {
     use.waitsUntilMs = use.restsUntilMs;
     this.slowUntilMs = Math.max(this.slowUntilMs, endMs + tookMs);
     this.pausedUntilMs = Math.max(this.pausedUntilMs, endMs + Math.min(tookMs * pauseShare, pauseMsMax));
+    const tenant = this.tenants.get(tenantId) as TenantUse;
+    if (tenant.turn !== 'after-bulk') return;
+    tenant.turn = 'slow';
+    tenant.turnEndsMs = endMs + Math.min(tookMs * (1 - pauseShare), slowTurnMsMax);
+  }
+
+  /** Records that the primary has prepared a large op of the tenant's bulk writes. */
+  startBulk(tenantId: number, nowMs: number): void {
+    const tenant = this.tenants.get(tenantId);
+    if (tenant === undefined || !this.slow.has(tenantId)) return;
+    tenant.turn = 'bulk';
+    tenant.turnEndsMs = nowMs + bulkTurnMsMax;
+  }
+
+  /** Records that no bulk op is in flight. */
+  endBulk(nowMs: number): void {
+    for (const tenantId of this.slow.keys()) {
+      const tenant = this.tenants.get(tenantId);
+      if (tenant === undefined || !isBulkTurn(tenant)) continue;
+      tenant.turnEndsMs = tenant.turn === 'bulk-awaited' ? nowMs + slowTurnMsMax : 0;
+      tenant.turn = 'after-bulk';
+    }
+  }
+
+  /** Whether the tenant's bulk writes must wait for a slow handler of that tenant. */
+  holdsBulk(tenantId: number, nowMs: number): boolean {
+    const tenant = this.tenants.get(tenantId);
+    return tenant !== undefined && !isBulkTurn(tenant) && nowMs < tenant.turnEndsMs;
   }
 
   /** How long the caller's next handler must wait; 0 if it may start. */
   waitMs(tenantId: number, caller: string, nowMs: number): number {
     if (!this.hasSlowCallers) return 0;
     this.decay(nowMs);
-    const use = this.tenants.get(tenantId)?.callers.get(caller);
-    if (use === undefined || use.restsUntilMs === 0) return Math.max(0, this.pausedUntilMs - nowMs);
+    const tenant = this.tenants.get(tenantId);
+    const use = tenant?.callers.get(caller);
+    if (tenant === undefined || use === undefined || use.restsUntilMs === 0)
+      return Math.max(0, this.pausedUntilMs - nowMs);
     use.waitsUntilMs = Math.max(use.restsUntilMs, this.slowUntilMs);
+    if (use.waitsUntilMs <= nowMs && isBulkTurn(tenant) && nowMs < tenant.turnEndsMs) {
+      tenant.turn = 'bulk-awaited';
+      use.waitsUntilMs = tenant.turnEndsMs;
+    }
     return Math.max(0, use.waitsUntilMs - nowMs);
   }
 
@@ -100,9 +144,9 @@ export class TimeShares {
     copy.pausedUntilMs = this.pausedUntilMs;
     copy.slowUntilMs = this.slowUntilMs;
     copy.halvedAtMs = this.halvedAtMs;
-    for (const [tenantId, { usedMs, callers }] of this.tenants) {
+    for (const [tenantId, { callers, ...tenant }] of this.tenants) {
       const copies = new Map([...callers].map(([caller, use]) => [caller, { ...use }]));
-      copy.tenants.set(tenantId, { usedMs, callers: copies });
+      copy.tenants.set(tenantId, { ...tenant, callers: copies });
       const slow = [...copies.values()].filter(({ restsUntilMs }) => restsUntilMs > 0);
       if (slow.length > 0) copy.slow.set(tenantId, new Set(slow));
     }
@@ -113,7 +157,8 @@ export class TimeShares {
     if (this.tenants.size === 0) this.halvedAtMs = nowMs;
     this.decay(nowMs);
     let tenant = this.tenants.get(tenantId);
-    if (tenant === undefined) this.tenants.set(tenantId, (tenant = { usedMs: 0, callers: new Map() }));
+    if (tenant === undefined)
+      this.tenants.set(tenantId, (tenant = { usedMs: 0, callers: new Map(), turn: 'slow', turnEndsMs: 0 }));
     let use = tenant.callers.get(caller);
     if (use === undefined) tenant.callers.set(caller, (use = { usedMs: 0, restsUntilMs: 0, waitsUntilMs: 0 }));
     return use;

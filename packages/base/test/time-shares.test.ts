@@ -67,3 +67,19 @@ test("a subject's connections are one caller, and those without a subject are no
   );
   expect(keys).toEqual([1, 2, 2]);
 });
+
+test("a tenant's slow handlers and bulk writes take turns, and hold back no other tenant", () => {
+  const shares = new TimeShares();
+  shares.noteHandler(1, 'slow', 40, 40);
+  expect(shares.holdsBulk(1, 41)).toBe(false);
+  shares.startBulk(1, 50);
+  expect([shares.waitMs(1, 'slow', 100), shares.waitMs(1, 'quick', 100)]).toEqual([450, 0]);
+  expect(shares.clone().waitMs(1, 'slow', 550)).toBe(0);
+  shares.endBulk(120);
+  expect(shares.waitMs(1, 'slow', 120)).toBe(0);
+  expect([shares.holdsBulk(1, 120), shares.holdsBulk(2, 120), shares.holdsBulk(1, 270)]).toEqual([true, false, false]);
+  shares.noteHandler(1, 'slow', 40, 160);
+  expect([shares.holdsBulk(1, 189), shares.holdsBulk(1, 190)]).toEqual([true, false]);
+  shares.noteHandler(1, 'slow', 40, 240);
+  expect(shares.holdsBulk(1, 240)).toBe(false);
+});

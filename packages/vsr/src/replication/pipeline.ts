@@ -25,6 +25,7 @@ import { prepareMessage } from './resend.ts';
  */
 export function startPrepares<S>(r: Replica<S>): void {
   considerDue(r);
+  if (r.shares.hasSlowCallers && !isBulkInFlight(r)) r.shares.endBulk(r.now / 1000);
   while (mayPrepare(r) && hasWork(r)) {
     const timestamp = nextTimestamp(r);
     if (timestamp === null) {
@@ -55,6 +56,12 @@ function takeOp<S>(r: Replica<S>, timestamp: number): readonly ClientRequest[] {
 
 const mayPrepare = <S>(r: Replica<S>): boolean =>
   isNormalPrimary(r) && r.intake.serving && r.head - r.commit < pipelineMax && !checkpointsLag(r) && !epochEnds(r);
+
+/** The gap after a full op counts too, but only waiting requests cause one. */
+const isBulkInFlight = <S>(r: Replica<S>): boolean =>
+  r.intake.prepared.some(({ op, bulk }) =>
+    op > r.applied ? bulk !== 'none' : bulk === 'full' && r.intake.queue.length > 0,
+  );
 
 const hasWork = <S>(r: Replica<S>): boolean => r.intake.queue.length > 0 || r.members.queue.length > 0;
 

@@ -147,6 +147,7 @@ export function takeBatch<S>(
   const logged = isExpanded ? expandBatch(r, timestamp, command, batch) : batch;
   const taken = logged.length - (command === null ? 0 : 1);
   r.intake.prepared = load.preparedAs(r.head + 1, isExpanded);
+  for (const group of load.largeGroups) r.shares.startBulk(group, r.now / 1000);
   r.intake.queue = taken === batch.length && resting.length === 0 ? rest : [...batch.slice(taken), ...rest, ...resting];
   for (const request of batch.slice(0, taken)) countQueued(r, admissionOfQueued(r, request), request, -1);
   if (load.isGap && logged.length === 0) return [systemRequest(r.hasher, { type: 'nothing' })];

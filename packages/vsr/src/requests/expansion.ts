@@ -58,7 +58,7 @@ function followsOverdueQuery<S>(r: Replica<S>, { client, number }: ClientRequest
   return oldest?.slices === 1 && oldest.run.runsHandler === true && isOverdue(oldest.due);
 }
 
-/** Sets aside each request whose caller may not start a handler now, with the later requests of its client. */
+/** Sets aside each request that must wait because of slow handlers, with the later requests of its client. */
 export function withoutResting<S>(
   r: Replica<S>,
   queue: WeighedRequest[],
@@ -70,8 +70,11 @@ export function withoutResting<S>(
   const resting: WeighedRequest[] = [];
   for (const request of queue) {
     const { client, load } = request;
-    if (load?.needsExpansion === true && (mustRest(r, load.group, request) || followsOverdueQuery(r, request)))
-      clients.add(client);
+    const mustWait =
+      load?.needsExpansion === true
+        ? mustRest(r, load.group, request) || followsOverdueQuery(r, request)
+        : load?.isBulk === true && r.shares.holdsBulk(load.group, r.now / 1000);
+    if (mustWait) clients.add(client);
     (clients.has(client) ? resting : ready).push(request);
   }
   if (resting.length > 0) awaitRest(r);

@@ -99,6 +99,11 @@ export class OpLoad {
     return load !== undefined && (load.isBulk ? this.bulk : this.ordinary).has(load.group);
   }
 
+  /** The groups with more than a little bulk work in this op. */
+  get largeGroups(): readonly number[] {
+    return [...this.bulk].filter(([, work]) => work > smallWorkMax).map(([group]) => group);
+  }
+
   /** The pipeline with this op. */
   preparedAs(op: number, isExpanded = false): readonly PreparedLoad[] {
     const { pipeline, ordinary, bulkWork } = this;
