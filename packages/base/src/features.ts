@@ -94,6 +94,8 @@ export const features = {
   'coded-refusals': 4,
   /** A status reply says whether its sender is certainly the primary. */
   'leading-status': 4,
+  /** A tenant's turn at due work is shorter while other tenants have timers or expiries. */
+  'short-turns': 4,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

@@ -129,6 +129,8 @@ export const searchSurcharge = { opMax: 750_000, foundRow: 32 } as const;
 export const dueWork = { turn: 64, expiry: 32 } as const;
 /** Maximum tenants that get a turn in one op. Each has an equal share of `timersWorkMax`. */
 export const turnsPerOpMax = 128;
+/** The largest share while other tenants have timers or expiries. Each of theirs waits for a few ops of a backlog. */
+export const crowdedTurnWorkMax = 5_000;
 /**
  * Work that earns one microsecond of pause, counted from the start of a full turn. `crowded` applies to timers that
  * exceeded the op's limit while other tenants have timers or expiries too, and leaves most of the time to those.

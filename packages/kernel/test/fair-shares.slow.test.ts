@@ -304,3 +304,14 @@ describe('in one op', () => {
     expect([2, 3].flatMap((version) => runTogether(begin(version), [transaction]))).toEqual([true, true]);
   });
 });
+
+test.each([
+  [3, true, 20],
+  [4, false, 20],
+  [4, true, 5],
+])('in version %d, with a lock of another tenant: %s, a turn takes %d thousand units', (version, hasLock, work) => {
+  const kernel = new Tenants(version);
+  kernel.run(...(hasLock ? lock(2, 60_000) : []), fill(1, 'counters', 1_000, { ttlMs: 1 }));
+  kernel.fireThrough(1_000);
+  expect(Math.round(kernel.works[0] / 1_000)).toBe(work);
+});

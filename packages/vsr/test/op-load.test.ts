@@ -131,3 +131,12 @@ test('the next bulk op waits for a system command that follows the gap, but not 
   node.finishWrite();
   expect(inFlight()).toBe(2);
 });
+
+test.each([
+  ['3', ['1', '3', '111']],
+  ['a', ['1', 'a', '1', '', '1', '', '1']],
+])('bulk ops are smaller only while another group is writing: client %s', (other, ops) => {
+  const { send, commit } = primary({ 1: bulk(1, 0.3), 3: ordinary(1, 0.01), a: ordinary(2, 0.01) });
+  for (const client of `1${other}111`) send(client);
+  expect(commit()).toEqual(ops);
+});

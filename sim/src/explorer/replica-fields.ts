@@ -162,6 +162,8 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
   'intake.queuedBytes': state,
   'intake.queuedByGroup': same('no world weighs requests'),
   'intake.prepared': same('no world weighs requests'),
+  'intake.lastGroup': same('no world weighs requests'),
+  'intake.sharedUntilUs': same('no world weighs requests'),
   'intake.admissions': {
     kind: 'mutable',
     text: (r, write) => write.ofMap(r.intake.admissions, (admission) => write.ofMutable(admission)),

@@ -2,6 +2,7 @@ import { assert, isInForce } from '@kimberlite/base';
 import type { TimerFired, TimerRun } from '../command.ts';
 import {
   bulkWork,
+  crowdedTurnWorkMax,
   dueWork,
   expiredRowsMax,
   overtakingWork,
@@ -111,10 +112,11 @@ function takeTurn(draft: Draft, tenantId: number, share: number, runOf: RunOf): 
 /** The tenants with due rows take turns, the longest waiting first. Each gets an equal share of what the op has left. */
 export function fireInTurns(draft: Draft, runOf: RunOf): void {
   const tenantIds = dueTenants(draft, draft.timestamp, turnsPerOpMax);
+  const shareMax = draft.turns.size > 1 && isInForce('short-turns', draft.version) ? crowdedTurnWorkMax : timersWorkMax;
   for (const [i, tenantId] of tenantIds.entries()) {
     const left = timersWorkMax - workDone(draft);
     if (left <= 0) return;
-    takeTurn(draft, tenantId, Math.ceil(left / (tenantIds.length - i)), runOf);
+    takeTurn(draft, tenantId, Math.min(shareMax, Math.ceil(left / (tenantIds.length - i))), runOf);
   }
 }
 

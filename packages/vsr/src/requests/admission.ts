@@ -49,6 +49,7 @@ const nothingQueued: Readonly<Queued> = { queuedCount: 0, queuedBytes: 0 };
 /** Updates the total, group and session counts when a request enters (1) or leaves (-1) the queue. */
 function countQueued<S>(r: Replica<S>, admission: Admission, request: WeighedRequest, by: 1 | -1): void {
   if (request.load !== undefined) countInGroup(r.intake, request.load.group, by, by * requestBytes(request));
+  if (by === 1) noteGroup(r, request.load?.group ?? 0);
   for (const queued of [r.intake, admission]) {
     queued.queuedCount += by;
     queued.queuedBytes += by * requestBytes(request);
@@ -57,6 +58,15 @@ function countQueued<S>(r: Replica<S>, admission: Admission, request: WeighedReq
     admission.queuedCount >= 0 && admission.queuedCount <= r.intake.queuedCount,
     'the queued count of a session is between 0 and the total',
   );
+}
+
+/** How long bulk ops stay small after requests of two groups. */
+const sharedForUs = 2_000_000;
+
+function noteGroup<S>({ intake, now }: Replica<S>, group: number): void {
+  if (group === 0 || group === intake.lastGroup) return;
+  if (intake.lastGroup !== 0) intake.sharedUntilUs = now + sharedForUs;
+  intake.lastGroup = group;
 }
 
 function countInGroup({ queuedByGroup }: IntakeState, group: number, count: number, bytes: number): void {
@@ -138,7 +148,7 @@ export function takeBatch<S>(
   timestamp: number,
   command: Uint8Array | null = null,
 ): readonly ClientRequest[] {
-  const load = new OpLoad(r.intake.prepared, r.applied);
+  const load = new OpLoad(r.intake.prepared, r.applied, r.now < r.intake.sharedUntilUs);
   const { ready, resting } = withoutResting(r, r.intake.queue);
   load.holdFor(ready, mayOverlap(r));
   const { batch: fair, rest } = takeFairBatch(ready, load);

@@ -18,6 +18,8 @@ const smallWorkMax = 1 / 8;
 
 /** The bulk work from which an op is followed by a gap. */
 const fullWorkMin = 1 / 2;
+/** The bulk work of an op while several groups are writing. A request waits for it on the primary, and again on a backup. */
+const sharedWorkMax = 1 / 4;
 
 const addTo = (sums: Map<number, number>, { group, work }: RequestLoad): unknown =>
   sums.set(group, (sums.get(group) ?? 0) + work);
@@ -37,6 +39,7 @@ export class OpLoad {
   private readonly pipeline: readonly PreparedLoad[];
   private readonly ordinary = new Map<number, number>();
   private readonly bulk = new Map<number, number>();
+  private readonly bulkWorkMax: number;
   private bulkWork = 0;
   /** The bulk work that was added after the op was full. */
   private smallWork = 0;
@@ -44,7 +47,8 @@ export class OpLoad {
   private readonly held = new Set<number>();
 
   /** `prepared` is the result of `preparedAs` for the previous batch, and `applied` the last op that is applied. */
-  constructor(prepared: readonly PreparedLoad[] = [], applied = 0) {
+  constructor(prepared: readonly PreparedLoad[] = [], applied = 0, isShared = false) {
+    this.bulkWorkMax = isShared ? sharedWorkMax : 1;
     this.pipeline = prepared.filter(({ op }) => op > applied);
     this.isGap = prepared.some(({ op, bulk }) => op <= applied && bulk === 'full');
   }
@@ -111,14 +115,20 @@ export class OpLoad {
     // Otherwise the backups would apply them together with it, and their watchers would wait for two bulk ops.
     const followsGap = ordinary.size > 0 && pipeline.some(({ bulk }) => bulk === 'gap');
     const isAwaited = this.bulk.size > 0 || followsGap;
-    const bulk = this.isGap ? 'gap' : bulkWork >= fullWorkMin ? 'full' : isAwaited ? 'some' : 'none';
+    const bulk = this.isGap
+      ? 'gap'
+      : bulkWork >= Math.min(fullWorkMin, this.bulkWorkMax)
+        ? 'full'
+        : isAwaited
+          ? 'some'
+          : 'none';
     if (bulk === 'none' && ordinary.size === 0 && !isExpanded) return pipeline;
     const bulkGroups = this.bulk.size > 0 && { bulkGroups: [...this.bulk.keys()] };
     return [...pipeline, { op, bulk, ordinary, ...bulkGroups, ...(isExpanded && { isExpanded }) }];
   }
 
   private hasRoomFor(bulkWork: number): boolean {
-    return this.bulkWork === 0 || this.bulkWork + bulkWork <= 1;
+    return this.bulkWork === 0 || this.bulkWork + bulkWork <= this.bulkWorkMax;
   }
 
   private ordinaryWork(group: number): number {

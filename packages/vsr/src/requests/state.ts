@@ -55,6 +55,9 @@ export interface IntakeState {
   queuedBytes: number;
   /** The same for each group that has any. */
   queuedByGroup: Map<number, Readonly<Queued>>;
+  /** The group of the latest request, and until when the cluster counts as shared because that group has changed. */
+  lastGroup: number;
+  sharedUntilUs: number;
   /** The ops with weighed requests. Those that have been applied are dropped with the next batch. */
   prepared: readonly PreparedLoad[];
   /** By `client/session`; session 0 for a registration. */
@@ -71,6 +74,8 @@ export const createIntakeState = (): IntakeState => ({
   queuedCount: 0,
   queuedBytes: 0,
   queuedByGroup: new Map(),
+  lastGroup: 0,
+  sharedUntilUs: 0,
   prepared: [],
   admissions: new Map(),
   due: createDue(),
