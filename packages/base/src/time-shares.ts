@@ -19,12 +19,18 @@ const restMsMax = 2_000;
 const bulkTurnMsMax = 500;
 /** The longest that bulk writes wait for a slow caller of their tenant to start, and again after its handler. */
 const slowTurnMsMax = 150;
+/** Quick handlers in a row after which a caller no longer counts as slow. */
+const quickRunsMin = 3;
+/** Slow handlers wait for the backups to apply an op of this length, but only so long after the last of them. */
+const longOp = { msMin: 30, sinceHandlerMsMax: 500 } as const;
 
 interface Use {
   usedMs: number;
   restsUntilMs: number;
   /** Until when the caller is known to wait, for its own rest or that of all slow callers. */
   waitsUntilMs: number;
+  /** Its quick handlers since the last slow one. */
+  quickRuns: number;
 }
 
 interface TenantUse {
@@ -85,12 +91,20 @@ export class TimeShares {
     const restMs = tookMs * (2 * this.slow.size * callers.size - 1);
     use.restsUntilMs = endMs + Math.min(restMs, restMsMax);
     use.waitsUntilMs = use.restsUntilMs;
+    use.quickRuns = 0;
     this.slowUntilMs = Math.max(this.slowUntilMs, endMs + tookMs);
     this.pausedUntilMs = Math.max(this.pausedUntilMs, endMs + Math.min(tookMs * pauseShare, pauseMsMax));
     const tenant = this.tenants.get(tenantId) as TenantUse;
     if (tenant.turn !== 'after-bulk') return;
     tenant.turn = 'slow';
     tenant.turnEndsMs = endMs + Math.min(tookMs * (1 - pauseShare), slowTurnMsMax);
+  }
+
+  /** Records the time that the primary took to apply ops. Other calls now wait as long for the backups, and then for their commit. */
+  noteApplied(tookMs: number, endMs: number): void {
+    if (tookMs < longOp.msMin) return;
+    const untilMs = Math.min(endMs + 2 * tookMs, this.pausedUntilMs + longOp.sinceHandlerMsMax);
+    this.slowUntilMs = Math.max(this.slowUntilMs, untilMs);
   }
 
   /** Records that the primary has prepared a large op of the tenant's bulk writes. */
@@ -136,7 +150,8 @@ export class TimeShares {
   private noteQuick(tenantId: number, caller: string, nowMs: number): void {
     const slow = this.slow.get(tenantId);
     const use = slow && this.tenants.get(tenantId)?.callers.get(caller);
-    if (use !== undefined && use.restsUntilMs <= nowMs && slow?.delete(use) === true) use.restsUntilMs = 0;
+    if (use === undefined || use.restsUntilMs > nowMs || ++use.quickRuns < quickRunsMin) return;
+    if (slow?.delete(use) === true) use.restsUntilMs = 0;
   }
 
   clone(): TimeShares {
@@ -160,7 +175,8 @@ export class TimeShares {
     if (tenant === undefined)
       this.tenants.set(tenantId, (tenant = { usedMs: 0, callers: new Map(), turn: 'slow', turnEndsMs: 0 }));
     let use = tenant.callers.get(caller);
-    if (use === undefined) tenant.callers.set(caller, (use = { usedMs: 0, restsUntilMs: 0, waitsUntilMs: 0 }));
+    if (use === undefined)
+      tenant.callers.set(caller, (use = { usedMs: 0, restsUntilMs: 0, waitsUntilMs: 0, quickRuns: 0 }));
     return use;
   }
 

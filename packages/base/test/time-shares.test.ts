@@ -83,3 +83,18 @@ test("a tenant's slow handlers and bulk writes take turns, and hold back no othe
   shares.noteHandler(1, 'slow', 40, 240);
   expect(shares.holdsBulk(1, 240)).toBe(false);
 });
+
+test('a caller stays slow for three quick handlers, and waits a bounded time after long ops', () => {
+  const shares = new TimeShares();
+  shares.noteHandler(1, 'a', 40, 40);
+  const waits = [20, 50, 400].map((tookMs) => {
+    shares.noteApplied(tookMs, 100);
+    return shares.waitMs(1, 'a', 100);
+  });
+  expect(waits).toEqual([0, 100, 450]);
+  const afterQuick = [1, 2, 3].map(() => {
+    shares.noteHandler(1, 'a', 1, 100);
+    return shares.waitMs(1, 'a', 100);
+  });
+  expect(afterQuick).toEqual([450, 450, 0]);
+});

@@ -414,11 +414,20 @@ export class Host<State> {
     }
   }
 
+  /** The replica reads the clock once per step, so it cannot time its own work. */
+  private noteApplied({ shares, intake, now }: Replica<State>): void {
+    if (!shares.hasSlowCallers || now >= intake.sharedUntilUs) return;
+    const endUs = this.ports.clock.read().monotonicUs;
+    shares.noteApplied((endUs - now) / 1000, endUs / 1000);
+  }
+
   private drain(replica: Replica<State>): void {
     // Iterate by index: 100,000 waiting writes may complete at once, and `shift` would then dominate the cost.
     for (let next = 0; next < this.queue.length; next++) {
       const event = this.queue[next] as Event;
+      const { applied } = replica;
       const effects = step(replica, this.guardMemory(replica, event), this.ports.clock.read());
+      if (replica.applied > applied) this.noteApplied(replica);
       if (event.type === 'message') this.quorumHealth.observe(replica, event.message);
       // Log the end of a quarantine before this step's effects and its start after them, so that no reply appears to be
       // sent during one.
