@@ -46,3 +46,7 @@ test.skipIf(files.length === 0).each(files)('%s stays fixed', (name) => {
 test('the regressions folder exists', () => {
   expect(Array.isArray(files)).toBe(true);
 });
+
+test('a repeated key that is chained to a call which did not fit its op does not count as executed', () => {
+  expect(runSeed(1_200_000_186, {}, platformHasher).failure).toBeNull();
+});

@@ -1,4 +1,4 @@
-import { idempotencyAgeMaxUs, idempotencyWindowMin, type Outcome, validate } from '@kimberlite/kernel';
+import { idempotencyAgeMaxUs, idempotencyWindowMin, isCrowdedOut, type Outcome, validate } from '@kimberlite/kernel';
 import type { Checker, Fail } from './checker.ts';
 import type { Ledger, LedgerEntry } from './ledger.ts';
 
@@ -40,6 +40,10 @@ function isOwn(outcome: Outcome, entry: LedgerEntry, position: number): boolean 
   const { op, timestamp } = entry.request;
   return !outcome.isReplay && outcome.position === position && outcome.op === op && outcome.timestamp === timestamp;
 }
+
+/** A command that is chained to one that met a shared limit is rejected too, before its key is looked up. Its client resends it. */
+const isHeldBack = ({ outcomes }: LedgerEntry, index: number): boolean =>
+  [outcomes[index - 1], outcomes[index]].every((outcome) => outcome?.ok === false && isCrowdedOut(outcome.error));
 
 /**
  * Each idempotency key takes effect once per tenant, across clients and restarts. Repeating a command returns the first
@@ -89,6 +93,7 @@ export function idempotency(ledger: Ledger, fail: Fail): Checker {
     const text = textOf(command['fingerprint'] ?? (valid.ok ? valid.value : command), 'idempotencyId');
     const first = windows.get(window)?.get(id);
     if (first !== undefined && timestamp - first.timestamp <= idempotencyAgeMaxUs) {
+      if (own && isHeldBack(entry, position - entry.position)) return;
       return onSecond(what, first, text, outcome);
     }
     if (!own) fail('idempotency', `${what()} is new, but gets the outcome of another command`);
