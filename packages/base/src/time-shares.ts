@@ -100,7 +100,7 @@ export class TimeShares {
     tenant.turnEndsMs = endMs + Math.min(tookMs * (1 - pauseShare), slowTurnMsMax);
   }
 
-  /** Records the time that the primary took to apply ops. Other calls now wait as long for the backups, and then for their commit. */
+  /** Holds slow handlers for twice the time of a long op, so that the backups can apply it and the next op can commit. */
   noteApplied(tookMs: number, endMs: number): void {
     if (tookMs < longOp.msMin) return;
     const untilMs = Math.min(endMs + 2 * tookMs, this.pausedUntilMs + longOp.sinceHandlerMsMax);
@@ -111,6 +111,8 @@ export class TimeShares {
   startBulk(tenantId: number, nowMs: number): void {
     const tenant = this.tenants.get(tenantId);
     if (tenant === undefined || !this.slow.has(tenantId)) return;
+    // Bulk requests with mutations are not held back, and a stream of them must not starve the slow callers.
+    if (this.holdsBulk(tenantId, nowMs)) return;
     tenant.turn = 'bulk';
     tenant.turnEndsMs = nowMs + bulkTurnMsMax;
   }

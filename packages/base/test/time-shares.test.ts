@@ -98,3 +98,13 @@ test('a caller stays slow for three quick handlers, and waits a bounded time aft
   });
   expect(afterQuick).toEqual([450, 450, 0]);
 });
+
+test('a bulk op that was not held back does not take the turn of a waiting slow caller', () => {
+  const shares = new TimeShares();
+  shares.noteHandler(1, 'slow', 40, 40);
+  shares.startBulk(1, 50);
+  expect(shares.waitMs(1, 'slow', 100)).toBe(450);
+  shares.endBulk(120);
+  shares.startBulk(1, 120);
+  expect(shares.waitMs(1, 'slow', 125)).toBe(0);
+});
