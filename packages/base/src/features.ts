@@ -96,6 +96,8 @@ export const features = {
   'leading-status': 4,
   /** A tenant's turn at due work is shorter while other tenants have timers or expiries. */
   'short-turns': 4,
+  /** A checkpoint refers to segments instead of holding the state (content form 5), and the budget limits data on disk. */
+  segments: 4,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

@@ -12,6 +12,7 @@ export * from './prepare.ts';
 export * from './random.ts';
 export * from './recovered.ts';
 export * from './result.ts';
+export * from './segment.ts';
 export * from './sha256.ts';
 export * from './utf8.ts';
 export { type Quorums, quorumsOf } from './quorums.ts';

@@ -60,3 +60,4 @@ export { branchState } from './execution/branch.ts';
 export { queryRunMsMax } from './reads/answers.ts';
 export { offeredVersion } from './upgrade/state.ts';
 export { type Feature, features, isInForce } from '@kimberlite/base';
+export type * from './protocol/segmented-states.ts';

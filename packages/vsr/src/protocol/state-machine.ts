@@ -1,4 +1,5 @@
 import type { Caller, Checksum, ClientId, ClusterId, Op, Result, SessionNumber, Timestamp } from '@kimberlite/base';
+import type { SegmentedStates, SegmentOptions } from './segmented-states.ts';
 
 /** One request of a committed op, as the state machine sees it. */
 export interface AppliedRequest {
@@ -28,6 +29,8 @@ export interface Applied<State> {
   readonly storedReply?: Uint8Array;
   /** Opaque effects, passed to the host in order. */
   readonly effects: readonly unknown[];
+  /** About how many bytes of the state it changed, equal on every replica. With segments, they bring the next checkpoint nearer. */
+  readonly changedBytes?: number;
   /** Requests an extra checkpoint at this op. */
   readonly checkpoint?: true;
   /** Requests that every replica delete the data that the newest stable checkpoint makes redundant. */
@@ -243,6 +246,8 @@ export interface StateMachine<State> {
   readonly encode: (state: State) => Iterable<Uint8Array>;
   /** Creates a decoder for the output of `encode`, which may arrive in pieces of any size. */
   readonly decoder: () => StateDecoder<State>;
+  /** If given, checkpoints use it instead of `encode` from protocol version 4. Each call creates a cache. */
+  readonly segmented?: (options: SegmentOptions) => SegmentedStates<State>;
   /**
    * The next scheduled command, or null. The primary proposes it as a sessionless request from `systemClient` and
    * discards the reply. `apply` must tolerate receiving it twice, or after the state has changed.

@@ -1,0 +1,42 @@
+import type { Checksum, Hasher, Result, SegmentSource, SegmentSteps } from '@kimberlite/base';
+
+export interface SegmentOptions {
+  readonly source: SegmentSource;
+  readonly hasher: Hasher;
+  /** Bounds the memory of cached pages. No outcome, hash or segment depends on it. */
+  readonly cacheBytes: number;
+}
+
+/** A state that has been encoded as segments. */
+export interface StoredState<State> {
+  readonly root: Checksum;
+  /**
+   * Lets `current`, which descends from the stored state, read from these segments and free what they hold. Call it only once the
+   * source has them all. It changes no content, and yields after about a millisecond; commands may be applied meanwhile. When it
+   * ends, the current state and those captured since the stored one need no segment of an earlier checkpoint.
+   */
+  adopt(current: () => State): Generator<undefined, void, undefined>;
+}
+
+export interface CacheStatus {
+  readonly cachedBytes: number;
+  /** Memory that only a checkpoint can free. */
+  readonly changedBytes: number;
+  readonly misses: number;
+}
+
+/**
+ * Stores and opens the states of one replica, which share a cache. Any use of a state that was opened or has adopted segments
+ * may throw `SegmentUnavailable`.
+ */
+export interface SegmentedStates<State> {
+  /** Equal states give equal roots. Segments of the checkpoint that the state last adopted or was opened from may be omitted. */
+  store(state: State): SegmentSteps<StoredState<State>>;
+  /** Reads the schemas but not the data, and yields after about a millisecond. Invalid content returns an error. */
+  open(root: Checksum): Generator<undefined, Result<State, string>, undefined>;
+  /** Announces the segments that a request will probably need. It does not throw. */
+  readAhead(state: State, body: Uint8Array): void;
+  /** Evicts pages down to the limit. Call it often, but never during a command or a slice of a query. */
+  trim(): void;
+  status(): CacheStatus;
+}
