@@ -11,10 +11,13 @@ import {
   replicasMax,
   replyBytesMax,
   type Result,
+  segmentedContentForm,
+  SegmentUnavailable,
   type SessionNumber,
   sessionWindowMax,
 } from '@kimberlite/base';
 import { encodeMembership, type Membership, readMembership } from '../protocol/group.ts';
+import type { SegmentedStates } from '../protocol/segmented-states.ts';
 import type { StateDecoder, StateMachine } from '../protocol/state-machine.ts';
 import { firstVersion } from '../protocol/version.ts';
 import { largeSessionTable } from '../sessions/eviction.ts';
@@ -39,12 +42,14 @@ import {
 // In form 3 the version in force, u32, follows the form. It is written only once that version has the feature, so
 // that nodes of different releases produce the same bytes. In form 4 the erasure marks follow the version. It is written
 // from the first deletion on.
+//
+// Form 5 is form 4 with the name of the root segment after the form, and without the state machine's bytes.
 
 /** Progress towards the next regular checkpoint. Extra checkpoints do not change it. */
 export interface CheckpointSchedule {
   /** Op of the last regular checkpoint; 0 for none. */
   readonly op: number;
-  /** Bytes of prepare bodies applied since that op. */
+  /** Bytes of prepare bodies applied since that op. With segments, also those of the state that they changed. */
   readonly bytes: number;
 }
 
@@ -64,7 +69,8 @@ export interface CheckpointContent<S> {
 }
 
 /** Readable formats. Form 1 has no membership. Forms 1 and 2 have no version field and imply version 1. */
-const forms: readonly number[] = [1, 2, 3, 4];
+const forms: readonly number[] = [1, 2, 3, 4, segmentedContentForm];
+const rootBytes = 16;
 const headBytes = 4 + 8 + 8 + replicasMax * 4;
 const membershipBytesMax = 4096;
 const sessionBytes = 16 + 8 * 4 + 4;
@@ -103,12 +109,28 @@ function* gathered(pieces: Iterable<Uint8Array>): Generator<Uint8Array> {
 
 /** Encodes a checkpoint lazily. Equal contents produce equal bytes. */
 export function* encodeContent<S>(content: CheckpointContent<S>, machine: StateMachine<S>): Generator<Uint8Array> {
-  const { schedule, sessions, state, living, inForce, erasure = noErasure } = content;
-  const marksBytes = erasure.deleted > 0 ? erasureMarksBytes : 0;
+  yield* encodeWithoutState(content, null);
+  yield* machine.encode(content.state);
+}
+
+/** The same for a checkpoint whose state is in the segments below `root`. */
+export const encodeSegmentedContent = <S>(
+  content: Omit<CheckpointContent<S>, 'state'>,
+  root: Checksum,
+): Generator<Uint8Array> => encodeWithoutState(content, root);
+
+function* encodeWithoutState<S>(
+  content: Omit<CheckpointContent<S>, 'state'>,
+  root: Checksum | null,
+): Generator<Uint8Array> {
+  const { schedule, sessions, living, inForce, erasure = noErasure } = content;
+  const marksBytes = root !== null || erasure.deleted > 0 ? erasureMarksBytes : 0;
   const saysVersion = isInForce('version-in-checkpoints', inForce);
   const membership = content.membership === null ? new Uint8Array(0) : encodeMembership(content.membership);
-  const head = new FixedWriter(headBytes + (saysVersion ? 4 : 0) + marksBytes + 4 + membership.length + 4);
-  head.u32(marksBytes > 0 ? 4 : saysVersion ? 3 : 2);
+  const addedBytes = (root === null ? 0 : rootBytes) + (saysVersion ? 4 : 0) + marksBytes;
+  const head = new FixedWriter(headBytes + addedBytes + 4 + membership.length + 4);
+  if (root !== null) head.u32(segmentedContentForm).hex128(root);
+  else head.u32(marksBytes > 0 ? 4 : saysVersion ? 3 : 2);
   if (saysVersion) head.u32(inForce);
   if (marksBytes > 0) writeErasureMarks(head, erasure);
   head.u64(schedule.op).u64(schedule.bytes);
@@ -116,7 +138,6 @@ export function* encodeContent<S>(content: CheckpointContent<S>, machine: StateM
   head.u32(membership.length).raw(membership).u32(sessions.size);
   yield head.bytes;
   yield* gathered(sessionPieces(sessions));
-  yield* machine.encode(state);
 }
 
 interface SessionRead {
@@ -128,7 +149,14 @@ interface SessionRead {
 
 /** Decodes checkpoint content from pieces of any size. Invalid input returns an error and never throws. */
 export class ContentDecoder<S> {
+  /** The root segment, once the head is decoded. Null if the content holds the whole state. */
+  root: Checksum | null = null;
+  /** The segment whose loss kept the state from being opened. `reopen` allows another attempt. */
+  lost: Checksum | null = null;
   private readonly states: StateDecoder<S>;
+  private readonly segmented: SegmentedStates<S> | null;
+  private opening: ReturnType<SegmentedStates<S>['open']> | null = null;
+  private opened: Result<S, string> | null = null;
   private rest: Uint8Array = new Uint8Array(0);
   private schedule: CheckpointSchedule | null = null;
   private living: readonly number[] = [];
@@ -139,13 +167,14 @@ export class ContentDecoder<S> {
   private sessionsLeft = 0;
   private current: SessionRead | null = null;
 
-  constructor(machine: StateMachine<S>) {
+  constructor(machine: StateMachine<S>, segmented: SegmentedStates<S> | null = null) {
     this.states = machine.decoder();
+    this.segmented = segmented;
   }
 
   /** Decodes the next piece. `given` transfers ownership of it, as in `StateDecoder`. */
   push(piece: Uint8Array, given = false): Result<void, string> {
-    if (this.isPastSessions) return this.states.push(piece, given);
+    if (this.isPastSessions) return this.pushState(piece, given);
     this.rest = this.rest.length === 0 ? piece : concatBytes([this.rest, piece]);
     for (;;) {
       const taken = this.takeOne();
@@ -155,7 +184,12 @@ export class ContentDecoder<S> {
     }
     const { rest } = this;
     this.rest = new Uint8Array(0);
-    return rest.length === 0 ? ok(undefined) : this.states.push(rest);
+    return rest.length === 0 ? ok(undefined) : this.pushState(rest, false);
+  }
+
+  private pushState(piece: Uint8Array, given: boolean): Result<void, string> {
+    if (this.root === null) return this.states.push(piece, given);
+    return piece.length === 0 ? ok(undefined) : err('the content continues after the session table');
   }
 
   entries(): number {
@@ -163,13 +197,38 @@ export class ContentDecoder<S> {
   }
 
   settle(entriesMax: number): boolean {
-    return this.states.settle?.(entriesMax) ?? true;
+    if (this.root === null) return this.states.settle?.(entriesMax) ?? true;
+    this.opened ??= this.openSome(this.root);
+    return this.opened !== null;
+  }
+
+  reopen(): void {
+    this.lost = this.opening = this.opened = null;
+  }
+
+  /** Returns null if more remains. */
+  private openSome(root: Checksum): Result<S, string> | null {
+    if (this.segmented === null) return err('the state is stored in segments, but no source of segments was given');
+    try {
+      this.opening ??= this.segmented.open(root);
+      return this.opening.next().value ?? null;
+    } catch (error) {
+      if (!(error instanceof SegmentUnavailable)) throw error;
+      this.lost = error.segment;
+      return err(error.message);
+    }
+  }
+
+  private finishState(): Result<S, string> {
+    if (this.root === null) return this.states.finish();
+    while (this.opened === null) this.opened = this.openSome(this.root);
+    return this.opened;
   }
 
   finish(): Result<CheckpointContent<S>, string> {
     const { schedule, sessions, living, membership, inForce, erasure } = this;
     if (schedule === null || !this.isPastSessions) return err('the content is truncated within the session table');
-    const state = this.states.finish();
+    const state = this.finishState();
     return state.ok
       ? ok({ state: state.value, sessions, schedule, living, membership, inForce, ...(erasure && { erasure }) })
       : state;
@@ -199,9 +258,10 @@ export class ContentDecoder<S> {
     if (reader.remaining < headBytes + 8) return this.wait(reader);
     const form = reader.u32();
     if (!forms.includes(form)) return 'the content has an unknown format; install a newer release';
-    if (form === 4 && reader.remaining < headBytes + erasureMarksBytes + 8) return this.wait(reader);
+    if (form === segmentedContentForm) this.root = reader.hex128() as Checksum;
+    if (form >= 4 && reader.remaining < headBytes + erasureMarksBytes + 8) return this.wait(reader);
     if (form >= 3) this.inForce = reader.u32();
-    if (form === 4) this.erasure = readErasureMarks(reader);
+    if (form >= 4) this.erasure = readErasureMarks(reader);
     const [op, bytes] = [reader.u64(), reader.u64()];
     const living = Array.from({ length: replicasMax }, () => reader.u32());
     const membershipBytes = form === 1 ? 0 : reader.u32();
