@@ -24,12 +24,14 @@ export class SimClock {
   private monotonicBase = 0;
   private realtimeBase = epochUs;
   private baseAt = 0;
+  private blockedUntilUs = 0;
 
   constructor(scheduler: Scheduler) {
     this.scheduler = scheduler;
   }
 
   boot(monotonicOriginUs: number): void {
+    this.blockedUntilUs = 0;
     this.rebase();
     this.monotonicBase = monotonicOriginUs;
   }
@@ -50,6 +52,19 @@ export class SimClock {
     this.realtimeBase += us;
   }
 
+  /** Lets time pass within one input. The clocks run ahead until virtual time catches up. */
+  block(us: number): void {
+    this.blockedUntilUs = this.nowUs + us;
+  }
+
+  get aheadUs(): number {
+    return this.nowUs - this.scheduler.nowUs;
+  }
+
+  private get nowUs(): number {
+    return Math.max(this.scheduler.nowUs, this.blockedUntilUs);
+  }
+
   read(): ClockReading {
     const passed = this.passedUs();
     return {
@@ -64,13 +79,13 @@ export class SimClock {
   }
 
   private passedUs(): number {
-    return (this.scheduler.nowUs - this.baseAt) * (1 + this.error.driftPpm / 1_000_000);
+    return (this.nowUs - this.baseAt) * (1 + this.error.driftPpm / 1_000_000);
   }
 
   private rebase(): void {
     const passed = this.passedUs();
     this.monotonicBase += passed;
     this.realtimeBase += passed;
-    this.baseAt = this.scheduler.nowUs;
+    this.baseAt = this.nowUs;
   }
 }

@@ -8,6 +8,8 @@ export interface DiskFaults {
   /** The latency of every call except syncs. */
   latencyUs: readonly [low: number, high: number];
   syncLatencyUs: readonly [low: number, high: number];
+  /** How long `readNow` blocks the process of a simulated machine. */
+  blockingReadUs: number;
   /** Probabilities per call. */
   readErrorChance: number;
   writeErrorChance: number;
@@ -44,6 +46,7 @@ export interface DiskWatcher {
 export const noFaults: DiskFaults = {
   latencyUs: [20, 120],
   syncLatencyUs: [200, 900],
+  blockingReadUs: 0,
   readErrorChance: 0,
   writeErrorChance: 0,
   syncErrorChance: 0,
@@ -120,13 +123,15 @@ export class SimDisk implements Disk {
     const { boot } = this;
     const [low, high] = kind === 'sync' || kind === 'syncDirectory' ? this.faults.syncLatencyUs : this.faults.latencyUs;
     this.options.schedule(randomInt(this.random, low, high), () => {
-      if (this.boot !== boot) return;
-      this.completed[kind] = (this.completed[kind] ?? 0) + 1;
-      const outcome = act();
-      if (outcome.ok) return done(outcome);
-      this.watcher?.failed(kind, outcome.error);
-      done(err({ code: outcome.error, file, message: `${kind} ${file}: ${outcome.error} (simulated)` }));
+      if (this.boot === boot) done(this.complete(kind, file, act()));
     });
+  }
+
+  private complete<T>(kind: string, file: string, outcome: Outcome<T>): Result<T, DiskError> {
+    this.completed[kind] = (this.completed[kind] ?? 0) + 1;
+    if (outcome.ok) return outcome;
+    this.watcher?.failed(kind, outcome.error);
+    return err({ code: outcome.error, file, message: `${kind} ${file}: ${outcome.error} (simulated)` });
   }
 
   list(done: Completion<readonly string[]>): void {
@@ -152,18 +157,27 @@ export class SimDisk implements Disk {
   }
 
   read(file: string, offset: number, lengthBytes: number, done: Completion<Uint8Array>): void {
-    this.later('read', file, done, () => {
-      const found = this.names.get(file);
-      if (found === undefined) return err('missing');
-      if (offset < 0 || offset + lengthBytes > found.length) return err('short');
-      const mayFail = this.watcher?.mayFailToRead ?? (() => true);
-      if (this.chance(this.faults.readErrorChance) && mayFail(file, offset, lengthBytes)) return err('io');
-      if (this.isUnreadable(file, offset, lengthBytes)) return err('io');
-      if (lengthBytes > 0 && this.chance(this.faults.rotChance)) {
-        this.flipBit(file, offset + randomInt(this.random, 0, lengthBytes - 1), randomInt(this.random, 0, 7));
-      }
-      return ok(found.read(offset, lengthBytes));
-    });
+    this.later('read', file, done, () => this.readRange(file, offset, lengthBytes));
+  }
+
+  readNow(file: string, offset: number, into: Uint8Array): Result<void, DiskError> {
+    const read = this.complete('readNow', file, this.readRange(file, offset, into.length));
+    if (!read.ok) return read;
+    into.set(read.value);
+    return ok(undefined);
+  }
+
+  private readRange(file: string, offset: number, lengthBytes: number): Outcome<Uint8Array> {
+    const found = this.names.get(file);
+    if (found === undefined) return err('missing');
+    if (offset < 0 || offset + lengthBytes > found.length) return err('short');
+    const mayFail = this.watcher?.mayFailToRead ?? (() => true);
+    if (this.chance(this.faults.readErrorChance) && mayFail(file, offset, lengthBytes)) return err('io');
+    if (this.isUnreadable(file, offset, lengthBytes)) return err('io');
+    if (lengthBytes > 0 && this.chance(this.faults.rotChance)) {
+      this.flipBit(file, offset + randomInt(this.random, 0, lengthBytes - 1), randomInt(this.random, 0, 7));
+    }
+    return ok(found.read(offset, lengthBytes));
   }
 
   write(file: string, offset: number, bytes: Uint8Array, done: Completion<void>): void {

@@ -9,6 +9,7 @@ import type { Scheduled, Scheduler } from './scheduler.ts';
 
 /** A disk that survives its machine's crashes, except for what was not synced. */
 export interface CrashableDisk extends Disk {
+  readonly readNow: NonNullable<Disk['readNow']>;
   /** Simulates power loss. Pending calls never complete, and any unsynced data may be lost. */
   readonly crash: () => void;
   /** Replaces the disk with an empty one. */
@@ -55,6 +56,7 @@ export class Machine {
   private readonly outlets: MachineOutlets;
   private readonly timers = new Map<HostTimer, Scheduled>();
   private held: (() => void)[] = [];
+  private isBlocked = false;
   private crashAfterCalls: number | null = null;
   private whenArmedCrash: () => void = () => {};
 
@@ -97,6 +99,7 @@ export class Machine {
     this.host = null;
     this.crashAfterCalls = null;
     this.held = [];
+    this.isBlocked = false;
     for (const timer of this.timers.values()) this.scheduler.cancel(timer);
     this.timers.clear();
     this.disk.crash();
@@ -125,6 +128,10 @@ export class Machine {
     if (this.power !== 'paused') return;
     this.power = 'on';
     this.outlets.powered(this.replica, 'on');
+    this.deliverHeld();
+  }
+
+  private deliverHeld(): void {
     const { incarnation } = this;
     for (const run of this.held.splice(0)) if (this.incarnation === incarnation) this.input(run);
   }
@@ -132,7 +139,7 @@ export class Machine {
   /** Passes one input to the host. An exception is fatal, as in a real process. */
   input(run: () => void): void {
     if (this.power === 'off') return;
-    if (this.power === 'paused') {
+    if (this.power === 'paused' || this.isBlocked) {
       this.held.push(run);
       return;
     }
@@ -144,7 +151,25 @@ export class Machine {
         this.outlets.fatal(this.replica, error instanceof Error ? error : new Error(String(error)));
       }
     }
-    if (this.host !== null && this.incarnation === incarnation) this.outlets.turned(this.replica);
+    if (this.host === null || this.incarnation !== incarnation) return;
+    if (this.clock.aheadUs > 0) this.block();
+    this.outlets.turned(this.replica);
+  }
+
+  /** Holds all inputs for the time that the last one has spent in blocking reads. */
+  private block(): void {
+    this.isBlocked = true;
+    this.afterBlockingReads(() => {
+      this.isBlocked = false;
+      this.deliverHeld();
+    });
+  }
+
+  /** Runs `run` when the blocking reads so far have ended, unless the process ends first. */
+  private afterBlockingReads(run: () => void): void {
+    if (this.clock.aheadUs === 0) return run();
+    const { host } = this;
+    this.scheduler.after(this.clock.aheadUs, () => this.host === host && run());
   }
 
   /** Whether this boot may make a port call. Counts the call towards an armed crash, and fires it when due. */
@@ -164,7 +189,7 @@ export class Machine {
     const { outlets, replica } = this;
     const live = (): boolean => this.live(incarnation);
     return {
-      network: { send: (to, frame) => live() && outlets.sendPeer(replica, to, frame) },
+      network: { send: (to, frame) => live() && this.afterBlockingReads(() => outlets.sendPeer(replica, to, frame)) },
       clients: {
         waitingBytes: (connection) => outlets.waitingBytes(connection),
         send: (connection, frame) => live() && outlets.sendClient(replica, connection, frame),
@@ -195,7 +220,7 @@ export class Machine {
 
   private setTimer(incarnation: number, timer: HostTimer, delayMs: number): void {
     this.cancelTimer(timer);
-    const scheduled = this.scheduler.after(this.clock.trueDelayUs(delayMs * 1000), () => {
+    const scheduled = this.scheduler.after(this.clock.aheadUs + this.clock.trueDelayUs(delayMs * 1000), () => {
       if (this.incarnation !== incarnation) return;
       // While a pause delays this input, the timer may be reset or cancelled.
       this.input(() => {
@@ -228,6 +253,10 @@ export class Machine {
       create: (file, sizeBytes, done) => live() && disk.create(file, sizeBytes, back(done)),
       size: (file, done) => live() && disk.size(file, back(done)),
       read: (file, offset, lengthBytes, done) => live() && disk.read(file, offset, lengthBytes, back(done)),
+      readNow: (file, offset, into) => {
+        if (this.incarnation === incarnation) this.clock.block(this.storage.faults.blockingReadUs);
+        return disk.readNow(file, offset, into);
+      },
       write: (file, offset, bytes, done) => live() && disk.write(file, offset, bytes, back(done)),
       append: (file, bytes, done) => live() && disk.append(file, bytes, back(done)),
       writeDurable: (file, offset, bytes, done) => live() && disk.writeDurable(file, offset, bytes, back(done)),

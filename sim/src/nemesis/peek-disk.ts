@@ -20,6 +20,12 @@ export const peekDisk = (storage: SimDisk): Disk => ({
     }
     done(ok(bytes));
   },
+  readNow: (file, offset, into) => {
+    const bytes = storage.bytesAt(file, offset, into.length);
+    if (bytes === undefined || storage.isUnreadable(file, offset, into.length)) return err(missing(file));
+    into.set(bytes);
+    return ok(undefined);
+  },
   create: refuse,
   write: refuse,
   append: refuse,
