@@ -38,6 +38,11 @@ export interface HostOptions<State> {
    */
   readonly scrubSeconds?: number;
   /**
+   * Bounds the pages of the state that stay in memory.
+   * @default 256 MiB
+   */
+  readonly cacheBytes?: number;
+  /**
    * Bytes of unread query results per client, beyond which its queries are refused as overloaded.
    * @default 16 MiB
    */

@@ -78,6 +78,7 @@ describe('sources', () => {
       subjectLiveQueries: ['1', '2', '3'],
       subjectLimitRoles: ['call,read', 'read', 'write'],
       checkpointInterval: ['16', '17', '18'],
+      cacheBytes: ['5000001', '5000002', '5000003'],
       scrubSeconds: ['1', '2', '3'],
       zone: ['a', 'b', 'c'],
       primaryZones: ['a,b', 'b', 'c'],

@@ -24,6 +24,11 @@ export interface TestNodeOptions extends Pick<ConnectOptions, 'timeoutMs'> {
 export interface TestDatabaseOptions extends TestNodeOptions, Pick<ConnectOptions, 'ints' | 'nulls' | 'onNotice'> {
   /** The application's functions, from `defineFunctions`. */
   readonly functions?: Functions | undefined;
+  /**
+   * Bytes of data that the node caches, at least 65,536.
+   * @default half of the memory beyond 400 MiB
+   */
+  readonly cacheBytes?: number | undefined;
 }
 
 /** Options for a database that runs an application's machine. */
@@ -34,7 +39,7 @@ export interface TestMachineOptions<M extends AnyMachine> extends TestNodeOption
 
 export type AnyOptions = TestDatabaseOptions & Partial<TestMachineOptions<AnyMachine>>;
 
-const tableOptions = ['functions', 'ints', 'nulls', 'onNotice'] as const;
+const tableOptions = ['functions', 'ints', 'nulls', 'onNotice', 'cacheBytes'] as const;
 const optionNames = ['directory', 'machine', 'allowedOrigins', 'onLog', 'timeoutMs', ...tableOptions];
 
 const invalid = (problem: string): TypeError => new TypeError(`startDatabase: ${problem}.`);

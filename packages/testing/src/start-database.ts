@@ -51,7 +51,7 @@ async function startSingleNode(
   tokens: TestTokens,
   write: Log,
 ): Promise<RunningNode> {
-  const { directory, functions, allowedOrigins } = options;
+  const { directory, functions, allowedOrigins, cacheBytes } = options;
   const machine = options.machine && adoptMachine(options.machine);
   const stored = directory === undefined ? null : await openTestDirectory(directory);
   const anyPort = '127.0.0.1:0';
@@ -64,6 +64,7 @@ async function startSingleNode(
     client: anyPort,
     admin: anyPort,
     ...(allowedOrigins !== undefined && { allowedOrigins }),
+    ...(cacheBytes !== undefined && { cacheBytes }),
   });
   if (!checked.ok) {
     const errors = checked.error.filter(({ severity }) => severity === 'error');
@@ -123,6 +124,7 @@ export async function startDatabase(options: AnyOptions = {}): Promise<TestContr
     directory: _directory,
     functions: _functions,
     allowedOrigins: _origins,
+    cacheBytes: _cacheBytes,
     onLog = printFailures,
     machine,
     ...rest

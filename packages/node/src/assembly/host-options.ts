@@ -8,6 +8,7 @@ import { versionHoldWarnings } from '../config/version-hold.ts';
 import { chooseStateMachine } from '../machine/choose-state-machine.ts';
 import { claimForMachine } from '../machine/machine-marker.ts';
 import { nodeCrc32, nodeHasher } from '../platform/checksums.ts';
+import { defaultCacheBytes } from '../platform/memory-limit.ts';
 import { createAppliedEffects } from '../replica-effects.ts';
 import { version } from '../version.ts';
 import type { NodeAssembly } from './node-assembly.ts';
@@ -42,6 +43,7 @@ export function hostOptionsOf(
       if (!inMemory) claimForMachine(node.directory.path, program?.machine.name ?? null, isEmpty);
     },
     scrubSeconds,
+    cacheBytes: node.config.cacheBytes ?? defaultCacheBytes(node.heap.memoryLimitBytes),
     timing: failureTiming(failureTimeoutMs),
     // Refuse a client's queries as overloaded well before its unread replies would disconnect it.
     answerBytesMax: clientQueueBytes / 4,

@@ -7,6 +7,8 @@ import * as type from './value-types.ts';
 
 const mebibyte = 1_048_576;
 const gibibyte = 1024 * mebibyte;
+/** A few pages. It is far too little for production, but lets a test run on data that is not cached. */
+const cacheBytesMin = 65_536;
 const yearSeconds = 31_536_000;
 const queueBytes = type.integer('bytes', frameBytesMax, gibibyte);
 const loopback = (port: number): Address => ({ host: '127.0.0.1', port });
@@ -274,6 +276,12 @@ const definitions = {
   checkpointInterval: nullable(type.integer('ops', 16, 1_048_576), {
     help: 'ops between checkpoints; fixed by `format`, and the same on all nodes (default 16384)',
     defaultText: '16,384',
+    report: asIs,
+  }),
+  cacheBytes: optional(type.integer('bytes', cacheBytesMin, 1024 * gibibyte), {
+    help: 'bytes of data that this node caches in memory (default: half of its memory beyond 400 MiB)',
+    details: 'see [Memory](../operations/memory.md)',
+    defaultText: 'Half of the memory beyond 400 MiB, and at least 16 MiB',
     report: asIs,
   }),
   scrubSeconds: defaulted(type.integer('seconds', 1, yearSeconds), {

@@ -10,3 +10,11 @@ export function memoryLimitBytes(
 ): number {
   return groupBytes > 0 ? Math.min(groupBytes, machineBytes) : machineBytes;
 }
+
+const mebibyte = 1_048_576;
+/** Memory for the runtime, the connections and the changes since the last checkpoint. */
+const baseBytes = 400 * mebibyte;
+
+/** The other half is left to large queries, garbage, and the system's cache of files, which makes most misses cheap. */
+export const defaultCacheBytes = (memoryBytes: number): number =>
+  Math.max(16 * mebibyte, Math.floor((memoryBytes - baseBytes) / 2));
