@@ -451,7 +451,7 @@ export interface Compact extends Idempotent {
   readonly type: 'Compact';
 }
 
-/** Limits the bytes of state in the cluster, to at most 20 GiB. Growth beyond it is rejected with QuotaExceeded. */
+/** Limits the bytes of state in the cluster, to at most 1 TiB. Growth beyond it is rejected with QuotaExceeded. */
 export interface SetBudget extends Idempotent {
   readonly type: 'SetBudget';
   readonly budgetBytes: number;

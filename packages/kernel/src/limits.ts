@@ -185,13 +185,15 @@ export const revocationGraceUs = 604_800_000_000;
 export const revocationsPrunedPerCommand = 4;
 /** Free budget, in bytes, required to store an idempotent outcome. Exceeds the size of one without returned rows. */
 export const outcomeReserveBytes = 8_192;
-/** The state budget in bytes until SetBudget changes it. A node's memory must hold this plus working memory. */
+/** The state budget in bytes until SetBudget changes it. */
 export const budgetBytesDefault = 1_073_741_824;
 /**
- * From protocol version 2, a larger budget acts as this one: 20 GiB. A checkpoint holds 32 GiB, and small rows and changes
- * encode to about 1.5 times what they count for.
+ * Under protocol versions 2 and 3, a larger budget acts as this one: 20 GiB. A checkpoint file holds 32 GiB, and small rows and
+ * changes encode to about 1.5 times what they count for.
  */
 export const budgetBytesMax = 21_474_836_480;
+/** The same with the feature `segments`: 1 TiB. */
+export const segmentedBudgetBytesMax = 1_099_511_627_776;
 /** The fraction of a budget or quota at which an alert is raised. */
 export const quotaMarkShare = 0.9;
 /** Minimum seconds between two rate-quota alerts for a tenant. */

@@ -121,6 +121,7 @@ export function addIndex(
   draft.indexes = draft.indexes.set(key, index, draft.edit);
   draft.digest.add(entity);
   draft.count(tenantId, bytes);
+  draft.changedBytes += bytes;
   draft.ownTable(table).indexes = [...table.indexes, key].sort();
   noteProgress(draft, index);
   return index;

@@ -84,6 +84,7 @@ export function applyCreateProjection(draft: Draft, command: CreateProjection): 
   draft.projections = draft.projections.set(key, projection, draft.edit);
   draft.digest.add(entity);
   draft.count(tenantId, bytes);
+  draft.changedBytes += bytes;
   draft.ownTable(table).projections = [...table.projections, key].sort();
   noteProgress(draft, projection);
   draft.result = { groups: projection.view.rows.size, state: projection.filled === null ? 'ready' : 'building' };

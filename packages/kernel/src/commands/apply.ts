@@ -209,12 +209,20 @@ export class Batch {
     return this.draft.effects;
   }
 
+  /** About the bytes of the records that the commands so far have written or removed. It is equal on every replica. */
+  get changedBytes(): number {
+    return this.draft.changedBytes;
+  }
+
   /** The tables after the commands so far. They are valid until the next one. */
   get tables(): KernelState['tables'] {
     return this.draft.tables;
   }
 
-  /** Never throws for a validated command: a rejection, such as `denial`, is an outcome and also consumes a position. */
+  /**
+   * A rejection, such as `denial`, is an outcome and also consumes a position. A validated command throws only
+   * `SegmentUnavailable`. The batch is then unusable, but its first state stays valid.
+   */
   apply(entry: CommittedCommand, denial?: KernelError): Outcome {
     return this.applyParsed({ ...entry, command: parseCommand(entry.command) }, denial);
   }

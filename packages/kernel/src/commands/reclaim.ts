@@ -1,6 +1,6 @@
 import { releaseHistory } from '../changes/record-change.ts';
 import type { OrderedMap } from '../collections/ordered-map.ts';
-import { changeBytesMax, reclaimedIdsPerOp, reclaimSliceBytes } from '../limits.ts';
+import { changeBytesMax, outcomeOverheadBytes, reclaimedIdsPerOp, reclaimSliceBytes } from '../limits.ts';
 import type { Draft } from '../state/draft.ts';
 import { changeWindow } from '../state/idempotency.ts';
 import { guaranteedBytes, oldestOutcome, removeOutcome } from '../state/idempotency-window.ts';
@@ -36,6 +36,7 @@ function reclaimIds(draft: Draft, bytes: number): void {
       removeOutcome(window, oldest, draft.edit);
     }
   });
+  draft.changedBytes += (reclaimed - spent.reclaimed) * outcomeOverheadBytes;
   draft.spent = { ...spent, reclaimed };
 }
 

@@ -6,7 +6,7 @@ import { includes } from '../derived/background-build.ts';
 import { entryParts, entryProblem, indexEntryKey, spellingProblem } from '../derived/index-entry.ts';
 import { moveInProjections, projectionsGrowth } from '../derived/projection.ts';
 import type { KernelError } from '../error.ts';
-import { overheads, rowBytesMax } from '../limits.ts';
+import { groupOverheadBytes, overheads, rowBytesMax } from '../limits.ts';
 import { addEntry } from '../pages/entry-map.ts';
 import { rowTooLarge } from '../rejections/reject-row.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
@@ -93,6 +93,7 @@ function moveEntries(draft: Draft, table: TableState, from: Entries, to: Entries
     if (oldEntry !== null) index.entries = index.entries.delete(oldEntry, draft.edit);
     if (newEntry !== null) index.entries = addEntry(index.entries, newEntry, key, draft.edit);
     index.entryBytes += entryBytes(draft, newEntry) - entryBytes(draft, oldEntry);
+    draft.changedBytes += entryBytes(draft, newEntry) + entryBytes(draft, oldEntry);
   }
 }
 
@@ -106,8 +107,10 @@ function subtractHash(draft: Draft, table: TableState, old: RowView): Digest {
 
 /** Updates the copies that an alteration is building. */
 function moveCopies(draft: Draft, own: TableState, key: string, old: RowView | null, row: RowView | null): void {
-  if (old !== null) draft.count(own.tenantId, changeCopies(draft, own, key, old, -1));
-  if (row !== null) draft.count(own.tenantId, changeCopies(draft, own, key, row, 1));
+  const removedBytes = old === null ? 0 : -changeCopies(draft, own, key, old, -1);
+  const addedBytes = row === null ? 0 : changeCopies(draft, own, key, row, 1);
+  draft.count(own.tenantId, addedBytes - removedBytes);
+  draft.changedBytes += Math.max(addedBytes, removedBytes);
 }
 
 const growthOf = ({ accounting }: Draft, row: RowView, old: RowView | null): number =>
@@ -149,6 +152,7 @@ export function storeRow(
   const growth = rowGrowth + entriesBytes(draft, entries) - entriesBytes(draft, former);
   const own = draft.ownTable(table);
   own.rowBytes += rowGrowth;
+  draft.changedBytes += row.countedBytes(draft.accounting) + own.projections.length * groupOverheadBytes;
   const beforeHash = old === null ? zeroDigest : subtractHash(draft, own, old);
   own.digest.add(record.hash);
   draft.digest.add(record.hash);
@@ -167,6 +171,7 @@ export function removeRow(draft: Draft, table: TableState, key: string, old: Row
   const entries = entriesOf(draft, own, key, old);
   const rowBytes = old.countedBytes(draft.accounting);
   own.rowBytes -= rowBytes;
+  draft.changedBytes += entryBytes(draft, key) + own.projections.length * groupOverheadBytes;
   const beforeHash = subtractHash(draft, own, old);
   moveEntries(draft, own, entries, noEntries, key);
   if (moveExpiry(draft, own, key, old.expiresAt, undefined)) draft.timerMoved = true;
@@ -208,6 +213,7 @@ export function postponeExpiry(draft: Draft, table: TableState, key: string, exp
   assert(old?.expiresAt !== undefined, 'a postponed row expires');
   record.begin(old.version, expiresAt).range(old.memory.data, old.cellsAt, old.to);
   const row = record.seal(own.seed, key);
+  draft.changedBytes += row.countedBytes(draft.accounting);
   subtractHash(draft, own, old);
   own.digest.add(record.hash);
   draft.digest.add(record.hash);

@@ -133,5 +133,6 @@ export function continueBuild(
   const after = digest(entity);
   draft.digest.add(entity);
   draft.count(derived.tenantId, after - before);
+  draft.changedBytes += Math.max(0, after - before);
   noteProgress(draft, derived);
 }

@@ -92,6 +92,11 @@ export class Draft {
   lastRunPosition: number;
   /** Bytes of the old and new rows that this draft has changed. A fork counts them exactly as the log does. */
   changedRowBytes = 0;
+  /**
+   * About the bytes of the records that this draft has written or removed, also where a rollback undid that. It decides when a
+   * checkpoint is due, so it must be equal on every replica.
+   */
+  changedBytes = 0;
   /** Receives each change while a fork runs a mutation. */
   changeWriter: ChangeWriter | null = null;
   /** The session that sent the current command. */
@@ -163,6 +168,7 @@ export class Draft {
    * times, so a bulky op must not keep each intermediate row alive in an effect or an undo log.
    */
   countChange(bytes: number): boolean {
+    this.changedBytes += bytes;
     this.setOpChangeBytes(this.opChangeBytes + bytes);
     return this.edit.copiesPages;
   }
@@ -277,10 +283,11 @@ export class Draft {
     }
     dropEdit(this.edit);
     for (let i = 0; i < records.length; i += 2) Object.assign(records[i] as object, records[i + 1]);
-    const { spent, opChangeBytes, changedRowBytes, version, session, runningTimer, effects } = this;
+    const { spent, opChangeBytes, changedRowBytes, changedBytes, version, session, runningTimer, effects } = this;
     Object.assign(this, new Draft(saved), { edit, timerMoved, result, spent, version, session, runningTimer, effects });
     this.savepoint = savepoint;
     this.changedRowBytes = changedRowBytes;
+    this.changedBytes = changedBytes;
     this.setOpChangeBytes(opChangeBytes);
     effects.length = effectCount;
     return problem;

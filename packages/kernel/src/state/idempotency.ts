@@ -110,7 +110,9 @@ export function remember(
     const expired = findOutcome(window, idKey);
     if (expired !== undefined) removeOutcome(window, expired, edit);
     const parts = { idKey, position, timestamp, commandHash: hash, outcome, owner };
-    addOutcome(window, buildOutcome(tenantId, parts, draft.accounting === 1), idKey, edit);
+    const built = buildOutcome(tenantId, parts, draft.accounting === 1);
+    draft.changedBytes += built.bytes;
+    addOutcome(window, built, idKey, edit);
     for (let evicted = 0; evicted < idempotencyEvictionsPerCommand; evicted++) {
       const isWithinLimit = window.outcomes.size <= limit;
       if (isWithinLimit && timestamp - window.oldestUs <= idempotencyAgeMaxUs) return;

@@ -1,3 +1,4 @@
+import { features } from '@kimberlite/base';
 import type { ChangeLog } from '../changes/change-log.ts';
 import type {
   Alteration,
@@ -12,7 +13,13 @@ import { Digest } from './digest.ts';
 import type { IdempotencyWindow } from './idempotency-window.ts';
 import type { StoredFolding } from '../values/case-folding.ts';
 import { tenantKey } from '../values/key.ts';
-import { type Accounting, budgetBytesDefault, budgetBytesMax, changeBytesMax } from '../limits.ts';
+import {
+  type Accounting,
+  budgetBytesDefault,
+  budgetBytesMax,
+  changeBytesMax,
+  segmentedBudgetBytesMax,
+} from '../limits.ts';
 import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
 import type { StoredOutcome } from '../rejections/stored-rejection.ts';
 import type { ProjectionState } from '../derived/projection.ts';
@@ -239,11 +246,15 @@ export interface KernelState {
  */
 export const branchOf = (state: KernelState): KernelState => ({ ...state, branch: state.branch + 1 });
 
-export const effectiveBudgetBytes = ({
+/** The budget, capped by the protocol version in force. Without `version`, the cap of versions 2 and 3 applies. */
+export function effectiveBudgetBytes({
   accounting,
   budgetBytes,
-}: Pick<KernelState, 'accounting' | 'budgetBytes'>): number =>
-  accounting === 1 ? budgetBytes : Math.min(budgetBytes, budgetBytesMax);
+  version = 1,
+}: Pick<KernelState, 'accounting' | 'budgetBytes'> & { readonly version?: number }): number {
+  if (accounting === 1) return budgetBytes;
+  return Math.min(budgetBytes, version >= features.segments ? segmentedBudgetBytesMax : budgetBytesMax);
+}
 
 /** The part of the budget that history and idempotency keys use beyond `usedBytes`. */
 export const reclaimableBytes = (state: Pick<KernelState, 'changeBytes' | 'spareOutcomeBytes'>): number =>

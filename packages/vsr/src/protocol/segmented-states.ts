@@ -10,6 +10,8 @@ export interface SegmentOptions {
 /** A state that has been encoded as segments. */
 export interface StoredState<State> {
   readonly root: Checksum;
+  /** What was found damaged in memory. The root then does not open, `adopt` does nothing, and the state must be rebuilt. */
+  readonly damage?: string;
   /**
    * Lets `current`, which descends from the stored state, read from these segments and free what they hold. Call it only once the
    * source has them all. It changes no content, and yields after about a millisecond; commands may be applied meanwhile. When it
@@ -34,6 +36,8 @@ export interface SegmentedStates<State> {
   store(state: State): SegmentSteps<StoredState<State>>;
   /** Reads the schemas but not the data, and yields after about a millisecond. Invalid content returns an error. */
   open(root: Checksum): Generator<undefined, Result<State, string>, undefined>;
+  /** Reads all data, and compares it with the state's hash and counts. It yields after about a millisecond. */
+  verify?(state: State): Generator<undefined, Result<void, string>, undefined>;
   /** Announces the segments that a request will probably need. It does not throw. */
   readAhead(state: State, body: Uint8Array): void;
   /** Evicts pages down to the limit. Call it often, but never during a command or a slice of a query. */

@@ -68,8 +68,8 @@ import { StaleRuns } from './stale-runs.ts';
 import { isExpandedBody } from '../compact/expanded-body.ts';
 
 // Adapts the kernel to the replica, which passes only bytes. This code runs on every replica for every committed
-// request, so it must not throw and may depend only on its arguments. Admitted commands are valid, but a log can
-// outlive the rules that admitted it, so invalid ones are handled too.
+// request, so it may throw only `SegmentUnavailable` and depend only on its arguments. Admitted commands are valid, but a
+// log can outlive the rules that admitted it, so invalid ones are handled too.
 
 type When = Pick<AppliedRequest, 'op' | 'timestamp'>;
 
@@ -94,6 +94,7 @@ interface Run {
   readonly effects: Effect[];
   /** The total length of the cursors in the outcomes. Each may be as long as its row. */
   cursorBytes: number;
+  changedBytes: number;
   /** Whether a Checkpoint ran. An idempotent repeat does not count. */
   checkpoint: boolean;
   /** Whether a Compact ran. */
@@ -143,6 +144,7 @@ function applyValid(run: Run, commands: readonly Parsed[], when: When, session: 
     if (!outcome.ok) run.staleRuns.note(command, outcome.error, timestamp);
     run.isHalted = isChained && isHalting(command, outcome, version);
   }
+  run.changedBytes += batch.changedBytes;
   run.state = batch.finish();
   for (; i < commands.length; i++) reject(run, callNotRun(), when);
   for (const effect of batch.effects) {
@@ -231,6 +233,7 @@ function apply(
     owners: undefined,
     effects: [],
     cursorBytes: 0,
+    changedBytes: 0,
     checkpoint: false,
     compact: false,
     deleted: false,
@@ -259,6 +262,7 @@ function apply(
     state: run.state,
     reply,
     effects: run.effects,
+    changedBytes: run.changedBytes,
   };
   if (stable !== undefined && stable.storedReply !== reply) applied.storedReply = stable.storedReply;
   if (hasNewerCommand) {
@@ -341,7 +345,11 @@ export function createKernelStateMachine({
     needsUpgrade,
     apply: (state, request) => {
       heldTimers.expire(request.timestamp);
-      return applyFirstCommand(state, request) ?? apply(state, request, admitted.take(request.checksum), staleRuns);
+      const applied =
+        applyFirstCommand(state, request) ?? apply(state, request, admitted.cached(request.checksum), staleRuns);
+      // Only now, because a request that lacks a segment is applied again.
+      admitted.take(request.checksum);
+      return applied;
     },
     weigh: (state, request) => requestLoad(state, admitted.contentOf(request)),
     describeSender: (request) => encodeSender(request.caller, admitted.bodyOf(request).commands),
