@@ -1,6 +1,7 @@
 import { bytesEqual, concatBytes, unreachable } from '@kimberlite/base';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { chunksOf } from '../src/changes/change-log.ts';
 import {
   applyBatch,
   type CommandInput,
@@ -77,7 +78,8 @@ const contents = (state: KernelState): unknown => ({
   projections: entriesOf(state.projections, ({ view, ...projection }) => ({
     ...projection,
     edit: null,
-    groups: entriesOf(view.rows, ({ cells }) => cells),
+    groups: entriesOf(view.rows.groups),
+    frequencies: entriesOf(view.rows.frequencies),
   })),
   work: entriesOf(state.work),
   revocations: {
@@ -95,7 +97,7 @@ const contents = (state: KernelState): unknown => ({
   changes: entriesOf(state.changes, (log) => ({
     ...log,
     edit: null,
-    full: entriesOf(log.full, ({ link }) => link),
+    full: [...chunksOf(log)].map(({ link }) => link),
     open: [...changesOf(log)].map(plainEffect),
   })),
 });

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { pack } from '../src/codec/packed.ts';
 import { ExactSum } from '../src/derived/exact-sum.ts';
 
 const finite = fc.oneof(
@@ -13,10 +14,13 @@ function sumOf(values: readonly (number | bigint)[]): ExactSum {
   return sum;
 }
 
+/** A copy holds its value as a bigint, so it is rounded by other code. */
+const bothForms = (values: readonly number[]): ExactSum[] => [sumOf(values), sumOf(values).copy()];
+
 test('the sum of one value is exactly that value', () => {
   fc.assert(
     fc.property(finite, (value) => {
-      expect(sumOf([value]).toFloat()).toBe(value + 0);
+      for (const sum of bothForms([value])) expect(sum.toFloat()).toBe(value + 0);
     }),
     { numRuns: 2000 },
   );
@@ -32,6 +36,8 @@ test('the order of terms does not matter, and subtracting a term undoes it exact
         for (const value of gone) sum.subtract(value);
         expect(sum.parts()).toEqual(sumOf([...kept].reverse()).parts());
         expect(sum.copy().parts()).toEqual(sum.parts());
+        expect(pack(sum.copy().cells())).toEqual(pack(sumOf(kept).cells()));
+        expect(ExactSum.fromCells(...sum.cells()).parts()).toEqual(sum.parts());
       },
     ),
     { numRuns: 500 },
@@ -41,7 +47,7 @@ test('the order of terms does not matter, and subtracting a term undoes it exact
 test('the sum of two terms equals their floating-point sum', () => {
   fc.assert(
     fc.property(finite, finite, (a, b) => {
-      expect(sumOf([a, b]).toFloat()).toBe(a + b + 0);
+      for (const sum of bothForms([a, b])) expect(sum.toFloat()).toBe(a + b + 0);
     }),
     { numRuns: 5000 },
   );
@@ -50,7 +56,7 @@ test('the sum of two terms equals their floating-point sum', () => {
 test('a mean is the nearest double of the exact quotient', () => {
   fc.assert(
     fc.property(finite, fc.integer({ min: 1, max: 2 ** 31 }), (a, count) => {
-      expect(sumOf([a]).over(count)).toBe(a / count + 0);
+      for (const sum of bothForms([a])) expect(sum.over(count)).toBe(a / count + 0);
     }),
     { numRuns: 5000 },
   );

@@ -1,9 +1,10 @@
 import type { WriteToLog } from '../effect.ts';
 import { Block, blockBytes, logBlockBytes } from '../pages/block.ts';
 import { byteStringAt, copyRange, valueLengthBytes, writeByteString } from '../pages/record.ts';
-import type { ColumnsHash } from '../state/entry-digest.ts';
+import { type ColumnsHash, columnsHash } from '../state/entry-digest.ts';
 import { RowView } from '../values/row-view.ts';
 import type { Column, Lanes } from '../values/value.ts';
+import { Pageable } from './pageable.ts';
 
 // Changes are stored one after another in chunks:
 //   f64 position, op, timestamp, session · u16 shape · u16 key length · key · row before · row after
@@ -13,10 +14,22 @@ const shapeOffset = 32;
 const keyLengthOffset = 34;
 const keyOffset = 36;
 
-/** A block that a chunk has outgrown, linked to the one before it. */
-interface EarlierBlock {
+/** The start of a block, which holds whole changes. */
+export interface FilledBlock {
   readonly block: Block;
   readonly length: number;
+}
+
+/** Consecutive changes that are read together. Where a block ends follows from the sizes of its chunk's changes. */
+export interface ChangeBlock {
+  readonly content: Pageable<FilledBlock>;
+  readonly count: number;
+  readonly lastPosition: number;
+}
+
+/** A block that a chunk has outgrown, linked to the one before it. */
+interface EarlierBlock {
+  readonly block: ChangeBlock;
   readonly earlier: EarlierBlock | null;
 }
 
@@ -39,14 +52,32 @@ export interface RowChange {
   readonly afterHash: Lanes;
 }
 
-/** Changes that are trimmed together. Only the open chunk of a draft's own log changes. */
+/** Changes that are trimmed together. Trimming needs none of a stored chunk's blocks. */
+export interface FullChunk {
+  /** Its height in a `ChunkTree`. */
+  readonly height: 0;
+  readonly firstTimestamp: number;
+  readonly lastPosition: number;
+  /** The link of its last change. */
+  readonly link: Lanes;
+  readonly lastTimestamp: number;
+  readonly version1Bytes: number;
+  readonly version2Bytes: number;
+  readonly shapes: readonly { readonly table: string; readonly columns: Pageable<readonly Column[]> }[];
+  readonly blocks: readonly ChangeBlock[];
+  /** The result of `channelsOf`, once it is known. */
+  channels: readonly number[] | null;
+}
+
+/** The chunk that takes new changes. Only that of a draft's own log changes. */
 export interface ChangeChunk {
   earlier: EarlierBlock | null;
   block: Block;
   /** The bytes written to the block by any state. States share a block while each appends after the last. */
   written: { length: number };
-  /** The bytes of the block that belong to this chunk. */
+  /** The bytes of the block that belong to this chunk, and the number of changes in them. */
   length: number;
+  count: number;
   shapes: readonly Shape[];
   firstTimestamp: number;
   /** The newest change's shape, position and timestamp; -1, 0 and 0 in an empty chunk. */
@@ -63,6 +94,7 @@ export const emptyChunk = (sizeBytes: number): ChangeChunk => ({
   block: new Block(sizeBytes),
   written: { length: 0 },
   length: 0,
+  count: 0,
   shapes: [],
   firstTimestamp: 0,
   lastShape: -1,
@@ -77,6 +109,7 @@ export const copyChunk = (chunk: ChangeChunk): ChangeChunk => ({
   block: chunk.block,
   written: chunk.written,
   length: chunk.length,
+  count: chunk.count,
   shapes: chunk.shapes,
   firstTimestamp: chunk.firstTimestamp,
   lastShape: chunk.lastShape,
@@ -85,6 +118,60 @@ export const copyChunk = (chunk: ChangeChunk): ChangeChunk => ({
   version1Bytes: chunk.version1Bytes,
   version2Bytes: chunk.version2Bytes,
 });
+
+const lastBlock = ({ block, length, count, lastPosition }: ChangeChunk): ChangeBlock => ({
+  content: Pageable.of({ block, length }),
+  count,
+  lastPosition,
+});
+
+/** The changes that a chunk has so far, which must be at least one. `link` is that of the last. */
+export function sealChunk(chunk: ChangeChunk, link: Lanes): FullChunk {
+  const blocks = [lastBlock(chunk)];
+  for (let each = chunk.earlier; each !== null; each = each.earlier) blocks.push(each.block);
+  return {
+    height: 0,
+    firstTimestamp: chunk.firstTimestamp,
+    lastPosition: chunk.lastPosition,
+    link,
+    lastTimestamp: chunk.lastTimestamp,
+    version1Bytes: chunk.version1Bytes,
+    version2Bytes: chunk.version2Bytes,
+    shapes: chunk.shapes.map(({ table, columns }) => ({ table, columns: Pageable.of(columns) })),
+    blocks: blocks.reverse(),
+    channels: null,
+  };
+}
+
+export const shapeOf = (table: string, columns: readonly Column[]): Shape => ({
+  table,
+  columns,
+  hash: columnsHash(columns),
+});
+
+export const shapesOf = ({ shapes }: FullChunk): readonly Shape[] =>
+  shapes.map(({ table, columns }) => shapeOf(table, columns.get()));
+
+/** The inverse of `sealChunk`. It reads only the last block. */
+export function reopenChunk(sealed: FullChunk): ChangeChunk {
+  const { content, count } = sealed.blocks.at(-1) as ChangeBlock;
+  const { block, length } = content.get();
+  let earlier: EarlierBlock | null = null;
+  for (const each of sealed.blocks.slice(0, -1)) earlier = { block: each, earlier };
+  let lastShape = -1;
+  for (let at = 0; at < length; at = changeEnd(block.data, at)) lastShape = shapeAt(block.data, at);
+  // Other states may have appended to the block, so the next change must copy it.
+  return copyChunk({
+    ...sealed,
+    earlier,
+    block,
+    written: { length: -1 },
+    length,
+    count,
+    shapes: shapesOf(sealed),
+    lastShape,
+  });
+}
 
 /** Moves the chunk's changes to a block of its own. */
 function resizeChunk(chunk: ChangeChunk, sizeBytes: number): void {
@@ -106,8 +193,9 @@ function reserve(chunk: ChangeChunk, bytes: number): void {
   const sizeBytes = chunk.block.bytes.length;
   if (length > 0 && length + bytes > logBlockBytes) {
     fitChunk(chunk);
-    chunk.earlier = { block: chunk.block, length, earlier: chunk.earlier };
+    chunk.earlier = { block: lastBlock(chunk), earlier: chunk.earlier };
     chunk.length = 0;
+    chunk.count = 0;
     // The next changes will probably be as large.
     resizeChunk(chunk, bytes > logBlockBytes ? bytes : blockBytes(logBlockBytes - (logBlockBytes % bytes)));
   } else if (length + bytes > sizeBytes) {
@@ -144,6 +232,7 @@ export function writeChange(
   data.setUint16(at + keyLengthOffset, key.length);
   writeRow(data, writeRow(data, writeByteString(data, at + keyOffset, key), before), after);
   chunk.length = end;
+  chunk.count += 1;
   chunk.written.length = end;
   chunk.lastShape = shape;
   chunk.lastPosition = origin.position;
@@ -162,29 +251,27 @@ export const keyEnd = (data: DataView, at: number): number => at + keyOffset + d
 export const rowEnd = (data: DataView, at: number): number => at + valueLengthBytes + data.getUint32(at);
 export const changeEnd = (data: DataView, at: number): number => rowEnd(data, rowEnd(data, keyEnd(data, at)));
 
-/** The chunk's blocks with the bytes that it has in each, oldest first. */
-export function blocksOf(chunk: ChangeChunk): readonly Pick<EarlierBlock, 'block' | 'length'>[] {
-  const blocks: EarlierBlock[] = [];
-  for (let each: EarlierBlock | null = chunk; each !== null; each = each.earlier) blocks.push(each);
-  return blocks.reverse();
-}
-
-/** The chunk's changes above a position, oldest first. `only` limits them to these ascending indexes in the chunk. */
-export function changesIn(tenantId: number, chunk: ChangeChunk, position = -1, only?: Uint32Array): ChangeView[] {
+/** A block's changes above a position, oldest first. `only` limits them to these ascending indexes in the block. */
+export function changesIn(
+  tenantId: number,
+  shapes: readonly Shape[],
+  { content }: ChangeBlock,
+  position = -1,
+  only?: readonly number[],
+): ChangeView[] {
   const changes: ChangeView[] = [];
+  const { block, length } = content.get();
+  const { data } = block;
   let [index, next] = [0, 0];
-  for (const { block, length } of blocksOf(chunk)) {
-    const { data } = block;
-    for (let at = 0; at < length; at = changeEnd(data, at)) {
-      if (only !== undefined && only[next] !== index++) continue;
-      next++;
-      if (positionAt(data, at) > position) changes.push(new ChangeView(tenantId, chunk.shapes, block, at));
-    }
+  for (let at = 0; at < length; at = changeEnd(data, at)) {
+    if (only !== undefined && only[next] !== index++) continue;
+    next++;
+    if (positionAt(data, at) > position) changes.push(new ChangeView(tenantId, shapes, block, at));
   }
   return changes;
 }
 
-/** A stored change, which is also the effect that reports it. Its key and rows are read on demand. */
+/** A stored change, which is also the effect that reports it. Its key and rows are read on demand, and stay valid. */
 export class ChangeView implements WriteToLog {
   readonly type = 'WriteToLog';
   readonly position: number;

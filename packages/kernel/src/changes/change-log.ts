@@ -1,40 +1,32 @@
 import { assert } from '@kimberlite/base';
-import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
-import {
-  type Accounting,
-  changeChunkBytes,
-  changeOverheadBytes,
-  chunkOverheadBytes,
-  nameLengthMax,
-} from '../limits.ts';
-import { writeByteString } from '../pages/record.ts';
+import type { Edit } from '../collections/ordered-map.ts';
+import { type Accounting, changeChunkBytes, changeOverheadBytes, chunkOverheadBytes } from '../limits.ts';
 import { logBlockBytes } from '../pages/block.ts';
 import { Digest, isSameHash, zeroDigest } from '../state/digest.ts';
-import { columnsHash, rowSeed } from '../state/entry-digest.ts';
-import { RowRecord } from '../state/row-record.ts';
-import { intKey } from '../values/key.ts';
+import { columnsHash } from '../state/entry-digest.ts';
 import type { Column, Lanes } from '../values/value.ts';
 import {
+  type ChangeBlock,
   type ChangeChunk,
   type ChangeView,
   changesIn,
+  copyChunk,
   emptyChunk,
-  type Origin,
   fitChunk,
+  type FullChunk,
+  type Origin,
+  reopenChunk,
   type RowChange,
+  sealChunk,
   type Shape,
+  shapesOf,
   writeChange,
 } from './change-chunk.ts';
+import { linkChange } from './change-links.ts';
+import { chunksAbove, chunksBackIn, type ChunkTree, treeOf, withChunk } from './chunk-tree.ts';
 import type { TrimmedChannels } from './trimmed-channels.ts';
 
-// A tenant's changes, oldest first, for watches and queries of the past. Their hashes form a chain, so the newest link stands
-// for all of them in the state hash.
-
-/** A chunk that takes no more changes, with the link of its last one. */
-export interface FullChunk {
-  readonly chunk: ChangeChunk;
-  readonly link: Lanes;
-}
+// A tenant's changes, oldest first, for watches and queries of the past.
 
 /** The change log of one tenant. Key: `tenantKey`. */
 export interface ChangeLog {
@@ -49,9 +41,11 @@ export interface ChangeLog {
   floorLink: Lanes;
   /** Null until the log is trimmed under protocol version 3. */
   trimmed: TrimmedChannels | null;
-  /** By `intKey` of their last position. */
-  full: OrderedMap<FullChunk>;
+  full: ChunkTree | null;
+  /** The newest changes, unless `storedOpen` has them. */
   open: ChangeChunk;
+  /** The open chunk of a log that has not changed since a checkpoint. Null in a draft's own log. */
+  storedOpen: ChunkTree | null;
   /** Derived: the sums over all chunks. */
   version1Bytes: number;
   version2Bytes: number;
@@ -60,7 +54,7 @@ export interface ChangeLog {
 }
 
 /** The size of a log or a chunk. */
-export const historyBytes = (of: ChangeLog | ChangeChunk, accounting: Accounting): number =>
+export const historyBytes = (of: ChangeLog | FullChunk, accounting: Accounting): number =>
   accounting === 1 ? of.version1Bytes : of.version2Bytes;
 
 export function emptyChangeLog(tenantId: number, floor: number, edit: Edit | null): ChangeLog {
@@ -73,59 +67,22 @@ export function emptyChangeLog(tenantId: number, floor: number, edit: Edit | nul
     floor,
     floorLink: zeroDigest,
     trimmed: null,
-    full: OrderedMap.empty(),
+    full: null,
     open: emptyChunk(0),
+    storedOpen: null,
     version1Bytes: 0,
     version2Bytes: 0,
     link: new Digest(),
   };
 }
 
-/** What a link hashes: the previous link, four i64, three hashes and the table's name. The last 16 bytes are the hash's slack. */
-const linked = new DataView(new ArrayBuffer(96 + nameLengthMax + 16));
-/** The name that is in `linked`. */
-let linkedTable = '';
+/** A copy of the open chunk that can take changes. */
+export const copyOpenChunk = ({ open, storedOpen }: ChangeLog): ChangeChunk =>
+  storedOpen === null ? copyChunk(open) : reopenChunk(storedOpen.children.get()[0] as FullChunk);
 
-function setLanes(at: number, { a, b, c, d }: Lanes): void {
-  linked.setInt32(at, a);
-  linked.setInt32(at + 4, b);
-  linked.setInt32(at + 8, c);
-  linked.setInt32(at + 12, d);
-}
-
-function setInt64(at: number, value: number): void {
-  linked.setInt32(at, Math.floor(value / 0x1_0000_0000));
-  linked.setInt32(at + 4, value | 0);
-}
-
-/** Advances `link` by one change. */
-function linkChange(link: Digest, origin: Origin, table: string, columns: Lanes, change: RowChange): void {
-  setLanes(0, link);
-  setInt64(16, origin.position);
-  setInt64(24, origin.op);
-  setInt64(32, origin.timestamp);
-  setInt64(40, origin.session);
-  setLanes(48, columns);
-  setLanes(64, change.beforeHash);
-  setLanes(80, change.afterHash);
-  if (table !== linkedTable) writeByteString(linked, 96, table);
-  linkedTable = table;
-  link.hash(zeroDigest, linked, 0, 96 + table.length);
-}
-
-const beforeRecord = new RowRecord();
-const afterRecord = new RowRecord();
-
-/** Advances `link` by a stored change, whose rows are hashed afresh. */
-export function relinkChange(link: Digest, change: ChangeView): void {
-  const { tenantId, table, columns, key, before, after } = change;
-  const seed = rowSeed(tenantId, table);
-  if (before !== null) beforeRecord.copy(seed, key, before);
-  if (after !== null) afterRecord.copy(seed, key, after);
-  const beforeHash = before === null ? zeroDigest : beforeRecord.hash;
-  const afterHash = after === null ? zeroDigest : afterRecord.hash;
-  linkChange(link, change, table, columnsHash(columns), { key, before, after, beforeHash, afterHash });
-}
+/** The open chunk as it is now, as a tree of its own. Null if it is empty. */
+export const openTree = ({ open, storedOpen, link }: ChangeLog): ChunkTree | null =>
+  storedOpen ?? (open.length === 0 ? null : treeOf([sealChunk(open, link.copy())]));
 
 /** Finds or adds a shape. Equal columns may be different objects on different replicas, so their hash decides. */
 function shapeIndex(chunk: ChangeChunk, table: string, columns: readonly Column[]): number {
@@ -150,7 +107,7 @@ export function closeChunk(log: ChangeLog): void {
   const { length } = chunk;
   assert(length > 0, 'a full chunk has changes');
   fitChunk(chunk);
-  log.full = log.full.set(intKey(chunk.lastPosition), { chunk, link: log.link.copy() }, log.edit);
+  log.full = withChunk(log.full, sealChunk(chunk, log.link.copy()));
   // The next chunk will probably be as large. Its unused part is not counted, so a short log starts smaller.
   const expectedBytes = chunk.earlier === null ? length + (length >> 5) : logBlockBytes;
   log.open = emptyChunk(Math.min(expectedBytes, logBlockBytes, Math.floor(log.version2Bytes / 8)));
@@ -168,7 +125,8 @@ export function appendChange(
   const chunk = log.open;
   const { shapes, lastShape } = chunk;
   const index = shapeIndex(chunk, table, columns);
-  const { hash } = chunk.shapes[index] as Shape;
+  const shape = chunk.shapes[index] as Shape;
+  const { hash } = shape;
   const at = writeChange(chunk, origin, index, change);
   const isFirst = lastShape < 0;
   const repeatsColumns = !isFirst && isSameHash((shapes[lastShape] as Shape).hash, hash);
@@ -181,42 +139,51 @@ export function appendChange(
   chunk.version2Bytes += version2Bytes;
   log.version1Bytes += version1Bytes;
   log.version2Bytes += version2Bytes;
-  linkChange(log.link, origin, table, hash, change);
+  linkChange(log.link, origin, shape, change.beforeHash, change.afterHash);
   return at;
 }
 
-/** Yields the retained changes above a position, oldest first. */
-export function* changesOf(log: ChangeLog, position = -1): Generator<ChangeView, undefined> {
-  const { tenantId, full, open } = log;
-  for (const at = full.ascend(intKey(position + 1)); at.key !== undefined; at.next()) {
-    yield* changesIn(tenantId, at.value.chunk, position);
+/** Yields the chunks that end above a position, oldest first. */
+export function* chunksOf(log: ChangeLog, position = -1): Generator<FullChunk, undefined> {
+  yield* chunksAbove(log.full, position);
+  if ((log.storedOpen ?? log.open).lastPosition > position) yield* chunksAbove(openTree(log), position);
+  return undefined;
+}
+
+/** Yields the retained changes above a position, oldest first, without the first `skipped` of them. */
+export function* changesOf(log: ChangeLog, position = -1, skipped = 0): Generator<ChangeView, undefined> {
+  let skips = skipped;
+  let isAllAbove = false;
+  for (const chunk of chunksOf(log, position)) {
+    const shapes = shapesOf(chunk);
+    for (const block of chunk.blocks) {
+      if (block.lastPosition <= position) continue;
+      const changes: ChangeView[] | null =
+        isAllAbove && skips >= block.count ? null : changesIn(log.tenantId, shapes, block, position);
+      if (changes !== null) yield* skips === 0 ? changes : changes.slice(skips);
+      skips = Math.max(0, skips - (changes?.length ?? block.count));
+      isAllAbove = true;
+    }
   }
-  yield* changesIn(tenantId, open, position);
   return undefined;
 }
 
-/** Yields the chunks, oldest first. */
-export function* chunksOf({ full, open }: ChangeLog): Generator<ChangeChunk, undefined> {
-  for (const at = full.ascend(); at.key !== undefined; at.next()) yield at.value.chunk;
-  yield open;
+/** Yields each block, newest first, followed by the changes that `select` takes from it, also newest first. */
+export function* changesBack(
+  log: ChangeLog,
+  select: (tenantId: number, shapes: readonly Shape[], block: ChangeBlock) => ChangeView[] = changesIn,
+): Generator<ChangeBlock | ChangeView, undefined> {
+  for (const tree of [openTree(log), log.full]) {
+    for (const chunk of chunksBackIn(tree)) {
+      const shapes = shapesOf(chunk);
+      for (const block of [...chunk.blocks].reverse()) {
+        yield block;
+        yield* select(log.tenantId, shapes, block).reverse();
+      }
+    }
+  }
   return undefined;
 }
 
-/** Yields the chunks, newest first. */
-export function* chunksBack({ full, open }: ChangeLog): Generator<ChangeChunk, undefined> {
-  yield open;
-  for (const at = full.descend(); at.key !== undefined; at.next()) yield at.value.chunk;
-  return undefined;
-}
-
-/** Yields the retained changes, newest first. */
-export function* changesBack(log: ChangeLog): Generator<ChangeView, undefined> {
-  for (const chunk of chunksBack(log)) yield* changesIn(log.tenantId, chunk).reverse();
-  return undefined;
-}
-
-/** The timestamp of the oldest retained change, if there is one. */
-export function oldestChangeUs({ full, open }: ChangeLog): number | undefined {
-  const chunk = full.size === 0 ? open : full.ascend().value.chunk;
-  return chunk.length === 0 ? undefined : chunk.firstTimestamp;
-}
+/** The timestamp of the oldest retained change, if there is one. It reads no segment. */
+export const oldestChangeUs = (log: ChangeLog): number | undefined => (log.full ?? openTree(log))?.firstTimestamp;

@@ -149,9 +149,10 @@ export function sliceChanges(state: KernelState, tenantId: number, from: ChangeP
   if ('type' in place) return place;
   const log = state.changes.get(tenantKey(tenantId));
   let bytes = 0;
-  let skipped = 0;
+  // The last change that was taken is read again, for its position.
+  let skipped = Math.max(0, from.taken - 1);
   let last = 0;
-  for (const change of log === undefined ? [] : changesOf(log, from.through)) {
+  for (const change of log === undefined ? [] : changesOf(log, from.through, skipped)) {
     if (skipped < from.taken) {
       skipped += 1;
       last = change.position;

@@ -9,8 +9,9 @@ import { isInternalTable } from '../state/internal-tables.ts';
 import { copyChangeLog } from '../state/mutable-copies.ts';
 import { effectiveBudgetBytes, type TableState } from '../state/state.ts';
 import { tenantKey } from '../values/key.ts';
-import { type ChangeChunk, ChangeView, type RowChange } from './change-chunk.ts';
+import { ChangeView, type FullChunk, type RowChange } from './change-chunk.ts';
 import { appendChange, type ChangeLog, closeChunk, emptyChangeLog, historyBytes, startsChunk } from './change-log.ts';
+import { chunksAbove, treeAbove } from './chunk-tree.ts';
 import { examinedChunksMax, needsExamining, withTrimmed } from './trimmed-channels.ts';
 
 // How commands add to the change logs and trim them.
@@ -31,8 +32,6 @@ function ownLog(draft: Draft, tenantId: number): ChangeLog {
       ? last
       : findOwnLog(draft, tenantId);
   draft.lastLog = own;
-  // Otherwise the previous state's undo record would keep every chunk that a bulky op adds and trims.
-  if (draft.edit.copiesPages) own.full = own.full.apart(draft.edit);
   return own;
 }
 
@@ -90,26 +89,22 @@ export function storeChange(
 }
 
 /** Removes the oldest full chunks for as long as `isExcess` holds. */
-function trim(draft: Draft, log: ChangeLog, isExcess: (chunk: ChangeChunk) => boolean): void {
+function trim(draft: Draft, log: ChangeLog, isExcess: (chunk: FullChunk) => boolean): void {
   const chunksMax = draft.accounting === 1 ? Number.POSITIVE_INFINITY : trimmedChunksMax;
   const { floor } = log;
-  const chunks: ChangeChunk[] = [];
-  while (chunks.length < chunksMax && log.full.size > 0) {
-    const {
-      key = '',
-      value: { chunk, link },
-    } = log.full.ascend();
-    if (!isExcess(chunk)) break;
+  const chunks: FullChunk[] = [];
+  for (const chunk of chunksAbove(log.full, -1)) {
+    if (chunks.length === chunksMax || !isExcess(chunk)) break;
     if (chunks.length === 0) digestLog(draft, log, 'subtract');
     chunks.push(chunk);
-    log.full = log.full.delete(key, draft.edit);
     log.floor = chunk.lastPosition;
-    log.floorLink = link;
+    log.floorLink = chunk.link;
     log.version1Bytes -= chunk.version1Bytes;
     log.version2Bytes -= chunk.version2Bytes;
     draft.changeBytes -= historyBytes(chunk, draft.accounting);
   }
   if (chunks.length === 0) return;
+  log.full = treeAbove(log.full, log.floor);
   if (isInForce('trimmed-channels', draft.version)) log.trimmed = withTrimmed(log.trimmed, floor, chunks);
   digestLog(draft, log, 'add');
   assert(log.version1Bytes >= log.open.version1Bytes, 'a log has at least its open chunk');
@@ -150,7 +145,7 @@ function applyRetention(draft: Draft, log: ChangeLog): void {
 export function releaseHistory(draft: Draft, tenantId: number, bytes: number): void {
   const log = ownLog(draft, tenantId);
   const bytesMax = draft.changeBytes - bytes;
-  if (log.full.size === 0) closeChunk(log);
+  if (log.full === null) closeChunk(log);
   trim(draft, log, () => draft.changeBytes > bytesMax);
 }
 

@@ -1,7 +1,10 @@
 import { isNatural } from '@kimberlite/base';
 import type { Plain } from '../codec/packed.ts';
+import type { Block } from '../pages/block.ts';
+import { valueLengthBytes } from '../pages/record.ts';
 import { messagesTable } from '../state/internal-tables.ts';
-import { type ChangeChunk, type ChangeView, changesIn } from './change-chunk.ts';
+import { RowView } from '../values/row-view.ts';
+import { changeEnd, type FullChunk, keyEnd, positionAt, rowEnd, shapeAt } from './change-chunk.ts';
 
 // From protocol version 3, a change log records how far trimming has reached into each table, topic and inbox. A reader that
 // resumes below the log's floor can then continue if none of the trimmed changes was meant for it.
@@ -32,46 +35,67 @@ export function channelOf(kind: 'table' | 'topic' | 'inbox', name: string): Chan
 /** The channel of a watch of all tables. No table has the empty name. */
 export const anyTable: Channel = channelOf('table', '');
 
-function channelOfMessage({ after }: ChangeView): Channel {
+function channelOfMessage(block: Block, at: number): Channel {
+  const afterAt = rowEnd(block.data, keyEnd(block.data, at));
+  const after = block.data.getInt32(afterAt) === 0 ? null : new RowView(block, afterAt + valueLengthBytes, 0);
   const topic = after?.cell(0);
   return typeof topic === 'string' ? channelOf('topic', topic) : channelOf('inbox', String(after?.cell(1)));
 }
 
 /** Whether the chunk's channels are known only from its changes. */
-export const needsExamining = ({ shapes }: ChangeChunk): boolean =>
+export const needsExamining = ({ shapes }: FullChunk): boolean =>
   shapes.length > 1 || shapes[0]?.table === messagesTable;
+
+function note(positions: Map<Channel, number>, channel: Channel, position: number): void {
+  positions.delete(channel);
+  positions.set(channel, position);
+}
+
+function noteTable(positions: Map<Channel, number>, table: string, position: number): void {
+  note(positions, channelOf('table', table), position);
+  note(positions, anyTable, position);
+}
+
+/** Each channel of the chunk followed by its last position, in the order in which trimming notes them. */
+export function channelsOf(chunk: FullChunk): readonly number[] {
+  if (chunk.channels !== null) return chunk.channels;
+  const positions = new Map<Channel, number>();
+  const tables = new Map<string, number>();
+  for (const { content } of chunk.blocks) {
+    const { block, length } = content.get();
+    const { data } = block;
+    for (let at = 0; at < length; at = changeEnd(data, at)) {
+      const table = chunk.shapes[shapeAt(data, at)]?.table as string;
+      if (table === messagesTable) note(positions, channelOfMessage(block, at), positionAt(data, at));
+      else tables.set(table, positionAt(data, at));
+    }
+  }
+  for (const [table, position] of [...tables].sort((a, b) => a[1] - b[1])) noteTable(positions, table, position);
+  const channels: number[] = [];
+  for (const [channel, position] of positions) channels.push(channel, position);
+  chunk.channels = channels;
+  return channels;
+}
 
 /** Adds the chunks that one trim removes, oldest first. `floor` is the log's floor before that trim. */
 export function withTrimmed(
   before: TrimmedChannels | null,
   floor: number,
-  chunks: readonly ChangeChunk[],
+  chunks: readonly FullChunk[],
 ): TrimmedChannels {
   let others = before?.others ?? floor;
   const positions = new Map(before?.positions);
-  const note = (channel: Channel, position: number): void => {
-    positions.delete(channel);
-    positions.set(channel, position);
-  };
-  const noteTable = (table: string, position: number): void => {
-    note(channelOf('table', table), position);
-    note(anyTable, position);
-  };
   let examined = 0;
   for (const chunk of chunks) {
     if (!needsExamining(chunk) || examined++ >= examinedChunksMax) {
       for (const { table } of chunk.shapes) {
         if (table === messagesTable) others = chunk.lastPosition;
-        else noteTable(table, chunk.lastPosition);
+        else noteTable(positions, table, chunk.lastPosition);
       }
       continue;
     }
-    const tables = new Map<string, number>();
-    for (const change of changesIn(0, chunk)) {
-      if (change.table === messagesTable) note(channelOfMessage(change), change.position);
-      else tables.set(change.table, change.position);
-    }
-    for (const [table, position] of [...tables].sort((a, b) => a[1] - b[1])) noteTable(table, position);
+    const channels = channelsOf(chunk);
+    for (let i = 0; i < channels.length; i += 2) note(positions, channels[i] as Channel, channels[i + 1] as number);
   }
   for (const [channel, position] of positions) {
     if (positions.size <= channelsMax && position > others) break;
@@ -84,12 +108,6 @@ export function withTrimmed(
 /** The position above which a channel has lost no change. */
 export const trimmedThrough = ({ others, positions }: TrimmedChannels, channel: Channel): number =>
   Math.max(others, positions.get(channel) ?? 0);
-
-export function trimmedPlain({ others, positions }: TrimmedChannels): Plain {
-  const plain = [others];
-  for (const [channel, position] of positions) plain.push(channel, position);
-  return plain;
-}
 
 /** The inverse of `trimmedPlain` for a log with this floor. Undefined if the value is malformed. */
 export function readTrimmed(value: Plain, floor: number): TrimmedChannels | undefined {

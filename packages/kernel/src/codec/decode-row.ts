@@ -10,7 +10,7 @@ import { moveExpiry } from '../state/expiry.ts';
 import { rowKey } from '../derived/index-entry.ts';
 import { tenantKey } from '../values/key.ts';
 import type { PackedReader } from './packed.ts';
-import { changeGroup } from '../derived/projection.ts';
+import { changeGroup, groupGrowth } from '../derived/projection.ts';
 import type { Cell, Column } from '../values/value.ts';
 import type { IndexState, TableState } from '../state/state.ts';
 import { type PartialState, type CurrentTable, malformed } from './partial-state.ts';
@@ -114,6 +114,8 @@ export function readRow(into: PartialState, reader: PackedReader): string | unde
   }
   for (const projection of projections) {
     if (!includes(projection, own, version)) continue;
+    if (typeof groupGrowth(projection, table, row) !== 'number')
+      return `is too large for projection "${projection.name}"`;
     const before = projection.groupBytes;
     changeGroup(projection, table, row, 1, into.edit);
     bytes += projection.groupBytes - before;

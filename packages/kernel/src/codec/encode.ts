@@ -1,9 +1,9 @@
 import { assert } from '@kimberlite/base';
-import { blocksOf, type ChangeChunk, changeEnd, ChangeView } from '../changes/change-chunk.ts';
+import { changeEnd, type Shape, shapesOf } from '../changes/change-chunk.ts';
 import { changeKeyBytes, ChangeWriter } from '../changes/change-codec.ts';
-import { type ChangeLog, chunksOf, relinkChange } from '../changes/change-log.ts';
+import { Relinker } from '../changes/change-links.ts';
+import { type ChangeLog, chunksOf } from '../changes/change-log.ts';
 import { catchUpRecordsMin, chunkBytes, recordBytesMax, tablesPerChunkMax } from '../limits.ts';
-import type { Block } from '../pages/block.ts';
 import type { ByteMap } from '../pages/byte-map.ts';
 import { keyAt, keyLengthAt, keyOffset, type Memory, valueEnd } from '../pages/record.ts';
 import { Digest } from '../state/digest.ts';
@@ -34,7 +34,7 @@ import { PackedWriter, type Plain, tags } from './packed.ts';
 
 /** Takes the record at `at`. Like every method of a visitor, it returns true to pause. */
 type VisitRecord = (memory: Memory, at: number) => boolean;
-type VisitChange = (chunk: ChangeChunk, block: Block, at: number) => boolean;
+type VisitChange = (shapes: readonly Shape[], data: DataView, at: number) => boolean;
 
 /** Receives the entries of a state in the order of the encoding. */
 interface EntryVisitor {
@@ -70,8 +70,10 @@ function* visitRecords(map: ByteMap<unknown>, take: VisitRecord): Generator<unde
 
 function* visitChanges(log: ChangeLog, take: VisitChange): Generator<undefined, undefined> {
   for (const chunk of chunksOf(log)) {
-    for (const { block, length } of blocksOf(chunk)) {
-      for (let at = 0; at < length; at = changeEnd(block.data, at)) if (take(chunk, block, at)) yield;
+    const shapes = shapesOf(chunk);
+    for (const { content } of chunk.blocks) {
+      const { block, length } = content.get();
+      for (let at = 0; at < length; at = changeEnd(block.data, at)) if (take(shapes, block.data, at)) yield;
     }
   }
   return undefined;
@@ -151,7 +153,7 @@ class Encoder implements EntryVisitor {
     const { chunk } = this;
     const writer = new ChangeWriter();
     const logKey = tenantKey(tenantId);
-    return ({ shapes }, { data }, at) => {
+    return (shapes, data, at) => {
       this.start = chunk.length;
       chunk.u8(part.changes);
       chunk.u32(logKey.length + changeKeyBytes);
@@ -237,13 +239,13 @@ export function recomputeStateHash(state: KernelState): string {
       return add(one);
     },
     changes: ({ tenantId, floorLink }) => {
-      const link = new Digest();
-      link.add(floorLink);
+      const relinker = new Relinker(tenantId, floorLink);
+      const { link } = relinker;
       add(link);
       // The newest link of the hash chain covers all earlier changes.
-      return ({ shapes }, block, at) => {
+      return (shapes, data, at) => {
         sum.subtract(link);
-        relinkChange(link, new ChangeView(tenantId, shapes, block, at));
+        relinker.change(shapes, data, at);
         return add(link);
       };
     },

@@ -15,7 +15,8 @@ import type { KernelError } from '../error.ts';
 import { foldingToStore } from '../values/case-folding.ts';
 import { namedKey } from '../values/key.ts';
 import { projectionsPerTableMax } from '../limits.ts';
-import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
+import type { Edit } from '../collections/ordered-map.ts';
+import { GroupRows } from '../derived/group-rows.ts';
 import { changeGroup, groupGrowth, makeProjection, type ProjectionState } from '../derived/projection.ts';
 import { type Plain, Prepacked } from '../codec/packed.ts';
 import { withPinnedPaths } from '../query/json-path.ts';
@@ -100,7 +101,7 @@ export function continueProjection(draft: Draft, found: ProjectionState, rowsMax
     digest: (out) => usedBytes(out, projection),
     take: (_, row) => takeRow(projection, table, row, draft.edit),
     empty: () => {
-      projection.view.rows = OrderedMap.empty();
+      projection.view.rows = new GroupRows(projection.grouping, projection.created);
       projection.groupBytes = 0;
     },
   });

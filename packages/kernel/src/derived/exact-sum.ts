@@ -89,6 +89,35 @@ export class ExactSum {
     this.kept = parts;
   }
 
+  /** The inverse of `cells`. */
+  static fromCells(first: number | string, second: number): ExactSum {
+    if (typeof first === 'string') return new ExactSum({ units: BigInt(first), exponent: second });
+    const sum = new ExactSum();
+    sum.high = first;
+    sum.low = second;
+    return sum;
+  }
+
+  /**
+   * The sum in canonical form: the nearest double and the rest, if that is a double too. Otherwise its units as text, and their
+   * exponent.
+   */
+  cells(): readonly [number | string, number] {
+    const near = this.high + this.low;
+    const lost = lostIn(near, this.high, this.low);
+    if (this.kept.units === 0n && Number.isFinite(lost)) return [near, lost];
+    const parts = this.parts();
+    const rest = new ExactSum(parts);
+    const high = rest.toFloat();
+    if (Number.isFinite(high)) {
+      rest.subtract(high);
+      const low = rest.toFloat();
+      rest.subtract(low);
+      if (rest.parts().units === 0n) return [high, low];
+    }
+    return [String(parts.units), parts.exponent];
+  }
+
   copy(): ExactSum {
     return new ExactSum(this.parts());
   }
@@ -117,8 +146,13 @@ export class ExactSum {
     return join(join(this.kept, partsOf(this.high)), partsOf(this.low));
   }
 
+  private get isDouble(): boolean {
+    return this.low === 0 && this.kept.units === 0n;
+  }
+
   /** The sum of ints, exact. */
   toInt(): bigint {
+    if (this.isDouble) return BigInt(this.high);
     const { units, exponent } = this.parts();
     assert(exponent === 0, 'a sum of integers is an integer');
     return units;
@@ -126,12 +160,15 @@ export class ExactSum {
 
   /** The sum as the nearest double; infinite where it lies beyond the largest one. */
   toFloat(): number {
-    return this.over(1);
+    const near = this.high + this.low;
+    return this.kept.units === 0n && Number.isFinite(near) ? near + 0 : this.over(1);
   }
 
   /** The sum divided by `count` (at least 1), as the nearest double. */
   over(count: number): number {
     assert(Number.isSafeInteger(count) && count > 0, 'a mean has a positive count');
+    // Adding zero turns -0 into 0.
+    if (this.isDouble) return this.high / count + 0;
     const { units, exponent } = this.parts();
     if (units === 0n) return 0;
     const size = nearest(units < 0n ? -units : units, BigInt(count) << BigInt(-exponent));

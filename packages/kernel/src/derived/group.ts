@@ -1,81 +1,106 @@
 import { assert } from '@kimberlite/base';
+import { cellEnd, PackedWriter } from '../codec/packed.ts';
+import type { Edit } from '../collections/ordered-map.ts';
+import { groupOverheadBytes, valuesOverheadBytes } from '../limits.ts';
+import type { ByteMap } from '../pages/byte-map.ts';
+import { type Memory, valueAt, valueEnd } from '../pages/record.ts';
+import { columnRules } from '../values/column-rules.ts';
+import { keyPart } from '../values/key.ts';
+import { readCell } from '../values/row-view.ts';
+import { isInt64, normalInt } from '../values/text-forms.ts';
+import type { Cell } from '../values/value.ts';
 import type { Fold, Grouping } from './aggregate.ts';
 import { DecimalSum } from './decimal-sum.ts';
 import { ExactSum } from './exact-sum.ts';
-import { keyPart } from '../values/key.ts';
-import { groupOverheadBytes, distinctValueOverheadBytes, valuesOverheadBytes } from '../limits.ts';
-import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
-import { isInt64, normalInt } from '../values/text-forms.ts';
-import type { Cell, StoredRow } from '../values/value.ts';
-import { columnRules } from '../values/column-rules.ts';
 
-// A group of rows and its aggregates. Results depend only on the group's current rows, not on the order of writes, so a
-// replica that applied every write agrees with one that loaded a checkpoint.
+// A group is stored as packed cells: its number of rows, three cells for each aggregate, then the values that its rows share.
+// An aggregate's first cell counts its non-null values. The other two are null unless they hold:
+//   sum, avg: the exact sum, as `ExactSum.cells` or as a decimal · min, max: the result · countDistinct: the result
+// The cells depend only on the group's current rows, not on the order of writes, so they are equal on all replicas.
 
-type Given = Exclude<Cell, null>;
+const cellsPerFold = 3;
 
-/** Equal values and how many rows have them. */
-interface Counted {
-  readonly cell: Given;
-  readonly count: number;
+/** The place of an aggregate's first cell. */
+export const foldAt = (index: number): number => 1 + cellsPerFold * index;
+
+/** Records whose values are packed cells. Each read returns a new list. */
+export type CellMap = ByteMap<Cell[]>;
+
+export function readCells(memory: Memory, at: number): Cell[] {
+  const { data } = memory;
+  const cells: Cell[] = [];
+  const end = valueEnd(data, at);
+  for (let from = valueAt(data, at); from < end; from = cellEnd(data, from)) cells.push(readCell(memory, from));
+  return cells;
 }
 
-const emptySum = ({ type }: Fold): ExactSum | DecimalSum => (type === 'decimal' ? new DecimalSum() : new ExactSum());
+const record = new PackedWriter();
 
-/** Aggregates the non-null values of one column. The minimum and maximum must stay correct when a value is removed. */
-class Values {
-  private readonly fold: Fold;
-  private readonly edit: Edit | null;
-  private count: number;
-  private readonly sum: ExactSum | DecimalSum | undefined;
-  private ordered: OrderedMap<Counted>;
+export function putCells(map: CellMap, key: string, cells: readonly Cell[], edit: Edit): CellMap {
+  record.reset().u16(key.length);
+  record.codeUnits(key);
+  const value = record.beginLength();
+  for (const cell of cells) record.cell(cell);
+  record.endLength(value);
+  return map.put(key, record.data, 0, edit);
+}
 
-  constructor(fold: Fold, edit: Edit | null, from?: Values) {
-    this.fold = fold;
-    this.edit = edit;
-    this.count = from?.count ?? 0;
-    this.sum = fold.kind === 'sum' || fold.kind === 'avg' ? (from?.sum?.copy() ?? emptySum(fold)) : undefined;
-    this.ordered = from?.ordered ?? OrderedMap.empty();
-  }
+/** The empty group that this row belongs to. */
+export function emptyGroup({ folds, by }: Grouping, row: readonly Cell[]): Cell[] {
+  const group: Cell[] = [0];
+  for (let i = 0; i < folds.length; i++) group.push(0, null, null);
+  for (const place of by) group.push(row[place] as Cell);
+  return group;
+}
 
-  /** Adds or removes one occurrence of a value. Returns the change in bytes. */
-  change(cell: Given, by: 1 | -1): number {
-    this.count += by;
-    if (this.fold.kind === 'count') return 0;
-    if (this.sum instanceof DecimalSum) {
-      this.sum.add(cell as string, by);
-      return 0;
-    }
-    if (this.sum !== undefined) {
+/** Whether the aggregate needs each distinct value, to stay correct when one is removed. */
+export const keepsValues = ({ kind }: Fold): boolean => kind === 'min' || kind === 'max' || kind === 'countDistinct';
+
+const decimalSumAt = (group: readonly Cell[], at: number): DecimalSum =>
+  new DecimalSum().add((group[at + 1] as string | null) ?? '0');
+
+const exactSumAt = (group: readonly Cell[], at: number): ExactSum =>
+  ExactSum.fromCells((group[at + 1] ?? 0) as number | string, (group[at + 2] ?? 0) as number);
+
+/** Adds a row to the group's counts and sums, or removes it. The caller updates the results of aggregates that keep values. */
+export function changeTotals({ folds }: Grouping, group: Cell[], row: readonly Cell[], by: 1 | -1): void {
+  group[0] = (group[0] as number) + by;
+  for (let i = 0; i < folds.length; i++) {
+    const { kind, place, type } = folds[i] as Fold;
+    const cell = place < 0 ? null : (row[place] as Cell);
+    if (cell === null) continue;
+    const at = foldAt(i);
+    group[at] = (group[at] as number) + by;
+    if (group[at] === 0) group.fill(null, at + 1, at + cellsPerFold);
+    else if (kind !== 'sum' && kind !== 'avg') continue;
+    else if (type === 'decimal')
+      group[at + 1] = decimalSumAt(group, at)
+        .add(cell as string, by)
+        .total();
+    else {
       assert(typeof cell === 'number' || typeof cell === 'bigint', 'only numbers are added up');
-      this.sum.add(by === 1 ? cell : -cell);
-      return 0;
+      const sum = exactSumAt(group, at);
+      sum.add(by === 1 ? cell : -cell);
+      [group[at + 1], group[at + 2]] = sum.cells();
     }
-    const key = keyPart(this.fold.type, false, cell);
-    const before = this.ordered.get(key)?.count ?? 0;
-    const count = before + by;
-    assert(count >= 0, 'only what was added is taken away');
-    this.ordered =
-      count === 0 ? this.ordered.delete(key, this.edit) : this.ordered.set(key, { cell, count }, this.edit);
-    return before === 0 || count === 0 ? by * (key.length + distinctValueOverheadBytes) : 0;
-  }
-
-  result(): Cell {
-    if (this.fold.kind === 'count') return this.count;
-    if (this.fold.kind === 'countDistinct') return this.ordered.size;
-    if (this.count === 0) return null;
-    if (this.sum instanceof DecimalSum) return this.fold.kind === 'avg' ? this.sum.over(this.count) : this.sum.total();
-    if (this.sum !== undefined) return sumOrMean(this.sum, this.fold, this.count);
-    return (this.fold.kind === 'min' ? this.ordered.ascend() : this.ordered.descend()).value.cell;
-  }
-
-  /** Bytes that one more row with this value would add. */
-  growth(cell: Given): number {
-    if (this.sum !== undefined || this.fold.kind === 'count') return 0;
-    const key = keyPart(this.fold.type, false, cell);
-    return this.ordered.has(key) ? 0 : key.length + distinctValueOverheadBytes;
   }
 }
+
+function resultOf(fold: Fold, group: readonly Cell[], at: number): Cell {
+  const { kind, place, type } = fold;
+  const count = group[place < 0 ? 0 : at] as number;
+  if (kind === 'count') return count;
+  if (count === 0) return kind === 'countDistinct' ? 0 : null;
+  if (keepsValues(fold)) return group[at + 1] as Cell;
+  if (type === 'decimal') return kind === 'avg' ? decimalSumAt(group, at).over(count) : (group[at + 1] as Cell);
+  return sumOrMean(exactSumAt(group, at), fold, count);
+}
+
+/** The group as a row: the values that its rows share, then the aggregates. */
+export const shownCells = ({ folds }: Grouping, group: readonly Cell[]): readonly Cell[] => [
+  ...group.slice(foldAt(folds.length)),
+  ...folds.map((fold, i) => resultOf(fold, group, foldAt(i))),
+];
 
 /** Null if the result overflows its type. */
 export function sumOrMean(sum: ExactSum, { kind, type }: Fold, count: number): Cell {
@@ -87,71 +112,6 @@ export function sumOrMean(sum: ExactSum, { kind, type }: Fold, count: number): C
   return Number.isFinite(rounded) ? rounded : null;
 }
 
-/** The rows with equal values in the `by` columns. It reads as one row: those values, then the aggregates. */
-export class Group implements StoredRow {
-  readonly edit: Edit | null;
-  /** The version of the group's source. It cannot be a member row's version, because that row may be removed. */
-  readonly version: number;
-  /** The number of rows. */
-  size: number;
-  private readonly grouping: Grouping;
-  private readonly common: readonly Cell[];
-  private readonly values: readonly Values[];
-  private shown: readonly Cell[] | null = null;
-
-  private constructor(grouping: Grouping, common: readonly Cell[], version: number, edit: Edit | null, from?: Group) {
-    this.edit = edit;
-    this.version = version;
-    this.size = from?.size ?? 0;
-    this.grouping = grouping;
-    this.common = common;
-    this.values = grouping.folds.map((fold, i) => new Values(fold, edit, from?.values[i]));
-  }
-
-  /** Creates the empty group that this row belongs to. */
-  static around(grouping: Grouping, row: readonly Cell[], version: number, edit: Edit | null): Group {
-    const common = grouping.by.map((place) => row[place] as Cell);
-    return new Group(grouping, common, version, edit);
-  }
-
-  /** The group, or a copy of it, that `edit` may change. */
-  own(edit: Edit): Group {
-    return this.edit === edit ? this : new Group(this.grouping, this.common, this.version, edit, this);
-  }
-
-  /** Adds or removes a row with these cells. Returns the change in bytes. */
-  change(row: readonly Cell[], by: 1 | -1): number {
-    this.size += by;
-    this.shown = null;
-    let bytes = 0;
-    for (const [i, { place }] of this.grouping.folds.entries()) {
-      const cell = place < 0 ? null : (row[place] as Cell);
-      if (cell !== null) bytes += (this.values[i] as Values).change(cell, by);
-    }
-    return bytes;
-  }
-
-  /** Bytes that one more row would add. */
-  growth(row: readonly Cell[]): number {
-    let bytes = 0;
-    for (const [i, { place }] of this.grouping.folds.entries()) {
-      const cell = place < 0 ? null : (row[place] as Cell);
-      if (cell !== null) bytes += (this.values[i] as Values).growth(cell);
-    }
-    return bytes;
-  }
-
-  /** Computed on demand, because most groups change many times between reads. */
-  get cells(): readonly Cell[] {
-    const { grouping, values, common, size } = this;
-    this.shown ??= [
-      ...common,
-      ...grouping.folds.map(({ place }, i) => (place < 0 ? size : (values[i] as Values).result())),
-    ];
-    return this.shown;
-  }
-}
-
 /** Bytes that a group counts for, without the values kept for `min` and `max`. */
 export const emptyGroupBytes = (grouping: Grouping, key: string): number =>
   key.length + groupOverheadBytes + grouping.folds.length * valuesOverheadBytes;
@@ -159,10 +119,10 @@ export const emptyGroupBytes = (grouping: Grouping, key: string): number =>
 /** Length of the longest key that the row would add to its group. The usual key limit applies to it. */
 export function longestKey({ folds }: Grouping, row: readonly Cell[]): number {
   let longest = 0;
-  for (const { kind, place, type } of folds) {
-    const cell = kind === 'min' || kind === 'max' || kind === 'countDistinct' ? (row[place] as Cell) : null;
+  for (const fold of folds) {
+    const cell = keepsValues(fold) ? (row[fold.place] as Cell) : null;
     if (typeof cell === 'string' || cell instanceof Uint8Array) {
-      longest = Math.max(longest, keyPart(type, false, cell).length);
+      longest = Math.max(longest, keyPart(fold.type, false, cell).length);
     }
   }
   return longest;

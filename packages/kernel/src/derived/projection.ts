@@ -6,7 +6,8 @@ import { cellsAt } from '../values/columns.ts';
 import { type Derived, includes } from './background-build.ts';
 import type { Draft } from '../state/draft.ts';
 import type { KernelError } from '../error.ts';
-import { emptyGroupBytes, Group, longestKey } from './group.ts';
+import { type CellMap, emptyGroup, longestKey, readCells, shownCells } from './group.ts';
+import { GroupRows } from './group-rows.ts';
 import { indexPartsKey } from './index-entry.ts';
 import { keyBytesMax } from '../limits.ts';
 import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
@@ -16,11 +17,11 @@ import { compileWhere } from '../query/compile-where.ts';
 import { placesIn, type Predicate } from '../query/predicate.ts';
 import type { Aggregates, Where } from '../query/query-types.ts';
 import { rowTooLarge } from '../rejections/reject-row.ts';
-import type { TableState } from '../state/state.ts';
+import type { QueryTable, TableState } from '../state/state.ts';
 import type { StoredRow } from '../values/value.ts';
 
-// A projection is a set of groups that is updated with every write to its table. Only the definition is encoded;
-// decoding a state rebuilds the groups from the rows.
+// A projection is a set of groups that is updated with every write to its table. Segments hold the groups. The flat
+// encoding holds only the definition, and decoding rebuilds the groups from the rows.
 
 export type GroupTable = TableState<OrderedMap<StoredRow>>;
 
@@ -45,7 +46,7 @@ export interface ProjectionState extends Derived, Omit<ProjectionParts, 'where'>
   readonly places: ReadonlySet<number>;
   readonly predicate: Predicate;
   /** Derived: its groups, as the table that queries see. */
-  view: GroupTable;
+  view: TableState<GroupRows>;
   /** Derived: bytes of its groups. */
   groupBytes: number;
 }
@@ -60,9 +61,10 @@ export const groupTable = (
 };
 
 /** Without `groupBy` there is always one group, even for an empty table. Its count is then 0. */
-export function withGroupOfAll(groups: GroupTable, grouping: Grouping): GroupTable {
+export function withGroupOfAll(groups: QueryTable, grouping: Grouping): QueryTable {
   if (grouping.by.length > 0 || groups.rows.size > 0) return groups;
-  return { ...groups, rows: groups.rows.set('', Group.around(grouping, [], groups.created, null)) };
+  const row = { version: groups.created, cells: shownCells(grouping, emptyGroup(grouping, [])) };
+  return { ...groups, rows: OrderedMap.empty<StoredRow>().set('', row) };
 }
 
 /** Creates a projection without groups. Fails if the definition does not fit the table. */
@@ -76,7 +78,8 @@ export function makeProjection(
   if (!grouping.ok) return grouping;
   const predicate = compileWhere(table, parts.where ?? {}, version, parts.folding ?? 'partial');
   if (!predicate.ok) return predicate;
-  const view = groupTable(grouping.value, { ...derived, name: parts.name });
+  const rows = new GroupRows(grouping.value, derived.created);
+  const view = { ...groupTable(grouping.value, { ...derived, name: parts.name }), rows };
   return ok({
     ...parts,
     ...derived,
@@ -91,6 +94,21 @@ export function makeProjection(
   });
 }
 
+/** The maps that hold a projection's content. */
+export const projectionMaps = ({ view: { rows } }: ProjectionState): readonly [CellMap, CellMap] => [
+  rows.groups,
+  rows.frequencies,
+];
+
+/** Gives a new projection its stored maps. `index` is a map's place in `projectionMaps`. */
+export function openProjectionMaps(
+  { view: { rows } }: ProjectionState,
+  open: (index: 0 | 1, read: typeof readCells) => CellMap,
+): void {
+  rows.groups = open(0, readCells);
+  rows.frequencies = open(1, readCells);
+}
+
 const isShown = ({ where, predicate }: ProjectionState, table: TableState, row: StoredRow): boolean =>
   where === undefined || new Matcher(predicate, table).matches(row);
 
@@ -103,17 +121,11 @@ export function changeGroup(
   edit: Edit,
 ): void {
   if (!isShown(projection, table, row)) return;
-  const { grouping, view, created } = projection;
+  const { grouping, view } = projection;
   const key = indexPartsKey(table, grouping.by, row);
   const cells = cellsAt(table, row, grouping.places);
-  const found = view.rows.get(key);
-  assert(found === undefined || found instanceof Group, 'a projection has groups');
-  const group = found?.own(edit) ?? Group.around(grouping, cells, created, edit);
-  projection.groupBytes += group.change(cells, by);
-  if (found === undefined) projection.groupBytes += emptyGroupBytes(grouping, key);
-  if (group.size === 0) projection.groupBytes -= emptyGroupBytes(grouping, key);
-  assert(group.size >= 0 && projection.groupBytes >= 0, 'only what was added is taken away');
-  view.rows = group.size === 0 ? view.rows.delete(key, edit) : view.rows.set(key, group, edit);
+  projection.groupBytes += view.rows.change(key, cells, by, edit);
+  assert(projection.groupBytes >= 0, 'only what was added is taken away');
 }
 
 /** Bytes that a row would add to a projection, or why it is rejected. Ignores what its previous version would free. */
@@ -124,10 +136,7 @@ export function groupGrowth(projection: ProjectionState, table: TableState, row:
   const cells = cellsAt(table, row, grouping.places);
   const longest = Math.max(key.length, longestKey(grouping, cells));
   if (longest > keyBytesMax) return rowTooLarge(table, { kind: 'projection', name }, longest, keyBytesMax);
-  const found = view.rows.get(key);
-  if (found instanceof Group) return found.growth(cells);
-  const group = Group.around(grouping, cells, 0, null);
-  return emptyGroupBytes(grouping, key) + group.growth(cells);
+  return view.rows.growth(key, cells);
 }
 
 /** Bytes that writing a row would add to the table's projections, or why one of them rejects it. */

@@ -54,6 +54,8 @@ export function catchUpTenant(state: KernelState, tenantId: number): void {
   }
   for (const index = state.indexes.ascend(prefix); index.key?.startsWith(prefix); index.next())
     catchUp(index.value.entries);
+  for (const projection = state.projections.ascend(prefix); projection.key?.startsWith(prefix); projection.next())
+    catchUp(projection.value.view.rows.groups);
   catchUp(state.idempotency.get(prefix)?.outcomes);
 }
 

@@ -1,4 +1,5 @@
 import { assert, err, ok, type Result } from '@kimberlite/base';
+import { type ChangeBlock, ChangeView } from '../changes/change-chunk.ts';
 import { type ChangeLog, changesBack } from '../changes/change-log.ts';
 import type { WriteToLog } from '../effect.ts';
 import type { KernelError } from '../error.ts';
@@ -27,7 +28,7 @@ import { hide, Overlay } from '../pages/overlay.ts';
 import { RecordMap } from '../pages/record-map.ts';
 import { PageTree } from '../pages/page-tree.ts';
 import { readRow, type RowMap } from '../state/row-record.ts';
-import type { RowView } from '../values/row-view.ts';
+import { RowView } from '../values/row-view.ts';
 import { scratch } from '../codec/packed.ts';
 import { isAbsentAt, isHashedAt, valueAt } from '../pages/record.ts';
 
@@ -47,17 +48,25 @@ export interface HistoricalTable {
 /** Memory of a restored row's view and of its record, apart from the key. */
 const undoneRowBytes = 160;
 
+/** A converted row, or a row's place in the change log. A view would keep the whole block in memory. */
+type Restored = RowView | { readonly block: ChangeBlock; readonly from: number; readonly keyLength: number };
+
+const viewOf = (row: Restored): RowView =>
+  row instanceof RowView ? row : new RowView(row.block.content.get().block, row.from, row.keyLength);
+
 /** A table's rows with some changes undone. Restored rows stay in the change log: their records hold an index into `restored`. */
 class PastRows extends RecordMap<RowView> {
   private readonly present: RowMap;
   private readonly changes = new PageTree();
-  private readonly restored: RowView[];
+  private readonly restored: Restored[];
 
   constructor({ rows }: TableState) {
-    const restored: RowView[] = [];
+    const restored: Restored[] = [];
     super((memory, at) => {
       const { data } = memory;
-      return isHashedAt(data, at) ? readRow(memory, at) : (restored[data.getUint32(valueAt(data, at))] as RowView);
+      return isHashedAt(data, at)
+        ? readRow(memory, at)
+        : viewOf(restored[data.getUint32(valueAt(data, at))] as Restored);
     }, rows.size);
     this.present = rows;
     this.restored = restored;
@@ -80,8 +89,9 @@ class PastRows extends RecordMap<RowView> {
     return new Overlay(this.present.records(low, high), this.changes);
   }
 
-  /** Returns the bytes of memory that this adds. */
-  undo({ key, before, after }: UndoneChange): number {
+  /** Returns the bytes of memory that this adds. `block` holds the change, unless it was converted. */
+  undo({ key, before: row, after }: UndoneChange, block: ChangeBlock | null): number {
+    const before = row === null || block === null ? row : { block, from: row.from, keyLength: row.keyLength };
     const { changes, restored } = this;
     this.size += (before === null ? 0 : 1) - (after === null ? 0 : 1);
     const later = changes.find(key)?.data;
@@ -174,9 +184,12 @@ function* undoChanges(
   // Rows up to this key stay as they are now.
   const afterKey = cursorKey(state, table, asked, effort);
   let last: WriteToLog | undefined;
+  let block: ChangeBlock | null = null;
   const paged = afterKey !== null && 'position' in at && { table: table.name, position: at.position, key: afterKey };
   for (const change of log === undefined ? [] : paged ? changesAboveKey(log, paged, effort) : changesBack(log)) {
-    if (change === null) {
+    if (!(change instanceof ChangeView)) {
+      block = change;
+      if (!paged) continue;
       effort.work += 2;
       if (effort.isDue) yield;
       continue;
@@ -192,7 +205,7 @@ function* undoChanges(
     if (change.table === table.name && (afterKey === null || change.key > afterKey)) {
       const undone = withPresentTypes(table, change, effort);
       if (undone === undefined) return err(positionUnavailable({ oldest: change.position, newest: state.position }));
-      effort.memoryBytes += rows.undo(undone);
+      effort.memoryBytes += rows.undo(undone, undone === change ? block : null);
       indexes.undo(undone);
     }
     if (effort.isOverMemory) return err(queryTooLarge(table, queryMemoryBytesMax));

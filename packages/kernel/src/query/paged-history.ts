@@ -1,5 +1,5 @@
-import { type ChangeChunk, type ChangeView, changesIn } from '../changes/change-chunk.ts';
-import { type ChangeLog, chunksBack } from '../changes/change-log.ts';
+import { type ChangeBlock, type ChangeView, changesIn, type Shape } from '../changes/change-chunk.ts';
+import { type ChangeLog, changesBack } from '../changes/change-log.ts';
 import type { TableState } from '../state/state.ts';
 import type { Effort } from './effort.ts';
 import { isGrouped, prepare, type QueryState } from './prepare-query.ts';
@@ -16,23 +16,28 @@ interface Paged {
   readonly key: string;
 }
 
-/** The changes of a chunk that the last page needed. The next page needs only some of them, because its cursor is higher. */
+/** The changes of a block that the last page needed. The next page needs only some of them, because its cursor is higher. */
 interface Needed {
   readonly table: string;
   readonly key: string;
   readonly firstPosition: number;
-  readonly indexes: Uint32Array;
+  readonly indexes: readonly number[];
 }
 
-/** Only for full chunks, which never change. */
-const neededByChunk = new WeakMap<ChangeChunk, Needed>();
+const neededByBlock = new WeakMap<ChangeBlock, Needed>();
 
-/** The changes of a full chunk above the cursor, or all of them if the chunk reaches back to the snapshot. */
-function neededIn(tenantId: number, chunk: ChangeChunk, { table, position, key }: Paged, effort: Effort): ChangeView[] {
-  const cached = neededByChunk.get(chunk);
+/** The changes of a block above the cursor, or all of them if the block reaches back to the snapshot. */
+function neededIn(
+  tenantId: number,
+  shapes: readonly Shape[],
+  block: ChangeBlock,
+  { table, position, key }: Paged,
+  effort: Effort,
+): ChangeView[] {
+  const cached = neededByBlock.get(block);
   const known = cached?.table === table && cached.key <= key && cached.firstPosition > position ? cached : undefined;
   if (known?.indexes.length === 0) return [];
-  const changes = changesIn(tenantId, chunk, -1, known?.indexes);
+  const changes = changesIn(tenantId, shapes, block, -1, known?.indexes);
   effort.work += 16 + 2 * changes.length;
   const firstPosition = known?.firstPosition ?? changes[0]?.position ?? 0;
   if (firstPosition <= position) return changes;
@@ -43,7 +48,7 @@ function neededIn(tenantId: number, chunk: ChangeChunk, { table, position, key }
     return isNeeded;
   });
   if (indexes.length !== known?.indexes.length) {
-    neededByChunk.set(chunk, { table, key, firstPosition, indexes: Uint32Array.from(indexes) });
+    neededByBlock.set(block, { table, key, firstPosition, indexes });
   }
   return needed;
 }
@@ -58,16 +63,6 @@ export function cursorKey(state: QueryState, table: TableState, asked: Query, ef
   return isKeyOrder && after !== undefined ? after.key.join('') : null;
 }
 
-/** Yields the changes that a page may need, newest first, and null before each chunk so that the caller can pause. */
-export function* changesAboveKey(
-  log: ChangeLog,
-  paged: Paged,
-  effort: Effort,
-): Generator<ChangeView | null, undefined> {
-  const { tenantId, open } = log;
-  for (const chunk of chunksBack(log)) {
-    yield null;
-    yield* (chunk === open ? changesIn(tenantId, chunk) : neededIn(tenantId, chunk, paged, effort)).reverse();
-  }
-  return undefined;
-}
+/** Like `changesBack`, with only the changes that a page may need. */
+export const changesAboveKey = (log: ChangeLog, paged: Paged, effort: Effort): ReturnType<typeof changesBack> =>
+  changesBack(log, (tenantId, shapes, block) => neededIn(tenantId, shapes, block, paged, effort));

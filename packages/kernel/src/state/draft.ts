@@ -353,7 +353,8 @@ export class Draft {
   /** The projection and its table of groups, copied first unless this draft owns them. */
   ownProjection(projection: ProjectionState): ProjectionState {
     if (projection.edit === this.edit) return projection;
-    const own: ProjectionState = { ...projection, edit: this.edit, view: { ...projection.view } };
+    const view = { ...projection.view, rows: projection.view.rows.copy() };
+    const own: ProjectionState = { ...projection, edit: this.edit, view };
     this.projections = this.projections.set(projection.key, own, this.edit);
     return own;
   }

@@ -1,4 +1,4 @@
-import { trimmedPlain } from '../changes/trimmed-channels.ts';
+import type { TrimmedChannels } from '../changes/trimmed-channels.ts';
 import { assert } from '@kimberlite/base';
 import type { ChangeLog } from '../changes/change-log.ts';
 import { progressPlain } from '../derived/background-build.ts';
@@ -134,6 +134,12 @@ export const outcomePlain = (remembered: Omit<RememberedOutcome, 'position'>): P
   // An outcome is plain data, although its interfaces do not declare it.
   outcome: remembered.outcome as unknown as Plain,
 });
+
+function trimmedPlain({ others, positions }: TrimmedChannels): Plain {
+  const plain = [others];
+  for (const [channel, position] of positions) plain.push(channel, position);
+  return plain;
+}
 
 export const changeLogPlain = (log: ChangeLog): Plain => ({
   floor: log.floor,

@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
-import { type ChangeChunk, changesIn } from '../changes/change-chunk.ts';
-import { historyBytes, relinkChange } from '../changes/change-log.ts';
+import { historyBytes } from '../changes/change-log.ts';
+import { nextResidentCheck } from '../changes/check-log.ts';
 import { isDropped } from '../values/columns.ts';
 import { includes } from '../derived/background-build.ts';
 import { Digest, isSameHash } from './digest.ts';
@@ -28,9 +28,8 @@ import { revocationPlain } from './revocations.ts';
 import type { IndexState, KernelState, TableState } from './state.ts';
 import { hashBytes, keyOffset, valueLengthBytes } from '../pages/record.ts';
 import type { RowView } from '../values/row-view.ts';
-import type { Lanes } from '../values/value.ts';
 import type { OrderedMap } from '../collections/ordered-map.ts';
-import { intKey } from '../values/key.ts';
+import { intKey, intOfKey } from '../values/key.ts';
 
 // Finds corrupted memory by hashing everything again, slice by slice. Rows, outcomes and changes are checked in the current
 // state, so that a slow pass keeps no old state alive. The schema and the sums are checked in one state.
@@ -296,42 +295,18 @@ function auditWindow(current: () => KernelState, key: string, slice: Slice): Aud
   });
 }
 
-/** Checks that each chunk's changes hash from the previous link to its own. Stops at the position where it began. */
+/** Checks that each chunk in memory hashes from the previous link to its own. Stops at the position where it began. */
 function* auditChangeLog(current: () => KernelState, key: string, slice: Slice): Audit {
   const last = current().position;
-  for (let from = 0; from <= last; ) {
-    const log = current().changes.get(key);
-    if (log === undefined) return null;
-    const { tenantId } = log;
-    const next = log.full.ascend(intKey(from));
-    const before = log.full.descend(intKey(from));
-    const isOpen = next.key === undefined;
-    const { chunk, link } = isOpen ? { chunk: log.open, link: log.link } : next.value;
-    const isIntact = yield* auditChunk(
-      tenantId,
-      chunk,
-      before.key === undefined ? log.floorLink : before.value.link,
-      link,
-      slice,
-    );
-    if (!isIntact) return `a change in the log of tenant ${tenantId}`;
-    if (isOpen) return null;
-    from = chunk.lastPosition + 1;
+  const checkAbove = (position: number): ReturnType<typeof nextResidentCheck> => {
+    const log = position < last ? current().changes.get(key) : undefined;
+    return log === undefined ? null : nextResidentCheck(log, position);
+  };
+  for (let check = checkAbove(-1); check !== null; check = checkAbove(check.through)) {
+    let step = check.steps.next();
+    for (; step.done !== true; step = check.steps.next()) if (slice.count(step.value)) yield;
+    if (!step.value) return `a change in the log of tenant ${intOfKey(key)}`;
+    if (slice.count(entityOverheadBytes)) yield;
   }
   return null;
-}
-
-function* auditChunk(
-  tenantId: number,
-  chunk: ChangeChunk,
-  first: Lanes,
-  last: Lanes,
-  slice: Slice,
-): Generator<undefined, boolean> {
-  const link = new Digest(first.a, first.b, first.c, first.d);
-  for (const change of changesIn(tenantId, chunk)) {
-    relinkChange(link, change);
-    if (slice.count((change.before?.countedBytes(2) ?? 0) + (change.after?.countedBytes(2) ?? 0))) yield;
-  }
-  return isSameHash(link, last);
 }

@@ -1,8 +1,7 @@
-import type { ChangeLog } from '../changes/change-log.ts';
+import { type ChangeLog, copyOpenChunk } from '../changes/change-log.ts';
 import type { IdempotencyWindow } from './idempotency-window.ts';
 import type { Edit } from '../collections/ordered-map.ts';
 import type { IndexState, TableState, TenantState } from './state.ts';
-import { copyChunk } from '../changes/change-chunk.ts';
 
 // The copies that a batch changes in place. They name each field, because a spread produces a different hidden class
 // than a literal. With several classes V8 looks up each field by name, which costs 7% of a write.
@@ -91,7 +90,8 @@ export const copyChangeLog = (log: ChangeLog, edit: Edit): ChangeLog => ({
   floorLink: log.floorLink,
   trimmed: log.trimmed,
   full: log.full,
-  open: copyChunk(log.open),
+  open: copyOpenChunk(log),
+  storedOpen: null,
   version1Bytes: log.version1Bytes,
   version2Bytes: log.version2Bytes,
   link: log.link.copy(),

@@ -1,15 +1,16 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import { compileGrouping, type Grouping } from '../../derived/aggregate.ts';
 import type { KernelError } from '../../error.ts';
-import { Group } from '../../derived/group.ts';
+import { changeTotals, emptyGroup, foldAt, keepsValues, shownCells } from '../../derived/group.ts';
 import { newEdit } from '../../collections/ordered-map.ts';
 import { planOf } from './plan.ts';
 import { Matcher } from './matcher.ts';
 import { prepare, type QueryState } from '../../query/prepare-query.ts';
-import { type GroupTable, groupTable, withGroupOfAll } from '../../derived/projection.ts';
+import { groupTable, withGroupOfAll } from '../../derived/projection.ts';
 import type { Plan, Query } from '../../query/query-types.ts';
 import type { QueryTable } from '../../state/state.ts';
-import type { Cell } from '../../values/value.ts';
+import { keyPart } from '../../values/key.ts';
+import type { Cell, StoredRow } from '../../values/value.ts';
 import { type Effort, exceeded, tooExpensive, scan, withPath } from './scan.ts';
 import { indexPartsKey } from '../../derived/index-entry.ts';
 import { cellsAt } from '../../values/columns.ts';
@@ -29,8 +30,41 @@ function aggregatedCharacters({ folds }: Grouping, row: readonly Cell[]): number
   return characters;
 }
 
+/** A group that only gains rows, and is read once it has them all. */
+class Group implements StoredRow {
+  readonly version: number;
+  private readonly grouping: Grouping;
+  private readonly totals: Cell[];
+  /** By aggregate, the key part of its minimum or maximum. This version has no `countDistinct`. */
+  private readonly extremes: string[] = [];
+  private shown: readonly Cell[] | null = null;
+
+  constructor(grouping: Grouping, row: readonly Cell[], version: number) {
+    this.version = version;
+    this.grouping = grouping;
+    this.totals = emptyGroup(grouping, row);
+  }
+
+  add(row: readonly Cell[]): void {
+    changeTotals(this.grouping, this.totals, row, 1);
+    for (const [i, fold] of this.grouping.folds.entries()) {
+      const cell = keepsValues(fold) ? (row[fold.place] as Cell) : null;
+      if (cell === null) continue;
+      const [part, extreme] = [keyPart(fold.type, false, cell), this.extremes[i]];
+      if (extreme !== undefined && part < extreme !== (fold.kind === 'min')) continue;
+      this.extremes[i] = part;
+      this.totals[foldAt(i) + 1] = cell;
+    }
+  }
+
+  get cells(): readonly Cell[] {
+    this.shown ??= shownCells(this.grouping, this.totals);
+    return this.shown;
+  }
+}
+
 interface Grouped {
-  readonly groups: GroupTable;
+  readonly groups: QueryTable;
   /** How their rows were found. */
   readonly plan: Plan;
 }
@@ -49,7 +83,7 @@ export function groupRows(state: QueryState, table: QueryTable, asked: Query): R
   const found = new Map<string, Group>();
   const effort: Effort = { matcher: new Matcher(prepared.value.predicate, table), examined: 0, sorted: 0 };
   const around = (key: string, row: readonly Cell[]): Group => {
-    const group = Group.around(grouping, row, state.position, edit);
+    const group = new Group(grouping, row, state.position);
     found.set(key, group);
     effort.sorted += grouping.folds.length * newValueWork;
     groups.rows = groups.rows.set(key, group, edit);
@@ -62,7 +96,7 @@ export function groupRows(state: QueryState, table: QueryTable, asked: Query): R
     const key = indexPartsKey(table, grouping.by, row);
     const cells = cellsAt(table, row, grouping.places);
     effort.sorted += key.length + aggregatedCharacters(grouping, cells);
-    (found.get(key) ?? around(key, cells)).change(cells, 1);
+    (found.get(key) ?? around(key, cells)).add(cells);
     return false;
   });
   state.compared?.(effort.matcher.work + effort.sorted);

@@ -1,0 +1,53 @@
+import type { Checksum } from '@kimberlite/base';
+
+/** An immutable value with an estimate of its memory. */
+export interface Sized<T> {
+  readonly value: T;
+  readonly bytes: number;
+}
+
+/**
+ * Recently used values that were decoded from segments. It drops the older half when the newer one is full. Their memory is
+ * never reused, so a reader may keep a value, and a handler may be terminated anywhere in here.
+ */
+export class DecodedCache {
+  private readonly limitBytes: number;
+  private newer = new Map<Checksum, Sized<unknown>>();
+  private older = new Map<Checksum, Sized<unknown>>();
+  private newerBytes = 0;
+  private olderBytes = 0;
+
+  constructor(limitBytes: number) {
+    this.limitBytes = limitBytes;
+  }
+
+  get bytes(): number {
+    return this.newerBytes + this.olderBytes;
+  }
+
+  /** Does not count as a use. */
+  peek(name: Checksum): Sized<unknown> | undefined {
+    return this.newer.get(name) ?? this.older.get(name);
+  }
+
+  /** Adds a value, or marks it as used. */
+  use(name: Checksum, entry: Sized<unknown>): void {
+    if (this.newer.has(name)) return;
+    if (2 * (this.newerBytes + entry.bytes) > this.limitBytes) this.age();
+    this.newerBytes += entry.bytes;
+    this.newer.set(name, entry);
+  }
+
+  /** Drops values that are too large for the limit. Until then the latest one stays, so that its reader can finish. */
+  trim(): void {
+    while (this.bytes > this.limitBytes) this.age();
+  }
+
+  private age(): void {
+    const empty = new Map<Checksum, Sized<unknown>>();
+    this.older = this.newer;
+    this.olderBytes = this.newerBytes;
+    this.newer = empty;
+    this.newerBytes = 0;
+  }
+}
