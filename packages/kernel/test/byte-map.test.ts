@@ -1,57 +1,10 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { dropEdit, type Edit, endEdit, newEdit } from '../src/collections/ordered-map.ts';
-import { ByteMap } from '../src/pages/byte-map.ts';
-import { byteStringAt, valueAt, valueEnd, writeByteString } from '../src/pages/record.ts';
+import { dropEdit, endEdit, newEdit } from '../src/collections/ordered-map.ts';
 import { intKey } from '../src/values/key.ts';
 import { Draw } from './histories/draw.ts';
 import { buffersOf } from './reachable.ts';
-
-type TextMap = ByteMap<string>;
-
-const empty = (): TextMap => ByteMap.empty(({ data }, at) => byteStringAt(data, valueAt(data, at), valueEnd(data, at)));
-const record = new DataView(new ArrayBuffer(100_000));
-
-function put(map: TextMap, key: string, value: string, edit: Edit): TextMap {
-  record.setUint16(0, key.length);
-  const keyEnd = writeByteString(record, 2, key);
-  record.setUint32(keyEnd, value.length);
-  writeByteString(record, keyEnd + 4, value);
-  return map.put(key, record, 0, edit);
-}
-
-function listed(cursor: ReturnType<TextMap['ascend']>): string {
-  const entries: string[] = [];
-  for (; cursor.key !== undefined; cursor.next()) entries.push(`${cursor.key}=${cursor.value}`);
-  return entries.join();
-}
-
-function expectEqual(map: TextMap, model: ReadonlyMap<string, string>, bound: string): void {
-  const sorted = [...model].sort(([a], [b]) => (a < b ? -1 : 1));
-  const show = (entries: typeof sorted) => entries.map(([key, value]) => `${key}=${value}`).join();
-  expect(map.size).toBe(model.size);
-  // First the narrow reads, which an old version answers without its whole overlay.
-  const high = `${bound}a`;
-  const range = sorted.filter(([key]) => key >= bound && key < high);
-  const cursor = map.ascend(bound, high);
-  for (const [key, value] of range) {
-    expect(cursor.key === key && cursor.value === value).toBe(true);
-    cursor.next();
-  }
-  expect(cursor.key === undefined || cursor.key >= high).toBe(true);
-  expect(map.get(bound)).toBe(model.get(bound));
-  expect(listed(map.ascend()) === show(sorted)).toBe(true);
-  expect(listed(map.ascend(bound)) === show(sorted.filter(([key]) => key >= bound))).toBe(true);
-  expect(listed(map.descend(bound)) === show(sorted.filter(([key]) => key < bound).reverse())).toBe(true);
-  expect(map.descend().key).toBe(sorted.at(-1)?.[0]);
-  expect(sorted.every(([key, value]) => map.get(key) === value)).toBe(true);
-}
-
-/** Keys that share long prefixes, are prefixes of each other, and hold the least and greatest bytes. */
-function someKey(draw: Draw): string {
-  const prefix = draw.oneOf(['', '\u0000', '\u0080\u0000\u0000\u0000\u0000\u0000', 'a common beginning/']);
-  return prefix + Array.from({ length: draw.below(7) }, () => draw.oneOf([...'\u0000\u0001a\u00ff'])).join('');
-}
+import { empty, expectEqual, put, someKey, type TextMap } from './text-maps.ts';
 
 test('every version stays a sorted map, whichever versions are written, read or discarded', () => {
   let pagesMax = 0;

@@ -4,7 +4,10 @@ import type { StoredRow } from '../values/value.ts';
 import { keyAt } from '../pages/record.ts';
 import { readRow } from '../state/row-record.ts';
 
-/** Draws up to `count` different rows by key, roughly uniformly. The sample depends on the tree's shape: never replicate it. */
+/** Enough for an estimate of a table that is not cached, at the cost of a few reads. */
+const loadsMax = 8;
+
+/** Draws up to `count` different rows, roughly uniformly from the cached ones. The sample depends on the cache: never replicate it. */
 export function sampleRows({ rows }: TableState, count: number): ReadonlyMap<string, StoredRow> {
   const sample = new Map<string, StoredRow>();
   if (rows.size <= count) {
@@ -13,15 +16,16 @@ export function sampleRows({ rows }: TableState, count: number): ReadonlyMap<str
   }
   const random = seedRandom(count);
   const below = (length: number): number => Math.floor(randomFloat(random) * length);
-  for (let i = 0; i < count; i++) {
+  for (let i = 0, loads = 0; i < count; i++) {
     let node = rows.newestTree.pages.tree();
     while (!node.leaf) {
       const child = node.children[below(node.children.length)];
       assert(child !== undefined, 'a branch has children');
       node = child;
     }
-    const page = node.values[below(node.values.length)];
-    if (page === undefined || page.count === 0) continue;
+    let page = node.values[below(node.values.length)];
+    if (page?.isGap && loads++ < loadsMax) page = rows.newestTree.pageAt(page.low);
+    if (page === undefined || page.isGap || page.count === 0) continue;
     const at = page.offset(below(page.count));
     sample.set(keyAt(page.data, at), readRow(page.block, at));
   }

@@ -1,9 +1,12 @@
 import { assert } from '@kimberlite/base';
 import { type Edit, forkBranch } from '../collections/ordered-map.ts';
+import type { PageCache } from '../segments/page-cache.ts';
 import { ForkedRecords } from './forked-records.ts';
+import type { Base, Moment } from './origin.ts';
 import { Overlay } from './overlay.ts';
 import { PageTree } from './page-tree.ts';
-import { compareKey, isAbsentAt, keyAt, type RecordSource } from './record.ts';
+import type { Page } from './page.ts';
+import { compareKey, keyAt, type RecordSource } from './record.ts';
 import { type ReadRecord, RecordMap } from './record-map.ts';
 import { UndoLog, type UndoReader } from './undo-log.ts';
 
@@ -33,9 +36,16 @@ const keyScanShare = 1 / 2;
 /** The tree of all maps that were never written. */
 const emptyTree = new PageTree();
 
-function restoreRecord(tree: PageTree, data: DataView, at: number): void {
-  if (isAbsentAt(data, at)) tree.remove(keyAt(data, at));
-  else tree.put(keyAt(data, at), data, at);
+/** A lineage with a copy of the tree. If the edit is discarded, the cache counts the original's pages again. */
+function copyOf(source: PageTree, edit: Edit): Lineage {
+  const tree = new PageTree(source);
+  edit.before.push({
+    reinstate: () => {
+      tree.retire();
+      source.resume();
+    },
+  });
+  return { tree, undo: null };
 }
 
 /** The first later write to a key replaced the old version's record. */
@@ -55,6 +65,11 @@ export class ByteMap<V> extends RecordMap<V> {
   private scans = 0;
   /** The value of `loggedWrites` up to which the overlay is current. */
   private undoneUntil = 0;
+  /** The base of an opened map, until its first use gives it a tree. */
+  private idleBase: Base | null = null;
+  /** When this version first got a successor, and when it last did. All versions made from it descend from the first. */
+  private firstLeft: Moment | null = null;
+  private lastLeft: Moment | null = null;
 
   private constructor(read: ReadRecord<V>, lineage: Lineage | null, edit: Edit | null) {
     super(read, lineage?.tree.size ?? 0);
@@ -66,9 +81,80 @@ export class ByteMap<V> extends RecordMap<V> {
     return new ByteMap(read, null, null);
   }
 
-  /** The tree of the newest version. For estimates only. */
+  static over<V>(read: ReadRecord<V>, base: Base): ByteMap<V> {
+    const map = new ByteMap(read, null, null);
+    map.size = base.root?.size ?? 0;
+    map.idleBase = base;
+    return map;
+  }
+
+  /** The tree of the newest version, whose records may differ from this one's. */
   get newestTree(): PageTree {
-    return this.lineage?.tree ?? emptyTree;
+    return (this.lineage ?? this.wake())?.tree ?? emptyTree;
+  }
+
+  /** The records that replace those of `newestTree` in this version, once it has caught up. */
+  get undoneRecords(): RecordSource {
+    return this.overlay?.changes ?? emptyTree;
+  }
+
+  get base(): Base | null {
+    return this.lineage?.tree.origin.base ?? this.idleBase;
+  }
+
+  get cache(): PageCache | null {
+    return this.base?.cache ?? null;
+  }
+
+  /** Whether the map has no tree yet. */
+  get isIdle(): boolean {
+    return this.lineage === null;
+  }
+
+  /** Whether storing and adopting this version would change nothing. */
+  get isStored(): boolean {
+    if (this.lineage === null) return true;
+    const { tree } = this.lineage;
+    return this.later === null && tree.writes === this.base?.writes && tree.changedPages.size === 0;
+  }
+
+  /** Bytes of this version's records and their slots, without a fork's writes. */
+  get liveBytes(): number {
+    return (this.later === null ? (this.lineage?.tree ?? this.idleBase?.root) : this.lastLeft)?.liveBytes ?? 0;
+  }
+
+  /** Whether the key can be looked up without a miss. */
+  isCached(key: string): boolean {
+    return this.lineage === null ? this.idleBase === null : !this.lineage.tree.pages.floor(key).isGap;
+  }
+
+  /** Announces the first segment that a lookup of the key would read. */
+  readAhead(key: string): void {
+    const { base } = this;
+    if (base?.root && !this.isCached(key)) base.cache.readKeyAhead(base.root, key);
+  }
+
+  /** The first page of the newest version that is in memory and ends above `from`. It is not marked as used. */
+  residentPage(from: string): Page | null {
+    if (this.lineage === null) return null;
+    const { pages } = this.lineage.tree;
+    const at = pages.ascend(pages.floor(from).low);
+    while (at.key !== undefined && at.value.isGap) at.next();
+    return at.key === undefined ? null : at.value;
+  }
+
+  /** The moments at which a tree had this version's records. The last is in the history of `newestTree`, and not before its base. */
+  beginStore(): readonly Moment[] {
+    assert(this.forked === null, 'a fork is never stored');
+    if (this.newestTree === emptyTree) return [];
+    if (this.later !== null && (this.lastLeft as Moment).writes < (this.base?.writes ?? 0)) this.detach();
+    this.newestTree.endGeneration();
+    const last = this.later === null ? this.newestTree.now() : (this.lastLeft as Moment);
+    return this.firstLeft === null || this.firstLeft === last ? [last] : [this.firstLeft, last];
+  }
+
+  shrinkUndoLog(): void {
+    this.lineage?.undo?.shrink();
   }
 
   /** The number of writes that newer versions have logged. It only grows, by one for each record to catch up on. */
@@ -157,23 +243,38 @@ export class ByteMap<V> extends RecordMap<V> {
     if (this.overlay !== null) return this.detach();
     const saved: [DataView, number][] = [];
     while (later.next()) saved.push([later.data, later.at]);
-    for (const [data, at] of saved.reverse()) restoreRecord(this.newestTree, data, at);
+    for (const [data, at] of saved.reverse()) this.newestTree.restore(data, at);
+    this.restoreTotals(this.newestTree);
     this.later = null;
-    assert(this.newestTree.size === this.size, 'undoing all later writes restores the size');
+  }
+
+  private restoreTotals(tree: PageTree): void {
+    assert(tree.origin.base !== null || tree.size === this.size, 'undoing all later writes restores the size');
+    tree.size = this.size;
+    tree.liveBytes = this.liveBytes;
+  }
+
+  private wake(): Lineage | null {
+    if (this.idleBase === null) return null;
+    this.lineage = { tree: new PageTree(this.idleBase), undo: null };
+    this.idleBase = null;
+    return this.lineage;
   }
 
   private writable(edit: Edit): ByteMap<V> {
     if (edit.branch === forkBranch) return this.edit === edit ? this : this.fork(edit);
     if (this.later !== null) this.detach();
-    const { lineage } = this;
+    const lineage = this.lineage ?? this.wake();
     if (this.edit === edit) {
-      if (edit.copiesPages && lineage?.undo) this.lineage = { tree: new PageTree(lineage.tree), undo: null };
+      if (edit.copiesPages && lineage?.undo) this.lineage = copyOf(lineage.tree, edit);
       return this;
     }
     if (lineage === null) return new ByteMap(this.read, { tree: new PageTree(), undo: null }, edit);
     lineage.undo ??= new UndoLog();
+    this.lastLeft = lineage.tree.now();
+    this.firstLeft ??= this.lastLeft;
     if (edit.copiesPages || lineage.undo.bytes > Math.max(undoBytesMin, undoPerTreeByte * lineage.tree.liveBytes)) {
-      return new ByteMap(this.read, { tree: new PageTree(lineage.tree), undo: null }, edit);
+      return new ByteMap(this.read, copyOf(lineage.tree, edit), edit);
     }
     this.later = lineage.undo.reader();
     this.undoneUntil = lineage.undo.records;
@@ -182,7 +283,7 @@ export class ByteMap<V> extends RecordMap<V> {
   }
 
   private fork(edit: Edit): ByteMap<V> {
-    const map = new ByteMap(this.read, this.lineage, edit);
+    const map = new ByteMap(this.read, this.lineage ?? this.wake(), edit);
     map.size = this.size;
     map.forked = new ForkedRecords(this.forked ?? this.records());
     edit.before.push(map.forked);
@@ -193,9 +294,9 @@ export class ByteMap<V> extends RecordMap<V> {
   private detach(): void {
     this.catchUp(Number.POSITIVE_INFINITY);
     const tree = new PageTree(this.newestTree);
-    const changes = (this.overlay?.changes ?? emptyTree).seek('', true);
-    for (; changes.memory !== null; changes.next()) restoreRecord(tree, changes.memory.data, changes.at);
-    assert(tree.size === this.size, 'undoing all later writes restores the size');
+    const changes = this.undoneRecords.seek('', true);
+    for (; changes.memory !== null; changes.next()) tree.restore(changes.memory.data, changes.at);
+    this.restoreTotals(tree);
     this.lineage = { tree, undo: null };
     this.later = null;
     this.overlay = null;

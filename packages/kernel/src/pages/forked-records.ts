@@ -8,11 +8,24 @@ interface Place {
   at: number;
   /** Whether a fork has written it. Otherwise it is in the base. */
   isChanged: boolean;
+  /** That of the base's memory, which the cache may reuse. */
+  stamp: number;
 }
 
 /** Forks append their records to one block after another, and never change them. */
 const slabBytes = 65_536;
 let slab = { block: /* @__PURE__ */ new Block(0), used: 0 };
+
+/** Copies a record to the current slab, and returns its offset there. */
+function keep(source: DataView, from: number): number {
+  const sizeBytes = recordBytes(source, from);
+  if (slab.used + sizeBytes > slab.block.bytes.length)
+    slab = { block: new Block(Math.max(slabBytes, sizeBytes)), used: 0 };
+  const { block, used } = slab;
+  slab.used += sizeBytes;
+  copyRange(block.data, used, source, from, sizeBytes);
+  return used;
+}
 
 /** The keys up to which a fork remembers where the base has them. It bounds the memory that reads take. */
 const rememberedMax = 4_096;
@@ -65,9 +78,10 @@ class ForkedSource implements RecordSource {
 
   private placeOf(key: string, remembers: boolean): Place {
     let place = this.places.get(key);
-    if (place === undefined) {
-      place = { memory: this.base.find(key), at: this.base.foundAt, isChanged: false };
-      if (remembers) this.places.set(key, place);
+    if (place === undefined || (!place.isChanged && place.memory !== null && place.memory.stamp !== place.stamp)) {
+      const [memory, isKept] = [this.base.find(key), remembers || place !== undefined];
+      place = { memory, at: this.base.foundAt, isChanged: false, stamp: memory?.stamp ?? 0 };
+      if (isKept) this.places.set(key, place);
     }
     return place;
   }
@@ -90,13 +104,8 @@ export class ForkedRecords {
 
   /** Returns whether the key is new. */
   put(key: string, source: DataView, from: number): boolean {
-    const sizeBytes = recordBytes(source, from);
-    if (slab.used + sizeBytes > slab.block.bytes.length)
-      slab = { block: new Block(Math.max(slabBytes, sizeBytes)), used: 0 };
-    const { block, used } = slab;
-    slab.used += sizeBytes;
-    copyRange(block.data, used, source, from, sizeBytes);
-    const replaced = this.overlay.replace(key, block, used);
+    const at = keep(source, from);
+    const replaced = this.overlay.replace(key, slab.block, at);
     this.replaced.push(replaced);
     return replaced.memory === null;
   }
@@ -107,6 +116,10 @@ export class ForkedRecords {
 
   /** Undoes this edit's writes. */
   reinstate(): void {
-    for (const { key, memory, at } of this.replaced.reverse()) this.overlay.replace(key, memory, at);
+    for (const { key, memory, at } of this.replaced.reverse()) {
+      // The record may lie in a page that is evicted later.
+      const keptAt = memory === null ? 0 : keep(memory.data, at);
+      this.overlay.replace(key, memory === null ? null : slab.block, keptAt);
+    }
   }
 }

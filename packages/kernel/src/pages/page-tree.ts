@@ -1,11 +1,19 @@
 import { assert } from '@kimberlite/base';
-import type { MapCursor } from '../collections/map-cursor.ts';
-import { type Edit, newEdit, OrderedMap } from '../collections/ordered-map.ts';
-import { type Block, releaseBlock } from './block.ts';
-import { Page, slotBytes } from './page.ts';
-import { byteStringAt, keyAt, keyOffset, recordBytes, type RecordCursor, type RecordSource } from './record.ts';
+import type { Block } from './block.ts';
+import type { Base } from './origin.ts';
+import { PageDirectory } from './page-directory.ts';
+import { Page, pageLoads, sharedLength, slotBytes } from './page.ts';
+import {
+  byteStringAt,
+  isAbsentAt,
+  keyAt,
+  keyOffset,
+  recordBytes,
+  type RecordCursor,
+  type RecordSource,
+} from './record.ts';
 
-/** A page splits above this many bytes, unless it holds one record. Its objects take about 600 bytes of heap. */
+/** A page splits above this many bytes, unless it holds one record. */
 const pageBytesMax = 16_384;
 /** A page also splits above this many records, because an insert moves half of its slots. */
 const pageRecordsMax = 256;
@@ -14,39 +22,13 @@ const fits = (liveBytes: number, count: number): boolean =>
   count < 2 || (liveBytes <= pageBytesMax && count <= pageRecordsMax);
 const isUnderfull = ({ liveBytes, count }: Page): boolean => 4 * liveBytes < pageBytesMax && 4 * count < pageRecordsMax;
 
-function sharedLength(a: string, b: string): number {
-  let length = 0;
-  while (length < a.length && length < b.length && a.charCodeAt(length) === b.charCodeAt(length)) length++;
-  return length;
-}
-
-/** A mutable ordered map of records: pages, and a directory of them by least key. Copies share pages until they change. */
-export class PageTree implements RecordSource {
-  size = 0;
-  /** Bytes of all records and their slots. */
-  liveBytes = 0;
+/**
+ * A mutable ordered map of records. Copies share pages until they change. Once the tree has a base, a read or write may have to
+ * load a page; if that throws, no record has changed.
+ */
+export class PageTree extends PageDirectory implements RecordSource {
   foundAt = 0;
-  private edit: Edit = newEdit();
-  private directory: OrderedMap<Page>;
-  /** The last search. A write usually follows a lookup of the same key. */
-  private lastKey: string | null = null;
-  private lastPage: Page;
   private lastIndex = 0;
-
-  constructor(source?: PageTree) {
-    this.lastPage = source?.lastPage ?? new Page(this.edit, '', 0, 0);
-    this.directory = source?.directory.apart(this.edit) ?? OrderedMap.empty<Page>().set('', this.lastPage, this.edit);
-    if (source === undefined) return;
-    this.size = source.size;
-    this.liveBytes = source.liveBytes;
-    source.edit = newEdit();
-    source.directory = source.directory.apart(source.edit);
-  }
-
-  /** The pages by least key. Their boundaries depend on the order of past writes, so nothing replicated may use them. */
-  get pages(): OrderedMap<Page> {
-    return this.directory;
-  }
 
   find(key: string): Block | null {
     const index = this.search(key);
@@ -56,75 +38,105 @@ export class PageTree implements RecordSource {
   }
 
   seek(bound: string | undefined, up: boolean): RecordCursor {
-    const page = bound === undefined && !up ? this.directory.descend().value : this.directory.floor(bound ?? '');
-    const found = bound === undefined ? (up ? 0 : page.count) : page.search(bound);
-    const index = found < 0 ? ~found : found;
-    return new PageCursor(this.directory, page, up ? index : index - 1, up);
+    const page = up ? this.pageAt(bound ?? '') : bound === '' ? this.pageAt('') : this.pageBelow(bound);
+    return new PageCursor(this, page, up ? page.countBelow(bound ?? '') : page.countBelow(bound) - 1, up);
+  }
+
+  /** The page whose range has the key. */
+  pageAt(key: string): Page {
+    const page = this.pages.floor(key);
+    page.usedAt = pageLoads.count;
+    return page.isGap ? (this.origin.base as Base).cache.load(this, `${key}\u0000`) : page;
+  }
+
+  /** The page whose range has the keys just below the bound. */
+  pageBelow(bound: string | undefined): Page {
+    let page = bound === undefined ? undefined : this.pages.floor(bound);
+    if (page === undefined || page.low === bound) page = this.pages.descend(bound).value;
+    page.usedAt = pageLoads.count;
+    return page.isGap ? (this.origin.base as Base).cache.load(this, bound) : page;
   }
 
   /** Stores a copy of the record at `from`, whose key is `key`. */
   put(key: string, source: DataView, from: number): void {
     const index = this.search(key);
-    const page = this.own(this.lastPage);
-    const before = page.liveBytes;
+    const page = this.writablePage();
+    const { liveBytes, block } = page;
+    const sizeBytes = recordBytes(source, from);
     if (index < 0) {
-      page.insert(~index, source, from, recordBytes(source, from));
+      page.insert(~index, source, from, sizeBytes);
       this.size += 1;
-    } else page.replace(index, source, from, recordBytes(source, from));
-    this.rebalance(page, page.liveBytes - before);
+    } else page.replace(index, source, from, sizeBytes);
+    if (page.block !== block) this.countResize(page, block);
+    this.countWrite(sizeBytes);
+    this.rebalance(page, page.liveBytes - liveBytes);
   }
 
   remove(key: string): void {
     const index = this.search(key);
     if (index < 0) return;
-    const page = this.own(this.lastPage);
-    const before = page.liveBytes;
+    const page = this.writablePage();
+    const { liveBytes } = page;
     page.remove(index);
     this.size -= 1;
-    this.rebalance(page, page.liveBytes - before);
+    this.countWrite(liveBytes - page.liveBytes);
+    this.rebalance(page, page.liveBytes - liveBytes);
+  }
+
+  /** Writes a record of an undo log. It loads no page, so the caller must correct `size` and `liveBytes` if there is a base. */
+  restore(data: DataView, at: number): void {
+    const [key, { base }] = [keyAt(data, at), this.origin];
+    const gap = base === null ? null : this.pages.floor(key);
+    if (base !== null && gap?.isGap) {
+      const patched = base.cache.patch(this, gap, data, at);
+      this.replace([gap], [patched]);
+      this.countWrite(recordBytes(data, at));
+      if (!fits(patched.liveBytes, patched.count)) this.split(patched);
+    } else if (isAbsentAt(data, at)) this.remove(key);
+    else this.put(key, data, at);
   }
 
   private search(key: string): number {
     if (key !== this.lastKey) {
-      // A function's run can be terminated in any call, so the cache is assigned after the last one.
-      const page = this.directory.floor(key);
+      // A function's run can be terminated in any call, so the result is assigned after the last one.
+      const page = this.pageAt(key);
       this.lastIndex = page.search(key);
       this.lastPage = page;
       this.lastKey = key;
-    }
+    } else this.lastPage.usedAt = pageLoads.count;
     return this.lastIndex;
   }
 
-  private own(page: Page): Page {
-    if (page.owner === this.edit) return page;
-    const own = this.addPage(page.low, page.skip, page.liveBytes);
-    own.append(page, 0, page.count);
-    return own;
+  /** The page of the last search, copied if it is shared. */
+  private writablePage(): Page {
+    let page = this.lastPage;
+    if (page.owner !== this.edit) {
+      page = new Page(this.edit, page.low, page.high, page.liveBytes, false).append(page, 0, page.count);
+      this.replace([this.lastPage], [page]);
+    }
+    if (page.generation !== this.generation) this.enterGeneration(page);
+    return page;
   }
 
-  /** Adds an empty page, in place of any that has the same least key. */
-  private addPage(low: string, skip: number, liveBytes: number): Page {
-    const page = new Page(this.edit, low, skip, liveBytes);
-    this.directory = this.directory.set(low, page, this.edit);
-    this.lastPage = page;
-    return page;
+  private countResize(page: Page, former: Block): void {
+    this.pageBytes += page.block.bytes.length - former.bytes.length;
+    this.report();
   }
 
   private rebalance(page: Page, growthBytes: number): void {
     this.lastKey = null;
     this.liveBytes += growthBytes;
     if (!fits(page.liveBytes, page.count)) this.split(page);
-    else if (growthBytes < 0 && !(isUnderfull(page) && this.mergeWithNeighbour(page))) page.shrink();
+    else if (growthBytes < 0 && !(isUnderfull(page) && this.mergeWithNeighbour(page))) {
+      const { block } = page;
+      page.shrink();
+      if (page.block !== block) this.countResize(page, block);
+    }
   }
 
-  private after(page: Page): Page | undefined {
-    const next = this.directory.ascend(`${page.low}\u0000`);
-    return next.key === undefined ? undefined : next.value;
-  }
-
-  /** Splits an own page into halves of about equal bytes. */
+  /** Splits a page or gap into halves of about equal bytes, until all parts fit. */
   private split(page: Page): void {
-    const { data, count, liveBytes, low } = page;
+    const { data, count, liveBytes, low, high, isGap } = page;
     let middle = 0;
     let leftBytes = 0;
     for (; middle < count - 1; middle++) {
@@ -134,28 +146,28 @@ export class PageTree implements RecordSource {
     }
     const at = page.offset(middle);
     const shared = sharedLength(keyAt(data, page.offset(middle - 1)), keyAt(data, at));
-    const separator = byteStringAt(data, at + keyOffset, at + keyOffset + shared + 1);
-    const high = this.after(page)?.low ?? '';
-    this.addPage(low, sharedLength(low, separator), leftBytes).append(page, 0, middle);
-    this.addPage(separator, sharedLength(separator, high), liveBytes - leftBytes).append(page, middle, count);
-    releaseBlock(page.block);
+    // In a gap, the previous patch may be a deletion that reaches up to this key.
+    const separator = isGap ? keyAt(data, at) : byteStringAt(data, at + keyOffset, at + keyOffset + shared + 1);
+    const halves = [
+      new Page(this.edit, low, separator, leftBytes, isGap).append(page, 0, middle),
+      new Page(this.edit, separator, high, liveBytes - leftBytes, isGap).append(page, middle, count),
+    ];
+    this.replace([page], halves);
+    for (const half of halves) if (!fits(half.liveBytes, half.count)) this.split(half);
   }
 
-  /** Returns false if neither neighbour has space. An empty page always merges, so only an empty tree has one. */
+  /** Returns false if neither neighbour is a page with space. An empty page merges with any page. */
   private mergeWithNeighbour(page: Page): boolean {
-    if (this.directory.size === 1) return false;
     const canTake = (other: Page | undefined): other is Page =>
-      other !== undefined && (page.count === 0 || fits(page.liveBytes + other.liveBytes, page.count + other.count));
-    const before = page.low === '' ? undefined : this.directory.descend(page.low).value;
+      other?.isGap === false && (page.count === 0 || fits(page.liveBytes + other.liveBytes, page.count + other.count));
+    const before = this.before(page);
     const other = canTake(before) ? before : this.after(page);
     if (!canTake(other)) return false;
+    if (other.owner === this.edit) other.forgetBefore(this.since);
     const [left, right] = other === before ? [other, page] : [page, other];
-    this.directory = this.directory.delete(right.low, this.edit);
-    const merged = this.addPage(left.low, Math.min(left.skip, right.skip), left.liveBytes + right.liveBytes);
-    for (const part of [left, right]) {
-      merged.append(part, 0, part.count);
-      if (part.owner === this.edit) releaseBlock(part.block);
-    }
+    const merged = new Page(this.edit, left.low, right.high, left.liveBytes + right.liveBytes, false);
+    this.replace([left, right], [merged.append(left, 0, left.count).append(right, 0, right.count)]);
+    if (merged.count === 0) this.mergeWithNeighbour(merged);
     return true;
   }
 }
@@ -163,43 +175,41 @@ export class PageTree implements RecordSource {
 class PageCursor implements RecordCursor {
   memory: Block | null = null;
   at = 0;
-  private readonly directory: OrderedMap<Page>;
+  private readonly tree: PageTree;
   private readonly step: 1 | -1;
-  /** Created when the cursor first leaves its page. */
-  private pages: MapCursor<Page> | null = null;
   private page: Page;
-  private index: number;
+  private index = 0;
   private stamp = 0;
 
-  constructor(directory: OrderedMap<Page>, page: Page, index: number, up: boolean) {
-    this.directory = directory;
+  constructor(tree: PageTree, page: Page, index: number, up: boolean) {
+    this.tree = tree;
     this.step = up ? 1 : -1;
     this.page = page;
-    this.index = index;
-    this.settle();
+    this.moveTo(index);
   }
 
   next(): void {
     assert(this.memory?.stamp === this.stamp, 'a cursor moves only while its page is unchanged');
-    this.index += this.step;
-    this.settle();
+    this.moveTo(this.index + this.step);
   }
 
-  private settle(): void {
-    if (this.index < 0 || this.index >= this.page.count) {
-      const { directory, page, step } = this;
-      if (this.pages === null)
-        this.pages = step > 0 ? directory.ascend(`${page.low}\u0000`) : directory.descend(page.low);
-      else this.pages.next();
-      if (this.pages.key === undefined) {
+  /** Finds the next page by key, because any miss may change the directory. */
+  private moveTo(slot: number): void {
+    let { page } = this;
+    let index = slot;
+    while (index < 0 || index >= page.count) {
+      const bound = this.step > 0 ? page.high : page.low;
+      if (bound === undefined || bound === '') {
         this.memory = null;
         return;
       }
-      this.page = this.pages.value;
-      this.index = step > 0 ? 0 : this.page.count - 1;
+      page = this.step > 0 ? this.tree.pageAt(bound) : this.tree.pageBelow(bound);
+      index = this.step > 0 ? 0 : page.count - 1;
     }
-    this.memory = this.page.block;
-    this.stamp = this.page.block.stamp;
-    this.at = this.page.offset(this.index);
+    this.at = page.offset(index);
+    this.page = page;
+    this.index = index;
+    this.memory = page.block;
+    this.stamp = page.block.stamp;
   }
 }

@@ -1,13 +1,57 @@
 import { assert } from '@kimberlite/base';
 import type { Edit } from '../collections/ordered-map.ts';
-import { type Block, blockBytes, releaseBlock, takeBlock } from './block.ts';
-import { compareKey, copyRange, keyLengthAt, keyOffset, recordBytes } from './record.ts';
+import { Block, blockBytes, releaseBlock, takeBlock } from './block.ts';
+import { compareKey, copyRange, keyAt, keyLengthAt, keyOffset, recordBytes } from './record.ts';
 
 // A page holds the records of one key range. Records fill its block from the front, in order of arrival. Slots fill it from
 // the back, in key order. A slot holds a record's offset and four bytes of its key, so that a search rarely reads a record.
 // The block is resized to fit, which keeps memory proportional to the data for any record size.
+//
+// A slot also marks what has changed, so that eviction and checkpoints need not compare the page with the tree's base. From the
+// top, its second word holds the low 8 bits of a generation, two flags and the offset. A mark may overstate a change or its
+// generation, which costs only work.
 
 export const slotBytes = 8;
+/** Allows 4 MiB. A page holds at most three large records: one of the base, one patch, and one that splits it. */
+const offsetMask = 0x3fffff;
+/** The record was written. */
+const writtenFlag = 0x400000;
+/** Keys between this record and the next were deleted. */
+const clearedFlag = 0x800000;
+const generationShift = 24;
+
+/** The heap that a page takes with its block, its least key and its entries in the directory and the cache. */
+const pageObjectBytes = 768;
+/** The block of all gaps without patches. */
+const noBlock = /* @__PURE__ */ new Block(slotBytes);
+
+/** The pages that all caches have loaded. It is the clock for `usedAt`. */
+export const pageLoads = { count: 0 };
+
+/** The keys from `low` up to but not including `high`. Undefined is above all keys. */
+export interface KeyRange {
+  readonly low: string;
+  readonly high: string | undefined;
+}
+
+export const isBelow = (key: string, high: string | undefined): boolean => high === undefined || key < high;
+export const lesser = (a: string | undefined, b: string | undefined): string | undefined =>
+  a !== undefined && isBelow(a, b) ? a : b;
+
+export function sharedLength(a: string, b: string): number {
+  let length = 0;
+  while (length < a.length && length < b.length && a.charCodeAt(length) === b.charCodeAt(length)) length++;
+  return length;
+}
+
+/** A record with the generations of its two marks, or 0. */
+export interface MarkedRecord {
+  readonly data: DataView;
+  readonly at: number;
+  readonly written: number;
+  cleared: number;
+}
+
 const cacheLineBytes = 64;
 /** Keeps the compiler from removing the reads of a prefetch. */
 const prefetched = { bits: 0 };
@@ -30,11 +74,16 @@ function headOfRecord(data: DataView, at: number, skip: number): number {
   return head ^ 0x80000000;
 }
 
-export class Page {
+export class Page implements KeyRange {
   /** The tree with this token may change the page in place. Other trees copy it first. */
   readonly owner: Edit;
-  /** The least key that belongs in the page. */
+  /** A gap has only patches to the base's records in its range (see segments/patches.ts), and never changes. */
+  readonly isGap: boolean;
+  usedAt = pageLoads.count;
+  /** At least that of every mark. Writes are marked with it. */
+  generation = 0;
   readonly low: string;
+  readonly high: string | undefined;
   /** Leading bytes that all keys in the page's range share. */
   readonly skip: number;
   block: Block;
@@ -49,19 +98,87 @@ export class Page {
   /** Hints for `guess`: the first head, and the distance to the last. The distance is 0 while guessing fails. */
   private firstHead = 0;
   private headSpan = 0;
+  /** The generation in which keys before the first record were deleted, or 0. */
+  private startCleared = 0;
+  private forgottenBefore = 1;
 
-  constructor(owner: Edit, low: string, skip: number, liveBytes: number) {
+  constructor(owner: Edit, low: string, high: string | undefined, liveBytes: number, isGap: boolean) {
     this.owner = owner;
-    this.low = low;
-    this.skip = skip;
-    this.block = takeBlock(withSlack(liveBytes));
+    this.isGap = isGap;
+    this.skip = sharedLength(low, high ?? '');
+    this.block = isGap && liveBytes === 0 ? noBlock : takeBlock(isGap ? liveBytes : withSlack(liveBytes));
     this.data = this.block.data;
     this.firstSlot = this.block.bytes.length - slotBytes;
+    this.low = low;
+    this.high = high;
+  }
+
+  get memoryBytes(): number {
+    return this.block === noBlock ? 0 : this.firstSlot + slotBytes + pageObjectBytes + this.low.length;
+  }
+
+  /** Offers the block for reuse. No tree may have the page any more. */
+  release(): void {
+    if (this.block !== noBlock) releaseBlock(this.block);
   }
 
   /** The offset of the record in this slot. */
   offset(index: number): number {
+    return this.word(index) & offsetMask;
+  }
+
+  keyAt(index: number): string {
+    return keyAt(this.data, this.offset(index));
+  }
+
+  /** The number of records below a key that is in the page's range or ends it. */
+  countBelow(key: string | undefined): number {
+    if (key === undefined || key === this.high || this.count === 0) return this.count;
+    const found = key === this.low ? 0 : this.search(key);
+    return found < 0 ? ~found : found;
+  }
+
+  /** The generation in which the record was written, or 0. */
+  writtenIn(index: number): number {
+    return this.markedIn(index, writtenFlag);
+  }
+
+  /** The generation in which keys between this record and the next were deleted, or 0. The index may be -1. */
+  clearedIn(index: number): number {
+    return index < 0 ? this.startCleared : this.markedIn(index, clearedFlag);
+  }
+
+  /** Removes the marks of earlier generations, which would look recent again after 256 more. */
+  forgetBefore(generation: number): void {
+    if (this.forgottenBefore === generation) return;
+    this.forgottenBefore = generation;
+    if (this.startCleared < generation) this.startCleared = 0;
+    for (let index = this.generation === 0 ? this.count : 0; index < this.count; index++) {
+      const marked = this.markedIn(index, writtenFlag | clearedFlag);
+      if (marked > 0 && marked < generation) this.setWord(index, this.offset(index));
+    }
+  }
+
+  private markedIn(index: number, flags: number): number {
+    const word = this.word(index);
+    return (word & flags) === 0 ? 0 : this.generation - ((this.generation - (word >>> generationShift)) & 255);
+  }
+
+  private markCleared(index: number, generation: number): void {
+    if (index < 0) this.startCleared = generation;
+    else
+      this.setWord(
+        index,
+        (this.word(index) & (offsetMask | writtenFlag)) | clearedFlag | (generation << generationShift),
+      );
+  }
+
+  private word(index: number): number {
     return this.data.getInt32(this.firstSlot - index * slotBytes + 4, true);
+  }
+
+  private setWord(index: number, word: number): void {
+    this.data.setInt32(this.firstSlot - index * slotBytes + 4, word, true);
   }
 
   /** The slot of a key in the page's range. If it is absent, the complement (`~`) of the slot that it would get. */
@@ -107,7 +224,8 @@ export class Page {
       const middle = (low + high) >> 1;
       const slot = firstSlot - middle * slotBytes;
       const other = data.getInt32(slot, true);
-      const order = other < head ? -1 : other > head ? 1 : compareKey(data, data.getInt32(slot + 4, true), key, skip);
+      const order =
+        other < head ? -1 : other > head ? 1 : compareKey(data, data.getInt32(slot + 4, true) & offsetMask, key, skip);
       if (order === 0) return middle;
       if (order < 0) low = middle + 1;
       else high = middle;
@@ -132,7 +250,9 @@ export class Page {
     if (index < this.count) block.bytes.copyWithin(lastSlot - slotBytes, lastSlot, slot + slotBytes);
     copyRange(data, used, source, from, sizeBytes);
     data.setInt32(slot, headOfRecord(source, from, this.skip), true);
-    data.setInt32(slot + 4, used, true);
+    // The record divides the keys between its neighbours, and deleted ones may lie on either side.
+    const cleared = index > 0 ? this.word(index - 1) & clearedFlag : this.startCleared > 0 ? clearedFlag : 0;
+    data.setInt32(slot + 4, used | writtenFlag | cleared | (this.generation << generationShift), true);
     this.used += sizeBytes;
     this.liveBytes += sizeBytes + slotBytes;
     this.count += 1;
@@ -141,7 +261,8 @@ export class Page {
 
   /** Replaces a record with one that has the same key. */
   replace(index: number, source: DataView, from: number, sizeBytes: number): void {
-    let at = this.offset(index);
+    const word = this.word(index);
+    let at = word & offsetMask;
     const oldBytes = recordBytes(this.data, at);
     if (sizeBytes > oldBytes) {
       if (this.freeBytes() < sizeBytes) {
@@ -151,8 +272,8 @@ export class Page {
       }
       at = this.used;
       this.used += sizeBytes;
-      this.data.setInt32(this.firstSlot - index * slotBytes + 4, at, true);
     }
+    this.setWord(index, at | writtenFlag | (word & clearedFlag) | (this.generation << generationShift));
     copyRange(this.data, at, source, from, sizeBytes);
     this.liveBytes += sizeBytes - oldBytes;
     this.block.stamp += 1;
@@ -162,6 +283,7 @@ export class Page {
     const { block, firstSlot } = this;
     this.liveBytes -= recordBytes(this.data, this.offset(index)) + slotBytes;
     this.count -= 1;
+    this.markCleared(index - 1, this.generation);
     const lastSlot = firstSlot - this.count * slotBytes;
     if (index < this.count) block.bytes.copyWithin(lastSlot + slotBytes, lastSlot, firstSlot - index * slotBytes);
     block.stamp += 1;
@@ -176,8 +298,46 @@ export class Page {
   }
 
   /** Appends the records of the source's slots `from` to `to`. Their keys are above all others, and they fit. */
-  append(source: Page, from: number, to: number): void {
+  append(source: Page, from: number, to: number): this {
+    const cleared = source.clearedIn(from - 1);
+    this.generation = Math.max(this.generation, source.generation);
+    if (cleared > 0) this.markCleared(this.count - 1, this.generation);
     this.appendSlots(source.data, source.firstSlot, from, to, source.skip);
+    return this;
+  }
+
+  /** Gives a new page its records, which ascend and fit. */
+  fill(records: readonly MarkedRecord[], startCleared: number): this {
+    this.startCleared = startCleared;
+    this.generation = startCleared;
+    let run = this.data;
+    let runFrom = 0;
+    let runBytes = 0;
+    for (const { data, at, written, cleared } of records) {
+      if (data !== run || at !== runFrom + runBytes) {
+        copyRange(this.data, this.used - runBytes, run, runFrom, runBytes);
+        run = data;
+        runFrom = at;
+        runBytes = 0;
+      }
+      const sizeBytes = recordBytes(data, at);
+      const generation = Math.max(written, cleared);
+      const flags = (written > 0 ? writtenFlag : 0) | (cleared > 0 ? clearedFlag : 0);
+      this.addSlot(headOfRecord(data, at, this.skip), flags | (generation << generationShift), sizeBytes);
+      this.generation = Math.max(this.generation, generation);
+      runBytes += sizeBytes;
+    }
+    copyRange(this.data, this.used - runBytes, run, runFrom, runBytes);
+    return this;
+  }
+
+  private addSlot(head: number, marks: number, sizeBytes: number): void {
+    const slot = this.firstSlot - this.count * slotBytes;
+    this.data.setInt32(slot, head, true);
+    this.data.setInt32(slot + 4, this.used | marks, true);
+    this.used += sizeBytes;
+    this.liveBytes += sizeBytes + slotBytes;
+    this.count += 1;
   }
 
   private appendSlots(source: DataView, firstSlot: number, from: number, to: number, sourceSkip: number): void {
@@ -187,21 +347,17 @@ export class Page {
     let runBytes = 0;
     for (let index = from; index < to; index++) {
       const sourceSlot = firstSlot - index * slotBytes;
-      const at = source.getInt32(sourceSlot + 4, true);
+      const word = source.getInt32(sourceSlot + 4, true);
+      const at = word & offsetMask;
       if (at !== runFrom + runBytes) {
         copyRange(data, this.used - runBytes, source, runFrom, runBytes);
         runFrom = at;
         runBytes = 0;
       }
       const sizeBytes = recordBytes(source, at);
-      const slot = this.firstSlot - this.count * slotBytes;
       const head = skip === sourceSkip ? source.getInt32(sourceSlot, true) : headOfRecord(source, at, skip);
-      data.setInt32(slot, head, true);
-      data.setInt32(slot + 4, this.used, true);
+      this.addSlot(head, word & ~offsetMask, sizeBytes);
       runBytes += sizeBytes;
-      this.used += sizeBytes;
-      this.liveBytes += sizeBytes + slotBytes;
-      this.count += 1;
     }
     assert(this.freeBytes() >= 0, 'appended records fit into the page');
     copyRange(data, this.used - runBytes, source, runFrom, runBytes);

@@ -83,6 +83,11 @@ export class UndoLog {
     if (sizeBytes > usualBytes) this.extend(0);
   }
 
+  /** Drops the newest segment, so that a map which is no longer written keeps none. */
+  shrink(): void {
+    if (this.tail.sizeBytes > 0) this.extend(0);
+  }
+
   private extend(sizeBytes: number): void {
     const segment = newSegment(sizeBytes);
     this.tail.next = segment;

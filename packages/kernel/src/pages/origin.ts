@@ -1,0 +1,43 @@
+import type { PageCache } from '../segments/page-cache.ts';
+import type { MapRoot } from '../segments/tree-format.ts';
+
+/** A point in the history of a tree's writes. */
+export interface Moment {
+  readonly origin: Origin;
+  /** The writes until then, including those to the trees that this one was copied from. */
+  readonly writes: number;
+  /** Every later write has at least this generation. */
+  readonly generation: number;
+  readonly liveBytes: number;
+}
+
+/** The segments that hold a tree's records as they were at one moment. */
+export interface Base extends Pick<Moment, 'writes' | 'generation'> {
+  readonly root: MapRoot | null;
+  readonly cache: PageCache;
+}
+
+/** Holds a tree's base. It is apart from the tree so that a new base can reach the tree's copies without keeping them alive. */
+export class Origin {
+  base: Base | null;
+  /** When each copy was made, with the copy's origin. */
+  copies: Moment[] | null = null;
+
+  constructor(base: Base | null) {
+    this.base = base;
+  }
+}
+
+/** Makes `root`, the content at `moment`, the base of the tree and of every copy made since. A newer base stays. */
+export function adoptBase(moment: Moment, root: MapRoot | null, cache: PageCache): void {
+  const { writes } = moment;
+  const pending: Pick<Moment, 'origin' | 'generation'>[] = [moment];
+  for (const { origin, generation } of pending) {
+    const { base } = origin;
+    if (base === null || base.writes <= writes)
+      origin.base = { root, cache, writes, generation: Math.max(generation, base?.generation ?? 0) };
+    origin.copies = origin.copies?.filter((copy) => copy.writes >= writes) ?? null;
+    for (const copy of origin.copies ?? [])
+      pending.push({ origin: copy.origin, generation: Math.min(generation, copy.generation) });
+  }
+}

@@ -1,0 +1,178 @@
+import { type Edit, newEdit, OrderedMap } from '../collections/ordered-map.ts';
+import { type Base, type Moment, Origin } from './origin.ts';
+import { Page } from './page.ts';
+
+/**
+ * A generation ends after this many bytes of writes, or an eighth of those since the tree was last stored. A checkpoint that is
+ * taken within a generation cannot clear its marks, and a page can tell only 256 generations apart.
+ */
+const generationBytesMin = 4_096;
+const generationShare = 1 / 8;
+
+/** The pages and gaps that divide a tree's keys among them, with the bookkeeping that the cache and checkpoints need. */
+export abstract class PageDirectory {
+  size = 0;
+  /** Bytes of all records and their slots, whether in memory or not. */
+  liveBytes = 0;
+  readonly origin: Origin;
+  /** Owns the pages that no copy shares. */
+  edit: Edit = newEdit();
+  /** By least key. The boundaries depend on past writes and on the cache, so nothing replicated may use them. */
+  pages: OrderedMap<Page>;
+  /** The memory of pages, and that of gaps with patches. */
+  pageBytes = 0;
+  patchBytes = 0;
+  /** Set while only old versions use the tree. The cache then ignores the bytes that it had, which a copy may share. */
+  retired: { readonly pageBytes: number; readonly round: number } | null = null;
+  writes = 0;
+  /** Marks the next write. */
+  generation = 1;
+  /** The last search. A write usually follows a lookup of the same key. */
+  protected lastKey: string | null = null;
+  protected lastPage: Page;
+  /** Includes all of `pages` that may differ from the base. Null stands for all of them. */
+  private changed: OrderedMap<Page> | null = null;
+  /** Bytes written in this generation, and in earlier ones since the tree was last stored. */
+  private generationBytes = 0;
+  private earlierBytes = 0;
+
+  /** An empty tree, a copy of a tree, or the records of a base. */
+  constructor(source?: PageDirectory | Base) {
+    if (source instanceof PageDirectory) {
+      this.origin = new Origin(source.origin.base);
+      this.pages = source.pages.apart(this.edit);
+      this.lastPage = source.lastPage;
+      this.succeed(source);
+      return;
+    }
+    const page = new Page(this.edit, '', undefined, 0, source !== undefined);
+    this.origin = new Origin(source ?? null);
+    this.pages = OrderedMap.empty<Page>().set('', page, this.edit);
+    this.lastPage = page;
+    this.pageBytes = page.memoryBytes;
+    if (source === undefined) return;
+    this.size = source.root?.size ?? 0;
+    this.liveBytes = source.root?.liveBytes ?? 0;
+    this.changed = OrderedMap.empty<Page>().apart(this.edit);
+  }
+
+  private succeed(source: PageDirectory): void {
+    source.retire();
+    this.size = source.size;
+    this.liveBytes = source.liveBytes;
+    this.pageBytes = source.pageBytes;
+    this.patchBytes = source.patchBytes;
+    this.writes = source.writes;
+    this.generation = source.generation;
+    this.changed = source.changed?.apart(this.edit) ?? null;
+    source.edit = newEdit();
+    source.pages = source.pages.apart(source.edit);
+    source.changed = source.changed?.apart(source.edit) ?? null;
+    source.origin.copies ??= [];
+    source.origin.copies.push(this.now());
+    this.report();
+  }
+
+  /** The least generation whose writes the base may lack. */
+  get since(): number {
+    return this.origin.base?.generation ?? 1;
+  }
+
+  get changedPages(): OrderedMap<Page> {
+    return this.changed ?? this.pages;
+  }
+
+  now(): Moment {
+    return { origin: this.origin, writes: this.writes, generation: this.generation, liveBytes: this.liveBytes };
+  }
+
+  before({ low }: Page): Page | undefined {
+    return low === '' ? undefined : this.pages.descend(low).value;
+  }
+
+  after({ high }: Page): Page | undefined {
+    return high === undefined ? undefined : this.pages.get(high);
+  }
+
+  /**
+   * Replaces adjacent pages with others over the same range. A function's run can be terminated in any call or loop, so in a
+   * read the change is made to a copy of the directory, which is assigned last.
+   */
+  replace(old: readonly Page[], fresh: readonly Page[], isInRead = false): void {
+    const { edit, since } = this;
+    let { pageBytes, patchBytes, lastPage } = this;
+    const pages = isInRead ? this.pages.apart(edit) : this.pages;
+    const changed = isInRead ? (this.changed?.apart(edit) ?? null) : this.changed;
+    for (const page of old) {
+      if (page.isGap) patchBytes -= page.memoryBytes;
+      else pageBytes -= page.memoryBytes;
+      if (page === old[0]) continue;
+      pages.delete(page.low, edit);
+      changed?.delete(page.low, edit);
+    }
+    for (const page of fresh) {
+      if (page.isGap) patchBytes += page.memoryBytes;
+      else pageBytes += page.memoryBytes;
+      pages.set(page.low, page, edit);
+      if (page.generation >= since) changed?.set(page.low, page, edit);
+      else if (page === fresh[0]) changed?.delete(page.low, edit);
+      lastPage = page;
+    }
+    this.lastKey = null;
+    this.lastPage = lastPage;
+    this.pages = pages;
+    this.changed = changed;
+    this.pageBytes = pageBytes;
+    this.patchBytes = patchBytes;
+    this.report();
+    // A reader may still refer to a page's records, but never to a gap's.
+    for (const page of old) if (page.owner === edit && (page.isGap || !isInRead)) page.release();
+  }
+
+  /** Takes a page out of `changedPages` if the base has all its changes. */
+  review(page: Page): void {
+    this.changed ??= this.pages.apart(this.edit);
+    if (page.generation < this.since) this.changed.delete(page.low, this.edit);
+  }
+
+  /** Gives later writes a generation of their own. */
+  endGeneration(): void {
+    if (this.generationBytes > 0) this.generation += 1;
+    this.generationBytes = 0;
+    this.earlierBytes = 0;
+  }
+
+  /** Leaves the tree's pages to the garbage collector, until it is next written. */
+  retire(): void {
+    this.endGeneration();
+    this.retired = { pageBytes: this.pageBytes, round: this.origin.base?.cache.round ?? 0 };
+    this.report();
+  }
+
+  resume(): void {
+    this.retired = null;
+    this.report();
+  }
+
+  protected report(): void {
+    this.origin.base?.cache.account(this);
+  }
+
+  /** Prepares an own page for its first write in this generation. */
+  protected enterGeneration(page: Page): void {
+    const { since } = this;
+    if (this.retired !== null) this.resume();
+    if (page.generation < since) this.changed?.set(page.low, page, this.edit);
+    page.forgetBefore(since);
+    page.generation = this.generation;
+  }
+
+  protected countWrite(sizeBytes: number): void {
+    this.writes += 1;
+    this.generationBytes += sizeBytes;
+    if (this.generationBytes < generationBytesMin || this.generationBytes < generationShare * this.earlierBytes) return;
+    this.earlierBytes += this.generationBytes;
+    this.generationBytes = 0;
+    this.generation += 1;
+  }
+}

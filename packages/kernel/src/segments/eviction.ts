@@ -1,0 +1,121 @@
+import type { PageDirectory } from '../pages/page-directory.ts';
+import { type Page, pageLoads } from '../pages/page.ts';
+import { reduceToGap } from './gaps.ts';
+
+// Chooses the pages to evict. A loaded page waits in a queue, and is evicted at its end unless it was used again, so a scan
+// displaces only the queue. All other pages are evicted by a clock, whose hand passes through each tree in key order.
+// A function's run can be terminated in any call or loop, so fields that must agree are assigned with none between them.
+
+/** The part of the cache that the queue keeps when other pages compete for it. */
+const queueShare = 1 / 8;
+/** A use within this many loads of a page's own belongs to the work that loaded it. */
+const relatedLoadsMax = 4;
+/** The hand moves at least once in this many steps. Otherwise unused pages could keep a repeated scan from ever fitting. */
+const stepsPerHandMove = 32;
+const unused = -1;
+
+/** What is counted for a tree. */
+interface Account {
+  /** Null once nothing is counted, so that the queue does not keep the tree alive. */
+  tree: PageDirectory | null;
+  pageBytes: number;
+  patchBytes: number;
+}
+
+interface Queued {
+  readonly account: Account;
+  readonly low: string;
+  readonly loadedAt: number;
+  readonly sizeBytes: number;
+  next: Queued | null;
+}
+
+export class Eviction {
+  pageBytes = 0;
+  patchBytes = 0;
+  private readonly limitBytes: number;
+  private readonly accounts = new Map<PageDirectory, Account>();
+  private oldest: Queued | null = null;
+  private newest: Queued | null = null;
+  private queuedBytes = 0;
+  private steps = 0;
+  /** The trees that the hand has yet to pass in this revolution, the current one last, and its key in that one. */
+  private ahead: Account[] = [];
+  private hand = '';
+
+  constructor(limitBytes: number) {
+    this.limitBytes = limitBytes;
+  }
+
+  trees(): Iterable<PageDirectory> {
+    return this.accounts.keys();
+  }
+
+  /** Brings the totals up to date with a tree. One that has moved to another cache counts for nothing. */
+  account(tree: PageDirectory, isOwn: boolean): void {
+    const pageBytes = isOwn ? Math.max(0, tree.pageBytes - (tree.retired?.pageBytes ?? 0)) : 0;
+    const patchBytes = isOwn && tree.retired === null ? tree.patchBytes : 0;
+    let account = this.accounts.get(tree);
+    if (account === undefined) {
+      if (pageBytes + patchBytes === 0) return;
+      account = { tree, pageBytes: 0, patchBytes: 0 };
+      this.accounts.set(tree, account);
+    }
+    this.pageBytes += pageBytes - account.pageBytes;
+    this.patchBytes += patchBytes - account.patchBytes;
+    account.pageBytes = pageBytes;
+    account.patchBytes = patchBytes;
+    if (pageBytes + patchBytes > 0) return;
+    this.accounts.delete(tree);
+    account.tree = null;
+  }
+
+  /** Queues a page that has just been loaded. */
+  admit(tree: PageDirectory, { low, memoryBytes }: Page): void {
+    const account = this.accounts.get(tree);
+    if (account === undefined) return;
+    // Entries outlive pages that are deleted or dropped, so the queue needs a bound of its own.
+    if (this.queuedBytes > 2 * this.pageBytes) for (let i = 0; i < 2; i++) this.dequeue();
+    const queued = { account, low, loadedAt: pageLoads.count, sizeBytes: memoryBytes, next: null };
+    if (this.newest === null) this.oldest = queued;
+    else this.newest.next = queued;
+    this.newest = queued;
+    this.queuedBytes += memoryBytes;
+  }
+
+  /** Considers one page, and returns whether it was evicted. */
+  step(isInRead: boolean): boolean {
+    this.steps = (this.steps + 1) % stepsPerHandMove;
+    const queued = this.steps > 0 && this.queuedBytes > queueShare * this.limitBytes ? this.dequeue() : null;
+    if (queued === null) return this.moveHand(isInRead);
+    const { tree, pageBytes } = queued.account;
+    if (tree === null || pageBytes === 0) return false;
+    const page = tree.pages.floor(queued.low);
+    if (page.isGap || page.usedAt > queued.loadedAt + relatedLoadsMax) return false;
+    reduceToGap(tree, page, isInRead);
+    return true;
+  }
+
+  private dequeue(): Queued | null {
+    const { oldest } = this;
+    if (oldest === null) return null;
+    this.oldest = oldest.next;
+    if (oldest.next === null) this.newest = null;
+    this.queuedBytes -= oldest.sizeBytes;
+    return oldest;
+  }
+
+  private moveHand(isInRead: boolean): boolean {
+    if (this.ahead.length === 0) this.ahead = [...this.accounts.values()].filter(({ pageBytes }) => pageBytes > 0);
+    const account = this.ahead.at(-1);
+    const tree = account !== undefined && account.pageBytes > 0 ? account.tree : null;
+    const page = tree?.pages.floor(this.hand);
+    this.hand = page?.high ?? '';
+    if (this.hand === '') this.ahead.pop();
+    if (tree === null || page === undefined || page.isGap) return false;
+    const isEvicted = page.usedAt === unused;
+    if (isEvicted) reduceToGap(tree, page, isInRead);
+    else page.usedAt = unused;
+    return isEvicted;
+  }
+}

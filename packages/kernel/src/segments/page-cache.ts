@@ -1,0 +1,101 @@
+import type { Checksum, Hasher, SegmentSource } from '@kimberlite/base';
+import type { PageDirectory } from '../pages/page-directory.ts';
+import { type Page, pageLoads } from '../pages/page.ts';
+import { Eviction } from './eviction.ts';
+import { insertPage, patchedGap, readPage } from './gaps.ts';
+import type { MapRoot } from './tree-format.ts';
+import { TreeReader } from './tree-reader.ts';
+
+/** Counts the misses of all caches. Only its growth during a piece of work has a meaning. */
+export const segmentReads = { count: 0 };
+
+/** The part of the cache that branches may take. */
+const branchShare = 1 / 4;
+/** A miss evicts only once the limit is exceeded by this much, or is doubled, because only `trim` can reuse the blocks. */
+const excessBytesMax = 16_777_216;
+
+/** Bound the pause of one call, in pages considered. An eviction counts for several. */
+const trimWorkMax = 32_768;
+const missWorkMax = 4_096;
+const evictionWork = 32;
+
+export interface PageCacheOptions {
+  readonly source: SegmentSource;
+  readonly hasher: Hasher;
+  readonly cacheBytes: number;
+}
+
+/** Loads the pages of stored maps, and bounds their memory. */
+export class PageCache {
+  readonly source: SegmentSource;
+  readonly hasher: Hasher;
+  readonly limitBytes: number;
+  readonly reader: TreeReader;
+  misses = 0;
+  /** The number of calls of `retainMaps`. */
+  round = 0;
+  private readonly eviction: Eviction;
+
+  constructor({ source, hasher, cacheBytes }: PageCacheOptions) {
+    this.source = source;
+    this.hasher = hasher;
+    this.limitBytes = cacheBytes;
+    this.reader = new TreeReader(this, branchShare * cacheBytes);
+    this.eviction = new Eviction(cacheBytes);
+  }
+
+  get cachedBytes(): number {
+    return this.eviction.pageBytes + this.reader.cachedBytes;
+  }
+
+  status(): { readonly cachedBytes: number; readonly changedBytes: number; readonly misses: number } {
+    return { cachedBytes: this.cachedBytes, changedBytes: this.eviction.patchBytes, misses: this.misses };
+  }
+
+  /** Reads from the source, and counts a miss. */
+  read(name: Checksum): Uint8Array {
+    this.misses += 1;
+    segmentReads.count += 1;
+    return this.source.read(name);
+  }
+
+  readKeyAhead(root: MapRoot, key: string): void {
+    const name = this.reader.firstMiss(root, key);
+    if (name !== null) this.source.readAhead?.(name);
+  }
+
+  /** Evicts down to the limit, but at most about 1,000 pages. Like a write, it invalidates row views and cursors. */
+  trim(): void {
+    this.evict(this.limitBytes, trimWorkMax, false);
+  }
+
+  /** Loads the page with the keys just below `bound`, which lie in a gap. */
+  load(tree: PageDirectory, bound: string | undefined): Page {
+    this.evict(this.limitBytes + Math.min(this.limitBytes, excessBytesMax), missWorkMax, true);
+    const gap = tree.pages.descend(bound).value;
+    const page = readPage(tree, gap, this.reader.locate(tree.origin.base?.root ?? null, gap, bound), this.reader);
+    pageLoads.count += 1;
+    insertPage(tree, gap, page);
+    this.eviction.admit(tree, page);
+    return page;
+  }
+
+  /** Trees call `patchedGap` through their cache, so that a bundle without a cache omits the code for gaps. */
+  patch(tree: PageDirectory, gap: Page, data: DataView, at: number): Page {
+    return patchedGap(tree, gap, data, at);
+  }
+
+  account(tree: PageDirectory): void {
+    this.eviction.account(tree, tree.origin.base?.cache === this);
+  }
+
+  /** The trees whose memory is counted. */
+  trees(): Iterable<PageDirectory> {
+    return this.eviction.trees();
+  }
+
+  private evict(limitBytes: number, workMax: number, isInRead: boolean): void {
+    for (let work = 0; work < workMax && this.cachedBytes > limitBytes && this.eviction.pageBytes > 0; )
+      work += this.eviction.step(isInRead) ? evictionWork : 1;
+  }
+}

@@ -1,0 +1,100 @@
+import type { SegmentSteps } from '@kimberlite/base';
+import { ByteMap } from '../pages/byte-map.ts';
+import { adoptBase } from '../pages/origin.ts';
+import type { PageDirectory } from '../pages/page-directory.ts';
+import type { ReadRecord } from '../pages/record-map.ts';
+import { reduceToGap } from './gaps.ts';
+import { type CheckRecord, MapWriter } from './map-writer.ts';
+import type { PageCache } from './page-cache.ts';
+import type { MapRoot } from './tree-format.ts';
+
+export type { CheckRecord, MapRoot };
+
+export interface StoredMap {
+  /** Null for an empty map. */
+  readonly root: MapRoot | null;
+  /** False if a record failed the check. */
+  readonly isIntact: boolean;
+  /** Lets the stored version and all later ones read from the segments, which the source must have by now. */
+  adopt(): void;
+}
+
+/** The work between pauses, in maps and pages. Rewriting a gap counts for several. */
+const sliceWork = 2_048;
+const gapWork = 16;
+
+/** Reads nothing until the map is used. */
+export const openMap = <V>(root: MapRoot | null, read: ReadRecord<V>, cache: PageCache): ByteMap<V> =>
+  root === null ? ByteMap.empty(read) : ByteMap.over(read, { root, cache, writes: 0, generation: 1 });
+
+/**
+ * Yields the segments of a version that its base in this cache lacks, and perhaps some that it has. `check` sees each record
+ * that is taken from memory.
+ */
+export function* storeMap(map: ByteMap<unknown>, cache: PageCache, check?: CheckRecord): SegmentSteps<StoredMap> {
+  if (map.isIdle && map.base?.cache === cache) return { root: map.base.root, isIntact: true, adopt: () => {} };
+  // Another checkpoint may be adopted during a pause. That discards marks which the writer needs, so it starts again.
+  for (;;) {
+    const moments = map.beginStore();
+    const { base } = map;
+    const stored = (root: MapRoot | null, isIntact: boolean): StoredMap => ({
+      root,
+      isIntact,
+      adopt: () => {
+        for (const moment of moments) adoptBase(moment, root, cache);
+      },
+    });
+    if (map.size === 0) return stored(null, true);
+    if (base?.cache === cache && moments.at(-1)?.writes === base.writes) return stored(base.root, true);
+    const writer = new MapWriter(map, cache, check);
+    for (const steps = writer.write(); map.base === base; ) {
+      const step = steps.next();
+      if (step.done) return stored(step.value, writer.isIntact);
+      yield step.value;
+    }
+  }
+}
+
+/** Drops the patches that the base has, and yields the work of each step. */
+function* sweep(tree: PageDirectory): Generator<number, void, undefined> {
+  // Pages that are appended meanwhile are left out, so that the sweep ends.
+  const last = tree.changedPages.descend().key;
+  for (let from: string | undefined = ''; from !== undefined && last !== undefined && from <= last; ) {
+    const next = tree.changedPages.ascend(from);
+    if (next.key === undefined) return;
+    const page = next.value.isGap ? reduceToGap(tree, next.value, false) : next.value;
+    tree.review(page);
+    from = page.high;
+    yield page.isGap ? gapWork : 1;
+  }
+}
+
+/**
+ * Frees memory after a checkpoint has been adopted, given all maps of the current state: the patches that are stored now, and
+ * the pages of every other map. Those maps stay readable.
+ */
+export function* retainMaps(maps: Iterable<ByteMap<unknown>>, cache: PageCache): Generator<undefined, void, undefined> {
+  const others = new Set(cache.trees());
+  const round = ++cache.round;
+  let work = 0;
+  for (const map of maps) {
+    if (++work % sliceWork === 0) yield;
+    if (map.isIdle || map.cache !== cache) continue;
+    const tree = map.newestTree;
+    others.delete(tree);
+    map.shrinkUndoLog();
+    // A tree that was copied during a pause is no longer the current state's.
+    if (tree.retired?.round !== round) tree.resume();
+    if (tree.changedPages.size === 0) continue;
+    for (const stepWork of sweep(tree)) {
+      work += stepWork;
+      if (work % sliceWork < stepWork) yield;
+    }
+  }
+  for (const tree of others) {
+    if (tree.origin.base?.cache === cache) tree.retire();
+    else cache.account(tree);
+    if (++work % sliceWork === 0) yield;
+  }
+  cache.reader.age();
+}
