@@ -4,8 +4,12 @@ import type { DecodedCache, Sized } from '../segments/decoded-cache.ts';
 /** Reads one kind of value from the segments of one replica. */
 export interface Loader<T> {
   readonly cache: DecodedCache;
-  load(name: Checksum): Sized<T>;
+  load(name: Checksum): T;
+  /** An estimate of the value's memory. */
+  bytesOf(value: T): number;
 }
+
+const sized = <T>(value: T, loader: Loader<T>): Sized<T> => ({ value, bytes: loader.bytesOf(value) });
 
 /** An immutable part of a change log. All states that have it share this object, so they release its memory together. */
 export class Pageable<T extends object> {
@@ -30,7 +34,7 @@ export class Pageable<T extends object> {
   get(): T {
     if (this.stored === null) return this.value as T;
     const { name, loader } = this.stored;
-    const entry = loader.cache.peek(name) ?? loader.load(name);
+    const entry = loader.cache.peek(name) ?? sized(loader.load(name), loader);
     loader.cache.use(name, entry);
     return entry.value as T;
   }
@@ -46,8 +50,9 @@ export class Pageable<T extends object> {
     return this.stored?.loader === loader ? this.stored.name : undefined;
   }
 
-  /** From now on the value is read from this segment. */
+  /** Moves the value to the cache. Once that drops it, it is read from this segment. */
   release(name: Checksum, loader: Loader<T>): void {
+    if (this.value !== null) loader.cache.use(name, sized(this.value, loader));
     this.stored = { name, loader };
     this.value = null;
   }

@@ -10,6 +10,8 @@ import { resumeAfterLost } from '../restore/lost-positions.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
 import { changesExaminedMax, changesReadBytesMax } from '../limits.ts';
 import { compileWhere, type Readable } from '../query/compile-where.ts';
+import { sliceMissesMax } from '../query/effort.ts';
+import { segmentReads } from '../segments/page-cache.ts';
 import type { Predicate } from '../query/predicate.ts';
 import type { Where } from '../query/query-types.ts';
 import { digestOf } from '../query/result-digest.ts';
@@ -152,6 +154,7 @@ export function sliceChanges(state: KernelState, tenantId: number, from: ChangeP
   // The last change that was taken is read again, for its position.
   let skipped = Math.max(0, from.taken - 1);
   let last = 0;
+  let readsEnd = Number.POSITIVE_INFINITY;
   for (const change of log === undefined ? [] : changesOf(log, from.through, skipped)) {
     if (skipped < from.taken) {
       skipped += 1;
@@ -159,13 +162,15 @@ export function sliceChanges(state: KernelState, tenantId: number, from: ChangeP
       continue;
     }
     if (change.position !== last && last !== 0) place = { through: last, taken: 0 };
-    if (changes.length >= changesExaminedMax || bytes >= changesReadBytesMax) {
+    if (changes.length >= changesExaminedMax || bytes >= changesReadBytesMax || segmentReads.count >= readsEnd) {
       return { type: 'slice', changes, next: place };
     }
     last = change.position;
     place = { through: last - 1, taken: place.taken + 1 };
     bytes += (change.before?.countedBytes(1) ?? 0) + (change.after?.countedBytes(1) ?? 0);
     bytes += columnsBytes(change, changes.at(-1));
+    // The misses of finding the first change do not count, because every slice may have them.
+    if (changes.length === 0) readsEnd = segmentReads.count + sliceMissesMax;
     changes.push(change);
   }
   return { type: 'slice', changes, next: { through: state.position, taken: 0 } };

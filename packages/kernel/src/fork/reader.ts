@@ -2,7 +2,7 @@ import { err, ok, type Result } from '@kimberlite/base';
 import { checkedKey } from '../commands/apply-row.ts';
 import type { KernelError } from '../error.ts';
 import type { RecordMap } from '../pages/record-map.ts';
-import { Effort, type Steps, undoneWritesMax } from '../query/effort.ts';
+import { SlicedRun, undoneWritesMax } from '../query/effort.ts';
 import { type Answered, presentSteps } from '../query/query.ts';
 import type { FollowedRelation, Query, QueryAnswer } from '../query/query-types.ts';
 import { tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
@@ -64,27 +64,30 @@ export class PresentQuery {
   readonly source: Extract<Source, { readonly query: Query }>;
   /** Undefined until it has finished. */
   answered: Answered | undefined;
-  private running: { readonly effort: Effort; readonly steps: Steps<Answered> } | null;
+  private running: SlicedRun<Answered> | null;
 
   constructor(state: KernelState, query: Query) {
-    const effort = new Effort(false);
-    if (query.with !== undefined) effort.followed = [];
-    this.source = effort.followed === undefined ? { query } : { query, followed: effort.followed };
-    this.running = { effort, steps: presentSteps(effort, state, query) };
+    const followed: FollowedRelation[] | undefined = query.with && [];
+    this.source = followed === undefined ? { query } : { query, followed };
+    this.running = new SlicedRun((effort) => {
+      followed?.splice(0);
+      effort.followed = followed;
+      return presentSteps(effort, state, query);
+    });
   }
 
   get memoryBytes(): number {
-    return this.running?.effort.memoryBytes ?? 0;
+    return this.running?.memoryBytes ?? 0;
   }
 
   /** Works for about a millisecond, and returns the units of work. */
   advance(): number {
-    if (this.running === null) return 0;
-    const { effort, steps } = this.running;
-    const { work } = effort;
-    if (effort.startSlice()) this.answered = steps.next().value;
+    const { running } = this;
+    if (running === null) return 0;
+    const { work } = running;
+    this.answered = running.advance();
     if (this.answered !== undefined) this.running = null;
-    return effort.work - work;
+    return running.work - work;
   }
 }
 

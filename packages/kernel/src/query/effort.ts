@@ -1,10 +1,12 @@
+import { GroupRows } from '../derived/group-rows.ts';
 import { charactersExaminedMax, rowsExaminedMax } from '../limits.ts';
 import { RecordMap } from '../pages/record-map.ts';
+import { segmentReads } from '../segments/page-cache.ts';
 import type { FollowedRelation } from './query-types.ts';
 
 /**
- * A computation that pauses after each slice of work. Writes may happen during a pause, so no cursor over pages, row view
- * or shared buffer may be kept across a `yield`.
+ * A computation that pauses after each slice of work. Pages may be written or evicted during a pause, so no cursor over pages,
+ * row view or shared buffer may be kept across a `yield`.
  */
 export type Steps<T> = Generator<undefined, T, undefined>;
 
@@ -17,6 +19,11 @@ export const sliceWork = 8_192;
 export const lookupWork = 12;
 /** Bytes of text that count as one unit of work. */
 export const bytesPerWork = 16;
+
+/** Cache misses after which a slice outside the log ends early: a few milliseconds on a slow disk. */
+export const sliceMissesMax = 8;
+/** What a miss counts for when callers share time. It is never part of `Effort.work`, on which plans depend. */
+export const missWork = 256;
 
 /**
  * Later writes that a read may undo in passing, and that a slice undoes if there are more: a few milliseconds. It is large so
@@ -50,6 +57,9 @@ export class Effort {
   readonly bytesMax: number;
   readonly isInLog: boolean;
   private sliceEnd = sliceWork;
+  /** The count of segment reads that interrupts the slice, and whether it has. */
+  private readsEnd = Number.POSITIVE_INFINITY;
+  private wasInterrupted = false;
   /** The maps that it reads, with the bytes of their overlays that `memoryBytes` includes. */
   private readonly maps = new Map<RecordMap<unknown>, number>();
 
@@ -61,7 +71,22 @@ export class Effort {
 
   /** Whether the computation must yield now. */
   get isDue(): boolean {
+    return this.isSpent || this.interrupt();
+  }
+
+  /** Whether the slice's work is used up. */
+  get isSpent(): boolean {
     return this.work >= this.sliceEnd;
+  }
+
+  /**
+   * Returns true if the computation must yield because of cache misses. The next slice is then the rest of this one, so all
+   * counts stay independent of the cache. A pause also checks the memory, so there is none while that could fail the query.
+   */
+  interrupt(): boolean {
+    if (segmentReads.count < this.readsEnd || this.isOverMemory) return false;
+    this.wasInterrupted = true;
+    return true;
   }
 
   get isOverMemory(): boolean {
@@ -70,13 +95,16 @@ export class Effort {
 
   /** Returns false if the slice went into undoing later writes, and the computation must not continue yet. */
   startSlice(): boolean {
-    this.sliceEnd = this.work + sliceWork;
+    if (!this.wasInterrupted || this.isSpent) this.sliceEnd = this.work + sliceWork;
+    this.wasInterrupted = false;
+    if (!this.isInLog) this.readsEnd = segmentReads.count + sliceMissesMax;
     for (const map of this.maps.keys()) if (!this.prepare(map) && !this.isOverMemory) return false;
     return true;
   }
 
   /** Undoes some of the writes that a map has had since the capture. Returns true if it is cheap to read now. */
-  prepare(map: object): boolean {
+  prepare(rows: object): boolean {
+    const map = rows instanceof GroupRows ? rows.groups : rows;
     // A query in the log reads the current state. The cost of reading earlier states differs between replicas.
     if (this.isInLog || !(map instanceof RecordMap)) return true;
     const { writes } = map.backlog;
@@ -115,5 +143,34 @@ export function finish<T>(steps: Steps<T>, effort: Effort): T {
     if (!effort.startSlice()) continue;
     const step = steps.next();
     if (step.done === true) return step.value;
+  }
+}
+
+/** A computation outside the log. If a slice throws `SegmentUnavailable`, the next one starts it again. */
+export class SlicedRun<T> {
+  /** The work of all slices so far, with their cache misses. */
+  work = 0;
+  private readonly start: (effort: Effort) => Steps<T>;
+  private paused: { readonly effort: Effort; readonly steps: Steps<T> } | null = null;
+
+  constructor(start: (effort: Effort) => Steps<T>) {
+    this.start = start;
+  }
+
+  get memoryBytes(): number {
+    return this.paused?.effort.memoryBytes ?? 0;
+  }
+
+  /** Works for about a millisecond. Returns the result once there is one; it must not be called again then. */
+  advance(): T | undefined {
+    const effort = this.paused?.effort ?? new Effort(false);
+    const steps = this.paused?.steps ?? this.start(effort);
+    const { work } = effort;
+    const reads = segmentReads.count;
+    this.paused = null;
+    const result = effort.startSlice() ? steps.next().value : undefined;
+    this.paused = { effort, steps };
+    this.work += effort.work - work + missWork * (segmentReads.count - reads);
+    return result;
   }
 }

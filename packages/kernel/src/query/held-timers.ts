@@ -83,6 +83,11 @@ export class HeldTimers {
     return { ...state, position: hold.position, timestamp: hold.timestamp, tables: hold.tables };
   }
 
+  /** Ends the hold behind a result of `stateFor` that has lost a segment. No checkpoint may have that segment any more. */
+  abandon({ tables }: QueryState): void {
+    this.holds = this.holds.filter((hold) => hold.tables !== tables);
+  }
+
   private add(state: SizedState, scope: Scope): void {
     const { position, timestamp } = state;
     const own = this.holds.filter((each) => each.scope === scope);

@@ -7,7 +7,7 @@ import { isSystemTable } from '../validation/validate-query.ts';
 import type { Column, StoredRow } from '../values/value.ts';
 import { aggregateDirectly } from './aggregate-shortcuts.ts';
 import { cursorAfter } from './cursor.ts';
-import { bytesPerWork, Effort, finish, lookupWork, queryMemoryBytesMax, type Steps } from './effort.ts';
+import { bytesPerWork, Effort, finish, lookupWork, queryMemoryBytesMax, SlicedRun, type Steps } from './effort.ts';
 import type { Groups } from './groups.ts';
 import { historicalTable } from './historical-table.ts';
 import { joinedTable } from './joined-table.ts';
@@ -173,27 +173,10 @@ function* steps(state: QueryState, asked: Query, latestUs: number | null, effort
 }
 
 /** A query that is answered in slices. Its state must be one that later commands leave valid, not a draft. */
-export class QueryRun {
-  private readonly effort = new Effort(false);
-  private readonly steps: Steps<Answered>;
-
+export class QueryRun extends SlicedRun<Answered> {
   /** `latestUs` is an upper bound on the current time. */
   constructor(state: QueryState, asked: Query, latestUs: number = state.timestamp) {
-    this.steps = steps(state, asked, latestUs, this.effort);
-  }
-
-  /** The work done so far, in units of one row passed in a scan. */
-  get work(): number {
-    return this.effort.work;
-  }
-
-  get memoryBytes(): number {
-    return this.effort.memoryBytes;
-  }
-
-  /** Works for about a millisecond. Returns the result once there is one; it must not be called again then. */
-  advance(): Answered | undefined {
-    return this.effort.startSlice() ? this.steps.next().value : undefined;
+    super((effort) => steps(state, asked, latestUs, effort));
   }
 }
 

@@ -147,7 +147,8 @@ class ChildProbe implements Probe {
     const { relatedRows } = effort;
     effort.relatedRows = 0;
     cells.keep();
-    if (!sink.isFound) scan.advance(Number.POSITIVE_INFINITY);
+    // Offering the row again counts as work, so the cache must not cause that.
+    if (!sink.isFound) scan.advance(Number.POSITIVE_INFINITY, false);
     effort.relatedRows = relatedRows + scan.examined - examined;
     cells.bytesRead += scan.bytesRead - bytesRead;
     effort.isWaiting = !sink.isFound && !scan.isDone;

@@ -48,6 +48,9 @@ export class Scan implements Offer {
   /** The current leg's remaining ranges. The next one is last. */
   private ranges: KeyRange[] = [];
   private costMax = 0;
+  private isInterruptible = true;
+  /** Whether cache misses paused it within a range. The seek that resumes it then counts for no work. */
+  private isInterrupted = false;
   /** The current row: a record, or for a table of objects its key and value. */
   private memory: Memory | null = null;
   private at = 0;
@@ -76,8 +79,12 @@ export class Scan implements Offer {
     return this.examined > this.effort.rowsMax || this.bytesRead > this.effort.bytesMax;
   }
 
-  /** Continues until the scan is done, the slice or a limit is used up, or its cost has reached `costMax`. */
-  advance(costMax: number): void {
+  /**
+   * Continues until the scan is done, the slice or a limit is used up, or its cost has reached `costMax`. Cache misses can
+   * interrupt it too, but only after a row or a range, so that it advances with any cache.
+   */
+  advance(costMax: number, isInterruptible = true): void {
+    this.isInterruptible = isInterruptible;
     this.costMax = costMax;
     while (!this.isDone && !this.mustPause()) {
       if (this.ranges.length === 0) {
@@ -88,10 +95,12 @@ export class Scan implements Offer {
       const map = leg.access.entries ?? this.table.rows;
       if (!this.effort.prepare(map) || (this.sink !== null && !this.effort.prepare(this.table.rows))) return;
       const range = this.ranges.pop() as KeyRange;
-      this.effort.work += lookupWork;
+      if (!this.isInterrupted) this.effort.work += lookupWork;
+      this.isInterrupted = false;
       const next = map instanceof RecordMap ? this.scanRecords(map, leg, range) : this.scanObjects(leg, range);
-      if (next === undefined) continue;
-      this.ranges.push(this.route.descending ? { low: range.low, high: `${next}\u0000` } : { ...range, low: next });
+      if (next !== undefined)
+        this.ranges.push(this.route.descending ? { low: range.low, high: `${next}\u0000` } : { ...range, low: next });
+      if (isInterruptible && this.ranges.length > 0 && this.effort.interrupt()) return;
     }
   }
 
@@ -108,7 +117,14 @@ export class Scan implements Offer {
   }
 
   private mustPause(): boolean {
-    return this.effort.isDue || this.cost >= this.costMax || this.isOverLimit;
+    return this.effort.isSpent || this.cost >= this.costMax || this.isOverLimit;
+  }
+
+  private pausesBeforeRow(isFirst: boolean): boolean {
+    if (this.mustPause()) return true;
+    if (isFirst || !this.isInterruptible || !this.effort.interrupt()) return false;
+    this.isInterrupted = true;
+    return true;
   }
 
   private startLeg(): void {
@@ -126,10 +142,10 @@ export class Scan implements Offer {
     const rowCost = isIndex ? lookupWork : 1;
     const end = descending ? (low === '' ? undefined : low) : high;
     const cursor = map.records(low, high).seek(descending ? high : low, !descending, end);
-    for (; cursor.memory !== null; cursor.next()) {
+    for (let isFirst = true; cursor.memory !== null; isFirst = false, cursor.next()) {
       const { memory, at } = cursor;
       if (end !== undefined && compareKey(memory.data, at, end, 0) < 0 === descending) break;
-      if (this.mustPause()) return keyAt(memory.data, at);
+      if (this.pausesBeforeRow(isFirst)) return keyAt(memory.data, at);
       if (this.sink === null) this.count(rowCost);
       else {
         if (isIndex) this.lookUp(readRowKey(memory, at));
@@ -144,13 +160,14 @@ export class Scan implements Offer {
   private scanObjects(leg: Leg, { low, high }: KeyRange): string | undefined {
     const { descending } = this.route;
     const { rows } = this.table;
-    for (const at = descending ? rows.descend(high) : rows.ascend(low); at.key !== undefined; at.next()) {
+    const at = descending ? rows.descend(high, low) : rows.ascend(low, high);
+    for (let isFirst = true; at.key !== undefined; isFirst = false, at.next()) {
       if (descending ? at.key < low : high !== undefined && at.key >= high) break;
-      if (this.mustPause()) return at.key;
+      if (this.pausesBeforeRow(isFirst)) return at.key;
       if (this.sink === null) this.count(1);
       else {
         this.object = [at.key, at.value];
-        this.cells.load(at.value);
+        this.cells.load(this.object[1]);
         this.effort.work += lookupWork;
         if (!this.offer(this.sink, leg, 1)) break;
       }

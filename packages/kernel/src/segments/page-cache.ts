@@ -1,6 +1,7 @@
 import type { Checksum, Hasher, SegmentSource } from '@kimberlite/base';
 import type { PageDirectory } from '../pages/page-directory.ts';
 import { type Page, pageLoads } from '../pages/page.ts';
+import { DecodedCache } from './decoded-cache.ts';
 import { Eviction } from './eviction.ts';
 import { insertPage, patchedGap, readPage } from './gaps.ts';
 import type { MapRoot } from './tree-format.ts';
@@ -11,6 +12,9 @@ export const segmentReads = { count: 0 };
 
 /** The part of the cache that branches may take. */
 const branchShare = 1 / 4;
+/** The parts that history may take. Its nodes are apart from its blocks, so that a long read does not evict them. */
+const changeBlockShare = 3 / 32;
+const changeNodeShare = 1 / 32;
 /** A miss evicts only once the limit is exceeded by this much, or is doubled, because only `trim` can reuse the blocks. */
 const excessBytesMax = 16_777_216;
 
@@ -31,6 +35,8 @@ export class PageCache {
   readonly hasher: Hasher;
   readonly limitBytes: number;
   readonly reader: TreeReader;
+  readonly changeBlocks: DecodedCache;
+  readonly changeNodes: DecodedCache;
   misses = 0;
   /** The number of calls of `retainMaps`. */
   round = 0;
@@ -41,11 +47,13 @@ export class PageCache {
     this.hasher = hasher;
     this.limitBytes = cacheBytes;
     this.reader = new TreeReader(this, branchShare * cacheBytes);
+    this.changeBlocks = new DecodedCache(changeBlockShare * cacheBytes);
+    this.changeNodes = new DecodedCache(changeNodeShare * cacheBytes);
     this.eviction = new Eviction(cacheBytes);
   }
 
   get cachedBytes(): number {
-    return this.eviction.pageBytes + this.reader.cachedBytes;
+    return this.eviction.pageBytes + this.reader.cachedBytes + this.changeBlocks.bytes + this.changeNodes.bytes;
   }
 
   status(): { readonly cachedBytes: number; readonly changedBytes: number; readonly misses: number } {
@@ -66,6 +74,8 @@ export class PageCache {
 
   /** Evicts down to the limit, but at most about 1,000 pages. Like a write, it invalidates row views and cursors. */
   trim(): void {
+    this.changeBlocks.trim();
+    this.changeNodes.trim();
     this.evict(this.limitBytes, trimWorkMax, false);
   }
 

@@ -1,4 +1,4 @@
-import { err, ok, replyBytesMax, type Result } from '@kimberlite/base';
+import { err, ok, replyBytesMax, type Result, SegmentUnavailable } from '@kimberlite/base';
 import {
   answerTypes,
   foldingOf,
@@ -38,13 +38,20 @@ class TableQuery implements RunningQuery {
   private readonly asked: Query;
   private readonly latestUs: number | undefined;
   private readonly examined: Present<KernelState>['examined'] | undefined;
+  private readonly held: HeldTimers | undefined;
   private run: QueryRun;
 
-  constructor(state: QueryState, asked: Query, present: Present<KernelState> | undefined) {
+  constructor(
+    state: QueryState,
+    asked: Query,
+    present: Present<KernelState> | undefined,
+    held: HeldTimers | undefined,
+  ) {
     const isOfSessions = asked.table === '$sessions' && present !== undefined;
     this.group = asked.tenantId;
     this.state = isOfSessions ? { ...present.state, sessions: present.sessions() } : state;
     this.asked = asked;
+    this.held = held;
     this.latestUs = asked.at !== undefined && 'timestamp' in asked.at ? present?.latestUs() : undefined;
     this.examined = present?.examined;
     this.run = new QueryRun(this.state, asked, this.latestUs);
@@ -56,7 +63,7 @@ class TableQuery implements RunningQuery {
 
   advance(): Uint8Array | null {
     const { work } = this.run;
-    const answered = this.run.advance();
+    const answered = this.runSlice();
     this.examined?.(planEntries + Math.floor((this.run.work - work) / workPerEntry));
     if (answered === undefined) return null;
     if (!answered.ok) return encodeQueryAnswer(answered);
@@ -68,6 +75,15 @@ class TableQuery implements RunningQuery {
     // JSON can encode to more bytes than the kernel counts.
     this.run = new QueryRun(this.state, { ...this.asked, limit }, this.latestUs);
     return null;
+  }
+
+  private runSlice(): ReturnType<QueryRun['advance']> {
+    try {
+      return this.run.advance();
+    } catch (error) {
+      if (error instanceof SegmentUnavailable && error.reason === 'lost') this.held?.abandon(this.state);
+      throw error;
+    }
   }
 
   timedOut(limitMs: number): Uint8Array {
@@ -106,7 +122,7 @@ export function startQuery(
     const source = held?.stateFor(state, valid.value, present?.caller?.tenantId ?? 'all') ?? state;
     // The log repeats the reads of a transaction, and must find the same rows.
     const folding = foldingOf(present?.version);
-    return new TableQuery(folding === 'full' ? source : { folding, ...source }, valid.value, present);
+    return new TableQuery(folding === 'full' ? source : { folding, ...source }, valid.value, present, held);
   }
   const { tenantId } = valid.value;
   return encodeQueryAnswer(err<KernelError>({ code: 'PermissionDenied', message, retryable: false, tenantId }));
