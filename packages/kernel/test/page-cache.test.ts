@@ -7,7 +7,7 @@ import { TreeReader } from '../src/segments/tree-reader.ts';
 import { Draw } from './histories/draw.ts';
 import { changed, keyOf, MapStore, numbered, rootFromScratch } from './map-store.ts';
 import { buffersOf, reachableFrom } from './reachable.ts';
-import { expectEqual, listed, put, type TextMap } from './text-maps.ts';
+import { empty, expectEqual, listed, put, type TextMap } from './text-maps.ts';
 
 const value = 'v'.repeat(200);
 
@@ -153,4 +153,19 @@ test('a read may be terminated at any call', () => {
   expect(store.checkpoint(map)).toEqual(rootFromScratch(model));
   expect(store.cache.status().changedBytes).toBe(0);
   expect(blockBytesOf(map)).toBeLessThan(20_000);
+});
+
+test.each([true, false])('a cursor whose page is evicted continues within the leaf (ascending: %s)', (up) => {
+  const store = new MapStore(0);
+  const entries = numbered(0, 500, value);
+  const map = changed(empty(), entries);
+  const cursor = up ? map.ascend() : map.descend();
+  store.store(map).adopt();
+  map.newestTree.resume();
+  store.cold(entries).get(keyOf(0));
+  expect(
+    listed(cursor)
+      .split(',')
+      .map((entry) => entry.slice(0, 8)),
+  ).toEqual((up ? entries : entries.reverse()).map(([key]) => key));
 });

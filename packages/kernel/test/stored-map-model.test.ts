@@ -74,7 +74,15 @@ class History {
     const from = draw.chance(0.9) ? this.current : draw.oneOf(this.versions);
     const next = { map: from.map, model: new Map(from.model) };
     const edit = newEdit(draw.chance(0.1) ? forkBranch : 0);
-    const isDone = this.withFaults(() => this.change(next, edit));
+    const isDone = this.withFaults(() => {
+      this.change(next, edit);
+      if (draw.chance(0.8)) return;
+      const savepoint = newEdit(edit.branch);
+      this.change({ map: next.map, model: new Map(next.model) }, savepoint);
+      dropEdit(savepoint);
+      this.change(next, edit);
+    });
+    if (isDone && draw.chance(0.2)) this.scan(next);
     if (draw.chance(0.5)) store.cache.trim();
     if (edit.branch === forkBranch) {
       if (isDone) this.read(next);
@@ -82,6 +90,20 @@ class History {
       endEdit(edit);
       this.versions = [...this.versions.slice(-5), next];
     } else if (draw.chance(0.7)) expect(store.missesOf(() => dropEdit(edit))).toBe(0);
+  }
+
+  /** Looks up other keys meanwhile, which may evict the cursor's page. */
+  private scan({ map, model }: Version): void {
+    const up = this.draw.chance(0.5);
+    const keys = [...model.keys()].sort();
+    this.withFaults(() => {
+      const found: string[] = [];
+      for (const at = up ? map.ascend() : map.descend(); at.key !== undefined; at.next()) {
+        if (this.draw.chance(0.03)) map.has(this.draw.oneOf(keys));
+        found.push(at.key);
+      }
+      expect(up ? found : found.reverse()).toEqual(keys);
+    });
   }
 
   read({ map, model }: Version): void {

@@ -1,11 +1,12 @@
 import { SegmentUnavailable } from '@kimberlite/base';
 import { expect, test } from 'vitest';
+import { dropEdit, newEdit } from '../src/collections/ordered-map.ts';
 import { keyAt } from '../src/pages/record.ts';
 import { childAt, encodeBranch, parseBranch, parseLeaf } from '../src/segments/tree-format.ts';
 import { Draw } from './histories/draw.ts';
 import { changed, keyOf, MapStore, numbered, rootFromScratch } from './map-store.ts';
 import { reachableFrom } from './reachable.ts';
-import { empty, expectEqual, listed } from './text-maps.ts';
+import { empty, expectEqual, listed, put } from './text-maps.ts';
 
 const value = 'v'.repeat(200);
 
@@ -135,4 +136,26 @@ test('a malformed segment is reported as lost, and any other gives ascending key
     store.segments.set(name, intact);
   }
   expect(Math.min(outcomes.lost, outcomes.read)).toBeGreaterThan(100);
+});
+
+test('writes that follow a discarded savepoint do not reach the base of an older version', () => {
+  const store = new MapStore(0);
+  const old = store.cold(numbered(0, 500, value));
+  const [edit, savepoint] = [newEdit(), newEdit()];
+  const map = put(old, keyOf(1), 'new', edit);
+  put(map, keyOf(2), 'discarded', savepoint);
+  dropEdit(savepoint);
+  edit.copiesPages = true;
+  store.checkpoint(put(map, keyOf(400), 'new', edit));
+  expect(old.get(keyOf(400))).toBe(value);
+});
+
+test('storing ends although each pause appends more pages than a slice reads', () => {
+  const store = new MapStore(0);
+  const captured = changed(empty(), numbered(0, 3, 'v'.repeat(9_000)));
+  let [map, pauses] = [captured, 0];
+  store.store(captured, () => {
+    expect(++pauses).toBeLessThan(12);
+    map = changed(map, numbered(map.size, map.size + 40, 'v'.repeat(9_000)));
+  });
 });

@@ -266,6 +266,8 @@ export class ByteMap<V> extends RecordMap<V> {
     if (this.later !== null) this.detach();
     const lineage = this.lineage ?? this.wake();
     if (this.edit === edit) {
+      // A discarded savepoint may have set it, and the records are about to change.
+      this.firstLeft = null;
       if (edit.copiesPages && lineage?.undo) this.lineage = copyOf(lineage.tree, edit);
       return this;
     }

@@ -204,7 +204,8 @@ class PageCursor implements RecordCursor {
         return;
       }
       page = this.step > 0 ? this.tree.pageAt(bound) : this.tree.pageBelow(bound);
-      index = this.step > 0 ? 0 : page.count - 1;
+      // If the previous page has been evicted, this one may include some of its keys.
+      index = page.countBelow(bound) - (this.step > 0 ? 0 : 1);
     }
     this.at = page.offset(index);
     this.page = page;

@@ -38,6 +38,8 @@ export class MapWriter {
   private seenWrites: number;
   private seenMisses: number;
   private work = 0;
+  /** Newer records that may be passed over without a pause: as many as the last pause wrote, so appends cannot outrun the writer. */
+  private skipsLeft = 0;
 
   constructor(map: ByteMap<unknown>, cache: PageCache, check: CheckRecord | undefined) {
     this.map = map;
@@ -97,12 +99,16 @@ export class MapWriter {
   private *addRange(low: string, high: string | undefined, leaf: LeafRange | null): SegmentSteps<void> {
     const { map } = this;
     for (let from: string | undefined = low; from !== undefined && isBelow(from, high); ) {
-      const isReady = map.catchUp(map.loggedWrites - this.seenWrites + stepRecordsMax);
-      this.seenWrites = map.loggedWrites;
+      const written = map.loggedWrites - this.seenWrites;
+      const isReady = map.catchUp(written + stepRecordsMax);
+      this.seenWrites += written;
+      if (written > 0) this.skipsLeft = written;
       if (isReady) {
+        const { skipsLeft } = this;
         const page = this.pageAt(from, leaf);
         from = this.addRecords(page, from, lesser(page.high, high));
         this.builder.copyRecords();
+        if (skipsLeft > 0 && this.skipsLeft < skipsLeft && this.builder.output.length === 0) continue;
       }
       this.work += isReady ? pageWork : sliceWork;
       yield* this.pause(leaf?.name ?? null);
@@ -142,6 +148,7 @@ export class MapWriter {
           return `${page.keyAt(index)}\u0000`;
       }
       if (data === null) return high;
+      if (isAbsentAt(data, at)) this.skipsLeft -= 1;
       if ((!isAbsentAt(data, at) && this.add(data, at, true)) || steps === stepRecordsMax)
         return `${keyAt(data, at)}\u0000`;
     }
