@@ -33,6 +33,10 @@ export const logMarks = [
   'log-trimmed',
   'log-erased',
   'trimmed-file-removed',
+  // Packs.
+  'pack-written',
+  'pack-removed',
+  'pack-compacted',
 ] as const;
 
 export type LogMark = (typeof logMarks)[number];

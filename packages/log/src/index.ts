@@ -32,4 +32,8 @@ export {
 } from './integrity/verify-checkpoints.ts';
 export { type LogProblem, type VerifyOptions, type VerifyReport, verifyLog } from './integrity/verify.ts';
 export type { OpInView } from './write/segment-ages.ts';
-export { parseFileName } from './format/layout.ts';
+export { packFile, parseFileName } from './format/layout.ts';
+export { listPack, type PackedSegment } from './format/pack-file.ts';
+export type { PackOptions } from './packs/load-pack.ts';
+export { openPackReader, openPackStore, type PackStoreOptions } from './packs/open-packs.ts';
+export type * from './packs/segment-store.ts';

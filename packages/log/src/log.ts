@@ -6,18 +6,22 @@ import {
   type Op,
   type Prepare,
   type PrepareHeader,
+  type SegmentSteps,
   unreachable,
 } from '@kimberlite/base';
 import type { MarkPort } from './coverage.ts';
 import type { Disk, DiskError } from './disk.ts';
 import { CheckpointFiles } from './checkpoint/checkpoint-files.ts';
+import { CheckpointPacks } from './checkpoint/checkpoint-packs.ts';
 import { CheckpointReceiver } from './checkpoint/checkpoint-receiver.ts';
 import { CheckpointWriter } from './checkpoint/checkpoint-writer.ts';
-import { inTurn } from './completion.ts';
+import { inTurn, together } from './completion.ts';
 import { FileAllocator, type FileAllocatorOptions } from './write/file-allocator.ts';
 import { GroupCommit } from './write/group-commit.ts';
 import { fileName, isAfter, type LogIdentity, recordBytes, superblockFile } from './format/layout.ts';
 import type { LocationIndex } from './location-index.ts';
+import type { PackFiles } from './packs/pack-files.ts';
+import type { SegmentStore } from './packs/segment-store.ts';
 import type { LostPrepares } from './recovery/lost-prepares.ts';
 import { decodeRecord } from './format/record.ts';
 import { superblockBytes, type Superblock } from './format/superblock.ts';
@@ -40,13 +44,17 @@ export interface Log {
   readonly writeSuperblock: (sequence: number, payload: Uint8Array, done: () => void) => void;
   /**
    * Writes and syncs a checkpoint, one at a time. `content` yields chunks of any length and is consumed at the disk's
-   * pace. If the disk is full, removes the partial file and completes with null.
+   * pace. If the disk is full, removes the partial file and completes with null. What `segments` yields is durable
+   * before `content` is first drawn; if it throws `SegmentUnavailable`, the call also completes with null.
    */
   readonly writeCheckpoint: (
     header: PrepareHeader,
     content: Iterator<Uint8Array>,
     done: (ref: CheckpointRef | null) => void,
+    segments?: SegmentSteps<unknown>,
   ) => void;
+  /** The segments of checkpoints. Those that no checkpoint file, kept checkpoint or held root needs are reclaimed. */
+  readonly segments: SegmentStore;
   /** Reads part `number`, from 0, and checks it against the manifest. Null if it is missing or damaged. */
   readonly readCheckpointPart: (ref: CheckpointRef, number: number, done: (bytes: Uint8Array | null) => void) => void;
   /** Reads the manifest and checks it against `ref`. Null if it is missing or damaged. */
@@ -80,7 +88,8 @@ export interface Log {
   /**
    * Removes from the files all checkpoints before the committed op `point`, all prepares up to it, and all prepares of
    * earlier views. The caller must have trimmed past it. One call at a time; closing the log abandons it. Completes with
-   * false if it must be repeated: it waits for a write, a repair, disk space, or a truncated prepare to be replaced.
+   * false if it must be repeated: it waits for a write, a repair, disk space, or a truncated prepare to be replaced, or
+   * the caller still keeps or holds an earlier root.
    */
   readonly erase: (point: OpInView, done: (isErased: boolean) => void) => void;
   /**
@@ -96,6 +105,8 @@ export interface Log {
   ) => void;
   /** Bytes of all files. */
   readonly usedBytes: () => number;
+  /** Free space that the next checkpoint and compaction are expected to need. The log does not grow into it. */
+  readonly reservedBytes: () => number;
   /** Whether preallocating the next file ran out of space. Appends continue until the current file is full. */
   readonly isLowOnSpace: () => boolean;
   /** Whether an append is waiting for free disk space. Reads and in-place writes continue. */
@@ -120,6 +131,7 @@ export interface OpenLogOptions extends MarkPort {
   readonly existing: FileAllocatorOptions['existing'];
   /** Checkpoint files and their sizes. */
   readonly checkpoints: ReadonlyMap<string, number>;
+  readonly packFiles: PackFiles;
   /** Called with true when appends start to wait for free disk space, and with false when they resume. */
   readonly onFull?: (full: boolean) => void;
   readonly onFatal: (error: Error) => void;
@@ -145,6 +157,7 @@ function afterFailure(code: DiskError['code']): string {
 }
 
 export class OpenLog implements Log {
+  readonly segments: SegmentStore;
   private readonly options: OpenLogOptions;
   private readonly commit: GroupCommit;
   private readonly files: FileAllocator;
@@ -152,6 +165,7 @@ export class OpenLog implements Log {
   private readonly checkpoints: CheckpointFiles;
   private readonly writer: CheckpointWriter;
   private readonly receiver: CheckpointReceiver;
+  private readonly packed: CheckpointPacks;
   private readonly trimming: Trimming;
   private readonly erasure: Erasure;
   private readonly scrubber: Scrubber;
@@ -165,7 +179,7 @@ export class OpenLog implements Log {
     const onFailure = (error: DiskError): void => this.fail(error);
     this.files = new FileAllocator({
       geometry,
-      reserveBytes: () => this.checkpoints.reserveBytes(),
+      reserveBytes: () => this.reservedBytes(),
       onReady: () => this.commit.pump(),
       onFull: (full) => options.onFull?.(full),
       onFailure,
@@ -179,8 +193,18 @@ export class OpenLog implements Log {
     this.receiver = new CheckpointReceiver(checkpointOptions);
     const { files, commit, checkpoints, receiver, superblock } = this;
     const shared = { geometry, files, commit, onFailure, ...options, checkpoints, superblock };
-    this.scrubber = new Scrubber(shared);
-    this.trimming = new Trimming({ ...shared, receiver });
+    this.packed = new CheckpointPacks({
+      ...options,
+      geometry,
+      checkpoints,
+      superblock,
+      isLowOnSpace: () => files.lowOnSpace,
+      onFreed: () => files.freed(),
+      onFailure,
+    });
+    this.segments = this.packed.packs.segments;
+    this.scrubber = new Scrubber({ ...shared, packed: this.packed });
+    this.trimming = new Trimming({ ...shared, receiver, onTrimmed: () => this.packed.trimmed() });
     this.erasure = new Erasure({ ...shared, trimming: this.trimming, read: (op, id, done) => this.read(op, id, done) });
   }
 
@@ -190,6 +214,7 @@ export class OpenLog implements Log {
     this.state = 'dead';
     const { commit, files, superblock, writer, receiver, trimming, erasure, scrubber } = this;
     for (const part of [commit, files, superblock, writer, receiver, trimming, erasure, scrubber]) part.stop();
+    this.packed.packs.jobs.stop();
     const what = `The disk failed (${error.code}, ${error.file}): ${error.message}`;
     this.options.onFatal(new Error(`${what}. ${afterFailure(error.code)}`));
   }
@@ -216,6 +241,7 @@ export class OpenLog implements Log {
     if (this.state !== 'open') return;
     // A trimmed op needs no write, because a durable checkpoint covers it.
     if (prepare.header.op < this.trimming.lowest) return this.later(done);
+    this.packed.packs.noteLogged(prepare.header.bodyLengthBytes);
     this.writer.noteLogged(prepare.header.bodyLengthBytes);
     this.commit.append(prepare, done);
   }
@@ -264,10 +290,13 @@ export class OpenLog implements Log {
     header: PrepareHeader,
     content: Iterator<Uint8Array>,
     done: (ref: CheckpointRef | null) => void,
+    segments?: SegmentSteps<unknown>,
   ): void {
     this.assertOpen();
     assert(header.cluster === this.options.identity.cluster, 'a checkpoint belongs to this cluster');
-    if (this.state === 'open') this.writer.write(header, content, done);
+    if (this.state !== 'open') return;
+    if (segments === undefined) this.writer.write(header, content, done);
+    else this.packed.write(segments, (written) => this.writer.write(header, content, written), done);
   }
 
   readCheckpointPart(ref: CheckpointRef, number: number, done: (bytes: Uint8Array | null) => void): void {
@@ -290,11 +319,14 @@ export class OpenLog implements Log {
 
   trim(op: Op, keep: readonly CheckpointRef[]): void {
     this.assertOpen();
+    this.packed.keep(keep);
     if (this.state === 'open') this.trimming.trim(op, keep);
   }
 
   erase(point: OpInView, done: (isErased: boolean) => void): void {
-    this.later(() => this.erasure.run(point, done));
+    this.later(() =>
+      this.erasure.run(point, (isErased) => (isErased ? this.packed.erase(point.op, done) : done(false))),
+    );
   }
 
   scrub(
@@ -307,7 +339,11 @@ export class OpenLog implements Log {
   }
 
   usedBytes(): number {
-    return superblockBytes + this.files.usedBytes() + this.checkpoints.usedBytes();
+    return superblockBytes + this.files.usedBytes() + this.checkpoints.usedBytes() + this.packed.packs.usedBytes();
+  }
+
+  reservedBytes(): number {
+    return this.checkpoints.reserveBytes() + this.packed.reserveBytes();
   }
 
   isLowOnSpace(): boolean {
@@ -320,6 +356,7 @@ export class OpenLog implements Log {
 
   tryAgain(): void {
     if (this.state !== 'open') return;
+    this.packed.tryAgain();
     this.trimming.retry();
     this.files.freed();
   }
@@ -335,7 +372,14 @@ export class OpenLog implements Log {
     this.erasure.stop();
     const { commit, writer, receiver, trimming, superblock, files, scrubber } = this;
     const parts: readonly ((next: () => void) => void)[] = [
-      (next) => scrubber.close(next),
+      (next) => {
+        // The scrubber may be waiting for the packs, and must not continue when they abandon that work.
+        const both = [scrubber, this.packed.packs];
+        together<never>(
+          both.map((part) => (closed) => part.close(() => closed(ok(undefined)))),
+          next,
+        );
+      },
       (next) => commit.whenIdle(next),
       (next) => writer.close(next),
       (next) => receiver.close(next),

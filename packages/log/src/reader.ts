@@ -16,6 +16,8 @@ import {
   sequencesOf,
 } from './format/layout.ts';
 import { diskFailure, type LogError } from './log-error.ts';
+import { openPackReader } from './packs/open-packs.ts';
+import type { SegmentReader } from './packs/segment-store.ts';
 import { decodeRecord } from './format/record.ts';
 import { scanSegment, type ScanVisitor } from './recovery/segment-scan.ts';
 import type { Superblock } from './format/superblock.ts';
@@ -32,6 +34,7 @@ export interface LogReader extends Tail {
   readonly checkpoints: readonly CheckpointRef[];
   /** Part `number` of its content, from 0, or null when it is not intact. */
   readonly readCheckpointPart: (ref: CheckpointRef, number: number, done: (bytes: Uint8Array | null) => void) => void;
+  readonly segments: SegmentReader;
 }
 
 export function openLogReader(options: InspectOptions, done: (result: Result<LogReader, LogError>) => void): void {
@@ -60,7 +63,9 @@ export function openLogReader(options: InspectOptions, done: (result: Result<Log
             const checkpoints = refs.value;
             const readCheckpointPart: LogReader['readCheckpointPart'] = (ref, number, found) =>
               files.readPart(ref, number, found);
-            done(ok({ superblock, headers, ...completed.value, read, checkpoints, readCheckpointPart }));
+            const reader = { superblock, headers, ...completed.value, read, checkpoints, readCheckpointPart };
+            // Last, because a running node writes a checkpoint's packs before its file.
+            openPackReader(options, (packs) => done(packs.ok ? ok({ segments: packs.value, ...reader }) : packs));
           });
         });
       },

@@ -128,6 +128,7 @@ export class ScrubSchedule {
       case 'checkpoint-header':
       case 'header-record':
       case 'missing-file':
+      case 'pack':
       case 'padding':
       case 'stray-bytes':
         this.count(1, 1);
@@ -144,6 +145,8 @@ export class ScrubSchedule {
         if (!this.options.checkpoints().some(({ checksum }) => checksum === damage.ref.checksum)) return;
         // Not counted here: `sawCheckpoints` counts it, whichever reader found the damage.
         this.note('warn', 'a damaged part of a checkpoint was found', { file: damage.file, part: damage.part });
+        return post({ type: 'checkpoint-damaged', ref: damage.ref });
+      case 'segment':
         return post({ type: 'checkpoint-damaged', ref: damage.ref });
       default:
         return unreachable(damage);

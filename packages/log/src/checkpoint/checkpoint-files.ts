@@ -14,7 +14,7 @@ import type { Disk, DiskError } from '../disk.ts';
 import { checkpointFile, type LogIdentity, parseFileName, superblockFile } from '../format/layout.ts';
 
 /** The assumed size of the next checkpoint, relative to the largest existing one. */
-const checkpointGrowth = 1.25;
+export const checkpointGrowth = 1.25;
 
 /** A checkpoint file, complete or not. A new file with the same name gets a new entry. */
 export interface CheckpointEntry {

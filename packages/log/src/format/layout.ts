@@ -114,6 +114,7 @@ export type KnownFile =
   | { readonly type: 'superblock' }
   | { readonly type: 'unfinished' }
   | { readonly type: 'numbered'; readonly kind: FileKind; readonly sequence: number }
+  | { readonly type: 'pack'; readonly sequence: number }
   /** `receiving`: some parts may still be missing. */
   | { readonly type: 'checkpoint' | 'receiving'; readonly op: number };
 
@@ -122,6 +123,12 @@ export const checkpointFile = (op: number): string => `checkpoint-${`${op}`.padS
 /** A checkpoint's name while its parts arrive from peers. Unlike an unfinished file, it is resumed after a restart. */
 export const receivingFile = (op: number): string => `receiving-${`${op}`.padStart(16, '0')}.ckp`;
 
+export const packFile = (sequence: number): string => `pack-${`${sequence}`.padStart(12, '0')}.pack`;
+
+/** The size of a full pack in a small store: 16 MiB by default. */
+export const packBytesMin = (geometry: Geometry): number => geometry.segmentBytes / 4;
+
+const pack = /^pack-([0-9]{12})\.pack$/;
 const checkpoint = /^(checkpoint|receiving)-([0-9]{16})\.ckp$/;
 const numbered = /^(segment|headers)-([0-9]{8})\.wal$/;
 
@@ -131,6 +138,8 @@ export function parseFileName(file: string): KnownFile | null {
   if (file.startsWith(unfinishedPrefix)) return { type: 'unfinished' };
   const [, type, op] = checkpoint.exec(file) ?? [];
   if (type !== undefined) return { type: type === 'checkpoint' ? 'checkpoint' : 'receiving', op: Number(op) };
+  const [, sequence] = pack.exec(file) ?? [];
+  if (sequence !== undefined) return { type: 'pack', sequence: Number(sequence) };
   const match = numbered.exec(file);
   if (match === null) return null;
   return { type: 'numbered', kind: match[1] === 'segment' ? 'segment' : 'headers', sequence: Number(match[2]) };
@@ -144,6 +153,12 @@ export function sequencesOf(files: readonly string[], kind: FileKind): number[] 
     if (known !== null && known.type === 'numbered' && known.kind === kind) sequences.push(known.sequence);
   }
   return sequences.sort((a, b) => a - b);
+}
+
+/** Sequences of the packs, ascending. */
+export function packSequences(files: readonly string[]): number[] {
+  const known = files.map(parseFileName);
+  return known.flatMap((each) => (each?.type === 'pack' ? each.sequence : [])).sort((a, b) => a - b);
 }
 
 /** Whether a file lies before the start of the log, where an interrupted trim left it. */

@@ -17,10 +17,12 @@ import { diskFailure, type LogError } from '../log-error.ts';
 // Four copies in one file, 16 KiB each. A copy, little-endian: id 16 over the rest of its 128-byte header · magic u32 ·
 // version u16 · copy u16 · cluster 16 · replica u32 · payload length u32 · sequence u64 · payload checksum 16 · segment
 // bytes u64 · header slots u32 · trimmed to u64 · lowest segment u32 · zeros; the payload; zeros. Version 1 ends after
-// the header slots, and means that nothing was trimmed.
+// the header slots, and means that nothing was trimmed. Version 3 adds the erased op u64 after the lowest segment. It is
+// written only once the directory has packs, so that a release which cannot read them refuses to open it.
 const magic = 0x4253_4d4b;
 const version = 2;
 const versionWithoutTrim = 1;
+const versionWithPacks = 3;
 const headerBytes = 128;
 export const superblockCopies = 4;
 export const superblockCopyBytes = 16_384;
@@ -42,6 +44,8 @@ export interface Superblock {
   readonly geometry: Geometry;
   /** The start of the log. Files before it are leftovers. */
   readonly trim: Trim;
+  /** Present from before the first pack gets its name. No pack has a segment that only states before `erasedOp` needed. */
+  readonly packs?: { readonly erasedOp: number };
   readonly payload: Uint8Array;
 }
 
@@ -65,12 +69,14 @@ function encodeSuperblockCopy(
   copy: number,
   hasher: LogIdentity['hasher'],
 ): Uint8Array {
-  const { payload, geometry, trim } = superblock;
+  const { payload, geometry, trim, packs } = superblock;
   assert(payload.length <= superblockPayloadBytesMax, 'the payload fits a copy of the superblock');
   const writer = new FixedWriter(superblockCopyBytes);
-  writer.raw(new Uint8Array(16)).u32(magic).u16(version).u16(copy).hex128(superblock.cluster);
+  const format = packs === undefined ? version : versionWithPacks;
+  writer.raw(new Uint8Array(16)).u32(magic).u16(format).u16(copy).hex128(superblock.cluster);
   writer.u32(superblock.replica).u32(payload.length).u64(superblock.sequence).hex128(payloadChecksum);
   writer.u64(geometry.segmentBytes).u32(geometry.headerSlots).u64(trim.op).u32(trim.segment);
+  writer.u64(packs?.erasedOp ?? 0);
   assert(writer.offset <= headerBytes, 'the header of a copy fits its size');
   const { bytes } = writer;
   bytes.set(payload, headerBytes);
@@ -86,8 +92,10 @@ export function decodeSuperblockCopy(bytes: Uint8Array, copy: number, hasher: Lo
   if (reader.u32() !== magic) return bad('its magic number is wrong');
   const found = reader.u16();
   if (hasher(bytes.subarray(16, headerBytes)) !== id) return bad('the checksum of its header does not match');
-  if (found !== version && found !== versionWithoutTrim) {
-    return bad(`its format is version ${found}, but this release supports ${versionWithoutTrim} to ${version}`);
+  if (found < versionWithoutTrim || found > versionWithPacks) {
+    return bad(
+      `its format is version ${found}, but this release supports ${versionWithoutTrim} to ${versionWithPacks}`,
+    );
   }
   if (reader.u16() !== copy) return bad('it holds another copy (misdirected write)');
   const cluster = reader.hex128() as ClusterId;
@@ -97,6 +105,7 @@ export function decodeSuperblockCopy(bytes: Uint8Array, copy: number, hasher: Lo
   const payloadChecksum = reader.hex128();
   const geometry: Geometry = { segmentBytes: reader.u64(), headerSlots: reader.u32() };
   const trim = found === versionWithoutTrim ? nothingTrimmed : { op: reader.u64(), segment: reader.u32() };
+  const packs = found === versionWithPacks ? { packs: { erasedOp: reader.u64() } } : {};
   const inBounds = isGeometry(geometry) && trim.op >= 1 && trim.segment >= 1;
   if (reader.failed || payloadLength > superblockPayloadBytesMax || !inBounds) {
     return bad('its sizes are out of bounds');
@@ -104,7 +113,7 @@ export function decodeSuperblockCopy(bytes: Uint8Array, copy: number, hasher: Lo
   const payload = bytes.slice(headerBytes, headerBytes + payloadLength);
   if (hasher(payload) !== payloadChecksum) return bad('the checksum of its payload does not match');
   if (!isZero(bytes, headerBytes + payloadLength)) return bad('its padding is not zero');
-  return { state: 'intact', superblock: { cluster, replica, sequence, geometry, trim, payload } };
+  return { state: 'intact', superblock: { cluster, replica, sequence, geometry, trim, payload, ...packs } };
 }
 
 /** Offset of the sequence in a copy. */
@@ -147,6 +156,7 @@ const sameContent = (a: Superblock, b: Superblock): boolean =>
   a.sequence === b.sequence &&
   a.trim.op === b.trim.op &&
   a.trim.segment === b.trim.segment &&
+  a.packs?.erasedOp === b.packs?.erasedOp &&
   bytesEqual(a.payload, b.payload);
 
 /** The intact copy with the highest sequence. */

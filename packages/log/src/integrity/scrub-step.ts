@@ -1,5 +1,6 @@
 import type { CheckpointRef, Checksum } from '@kimberlite/base';
 import type { CheckpointFiles } from '../checkpoint/checkpoint-files.ts';
+import type { CheckpointPacks } from '../checkpoint/checkpoint-packs.ts';
 import type { MarkPort } from '../coverage.ts';
 import type { Disk, DiskError } from '../disk.ts';
 import type { FileAllocator } from '../write/file-allocator.ts';
@@ -13,7 +14,7 @@ import type { SuperblockWrites } from '../write/superblock-writes.ts';
 export type Found =
   | { readonly kind: 'superblock'; readonly copies: number; readonly mended: true }
   | {
-      readonly kind: 'file-header' | 'checkpoint-header' | 'missing-file';
+      readonly kind: 'file-header' | 'checkpoint-header' | 'missing-file' | 'pack';
       readonly file: string;
       readonly mended: true;
     }
@@ -27,6 +28,14 @@ export type Found =
       readonly offset: number;
       readonly op: number;
       readonly id: Checksum;
+      readonly mended: false;
+    }
+  /** No pack has an intact copy. A step lists only some such segments; a walk of `root` finds them all. */
+  | {
+      readonly kind: 'segment';
+      readonly name: Checksum;
+      readonly root: Checksum;
+      readonly ref: CheckpointRef;
       readonly mended: false;
     }
   /** For a damaged manifest, `part` is one more than the last part. */
@@ -55,6 +64,7 @@ export interface ScrubberOptions extends MarkPort {
   readonly files: FileAllocator;
   readonly commit: GroupCommit;
   readonly checkpoints: CheckpointFiles;
+  readonly packed: CheckpointPacks;
   readonly superblock: SuperblockWrites;
   readonly lost: LostPrepares;
   readonly onFailure: (error: DiskError) => void;

@@ -20,6 +20,7 @@ import { readTolerant } from '../tolerant-read.ts';
 type Cursor =
   | { readonly at: 'superblock' }
   | { readonly at: 'checkpoint'; readonly op: number; readonly part: number }
+  | { readonly at: 'packs' }
   | { readonly at: 'segment'; readonly sequence: number; readonly offset: number }
   | { readonly at: 'headers'; readonly sequence: number; readonly slot: number }
   | { readonly at: 'free'; readonly sequence: number; readonly offset: number };
@@ -30,7 +31,7 @@ const recordsPerStep = 1024;
 type Reading = (readBytes: number, found: readonly Found[], next: Cursor | null) => void;
 
 /**
- * Reads every byte that `verifyLog` checks, a piece a call, over and over: superblock, checkpoints, segments, header
+ * Reads every byte that `verifyLog` checks, a piece a call, over and over: superblock, checkpoints, packs, segments, header
  * slots, and the free space after the log. It repairs what the log can rebuild by itself. A damaged prepare leaves the
  * index and a damaged checkpoint is reported: the replica fetches those from its peers.
  */
@@ -51,7 +52,11 @@ export class Scrubber {
     assert(!this.busy, 'one piece is scrubbed at a time');
     this.busy = true;
     this.unusedAbove = unusedAbove;
-    this.clearReplaced(() => this.readOn(checkpoints, false, done));
+    this.scrub.packed.scrub.repairNewDamage(checkpoints, (found) =>
+      this.clearReplaced(() =>
+        this.readOn(checkpoints, false, (step) => done({ ...step, found: [...found, ...step.found] })),
+      ),
+    );
   }
 
   /** After this, no callback runs. */
@@ -94,6 +99,8 @@ export class Scrubber {
         return this.readSuperblock(checkpoints, done);
       case 'checkpoint':
         return this.readCheckpoint(checkpoints, cursor, done);
+      case 'packs':
+        return this.readPacks(checkpoints, done);
       case 'segment':
         return this.readSegment(cursor, done);
       case 'headers':
@@ -114,9 +121,16 @@ export class Scrubber {
 
   private checkpointAfter(checkpoints: readonly CheckpointRef[], op: number): Cursor {
     const next = Math.min(...checkpoints.map(({ header }) => header.op as number).filter((other) => other > op));
-    return Number.isFinite(next)
-      ? { at: 'checkpoint', op: next, part: 0 }
-      : { at: 'segment', sequence: this.scrub.files.lowestOf('segment'), offset: 0 };
+    return Number.isFinite(next) ? { at: 'checkpoint', op: next, part: 0 } : { at: 'packs' };
+  }
+
+  private readPacks(checkpoints: readonly CheckpointRef[], done: Reading): void {
+    const { packed, superblock, files } = this.scrub;
+    const after: Cursor = { at: 'segment', sequence: files.lowestOf('segment'), offset: 0 };
+    if (superblock.packs === undefined && packed.packs.usedBytes() === 0) return done(0, [], after);
+    packed.scrub.step(checkpoints, ({ readBytes, found, isLast }) =>
+      done(readBytes, found, isLast ? after : { at: 'packs' }),
+    );
   }
 
   private readCheckpoint(
@@ -197,9 +211,9 @@ export class Scrubber {
 
   /** The new file is empty. The header records still name its prepares, so they count as damaged until fetched. */
   private recreateSegment(sequence: number, done: Repaired): void {
-    const { checkpoints, files, onFailure } = this.scrub;
+    const { checkpoints, packed, files, onFailure } = this.scrub;
     if (sequence >= files.current) return done([]);
-    const options = { reserveBytes: () => checkpoints.reserveBytes(), ...this.scrub };
+    const options = { reserveBytes: () => checkpoints.reserveBytes() + packed.reserveBytes(), ...this.scrub };
     createNumberedFile(options, 'segment', sequence, (created) => {
       if (this.stopped) return;
       if (created.ok) return done([{ kind: 'missing-file', file: fileName('segment', sequence), mended: true }]);

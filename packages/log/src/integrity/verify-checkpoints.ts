@@ -19,13 +19,21 @@ import type { Disk } from '../disk.ts';
 import { type InspectOptions, readOwner } from './inspect.ts';
 import { alignToBlock, blockBytes, isZero, type LogIdentity, parseFileName } from '../format/layout.ts';
 import { diskFailure, type LogError } from '../log-error.ts';
+import { runJob } from '../packs/jobs.ts';
 import { readTolerant } from '../tolerant-read.ts';
+import { verifyPacks } from './verify-packs.ts';
 
 export interface CheckpointProblem {
   readonly file: string;
   readonly offset: number;
   readonly op: number;
-  readonly kind: 'size' | 'checkpoint-header' | 'checkpoint-part' | 'checkpoint-manifest' | 'padding';
+  readonly kind:
+    | 'size'
+    | 'checkpoint-header'
+    | 'checkpoint-part'
+    | 'checkpoint-manifest'
+    | 'checkpoint-segment'
+    | 'padding';
   readonly message: string;
 }
 
@@ -112,7 +120,12 @@ export function inspectCheckpoints(
           next(inspected.ok ? ok(undefined) : inspected);
         });
       const names = files.value.filter((file) => parseFileName(file)?.type === 'checkpoint');
-      eachInTurn(names, inspectOne, (result) => done(result.ok ? ok(found) : result));
+      eachInTurn(names, inspectOne, (result) => {
+        if (!result.ok) return done(result);
+        runJob(verifyPacks(disk, owner.value.identity, found), (packs) =>
+          done(packs.ok ? ok(packs.value.checkpoints) : packs),
+        );
+      });
     });
   });
 }

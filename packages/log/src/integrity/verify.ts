@@ -18,6 +18,7 @@ import {
   superblockFile,
 } from '../format/layout.ts';
 import { diskFailure, type LogError } from '../log-error.ts';
+import { runJob } from '../packs/jobs.ts';
 import { type Damage, scanSegment } from '../recovery/segment-scan.ts';
 import {
   decodeSuperblockCopy,
@@ -29,6 +30,7 @@ import {
 import { readTolerant } from '../tolerant-read.ts';
 import type { OpInView } from '../write/segment-ages.ts';
 import { type CheckpointInspection, type CheckpointProblem, inspectCheckpoint } from './verify-checkpoints.ts';
+import { type PackProblem, verifyPacks } from './verify-packs.ts';
 import { isNear, judgeStrays, type StrayProblem } from './verify-strays.ts';
 
 export interface LogProblem {
@@ -45,6 +47,7 @@ export interface LogProblem {
     | 'header-missing'
     | 'padding'
     | 'chain'
+    | PackProblem['kind']
     | StrayProblem['kind']
     | CheckpointProblem['kind'];
   readonly message: string;
@@ -69,7 +72,9 @@ export interface VerifyReport {
   readonly checkpoints: readonly CheckpointInspection[];
   /** Files that are being created or received, or were left by an interrupted trim. They need no repair. */
   readonly leftovers: readonly string[];
-  /** Whether a checkpoint or retained segment holds anything that `Log.erase` would remove. */
+  /** Segments in packs that no checkpoint needs. They need no repair. */
+  readonly unusedSegments: number;
+  /** Whether a checkpoint, pack or retained log file holds anything that `Log.erase` would remove. */
   readonly needsErasure: (point: OpInView) => boolean;
 }
 
@@ -86,7 +91,8 @@ interface Verification {
   readonly confirmed: Set<number>;
   readonly strays: Damage[];
   unfinished: readonly Damage[];
-  readonly checkpoints: CheckpointInspection[];
+  checkpoints: readonly CheckpointInspection[];
+  unusedSegments: number;
   /**
    * The last intact prepare that the scan found. Beside a running node it may lie after the durable end as first read.
    */
@@ -112,6 +118,7 @@ export function verifyLog(options: VerifyOptions, done: (result: Result<VerifyRe
         owner: owner.value,
         files: kept,
         checkpoints: [],
+        unusedSegments: 0,
         problems: [],
         found: new SlotScan(geometry, identity, trim.op),
         confirmed: new Set(),
@@ -131,14 +138,15 @@ export function verifyLog(options: VerifyOptions, done: (result: Result<VerifyRe
           if (!result.ok) return done(result);
           checkBodies(v);
           checkChain(v);
-          const { unfinished, checkpoints } = v;
+          const { unfinished, checkpoints, unusedSegments } = v;
           const leftovers = files.value.filter((file) => isLeftover(file) || isTrimmed(file, geometry, trim));
           const { highest, ages } = v.found;
           const needsErasure = (point: OpInView): boolean =>
-            ages.lastErasedBy(point) > 0 || checkpoints.some(({ op }) => op < point.op);
-          withoutTrimmed(v, (problems) =>
-            done(ok({ problems, highest, intact: v.confirmed.size, unfinished, checkpoints, leftovers, needsErasure })),
-          );
+            ages.lastErasedBy(point) > 0 ||
+            checkpoints.some(({ op }) => op < point.op) ||
+            (unusedSegments > 0 && (superblock.packs?.erasedOp ?? 0) < point.op);
+          const found = { highest, intact: v.confirmed.size, unfinished, checkpoints, leftovers, unusedSegments };
+          withoutTrimmed(v, (problems) => done(ok({ problems, needsErasure, ...found })));
         },
       );
     });
@@ -173,14 +181,23 @@ function isLeftover(file: string): boolean {
 
 function verifyCheckpoints(v: Verification, done: Done<LogError>): void {
   const files = v.files.filter((file) => parseFileName(file)?.type === 'checkpoint');
+  const found: CheckpointInspection[] = [];
   const verifyOne = (file: string, next: Done<LogError>): void =>
     inspectCheckpoint(v.options.disk, v.owner.identity, file, (inspected) => {
       if (!inspected.ok) return next(inspected);
-      if (inspected.value !== null) v.checkpoints.push(inspected.value);
-      for (const problem of inspected.value?.problems ?? []) report(v, problem);
+      if (inspected.value !== null) found.push(inspected.value);
       next(ok(undefined));
     });
-  eachInTurn(files, verifyOne, done);
+  eachInTurn(files, verifyOne, (result) => {
+    if (!result.ok) return done(result);
+    runJob(verifyPacks(v.options.disk, v.owner.identity, found), (packs) => {
+      if (!packs.ok) return done(packs);
+      v.checkpoints = packs.value.checkpoints;
+      v.unusedSegments = packs.value.unusedSegments;
+      for (const { problems } of [...v.checkpoints, packs.value]) for (const problem of problems) report(v, problem);
+      done(ok(undefined));
+    });
+  });
 }
 
 function report(v: Verification, problem: LogProblem): void {

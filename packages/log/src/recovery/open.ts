@@ -22,6 +22,8 @@ import {
 } from '../format/layout.ts';
 import { type Log, OpenLog } from '../log.ts';
 import { diskFailure, type LogError } from '../log-error.ts';
+import { runJob } from '../packs/jobs.ts';
+import { PackFiles } from '../packs/pack-files.ts';
 import { LostPrepares } from './lost-prepares.ts';
 import { recoverLog, type Wanted } from './recovery.ts';
 import { type Damage, scanSegment } from './segment-scan.ts';
@@ -67,6 +69,7 @@ interface Opening {
   emptied: readonly number[];
   mended: number;
   checkpoints: ReadonlyMap<string, number>;
+  readonly packFiles: PackFiles;
 }
 
 /**
@@ -86,6 +89,7 @@ export function openLog(options: OpenOptions, done: (result: Result<OpenedLog, L
         [
           (next) => removeLeftovers(opening, next),
           (next) => listCheckpoints(opening, next),
+          (next) => loadPacks(opening, next),
           (next) => syncFiles(opening, next),
           (next) => readHeaders(opening, next),
           (next) => scanSegments(opening, next),
@@ -116,6 +120,7 @@ function beginOpening(options: OpenOptions, files: readonly string[], superblock
     emptied: [],
     mended: 0,
     checkpoints: new Map(),
+    packFiles: new PackFiles(options, 'owner'),
   };
 }
 
@@ -188,6 +193,11 @@ function listCheckpoints(opening: Opening, done: Done<LogError>): void {
     opening.checkpoints = listed.value;
     done(ok(undefined));
   });
+}
+
+/** Reads only the indexes. A segment is checked when it is read. */
+function loadPacks({ packFiles, files }: Opening, done: Done<LogError>): void {
+  runJob(packFiles.load(files), (loaded) => done(loaded.ok ? ok(undefined) : loaded));
 }
 
 const numberedFiles = (files: readonly string[]): { readonly kind: FileKind; readonly sequence: number }[] =>
@@ -406,7 +416,7 @@ function clearTornWrites({ options, found }: Opening, done: Done<LogError>): voi
   inTurn([...[...torn].map(clear), ...[...segments].map(sync)], done);
 }
 
-function openedLog({ options, files, superblock, found, mended, checkpoints }: Opening): OpenedLog {
+function openedLog({ options, files, superblock, found, mended, checkpoints, packFiles }: Opening): OpenedLog {
   const { geometry, trim } = superblock;
   // A damaged record that reads as zeros looks like free space, but its header record shows that it is used.
   const segments = sequencesOf(files, 'segment');
@@ -435,6 +445,7 @@ function openedLog({ options, files, superblock, found, mended, checkpoints }: O
       headers: { lowest: lowestHeaders, highest: headers.at(-1) ?? lowestHeaders - 1 },
     },
     checkpoints,
+    packFiles,
     ...options,
   });
   let source: SlotScan | null = found;

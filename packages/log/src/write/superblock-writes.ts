@@ -14,10 +14,7 @@ import {
 } from '../format/superblock.ts';
 
 /** The fields that a write changes. The others keep their values. */
-interface Change {
-  readonly payload?: Uint8Array;
-  readonly trim?: Trim;
-}
+type Change = Partial<Pick<Superblock, 'payload' | 'trim' | 'packs'>>;
 
 export interface SuperblockWritesOptions {
   readonly disk: Disk;
@@ -46,6 +43,10 @@ export class SuperblockWrites {
 
   get trim(): Trim {
     return this.current.trim;
+  }
+
+  get packs(): Superblock['packs'] {
+    return this.current.packs;
   }
 
   write(change: Change, done: () => void): void {

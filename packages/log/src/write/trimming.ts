@@ -24,6 +24,8 @@ export interface TrimmingOptions extends MarkPort {
   readonly superblock: SuperblockWrites;
   readonly lost: LostPrepares;
   readonly ages: SegmentAges;
+  /** Called when the removal of files is durable. */
+  readonly onTrimmed: () => void;
   readonly onFailure: (error: DiskError) => void;
 }
 
@@ -158,6 +160,7 @@ export class Trimming {
         this.busy = false;
         this.options.ages.dropBelow(files.lowestOf('segment'));
         files.freed();
+        this.options.onTrimmed();
         this.pump();
       },
     );

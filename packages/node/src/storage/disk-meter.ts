@@ -29,6 +29,7 @@ export class DiskMeter {
         disk.writeDurable(file, offset, bytes, this.track(done, isLogFile(file))),
       sync: (file, done) => disk.sync(file, this.track(done, isLogFile(file))),
       syncDirectory: (done) => disk.syncDirectory(this.track(done)),
+      ...(disk.readNow && { readNow: disk.readNow.bind(disk) }),
     };
   }
 

@@ -2,6 +2,7 @@ import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { assert, err, ok, type Result } from '@kimberlite/base';
 import type { Completion, Disk, DiskError } from '@kimberlite/log';
+import { ReadDescriptors } from './read-descriptors.ts';
 
 /** A `Disk` backed by the files of one directory. */
 export interface FileDisk extends Disk {
@@ -17,7 +18,7 @@ export interface FileDiskOptions {
   readonly places?: ReadonlyMap<string, string>;
 }
 
-/** Files kept open. The log uses few at a time; only reads of old segments cause evictions. */
+/** Files kept open. The log uses few at a time; only reads of old log files and of packs cause evictions. */
 const openFilesMax = 64;
 /**
  * Bytes of zeros written and synced at a time while a file is created, so that concurrent appends still sync quickly.
@@ -67,6 +68,7 @@ class FileDiskImpl implements FileDisk {
   private readonly readOnly: boolean;
   private readonly places: ReadonlyMap<string, string> | undefined;
   private readonly handles = new Map<string, Handle>();
+  private readonly readers = new ReadDescriptors((file) => this.path(file));
   private readonly opening = new Map<string, Opened[]>();
   /**
    * Files created or grown since their last sync, which must also cover the length. The value changes with each growth.
@@ -276,6 +278,23 @@ class FileDiskImpl implements FileDisk {
     });
   }
 
+  readNow(file: string, offset: number, into: Uint8Array): Result<void, DiskError> {
+    try {
+      const fd = this.readers.get(file);
+      for (let at = 0; at < into.length; ) {
+        const count = fs.readSync(fd, into, at, into.length - at, offset + at);
+        if (count === 0) return this.fail('short', file, `ends before ${offset + into.length}`);
+        at += count;
+      }
+      return ok(undefined);
+    } catch (thrown) {
+      const cause = thrown as NodeJS.ErrnoException;
+      // A stack overflow in the caller says nothing about the file.
+      if (cause.code === undefined) throw thrown;
+      return err(this.error(file, cause));
+    }
+  }
+
   write(file: string, offset: number, bytes: Uint8Array, completion: Completion<void>): void {
     const done = this.tracked(completion);
     if (this.refuseChange(file, done)) return;
@@ -366,6 +385,8 @@ class FileDiskImpl implements FileDisk {
       // Handles are cached by name. The next call opens the file under its new one.
       this.forget(to);
       this.forget(from);
+      this.readers.forget(to);
+      this.readers.forget(from);
       this.resized.delete(to);
       if (this.resized.delete(from)) this.grew(to);
       done(ok(undefined));
@@ -378,6 +399,7 @@ class FileDiskImpl implements FileDisk {
     fs.unlink(this.path(file), (cause) => {
       if (cause !== null) return done(err(this.error(file, cause)));
       this.forget(file);
+      this.readers.forget(file);
       this.resized.delete(file);
       done(ok(undefined));
     });
@@ -400,7 +422,7 @@ class FileDiskImpl implements FileDisk {
 
   private closeAll(done: () => void): void {
     this.onIdle = null;
-    const fds = [...this.handles.values()].map(({ fd }) => fd);
+    const fds = [...this.handles.values()].map(({ fd }) => fd).concat(this.readers.takeAll());
     this.handles.clear();
     let left = fds.length;
     if (left === 0) return done();

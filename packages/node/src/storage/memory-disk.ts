@@ -55,6 +55,13 @@ export function createMemoryDisk(): Disk & { readonly clear: () => void } {
       withFile(name, done, ({ bytes, sizeBytes }) =>
         offset + lengthBytes > sizeBytes ? failure('short', name) : ok(bytes.slice(offset, offset + lengthBytes)),
       ),
+    readNow: (name, offset, into) => {
+      const file = files.get(name);
+      if (file === undefined) return failure('missing', name);
+      if (offset + into.length > file.sizeBytes) return failure('short', name);
+      into.set(file.bytes.subarray(offset, offset + into.length));
+      return succeeded;
+    },
     write,
     writeDurable: write,
     append: (name, bytes, done) => withFile(name, done, (file) => append(file, bytes)),

@@ -15,7 +15,10 @@ export interface StorageListener {
 const checkIntervalMs = 500;
 
 /** The log gives a file such a name by a rename, once it has its final size. */
-const watchedName = /^(superblock|(segment|headers)-\d{8}\.wal|checkpoint-\d{16}\.ckp)$/;
+const watchedName = /^(superblock|(segment|headers)-\d{8}\.wal|checkpoint-\d{16}\.ckp|pack-\d{12}\.pack)$/;
+/** Packs checked at once, in rotation, because a large state has thousands. */
+const packsPerCheck = 32;
+const isPack = (name: string): boolean => name.endsWith('.pack');
 const goneCodes = new Set(['ENOENT', 'ENOTDIR', 'ESTALE', 'ENOTCONN']);
 
 interface WatchedFile {
@@ -83,6 +86,7 @@ export class StorageWatch {
         };
         this.change(file, removed, (end) => disk.remove(file, end));
       },
+      ...(disk.readNow && { readNow: disk.readNow.bind(disk) }),
     };
   }
 
@@ -96,19 +100,26 @@ export class StorageWatch {
     clearTimeout(this.timer);
   }
 
-  /** Checks the directory and each file once. */
+  /** Checks the directory and each file once, but only some of the packs. */
   async check(listener: StorageListener): Promise<void> {
     // All at once, so that the process wakes once. The directory comes last: its loss explains that of the files.
-    const losses = await Promise.all([...this.files].map(([name, file]) => this.checkFile(name, file, listener)));
+    const losses = await Promise.all(this.dueFiles().map(([name, file]) => this.checkFile(name, file, listener)));
     const loss = (await this.checkDirectory()) ?? losses.find((each) => each !== null) ?? null;
     if (loss === null || this.stopped) return;
     this.stop();
     this.loss = loss;
     const fix =
-      'If the original files still exist, put them back and start the node again. If only checkpoint files are missing, ' +
+      'If the original files still exist, put them back and start the node again. If only checkpoint files or packs are missing, ' +
       'just start it again. Otherwise move the directory aside and ' +
       'run `kimberlite recover` (a single node: `kimberlite restore`). Never start the node on an older copy.';
     listener.lost(new Error(`${loss} while the node was running, so it has stopped acknowledging writes. ${fix}`));
+  }
+
+  private dueFiles(): [string, WatchedFile][] {
+    let packs = 0;
+    const due = [...this.files].filter(([name]) => !isPack(name) || ++packs <= packsPerCheck);
+    for (const [name, file] of due) if (isPack(name) && this.files.delete(name)) this.files.set(name, file);
+    return due;
   }
 
   private async checkDirectory(): Promise<string | null> {

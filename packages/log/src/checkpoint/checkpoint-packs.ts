@@ -1,0 +1,153 @@
+import type { CheckpointRef, SegmentSteps } from '@kimberlite/base';
+import type { MarkPort } from '../coverage.ts';
+import type { DiskError } from '../disk.ts';
+import { type Geometry, packBytesMin } from '../format/layout.ts';
+import { PackScrub } from '../integrity/scrub-packs.ts';
+import { attempt, type Job, waitFor } from '../packs/jobs.ts';
+import type { PackFiles } from '../packs/pack-files.ts';
+import { Packs } from '../packs/packs.ts';
+import type { SuperblockWrites } from '../write/superblock-writes.ts';
+import { checkpointGrowth } from './checkpoint-files.ts';
+import { CheckpointRoots, type CheckpointRootsOptions } from './checkpoint-roots.ts';
+
+/** A round reads every branch, so it waits until this share of the packs' size has been written. */
+const writtenShare = 1 / 16;
+/** Free space, in log files, below which every trim reclaims: 1 GiB by default. */
+const tightLogFiles = 16;
+
+export interface CheckpointPacksOptions extends MarkPort, Omit<CheckpointRootsOptions, 'held'> {
+  readonly packFiles: PackFiles;
+  readonly geometry: Geometry;
+  readonly superblock: SuperblockWrites;
+  readonly isLowOnSpace: () => boolean;
+  readonly onFreed: () => void;
+  readonly onFailure: (error: DiskError) => void;
+}
+
+/** Connects a log's packs to its checkpoints and superblock, and decides when to reclaim. */
+export class CheckpointPacks {
+  readonly packs: Packs;
+  readonly scrub: PackScrub;
+  private readonly options: CheckpointPacksOptions;
+  private readonly roots: CheckpointRoots;
+  /** The value of `packs.addedBytes` at which the next round is due. */
+  private dueAtBytes = 0;
+  /** What the last checkpoint added. */
+  private lastBytes = 0;
+  /** The value of `packs.addedBytes` when the checkpoint in progress began. */
+  private beganAtBytes: number | null = null;
+  /** Until a new checkpoint exists, segments without a root may belong to a transfer that a restart interrupted. */
+  private hasAdvanced = false;
+  /** Whether a `tight` round has run since the roots last changed. */
+  private isExhausted = false;
+
+  constructor(options: CheckpointPacksOptions) {
+    this.options = options;
+    this.roots = new CheckpointRoots({ held: () => this.packs.held, ...options });
+    this.packs = new Packs({
+      files: options.packFiles,
+      packBytesMin: packBytesMin(options.geometry),
+      roots: () => this.roots.current(),
+      beforePack: () => this.recordPacks(),
+      onNeed: (goal) => this.packs.reclaimer.request(goal),
+      onRemoved: (pack) => {
+        this.scrub.noteRemoved(pack);
+        options.onFreed();
+      },
+      ...options,
+    });
+    this.scrub = new PackScrub(this.packs, this.roots, () => (this.hasAdvanced ? 'space' : 'repair'));
+  }
+
+  /** Free space for the next checkpoint, estimated from the last, and for compacting one pack. */
+  reserveBytes(): number {
+    const { packs } = this;
+    const writtenBytes = packs.addedBytes - (this.beganAtBytes ?? packs.addedBytes);
+    const checkpointBytes = Math.max(0, Math.ceil(this.lastBytes * checkpointGrowth) - writtenBytes);
+    return checkpointBytes + Math.min(packs.files.sizeBytes, packs.packBytes());
+  }
+
+  /** Stores a checkpoint's segments, and protects them until `writeFile` has written the file that names their root. */
+  write(
+    steps: SegmentSteps<unknown>,
+    writeFile: (done: (ref: CheckpointRef | null) => void) => void,
+    done: (ref: CheckpointRef | null) => void,
+  ): void {
+    const { packs } = this;
+    const release = packs.reclaimer.protect();
+    const beganAtBytes = packs.addedBytes;
+    const end = (ref: CheckpointRef | null): void => {
+      this.hasAdvanced ||= ref !== null;
+      release();
+      done(ref);
+    };
+    this.beganAtBytes = beganAtBytes;
+    packs.jobs.run(packs.write(steps), (written) => {
+      this.beganAtBytes = null;
+      if (written === null) return end(null);
+      this.lastBytes = packs.addedBytes - beganAtBytes;
+      writeFile((ref) => {
+        if (ref === null) packs.reclaimer.request('tight');
+        end(ref);
+      });
+    });
+  }
+
+  keep(refs: readonly CheckpointRef[]): void {
+    const { kept } = this.roots;
+    this.hasAdvanced ||= kept.length > 0 && refs.some((ref) => kept.every(({ header }) => header.op < ref.header.op));
+    this.roots.kept = refs;
+  }
+
+  /** Call it when a trim has removed its files. */
+  trimmed(): void {
+    this.isExhausted = false;
+    if (this.hasAdvanced && this.packs.files.packs.size > 0) this.packs.jobs.run(this.reclaimIfDue(), () => {});
+  }
+
+  /** Frees what it can if the log lacks space. */
+  tryAgain(): void {
+    if (this.isExhausted || !this.options.isLowOnSpace() || this.packs.files.packs.size === 0) return;
+    this.isExhausted = true;
+    this.packs.reclaimer.request('tight', ({ isFinished }) => {
+      this.isExhausted &&= isFinished;
+    });
+  }
+
+  /** Removes every segment that only checkpoints before `op` needed. */
+  erase(op: number, done: (isErased: boolean) => void): void {
+    const erasedOp = this.options.superblock.packs?.erasedOp ?? (this.packs.usedBytes() > 0 ? 0 : op);
+    if (erasedOp >= op) done(true);
+    else this.packs.jobs.run(this.eraseBefore(op), done);
+  }
+
+  private *eraseBefore(op: number): Job<boolean> {
+    const { names } = yield* this.roots.current();
+    if (!names.every((root) => this.roots.refsOf(root).some(({ header }) => header.op >= op))) return false;
+    if (!(yield* this.packs.reclaim('erase')).isFinished) return false;
+    // Recorded, or every start would rewrite the packs again.
+    yield* waitFor<void>((done) => this.options.superblock.write({ packs: { erasedOp: op } }, done));
+    return true;
+  }
+
+  /** Makes older releases refuse the directory. No pack can hold a state from before the start of the log. */
+  private *recordPacks(): Job {
+    const { superblock } = this.options;
+    if (superblock.packs !== undefined) return;
+    const erasedOp = this.packs.files.packs.size === 0 ? superblock.trim.op - 1 : 0;
+    yield* waitFor<void>((done) => superblock.write({ packs: { erasedOp } }, done));
+  }
+
+  private *reclaimIfDue(): Job {
+    const { packs } = this;
+    const { disk, geometry, isLowOnSpace } = this.options;
+    const free = yield* attempt<number>((done) => disk.free(done));
+    const isTight =
+      isLowOnSpace() || (free.ok && free.value < tightLogFiles * geometry.segmentBytes + this.reserveBytes());
+    // A trim counts as a write too, because deleting data writes little.
+    this.dueAtBytes -= packs.packBytes() / 4;
+    if (!isTight && packs.addedBytes < this.dueAtBytes) return;
+    this.dueAtBytes = packs.addedBytes + packs.files.sizeBytes * writtenShare;
+    packs.reclaimer.request(isTight ? 'tight' : 'space');
+  }
+}

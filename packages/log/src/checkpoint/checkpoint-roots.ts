@@ -1,0 +1,106 @@
+import { type CheckpointRef, type Checksum, rootOfContent } from '@kimberlite/base';
+import type { Disk } from '../disk.ts';
+import { blockBytes, checkpointFile, type LogIdentity, parseFileName } from '../format/layout.ts';
+import type { Roots } from '../packs/compaction.ts';
+import { attempt, type Job, waitFor } from '../packs/jobs.ts';
+import { decodeCheckpointHeader } from './checkpoint-file.ts';
+import type { CheckpointEntry, CheckpointFiles } from './checkpoint-files.ts';
+
+export interface CheckpointRoot {
+  readonly ref: CheckpointRef;
+  /** Null if the file holds the whole state. */
+  readonly name: Checksum | null;
+}
+
+/** Null if the manifest or the first part is missing or damaged. */
+export function* readRoot(files: CheckpointFiles, file: string, ref: CheckpointRef): Job<CheckpointRoot | null> {
+  const manifest = yield* waitFor<Uint8Array | null>((done) => files.readManifestOf(file, ref, done));
+  if (manifest === null) return null;
+  if (ref.contentBytes === 0) return { ref, name: null };
+  const part = yield* waitFor<Uint8Array | null>((done) => files.readPartOf(file, ref, manifest, 0, done));
+  return part === null ? null : { ref, name: rootOfContent(part) };
+}
+
+export interface CheckpointRootsOptions {
+  readonly disk: Disk;
+  readonly identity: LogIdentity;
+  readonly checkpoints: CheckpointFiles;
+  readonly held: () => readonly Checksum[];
+}
+
+/** A checkpoint that the replica keeps, by its checksum, or a file, by its entry. */
+interface Source {
+  readonly key: Checksum | CheckpointEntry;
+  readonly file: string;
+  readonly op: number;
+  readonly ref: CheckpointRef | null;
+}
+
+/** Finds the root segments of a log's checkpoints, and remembers them in case a file is damaged or replaced later. */
+export class CheckpointRoots {
+  /** The checkpoints of the last trim. */
+  kept: readonly CheckpointRef[] = [];
+  private readonly options: CheckpointRootsOptions;
+  private readonly known = new Map<Source['key'], CheckpointRoot>();
+
+  constructor(options: CheckpointRootsOptions) {
+    this.options = options;
+  }
+
+  /** The kept checkpoints' roots come first, newest first. */
+  *current(): Job<Roots> {
+    const tried = new Set<Source['key']>();
+    for (;;) {
+      const sources = this.sources();
+      const source = sources.find(({ key }) => !this.known.has(key) && !tried.has(key));
+      if (source === undefined) return this.rootsOf(sources);
+      tried.add(source.key);
+      const root = yield* this.read(source);
+      if (root !== null) this.known.set(source.key, root);
+    }
+  }
+
+  /** The checkpoints that are known to have this root. */
+  refsOf(root: Checksum): CheckpointRef[] {
+    return [...this.known.values()].filter(({ name }) => name === root).map(({ ref }) => ref);
+  }
+
+  private sources(): Source[] {
+    const { checkpoints } = this.options;
+    const sources = this.kept
+      .map((ref): Source => ({ key: ref.checksum, file: checkpointFile(ref.header.op), op: ref.header.op, ref }))
+      .sort((a, b) => b.op - a.op);
+    for (const file of checkpoints.names()) {
+      const [parsed, key] = [parseFileName(file), checkpoints.entry(file)];
+      if (key !== null && parsed !== null && 'op' in parsed) sources.push({ key, file, op: parsed.op, ref: null });
+    }
+    return sources;
+  }
+
+  private *read({ file, op, ref }: Source): Job<CheckpointRoot | null> {
+    const { disk, identity, checkpoints } = this.options;
+    let found = ref;
+    if (found === null) {
+      const block = yield* attempt<Uint8Array>((done) => disk.read(file, 0, blockBytes, done));
+      found = block.ok ? decodeCheckpointHeader(block.value, op, identity) : null;
+    }
+    const checksum = found?.checksum;
+    for (const root of this.known.values()) if (root.ref.checksum === checksum) return root;
+    found ??= this.kept.find(({ header }) => header.op === op) ?? null;
+    return found === null ? null : yield* readRoot(checkpoints, file, found);
+  }
+
+  private rootsOf(sources: readonly Source[]): Roots {
+    const held = this.options.held();
+    for (const [key, { name }] of this.known) {
+      const isUsed = sources.some((source) => source.key === key) || (name !== null && held.includes(name));
+      if (!isUsed) this.known.delete(key);
+    }
+    const names = new Set([...sources.flatMap(({ key }) => this.known.get(key)?.name ?? []), ...held]);
+    // A transfer has no root until its first part arrives.
+    const isComplete = sources.every(
+      ({ key, file }) => this.known.has(key) || parseFileName(file)?.type === 'receiving',
+    );
+    return { names: [...names], isComplete };
+  }
+}

@@ -1,0 +1,63 @@
+import { packEntriesMax } from '../format/pack-file.ts';
+import type { Pack } from './pack.ts';
+
+/**
+ * What a round of reclaiming achieves. Of two requested goals, the later in this list is pursued.
+ * `merge`: join small packs, and drop nothing.
+ * `repair`: rewrite damaged packs and add missing copies.
+ * `space`: keep the bound on disk space. `tight`: copy much more to free a little. `erase`: leave no unneeded byte.
+ */
+export const goals = ['merge', 'repair', 'space', 'tight', 'erase'] as const;
+export type Goal = (typeof goals)[number];
+
+/** Bytes of packs per needed byte, above which the sparsest packs are copied. A lower bound costs more copying. */
+const bytesPerLiveByteMax = { space: 1.5, tight: 1.125, erase: 1 };
+/** More small packs than this are merged, because each costs a start three disk calls. */
+const smallPacksMax = 16;
+
+export const isSmall = (pack: Pack, packBytes: number): boolean =>
+  !pack.isDamaged && pack.sizeBytes < packBytes / 4 && pack.count < packEntriesMax / 4;
+
+export function packsToMerge(packs: readonly Pack[], packBytes: number): Pack[] {
+  const small = packs.filter((pack) => isSmall(pack, packBytes));
+  return small.length > smallPacksMax ? small : [];
+}
+
+type LiveBytes = (pack: Pack) => number;
+
+const sum = (packs: readonly Pack[], bytesOf: LiveBytes): number => packs.reduce((all, pack) => all + bytesOf(pack), 0);
+
+/** The packs to remove once their needed segments have been copied. */
+export function choosePacks(packs: readonly Pack[], liveBytes: LiveBytes, goal: Goal, packBytes: number): Pack[] {
+  if (goal === 'merge') return packsToMerge(packs, packBytes);
+  if (goal === 'repair') return packs.filter(({ isDamaged }) => isDamaged);
+  const share = (pack: Pack): number => (pack.isDamaged ? 0 : liveBytes(pack) / pack.sizeBytes);
+  // Without some slack, a small state would be copied after nearly every checkpoint.
+  const bytesMax = sum(packs, liveBytes) * bytesPerLiveByteMax[goal] + (goal === 'space' ? packBytes / 4 : 0);
+  let sizeBytes = sum(packs, (pack) => pack.sizeBytes);
+  const chosen: Pack[] = [];
+  const others: Pack[] = [];
+  for (const pack of packs.toSorted((a, b) => share(a) - share(b))) {
+    if (share(pack) === 0 || sizeBytes > bytesMax) {
+      chosen.push(pack);
+      sizeBytes -= pack.sizeBytes - liveBytes(pack);
+    } else others.push(pack);
+  }
+  return [...chosen, ...packsToMerge(others, packBytes)];
+}
+
+/** Groups packs whose needed segments fit `bytesMax` together. The cheapest come first, and free space for the others. */
+export function groupPacks(packs: readonly Pack[], liveBytes: LiveBytes, bytesMax: number): Pack[][] {
+  const groups: Pack[][] = [];
+  let groupBytes = Infinity;
+  for (const pack of packs.toSorted((a, b) => liveBytes(a) - liveBytes(b))) {
+    const bytes = liveBytes(pack);
+    if (groupBytes + bytes > bytesMax || (groupBytes === 0 && bytes > 0)) {
+      groups.push([]);
+      groupBytes = 0;
+    }
+    groups.at(-1)?.push(pack);
+    groupBytes += bytes;
+  }
+  return groups;
+}

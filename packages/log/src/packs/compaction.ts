@@ -1,0 +1,153 @@
+import type { Checksum } from '@kimberlite/base';
+import type { MarkPort } from '../coverage.ts';
+import { entriesBetween, readEntries } from './check-pack.ts';
+import { choosePacks, type Goal, groupPacks } from './compaction-plan.ts';
+import { call, type Job, pause, removeFile } from './jobs.ts';
+import { Marking } from './marking.ts';
+import { isIntact, type Pack } from './pack.ts';
+import type { PackFiles } from './pack-files.ts';
+import type { PackWriter } from './pack-writer.ts';
+
+/** Bytes read, checked and copied without yielding to the event loop. */
+const windowBytes = 4_194_304;
+/** A copy is repeated if a checkpoint reused a dead segment of the pack meanwhile. */
+const attemptsMax = 3;
+
+export interface Roots {
+  readonly names: readonly Checksum[];
+  /** False if the root of some checkpoint cannot be read. */
+  readonly isComplete: boolean;
+}
+
+export interface CompactionOptions extends MarkPort {
+  readonly files: PackFiles;
+  readonly writer: PackWriter;
+  readonly packBytes: () => number;
+  readonly copies: () => number;
+  /** The roots at the moment when the job returns. */
+  readonly roots: () => Job<Roots>;
+  readonly onRemoved?: (pack: Pack) => void;
+}
+
+/**
+ * One round of reclaiming, which runs beside all writers. Its safety rests on one rule: a pack leaves the table only at a
+ * moment when every current root is marked, and each marked segment in it has enough durable copies elsewhere.
+ */
+export class Compaction {
+  readonly marking: Marking;
+  private readonly options: CompactionOptions;
+
+  constructor(options: CompactionOptions) {
+    this.options = options;
+    this.marking = new Marking(options.files, options.copies());
+  }
+
+  /** Returns whether the goal was reached. */
+  *run(goal: Goal): Job<boolean> {
+    const { marking } = this;
+    const { files, packBytes } = this.options;
+    yield* pause(files.disk);
+    // Without complete marks every segment counts as needed, so small packs can be merged even during a state sync.
+    if (goal === 'merge') marking.isComplete = false;
+    else yield* this.markRoots();
+    const liveBytes = (pack: Pack): number => (marking.isComplete ? marking.liveBytes(pack) : pack.sizeBytes);
+    const chosen = choosePacks([...files.packs.values()], liveBytes, marking.isComplete ? goal : 'merge', packBytes());
+    const removable = chosen.filter((pack) => !this.mayHideSegments(pack));
+    // Otherwise a crash could bring back a removed checkpoint file without its segments.
+    if (removable.length > 0) yield* call((done) => files.disk.syncDirectory(done));
+    const wasComplete = marking.isComplete;
+    for (const group of groupPacks(removable, liveBytes, packBytes())) {
+      if (marking.isComplete !== wasComplete || !(yield* this.replace(group))) break;
+    }
+    if (removable.length > 0) yield* call((done) => files.disk.syncDirectory(done));
+    for (const group of groupPacks([...marking.lackingCopies], liveBytes, packBytes())) {
+      if (
+        !(yield* this.copy(
+          group.filter((pack) => files.includes(pack)),
+          new Set(),
+        ))
+      )
+        break;
+    }
+    return marking.isComplete && !chosen.some((pack) => files.includes(pack));
+  }
+
+  /** Returns at a moment when no root is unmarked. */
+  private *markRoots(): Job {
+    const { marking } = this;
+    for (;;) {
+      const { names, isComplete } = yield* this.options.roots();
+      if (!isComplete) marking.isComplete = false;
+      const added = names.filter((root) => !marking.hasRoot(root));
+      if (added.length === 0) return;
+      for (const root of added) yield* marking.addRoot(root);
+    }
+  }
+
+  /** A missing segment may be in a part of the pack that could not be read this time. */
+  private mayHideSegments(pack: Pack): boolean {
+    return pack.isDamaged && (this.marking.missing.size > 0 || !this.marking.isComplete);
+  }
+
+  /** The copies of an entry that must be written before the packs in `leaving` are removed. */
+  private copiesNeeded(pack: Pack, entry: number, leaving: ReadonlySet<Pack>): number {
+    const { files, copies } = this.options;
+    if (this.marking.isComplete && !this.marking.isLive(pack, entry)) return 0;
+    return (
+      copies() - files.find(pack.name(entry)).filter((place) => isIntact(place) && !leaving.has(place.pack)).length
+    );
+  }
+
+  private entriesToCopy(pack: Pack, first: number, end: number, leaving: ReadonlySet<Pack>): number[] {
+    return entriesBetween(pack, first, end).filter((entry) => this.copiesNeeded(pack, entry, leaving) > 0);
+  }
+
+  /** Copies what is needed out of the packs, and removes them. False if the disk is full. */
+  private *replace(group: readonly Pack[]): Job<boolean> {
+    const leaving = new Set(group);
+    const wasComplete = this.marking.isComplete;
+    for (let attempts = 0; attempts < attemptsMax && leaving.size > 0; attempts++) {
+      const packs = [...leaving];
+      if (!(yield* this.copy(packs, leaving))) {
+        const half = packs.length >> 1;
+        return half > 0 && (yield* this.replace(packs.slice(0, half))) && (yield* this.replace(packs.slice(half)));
+      }
+      for (const pack of packs) yield* this.remove(pack, leaving);
+      if (this.marking.isComplete !== wasComplete) break;
+    }
+    return true;
+  }
+
+  private *remove(pack: Pack, leaving: Set<Pack>): Job {
+    const { files, mark, onRemoved } = this.options;
+    if (this.marking.isComplete) yield* this.markRoots();
+    if (this.mayHideSegments(pack) || this.entriesToCopy(pack, 0, pack.count, leaving).length > 0) return;
+    files.delete(pack);
+    leaving.delete(pack);
+    yield* removeFile(files.disk, pack.file);
+    mark?.(this.marking.liveBytes(pack) > 0 ? 'pack-compacted' : 'pack-removed');
+    onRemoved?.(pack);
+  }
+
+  /** False if the disk is full. */
+  private *copy(packs: readonly Pack[], leaving: ReadonlySet<Pack>): Job<boolean> {
+    return (yield* this.options.writer.write(this.addCopies(packs, leaving), () => {})) !== null;
+  }
+
+  private *addCopies(packs: readonly Pack[], leaving: ReadonlySet<Pack>): Job {
+    const { files, writer } = this.options;
+    for (const pack of packs) {
+      for (let first = 0, end = 0; first < pack.count; first = end) {
+        end = pack.endOfWindow(first, windowBytes);
+        const entries = this.entriesToCopy(pack, first, end, leaving);
+        const segments = yield* readEntries(files, pack, entries);
+        for (const entry of entries) {
+          const name = pack.name(entry);
+          const bytes = segments.get(entry)?.bytes ?? (yield* files.readAll([name]))[0] ?? null;
+          if (bytes !== null) yield* writer.add({ name, bytes }, this.copiesNeeded(pack, entry, leaving));
+        }
+        if (entries.length > 0 || end === pack.count) yield* writer.flush();
+      }
+    }
+  }
+}

@@ -1,0 +1,59 @@
+import { type Checksum, FixedReader } from '@kimberlite/base';
+import { packFile } from '../format/layout.ts';
+import { nameBytes, packEntryBytes, packTrailerBytes } from '../format/pack-file.ts';
+
+/** In a rebuilt index, names the bytes between two intact records. */
+export const gapName = '0'.repeat(2 * nameBytes) as Checksum;
+
+/** A durable pack file. Its index stays in memory as it is on disk. */
+export class Pack {
+  readonly sequence: number;
+  readonly file: string;
+  readonly sizeBytes: number;
+  readonly index: Uint8Array;
+  readonly view: DataView;
+  readonly count: number;
+  /** Entries whose last read failed. */
+  readonly damaged = new Set<number>();
+  /** Whether the index, a frame or the file's size is wrong. */
+  isMalformed = false;
+  /** The records, if the disk has no `readNow`. */
+  records: Uint8Array | null = null;
+
+  constructor(sequence: number, sizeBytes: number, index: Uint8Array) {
+    this.sequence = sequence;
+    this.file = packFile(sequence);
+    this.sizeBytes = sizeBytes;
+    this.index = index;
+    this.view = new DataView(index.buffer, index.byteOffset, index.length);
+    this.count = (index.length - packTrailerBytes) / packEntryBytes;
+  }
+
+  get isDamaged(): boolean {
+    return this.isMalformed || this.damaged.size > 0;
+  }
+
+  name(entry: number): Checksum {
+    return new FixedReader(this.index, entry * packEntryBytes).hex128() as Checksum;
+  }
+
+  /** The offset of an entry's record. For `count`, the end of the last. */
+  start(entry: number): number {
+    return entry === 0 ? 0 : this.view.getUint32((entry - 1) * packEntryBytes + nameBytes, true);
+  }
+
+  /** The entry after those from `first` that fit `bytesMax`, of which there is at least one. */
+  endOfWindow(first: number, bytesMax: number): number {
+    let end = first + 1;
+    while (end < this.count && this.start(end + 1) - this.start(first) <= bytesMax) end += 1;
+    return end;
+  }
+}
+
+/** One copy of a segment. */
+export interface Place {
+  readonly pack: Pack;
+  readonly entry: number;
+}
+
+export const isIntact = ({ pack, entry }: Place): boolean => !pack.damaged.has(entry);

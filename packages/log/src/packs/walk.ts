@@ -1,0 +1,62 @@
+import { type Checksum, decodeLinks } from '@kimberlite/base';
+import { type Job, type Jobs, pause, waitFor } from './jobs.ts';
+import type { PackFiles } from './pack-files.ts';
+import type { SegmentReader } from './segment-store.ts';
+
+/** Branches read at once. Looking up their few thousand links takes a few milliseconds. */
+export const branchesAtOnceMax = 16;
+
+/** Goes depth first, so it holds the links of only a few branches per level. */
+class Walk {
+  private readonly files: PackFiles;
+  private readonly branches: Checksum[];
+  private readonly leaves: Checksum[] = [];
+
+  constructor(files: PackFiles, root: Checksum) {
+    this.files = files;
+    this.branches = [root];
+  }
+
+  *next(countMax: number): Job<Checksum[]> {
+    const { files, branches, leaves } = this;
+    /** Each with the stack that it returns to. */
+    const missing = new Map<Checksum, Checksum[]>();
+    yield* pause(files.disk);
+    while (missing.size < countMax && branches.length + leaves.length > 0) {
+      const leaf = leaves.pop();
+      if (leaf === undefined) {
+        const names = branches.splice(-Math.min(branchesAtOnceMax, countMax - missing.size));
+        for (const name of yield* this.expand(names)) missing.set(name, branches);
+      } else if (!files.has(leaf) && !missing.has(leaf)) missing.set(leaf, leaves);
+    }
+    for (const [name, stack] of [...missing].reverse()) stack.push(name);
+    return [...missing.keys()];
+  }
+
+  /** Stacks the links so that they come off in order, as packs hold them. Returns the missing branches. */
+  private *expand(names: readonly Checksum[]): Job<Checksum[]> {
+    const all = yield* this.files.readAll(names);
+    for (const bytes of all) {
+      const links = bytes === null ? null : decodeLinks(bytes);
+      for (const name of links?.branches.toReversed() ?? []) this.branches.push(name);
+      for (const name of links?.leaves.toReversed() ?? []) this.leaves.push(name);
+    }
+    return names.filter((_, i) => all[i] === null).reverse();
+  }
+}
+
+export function segmentReader(files: PackFiles, jobs: Jobs): SegmentReader {
+  return {
+    has: (name) => files.has(name),
+    readNow: (name) => files.readNow(name),
+    read: (name, done) =>
+      jobs.run(
+        waitFor<Uint8Array | null>((end) => files.read(name, end)),
+        done,
+      ),
+    walk: (root) => {
+      const walk = new Walk(files, root);
+      return { next: (countMax, done) => jobs.run(walk.next(Math.max(1, countMax)), done) };
+    },
+  };
+}

@@ -1,0 +1,56 @@
+import * as fs from 'node:fs';
+
+/** With more packs than this, a read may also have to open its file. */
+const descriptorsMax = 512;
+
+/**
+ * Descriptors for synchronous reads. They are apart from those for asynchronous calls, so they need no use counts and never
+ * evict the log's. If V8 terminates the caller, one descriptor may leak, but a closed one is never used again.
+ */
+export class ReadDescriptors {
+  private readonly open = new Map<string, number>();
+  private readonly pathOf: (file: string) => string;
+
+  constructor(pathOf: (file: string) => string) {
+    this.pathOf = pathOf;
+  }
+
+  /** Throws if the file cannot be opened. */
+  get(file: string): number {
+    const known = this.open.get(file);
+    if (known !== undefined) return known;
+    if (this.open.size >= descriptorsMax) this.closeOldest();
+    for (;;) {
+      try {
+        const fd = fs.openSync(this.pathOf(file), 'r');
+        this.open.set(file, fd);
+        return fd;
+      } catch (cause) {
+        const { code } = cause as NodeJS.ErrnoException;
+        if ((code !== 'EMFILE' && code !== 'ENFILE') || !this.closeOldest()) throw cause;
+      }
+    }
+  }
+
+  /** Closes in the background, because the last close of a removed file frees its blocks. */
+  forget(file: string): void {
+    const fd = this.open.get(file);
+    this.open.delete(file);
+    if (fd !== undefined) fs.close(fd, () => {});
+  }
+
+  /** The caller must close them. */
+  takeAll(): number[] {
+    const fds = [...this.open.values()];
+    this.open.clear();
+    return fds;
+  }
+
+  private closeOldest(): boolean {
+    const [oldest] = this.open;
+    if (oldest === undefined) return false;
+    this.open.delete(oldest[0]);
+    fs.closeSync(oldest[1]);
+    return true;
+  }
+}
