@@ -81,6 +81,11 @@ export { above, below, equal, mapOperands, operatorRules, operatorsOf } from './
 export * from './query/where-tree.ts';
 export * from './values/map-members.ts';
 export { withSqlNulls } from './query/sql-nulls.ts';
+export { openState } from './catalog/open-state.ts';
+export { PageCache } from './segments/page-cache.ts';
+export { StateStore } from './catalog/state-store.ts';
+export { verifyState } from './catalog/verify-state.ts';
+export { readAhead } from './commands/read-ahead.ts';
 export { decode, decoder, type StateDecoder } from './codec/state-decoder.ts';
 export { encode, encodeChunks, recomputeStateHash, stateHash } from './codec/encode.ts';
 export {

@@ -166,11 +166,20 @@ describe('history', () => {
 test.each([
   [1, { ok: true }],
   [2, { error: { code: 'QuotaExceeded', limitBytes: budgetBytesMax } }],
+  [3, { error: { code: 'QuotaExceeded', limitBytes: budgetBytesMax } }],
 ])('under version %i, growth beyond what a checkpoint holds gives %o', (version, outcome) => {
   const kernel = started(version);
   expect(kernel.run({ type: 'SetBudget', budgetBytes: 2 * budgetBytesMax }).ok).toBe(true);
   kernel.state = { ...kernel.state, usedBytes: budgetBytesMax };
   expect(kernel.run(upsert(1, 'x'))).toMatchObject(outcome);
+});
+
+test('under version 4, the budget reaches up to 1 TiB', () => {
+  const kernel = started(4);
+  kernel.run({ type: 'SetBudget', budgetBytes: 2 ** 41 });
+  kernel.state = { ...kernel.state, usedBytes: 2 ** 40 - 1_000 };
+  expect(kernel.run(upsert(1, 'x')).ok).toBe(true);
+  expect(kernel.error(upsert(2, 'x'.repeat(1_000)))).toMatchObject({ code: 'QuotaExceeded', limitBytes: 2 ** 40 });
 });
 
 test('version 1 has neither the new settings nor the new columns', () => {

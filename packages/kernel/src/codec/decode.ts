@@ -38,7 +38,7 @@ import { isName } from '../validation/name.ts';
 import type { Column } from '../values/value.ts';
 import { type PartialState, malformed } from './partial-state.ts';
 import { readRow } from './decode-row.ts';
-import { historyBytes } from '../changes/change-log.ts';
+import { type ChangeLog, historyBytes } from '../changes/change-log.ts';
 import { idempotencyIdBytesMax } from '../limits.ts';
 import { emptyEntries } from '../pages/entry-map.ts';
 import { buildOutcome, decodeOutcome, type OutcomeView } from '../state/outcome-record.ts';
@@ -280,15 +280,18 @@ function readOutcome(into: PartialState, key: string, reader: PackedReader, end:
   return true;
 }
 
-function readChangeLog(into: PartialState, key: string, value: Plain): boolean {
-  const reading = into.tenants.has(key) ? ChangeReader.begin(intOfKey(key), value, into.edit) : undefined;
-  if (reading === undefined || reading.log.floor > into.position) return false;
-  into.reading = reading;
-  into.changes = into.changes.set(key, reading.log, into.edit);
-  digestEntity(one, part.changes, key, changeLogPlain(reading.log));
+/** Adds and hashes a change log. Returns false if it does not fit the state. */
+export function admitChangeLog(into: PartialState, key: string, log: ChangeLog): boolean {
+  into.changes = into.changes.set(key, log, into.edit);
+  digestEntity(one, part.changes, key, changeLogPlain(log));
   into.digest.add(one);
-  into.digest.add(reading.log.link);
-  return true;
+  into.digest.add(log.link);
+  return log.floor <= into.position;
+}
+
+function readChangeLog(into: PartialState, key: string, value: Plain): boolean {
+  into.reading = into.tenants.has(key) ? ChangeReader.begin(intOfKey(key), value, into.edit) : undefined;
+  return into.reading !== undefined && admitChangeLog(into, key, into.reading.log);
 }
 
 function readChange(into: PartialState, key: string, reader: PackedReader): boolean {
@@ -303,7 +306,8 @@ function readChange(into: PartialState, key: string, reader: PackedReader): bool
   return isRead;
 }
 
-function readEntity(into: PartialState, which: number, key: string, value: Plain): boolean {
+/** Checks, counts and hashes an entity, and adds it without its content. Returns false if it is invalid. */
+export function readEntity(into: PartialState, which: number, key: string, value: Plain): boolean {
   switch (which) {
     case part.header:
       return readHeader(into, key, value);

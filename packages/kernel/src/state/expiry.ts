@@ -18,9 +18,16 @@ export const expiryKey = (expiresAt: number, rowKey: string): string => intKey(e
 const intBytes = 8;
 
 /** Orders the tables by tenant and first expiry. Undefined if none of the table's rows expires. */
-export function timerKey(table: TableState): string | undefined {
-  const first = table.expiries.ascend().key;
-  return first === undefined ? undefined : tenantKey(table.tenantId) + first.slice(0, intBytes) + table.name;
+export const timerKey = (table: TableState): string | undefined => timerKeyOf(table, table.expiries.ascend().key);
+
+/** The same, given the table's first `expiryKey`. */
+export const timerKeyOf = ({ tenantId, name }: TableState, first: string | undefined): string | undefined =>
+  first === undefined ? undefined : tenantKey(tenantId) + first.slice(0, intBytes) + name;
+
+/** When the table's first row expires, or null if none does. */
+export function firstExpiry({ expiries }: TableState): number | null {
+  const first = expiries.ascend().key;
+  return first === undefined ? null : intOfKey(first);
 }
 
 type Tables = Pick<KernelState, 'timers' | 'tenants'>;
@@ -104,6 +111,11 @@ function moveTable(into: Timers, table: TableState, before: string | undefined, 
   if (before !== undefined) into.timers = into.timers.delete(before, into.edit);
   if (after !== undefined) into.timers = into.timers.set(after, table.key, into.edit);
   moveTurn(into, table.tenantId, turn);
+}
+
+/** Adds a table to the order of due work by its `firstExpiry`, without reading its rows. */
+export function listExpiringTable(into: Timers, table: TableState, expiresAt: number): void {
+  moveTable(into, table, undefined, timerKeyOf(table, intKey(expiresAt)));
 }
 
 /** Changes a row's expiry (undefined: none) in a table that the edit owns. Returns true if its `timerKey` changed. */

@@ -1,4 +1,4 @@
-import { assert } from '@kimberlite/base';
+import { assert, SegmentUnavailable } from '@kimberlite/base';
 import { historyBytes } from '../changes/change-log.ts';
 import { nextResidentCheck } from '../changes/check-log.ts';
 import { isDropped } from '../values/columns.ts';
@@ -17,8 +17,10 @@ import {
   tablePlain,
   tenantPlain,
 } from './entry-digest.ts';
-import { expiryKey, timerKey, turnKey } from './expiry.ts';
-import { digestOutcome } from './outcome-record.ts';
+import { expiryKey, timerKeyOf, turnKey } from './expiry.ts';
+import { isIntactOutcome, isIntactRow } from './record-checks.ts';
+import { firstResidentKey, lacksEntry, visitResident } from './resident-records.ts';
+import { readRow } from './row-record.ts';
 import { guaranteedBytes } from './idempotency-window.ts';
 import { copiedBytes } from '../constraints/rewrite.ts';
 import { indexEntryKey } from '../derived/index-entry.ts';
@@ -26,13 +28,14 @@ import { auditSliceBytes, auditSliceEntries, entityOverheadBytes } from '../limi
 import type { Plain } from '../codec/packed.ts';
 import { revocationPlain } from './revocations.ts';
 import type { IndexState, KernelState, TableState } from './state.ts';
-import { hashBytes, keyOffset, valueLengthBytes } from '../pages/record.ts';
+import type { Page } from '../pages/page.ts';
 import type { RowView } from '../values/row-view.ts';
 import type { OrderedMap } from '../collections/ordered-map.ts';
 import { intKey, intOfKey } from '../values/key.ts';
 
-// Finds corrupted memory by hashing everything again, slice by slice. Rows, outcomes and changes are checked in the current
-// state, so that a slow pass keeps no old state alive. The schema and the sums are checked in one state.
+// Finds corrupted memory by hashing it again, slice by slice. Rows, outcomes and changes are checked in the current
+// state, so that a slow pass keeps no old state alive. The schema and the sums are checked in one state. Data that is only in
+// segments is left to the scrubber.
 
 export type AuditStep =
   | { readonly type: 'more' }
@@ -70,6 +73,7 @@ function advance(round: Audit): IteratorResult<undefined, string | null> {
   try {
     return round.next();
   } catch (error) {
+    assert(!(error instanceof SegmentUnavailable), 'the audit reads no segment');
     return { done: true, value: `a record that cannot be read (${String(error)})` };
   }
 }
@@ -96,21 +100,23 @@ function* auditAll(current: () => KernelState): Audit {
     (yield* auditEntities(current, slice)) ??
     (yield* auditEach(
       () => current().tables,
-      (key) => auditTable(current, key, slice),
+      (key) => inSlices((from) => checkRows(current(), key, from, slice)),
+      slice,
     )) ??
     (yield* auditEach(
       () => current().idempotency,
       (key) => auditWindow(current, key, slice),
+      slice,
     )) ??
     (yield* auditEach(
       () => current().changes,
       (key) => auditChangeLog(current, key, slice),
+      slice,
     ))
   );
 }
 
 const one = new Digest();
-const stored = new Digest();
 
 /** Checks tenants, tables and indexes without their contents, and all sums and counts. */
 function* auditEntities(current: () => KernelState, slice: Slice): Audit {
@@ -181,7 +187,7 @@ function* auditEntities(current: () => KernelState, slice: Slice): Audit {
 /** Checks the lookups that are derived from a table's schema. */
 function tableProblem(state: KernelState, key: string, table: TableState): string | null {
   const { columns, places, keyPlaces, inKey, seed } = table;
-  const timer = timerKey(table);
+  const timer = timerKeyOf(table, firstResidentKey(table.expiries));
   const turn = turnKey(state, table.tenantId);
   const isSound =
     key === table.key &&
@@ -208,12 +214,6 @@ function* inSlices(check: (from: string) => Progress): Audit {
 }
 
 /** A table's rows and their index entries, as they are now. */
-function* auditTable(current: () => KernelState, key: string, slice: Slice): Audit {
-  const problem = yield* inSlices((from) => checkRows(current(), key, from, slice));
-  if (problem === null && slice.count(entityOverheadBytes)) yield;
-  return problem;
-}
-
 function checkRows(state: KernelState, key: string, from: string, slice: Slice): Progress {
   const table = state.tables.get(key);
   if (table === undefined) return { problem: null };
@@ -224,55 +224,47 @@ function checkRows(state: KernelState, key: string, from: string, slice: Slice):
     const isComplete = index?.filled !== null || index.entries.size === table.rows.size;
     if (index === undefined || !isComplete) return { problem: `index ${index?.name ?? '?'} of table ${table.name}` };
   }
-  for (const at = table.rows.ascend(from); at.key !== undefined; at.next()) {
-    const row = at.value;
-    const problem = rowProblem(table, indexes, at.key, row);
+  const progress = visitResident(table.rows, from, (rowKey, page, slot): Progress | undefined => {
+    const row = readRow(page.block, page.offset(slot));
+    const problem = rowProblem(table, page, slot, rowKey, row) ?? entryProblem(table, indexes, rowKey, row);
     if (problem !== null) return { problem: `${problem} of table ${table.name} of tenant ${table.tenantId}` };
-    if (slice.count(row.countedBytes(1) * (1 + indexes.length))) return { from: `${at.key}\u0000` };
-  }
-  return { problem: null };
+    return slice.count(row.countedBytes(1) * (1 + indexes.length)) ? { from: `${rowKey}\u0000` } : undefined;
+  });
+  return progress ?? { problem: null };
 }
 
-function rowProblem(
+function rowProblem(table: TableState, page: Page, slot: number, key: string, row: RowView): string | null {
+  const isIntact = isIntactRow(table.seed, page.data, page.offset(slot)) && row.cellCount <= table.columns.length;
+  if (!isIntact) return `a row of version ${row.version}`;
+  const isFound = table.rows.newestTree.pages.floor(key) === page && page.search(key) === slot;
+  return isFound ? null : `the tree position of a row of version ${row.version}`;
+}
+
+function entryProblem(
   table: TableState,
   indexes: readonly (IndexState | undefined)[],
   key: string,
   row: RowView,
 ): string | null {
-  const {
-    version,
-    expiresAt,
-    memory: { data },
-    from,
-    to,
-  } = row;
-  const keyAt = from - valueLengthBytes - key.length;
-  const isIntact =
-    from <= to &&
-    to + hashBytes <= data.byteLength &&
-    isSameHash(one.hash(table.seed, data, keyAt, to), stored.read(data, to));
-  if (!isIntact || row.cellCount > table.columns.length) return `a row of version ${version}`;
-  const records = table.rows.records();
-  if (records.find(key) !== row.memory || records.foundAt !== keyAt - keyOffset) {
-    return `the tree position of a row of version ${version}`;
-  }
-  if (expiresAt !== undefined && table.expiries.get(expiryKey(expiresAt, key)) !== key) {
+  const { version, expiresAt } = row;
+  if (expiresAt !== undefined && lacksEntry(table.expiries, expiryKey(expiresAt, key), key)) {
     return `the expiry of a row of version ${version}`;
   }
   for (const index of indexes) {
     if (index === undefined || !includes(index, key, version)) continue;
-    if (index.entries.get(indexEntryKey(table, index, key, row)) !== key) return `an entry of index ${index.name}`;
+    if (lacksEntry(index.entries, indexEntryKey(table, index, key, row), key)) return `an entry of index ${index.name}`;
   }
   return null;
 }
 
 /** Audits each entry of a map in turn. */
-function* auditEach(current: () => OrderedMap<unknown>, audit: (key: string) => Audit): Audit {
+function* auditEach(current: () => OrderedMap<unknown>, audit: (key: string) => Audit, slice: Slice): Audit {
   const keyFrom = (from: string): string | undefined => current().ascend(from).key;
   // Appending a zero byte gives the next possible key.
   for (let key = keyFrom(''); key !== undefined; key = keyFrom(`${key}\u0000`)) {
     const problem = yield* audit(key);
     if (problem !== null) return problem;
+    if (slice.count(entityOverheadBytes)) yield;
   }
   return null;
 }
@@ -283,15 +275,15 @@ function auditWindow(current: () => KernelState, key: string, slice: Slice): Aud
   return inSlices((from) => {
     const window = current().idempotency.get(key);
     if (window === undefined) return { problem: null };
-    for (const at = window.outcomes.ascend(from); at.key !== undefined && at.key <= last; at.next()) {
-      const outcome = at.value;
-      digestOutcome(one, window.tenantId, outcome);
-      const isIntact = isSameHash(one, stored.read(outcome.memory.data, outcome.to));
-      if (!isIntact || window.ids.get(outcome.idKey) !== at.key)
-        return { problem: `a remembered outcome of tenant ${window.tenantId}` };
-      if (slice.count(outcome.bytes)) return { from: `${at.key}\u0000` };
-    }
-    return { problem: null };
+    const { tenantId, outcomes, ids } = window;
+    const progress = visitResident(outcomes, from, (positionKey, page, slot): Progress | undefined => {
+      const outcome = outcomes.read(page.block, page.offset(slot));
+      if (!isIntactOutcome(tenantId, outcome) || lacksEntry(ids, outcome.idKey, positionKey))
+        return { problem: `a remembered outcome of tenant ${tenantId}` };
+      if (positionKey >= last) return { problem: null };
+      return slice.count(outcome.bytes) ? { from: `${positionKey}\u0000` } : undefined;
+    });
+    return progress ?? { problem: null };
   });
 }
 

@@ -64,6 +64,7 @@ import { requestLoad } from './request-load.ts';
 import type { WireError } from '../wire-error.ts';
 import { encodeReply, eraseReply, restoreReply } from './stored-reply.ts';
 import { type Logged, readLogged, wasExpanded } from './read-logged.ts';
+import { segmentedStates } from './segmented-states.ts';
 import { StaleRuns } from './stale-runs.ts';
 import { isExpandedBody } from '../compact/expanded-body.ts';
 
@@ -365,6 +366,7 @@ export function createKernelStateMachine({
     unfinished: ({ work }) => (work.size > 0 ? continueWork : null),
     encode: encodeChunks,
     decoder: () => decoder(decodeText),
+    segmented: segmentedStates,
     auditor: () => new Auditor(),
     refounded: (state, cluster) => (cluster === undefined ? refounded(state) : beginRestore(state, cluster)),
     firstCommand,

@@ -1,0 +1,127 @@
+import type { Checksum, Hasher, SegmentSteps } from '@kimberlite/base';
+import type { ByteMap } from '../pages/byte-map.ts';
+import type { PageCache } from '../segments/page-cache.ts';
+import { retainMaps } from '../segments/stored-map.ts';
+import type { KernelState } from '../state/state.ts';
+import { describeEntry, entriesOf, type Entry, mapsOf, ownerOf } from './catalog-entries.ts';
+import { pieceBytes, storeRoot, storeSequence } from './catalog-tree.ts';
+import { encodeHeader, EntryWriter, type StoredEntry } from './entry-writer.ts';
+import { type Adoptable, storeData } from './store-data.ts';
+
+// Entries are stored in runs of one owner. Their keys alone decide where a run ends, and a changed entity is always a new object,
+// so an unchanged run is recognised without encoding it.
+
+/** A run ends at one key in `odds`, or at `max` entries. */
+const runEntries = { max: 128, odds: 32 } as const;
+/** Unchanged entries that take about a millisecond. */
+const sliceEntries = 512;
+
+interface Run {
+  readonly entryCount: number;
+  readonly names: readonly Checksum[];
+}
+
+export interface StoredKernelState {
+  readonly root: Checksum;
+  /** What was found damaged in memory. The root then does not open. */
+  readonly damage?: string;
+  /** Lets the descendants of the stored state read from its segments. The source must have them all. */
+  adopt(current: () => KernelState): Generator<undefined, void, undefined>;
+}
+
+/** What one checkpoint has stored so far. */
+interface Progress {
+  readonly writer: EntryWriter;
+  readonly runs: Set<Run>;
+  readonly data: Adoptable[];
+}
+
+/** Uses the top byte of FNV-1a. */
+function endsRun(key: string): boolean {
+  let hash = 0x811c9dc5;
+  for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
+  return (hash >>> 24) % runEntries.odds === 0;
+}
+
+function* runsOf(state: KernelState): Generator<readonly Entry[]> {
+  const run: Entry[] = [];
+  let lastOwner = '';
+  for (const entry of entriesOf(state)) {
+    const owner = ownerOf(entry.kind, entry.key);
+    if (run.length > 0 && owner !== lastOwner) yield run.splice(0);
+    lastOwner = owner;
+    if (run.push(entry) === runEntries.max || endsRun(entry.key)) yield run.splice(0);
+  }
+  if (run.length > 0) yield run;
+}
+
+function* allMaps(state: KernelState): Generator<ByteMap<unknown>> {
+  for (const entry of entriesOf(state)) yield* mapsOf(entry);
+}
+
+/** Its root has no header, so that no replica can open it. */
+function* storeDamaged(hasher: Hasher, entry: Entry): SegmentSteps<StoredKernelState> {
+  const root = yield* storeRoot(hasher, [], new Uint8Array(0));
+  return { root, damage: `a record of ${describeEntry(entry)}`, *adopt() {} };
+}
+
+/** Stores the successive states of one replica as segments. */
+export class StateStore {
+  private readonly cache: PageCache;
+  /** By entity. It is weak, because an old entity keeps the undo logs of its maps alive. */
+  private readonly lastRuns = new WeakMap<object, Run>();
+  /** The runs of the checkpoint that was adopted last. The source has their segments. */
+  private adoptedRuns: ReadonlySet<Run> = new Set();
+
+  constructor(cache: PageCache) {
+    this.cache = cache;
+  }
+
+  /** Equal states give equal roots. Most segments of the checkpoint that the state last adopted are omitted. */
+  *store(state: KernelState): SegmentSteps<StoredKernelState> {
+    const { hasher } = this.cache;
+    const progress: Progress = { writer: new EntryWriter(), runs: new Set(), data: [] };
+    const names: Checksum[] = [];
+    let passed = 0;
+    for (const entries of runsOf(state)) {
+      const stored: StoredEntry[] = [];
+      for (const entry of entries) {
+        const data = yield* storeData(entry, this.cache, progress.data);
+        if (data === null) return yield* storeDamaged(hasher, entry);
+        stored.push(data);
+        if (++passed % sliceEntries === 0) yield null;
+      }
+      const run = this.adoptedRun(entries) ?? (yield* this.storeRun(stored, progress.writer));
+      progress.runs.add(run);
+      names.push(...run.names);
+    }
+    return { root: yield* storeRoot(hasher, names, encodeHeader(state)), adopt: this.adopt.bind(this, progress) };
+  }
+
+  private adoptedRun(entries: readonly Entry[]): Run | undefined {
+    const run = this.lastRuns.get((entries[0] as Entry).entity);
+    if (run?.entryCount !== entries.length || !this.adoptedRuns.has(run)) return undefined;
+    return entries.every(({ entity }) => this.lastRuns.get(entity) === run) ? run : undefined;
+  }
+
+  private *storeRun(entries: readonly StoredEntry[], writer: EntryWriter): SegmentSteps<Run> {
+    const names: Checksum[] = [];
+    for (const stored of entries) {
+      writer.write(stored);
+      if (writer.sizeBytes < pieceBytes && stored !== entries.at(-1)) continue;
+      names.push(...(yield* storeSequence(this.cache.hasher, writer.take())));
+    }
+    const run = { entryCount: entries.length, names };
+    for (const { entry } of entries) this.lastRuns.set(entry.entity, run);
+    return run;
+  }
+
+  private *adopt({ runs, data }: Progress, current: () => KernelState): Generator<undefined, void, undefined> {
+    this.adoptedRuns = runs;
+    while (data.length > 0) {
+      data.pop()?.adopt();
+      if (data.length % sliceEntries === sliceEntries - 1) yield;
+    }
+    yield* retainMaps(allMaps(current()), this.cache);
+  }
+}

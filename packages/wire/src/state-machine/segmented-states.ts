@@ -1,0 +1,32 @@
+import { type ClientId, protocolVersion } from '@kimberlite/base';
+import { type KernelState, openState, PageCache, readAhead, StateStore, verifyState } from '@kimberlite/kernel';
+import type { SegmentedStates, SegmentOptions } from '@kimberlite/vsr';
+import { readLogged } from './read-logged.ts';
+
+/** Requests that are read ahead after a miss. That decodes them once more, which is wasted while all data is cached. */
+const requestsPerMiss = 16;
+
+/** Any but the system's, whose commands name no rows. */
+const client = '1'.repeat(32) as ClientId;
+
+export function segmentedStates(options: SegmentOptions): Required<SegmentedStates<KernelState>> {
+  const cache = new PageCache(options);
+  const store = new StateStore(cache);
+  let seenMisses = 0;
+  let requestsLeft = requestsPerMiss;
+  return {
+    store: (state) => store.store(state),
+    open: (root) => openState(root, cache),
+    verify: verifyState,
+    readAhead: (state, body) => {
+      if (cache.misses !== seenMisses) requestsLeft = requestsPerMiss;
+      seenMisses = cache.misses;
+      if (requestsLeft === 0 || options.source.readAhead === undefined) return;
+      requestsLeft -= 1;
+      const logged = readLogged({ body, client }, protocolVersion, undefined);
+      for (const command of logged.ok ? logged.value.commands : []) if (command.ok) readAhead(state, command.value);
+    },
+    trim: () => cache.trim(),
+    status: () => cache.status(),
+  };
+}
