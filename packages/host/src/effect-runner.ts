@@ -1,5 +1,12 @@
-import { assert, type ClientId, checkpointParts, type ReplicaId, unreachable } from '@kimberlite/base';
-import type { Log } from '@kimberlite/log';
+import {
+  assert,
+  type CheckpointRef,
+  type ClientId,
+  checkpointParts,
+  type ReplicaId,
+  unreachable,
+} from '@kimberlite/base';
+import type { Log, SegmentWalk } from '@kimberlite/log';
 import {
   type ClientReply,
   type Effect,
@@ -11,9 +18,10 @@ import {
 import { WorkSlices } from './clients/work-slices.ts';
 import type { HostOptions, MembersChanged, Replaced } from './host-options.ts';
 import type { ScrubSchedule } from './monitors/scrub-schedule.ts';
+import { readForPeer } from './segments/read-for-peer.ts';
 
 export interface EffectRunnerOptions<State> {
-  readonly host: Pick<HostOptions<State>, 'ports' | 'codec'>;
+  readonly host: Pick<HostOptions<State>, 'ports' | 'codec' | 'replica'>;
   /** Undefined until it is open. */
   readonly log: () => Log | undefined;
   readonly scrub: ScrubSchedule;
@@ -36,6 +44,7 @@ export class EffectRunner<State> {
   private readonly replacing = new Map<number, (result: Replaced) => void>();
   private readonly changing = new Map<number, (result: MembersChanged) => void>();
   private nextTicket = 1;
+  private walk: { readonly id: number; readonly steps: SegmentWalk } | undefined;
   /** Delivers one completed read per event-loop iteration, because the replica then decodes or applies it. */
   private readonly readResults: WorkSlices;
 
@@ -90,10 +99,28 @@ export class EffectRunner<State> {
       }
       case 'write-checkpoint': {
         const { op } = effect.header;
-        return log.writeCheckpoint(effect.header, effect.content, (ref) =>
-          post({ type: 'checkpoint-written', op, ref }),
-        );
+        const written = (ref: CheckpointRef | null): void => post({ type: 'checkpoint-written', op, ref });
+        return log.writeCheckpoint(effect.header, effect.content, written, effect.segments);
       }
+      case 'hold-segments':
+        return log.segments.hold(effect.roots);
+      case 'list-missing-segments': {
+        const { walk, root, countMax } = effect;
+        if (this.walk?.id !== walk) this.walk = { id: walk, steps: log.segments.walk(root) };
+        return this.walk.steps.next(countMax, (missing) => post({ type: 'missing-segments-listed', walk, missing }));
+      }
+      case 'store-segments': {
+        const names = effect.segments.map(({ name }) => name);
+        return log.segments.store(effect.segments, (stored) => {
+          if (stored) host.ports.metrics.count('segments_fetched_total', names.length);
+          if (stored) scrub.segmentsStored(names);
+          post({ type: 'segments-stored', names, stored });
+        });
+      }
+      case 'send-segments':
+        return readForPeer(log.segments, effect.names, (answer) =>
+          this.sendToPeers([effect.to], { type: 'segments', from: host.replica, ...answer }),
+        );
       case 'read-checkpoint-part': {
         const { ref, part, to } = effect;
         const answer = (bytes: Uint8Array | null): void =>

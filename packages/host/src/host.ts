@@ -7,6 +7,7 @@ import {
   type Message,
   foundingGroup,
   type Group,
+  keepAlive,
   type MemberChange,
   type Replica,
   type ReplicaStatus,
@@ -32,6 +33,7 @@ import { DiskSpaceMonitor } from './monitors/disk-space.ts';
 import { scrubSecondsDefault, ScrubSchedule, unusedAbove } from './monitors/scrub-schedule.ts';
 import { statusRow } from './monitors/status-row.ts';
 import { WarningLog } from './monitors/warning-log.ts';
+import { HostSegments } from './segments/host-segments.ts';
 
 /** One in this many bad peer frames is logged, so that a faulty link cannot fill the log. */
 const badFramesPerLogLine = 1000;
@@ -46,6 +48,7 @@ const monitorIntervalUs = 250_000;
 export class Host<State> {
   phase: HostPhase = 'new';
   readonly access: AccessGuard<State>;
+  readonly segments: HostSegments<State>;
   private readonly options: HostOptions<State>;
   private readonly ports: Ports;
   private readonly clients: ClientIntake<State>;
@@ -95,6 +98,16 @@ export class Host<State> {
     const log = (): Log | undefined => this.log;
     this.diskSpace = new DiskSpaceMonitor(options.ports, log);
     const post = (event: Event): void => this.post(event);
+    this.segments = new HostSegments({
+      host: options,
+      reader: () => this.log?.segments,
+      replica: () => this.replica,
+      keepAlive: () => this.keepAlive(),
+      onLost: (name) => {
+        this.scrub.segmentLost(name);
+        post({ type: 'segment-lost', name });
+      },
+    });
     this.access = new AccessGuard(options, () => this.replica);
     this.clients = new ClientIntake({
       access: this.access,
@@ -125,7 +138,10 @@ export class Host<State> {
         this.clients.applied({ type, op, timestamp, primary, replay, effects, isOld });
       },
       annotate: (message) => this.annotate(message),
-      onGroup: (group) => this.progress.announceGroup(group),
+      onGroup: (group) => {
+        this.setCopies(group);
+        this.progress.announceGroup(group);
+      },
       onRemoved: () => this.onRemoved(),
       onStopped: () => this.finishStop(),
     });
@@ -375,6 +391,7 @@ export class Host<State> {
         seed,
         nonce,
         stateMachine,
+        segments: this.segments.forReplica(),
         durable: durable.value,
         recovered,
         versions: codec.versions,
@@ -396,8 +413,20 @@ export class Host<State> {
       return this.fail(error instanceof Error ? error : new Error(String(error)));
     }
     this.ports.network.meet?.(this.replica.group.addresses);
+    this.setCopies(this.replica.group);
     this.post({ type: 'start' });
     if (this.phase === 'opening') this.scrub.opened(opened.mended, recovered);
+  }
+
+  /** A sole voter may have no peer to replace a damaged segment. */
+  private setCopies({ voters }: Group): void {
+    this.log?.segments.setCopies(voters.length === 1 && voters[0] === this.options.replica ? 2 : 1);
+  }
+
+  private keepAlive(): void {
+    if (this.replica === undefined || this.phase === 'failed') return;
+    for (const effect of keepAlive(this.replica)) this.effects.execute(effect);
+    this.ports.network.flush?.();
   }
 
   private post(event: Event): void {
@@ -459,6 +488,7 @@ export class Host<State> {
     this.monitorDueUs = replica.now + monitorIntervalUs;
     this.quorumHealth.contacts(replica, replica.now);
     this.memory?.monitor(replica);
+    this.segments.countReads();
     this.warningLog.update(this.warnings());
   }
 

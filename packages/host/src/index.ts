@@ -21,3 +21,4 @@ export {
   subjectLimitsDefault,
 } from './clients/subject-limits.ts';
 export { type Credentials, revokedMessage } from './clients/access-guard.ts';
+export type { HostSegments } from './segments/host-segments.ts';

@@ -13,6 +13,7 @@ import type { Replica } from './replica.ts';
 import { cloneReplicationState } from './replication/state.ts';
 import { cloneIntakeState } from './requests/state.ts';
 import { cloneRetransmissionState } from './retransmission/state.ts';
+import { cloneSegmentState } from './segments/state.ts';
 import { cloneClientTable } from './sessions/state.ts';
 import { cloneShutdownState } from './shutdown/state.ts';
 import { cloneStateSyncState } from './state-sync/state.ts';
@@ -42,6 +43,7 @@ export function cloneReplica<S>(r: Replica<S>): Replica<S> {
     recovery: cloneRecoveryState(r.recovery),
     shutdown: cloneShutdownState(r.shutdown),
     checkpointing: cloneCheckpointing(r.checkpointing),
+    segments: cloneSegmentState(r.segments),
     members: cloneMembers(r.members),
     versions: cloneVersions(r.versions),
     shares: r.shares.clone(),

@@ -24,6 +24,7 @@ import { createMembers } from './membership/state.ts';
 import type { ReplicaMark } from './protocol/coverage.ts';
 import type { DurableState } from './protocol/durable-state.ts';
 import { foundingGroup, quorumsOfGroup } from './protocol/group.ts';
+import type { ReplicaSegments } from './protocol/segmented-states.ts';
 import type { StateMachine } from './protocol/state-machine.ts';
 import { defaultTiming, type Timing } from './protocol/timing.ts';
 import { whyNotSpoken } from './protocol/version.ts';
@@ -34,6 +35,7 @@ import type { Replica } from './replica.ts';
 import { createReplicationState } from './replication/state.ts';
 import { createIntakeState } from './requests/state.ts';
 import { createRetransmissionState } from './retransmission/state.ts';
+import { createSegmentState } from './segments/state.ts';
 import { largeSessionTable, type SessionLimits } from './sessions/eviction.ts';
 import { createClientTable } from './sessions/state.ts';
 import { createShutdownState } from './shutdown/state.ts';
@@ -53,6 +55,8 @@ export interface ReplicaOptions<S> {
   /** Identifies this boot. Must differ between boots. */
   readonly nonce: string;
   readonly stateMachine: StateMachine<S>;
+  /** Without it, checkpoints hold the whole state. Either all replicas of a cluster have it, or none. */
+  readonly segments?: ReplicaSegments<S> | undefined;
   /** The state read from the superblock. */
   readonly durable: DurableState;
   /** The result of log recovery. */
@@ -134,6 +138,7 @@ export function createReplica<S>(options: ReplicaOptions<S>): Replica<S> {
     recovery: createRecoveryState(recovered),
     shutdown: createShutdownState(),
     checkpointing: createCheckpointing({ interval, refs: checkpoints, stable, recovered }),
+    segments: createSegmentState(options.segments ?? null),
     members: createMembers(durable.incarnation, group.epoch),
     versions: createVersions(options.versions ?? ownVersions, durable.foundedIn),
     divergence: createDivergence(durable.quarantined),

@@ -39,6 +39,15 @@ export function encodeReplica<S>(r: Replica<S>): Uint8Array {
       waiting: checkpointing.waiting?.header.op,
       writing: checkpointing.writing?.header.op,
     },
+    segments: {
+      ...r.segments,
+      port: null,
+      states: null,
+      encoding: null,
+      adoptable: r.segments.adoptable?.root,
+      adopting: r.segments.adopting?.root,
+    },
+    execution: { ...r.execution, partial: r.execution.partial?.next },
     audit: { ...r.audit, auditor: null },
     recovery: { ...r.recovery, recovered: null },
     stateSync: {
@@ -51,6 +60,7 @@ export function encodeReplica<S>(r: Replica<S>): Uint8Array {
     reading: {
       ...r.reading,
       answering: [...answering.waiting.values()].map((own) => [...own.values()].map(({ at, ...due }) => [due, at.op])),
+      paused: answering.paused.map(({ at, ...due }) => [due, at.op]),
       running: answering.running.all().map(({ due: { at, ...due } }) => [due, at.op]),
       queries: new Map(
         [...queries].map(([key, q]) => [

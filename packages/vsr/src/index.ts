@@ -60,4 +60,6 @@ export { branchState } from './execution/branch.ts';
 export { queryRunMsMax } from './reads/answers.ts';
 export { offeredVersion } from './upgrade/state.ts';
 export { type Feature, features, isInForce } from '@kimberlite/base';
-export type * from './protocol/segmented-states.ts';
+export * from './protocol/segmented-states.ts';
+export { keepAlive } from './failure-detection/handlers.ts';
+export { holdState } from './segments/retention.ts';

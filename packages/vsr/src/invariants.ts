@@ -25,8 +25,8 @@ export function checkInvariants<S>(r: Replica<S>): void {
     );
   }
   assert(
-    !r.intake.serving || (isNormalPrimary(r) && r.applied === r.commit),
-    'a serving primary has applied what is committed',
+    !r.intake.serving || (isNormalPrimary(r) && (r.applied === r.commit || r.execution.partial !== null)),
+    'a serving primary has applied what is committed, unless it waits for a segment',
   );
   last.view = r.view;
   last.logView = r.logView;

@@ -18,6 +18,7 @@ import type { RepairState } from './repair/state.ts';
 import type { ReplicationState } from './replication/state.ts';
 import type { IntakeState } from './requests/state.ts';
 import type { RetransmissionState } from './retransmission/state.ts';
+import type { SegmentState } from './segments/state.ts';
 import type { ClientTable } from './sessions/state.ts';
 import type { ShutdownState } from './shutdown/state.ts';
 import type { StateSyncState } from './state-sync/state.ts';
@@ -77,7 +78,7 @@ export interface Replica<S> {
   readonly superblock: SuperblockState;
   readonly replication: ReplicationState;
   readonly intake: IntakeState;
-  readonly execution: ExecutionState;
+  readonly execution: ExecutionState<S>;
   readonly clientTable: ClientTable;
   readonly reading: ReadState<S>;
   readonly detector: FailureDetector;
@@ -90,6 +91,7 @@ export interface Replica<S> {
   readonly recovery: RecoveryState;
   readonly shutdown: ShutdownState;
   readonly checkpointing: Checkpointing<S>;
+  readonly segments: SegmentState<S>;
   readonly members: Members;
   readonly versions: Versions;
   divergence: Divergence;

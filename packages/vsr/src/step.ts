@@ -41,6 +41,17 @@ import { onPrepare, onPrepareOk, onPrepareTimer } from './replication/handlers.t
 import { proposeSystemCommand } from './requests/due-commands.ts';
 import { dropWaiting } from './requests/admission.ts';
 import { onClientRequests, onDueTimer, onRestTimer } from './requests/handlers.ts';
+import { considerAdoption } from './segments/adoption.ts';
+import { considerConfirmation } from './segments/confirm-base.ts';
+import { needSegment } from './segments/fetch.ts';
+import {
+  onAdoptTimer,
+  onSegments,
+  onSegmentsDamaged,
+  onSegmentsListed,
+  onSegmentsStored,
+  onSegmentTimer,
+} from './segments/handlers.ts';
 import { handOver, handOverIfDrained, onStop, onTransfer } from './shutdown/handlers.ts';
 import {
   onCheckpointOffer,
@@ -50,7 +61,7 @@ import {
   onSyncTimer,
 } from './state-sync/fetch-handlers.ts';
 import { onCheckpointPartRead, onContinueTimer } from './state-sync/load-handlers.ts';
-import { onRequestCheckpoint, onRequestCheckpointPart } from './state-sync/serve-handlers.ts';
+import { onRequestCheckpoint, onRequestCheckpointPart, onRequestSegments } from './state-sync/serve-handlers.ts';
 import { onSuperblockWritten } from './superblock/handlers.ts';
 import { onDoViewChange, onViewChangeTimer, sendDoViewChange } from './view-change/do-view-change-handlers.ts';
 import { onRequestStartView, onRequestStartViewTimer, onStartView } from './view-change/start-view-handlers.ts';
@@ -69,9 +80,12 @@ export function step<S>(replica: Replica<S>, event: Event, clock: ClockReading):
   const { commit } = replica;
   onEvent(replica, event);
   if (replica.commit > commit) handOverIfDrained(replica);
+  considerConfirmation(replica);
   enterNextEpoch(replica);
   checkDivergence(replica);
+  considerAdoption(replica);
   considerErasure(replica);
+  replica.segments.states?.trim();
   watchWaiting(replica);
   checkInvariants(replica);
   if (replica.shutdown.stopped) replica.out.push({ type: 'stopped' });
@@ -110,6 +124,14 @@ function onEvent<S>(r: Replica<S>, event: Event): void {
       return onDamageFound(r, event.op, event.id);
     case 'checkpoint-damaged':
       return onCheckpointDamaged(r, event.ref);
+    case 'missing-segments-listed':
+      return onSegmentsListed(r, event.walk, event.missing);
+    case 'segments-stored':
+      return onSegmentsStored(r, event.names, event.stored);
+    case 'segment-lost':
+      return needSegment(r, event.name, false);
+    case 'segments-damaged':
+      return onSegmentsDamaged(r, event);
     case 'disk-full':
       return onDiskFull(r, event.full);
     case 'replace-member':
@@ -179,6 +201,10 @@ function onMessage<S>(r: Replica<S>, m: Message, incarnation: number): void {
       return onRequestCheckpointPart(r, m);
     case 'checkpoint-part':
       return onCheckpointPart(r, m);
+    case 'request-segments':
+      return onRequestSegments(r, m);
+    case 'segments':
+      return onSegments(r, m);
     case 'new-epoch':
       return onNewEpoch(r, m);
     default:
@@ -214,6 +240,10 @@ function onTimer<S>(r: Replica<S>, timer: TimerName): void {
       return onSyncTimer(r);
     case 'checkpoint':
       return onCheckpointTimer(r);
+    case 'adopt':
+      return onAdoptTimer(r);
+    case 'segments':
+      return onSegmentTimer(r);
     case 'audit':
       return onAuditTimer(r);
     case 'go-on':

@@ -80,6 +80,8 @@ function messageListenersOf(
     'checkpoint-offer': [],
     'request-checkpoint-part': [],
     'checkpoint-part': [],
+    'request-segments': [],
+    segments: [],
     'new-epoch': [],
   };
   for (const checker of checkers) {

@@ -53,6 +53,8 @@ export function describeMessage(message: Message): string {
     case 'checkpoint-offer':
     case 'request-checkpoint-part':
     case 'checkpoint-part':
+    case 'request-segments':
+    case 'segments':
     case 'new-epoch':
     case 'ping':
     case 'pong':

@@ -124,6 +124,7 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
   checkpointing: resetPartly('no world reaches a checkpoint, so the distance to it is irrelevant', (r) => {
     r.checkpointing.schedule = { op: 0, bytes: 0 };
   }),
+  segments: same('the state machine has no segments'),
   durable: state,
   shares: same('no world has handlers or costly queries'),
   armed: resetPartly('timers that the world does not explore are taken out', forgetUnexplored),
@@ -169,6 +170,7 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
     text: (r, write) => write.ofMap(r.intake.admissions, (admission) => write.ofMutable(admission)),
   },
   'intake.due': same('nothing falls due in any world'),
+  'execution.partial': same('no op meets a lost segment'),
   'execution.stateLoaded': state,
   'execution.appliedId': state,
   'execution.appliedTimestamp': state,

@@ -216,6 +216,10 @@ export class EventRunner {
       case 'read-checkpoint-part':
       case 'receive-checkpoint':
       case 'store-checkpoint-part':
+      case 'hold-segments':
+      case 'list-missing-segments':
+      case 'store-segments':
+      case 'send-segments':
       case 'trim-log':
       case 'member-replaced':
       case 'members-changed':
@@ -336,6 +340,8 @@ function claimedLogView(message: Message): number {
     case 'checkpoint-offer':
     case 'request-checkpoint-part':
     case 'checkpoint-part':
+    case 'request-segments':
+    case 'segments':
     case 'new-epoch':
       return 0;
     default:

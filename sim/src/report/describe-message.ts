@@ -102,6 +102,10 @@ export function describePeerMessage(message: Message): MessageSummary {
       const texts = message.offers.map(({ ref, stable }) => `op ${ref.header.op}${stable ? ', a quorum has it' : ''}`);
       return summary('repair', type, { op: message.offers[0]?.ref.header.op ?? 0, detail: listed(texts) });
     }
+    case 'request-segments':
+      return summary('repair', type, { detail: message.names.map(short).join(' ') });
+    case 'segments':
+      return summary('repair', type, { detail: `${message.segments.length} sent, ${message.lacking.length} not here` });
     case 'request-checkpoint-part':
     case 'checkpoint-part': {
       const gone = 'bytes' in message && message.bytes === null ? ', not here' : '';

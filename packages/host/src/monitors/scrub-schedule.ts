@@ -16,6 +16,9 @@ const hurriedBytesPerSecond = 134_217_728;
 const pauseMinMs = 1;
 const pauseMaxMs = 60_000;
 
+/** Lost segments that are counted at a time. A lost pack holds thousands. */
+const segmentsMax = 1_024;
+
 /** The pause before the first step, unless a whole pass is due sooner. */
 const firstPauseMs = 10_000;
 
@@ -51,6 +54,9 @@ export class ScrubSchedule {
   private repaired = 0;
   /** Prepares found damaged and not appended again yet, by op. */
   private readonly prepares = new Map<number, Checksum>();
+  /** Segments found missing or damaged, and not stored again yet, with the pass in which that last happened. */
+  private readonly segments = new Map<Checksum, number>();
+  private passes = 0;
   private checkpointsDamaged: ReadonlySet<string> = new Set();
   private passBytes = 0;
   private stopped = false;
@@ -106,6 +112,7 @@ export class ScrubSchedule {
   private scrubbed({ readBytes, found, passEnded, lowestOp }: ScrubStep): void {
     if (this.stopped) return;
     this.passBytes += readBytes;
+    this.settleSegments(passEnded);
     for (const damage of found) this.onFound(damage);
     for (const op of this.prepares.keys()) if (op < lowestOp && this.prepares.delete(op)) this.count(0, 1);
     if (passEnded) {
@@ -147,10 +154,35 @@ export class ScrubSchedule {
         this.note('warn', 'a damaged part of a checkpoint was found', { file: damage.file, part: damage.part });
         return post({ type: 'checkpoint-damaged', ref: damage.ref });
       case 'segment':
-        return post({ type: 'checkpoint-damaged', ref: damage.ref });
+        this.segmentLost(damage.name);
+        return post({ type: 'segments-damaged', ref: damage.ref, root: damage.root });
       default:
         return unreachable(damage);
     }
+  }
+
+  /** Call it when any reader has found a segment missing or damaged. */
+  segmentLost(name: Checksum): void {
+    const isNew = !this.segments.has(name);
+    if (isNew && this.segments.size >= segmentsMax) return;
+    if (this.segments.size === 0) this.note('warn', 'a segment of the state is missing or damaged', { segment: name });
+    if (isNew) this.count(1, 0);
+    this.segments.set(name, this.passes);
+  }
+
+  segmentsStored(names: readonly Checksum[]): void {
+    const repaired = names.filter((name) => this.segments.delete(name)).length;
+    this.count(0, repaired);
+    if (repaired > 0 && this.segments.size === 0)
+      this.note('info', 'the damaged segments were repaired or replaced', {});
+  }
+
+  /** A checkpoint may have written a lost segment again. One that a whole pass has not reported is no longer needed. */
+  private settleSegments(passEnded: boolean): void {
+    const store = this.options.log()?.segments;
+    const settled = [...this.segments].filter(([name, pass]) => store?.has(name) === true || pass < this.passes - 1);
+    this.segmentsStored(settled.map(([name]) => name));
+    if (passEnded) this.passes += 1;
   }
 
   /** Call it when a prepare has been written. */

@@ -13,7 +13,7 @@ import { setRefs, trimTo } from './retention.ts';
  */
 export function considerCompaction<S>(r: Replica<S>): void {
   const c = r.checkpointing;
-  if (c.compaction !== 'wanted') return;
+  if (c.compaction !== 'wanted' || r.execution.partial !== null) return;
   const [newest] = c.refs;
   const isComing = c.waiting !== null || c.writing !== null || c.written !== null;
   if (isComing || r.stateSync.syncing !== null || !r.execution.stateLoaded || r.divergence.quarantine !== null) return;

@@ -66,6 +66,8 @@ export interface CheckpointContent<S> {
   readonly inForce: number;
   /** @default noErasure */
   readonly erasure?: ErasureMarks;
+  /** The root and the cache of a state that was opened from segments. */
+  readonly opened?: { readonly root: Checksum; readonly states: SegmentedStates<S> };
 }
 
 /** Readable formats. Form 1 has no membership. Forms 1 and 2 have no version field and imply version 1. */
@@ -229,8 +231,19 @@ export class ContentDecoder<S> {
     const { schedule, sessions, living, membership, inForce, erasure } = this;
     if (schedule === null || !this.isPastSessions) return err('the content is truncated within the session table');
     const state = this.finishState();
+    const opened = this.root !== null &&
+      this.segmented !== null && { opened: { root: this.root, states: this.segmented } };
     return state.ok
-      ? ok({ state: state.value, sessions, schedule, living, membership, inForce, ...(erasure && { erasure }) })
+      ? ok({
+          state: state.value,
+          sessions,
+          schedule,
+          living,
+          membership,
+          inForce,
+          ...(erasure && { erasure }),
+          ...opened,
+        })
       : state;
   }
 

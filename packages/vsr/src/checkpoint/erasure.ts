@@ -7,6 +7,7 @@ import { abandonCheckpointRepair } from '../repair/state.ts';
 import type { Replica } from '../replica.ts';
 import { startPrepares } from '../replication/pipeline.ts';
 import { whyNotServing } from '../requests/serving.ts';
+import { releaseForErasure } from '../segments/release.ts';
 import { setRefs, trimTo } from './retention.ts';
 
 // Releases everything older than the requested erasure, so that the host can remove it from the files. Each step follows
@@ -28,6 +29,7 @@ export function considerErasure<S>(r: Replica<S>): void {
   if (!isReleased && !canRecoverFrom(r, kept)) return requestSpareCheckpoint(r);
   if (kept.length < c.refs.length) return setRefs(r, kept);
   if (c.writing !== null && !isNew(c.writing)) return;
+  if (!releaseForErasure(r, requested.op)) return;
   if (r.repair.scrub.checkpoint !== null && !isNew(r.repair.scrub.checkpoint.ref)) abandonCheckpointRepair(r);
   c.served = c.served.filter(({ ref }) => isNew(ref));
   c.erasable = requested;

@@ -2,25 +2,35 @@ import { assert, type CheckpointRef } from '@kimberlite/base';
 import { isSoleVoter } from '../core/role.ts';
 import { armTimer, disarm, jittered } from '../core/timers.ts';
 import { quarantineForCheckpoint } from '../divergence/quarantine.ts';
+import { noteMemoryDamage } from '../divergence/state.ts';
 import type { Replica } from '../replica.ts';
+import { isBacklogged } from '../segments/adoption.ts';
+import { needSegment } from '../segments/fetch.ts';
+import type { Encoding } from '../segments/state.ts';
 import { flush } from '../superblock/flush.ts';
 import { writeNext } from './capture.ts';
 import { keepWritten, setRefs, trimLog } from './retention.ts';
 import { isVouchedFor, recordCheckpoint } from './stability.ts';
 import { type Capture, reportedMark } from './state.ts';
 
-/** Handles a finished checkpoint write. `ref` is null if the disk was full. */
+/** Handles a finished checkpoint write. `ref` is null if the disk was full or the state could not be read. */
 export function onCheckpointWritten<S>(r: Replica<S>, op: number, ref: CheckpointRef | null): void {
   const c = r.checkpointing;
   const capture = c.writing;
   assert(capture !== null && capture.header.op === op, 'one checkpoint is written at a time');
-  c.writing = null;
-  if (c.isDiscarded) {
+  // Applying may have waited for this write.
+  if (isBacklogged(r)) armTimer(r, 'go-on', 0);
+  const { encoding, firstGeneration } = r.segments;
+  c.writing = r.segments.encoding = null;
+  // A state that was replaced has released its base, so the checkpoint may lack the segments that it shares with that.
+  if (c.isDiscarded || capture.generation < firstGeneration) {
     c.isDiscarded = false;
     trimLog(r, true);
     return writeNext(r);
   }
-  if (ref === null) return waitForSpace(r, capture);
+  if (ref === null) return retryLater(r, capture, encoding);
+  const stored = encoding?.stored ?? null;
+  if (stored !== null) r.segments.adoptable = { ref, root: stored.root, stored, appliedBytes: capture.appliedBytes };
   if (isKnown(r, ref)) keepRewritten(r, ref);
   else {
     c.written = ref;
@@ -30,8 +40,10 @@ export function onCheckpointWritten<S>(r: Replica<S>, op: number, ref: Checkpoin
 }
 
 /** Retries later with this capture or a newer one. It cannot be dropped, because the primary may be waiting for it. */
-function waitForSpace<S>(r: Replica<S>, capture: Capture<S>): void {
-  r.mark('checkpoint-without-space');
+function retryLater<S>(r: Replica<S>, capture: Capture<S>, encoding: Encoding<S> | null): void {
+  if (encoding?.stored?.damage !== undefined) noteMemoryDamage(r, encoding.stored.damage);
+  else if (encoding !== null && encoding.lost !== null) needSegment(r, encoding.lost, true);
+  else r.mark('checkpoint-without-space');
   r.checkpointing.waiting ??= capture;
   armTimer(r, 'checkpoint', jittered(r, r.timing.checkpointRetryMs));
 }

@@ -1,13 +1,24 @@
 import { checkpointIntervalBytes, isInForce, type PrepareHeader } from '@kimberlite/base';
 import type { Replica } from '../replica.ts';
 
-// Decides when a regular checkpoint is due. A checkpoint writes the whole state, so a larger state gets a longer interval,
-// which keeps the cost per op constant. Every input is replicated, so all replicas choose the same ops.
+// Decides when a regular checkpoint is due. Every input is replicated, so all replicas choose the same ops.
+//
+// If a checkpoint writes the whole state, a larger state gets a longer interval, which keeps the cost per op constant. With segments
+// the interval is fixed and counts the changed bytes too, which bounds both the replay and the changes in memory.
 
 /** Bytes of state per byte of log in an interval. Replaying a byte takes longer than loading one. */
 const stateBytesPerLogByte = 2;
 /** The interval grows to at most this many ops, because a restart holds the header of every op that it replays. */
 const scaledOpsMax = 262_144;
+
+const isSegmented = <S>(r: Replica<S>, version: number): boolean =>
+  r.machine.segmented !== undefined && isInForce('segments', version);
+
+/** Whether this op brings segments into force for a state that is too large to leave in memory until the next regular checkpoint. */
+export const startsConversion = <S>(r: Replica<S>, versionBefore: number): boolean =>
+  !isSegmented(r, versionBefore) &&
+  isSegmented(r, r.versions.inForce) &&
+  (r.machine.sizeBytes?.(r.state) ?? 0) > checkpointIntervalBytes;
 
 /** How many times longer than its minimum the interval is. */
 function intervalScale<S>(r: Replica<S>): number {
@@ -17,11 +28,14 @@ function intervalScale<S>(r: Replica<S>): number {
 }
 
 /** Counts an applied op towards the next regular checkpoint. Returns true if that is due at this op. */
-export function advanceSchedule<S>(r: Replica<S>, header: PrepareHeader): boolean {
+export function advanceSchedule<S>(r: Replica<S>, header: PrepareHeader, changedBytes: number): boolean {
   const c = r.checkpointing;
-  const scale = intervalScale(r);
+  const hasSegments = isSegmented(r, r.versions.inForce);
+  const scale = hasSegments ? 1 : intervalScale(r);
+  const addedBytes = header.bodyLengthBytes + (hasSegments ? Math.ceil(changedBytes) : 0);
+  if (hasSegments) r.segments.appliedBytes += addedBytes;
   const opsMax = Math.max(c.interval, Math.min(scaledOpsMax, scale * c.interval));
-  const bytes = c.schedule.bytes + header.bodyLengthBytes;
+  const bytes = c.schedule.bytes + addedBytes;
   const isDue = header.op - c.schedule.op >= opsMax || bytes >= scale * checkpointIntervalBytes;
   c.schedule = isDue ? { op: header.op, bytes: 0 } : { op: c.schedule.op, bytes };
   return isDue;

@@ -15,7 +15,11 @@ export function sendPings<S>(r: Replica<S>): void {
   broadcast(r, { type: 'ping', from: r.self, sentAtUs: r.now, reports, checkpoint });
   const agreed = clockVerdict(r).type === 'agreed';
   // Ping faster while fetching, because a request is resent only after a later ping has been answered.
-  const isWaiting = r.repair.fetches.size > 0 || r.repair.headerFetch !== null || r.stateSync.syncing !== null;
+  const isWaiting =
+    r.repair.fetches.size > 0 ||
+    r.repair.headerFetch !== null ||
+    r.stateSync.syncing !== null ||
+    r.segments.fetch.wanted.size > 0;
   setTimer(r, 'ping', agreed && !isWaiting ? r.timing.pingMs : r.timing.pingUnsynchronizedMs);
 }
 

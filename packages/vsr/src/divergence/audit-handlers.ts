@@ -1,6 +1,7 @@
 import { setTimer } from '../core/timers.ts';
 import type { AuditStep } from '../protocol/state-machine.ts';
 import type { Replica } from '../replica.ts';
+import { awaitSegment } from '../segments/fetch.ts';
 import { isIntact, isOutcomeIntact } from '../sessions/seals.ts';
 import type { SessionEntry } from '../sessions/state.ts';
 import { sizeOfOutcome } from '../sessions/table.ts';
@@ -23,9 +24,19 @@ export function onAuditTimer<S>(r: Replica<S>): void {
 
 function nextSlice<S>(r: Replica<S>): AuditStep | null {
   if (r.audit.cursor !== null) return auditSessions(r, r.audit.cursor);
-  const found = r.audit.auditor?.next(r.state) ?? null;
+  const found = auditState(r);
   if (found?.type !== 'more') r.audit.cursor = 0;
   return found;
+}
+
+function auditState<S>(r: Replica<S>): AuditStep | null {
+  try {
+    return r.audit.auditor?.next(r.state) ?? null;
+  } catch (error) {
+    awaitSegment(r, error, false);
+    r.audit.auditor = r.machine.auditor?.() ?? null;
+    return null;
+  }
 }
 
 /** Limits on the outcome bytes and sessions in one slice. */

@@ -10,6 +10,7 @@ import { setIncarnations } from '../membership/state.ts';
 import { traceToFirstOp } from '../repair/fetch.ts';
 import type { Replica } from '../replica.ts';
 import { advanceApply } from '../replication/commit.ts';
+import { replaceBase } from '../segments/release.ts';
 import { beginSync } from '../state-sync/fetch.ts';
 import { beginLoading } from '../state-sync/load.ts';
 import { forgetReports } from './reports.ts';
@@ -22,16 +23,9 @@ export function rebuildState<S>(r: Replica<S>): void {
   const c = r.checkpointing;
   const trusted = c.refs.find((ref) => !c.damaged.has(ref.checksum) && isVouchedFor(r, ref));
   const inDoubt = c.refs.filter((ref) => ref !== trusted).map(({ checksum }) => checksum);
-  discardWriting(r);
-  r.execution.replayUntil = Math.max(r.execution.replayUntil, r.applied);
-  r.execution.stateLoaded = false;
-  r.stateSync.loading = null;
-  r.stateSync.syncing = null;
-  r.audit.report = null;
+  dropState(r);
   // They may describe the diverged state.
   r.audit.marks = [];
-  disarm(r, 'sync');
-  forgetReports(r, r.self);
   // Treat untrusted checkpoints as damaged: they are not served or reported, and replay rewrites them.
   c.damaged = new Set([...c.damaged, ...inDoubt]);
   if (trusted !== undefined) {
@@ -40,6 +34,18 @@ export function rebuildState<S>(r: Replica<S>): void {
   }
   if (c.refs.length > 0 || r.durable.replaced) return beginSync(r);
   replayFromFirstOp(r);
+}
+
+/** Stops using the current state, so that another can be loaded. Ops that were applied will count as replayed. */
+export function dropState<S>(r: Replica<S>): void {
+  discardWriting(r);
+  r.execution.replayUntil = Math.max(r.execution.replayUntil, r.applied);
+  r.execution.stateLoaded = false;
+  r.stateSync.loading = null;
+  r.stateSync.syncing = null;
+  r.audit.report = null;
+  disarm(r, 'sync');
+  forgetReports(r, r.self);
 }
 
 /** Resumes a quarantine recorded in the superblock. It lasts until the current commit number is applied. */
@@ -66,6 +72,7 @@ export function replayFromFirstOp<S>(r: Replica<S>): void {
   r.checkpointing.trimmed = 0;
   r.mark('state-made-from-the-first-op');
   stepBackTo(r, r.root);
+  replaceBase(r, null);
   replaceState(r, r.machine.initial());
   r.clientTable.sessions = new Map();
   r.clientTable.outcomeBytes = 0;

@@ -104,9 +104,9 @@ export const cloneAuditState = <S>(audit: AuditState<S>): AuditState<S> => ({ ..
 export const mayHaveDiverged = <S>(r: Replica<S>): boolean =>
   r.divergence.quarantine !== null || r.divergence.dispute !== null;
 
-/** The current state, or null if it is not loaded or may have diverged. */
+/** The current state, or null if it is not loaded, may have diverged, or is older than one that was dropped. */
 export const trustedState = <S>(r: Replica<S>): S | null =>
-  r.execution.stateLoaded && !mayHaveDiverged(r) ? r.state : null;
+  r.execution.stateLoaded && !mayHaveDiverged(r) && r.applied >= r.segments.droppedAt ? r.state : null;
 
 export const isQuarantined = <S>(r: Replica<S>): boolean => r.divergence.quarantine !== null;
 

@@ -10,6 +10,7 @@ import {
 } from '@kimberlite/base';
 import { considerCheckpoint } from '../checkpoint/capture.ts';
 import { considerCompaction } from '../checkpoint/compaction.ts';
+import { startsConversion } from '../checkpoint/schedule.ts';
 import { isNormalPrimary } from '../core/role.ts';
 import { notify, refuseRequest } from '../core/send.ts';
 import { reportState } from '../divergence/reports.ts';
@@ -25,11 +26,14 @@ import { captureAfterOp, captureAfterRequest } from '../reads/waiting-queries.ts
 import type { Replica } from '../replica.ts';
 import { releaseRequest } from '../requests/admission.ts';
 import { createDue } from '../requests/state.ts';
+import { isBacklogged } from '../segments/adoption.ts';
+import { awaitSegment } from '../segments/fetch.ts';
 import { replyOutcome, replySession } from '../sessions/replies.ts';
 import { followsHalt, sessionFacts, sessionRow } from '../sessions/rules.ts';
 import { isIntact, seal, sealedOutcome } from '../sessions/seals.ts';
 import { insertSession, keepOutcome, raiseFloor } from '../sessions/table.ts';
 import { markDeletion, markEarlierDeletions, markErasure } from './mark-erasure.ts';
+import type { OpProgress } from './state.ts';
 
 // Executes committed ops in order, each once per boot.
 
@@ -40,22 +44,36 @@ import { markDeletion, markEarlierDeletions, markErasure } from './mark-erasure.
 const appliedAtOnceMax = pipelineMax;
 /** Body bytes applied per slice when no client is waiting: a few milliseconds of work. */
 const appliedBytesMax = 65_536;
+/** The same for the time that reads of segments take. */
+const readUsMax = 5_000;
 
-/** Applies one slice of committed ops. Returns false if it stopped at an op that is not available. */
+/** Applies one slice of committed ops. Returns false if it stopped at an op that is not available or must wait. */
 export function applyReady<S>(r: Replica<S>): boolean {
   const last = Math.min(r.commit, r.applied + appliedAtOnceMax);
+  const { port, states } = r.segments;
+  const readUntilUs = (port?.readUs() ?? 0) + readUsMax;
   let bytes = 0;
   while (r.applied < last && r.wal.linkedLow <= r.applied + 1) {
     const prepare = r.wal.bodies.get(r.applied + 1);
     if (prepare === undefined || prepare.header.id !== r.wal.entries.get(r.applied + 1)?.id) return false;
-    applyOp(r, prepare);
+    if (!r.intake.serving && (r.segments.unconfirmed !== null || isBacklogged(r))) return false;
+    try {
+      applyOp(r, prepare);
+    } catch (error) {
+      // Only a request can be repeated.
+      if (r.execution.partial === null) throw error;
+      awaitSegment(r, error, true);
+      r.mark('op-waits-for-segment');
+      return false;
+    }
+    states?.trim();
     bytes += prepare.header.bodyLengthBytes;
-    if (bytes >= appliedBytesMax && !r.intake.serving) return true;
+    if (!r.intake.serving && (bytes >= appliedBytesMax || (port?.readUs() ?? 0) >= readUntilUs)) return true;
   }
   return r.applied === last;
 }
 
-/** Applies one committed op. Offline replay uses this too. */
+/** Applies one committed op. Offline replay uses this too. After `SegmentUnavailable`, another call continues the op. */
 export function applyOp<S>(r: Replica<S>, prepare: Prepare): void {
   const { header } = prepare;
   assert(header.op === r.applied + 1, 'ops are applied in order');
@@ -63,17 +81,9 @@ export function applyOp<S>(r: Replica<S>, prepare: Prepare): void {
   assert(header.timestamp > r.execution.appliedTimestamp, () => `the timestamp does not increase at op ${header.op}`);
   const batch = decodeBatch(prepareBody(prepare));
   assert(batch.ok, () => `op ${header.op} is committed but holds no batch`);
-  const effects: unknown[] = [];
-  const versionBefore = r.versions.inForce;
-  let extraCheckpoint = false;
-  r.execution.appliedTimestamp = header.timestamp;
-  for (const request of batch.value) {
-    if (applyRequest(r, header, request, effects)) extraCheckpoint = true;
-    releaseRequest(r, request);
-    captureAfterRequest(r, header.op, request);
-  }
+  const { effects, versionBefore, changedBytes, wantsCheckpoint } = applyBatch(r, header, batch.value);
   markEarlierDeletions(r, header.op, versionBefore);
-  extraCheckpoint = markErasure(r, header, extraCheckpoint);
+  const extraCheckpoint = markErasure(r, header, wantsCheckpoint) || startsConversion(r, versionBefore);
   r.members.fences.delete(header.op);
   r.members.boundaries.delete(header.op);
   r.applied = header.op;
@@ -87,15 +97,42 @@ export function applyOp<S>(r: Replica<S>, prepare: Prepare): void {
   }
   reportState(r, header.op);
   answerMemberChanges(r, header.op);
-  considerCheckpoint(r, header, extraCheckpoint);
+  considerCheckpoint(r, header, extraCheckpoint, changedBytes);
   considerCompaction(r);
   forgetBehind(r, header.op);
 }
 
+function applyBatch<S>(r: Replica<S>, header: PrepareHeader, batch: readonly ClientRequest[]): OpProgress {
+  const { state, execution } = r;
+  const { partial, appliedTimestamp } = execution;
+  const progress: OpProgress =
+    partial === null
+      ? { next: 0, effects: [], versionBefore: r.versions.inForce, changedBytes: 0, wantsCheckpoint: false }
+      : { ...partial, effects: [...partial.effects] };
+  if (partial !== null) r.state = partial.state;
+  execution.partial = null;
+  execution.appliedTimestamp = header.timestamp;
+  try {
+    for (; progress.next < batch.length; progress.next++) {
+      const request = batch[progress.next] as ClientRequest;
+      if (applyRequest(r, header, request, progress)) progress.wantsCheckpoint = true;
+      releaseRequest(r, request);
+      captureAfterRequest(r, header.op, request);
+    }
+  } catch (error) {
+    // The request has only raised its session's floor, which is safe to repeat.
+    execution.partial = { ...progress, state: r.state };
+    execution.appliedTimestamp = appliedTimestamp;
+    r.state = state;
+    throw error;
+  }
+  return progress;
+}
+
 /** Applies a request by the session rules (Table G). Returns true if it asks for a checkpoint at this op. */
-function applyRequest<S>(r: Replica<S>, header: PrepareHeader, request: ClientRequest, effects: unknown[]): boolean {
+function applyRequest<S>(r: Replica<S>, header: PrepareHeader, request: ClientRequest, progress: OpProgress): boolean {
   const { op, timestamp } = header;
-  if (request.client === systemClient) return applySystemRequest(r, header, request, effects);
+  if (request.client === systemClient) return applySystemRequest(r, header, request, progress);
   const entry = r.clientTable.sessions.get(request.client);
   if (entry !== undefined && entry.session === request.session) {
     if (!isIntact(entry)) noteMemoryDamage(r, `session ${entry.session}`);
@@ -118,7 +155,7 @@ function applyRequest<S>(r: Replica<S>, header: PrepareHeader, request: ClientRe
       return false;
     case 'run': {
       assert(entry !== undefined, 'a request runs in a session');
-      const applied = execute(r, header, request, effects);
+      const applied = execute(r, header, request, progress);
       // A rejection is stored like any other outcome and consumes its request number.
       const body = applied.storedReply ?? applied.reply;
       const outcome = sealedOutcome({ checksum: request.checksum, op, timestamp, body });
@@ -150,25 +187,26 @@ function applySystemRequest<S>(
   r: Replica<S>,
   header: PrepareHeader,
   request: ClientRequest,
-  effects: unknown[],
+  progress: OpProgress,
 ): boolean {
   const system = decodeSystemOp(request.body);
   if (system === null) return false;
   if (system.type !== 'command') return applySystem(r, header, system);
   const { body } = system;
-  const applied = execute(r, header, { ...request, checksum: r.hasher(body), body }, effects);
+  const applied = execute(r, header, { ...request, checksum: r.hasher(body), body }, progress);
   r.intake.due = createDue();
   return applied.checkpoint === true;
 }
 
-function execute<S>(r: Replica<S>, header: PrepareHeader, request: ClientRequest, effects: unknown[]): Applied<S> {
+function execute<S>(r: Replica<S>, header: PrepareHeader, request: ClientRequest, progress: OpProgress): Applied<S> {
   const { op, timestamp } = header;
   const { client, session, checksum, body, sender } = request;
   const version = r.versions.inForce;
   const given = { op: toOp(op), timestamp, client, session, checksum, body, sender, version };
   const applied = r.machine.apply(r.state, followsHalt(r, request) ? { isHalted: true, ...given } : given);
   r.state = applied.state;
-  for (const effect of applied.effects) effects.push(effect);
+  for (const effect of applied.effects) progress.effects.push(effect);
+  progress.changedBytes += applied.changedBytes ?? 0;
   if (applied.dueChanged === true) r.intake.due.changed = true;
   if (applied.deleted === true) markDeletion(r, op);
   if (applied.compact === true) {

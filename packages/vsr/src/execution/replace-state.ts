@@ -5,10 +5,12 @@ import { forgetReports } from '../divergence/reports.ts';
 import { extendLinks } from '../log/entries.ts';
 import { setIncarnations } from '../membership/state.ts';
 import type { Replica } from '../replica.ts';
+import { replaceBase } from '../segments/release.ts';
 import { putInForce } from '../upgrade/version-in-force.ts';
 
 /** Replaces the replicated state with a checkpoint's. Later ops are applied from the log. */
 export function adoptCheckpoint<S>(r: Replica<S>, ref: CheckpointRef, content: CheckpointContent<S>): void {
+  replaceBase(r, content.opened === undefined ? null : { ref, ...content.opened });
   adoptContent(r, ref.header, content);
 }
 
@@ -44,6 +46,7 @@ export function adoptContent<S>(
 /** Installs an unrelated state. Restarts the audit and drops the local reports, which describe the old state. */
 export function replaceState<S>(r: Replica<S>, state: S): void {
   r.state = state;
+  r.execution.partial = null;
   r.checkpointing.compactedAt = 0;
   r.audit.report = null;
   forgetReports(r, r.self);

@@ -1,7 +1,22 @@
 import type { Checksum, PrepareHeader } from '@kimberlite/base';
 import type { DurableState } from '../protocol/durable-state.ts';
 
-export interface ExecutionState {
+/** The progress within one op. */
+export interface OpProgress {
+  /** The index of the next request. */
+  next: number;
+  readonly effects: unknown[];
+  readonly versionBefore: number;
+  changedBytes: number;
+  wantsCheckpoint: boolean;
+}
+
+export interface ExecutionState<S> {
+  /**
+   * The op after the applied one, if a lost segment has interrupted it. The sessions include its finished requests. The replica's
+   * state does not, so that no reader sees part of an op.
+   */
+  partial: Readonly<OpProgress & { state: S }> | null;
   /** False while the checkpoint for the applied op is being read or fetched. Nothing is applied or served meanwhile. */
   stateLoaded: boolean;
   /** Id and timestamp of the applied op: the next one must link to it. */
@@ -11,11 +26,12 @@ export interface ExecutionState {
   replayUntil: number;
 }
 
-export const createExecutionState = (from: PrepareHeader, durable: DurableState): ExecutionState => ({
+export const createExecutionState = <S>(from: PrepareHeader, durable: DurableState): ExecutionState<S> => ({
+  partial: null,
   stateLoaded: durable.checkpoints.length === 0 && !durable.replaced && durable.quarantined === 0,
   appliedId: from.id,
   appliedTimestamp: from.timestamp,
   replayUntil: 0,
 });
 
-export const cloneExecutionState = (execution: ExecutionState): ExecutionState => ({ ...execution });
+export const cloneExecutionState = <S>(execution: ExecutionState<S>): ExecutionState<S> => ({ ...execution });

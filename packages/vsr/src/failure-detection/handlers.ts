@@ -1,11 +1,12 @@
 import { op as toOp, view as toView } from '@kimberlite/base';
 import { noteStable, recordCheckpoint } from '../checkpoint/stability.ts';
-import { reportedMark } from '../checkpoint/state.ts';
+import { checkpointsLag, reportedMark } from '../checkpoint/state.ts';
 import { isNormalBackup, isNormalPrimary, isSoleVoter, isVoter, primaryOf } from '../core/role.ts';
 import { send } from '../core/send.ts';
 import { disarm, jittered, setTimer } from '../core/timers.ts';
 import { noteReports } from '../divergence/reports.ts';
 import { mayHaveDiverged } from '../divergence/state.ts';
+import type { Effect } from '../protocol/effect.ts';
 import type { HeartbeatMessage, HeartbeatOkMessage } from '../protocol/message.ts';
 import { countRoundEcho, startRound } from '../reads/confirmation.ts';
 import { startRepair } from '../repair/fetch.ts';
@@ -13,6 +14,8 @@ import type { Replica } from '../replica.ts';
 import { commitByBackup, commitByMessage } from '../replication/commit.ts';
 import { startPrepares } from '../replication/pipeline.ts';
 import { noteHeartbeatAnswered } from '../retransmission/policy.ts';
+import { isBacklogged } from '../segments/adoption.ts';
+import { waitsTooLong } from '../segments/fetch.ts';
 import { watchForTrimmedLog } from '../state-sync/fetch.ts';
 import { offeredVersion } from '../upgrade/state.ts';
 import { considerUpgrade, notePeerVersion } from '../upgrade/version-in-force.ts';
@@ -51,7 +54,19 @@ export function onHeartbeat<S>(r: Replica<S>, m: HeartbeatMessage): void {
   else startRepair(r);
 }
 
-function answerHeartbeat<S>(r: Replica<S>, m: HeartbeatMessage): void {
+/**
+ * The messages that tell the peers that this replica is alive. The host may ask for them in the middle of a step, from a read of a
+ * segment, so that a long run of slow reads costs no view. They claim nothing that the step could still take back.
+ */
+export function keepAlive<S>(r: Replica<S>): Effect[] {
+  const start = r.out.length;
+  if (r.shutdown.stopped) return [];
+  if (isNormalPrimary(r)) sendHeartbeat(r);
+  else if (isNormalBackup(r)) answerHeartbeat(r, { from: primaryOf(r, r.view), number: r.detector.heartbeatSeen });
+  return r.out.splice(start);
+}
+
+function answerHeartbeat<S>(r: Replica<S>, m: Pick<HeartbeatMessage, 'from' | 'number'>): void {
   send(r, m.from, {
     type: 'heartbeat-ok',
     from: r.self,
@@ -120,7 +135,10 @@ function isPartlyIsolated<S>(r: Replica<S>): boolean {
  */
 function forfeitIfStuck<S>(r: Replica<S>): void {
   const isApplying = (r.applied === r.commit && r.execution.stateLoaded) || r.applied !== r.detector.progress.applied;
-  if (isApplying && !isPartlyIsolated(r)) {
+  // The peers have the checkpoints that this replica is too slow to write.
+  const isOutpaced = isBacklogged(r) && !checkpointsLag(r);
+  if (waitsTooLong(r) && !isSoleVoter(r)) voteToLeave(r);
+  else if (isApplying && !isPartlyIsolated(r) && !isOutpaced) {
     r.detector.progress = { applied: r.applied, atUs: r.now };
     if (!r.shutdown.stopping) r.viewChange.voted = false;
     // A sole voter cannot hand over, but a standby may have a checkpoint after the missing op.

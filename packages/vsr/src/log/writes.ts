@@ -1,6 +1,7 @@
 import type { Prepare } from '@kimberlite/base';
 import { noteSystemOp } from '../membership/system-ops.ts';
 import type { Replica } from '../replica.ts';
+import { readAheadFor } from '../segments/read-ahead.ts';
 import { bodyAt, isDurableAt, setEntry, slotAt } from './entries.ts';
 
 // Writes prepares to their slots.
@@ -17,6 +18,7 @@ export function takeBody<S>(r: Replica<S>, prepare: Prepare): void {
   setEntry(r, header.op, header.id, header);
   r.wal.bodies.set(header.op, prepare);
   noteSystemOp(r, prepare);
+  readAheadFor(r, prepare);
   r.repair.fetches.delete(header.op);
   writeBody(r, header.op);
 }

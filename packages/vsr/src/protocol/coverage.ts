@@ -80,6 +80,11 @@ export const replicaMarks = [
   'own-checkpoint-put-together',
   'checkpoint-of-the-primary-alone',
   'checkpoint-installed',
+  // Segments.
+  'segments-adopted',
+  'segments-fetched',
+  'op-waits-for-segment',
+  'state-dropped-for-segment',
   // Divergence.
   'diverged-from-majority',
   'memory-damaged',

@@ -6,6 +6,8 @@ import type {
   Prepare,
   PrepareHeader,
   ReplicaId,
+  Segment,
+  SegmentSteps,
   Timestamp,
 } from '@kimberlite/base';
 import type { ClientReply } from './client-messages.ts';
@@ -28,7 +30,26 @@ export type Effect =
   /**
    * Writes and syncs a checkpoint, pulling content at the disk's pace. One at a time; answered by `checkpoint-written`.
    */
-  | { readonly type: 'write-checkpoint'; readonly header: PrepareHeader; readonly content: Iterator<Uint8Array> }
+  | {
+      readonly type: 'write-checkpoint';
+      readonly header: PrepareHeader;
+      readonly content: Iterator<Uint8Array>;
+      /** If given, these must be durable before `content` is drawn. If they throw `SegmentUnavailable`, the write fails. */
+      readonly segments?: SegmentSteps<void>;
+    }
+  /** Keeps the segments of these roots, besides those of checkpoint files. It replaces the previous list. Not answered. */
+  | { readonly type: 'hold-segments'; readonly roots: readonly Checksum[] }
+  /** Starts or continues a walk through the segments of a root. Answered by `missing-segments-listed`. */
+  | {
+      readonly type: 'list-missing-segments';
+      readonly walk: number;
+      readonly root: Checksum;
+      readonly countMax: number;
+    }
+  /** Stores fetched segments durably. Answered by `segments-stored`. */
+  | { readonly type: 'store-segments'; readonly segments: readonly Segment[] }
+  /** Reads segments and sends them to a peer as a `segments` message. Not answered. */
+  | { readonly type: 'send-segments'; readonly to: ReplicaId; readonly names: readonly Checksum[] }
   /**
    * Reads a part of a local checkpoint. The index after the last part selects the manifest. Answered by
    * `checkpoint-part-read`, which echoes `to`: a peer, or null for this replica.

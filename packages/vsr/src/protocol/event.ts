@@ -18,6 +18,8 @@ export type TimerName =
   | 'ping'
   | 'sync'
   | 'checkpoint'
+  | 'adopt'
+  | 'segments'
   | 'audit'
   | 'go-on'
   | 'due'
@@ -49,7 +51,7 @@ export type Event =
   | { readonly type: 'superblock-written'; readonly sequence: number }
   /** `prepare` is null if the slot holds no intact prepare with that id. */
   | { readonly type: 'prepare-read'; readonly op: Op; readonly id: Checksum; readonly prepare: Prepare | null }
-  /** `ref` is null if the disk was full. No partial file remains. */
+  /** `ref` is null if the disk was full or a segment was lost. No partial file remains. */
   | { readonly type: 'checkpoint-written'; readonly op: Op; readonly ref: CheckpointRef | null }
   /** `bytes` is null if the part is missing or damaged. `to` echoes the effect. */
   | {
@@ -76,6 +78,14 @@ export type Event =
   | { readonly type: 'damage-found'; readonly op: Op; readonly id: Checksum }
   /** The scrubber found a damaged part in this checkpoint. */
   | { readonly type: 'checkpoint-damaged'; readonly ref: CheckpointRef }
+  /** `missing` repeats the names of the previous answer that are still missing. It is empty if the root is complete. */
+  | { readonly type: 'missing-segments-listed'; readonly walk: number; readonly missing: readonly Checksum[] }
+  /** `stored` is false if the disk is full. */
+  | { readonly type: 'segments-stored'; readonly names: readonly Checksum[]; readonly stored: boolean }
+  /** A reader of the current state, or of an older one, has found this segment missing or damaged. */
+  | { readonly type: 'segment-lost'; readonly name: Checksum }
+  /** The scrubber found that this checkpoint lacks a segment. */
+  | { readonly type: 'segments-damaged'; readonly ref: CheckpointRef; readonly root: Checksum }
   /** Log writes have started or stopped waiting for disk space. */
   | { readonly type: 'disk-full'; readonly full: boolean }
   /** The operator guarantees that the replica's machine is permanently gone. Answered by `member-replaced`. */

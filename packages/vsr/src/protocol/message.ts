@@ -215,6 +215,22 @@ export interface CheckpointPartMessage {
   readonly bytes: Uint8Array | null;
 }
 
+/** Asks for at most `segmentsPerMessageMax` segments, of any checkpoint. Since protocol version 4. */
+export interface RequestSegmentsMessage {
+  readonly type: 'request-segments';
+  readonly from: ReplicaId;
+  readonly names: readonly Checksum[];
+}
+
+/** Answers the first names of a request, in order: at least one, and as many as fit. */
+export interface SegmentsMessage {
+  readonly type: 'segments';
+  readonly from: ReplicaId;
+  readonly segments: readonly Uint8Array[];
+  /** The names that the sender has no intact segment for. */
+  readonly lacking: readonly Checksum[];
+}
+
 /** Notifies the receiver that its epoch has ended. Carries the current group and the committed op that created it. */
 export interface NewEpochMessage {
   readonly type: 'new-epoch';
@@ -241,6 +257,8 @@ export type Message =
   | CheckpointOfferMessage
   | RequestCheckpointPartMessage
   | CheckpointPartMessage
+  | RequestSegmentsMessage
+  | SegmentsMessage
   | NewEpochMessage;
 
 export type MessageType = Message['type'];

@@ -44,3 +44,16 @@ export interface SegmentedStates<State> {
   trim(): void;
   status(): CacheStatus;
 }
+
+/** What a host that stores segments gives its replica. */
+export interface ReplicaSegments<State> {
+  /** Calls `StateMachine.segmented` with the host's source. */
+  create(): SegmentedStates<State>;
+  /** The total time that reads of segments have taken, in microseconds. It only paces work. */
+  readUs(): number;
+  /** Whether reads have lately waited for the device, so that reading ahead is worth its cost. */
+  isSlow(): boolean;
+}
+
+/** Names in one `request-segments`. Segments of the usual size then fill one answer. */
+export const segmentsPerMessageMax = 24;

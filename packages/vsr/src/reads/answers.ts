@@ -6,9 +6,10 @@ import { armTimer } from '../core/timers.ts';
 import { branchState } from '../execution/branch.ts';
 import type { ClientQuery, RefusalReason } from '../protocol/client-messages.ts';
 import type { Replica } from '../replica.ts';
+import { awaitSegment } from '../segments/fetch.ts';
 import { describeSessions } from '../sessions/table.ts';
 import { entriesPerMs, type Present, type RunningQuery, type WaitingQuery } from '../protocol/state-machine.ts';
-import { type RunningAnswer, RunningAnswers } from './running/state.ts';
+import type { RunningAnswer } from './running/state.ts';
 import type { Captured, DueAnswer } from './state.ts';
 
 // A query's cost grows with the entries it examines. A long step would delay heartbeats and cause a failover, so
@@ -26,9 +27,17 @@ export const queryRunMsMax = 60_000;
 export function answer<S>(r: Replica<S>, query: ClientQuery, at: Captured<S>, newestUs?: number | null): void {
   const { answering } = r.reading;
   if (answering.running.of(query.client)?.has(query.query) === true) return;
+  if (answering.paused.some((due) => due.query.client === query.client && due.query.query === query.query)) return;
   const due = { query, at, newestUs, takenUs: r.now };
   const own = answering.waiting.get(query.client);
   if (own === undefined && answering.examined < examinedAtOnceMax) return startAnswer(r, due);
+  defer(r, due);
+}
+
+function defer<S>(r: Replica<S>, due: DueAnswer<S>): void {
+  const { answering } = r.reading;
+  const { query } = due;
+  const own = answering.waiting.get(query.client);
   if (own?.has(query.query) === true) return;
   if (answering.count >= queryQueueMax) return refuseQuery(r, query, 'overloaded');
   answering.count += 1;
@@ -36,6 +45,19 @@ export function answer<S>(r: Replica<S>, query: ClientQuery, at: Captured<S>, ne
   else own.set(query.query, due);
   branchState(r);
   armTimer(r, 'answer', 0);
+}
+
+/** Sets aside a query that threw `SegmentUnavailable`. It keeps its captured state, and with it its place among the requests. */
+function pause<S>(r: Replica<S>, due: DueAnswer<S>, error: unknown): void {
+  awaitSegment(r, error, false);
+  const { paused } = r.reading.answering;
+  if (paused.length >= queryQueueMax) return refuseQuery(r, due.query, 'overloaded');
+  paused.push(due);
+  branchState(r);
+}
+
+export function resumeAnswers<S>(r: Replica<S>): void {
+  for (const due of r.reading.answering.paused.splice(0)) defer(r, due);
 }
 
 function asWaiting<S>(r: Replica<S>, due: DueAnswer<S>): WaitingQuery<S> {
@@ -49,8 +71,11 @@ const groupOf = ({ caller }: ClientQuery): number => (typeof caller?.tenantId ==
 export const rankOf = <S>(r: Replica<S>, query: ClientQuery): number =>
   r.shares.rank(groupOf(query), senderKey(query), r.now / 1000);
 
-/** Charges the caller for the entries since the step's count was `before`. */
-function charge<S>(r: Replica<S>, query: ClientQuery, before: number): void {
+const readUs = <S>(r: Replica<S>): number => r.segments.port?.readUs() ?? 0;
+
+/** Charges the caller for the entries since the step's count was `before`. The time of its reads counts as entries. */
+function charge<S>(r: Replica<S>, query: ClientQuery, before: number, readUsBefore: number): void {
+  r.reading.answering.examined += Math.floor(((readUs(r) - readUsBefore) * entriesPerMs) / 1000);
   const tookMs = (r.reading.answering.examined - before) / entriesPerMs;
   r.shares.charge(groupOf(query), senderKey(query), tookMs, r.now / 1000);
 }
@@ -62,8 +87,13 @@ export function startAnswer<S>(
   next: ReadonlyMap<ClientId, Map<number, DueAnswer<S>>> = r.reading.answering.waiting,
 ): void {
   const before = r.reading.answering.examined;
-  firstSlice(r, due, next);
-  charge(r, due.query, before);
+  const readUsBefore = readUs(r);
+  try {
+    firstSlice(r, due, next);
+  } catch (error) {
+    pause(r, due, error);
+  }
+  charge(r, due.query, before, readUsBefore);
 }
 
 function firstSlice<S>(r: Replica<S>, due: DueAnswer<S>, next: ReadonlyMap<ClientId, Map<number, DueAnswer<S>>>): void {
@@ -117,17 +147,31 @@ export function advanceRunning<S>(r: Replica<S>): boolean {
     const { due, run } = next;
     const { runsHandler = false } = run;
     const before = answering.examined++;
-    const body = r.now - due.takenUs < queryRunMsMax * 1000 ? run.advance() : run.timedOut(queryRunMsMax);
-    charge(r, due.query, before);
+    const readUsBefore = readUs(r);
+    const body = nextSlice(r, next);
+    charge(r, due.query, before, readUsBefore);
     // Handlers that had to wait get the time of first slices. Otherwise they would fall ever further behind a stream of mutations.
     if (runsHandler && body !== null) end = Math.min(start + examinedAtOnceMax, end + answering.examined - before);
-    if (body === null) answering.running.noteSlice(next);
-    else {
-      answering.running.remove(next);
-      sendAnswer(r, due, body);
-    }
+    if (body === null) continue;
+    answering.running.remove(next);
+    sendAnswer(r, due, body);
   }
   return true;
+}
+
+/** Returns the answer, or null if the query is unfinished. */
+function nextSlice<S>(r: Replica<S>, answer: RunningAnswer<S>): Uint8Array | null {
+  const { running } = r.reading.answering;
+  const { due, run } = answer;
+  try {
+    const body = r.now - due.takenUs < queryRunMsMax * 1000 ? run.advance() : run.timedOut(queryRunMsMax);
+    if (body === null) running.noteSlice(answer);
+    return body;
+  } catch (error) {
+    if (running.of(due.query.client)?.has(due.query.query) === true) running.remove(answer);
+    pause(r, due, error);
+    return null;
+  }
 }
 
 function sendAnswer<S>(r: Replica<S>, { query, at, newestUs }: DueAnswer<S>, body: Uint8Array): void {
@@ -150,6 +194,7 @@ export function cancelQueries<S>(r: Replica<S>, client: ClientId, numbers: reado
   for (const running of answering.running.of(client)?.values() ?? []) {
     if (isCancelled(running.due.query)) answering.running.remove(running);
   }
+  answering.paused = answering.paused.filter(({ query }) => !isCancelled(query));
   const own = answering.waiting.get(client);
   for (const { query } of own?.values() ?? []) if (isCancelled(query) && own?.delete(query.query)) answering.count -= 1;
   if (own?.size === 0) answering.waiting.delete(client);
@@ -170,12 +215,21 @@ function beforeNextUs<S>(r: Replica<S>, { op }: Captured<S>): number {
   return next == null ? Number.POSITIVE_INFINITY : next.timestamp - 1;
 }
 
-/** Refuses all deferred answers, because their captured states are no longer trusted. */
-export function refuseAnswers<S>(r: Replica<S>, reason: RefusalReason): void {
+/** Refuses the deferred answers whose captured states can no longer be used: by default, all. */
+export function refuseAnswers<S>(
+  r: Replica<S>,
+  reason: RefusalReason,
+  isUnusable: (at: Captured<S>) => boolean = () => true,
+): void {
   const { answering } = r.reading;
-  for (const own of answering.waiting.values()) for (const { query } of own.values()) refuseQuery(r, query, reason);
-  for (const { due } of answering.running.all()) refuseQuery(r, due.query, reason);
-  answering.running = new RunningAnswers();
-  answering.waiting.clear();
-  answering.count = 0;
+  const refuses = ({ query, at }: DueAnswer<S>): boolean => {
+    if (isUnusable(at)) refuseQuery(r, query, reason);
+    return isUnusable(at);
+  };
+  for (const [client, own] of answering.waiting) {
+    for (const [number, due] of own) if (refuses(due) && own.delete(number)) answering.count -= 1;
+    if (own.size === 0) answering.waiting.delete(client);
+  }
+  for (const each of answering.running.all()) if (refuses(each.due)) answering.running.remove(each);
+  answering.paused = answering.paused.filter((due) => !refuses(due));
 }

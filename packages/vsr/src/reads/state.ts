@@ -8,6 +8,8 @@ export interface Captured<S> {
   readonly state: S;
   readonly op: number;
   readonly timestamp: number;
+  /** See `SegmentState.generation`. */
+  readonly generation: number;
 }
 
 /** A query whose state is fixed but whose answer has not been computed. */
@@ -28,6 +30,8 @@ export interface Answering<S> {
   readonly waiting: Map<ClientId, Map<number, DueAnswer<S>>>;
   /** Answers that have been started and need more slices. */
   running: RunningAnswers<S>;
+  /** Answers that have met an unavailable segment, and will be started again. */
+  paused: DueAnswer<S>[];
 }
 
 /** A linearizable query that waits for its state or its confirmation round. */
@@ -74,6 +78,7 @@ export const createAnswering = <S>(): Answering<S> => ({
   count: 0,
   waiting: new Map(),
   running: new RunningAnswers(),
+  paused: [],
 });
 
 export const createReadState = <S>(): ReadState<S> => ({
@@ -92,12 +97,12 @@ export const createReadState = <S>(): ReadState<S> => ({
 });
 
 /** A computation under way cannot be copied, so in the copy its query waits to be started again. */
-function cloneAnswering<S>({ examined, count, waiting, running }: Answering<S>): Answering<S> {
+function cloneAnswering<S>({ examined, count, waiting, running, paused }: Answering<S>): Answering<S> {
   const copy = new Map([...waiting].map(([client, own]) => [client, new Map(own)]));
   for (const { due } of running.all()) {
     copy.set(due.query.client, (copy.get(due.query.client) ?? new Map()).set(due.query.query, due));
   }
-  return { examined, count: count + running.size, waiting: copy, running: new RunningAnswers() };
+  return { examined, count: count + running.size, waiting: copy, running: new RunningAnswers(), paused: [...paused] };
 }
 
 export const cloneReadState = <S>(reading: ReadState<S>): ReadState<S> => ({

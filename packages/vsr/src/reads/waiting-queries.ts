@@ -14,6 +14,7 @@ export const captureState = <S>(r: Replica<S>): Captured<S> => ({
   state: r.state,
   op: r.applied,
   timestamp: r.execution.appliedTimestamp,
+  generation: r.segments.generation,
 });
 
 /** Captures and branches the state, because more ops may be applied before the answer. */

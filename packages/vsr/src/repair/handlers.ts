@@ -15,6 +15,7 @@ import { hasReplica } from '../protocol/replica-set.ts';
 import type { Replica } from '../replica.ts';
 import { advanceApply } from '../replication/commit.ts';
 import { noteRepairReply } from '../retransmission/policy.ts';
+import { readAheadFor } from '../segments/read-ahead.ts';
 import { considerOwnLog } from '../state-sync/local-fallback.ts';
 import { finishFetching } from '../view-change/new-primary.ts';
 import { markUnreadable, mayRepair, repairWindow, startRepair } from './fetch.ts';
@@ -63,6 +64,7 @@ function keepRead<S>(r: Replica<S>, prepare: Prepare): void {
   if (!isAhead) {
     r.wal.bodies.set(header.op, prepare);
     noteSystemOp(r, prepare);
+    readAheadFor(r, prepare);
   }
   extendLinks(r);
 }

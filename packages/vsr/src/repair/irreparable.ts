@@ -8,10 +8,12 @@ import type { Replica } from '../replica.ts';
 export function irreparable<S>(r: Replica<S>, what: string): Error {
   const { refs, damaged } = r.checkpointing;
   const ops = refs.filter(({ checksum }) => damaged.has(checksum)).map(({ header }) => header.op);
+  const { unobtainable } = r.segments;
+  const segment = unobtainable === null ? '' : `; segment ${unobtainable} is lost`;
   const lost =
     ops.length === 0
       ? what
-      : `the state cannot be read (damaged: the checkpoint at op ${ops.join(' and at op ')}) or rebuilt from the log: ${what}`;
+      : `the state cannot be read (damaged: the checkpoint at op ${ops.join(' and at op ')}${segment}) or rebuilt from the log: ${what}`;
   // Standbys cannot supply uncommitted ops or take over, but they usually have every committed op.
   const standbys = otherReplicas(r);
   const backup =

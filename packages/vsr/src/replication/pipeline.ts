@@ -18,6 +18,8 @@ import { considerDue } from '../requests/due-commands.ts';
 import { schedulerRests } from '../requests/expansion.ts';
 import { withSystemOp } from '../requests/op-load.ts';
 import { sentNow } from '../retransmission/policy.ts';
+import { isBacklogged } from '../segments/adoption.ts';
+import { awaitSegment } from '../segments/fetch.ts';
 import { prepareMessage } from './resend.ts';
 
 /**
@@ -26,13 +28,13 @@ import { prepareMessage } from './resend.ts';
 export function startPrepares<S>(r: Replica<S>): void {
   considerDue(r);
   if (r.shares.hasSlowCallers && !isBulkInFlight(r)) r.shares.endBulk(r.now / 1000);
-  while (mayPrepare(r) && hasWork(r)) {
+  while (mayPrepare(r) && hasWork(r) && !waitsForSegments(r)) {
     const timestamp = nextTimestamp(r);
     if (timestamp === null) {
       wantRound(r);
       return refuseQueued(r, 'clock-unsynchronized');
     }
-    const batch = takeOp(r, timestamp);
+    const batch = takeOpIfReadable(r, timestamp);
     if (batch.length === 0) break;
     const body = encodeBatch(batch);
     const fields = { cluster: r.cluster, op: r.head + 1, view: r.view, parent: headId(r), timestamp, body };
@@ -40,6 +42,21 @@ export function startPrepares<S>(r: Replica<S>): void {
   }
   if (checkpointsLag(r) && hasWork(r) && isNormalPrimary(r)) wantRound(r);
 }
+
+/** An expansion that cannot read a segment leaves its requests queued. */
+function takeOpIfReadable<S>(r: Replica<S>, timestamp: number): readonly ClientRequest[] {
+  const { queue } = r.members;
+  try {
+    return takeOp(r, timestamp);
+  } catch (error) {
+    r.segments.isExpansionPaused = awaitSegment(r, error, true) === 'lost';
+    r.members.queue = queue;
+    return [];
+  }
+}
+
+const waitsForSegments = <S>(r: Replica<S>): boolean =>
+  r.execution.partial !== null || r.segments.isExpansionPaused || isBacklogged(r);
 
 /** The requests of the next op; none if they must wait. System ops go first. */
 function takeOp<S>(r: Replica<S>, timestamp: number): readonly ClientRequest[] {

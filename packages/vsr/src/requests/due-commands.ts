@@ -4,6 +4,7 @@ import { cancelTimer, setTimer } from '../core/timers.ts';
 import type { SystemOp } from '../protocol/system-op.ts';
 import { wantRound } from '../reads/state.ts';
 import type { Replica } from '../replica.ts';
+import { awaitSegment } from '../segments/fetch.ts';
 import { canExpand } from './expansion.ts';
 import { whyNotServing } from './serving.ts';
 
@@ -46,6 +47,16 @@ const isIdle = <S>(r: Replica<S>): boolean =>
 function dueNow<S>(r: Replica<S>): SystemOp | null {
   if (!r.intake.due.changed) return null;
   r.intake.due.changed = false;
+  try {
+    return readDue(r);
+  } catch (error) {
+    awaitSegment(r, error, true);
+    setTimer(r, 'due', r.timing.repairMs);
+    return null;
+  }
+}
+
+function readDue<S>(r: Replica<S>): SystemOp | null {
   const next = r.machine.due?.(r.state) ?? null;
   if (next === null) {
     cancelTimer(r, 'due');

@@ -5,14 +5,16 @@ import { awaitRest } from '../core/shares.ts';
 import { armTimer, disarm } from '../core/timers.ts';
 import type { ClientRequest } from '../protocol/client-messages.ts';
 import { systemClient } from '../protocol/system-op.ts';
+import { resumeAnswers } from '../reads/answers.ts';
 import { wantRound } from '../reads/state.ts';
 import type { Replica } from '../replica.ts';
 import { startPrepares } from '../replication/pipeline.ts';
+import { awaitSegment } from '../segments/fetch.ts';
 import { replyOutcome, replySession } from '../sessions/replies.ts';
 import { sessionFacts, sessionRow } from '../sessions/rules.ts';
 import { admit, isQueueFull, refuseWaiting, stopWaiting, weighed } from './admission.ts';
 import { whyNotServing } from './serving.ts';
-import { admissionKey } from './state.ts';
+import { admissionKey, type WeighedRequest } from './state.ts';
 
 /** Why the request is invalid in any state, or null if it is well formed. */
 function malformed(request: ClientRequest): string | null {
@@ -31,6 +33,15 @@ export function onClientRequests<S>(r: Replica<S>, requests: readonly ClientRequ
   startPrepares(r);
 }
 
+function weighIfReadable<S>(r: Replica<S>, request: ClientRequest): WeighedRequest | null {
+  try {
+    return weighed(r, request);
+  } catch (error) {
+    awaitSegment(r, error, true);
+    return null;
+  }
+}
+
 function onClientRequest<S>(r: Replica<S>, request: ClientRequest): void {
   const wrong = malformed(request);
   if (wrong !== null) return refuseRequest(r, request, 'invalid', wrong);
@@ -38,7 +49,8 @@ function onClientRequest<S>(r: Replica<S>, request: ClientRequest): void {
   if (reason !== null) return refuseRequest(r, request, reason);
   const admission = r.intake.admissions.get(admissionKey(request));
   const inFlight = (admission?.inFlight.has(request.number) || admission?.waiting.has(request.number)) ?? false;
-  const candidate = inFlight ? request : weighed(r, request);
+  const candidate = inFlight ? request : weighIfReadable(r, request);
+  if (candidate === null) return refuseRequest(r, request, 'recovering');
   if (isQueueFull(r.intake, candidate, admission)) refuseWaiting(r, 'overloaded');
   const queueFull = isQueueFull(r.intake, candidate, admission);
   const { primary } = sessionRow(sessionFacts(r, request, { inFlight, queueFull }));
@@ -90,6 +102,7 @@ function onClientRequest<S>(r: Replica<S>, request: ClientRequest): void {
 /** Continues the requests and queries that wait for their caller's rest. */
 export function onRestTimer<S>(r: Replica<S>): void {
   disarm(r, 'rest');
+  resumeAnswers(r);
   const hasQueries = r.reading.answering.running.size > 0;
   if (hasQueries) armTimer(r, 'answer', 0);
   // One slow handler makes the next wait, so requests must not always come first.

@@ -11,5 +11,5 @@ export function whyNotServing<S>(r: Replica<S>): RefusalReason | null {
   if (!isNormalPrimary(r)) return 'not-primary';
   if (mayHaveDiverged(r)) return 'quarantined';
   if (r.detector.silent) return 'unavailable';
-  return r.intake.serving ? null : 'recovering';
+  return r.intake.serving && r.execution.partial === null ? null : 'recovering';
 }

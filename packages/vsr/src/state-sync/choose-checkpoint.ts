@@ -8,6 +8,10 @@ import type { Syncing } from './state.ts';
 const isOfUse = <S>(r: Replica<S>, { header }: CheckpointRef): boolean =>
   header.op >= r.checkpoint && !(r.execution.stateLoaded && header.op <= r.applied);
 
+/** A checkpoint that could not be completed waits some rounds, so that other offers and the local log are tried. */
+const isPostponed = <S>(r: Replica<S>, { checksum }: CheckpointRef): boolean =>
+  r.segments.fetch.incomplete.includes(checksum) && (r.stateSync.syncing?.rounds ?? 0) < roundsMax;
+
 /** The newest usable checkpoint that a replication quorum offers, or that a peer knows to be stable. */
 export function chooseTarget<S>(r: Replica<S>, offers: Syncing<S>['offers']): CheckpointRef | null {
   let best: CheckpointRef | null = null;
@@ -16,6 +20,7 @@ export function chooseTarget<S>(r: Replica<S>, offers: Syncing<S>['offers']): Ch
     for (const { ref, stable } of list) {
       if (best !== null && ref.header.op <= best.header.op) continue;
       if (!isOfUse(r, ref)) continue;
+      if (isPostponed(r, ref)) continue;
       const alike = [...offers].filter(
         ([from, other]) => isVoter(r, from) && other.some((o) => o.ref.checksum === ref.checksum),
       ).length;

@@ -31,7 +31,7 @@ export function watchForTrimmedLog<S>(r: Replica<S>): void {
 }
 
 /** Whether a peer reports a checkpoint at or after `op`. */
-const isPassedBy = <S>(r: Replica<S>, op: number): boolean =>
+export const isPassedBy = <S>(r: Replica<S>, op: number): boolean =>
   r.divergence.testimonies.some(({ marks }, replica) => replica !== r.self && marks.some((mark) => mark.op >= op));
 
 export function beginSync<S>(r: Replica<S>, isLogDamaged = r.stateSync.syncing?.isLogDamaged ?? false): void {

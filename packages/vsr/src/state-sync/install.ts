@@ -51,6 +51,8 @@ function dropBelow<S>(r: Replica<S>, { header }: CheckpointRef): void {
 }
 
 export function endSync<S>(r: Replica<S>): void {
+  // A fetch of segments could go on for hours.
+  if (r.stateSync.loading?.why === 'sync' && r.segments.port !== null) r.stateSync.loading = null;
   r.stateSync.syncing = null;
   disarm(r, 'sync');
   for (let op = r.commit + 1; op <= r.head; op++) acknowledge(r, op);

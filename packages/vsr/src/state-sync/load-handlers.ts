@@ -1,4 +1,4 @@
-import { checkpointParts, type CheckpointRef, type ReplicaId } from '@kimberlite/base';
+import { checkpointParts, type CheckpointRef, type Checksum, type ReplicaId } from '@kimberlite/base';
 import { noteCheckpointDamage } from '../checkpoint/state.ts';
 import { hasPeers } from '../core/role.ts';
 import { send } from '../core/send.ts';
@@ -7,6 +7,8 @@ import { replayFromFirstOp } from '../divergence/rebuild.ts';
 import { adoptCheckpoint, stepBackTo } from '../execution/replace-state.ts';
 import type { Replica } from '../replica.ts';
 import { advanceApply } from '../replication/commit.ts';
+import { awaitConfirmation } from '../segments/confirm-base.ts';
+import { beginWalk, requestSegments } from '../segments/fetch.ts';
 import { onContentDamaged, onContentLoaded } from './fetch-handlers.ts';
 import { beginSync } from './fetch.ts';
 import { beginLoading, readAhead } from './load.ts';
@@ -23,6 +25,8 @@ const sliceBytes = 32_768;
 const entriesAtOnceMax = 2_048;
 /** Entries settled per slice. Settling only puts them in place, so it is cheaper than decoding. */
 const settledAtOnceMax = 4 * entriesAtOnceMax;
+/** Incomplete checkpoints that are remembered: two peers' offers. */
+const incompleteMax = 4;
 
 export function onCheckpointPartRead<S>(
   r: Replica<S>,
@@ -39,7 +43,7 @@ export function onCheckpointPartRead<S>(
     return send(r, to, { type: 'checkpoint-part', from: r.self, checksum: ref.checksum, part, bytes });
   }
   const { loading } = r.stateSync;
-  if (loading === null || loading.ref.checksum !== ref.checksum) return;
+  if (loading === null || loading.ref.checksum !== ref.checksum || loading.segments === 'fetching') return;
   if (bytes === null) return fail(r, loading);
   loading.early.set(part, bytes);
   // If the timer is armed, its handler decodes the part.
@@ -49,7 +53,8 @@ export function onCheckpointPartRead<S>(
 /** Runs the next slice of checkpoint decoding or log application. */
 export function onContinueTimer<S>(r: Replica<S>): void {
   disarm(r, 'go-on');
-  if (r.stateSync.loading !== null) decodeReady(r, r.stateSync.loading);
+  const { loading } = r.stateSync;
+  if (loading !== null && loading.segments !== 'fetching') decodeReady(r, loading);
   else advanceApply(r);
 }
 
@@ -82,22 +87,54 @@ function decodeReady<S>(r: Replica<S>, loading: Loading<S>): void {
     if (loading.early.has(loading.next)) armTimer(r, 'go-on', 0);
     return;
   }
+  const root = r.segments.port === null ? null : loading.decoder.root;
+  if (root !== null && loading.segments === 'unknown') return fetchSegments(r, loading, root);
   if (!loading.decoder.settle(settledAtOnceMax)) return armTimer(r, 'go-on', 0);
   const content = loading.decoder.finish();
+  const { lost } = loading.decoder;
+  // The walk cannot see damage that no read has met yet, so each segment gets one attempt.
+  if (root !== null && lost !== null && lost !== loading.lost) return fetchSegments(r, loading, root);
   if (!content.ok) return fail(r, loading);
   r.stateSync.loading = null;
   if (loading.why === 'sync') return onContentLoaded(r, loading.ref, content.value);
   adoptCheckpoint(r, loading.ref, content.value);
+  awaitConfirmation(r);
   advanceApply(r);
 }
 
-/** Falls back from an unreadable checkpoint to the older one, or else to a peer's. */
+function fetchSegments<S>(r: Replica<S>, loading: Loading<S>, root: Checksum): void {
+  loading.segments = 'fetching';
+  loading.lost = loading.decoder.lost;
+  beginWalk(r, { ref: loading.ref, root }, true);
+  requestSegments(r);
+}
+
+/** Continues after the fetch of a checkpoint's segments. `missing` is one that no peer has supplied. */
+export function onLoadingWalked<S>(r: Replica<S>, root: Checksum, missing: Checksum | null): void {
+  const { loading } = r.stateSync;
+  if (loading?.segments !== 'fetching' || loading.decoder.root !== root) return;
+  if (missing === null) {
+    loading.segments = 'assumed';
+    loading.decoder.reopen();
+    return decodeReady(r, loading);
+  }
+  const { fetch } = r.segments;
+  fetch.incomplete = [...fetch.incomplete, loading.ref.checksum].slice(-incompleteMax);
+  r.segments.unobtainable ??= missing;
+  fail(r, loading);
+}
+
 function fail<S>(r: Replica<S>, loading: Loading<S>): void {
   r.stateSync.loading = null;
   noteCheckpointDamage(r, loading.ref);
   if (loading.why === 'sync') return onContentDamaged(r);
+  loadBefore(r, loading.ref.header.op);
+}
+
+/** Falls back to the newest undamaged checkpoint before `op`, or else to a peer's. */
+export function loadBefore<S>(r: Replica<S>, op: number): void {
   const older = r.checkpointing.refs.find(({ header, checksum }) => {
-    return header.op < loading.ref.header.op && !r.checkpointing.damaged.has(checksum);
+    return header.op < op && !r.checkpointing.damaged.has(checksum);
   });
   if (older !== undefined) {
     r.mark('older-checkpoint-loaded');

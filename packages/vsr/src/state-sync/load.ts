@@ -14,7 +14,9 @@ export function beginLoading<S>(r: Replica<S>, ref: CheckpointRef, why: 'boot' |
     asked: 0,
     early: new Map(),
     decoded: 0,
-    decoder: new ContentDecoder(r.machine),
+    lost: null,
+    decoder: new ContentDecoder(r.machine, r.segments.port?.create()),
+    segments: why === 'boot' && r.segments.unobtainable === null ? 'assumed' : 'unknown',
   };
   readAhead(r, r.stateSync.loading);
 }

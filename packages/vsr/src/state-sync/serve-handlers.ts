@@ -2,7 +2,11 @@ import { checkpointParts, type CheckpointRef, type Checksum } from '@kimberlite/
 import { isRecentlyServed, serveRef } from '../checkpoint/retention.ts';
 import { send } from '../core/send.ts';
 import { mayHaveDiverged } from '../divergence/state.ts';
-import type { RequestCheckpointMessage, RequestCheckpointPartMessage } from '../protocol/message.ts';
+import type {
+  RequestCheckpointMessage,
+  RequestCheckpointPartMessage,
+  RequestSegmentsMessage,
+} from '../protocol/message.ts';
 import type { Replica } from '../replica.ts';
 
 export function onRequestCheckpoint<S>(r: Replica<S>, m: RequestCheckpointMessage): void {
@@ -26,4 +30,10 @@ export function onRequestCheckpointPart<S>(r: Replica<S>, m: RequestCheckpointPa
     return send(r, m.from, { type: 'checkpoint-part', from: r.self, checksum: m.checksum, part: m.part, bytes: null });
   }
   r.out.push({ type: 'read-checkpoint-part', ref, part: m.part, to: m.from });
+}
+
+/** A diverged replica answers too, because a name cannot select a wrong segment. */
+export function onRequestSegments<S>(r: Replica<S>, { from, names }: RequestSegmentsMessage): void {
+  if (r.segments.port === null) send(r, from, { type: 'segments', from: r.self, segments: [], lacking: names });
+  else r.out.push({ type: 'send-segments', to: from, names });
 }

@@ -1,7 +1,6 @@
-import type { CheckpointRef } from '@kimberlite/base';
-import type { CheckpointContent } from '../checkpoint/content.ts';
+import type { CheckpointRef, Checksum } from '@kimberlite/base';
+import type { CheckpointContent, ContentDecoder } from '../checkpoint/content.ts';
 import type { CheckpointOfferMessage } from '../protocol/message.ts';
-import type { StateDecoder } from '../protocol/state-machine.ts';
 import type { TimesUs } from '../retransmission/state.ts';
 
 /** A checkpoint that is being read and decoded, part by part, between other events. */
@@ -16,7 +15,11 @@ export interface Loading<S> {
   readonly early: Map<number, Uint8Array>;
   /** Bytes of the next part that are decoded. */
   decoded: number;
-  readonly decoder: Required<StateDecoder<CheckpointContent<S>>>;
+  readonly decoder: ContentDecoder<S>;
+  /** Whether the disk has all of its segments. A boot assumes so, which keeps its time independent of the state's size. */
+  segments: 'assumed' | 'unknown' | 'fetching';
+  /** The segment that the last attempt to open the state could not read. */
+  lost: Checksum | null;
 }
 
 /** A part request in flight. */
@@ -28,7 +31,7 @@ interface Flight {
 export interface Syncing<S> {
   /**
    * `asking`: collecting offers. `manifest`: waiting for the target's list of parts. `opening`: the disk is listing
-   * missing parts. `fetching`: transferring them. `loading`: decoding. `ready`: waiting for the head to reach the
+   * missing parts. `fetching`: transferring them. `loading`: decoding, and fetching segments. `ready`: waiting for the head to reach the
    * checkpoint. `installing`: waiting for the superblock write.
    */
   readonly phase: 'asking' | 'manifest' | 'opening' | 'fetching' | 'loading' | 'ready' | 'installing';

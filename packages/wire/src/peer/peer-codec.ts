@@ -21,6 +21,7 @@ import {
   type ReplicaId,
   replicasMax,
   type Result,
+  segmentBytesMax,
   type Timestamp,
   unreachable,
   type View,
@@ -34,6 +35,7 @@ import {
   type MessageType,
   readMembership,
   reportsMax,
+  segmentsPerMessageMax,
   type StateReport,
   type SuffixMark,
   type Vitals,
@@ -65,6 +67,8 @@ const codes: { readonly [Type in MessageType]: number } = {
   'request-checkpoint-part': 17,
   'checkpoint-part': 18,
   'new-epoch': 19,
+  'request-segments': 20,
+  segments: 21,
 };
 const typeOfCode = new Map(Object.entries(codes).map(([type, code]) => [code, type as MessageType]));
 
@@ -113,6 +117,13 @@ function encodeOffer({ ref, stable }: CheckpointOffer): Uint8Array {
     .u64(ref.contentBytes)
     .hex128(ref.checksum)
     .raw(encodePrepareHeader(ref.header));
+  return writer.bytes;
+}
+
+function encodeNames(names: readonly Checksum[]): Uint8Array {
+  assert(names.length <= segmentsPerMessageMax, 'the segment names of one message are within their bound');
+  const writer = new FixedWriter(1 + 16 * names.length).u8(names.length);
+  for (const name of names) writer.hex128(name);
   return writer.bytes;
 }
 
@@ -208,6 +219,14 @@ function encodeParts(message: Message, writer: FixedWriter, version: number): re
         .u32(message.part)
         .u8(message.bytes === null ? 0 : 1);
       return message.bytes === null ? [] : [message.bytes];
+    case 'request-segments':
+      return [encodeNames(message.names)];
+    case 'segments':
+      writer.u8(message.segments.length);
+      return [
+        ...message.segments.flatMap((bytes) => [new FixedWriter(4).u32(bytes.length).bytes, bytes]),
+        encodeNames(message.lacking),
+      ];
     case 'new-epoch':
       return [encodeMembership(message.membership)];
     default:
@@ -313,6 +332,20 @@ class MessageReader {
     const flag = this.fields.u8();
     if (flag > 1) this.fail('a flag is neither 0 nor 1');
     return flag === 1 ? new Uint8Array(this.fields.raw(this.fields.remaining)) : null;
+  }
+  /** A list with one item for each segment. */
+  perSegment<T>(read: () => T): T[] {
+    const length = this.fields.u8();
+    if (length <= segmentsPerMessageMax) return Array.from({ length }, read);
+    this.fail(`${length} segments exceed the limit of ${segmentsPerMessageMax}`);
+    return [];
+  }
+  /** Copied out of the frame. */
+  segment(): Uint8Array {
+    const length = this.fields.u32();
+    if (length <= Math.min(segmentBytesMax, this.fields.remaining)) return new Uint8Array(this.fields.raw(length));
+    this.fail(`a segment of ${length} bytes exceeds the message or the size limit`);
+    return new Uint8Array(0);
   }
   /** The rest of the message as a prepare, copied out of the frame. */
   prepare(): Prepare | null {
@@ -451,6 +484,12 @@ function decodeFields(type: MessageType, from: ReplicaId, reader: MessageReader)
     case 'checkpoint-part': {
       const [checksum, part] = [reader.id(), reader.part()];
       return { type, from, checksum, part, bytes: reader.partBytes() };
+    }
+    case 'request-segments':
+      return { type, from, names: reader.perSegment(() => reader.id()) };
+    case 'segments': {
+      const segments = reader.perSegment(() => reader.segment());
+      return { type, from, segments, lacking: reader.perSegment(() => reader.id()) };
     }
     case 'new-epoch': {
       const membership = reader.membership();

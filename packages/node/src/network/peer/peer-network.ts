@@ -3,6 +3,7 @@ import type { Duplex } from 'node:stream';
 import { ownVersions, type RandomState, type ReplicaId, replicaId, replicasMax } from '@kimberlite/base';
 import type { Logger, Network } from '@kimberlite/host';
 import { type Codec, isProfileFrame, type PeerHello, type ZoneProfile } from '@kimberlite/wire';
+import { flushCorked } from '../cork-socket.ts';
 import type { WipedPeerCheck } from './wiped-peer-check.ts';
 import { type Address, formatAddress } from '../address.ts';
 import { reconnectDelayMs } from './reconnect-backoff.ts';
@@ -189,6 +190,8 @@ export class PeerNetwork implements Network {
 
   readonly heard = (from: ReplicaId, incarnation: number, view: number): void =>
     this.options.wipedPeerCheck.record(from, { incarnation, view });
+
+  readonly flush = flushCorked;
 
   readonly versionTo = (to: ReplicaId): number => this.peers[to]?.version ?? ownVersions.newest;
 

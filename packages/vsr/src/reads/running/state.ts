@@ -74,12 +74,12 @@ export class RunningAnswers<S> {
 
   add(answer: RunningAnswer<S>): void {
     const { client, query } = answer.due.query;
-    this.count(answer, 1);
-    this.byClient.set(client, (this.byClient.get(client) ?? new Map()).set(query, answer));
     const queue: Queue<S> = this.queues.get(queueOf(answer)) ?? new Map();
     const own = queue.get(answer.caller) ?? [];
-    // A query that has to wait starts afresh, so that it holds no memory meanwhile.
+    // A query that has to wait starts afresh, so that it holds no memory meanwhile. That can throw, so it comes first.
     if (own.length >= activePerCallerMax) restart(answer);
+    this.count(answer, 1);
+    this.byClient.set(client, (this.byClient.get(client) ?? new Map()).set(query, answer));
     own.push(answer);
     this.queues.set(queueOf(answer), queue.set(answer.caller, own));
   }

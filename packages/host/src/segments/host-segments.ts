@@ -1,0 +1,137 @@
+import { assert, type Checksum, type SegmentSource, SegmentUnavailable } from '@kimberlite/base';
+import type { SegmentReader } from '@kimberlite/log';
+import { type CacheStatus, holdState, type ReplicaSegments, type ReplicaState } from '@kimberlite/vsr';
+import type { HostOptions } from '../host-options.ts';
+import type { Ports } from '../ports.ts';
+import { ReadAhead } from './read-ahead.ts';
+
+const cacheBytesDefault = 268_435_456;
+/** A read that takes this long has waited for the device, not just for the system's page cache. */
+const slowReadUs = 150;
+/** Reads count as slow once slow ones lead fast ones by this many. Fewer may only have met a garbage collection. */
+const slowLeadMin = 4;
+/** How long they then count as slow. Reading ahead hides the delay that it was started for. */
+const slowForUs = 10_000_000;
+
+export interface HostSegmentsOptions<State> {
+  readonly host: Pick<HostOptions<State>, 'cacheBytes' | 'hasher' | 'stateMachine'> & {
+    readonly ports: Pick<Ports, 'clock' | 'timers' | 'metrics'>;
+  };
+  /** These two are undefined until the replica has booted. */
+  readonly reader: () => Pick<SegmentReader, 'read' | 'readNow'> | undefined;
+  readonly replica: () => ReplicaState<State> | undefined;
+  /** Tells the peers at once that this replica is alive. */
+  readonly keepAlive: () => void;
+  /** Called after the current input, for each segment that could not be read. */
+  readonly onLost: (name: Checksum) => void;
+}
+
+/** Supplies the state machine with segments from the log, and keeps the time that this takes from harming other work. */
+export class HostSegments<State> implements SegmentSource {
+  /** The total time and number of reads. */
+  readUs = 0;
+  reads = 0;
+  private readonly options: HostSegmentsOptions<State>;
+  private readonly ahead: ReadAhead;
+  private readonly cacheBytes: number;
+  private readBytes = 0;
+  private counted = { readUs: 0, reads: 0, readBytes: 0 };
+  private keptAliveAtReadUs = 0;
+  private slowLead = 0;
+  private slowUntilUs = 0;
+  private isConfined = false;
+  private lost: Checksum | null = null;
+
+  constructor(options: HostSegmentsOptions<State>) {
+    this.options = options;
+    this.cacheBytes = options.host.cacheBytes ?? cacheBytesDefault;
+    this.ahead = new ReadAhead((name, done) => options.reader()?.read(name, done));
+    const { metrics } = options.host.ports;
+    metrics.watchGauge?.('cache_bytes', () => this.status().cachedBytes);
+    metrics.watchGauge?.('cache_changed_bytes', () => this.status().changedBytes);
+    metrics.watchGauge?.('cache_limit_bytes', () => this.cacheBytes);
+  }
+
+  /** Undefined for a state machine whose checkpoints hold the whole state. */
+  forReplica(): ReplicaSegments<State> | undefined {
+    const { hasher, stateMachine } = this.options.host;
+    const { segmented } = stateMachine;
+    if (segmented === undefined) return undefined;
+    return {
+      create: () => segmented.call(stateMachine, { source: this, hasher, cacheBytes: this.cacheBytes }),
+      readUs: () => this.readUs,
+      isSlow: () => (this.options.replica()?.now ?? 0) < this.slowUntilUs,
+    };
+  }
+
+  read(name: Checksum): Uint8Array {
+    const bytes = this.ahead.take(name) ?? this.readFromDisk(name);
+    this.reads += 1;
+    if (bytes === null) this.lost = name;
+    else this.readBytes += bytes.length;
+    if (!this.isConfined) this.afterReads();
+    if (bytes === null) throw new SegmentUnavailable(name, 'lost');
+    return bytes;
+  }
+
+  readAhead(name: Checksum): void {
+    this.ahead.add(name);
+    if (!this.isConfined) this.ahead.start();
+  }
+
+  /** Call it before code that V8 may terminate. Until `unlimitReads`, a read starts no other I/O, which could be left half done. */
+  limitReads(): void {
+    this.isConfined = true;
+  }
+
+  unlimitReads(): void {
+    this.isConfined = false;
+    this.ahead.start();
+    this.afterReads();
+  }
+
+  /** See `holdState`. */
+  hold(): () => void {
+    const replica = this.options.replica();
+    assert(replica !== undefined, 'a state is held only after the boot');
+    return holdState(replica);
+  }
+
+  status(): CacheStatus & { readonly cacheBytes: number } {
+    const status = this.options.replica()?.segments.states?.status();
+    return { cacheBytes: this.cacheBytes, cachedBytes: 0, changedBytes: 0, misses: 0, ...status };
+  }
+
+  /** Updates the counters, which is too costly to do for each read. */
+  countReads(): void {
+    const { readUs, reads, readBytes, counted } = this;
+    const { metrics } = this.options.host.ports;
+    if (reads === counted.reads) return;
+    metrics.count('segment_reads_total', reads - counted.reads);
+    metrics.count('segment_read_bytes_total', readBytes - counted.readBytes);
+    metrics.count('segment_read_seconds_total', (readUs - counted.readUs) / 1_000_000);
+    this.counted = { readUs, reads, readBytes };
+  }
+
+  private readFromDisk(name: Checksum): Uint8Array | null {
+    const { clock } = this.options.host.ports;
+    const startUs = clock.read().monotonicUs;
+    const bytes = this.options.reader()?.readNow(name) ?? null;
+    const endUs = clock.read().monotonicUs;
+    this.readUs += endUs - startUs;
+    this.slowLead = Math.max(0, Math.min(slowLeadMin, this.slowLead + (endUs - startUs >= slowReadUs ? 1 : -1)));
+    if (this.slowLead === slowLeadMin) this.slowUntilUs = endUs + slowForUs;
+    return bytes;
+  }
+
+  private afterReads(): void {
+    const { lost, options } = this;
+    this.lost = null;
+    if (lost !== null) options.host.ports.timers.defer(() => options.onLost(lost));
+    const heartbeatMs = options.replica()?.timing.heartbeatMs ?? Number.POSITIVE_INFINITY;
+    // Half the interval, because decoding what was read takes time too.
+    if (this.readUs - this.keptAliveAtReadUs < (heartbeatMs * 1000) / 2) return;
+    this.keptAliveAtReadUs = this.readUs;
+    options.keepAlive();
+  }
+}

@@ -1,0 +1,56 @@
+import type { Checksum } from '@kimberlite/base';
+import type { SegmentReader } from '@kimberlite/log';
+
+/** Reads in flight. More would delay the log's writes, which share the disk's threads. */
+const readingMax = 8;
+/** Announced reads that wait. Further ones are ignored. */
+const queuedMax = 4_096;
+/** Bytes of results that are kept. The system's page cache still holds the ones that are dropped. */
+const keptBytesMax = 8_388_608;
+
+/** Reads announced segments in the background. `add` and `take` stay correct if their caller is terminated. */
+export class ReadAhead {
+  private readonly read: SegmentReader['read'];
+  private readonly queued = new Set<Checksum>();
+  private readonly reading = new Set<Checksum>();
+  /** Oldest first. */
+  private readonly kept = new Map<Checksum, Uint8Array>();
+  private keptBytes = 0;
+
+  constructor(read: SegmentReader['read']) {
+    this.read = read;
+  }
+
+  add(name: Checksum): void {
+    if (this.queued.size < queuedMax && !this.reading.has(name) && !this.kept.has(name)) this.queued.add(name);
+  }
+
+  /** The segment if it has arrived. Otherwise the caller reads it, so it is no longer queued. */
+  take(name: Checksum): Uint8Array | undefined {
+    this.queued.delete(name);
+    return this.kept.get(name);
+  }
+
+  start(): void {
+    for (const name of this.queued) {
+      if (this.reading.size >= readingMax) return;
+      this.queued.delete(name);
+      this.reading.add(name);
+      this.read(name, (bytes) => {
+        this.reading.delete(name);
+        if (bytes !== null) this.keep(name, bytes);
+        this.start();
+      });
+    }
+  }
+
+  private keep(name: Checksum, bytes: Uint8Array): void {
+    this.kept.set(name, bytes);
+    this.keptBytes += bytes.length;
+    for (const [oldest, { length }] of this.kept) {
+      if (this.keptBytes <= keptBytesMax) return;
+      this.kept.delete(oldest);
+      this.keptBytes -= length;
+    }
+  }
+}

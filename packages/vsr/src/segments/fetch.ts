@@ -1,0 +1,170 @@
+import { type Checksum, SegmentUnavailable } from '@kimberlite/base';
+import { isSoleVoter, otherReplicas } from '../core/role.ts';
+import { send } from '../core/send.ts';
+import { awaitRest } from '../core/shares.ts';
+import { segmentsPerMessageMax } from '../protocol/segmented-states.ts';
+import { hasReplica } from '../protocol/replica-set.ts';
+import type { Replica } from '../replica.ts';
+import { isPastDelivery, nextToAsk, withTime } from '../retransmission/policy.ts';
+import { armSegmentTimer, isKept, updateHeld } from './retention.ts';
+import type { Rooted, SegmentFetch, SegmentRequest, Wanted } from './state.ts';
+
+// Fetches segments by name, for state sync and for repair. A name proves its bytes, so any peer may supply any segment.
+
+/** The most requests in flight across all peers. This bounds the data that can delay a heartbeat. */
+const requestsMax = 4;
+/** The most answers that wait for the disk. They share its syncs. */
+const storingMax = 32;
+/** Names that a walk lists at once: enough to keep the requests and the disk busy. */
+const listedMax = 2_048;
+/** Lost segments that are remembered. A walk finds the rest. */
+const needsMax = 1_024;
+/** Repair timeouts before another peer is asked, and before a silent peer is no longer waited for. */
+const requestTimeouts = 4;
+const silenceTimeouts = 32;
+
+export const timeoutsUs = <S>(r: Replica<S>, count: number): number => count * r.timing.repairTimeoutMs * 1000;
+
+/** Arranges for work that threw `SegmentUnavailable` to be tried again, and returns the reason. Rethrows any other error. */
+export function awaitSegment<S>(r: Replica<S>, error: unknown, isCurrent: boolean): SegmentUnavailable['reason'] {
+  if (!(error instanceof SegmentUnavailable)) throw error;
+  if (error.reason === 'slow') awaitRest(r);
+  else needSegment(r, error.segment, isCurrent);
+  armSegmentTimer(r);
+  return error.reason;
+}
+
+export function needSegment<S>(r: Replica<S>, name: Checksum, isCurrent: boolean): void {
+  const { fetch: f, base } = r.segments;
+  const known = f.needs.get(name);
+  if (!r.execution.stateLoaded || (known === undefined && !isCurrent && f.needs.size >= needsMax)) return;
+  const need = { firstUs: known?.firstUs ?? r.now, lastUs: r.now, isCurrent: isCurrent || known?.isCurrent === true };
+  f.needs.set(name, need);
+  if (need.isCurrent || r.now >= f.erasedUntilUs) want(r, name);
+  // Damage rarely ends at one segment.
+  if (known === undefined && base !== null) noteIncomplete(r, base);
+  requestSegments(r);
+}
+
+/** Whether work on the current state has waited for one segment for so long that another primary should take over. */
+export const waitsTooLong = <S>(r: Replica<S>): boolean =>
+  [...r.segments.fetch.needs.values()].some(
+    ({ isCurrent, firstUs, lastUs }) => isCurrent && lastUs - firstUs >= r.timing.forfeitMs * 1000,
+  );
+
+export function want<S>(r: Replica<S>, name: Checksum): void {
+  const { wanted } = r.segments.fetch;
+  if (!wanted.has(name)) wanted.set(name, { phase: 'queued', lacking: 0, sinceUs: r.now });
+}
+
+/** Schedules a walk through a checkpoint that lacks a segment. */
+export function noteIncomplete<S>(r: Replica<S>, { ref, root }: Rooted): void {
+  const f = r.segments.fetch;
+  f.damaged = [...f.damaged.filter((each) => each.root !== root && isInUse(r, each)), { ref, root }];
+}
+
+const isInUse = <S>(r: Replica<S>, { ref, root }: Rooted): boolean =>
+  root === r.segments.base?.root || isKept(r, ref.checksum);
+
+/** Replaces any other walk. */
+export function beginWalk<S>(r: Replica<S>, { ref, root }: Rooted, isForLoading: boolean): void {
+  const f = r.segments.fetch;
+  if (f.walk !== null) abandonWalk(r);
+  f.walk = { ref, root, id: ++f.walks, isForLoading, phase: 'due', unobtainable: new Set() };
+  updateHeld(r);
+}
+
+/** Stops fetching. A repair starts again later if its checkpoint is still in use, and work that waits reports its segment again. */
+export function abandonWalk<S>(r: Replica<S>): void {
+  const f = r.segments.fetch;
+  if (f.walk?.isForLoading === false) noteIncomplete(r, f.walk);
+  f.walk = null;
+  f.wanted.clear();
+  updateHeld(r);
+}
+
+/** Continues the walk and the requests as far as their limits allow. */
+export function requestSegments<S>(r: Replica<S>): void {
+  const f = r.segments.fetch;
+  continueWalk(r);
+  if (f.walk === null && f.wanted.size + f.needs.size + f.requests.length === 0) return;
+  armSegmentTimer(r);
+  const all = otherReplicas(r);
+  const up = all.filter((peer) => !hasReplica(r.detector.down, peer));
+  let peers = up.length > 0 ? up : all;
+  while (f.requests.length < requestsMax && f.storing < storingMax && r.now >= f.pausedUntilUs) {
+    const peer = nextToAsk(r, peers, f.turn, f.unanswered);
+    if (peer === null) return;
+    if (requestFrom(r, peer)) f.turn += 1;
+    else peers = peers.filter((other) => other !== peer);
+  }
+}
+
+function continueWalk<S>(r: Replica<S>): void {
+  const f = r.segments.fetch;
+  if (f.walk === null) {
+    const [next, ...rest] = f.damaged.filter((each) => isInUse(r, each));
+    f.damaged = rest;
+    if (next !== undefined) beginWalk(r, next, false);
+  }
+  if (f.walk?.phase !== 'due' || f.wanted.size - f.needs.size > listedMax / 2) return;
+  f.walk = { ...f.walk, phase: 'listing' };
+  r.out.push({ type: 'list-missing-segments', walk: f.walk.id, root: f.walk.root, countMax: listedMax });
+}
+
+/** Segments that work waits for come first. Returns false if there is nothing to ask this peer for. */
+function requestFrom<S>(r: Replica<S>, peer: number): boolean {
+  const f = r.segments.fetch;
+  const names: Checksum[] = [];
+  for (const name of [...f.needs.keys(), ...f.wanted.keys()]) {
+    const wanted = f.wanted.get(name);
+    if (wanted?.phase !== 'queued' || hasReplica(wanted.lacking, peer)) continue;
+    f.wanted.set(name, { ...wanted, phase: 'requested' });
+    if (names.push(name) === segmentsPerMessageMax) break;
+  }
+  if (names.length === 0) return false;
+  f.requests = [...f.requests, { peer, names, sentUs: r.now }];
+  send(r, peer, { type: 'request-segments', from: r.self, names });
+  return true;
+}
+
+/** Queues those of the names again that are in that phase. */
+export function requeue(f: SegmentFetch, names: readonly Checksum[], phase: Wanted['phase']): void {
+  for (const name of names) {
+    const wanted = f.wanted.get(name);
+    if (wanted?.phase === phase) f.wanted.set(name, { ...wanted, phase: 'queued' });
+  }
+}
+
+export function endRequest(f: SegmentFetch, request: SegmentRequest): void {
+  f.requests = f.requests.filter((other) => other !== request);
+  requeue(f, request.names, 'requested');
+}
+
+/** Frees overdue requests for other peers. Their own peer is asked again only when its answer can no longer be in transit. */
+export function expireRequests<S>(r: Replica<S>): void {
+  const f = r.segments.fetch;
+  for (const request of f.requests) {
+    if (r.now - request.sentUs < timeoutsUs(r, requestTimeouts)) continue;
+    f.unanswered = withTime(f.unanswered, request.peer, request.sentUs);
+    endRequest(f, request);
+  }
+  for (const [name, { lastUs }] of f.needs) if (r.now - lastUs > timeoutsUs(r, silenceTimeouts)) f.needs.delete(name);
+}
+
+/** Removes and returns the names that every peer lacks, apart from peers that have long been silent. */
+export function takeUnobtainable<S>(r: Replica<S>): readonly Checksum[] {
+  const f = r.segments.fetch;
+  const peers = otherReplicas(r);
+  const longAgoUs = r.now - timeoutsUs(r, silenceTimeouts);
+  const isSilent = (peer: number): boolean => !isPastDelivery(r, peer, Math.max(1, longAgoUs));
+  const names: Checksum[] = [];
+  for (const [name, { phase, lacking, sinceUs }] of f.wanted) {
+    // Without any answer, this replica may be the one that is cut off.
+    const hasWaited = sinceUs < longAgoUs && (lacking !== 0 || isSoleVoter(r));
+    const isHopeless = (peer: number): boolean => hasReplica(lacking, peer) || (hasWaited && isSilent(peer));
+    if (phase === 'queued' && peers.every(isHopeless)) names.push(name);
+  }
+  for (const name of names) f.wanted.delete(name);
+  return names;
+}

@@ -1,0 +1,52 @@
+import { refuseQuery } from '../core/send.ts';
+import type { SegmentedStates } from '../protocol/segmented-states.ts';
+import { queryRunMsMax, refuseAnswers } from '../reads/answers.ts';
+import type { Captured } from '../reads/state.ts';
+import type { Replica } from '../replica.ts';
+import { abandonWalk } from './fetch.ts';
+import { oldestUnwritten, updateHeld } from './retention.ts';
+import type { Rooted } from './state.ts';
+
+// Releases bases without waiting for their readers. Clients repeat the queries that this ends.
+
+/** Longer than any reader keeps an old state. */
+const staleReadsUs = 5 * queryRunMsMax * 1000;
+
+function refuseQueriesUpTo<S>(r: Replica<S>, lastGeneration: number): void {
+  const isOld = ({ generation }: Captured<S>): boolean => generation <= lastGeneration;
+  refuseAnswers(r, 'unavailable', isOld);
+  for (const [key, { query, captured }] of r.reading.queries) {
+    if (captured === null || !isOld(captured)) continue;
+    r.reading.queries.delete(key);
+    refuseQuery(r, query, 'unavailable');
+  }
+}
+
+/** Starts over for an unrelated state. It has a cache of its own, because the old one may hold corrupt pages. */
+export function replaceBase<S>(r: Replica<S>, opened: (Rooted & { readonly states: SegmentedStates<S> }) | null): void {
+  const s = r.segments;
+  if (s.port === null) return;
+  if (s.base !== null) refuseQueriesUpTo(r, s.generation);
+  s.states = opened?.states ?? s.port.create();
+  s.base = opened && { ref: opened.ref, root: opened.root };
+  s.firstGeneration = ++s.generation;
+  s.retired = [];
+  s.adoptable = s.adopting = s.unconfirmed = null;
+  s.adoptedBytes = s.appliedBytes;
+  s.fetch.needs.clear();
+  updateHeld(r);
+}
+
+/** Releases every base before the op of an erasure. Returns false while the state or a checkpoint still needs one. */
+export function releaseForErasure<S>(r: Replica<S>, op: number): boolean {
+  const s = r.segments;
+  if (s.base === null) return true;
+  const last = s.retired.findLast(({ ref }) => ref.header.op < op)?.generation ?? -1;
+  if (s.base.ref.header.op < op || oldestUnwritten(r) <= last) return false;
+  refuseQueriesUpTo(r, last);
+  s.retired = s.retired.filter(({ generation }) => generation > last);
+  s.fetch.erasedUntilUs = r.now + staleReadsUs;
+  s.fetch.needs.clear();
+  abandonWalk(r);
+  return s.fetch.storing === 0;
+}

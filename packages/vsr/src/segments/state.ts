@@ -1,0 +1,154 @@
+import type { CheckpointRef, Checksum } from '@kimberlite/base';
+import type { ReplicaSet } from '../protocol/replica-set.ts';
+import type { ReplicaSegments, SegmentedStates, StoredState } from '../protocol/segmented-states.ts';
+import type { TimesUs } from '../retransmission/state.ts';
+
+/** A checkpoint whose state is in segments. */
+export interface Rooted {
+  readonly ref: CheckpointRef;
+  readonly root: Checksum;
+}
+
+/** The outcome of encoding a capture. It is filled in as the disk draws the segments. */
+export interface Encoding<S> {
+  stored: StoredState<S> | null;
+  lost: Checksum | null;
+}
+
+/** A checkpoint that this replica has written from an ancestor of its state. */
+export interface Adoptable<S> extends Rooted {
+  readonly stored: StoredState<S>;
+  /** `SegmentState.appliedBytes` at its op. */
+  readonly appliedBytes: number;
+}
+
+/** Work that waits for a lost segment. */
+export interface Need {
+  /** The times of the first and the latest failed read. */
+  readonly firstUs: number;
+  readonly lastUs: number;
+  /** The current state is known to contain the segment. A reader of an older state may ask for one that was reclaimed. */
+  readonly isCurrent: boolean;
+}
+
+/** A segment to fetch. */
+export interface Wanted {
+  readonly phase: 'queued' | 'requested' | 'storing';
+  /** The peers that have answered that they lack it. */
+  readonly lacking: ReplicaSet;
+  readonly sinceUs: number;
+}
+
+export interface SegmentRequest {
+  readonly peer: number;
+  readonly names: readonly Checksum[];
+  readonly sentUs: number;
+}
+
+/** A walk through one checkpoint, which fetches the segments that the disk lacks. */
+export interface Walk extends Rooted {
+  /** Distinguishes the disk's answers from those to an earlier walk. */
+  readonly id: number;
+  /** The checkpoint is being loaded, which waits for the result. */
+  readonly isForLoading: boolean;
+  /** `due`: the disk should be asked for more names. `listing`: it has been. `fetching`: nothing has changed since its answer. */
+  readonly phase: 'due' | 'listing' | 'fetching';
+  /** The names that no peer has supplied. */
+  readonly unobtainable: ReadonlySet<Checksum>;
+}
+
+export interface SegmentFetch {
+  readonly needs: Map<Checksum, Need>;
+  readonly wanted: Map<Checksum, Wanted>;
+  requests: readonly SegmentRequest[];
+  /** The send time of each peer's latest request that timed out. */
+  unanswered: TimesUs;
+  /** The round-robin index of the peer to ask. */
+  turn: number;
+  /** The number of batches that the disk is writing. */
+  storing: number;
+  /** No request is sent before this time, because the disk was full. */
+  pausedUntilUs: number;
+  /** Until this time only segments of the current state are fetched, so that a late reader cannot bring erased data back. */
+  erasedUntilUs: number;
+  walk: Walk | null;
+  walks: number;
+  /** Checkpoints that lack a segment, and wait for their walk. */
+  damaged: readonly Rooted[];
+  /** The checksums of the latest checkpoints that state sync could not complete. */
+  incomplete: readonly Checksum[];
+}
+
+export interface SegmentState<S> {
+  /** Null if the host stores no segments. Checkpoints then hold the whole state. */
+  readonly port: ReplicaSegments<S> | null;
+  /** The cache of the current state. */
+  states: SegmentedStates<S> | null;
+  /** The checkpoint that the current state reads its unchanged data from. */
+  base: Rooted | null;
+  /** Increases whenever the state has moved to another base. Captured states record it. */
+  generation: number;
+  /** The generation in which the state was last replaced. Earlier captures are not its ancestors. */
+  firstGeneration: number;
+  /** Earlier bases, each with the last generation that may read it. */
+  retired: readonly (Rooted & { readonly generation: number })[];
+  /** The generations of the states that the host keeps. */
+  readonly hostHolds: Set<{ readonly generation: number }>;
+  /** The roots that the disk was last told to keep. */
+  held: readonly Checksum[];
+  encoding: Encoding<S> | null;
+  adoptable: Adoptable<S> | null;
+  adopting: (Adoptable<S> & { readonly steps: Iterator<undefined, void> }) | null;
+  /** The bytes that the checkpoint schedule has counted since the boot, and how many of them the base covers. */
+  appliedBytes: number;
+  adoptedBytes: number;
+  /** An expansion has met a lost segment, so nothing is prepared until the next attempt. */
+  isExpansionPaused: boolean;
+  /** Replay waits for the peers to confirm the base: until this time, or for the state sync that replaces it. */
+  unconfirmed: { readonly untilUs: number } | 'syncing' | null;
+  /** The latest segment that no peer could supply. From then on, a checkpoint is walked before it is loaded. */
+  unobtainable: Checksum | null;
+  /** The op that was applied when the state was dropped for lack of a segment. */
+  droppedAt: number;
+  readonly fetch: SegmentFetch;
+}
+
+export const createSegmentState = <S>(port: ReplicaSegments<S> | null): SegmentState<S> => ({
+  port,
+  states: port?.create() ?? null,
+  base: null,
+  generation: 0,
+  firstGeneration: 0,
+  retired: [],
+  hostHolds: new Set(),
+  held: [],
+  encoding: null,
+  adoptable: null,
+  adopting: null,
+  appliedBytes: 0,
+  adoptedBytes: 0,
+  isExpansionPaused: false,
+  unconfirmed: null,
+  unobtainable: null,
+  droppedAt: 0,
+  fetch: {
+    needs: new Map(),
+    wanted: new Map(),
+    requests: [],
+    unanswered: [],
+    turn: 0,
+    storing: 0,
+    pausedUntilUs: 0,
+    erasedUntilUs: 0,
+    walk: null,
+    walks: 0,
+    damaged: [],
+    incomplete: [],
+  },
+});
+
+export const cloneSegmentState = <S>({ fetch, ...segments }: SegmentState<S>): SegmentState<S> => ({
+  ...segments,
+  hostHolds: new Set(),
+  fetch: { ...fetch, needs: new Map(fetch.needs), wanted: new Map(fetch.wanted) },
+});
