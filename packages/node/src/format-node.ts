@@ -6,6 +6,8 @@ import {
   nameContent,
   op,
   type Result,
+  type SegmentSteps,
+  SegmentUnavailable,
 } from '@kimberlite/base';
 import { type Disk, formatLog, type FormatOptions, type Geometry, type LogError, openLog } from '@kimberlite/log';
 import {
@@ -90,11 +92,8 @@ function decodeMembership(hex: string): Membership {
  * Formats a data directory that starts from a checkpoint. After an interruption no node starts on it, and the call can
  * be repeated.
  */
-export async function formatRestored(
-  config: NodeConfig,
-  { header, content, version }: Foundation,
-  machineName?: string,
-): Promise<void> {
+export async function formatRestored(config: NodeConfig, foundation: Foundation, machineName?: string): Promise<void> {
+  const { header, content, version } = foundation;
   const ref = nameContent(header, content(), nodeHasher);
   const interval = config.checkpointInterval ?? checkpointIntervalOpsDefault;
   const durable = restoredDurableState(ref, interval);
@@ -107,7 +106,7 @@ export async function formatRestored(
         beginRestore(config.dataDir);
         claimUnformatted(config.dataDir, machineName ?? null);
       },
-      after: (disk) => storeFoundation(config, disk, ref, content).then(() => endRestore(config.dataDir)),
+      after: (disk) => storeFoundation(config, disk, ref, foundation).then(() => endRestore(config.dataDir)),
     },
   );
 }
@@ -116,7 +115,7 @@ function storeFoundation(
   { clusterId, replica }: NodeConfig,
   disk: Disk,
   ref: CheckpointRef,
-  content: Foundation['content'],
+  { content, segments }: Foundation,
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     const fail = (message: string): void => reject(new StartError(`the backup cannot be restored: ${message}`));
@@ -124,12 +123,22 @@ function storeFoundation(
     openLog({ disk, ...identity, onFatal: (error) => fail(error.message) }, (opened) => {
       if (!opened.ok) return fail(opened.error.message);
       const { log } = opened.value;
-      log.writeCheckpoint(ref.header, content()[Symbol.iterator](), (written) => {
-        if (written === null) return fail('not enough disk space; free some and restore again');
+      let problem = 'not enough disk space; free some and restore again';
+      function* noteLoss(steps: SegmentSteps<void>): SegmentSteps<void> {
+        try {
+          yield* steps;
+        } catch (error) {
+          if (error instanceof SegmentUnavailable) problem = error.message;
+          throw error;
+        }
+      }
+      const finish = (written: CheckpointRef | null): void => {
+        if (written === null) return fail(problem);
         assert(written.checksum === ref.checksum, 'encoding a state is deterministic');
         log.trim(op(ref.header.op + 1), [ref]);
         log.close(resolve);
-      });
+      };
+      log.writeCheckpoint(ref.header, content()[Symbol.iterator](), finish, segments && noteLoss(segments()));
     });
   });
 }

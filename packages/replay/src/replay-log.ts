@@ -7,7 +7,16 @@ import {
   type Prepare,
 } from '@kimberlite/base';
 import type { HeaderRecord, InspectOptions, LogReader } from '@kimberlite/log';
-import { createReplay, type DurableState, type Replay, type StateMachine, type StateMark } from '@kimberlite/vsr';
+import {
+  createReplay,
+  type DurableState,
+  type Replay,
+  type ReplayStorage,
+  runSteps,
+  segmentsInMemory,
+  type StateMachine,
+  type StateMark,
+} from '@kimberlite/vsr';
 import { createKernelStateMachine } from '@kimberlite/wire';
 import { stopAt, type Until } from './stop-at.ts';
 
@@ -94,6 +103,8 @@ export interface ReplayLogOptions<State> {
   readonly stateMarks?: readonly StateMark[];
   /** Begins at the newest readable checkpoint, as a restarting replica does. */
   readonly fromNewest?: boolean;
+  /** Its segments must include the reader's. @default keeps the replay's own segments in memory */
+  readonly storage?: ReplayStorage;
   readonly onProgress?: (op: number) => void;
 }
 
@@ -117,9 +128,10 @@ export async function replayLog<State>(options: ReplayLogOptions<State>): Promis
   const { cluster } = reader.superblock;
   const { hasher } = inspect;
   const { checkpointInterval, foundedIn } = durable;
+  const { storage = { segments: segmentsInMemory((name) => reader.segments.readNow(name)) } } = options;
   const replayOf = <S>(machine: StateMachine<S>): Replay => {
     const stateMachine = until?.type === 'position' ? stopAt(machine, until.position) : machine;
-    return createReplay({ cluster, hasher, stateMachine, checkpointInterval, foundedIn, stateMarks });
+    return createReplay({ cluster, hasher, stateMachine, checkpointInterval, foundedIn, stateMarks, ...storage });
   };
   const replay =
     options.stateMachine === undefined
@@ -144,7 +156,8 @@ export async function replayLog<State>(options: ReplayLogOptions<State>): Promis
   for (let op = replay.op() + 1; op <= to && stopped === null && !isThere(); op++) {
     const prepare = await readPrepare(reader, op);
     if (until?.type === 'timestamp' && prepare !== null && prepare.header.timestamp > until.timestamp) break;
-    const applied = prepare === null ? null : replay.apply(prepare);
+    let applied = prepare === null ? null : replay.apply(prepare);
+    if (applied?.ok === true) applied = runSteps(replay.settle());
     if (applied === null) stopped = { op, message: `the prepare of op ${op} is missing or damaged` };
     else if (!applied.ok) stopped = { op, message: applied.error };
     const checkpoint = later.get(op);

@@ -63,3 +63,6 @@ export { type Feature, features, isInForce } from '@kimberlite/base';
 export * from './protocol/segmented-states.ts';
 export { keepAlive } from './failure-detection/handlers.ts';
 export { holdState } from './segments/retention.ts';
+export type * from './protocol/segmented-states.ts';
+export { type ReplaySegments, runSteps, segmentsInMemory, type Steps, walkSegments } from './replay-segments.ts';
+export type { ReplayStorage } from './replay-store.ts';

@@ -5,6 +5,7 @@ import {
   err,
   features,
   type Hasher,
+  isInForce,
   makePrepare,
   ok,
   op as toOp,
@@ -13,23 +14,27 @@ import {
   type PrepareHeader,
   replicaId,
   type Result,
+  type SegmentSteps,
   type VersionRange,
 } from '@kimberlite/base';
-import { ContentDecoder, encodeContent } from './checkpoint/content.ts';
+import { type CheckpointContent, ContentDecoder, encodeContent, encodeSegmentedContent } from './checkpoint/content.ts';
 import type { ErasurePoint } from './protocol/erasure-marks.ts';
 import { createReplica } from './create-replica.ts';
 import type { StateMark } from './divergence/state-marks.ts';
 import { applyOp } from './execution/apply.ts';
+import { branchState } from './execution/branch.ts';
 import { adoptCheckpoint } from './execution/replace-state.ts';
 import { decodeBatch } from './protocol/batch.ts';
 import { initialDurableState } from './protocol/durable-codec.ts';
 import type { StateMachine } from './protocol/state-machine.ts';
 import { systemOpIn } from './protocol/system-op.ts';
 import { foundingVersion, whyNotSpoken } from './protocol/version.ts';
+import { runSteps, type Steps } from './replay-segments.ts';
+import { asLoss, type ReplayStorage, ReplayStore } from './replay-store.ts';
 import type { Replica } from './replica.ts';
 import type { SessionLimits } from './sessions/eviction.ts';
 
-export interface ReplayOptions<S> {
+export interface ReplayOptions<S> extends ReplayStorage {
   readonly cluster: ClusterId;
   readonly hasher: Hasher;
   readonly stateMachine: StateMachine<S>;
@@ -58,15 +63,23 @@ export interface ReplayOptions<S> {
 export interface Restoring {
   /** Decodes the next bytes of the content. */
   readonly push: (bytes: Uint8Array) => Result<void, string>;
-  /** Installs the state. The replay continues after the checkpoint's op. */
+  /** Checks all data against the state hash, and installs the state. The replay continues after the checkpoint's op. */
   readonly finish: () => Result<void, string>;
+  /** The same as `finish`, for a caller that has other tasks. */
+  readonly finishInSteps: () => Steps<Result<void, string>>;
+}
+
+/** What it takes to write a checkpoint. It is valid until the replay continues. */
+export interface EncodedCheckpoint {
+  readonly content: () => Iterable<Uint8Array>;
+  /** Every segment that the content needs. Absent if it holds the whole state. */
+  readonly segments?: () => SegmentSteps<void>;
 }
 
 /** The initial checkpoint of a restored cluster. */
-export interface Foundation {
+export interface Foundation extends EncodedCheckpoint {
   /** A synthetic header that represents all earlier history. */
   readonly header: PrepareHeader;
-  readonly content: () => Iterable<Uint8Array>;
   /** The position of the first state. The cluster's commands come after it. */
   readonly position: number;
   readonly stateHash: string;
@@ -95,6 +108,10 @@ export interface Replay {
   readonly restore: (ref: CheckpointRef) => Restoring;
   /** The bytes of a checkpoint at the op that was applied last. */
   readonly content: () => Iterable<Uint8Array>;
+  /** The same with its segments. */
+  readonly checkpoint: () => EncodedCheckpoint;
+  /** Moves the changes to segments if they have grown large. Run it after each op to bound the memory. */
+  readonly settle: () => Steps<Result<void, string>>;
   /**
    * The initial checkpoint for a new cluster that continues from this state, identical for all its replicas. It has no
    * sessions, because the clients differ. `old` continues this log's positions. `new` avoids positions that another
@@ -103,7 +120,7 @@ export interface Replay {
   readonly foundation: (cluster: ClusterId, positions: 'old' | 'new', from?: unknown) => Foundation;
   /** Answers a query from the state after the last op. */
   readonly query: (body: Uint8Array) => Uint8Array;
-  /** Applies the next op. If the prepare is not a valid successor, returns an error and changes nothing. */
+  /** Applies the next op. An error leaves the state unchanged: the prepare is no valid successor, or a segment is lost. */
   readonly apply: (prepare: Prepare) => Result<void, string>;
 }
 
@@ -132,10 +149,54 @@ export function createIdleReplica<S>(options: ReplayOptions<S>): Replica<S> {
   });
 }
 
+const countingChanges = <S>(machine: StateMachine<S>, store: ReplayStore<S>): StateMachine<S> => ({
+  ...machine,
+  apply: (state, request) => {
+    const applied = machine.apply(state, request);
+    store.changedBytes += applied.changedBytes ?? 0;
+    return applied;
+  },
+});
+
+function restoring<S>(r: Replica<S>, store: ReplayStore<S> | null, ref: CheckpointRef): Restoring {
+  const decoder = new ContentDecoder(r.machine, store?.states);
+  function* finishInSteps(): Steps<Result<void, string>> {
+    const content = decoder.finish();
+    if (!content.ok) return content;
+    const unspoken = whyNotSpoken(r.versions.range, content.value.inForce);
+    if (unspoken !== null) return err(unspoken);
+    const verified = store === null || decoder.root === null ? ok(undefined) : yield* store.verify(content.value.state);
+    if (verified.ok) adoptCheckpoint(r, ref, content.value);
+    return verified;
+  }
+  return { push: (bytes) => decoder.push(bytes), finish: () => runSteps(finishInSteps()), finishInSteps };
+}
+
+function* settle<S>(r: Replica<S>, store: ReplayStore<S> | null): Steps<Result<void, string>> {
+  if (store?.isDue !== true || !isInForce('segments', r.versions.inForce)) return ok(undefined);
+  const { state } = r;
+  branchState(r);
+  try {
+    return ok(yield* store.adopt(state, () => r.state));
+  } catch (error) {
+    return asLoss(error);
+  }
+}
+
+function encode<S>(r: Replica<S>, store: ReplayStore<S> | null, content: CheckpointContent<S>): EncodedCheckpoint {
+  if (store === null || !isInForce('segments', content.inForce))
+    return { content: () => encodeContent(content, r.machine) };
+  const { root } = runSteps(store.store(content.state));
+  return { content: () => encodeSegmentedContent(content, root), segments: () => store.segmentsUnder(root) };
+}
+
 /** Creates a replay positioned before the first op. */
 export function createReplay<S>(options: ReplayOptions<S>): Replay {
   const { hasher, stateMachine } = options;
-  const r = createIdleReplica(options);
+  const store = stateMachine.segmented === undefined ? null : new ReplayStore(stateMachine.segmented, hasher, options);
+  const r = createIdleReplica(
+    store === null ? options : { ...options, stateMachine: countingChanges(stateMachine, store) },
+  );
   const apply = (prepare: Prepare): Result<void, string> => {
     const { header } = prepare;
     if (header.op !== r.applied + 1) return err(`op ${header.op} does not come after op ${r.applied}`);
@@ -147,29 +208,24 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
     const system = systemOpIn(prepare);
     const unspoken = system?.type === 'upgrade' ? whyNotSpoken(r.versions.range, system.version) : null;
     if (unspoken !== null) return err(`op ${header.op}: ${unspoken}`);
-    applyOp(r, prepare);
+    try {
+      applyOp(r, prepare);
+    } catch (error) {
+      return asLoss(error);
+    }
     r.out = [];
+    // No host writes these, and an old state keeps every later change in memory.
+    r.checkpointing.writing = r.checkpointing.waiting = null;
+    store?.states.trim();
     return ok(undefined);
   };
-  const restore = (ref: CheckpointRef): Restoring => {
-    const decoder = new ContentDecoder(stateMachine);
-    const finish = (): Result<void, string> => {
-      const content = decoder.finish();
-      if (!content.ok) return content;
-      const unspoken = whyNotSpoken(r.versions.range, content.value.inForce);
-      if (unspoken !== null) return err(unspoken);
-      adoptCheckpoint(r, ref, content.value);
-      return ok(undefined);
-    };
-    return { push: (bytes) => decoder.push(bytes), finish };
-  };
-  const content = (): Iterable<Uint8Array> => {
+  const checkpoint = (): EncodedCheckpoint => {
     const { state, members, checkpointing, versions } = r;
     const { sessions } = r.clientTable;
     const { inForce } = versions;
     const { living, applied: membership } = members;
     const { schedule, erasure } = checkpointing;
-    return encodeContent({ state, sessions, living, membership, inForce, schedule, erasure }, stateMachine);
+    return encode(r, store, { state, sessions, living, membership, inForce, schedule, erasure });
   };
   const foundation: Replay['foundation'] = (other, positions, from = r.state) => {
     const parent = '0'.repeat(32);
@@ -183,13 +239,18 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
     const state = positions === 'old' ? last : (stateMachine.refounded?.(last, other) ?? last);
     const first = { state, sessions: new Map(), living, membership: null, schedule, inForce };
     const [position, stateHash] = [stateMachine.position(state), stateMachine.stateHash(state)];
-    return { header, content: () => encodeContent(first, stateMachine), position, stateHash, version: inForce };
+    return { header, position, stateHash, version: inForce, ...encode(r, store, first) };
   };
   return {
-    restore,
+    restore: (ref) => restoring(r, store, ref),
+    settle: () => settle(r, store),
     state: () => r.state,
-    query: (body) => stateMachine.query(r.state, body),
-    content,
+    query: (body) => {
+      store?.states.trim();
+      return stateMachine.query(r.state, body);
+    },
+    content: () => checkpoint().content(),
+    checkpoint,
     foundation,
     erasure: () => r.checkpointing.erasure.requested,
     op: () => r.applied,
