@@ -5,9 +5,13 @@ import { z } from 'zod';
 export const paths = {
   offer: '/backup/offer',
   checkpoint: '/backup/checkpoint',
+  segments: '/backup/segments',
   log: '/backup/log',
   report: '/backup/report',
 } as const;
+
+/** A request for segments has their names as its body, in hex and without separators. */
+export const segmentNamesMax = 2048;
 
 const count = z.number().int().nonnegative();
 const checksum = z.string().regex(/^[0-9a-f]{32}$/);

@@ -5,9 +5,10 @@ import type { NodeParts } from '../admin/node-parts.ts';
 import { accessProblem } from './access.ts';
 import { FrameStream } from './frame-stream.ts';
 import { backupMetrics } from './metrics.ts';
-import { type Offer, paths, type Refusal } from './protocol.ts';
+import { type Offer, paths, type Refusal, segmentNamesMax } from './protocol.ts';
+import { readSegmentNames } from './segment-names.ts';
 import { currentSource, refuse, stableCheckpoint } from './source.ts';
-import { streamCheckpoint, streamLog } from './streams.ts';
+import { streamCheckpoint, streamLog, streamSegments } from './streams.ts';
 
 /** Bounds the memory and the admin sockets that backups take. One backup uses at most two streams. */
 const streamsMax = 8;
@@ -89,6 +90,12 @@ export function backupRoutes(parts: NodeParts, guard: AdminGuard): readonly Admi
     route(parts, paths.checkpoint, ['from'], (response, { from = 0 }, query) =>
       streamed(response, (stream) => streamCheckpoint(host, stream, query.get('checksum') ?? '', from)),
     ),
+    route(parts, paths.segments, [], async (response) => {
+      const names = await readSegmentNames(response.req);
+      return names === null
+        ? refuse('InvalidRequest', `the body must hold 1 to ${segmentNamesMax} segment names in hex`)
+        : streamed(response, (stream) => streamSegments(host, stream, names));
+    }),
     route(parts, paths.report, ['backupAgeMs', 'archiveAgeMs', 'gaps'], async (response, report) => {
       record(report);
       replyJson(response, 200, { ok: true });

@@ -1,4 +1,4 @@
-import { type CheckpointRef, err, ok, op as toOp, type Result } from '@kimberlite/base';
+import { type CheckpointRef, type Checksum, err, ok, op as toOp, type Result } from '@kimberlite/base';
 import type { Host } from '@kimberlite/host';
 import type { Log } from '@kimberlite/log';
 import { type ReplicaState, trustedState } from '@kimberlite/vsr';
@@ -102,3 +102,6 @@ export const readPiece = ({ log }: Source, ref: CheckpointRef, piece: number): P
   new Promise((resolve) =>
     piece === 0 ? log.readManifest(ref, resolve) : log.readCheckpointPart(ref, piece - 1, resolve),
   );
+
+export const readSegment = ({ log }: Source, name: Checksum): Promise<Uint8Array | null> =>
+  new Promise((resolve) => log.segments.read(name, resolve));

@@ -1,16 +1,27 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { checkpointParts } from '@kimberlite/base';
+import { type Checksum, checkpointParts } from '@kimberlite/base';
 import type { Host } from '@kimberlite/host';
 import type { NodeParts } from '../admin/node-parts.ts';
 import type { FrameStream } from './frame-stream.ts';
 import type { Refusal } from './protocol.ts';
-import { currentSource, progressOf, readOps, readPiece, refuse, trustedSource, whyMissing } from './source.ts';
+import {
+  currentSource,
+  progressOf,
+  readOps,
+  readPiece,
+  readSegment,
+  refuse,
+  trustedSource,
+  whyMissing,
+} from './source.ts';
 
 /** How soon a stream looks for new ops. Polling keeps backups out of the commit path. */
 const busyPollMs = 25;
 const idlePollMs = 100;
 /** An idle stream repeats its progress this often, so that the caller can distinguish it from a stalled node. */
 const repeatMs = 1000;
+/** Reads share the disk's threads with log writes. This also bounds the memory of a stream. */
+const segmentsAtOnceMax = 8;
 
 /** Sends the applied ops after `after` as they appear. Returns why it ended early, or null. */
 export async function streamLog(
@@ -60,6 +71,23 @@ export async function streamCheckpoint(
     const bytes = await readPiece(source.value, ref, piece);
     if (bytes === null) return refuse('Trimmed', 'its copy of the checkpoint is gone or damaged');
     await stream.send([bytes]);
+  }
+  return null;
+}
+
+/** Sends a frame for each name in order, which is empty if the node lacks the segment. Returns why it ended early, or null. */
+export async function streamSegments(
+  host: Host<unknown>,
+  stream: FrameStream,
+  names: readonly Checksum[],
+): Promise<Refusal | null> {
+  for (let at = 0; at < names.length && stream.isOpen; at += segmentsAtOnceMax) {
+    const source = trustedSource(host);
+    if (!source.ok) return source.error;
+    const found = await Promise.all(
+      names.slice(at, at + segmentsAtOnceMax).map((name) => readSegment(source.value, name)),
+    );
+    await stream.send(found.map((bytes) => bytes ?? new Uint8Array(0)));
   }
   return null;
 }
