@@ -75,7 +75,7 @@ archiver:
   # A claim for the log that is not yet in the store. The size and class default to those of the nodes' `storage`. Without
   # `persistent`, an evicted archiver loses its spool, but it can move to another host at once.
   spool: { persistent: true, size: "", className: "", accessMode: ReadWriteOnce }
-  # The archiver holds the whole state while it verifies a base.
+  # The archiver needs a fixed cache and an index of the segments.
   resources:
     requests: { cpu: 250m, memory: 1Gi }
     limits: { memory: 3Gi }

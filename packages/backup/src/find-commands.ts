@@ -11,6 +11,7 @@ import { loadBase, replayLogs } from './archive/replay-range.ts';
 import { replayDirectory } from './directory/replay-directory.ts';
 import { stateMachineOf } from './machine.ts';
 import { withBackup } from './open-backup.ts';
+import { withWorkspace, type Workspace } from './segments/workspace.ts';
 import type { StoreAccess } from './store/location.ts';
 
 export interface CommandFilter {
@@ -104,6 +105,7 @@ class Matches {
 }
 
 interface Search {
+  readonly workspace: Workspace;
   readonly since: Until | undefined;
   readonly machine: LoadedMachine | null;
   readonly stateMachine: StateMachine<unknown>;
@@ -112,7 +114,7 @@ interface Search {
 
 async function searchArchive(
   { path, files, catalog }: Archive,
-  { since, machine, stateMachine, reporter }: Search,
+  { since, machine, stateMachine, reporter, workspace }: Search,
 ): Promise<void> {
   expectMachineOf(path, catalog.origin, machine);
   const earlier = since?.type === 'timestamp' ? { ...since, timestamp: since.timestamp - 1 } : since;
@@ -122,11 +124,12 @@ async function searchArchive(
     const base = starts[i] ?? range.bases[0];
     if (i < first || base === undefined) continue;
     const onProgress = (op: number): void => reporter.progress(() => `replaying op ${op} of ${lastLog(range).end.op}`);
-    const options = { files, origin: catalog.origin, stateMachine, onProgress };
+    const options = { files, workspace, origin: catalog.origin, stateMachine, onProgress };
     await loadBase(options, base)
       .then((replay) => replayLogs(options, replay, range.logs))
       .catch(explainDamage)
       .finally(reporter.endProgress);
+    await workspace.close();
   }
   for (const gap of gapRows(catalog)) reporter.note(`Warning: the archive has a ${describeGap(gap)}.`);
 }
@@ -142,10 +145,12 @@ export async function findCommands(path: string, options: FindOptions): Promise<
   const { since, machine, reporter } = options;
   const matches = new Matches(options);
   const stateMachine = matches.observing(stateMachineOf(machine));
-  await withBackup<unknown>(path, options.access, {
-    archive: (open) =>
-      withArchive(open, (archive) => searchArchive(archive, { since, machine, stateMachine, reporter })),
-    directory: (directory) => replayDirectory(directory, { machine, reporter }, stateMachine),
-  });
+  await withWorkspace(options.access?.spoolDir, (workspace) =>
+    withBackup<unknown>(path, options.access, {
+      archive: (open) =>
+        withArchive(open, (archive) => searchArchive(archive, { since, machine, stateMachine, reporter, workspace })),
+      directory: (directory) => replayDirectory(directory, { machine, reporter, workspace }, stateMachine),
+    }),
+  );
   return { count: matches.count, last: matches.last };
 }

@@ -13,6 +13,7 @@ export { archiveCluster, backUpCluster } from './network/network-backup.ts';
 export { withBackup } from './open-backup.ts';
 export { replayBackup } from './replay-backup.ts';
 export { formatFrom, isEmptyDirectory, type Restored, restoreNodes, type RestoreOptions } from './restore.ts';
+export { withWorkspace, type Workspace } from './segments/workspace.ts';
 export type { Candidate } from './choose-source.ts';
 export { generateKeyFile, readKeyFile } from './store/key-file.ts';
 export { isStore, isUrl, parseS3Url, s3Url, type StoreAccess } from './store/location.ts';

@@ -4,6 +4,7 @@ import { CliFailure } from '@kimberlite/tooling';
 import type { Replay } from '@kimberlite/vsr';
 import type { ReplayOptions } from './directory/replay-directory.ts';
 import { replayBackup } from './replay-backup.ts';
+import { withWorkspace } from './segments/workspace.ts';
 
 /** Adds revocations to a replayed state. `count` is null if some could not be read. */
 export type CarryRevocations = (state: unknown) => { readonly state: unknown; readonly count: number | null };
@@ -28,7 +29,9 @@ export async function readLaterRevocations(path: string, options: ReplayOptions)
     problem = `it has a ${gap}.`;
   };
   try {
-    keep(await replayBackup(path, { ...options, ...quiet, until: undefined, unchecked: true, onDamage: keep, onGap }));
+    const whole = { ...options, ...quiet, until: undefined, unchecked: true, onDamage: keep, onGap };
+    // Revocations are always in memory, so they outlast the workspace.
+    await withWorkspace(access?.spoolDir, (workspace) => replayBackup(path, { ...whole, workspace }).then(keep));
   } catch (error) {
     // Anything else may pass, and the nodes of one cluster must all get the same revocations.
     if (!(error instanceof CliFailure) || !['BackupDamaged', 'WrongMachine'].includes(error.report.code)) throw error;

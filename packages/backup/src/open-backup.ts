@@ -7,6 +7,7 @@ import { type Archive, openArchive, type OpenArchive } from './archive/archive.t
 import { backupIncomplete, isArchive } from './archive/catalog.ts';
 import { hasEncryptedFiles } from './archive/local-files.ts';
 import { requireDirectory } from './directory/directory.ts';
+import { Workspace } from './segments/workspace.ts';
 import { isStore, openStore, type StoreAccess } from './store/location.ts';
 import { catalogObject, failedWith, neverAborted, type ObjectStore, UnreadableObject } from './store/object-store.ts';
 import { findStored, type FoundStored, listObjects } from './store/rebuild-catalog.ts';
@@ -20,6 +21,8 @@ export interface BackupReader<T> {
   readonly archive: (open: OpenArchive) => Promise<T>;
   /** The path is a data directory or a copy of one. It may be deleted afterwards. */
   readonly directory: (path: string) => Promise<T>;
+  /** Keeps that directory until it closes. */
+  readonly workspace?: Workspace | undefined;
 }
 
 async function requireStored(store: ObjectStore): Promise<FoundStored> {
@@ -49,13 +52,19 @@ async function withDownloaded<T>(
   store: ObjectStore,
   files: Files,
   { spoolDir }: StoreAccess,
-  work: (path: string) => Promise<T>,
+  { directory: work, workspace }: BackupReader<T>,
 ): Promise<T> {
   mkdirSync(spoolDir, { recursive: true, mode: 0o700 });
   const path = mkdtempSync(join(spoolDir, 'kimberlite-download-'));
   const remove = (): void => rmSync(path, { recursive: true, force: true });
   const stopListening = onInterrupt(() => process.exit(1));
   process.once('exit', remove);
+  const owner = workspace ?? new Workspace();
+  owner.onClose(() => {
+    stopListening();
+    process.off('exit', remove);
+    remove();
+  });
   try {
     const { read } = storedFiles(store, files, neverAborted);
     for (const file of Object.keys(files)) {
@@ -69,9 +78,7 @@ async function withDownloaded<T>(
     if (!(error instanceof UnreadableObject)) throw error;
     throw fail('BackupDamaged', `${store.location} is damaged: ${error.message}.`, 'Use another backup.');
   } finally {
-    stopListening();
-    process.off('exit', remove);
-    remove();
+    if (owner !== workspace) await owner.close();
   }
 }
 
@@ -81,7 +88,7 @@ async function withStored<T>(location: string, access: StoreAccess, reader: Back
     const { catalog, files, rebuilt } = await requireStored(store);
     if (rebuilt !== undefined) access.warn(rebuilt.warning);
     return catalog === null
-      ? await withDownloaded(store, files, access, reader.directory)
+      ? await withDownloaded(store, files, access, reader)
       : await reader.archive(() => openStoredArchive(store));
   } finally {
     store.close();

@@ -6,22 +6,27 @@ import { replayArchive } from './archive/replay-archive.ts';
 import { replayDirectory, type ReplayOptions } from './directory/replay-directory.ts';
 import { stateMachineOf } from './machine.ts';
 import { withBackup } from './open-backup.ts';
+import { Workspace } from './segments/workspace.ts';
 
 /**
  * Replays a data directory, backup or archive to its end, or up to `until`. Damage is an error, because a cluster that
  * started from part of the data would hide the loss. `path` may be an `s3://` URL.
  */
 export async function replayBackup(path: string, options: ReplayOptions): Promise<Replay> {
-  const { until, machine = null, expect, reporter, access } = options;
+  const { until, machine = null, expect, reporter, access, workspace = new Workspace(access?.spoolDir) } = options;
   const stateMachine = stateMachineOf(machine);
   const { replay, begins } = await withBackup<{ replay: Replay; begins: ReplayedLog['begins'] | null }>(path, access, {
     archive: (open) =>
       withArchive(open, async (archive) => {
         expectMachineOf(path, archive.catalog.origin, machine);
         expect?.(archive.catalog.origin.cluster);
-        return { replay: await replayArchive(archive, { stateMachine, ...options }, reporter), begins: null };
+        return {
+          replay: await replayArchive(archive, { stateMachine, ...options, workspace }, reporter),
+          begins: null,
+        };
       }),
-    directory: (directory) => replayDirectory(directory, options, stateMachine),
+    directory: (directory) => replayDirectory(directory, { ...options, workspace }, stateMachine),
+    workspace: options.workspace,
   });
   if (until !== undefined && begins !== null) requireRetained(begins, until);
   if (until !== undefined) requireThere(replay, until);

@@ -6,8 +6,9 @@ import type { Foundation } from '@kimberlite/vsr';
 import { type ChosenSource, replayMostAdvanced } from './choose-source.ts';
 import type { ReplayOptions } from './directory/replay-directory.ts';
 import { readLaterRevocations } from './later-revocations.ts';
+import { withWorkspace } from './segments/workspace.ts';
 
-export type RestoreOptions = Omit<ReplayOptions, 'expect'>;
+export type RestoreOptions = Omit<ReplayOptions, 'expect' | 'workspace'>;
 
 export interface Restored extends Omit<ChosenSource, 'replay'> {
   readonly op: number;
@@ -20,10 +21,17 @@ export interface Restored extends Omit<ChosenSource, 'replay'> {
 }
 
 /** Initializes nodes of one new cluster from the most advanced of some data directories, backups and archives. */
-export async function restoreNodes(
+export const restoreNodes = (
   paths: readonly string[],
   configs: readonly NodeConfig[],
   options: RestoreOptions,
+): Promise<Restored> =>
+  withWorkspace(options.access?.spoolDir, (workspace) => restore(paths, configs, { workspace, ...options }));
+
+async function restore(
+  paths: readonly string[],
+  configs: readonly NodeConfig[],
+  options: ReplayOptions,
 ): Promise<Restored> {
   const [first] = configs;
   assert(first !== undefined, 'a restore has at least one node');

@@ -14,7 +14,7 @@ export async function superblockSequence(inspect: InspectOptions): Promise<numbe
  * so a damaged result or an error is retried if the superblock has changed.
  */
 export async function stableRead<T>(options: {
-  readonly sequence: () => Promise<number | null>;
+  readonly sequence: () => Promise<number | string | null>;
   readonly read: () => Promise<T>;
   readonly isIntact: (found: T) => boolean;
 }): Promise<T> {

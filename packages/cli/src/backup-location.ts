@@ -19,7 +19,7 @@ export const withBackupFlags = (command: Command): Command =>
     .option('--key-file <file>', 'encrypt or decrypt with this age identity file (default: KIMBERLITE_BACKUP_KEY_FILE)')
     .option(
       '--spool-dir <dir>',
-      'keep the working files of an s3:// or encrypted backup here (default: KIMBERLITE_BACKUP_SPOOL_DIR, else the temporary directory)',
+      'keep working files here (default: KIMBERLITE_BACKUP_SPOOL_DIR, else the temporary directory)',
     )
     .option(
       '--metadata-credentials',

@@ -1,17 +1,18 @@
-import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { createServer, request as httpRequest, type ServerResponse } from 'node:http';
+import { type ServerResponse } from 'node:http';
 import { expect, test } from 'vitest';
 import { accessProblem } from '../../../packages/node/src/backup/access.ts';
 import { cleanUp, trackConcurrentTests } from '../../support/cleanup.ts';
-import { freePort } from '../../support/ports.ts';
 import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
 import { until } from '../../support/wait.ts';
 import { metricOf, singleNode, statusOf, workspace } from './fixture.ts';
+import { behindProxy } from './proxy-fixture.ts';
 
 trackConcurrentTests();
 
-const routes = ['offer', 'log?after=0', 'checkpoint?from=0', 'report?gaps=1'].map((name) => `/backup/${name}`);
+const routes = ['offer', 'log?after=0', 'checkpoint?from=0', 'segments', 'report?gaps=1'].map(
+  (name) => `/backup/${name}`,
+);
 
 test.concurrent('a backup needs an admin token for all tenants, works over TLS, and refuses a node without a quorum', async () => {
   const space = workspace();
@@ -58,39 +59,21 @@ test.concurrent('without tokens, web pages and callers beyond loopback get nothi
   }
   expect(await status('/backup/log?after=-1', action)).toBe(400);
   expect(await status('/backup/report?gaps=NaN', action)).toBe(400);
+  const segments = (body: string) => fetch(`${node.admin}/backup/segments`, { method: 'POST', headers: action, body });
+  for (const body of ['', '0'.repeat(33), 'g'.repeat(32), `${'0'.repeat(31)}\n`, '0'.repeat(32 * 2049)])
+    expect((await segments(body)).status).toBe(400);
+  expect([...new Uint8Array(await (await segments('0'.repeat(32))).arrayBuffer())]).toEqual([1, 0, 0, 0, 0]);
   expect(await metricOf(node, 'archive_gaps_total')).toBe(0);
 
   expect(accessProblem(node.config, action, '192.0.2.1')?.code).toBe('PermissionDenied');
   expect(accessProblem({ ...node.config, client: { host: '0.0.0.0', port: 1 } }, action, '192.0.2.1')).toBeNull();
 });
 
-/** A node whose advertised admin port is a proxy. `alter` may answer in its place, or return a changed body. */
-async function behindProxy(alter: (url: string, body: Buffer, response: ServerResponse) => Buffer | null) {
-  const space = workspace();
-  const port = await freePort();
-  const node = await singleNode(space, { advertisedAdmin: `http://127.0.0.1:${port}` });
-  const proxy = createServer(({ url = '', method, headers }, response) => {
-    const upstream = httpRequest(`${node.admin}${url}`, { method, headers, agent: false }, (answer) => {
-      response.statusCode = answer.statusCode ?? 500;
-      answer.on('error', () => {}).on('end', () => response.end());
-      answer.on('data', (chunk) => {
-        const altered = response.destroyed || response.writableEnded ? null : alter(url, chunk, response);
-        if (altered !== null) response.write(altered);
-      });
-    });
-    upstream.on('error', () => response.destroy()).end();
-    response.on('close', () => upstream.destroy());
-  });
-  cleanUp(() => void proxy.close().closeAllConnections());
-  await once(proxy.listen(port, '127.0.0.1'), 'listening');
-  return { space, node, backup: () => space.json('backup', 'copy', '--endpoints', node.endpoint) };
-}
-
 test.concurrent('a backup continues where a connection broke, and refetches what arrived damaged', async () => {
-  const sentBytes = new Map<string, number>();
-  const { space, node, backup } = await behindProxy((url, chunk, response) => {
-    const sent = (sentBytes.get(url) ?? 0) + chunk.length;
-    sentBytes.set(url, sent);
+  const sentBytes = new Map<ServerResponse, number>();
+  const { space, node, backup } = await behindProxy((_url, chunk, response) => {
+    const sent = (sentBytes.get(response) ?? 0) + chunk.length;
+    sentBytes.set(response, sent);
     // Each request gets one fault, after a part or an op has passed.
     if (sent < 400_000 || sent - chunk.length >= 400_000) return chunk;
     if (sentBytes.size % 2 === 0) return chunk.fill(0xff, chunk.length >> 1);
@@ -103,8 +86,8 @@ test.concurrent('a backup continues where a connection broke, and refetches what
   const { stateHash } = await statusOf(node);
   expect(await backup()).toMatchObject({ ok: true, stateHash });
   expect(await space.json('verify', 'copy')).toMatchObject({ ok: true, stateHash });
-  for (const path of ['/backup/checkpoint', '/backup/log']) {
-    expect([...sentBytes.keys()].filter((url) => url.startsWith(path)).length).toBeGreaterThan(2);
+  for (const path of ['/backup/segments', '/backup/log']) {
+    expect([...sentBytes.keys()].filter(({ req }) => req.url?.startsWith(path)).length).toBeGreaterThan(2);
   }
 });
 

@@ -6,14 +6,18 @@ import {
   decodeManifest,
   decodePrepare,
   decodePrepareHeader,
+  FixedReader,
   manifestBytes,
   type Prepare,
   prepareHeaderBytes,
+  type Segment,
+  segmentBytesMax,
 } from '@kimberlite/base';
 import { nodeHasher } from '@kimberlite/node';
 import { CliFailure } from '@kimberlite/tooling';
 import { ByteQueue } from '../byte-queue.ts';
-import { type Base, baseFileName, type LogFile, logFileName } from './catalog.ts';
+import { type PackFile, recordHeadBytes } from '../segments/pack-file.ts';
+import { type Base, baseFileName, type LogFile, logFileName, type Pack, packFileName } from './catalog.ts';
 
 const chunkBytesMin = 262_144;
 
@@ -40,6 +44,8 @@ export interface ArchiveFiles {
   readonly read: (file: string, start: number) => AsyncIterable<Uint8Array>;
   /** Undefined if the file is missing. */
   readonly size: (file: string) => Promise<number | undefined>;
+  /** Opens a pack for reading at any offset. Null unless it is on a local disk. */
+  readonly openPack?: (file: string) => PackFile | null;
 }
 
 /** Reads a file in pieces of given lengths. */
@@ -144,4 +150,30 @@ export async function readBase(
   } finally {
     await pieces.close();
   }
+}
+
+export interface StoredSegment extends Segment {
+  /** Where its bytes begin in the pack. */
+  readonly offset: number;
+}
+
+/** The intact segments of a pack. It continues after damage as far as it can, and then throws the first `ArchiveDamage`. */
+export async function* readPack(files: ArchiveFiles, pack: Pack): AsyncGenerator<StoredSegment> {
+  const pieces = openPieces(files, packFileName(pack), 0);
+  let damage: ArchiveDamage | undefined;
+  try {
+    while (pieces.offset() < pack.bytes) {
+      const head = new FixedReader(await pieces.peek(recordHeadBytes));
+      const [name, lengthBytes, offset] = [head.hex128() as Checksum, head.u32(), pieces.offset() + recordHeadBytes];
+      if (lengthBytes > Math.min(segmentBytesMax, pack.bytes - offset))
+        throw damage ?? pieces.damage('the length of a segment is damaged');
+      const bytes = (await pieces.peek(recordHeadBytes + lengthBytes)).subarray(recordHeadBytes);
+      if (nodeHasher(bytes) === name) yield { name, bytes, offset };
+      else damage ??= pieces.damage('a segment is damaged');
+      pieces.skip(recordHeadBytes + lengthBytes);
+    }
+  } finally {
+    await pieces.close();
+  }
+  if (damage !== undefined) throw damage;
 }

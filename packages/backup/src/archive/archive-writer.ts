@@ -9,8 +9,8 @@ import type { ArchiveFiles } from './archive-files.ts';
 import { extendLog, markOf, openArchive } from './archive.ts';
 import {
   type Base,
-  baseFileName,
   type Catalog,
+  filesOfBases,
   hasBase,
   lastLog,
   lastRange,
@@ -168,7 +168,7 @@ export class ArchiveWriter {
   /** The stored catalog must be current, and no base may be in transfer. */
   removeUnlisted(): void {
     const listed = this.catalog.ranges.flatMap(({ bases, logs }) => [
-      ...bases.map(baseFileName),
+      ...filesOfBases(bases).keys(),
       ...logs.map(logFileName),
     ]);
     removeDataFiles(this.path, new Set(listed));

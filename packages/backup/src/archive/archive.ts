@@ -5,7 +5,9 @@ import { stableRead } from '../stable-read.ts';
 import type { BackupKeys } from '../store/key-file.ts';
 import { ArchiveDamage, type ArchiveFiles, readPrepares } from './archive-files.ts';
 import {
+  basesOf,
   type Catalog,
+  filesOfBases,
   firstLog,
   hasBase,
   lastLog,
@@ -69,7 +71,10 @@ export function withArchive<T>(
   isIntact: (found: T) => boolean = () => true,
 ): Promise<T> {
   return stableRead({
-    sequence: async () => firstLog((await open()).catalog.ranges[0] as Range).after.op,
+    sequence: async () => {
+      const { catalog } = await open();
+      return [firstLog(catalog.ranges[0] as Range).after.op, ...filesOfBases(basesOf(catalog)).keys()].join();
+    },
     read: async () => read(await open()),
     isIntact,
   });

@@ -1,13 +1,14 @@
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { err, ok, type Result } from '@kimberlite/base';
+import { err, manifestBytes, ok, type Result } from '@kimberlite/base';
 import { z } from '@kimberlite/machine';
 import { backupProtocol, decodeTextFile, nodeHasher } from '@kimberlite/node';
 import { type CliFailure, fail, syncPath } from '@kimberlite/tooling';
 
 // The catalog lists an archive's files. docs/internals/archive.md describes the format.
 
-const format = 1;
+/** An archive keeps the format that earlier releases read until a base has segments. */
+const formats = { flat: 1, segmented: 3 } as const;
 /** Two copies, because every restore needs the catalog. The first is read unless it is damaged. */
 export const catalogFiles = ['archive.json', 'archive.copy.json'] as const;
 /** Exists from before the first file of a new archive until its catalog does. */
@@ -17,8 +18,26 @@ const { opMark, checkpointName, origin, firstOp } = backupProtocol;
 const count = z.number().int().nonnegative();
 const state = z.object({ op: count, position: count, stateHash: z.string() });
 
+/** A file of segments. Branches are apart from leaves, so that finding the segments of a base reads little. */
+const pack = z.object({ id: z.string().regex(/^[\da-f]{16}$/), holds: z.enum(['branches', 'leaves']), bytes: count });
+const segments = z.object({
+  root: checkpointName.shape.checksum,
+  /** The size of the records under the root. */
+  bytes: count,
+  /** Bases share packs. */
+  packs: z.array(pack),
+  /** The packs hold no segment that only earlier states use. */
+  isCompact: z.boolean(),
+  /** Identifies the keys with which a store's copies of the packs were encrypted. */
+  keysId: z.string().nullable(),
+});
 /** A verified state to replay from. The base of op 0 has no checkpoint. */
-const base = opMark.extend({ ...state.shape, checkpoint: checkpointName.nullable(), verifiedAtMs: count });
+const base = opMark.extend({
+  ...state.shape,
+  checkpoint: checkpointName.nullable(),
+  segments: segments.optional(),
+  verifiedAtMs: count,
+});
 /** The ops after `after` up to `end`, in `bytes` that are durable. `state` is the cluster's last report within them. */
 export const logFileSchema = z.object({ after: opMark, end: opMark, bytes: count, state: state.nullable() });
 /** Consecutive ops. A gap lies between two ranges. The cluster had committed no later op at `completeTo`. */
@@ -36,6 +55,8 @@ export const catalogSchema = z.object({
 const envelope = z.object({ format: count, checksum: z.string(), catalog: z.unknown() });
 
 export type State = z.infer<typeof state>;
+export type Pack = z.infer<typeof pack>;
+export type BaseSegments = z.infer<typeof segments>;
 export type Base = z.infer<typeof base>;
 export type LogFile = z.infer<typeof logFileSchema>;
 export type Range = z.infer<typeof range>;
@@ -44,14 +65,33 @@ export type Catalog = z.infer<typeof catalogSchema>;
 const padded = (op: number): string => String(op).padStart(16, '0');
 export const baseFileName = ({ op }: { readonly op: number }): string => `base-${padded(op)}.bin`;
 export const logFileName = ({ after }: Pick<LogFile, 'after'>): string => `log-${padded(after.op + 1)}.bin`;
+export const packFileName = ({ id }: Pack): string => `pack-${id}.bin`;
 /** Whether the archive may delete a file of this name. */
 export const isDataFile = (name: string): boolean =>
-  /^((base|log)-\d{16}\.bin|unfinished-(base|log|catalog|cipher))$/.test(name);
+  /^((base|log)-\d{16}\.bin|pack-[\da-f]{16}\.bin|unfinished-(base|log|catalog|cipher|scratch-[\da-f]{16}))$/.test(
+    name,
+  );
 
 export const lastRange = ({ ranges }: Catalog): Range => ranges.at(-1) as Range;
 export const firstLog = ({ logs }: Range): LogFile => logs[0] as LogFile;
 export const lastLog = ({ logs }: Range): LogFile => logs.at(-1) as LogFile;
 export const hasBase = ({ bases }: Range): boolean => bases.length > 0;
+export const basesOf = ({ ranges }: Catalog): Base[] => ranges.flatMap(({ bases }) => bases);
+export const hasSegments = (catalog: Catalog): boolean => basesOf(catalog).some((each) => each.segments !== undefined);
+
+/** What locates a base's data. */
+export type BaseFiles = Pick<Base, 'op' | 'checkpoint' | 'segments'>;
+
+/** The size of each file that the bases need, by its name. */
+export function filesOfBases(bases: readonly BaseFiles[]): Map<string, number> {
+  const sizes = new Map<string, number>();
+  for (const each of bases) {
+    const contentBytes = each.checkpoint?.contentBytes;
+    if (contentBytes !== undefined) sizes.set(baseFileName(each), manifestBytes(contentBytes) + contentBytes);
+    for (const file of each.segments?.packs ?? []) sizes.set(packFileName(file), file.bytes);
+  }
+  return sizes;
+}
 
 export const hasCatalog = (path: string): boolean => catalogFiles.some((name) => existsSync(join(path, name)));
 /** Also true for an interrupted one, so that its error names the cause. */
@@ -68,14 +108,18 @@ interface EnvelopeError {
   readonly text: string;
 }
 
-export function decodeEnvelope<T>(bytes: Uint8Array, version: number, schema: z.ZodType<T>): Result<T, EnvelopeError> {
+export function decodeEnvelope<T>(
+  bytes: Uint8Array,
+  versions: readonly number[],
+  schema: z.ZodType<T>,
+): Result<T, EnvelopeError> {
   let parsed: z.infer<typeof envelope>;
   try {
     parsed = envelope.parse(JSON.parse(decodeTextFile(bytes)));
   } catch {
     return err({ code: 'damaged', text: 'is not a catalog' });
   }
-  if (parsed.format !== version)
+  if (!versions.includes(parsed.format))
     return err({ code: 'other-format', text: `has format ${parsed.format}, which needs another release` });
   const content = schema.safeParse(parsed.catalog).data;
   return content !== undefined && checksumOf(parsed.catalog) === parsed.checksum
@@ -85,7 +129,7 @@ export function decodeEnvelope<T>(bytes: Uint8Array, version: number, schema: z.
 
 function readCopy(file: string): Result<Catalog, string> {
   try {
-    const decoded = decodeEnvelope(readFileSync(file), format, catalogSchema);
+    const decoded = decodeEnvelope(readFileSync(file), Object.values(formats), catalogSchema);
     return decoded.ok ? decoded : err(decoded.error.text);
   } catch (error) {
     return err(`cannot be read (${(error as NodeJS.ErrnoException).code})`);
@@ -114,7 +158,7 @@ export function readCatalog(path: string): ReadCatalog {
 
 /** Replaces both copies, each atomically. Durable when it returns. */
 export function writeCatalog(path: string, content: Catalog): void {
-  const text = encodeEnvelope(format, content);
+  const text = encodeEnvelope(hasSegments(content) ? formats.segmented : formats.flat, content);
   const [first, second] = catalogFiles;
   const replace = (name: string): void => {
     const temporary = join(path, 'unfinished-catalog');

@@ -44,6 +44,12 @@ export function newCipher(keys: BackupKeys | null): FileCipher {
   return identity === undefined ? noCipher : derive(identity, randomBytes(saltBytes));
 }
 
+/** For a file that no other process needs to read. */
+export const temporaryCipher = (): FileCipher => ({
+  ...derive(randomBytes(keyBytes).toString('hex'), randomBytes(saltBytes)),
+  header: noCipher.header,
+});
+
 export const hasCipherHeader = (start: Uint8Array): boolean =>
   start.length === cipherHeaderBytes && magic.equals(start.subarray(0, magic.length));
 

@@ -1,7 +1,8 @@
 import { type GapRow, gapRows, type OpenArchive, type RangeRow, rangeRows, timeText } from './archive.ts';
-import type { State } from './catalog.ts';
+import { basesOf, filesOfBases, type State } from './catalog.ts';
 
 export interface BaseRow extends State {
+  /** Includes the segments that it shares with other bases. */
   readonly bytes: number;
   readonly verified: string;
 }
@@ -14,6 +15,8 @@ export interface ArchiveDocument {
   readonly ranges: readonly RangeRow[];
   readonly gaps: readonly GapRow[];
   readonly bases: readonly BaseRow[];
+  /** The space that all bases take together. */
+  readonly baseBytes: number;
   readonly logBytes: number;
 }
 
@@ -22,16 +25,15 @@ export async function inspectArchive(open: OpenArchive): Promise<ArchiveDocument
   const { catalog } = await open();
   const { origin, retainMs } = catalog;
   const { cluster, machine } = origin;
-  const bases = catalog.ranges
-    .flatMap((range) => range.bases)
-    .map(({ op, position, stateHash, checkpoint, verifiedAtMs }) => ({
-      op,
-      position,
-      stateHash,
-      bytes: checkpoint?.contentBytes ?? 0,
-      verified: timeText(verifiedAtMs * 1000),
-    }));
+  const bases = basesOf(catalog).map(({ op, position, stateHash, checkpoint, segments, verifiedAtMs }) => ({
+    op,
+    position,
+    stateHash,
+    bytes: (checkpoint?.contentBytes ?? 0) + (segments?.bytes ?? 0),
+    verified: timeText(verifiedAtMs * 1000),
+  }));
+  const baseBytes = [...filesOfBases(basesOf(catalog)).values()].reduce((sum, bytes) => sum + bytes, 0);
   const logBytes = catalog.ranges.flatMap(({ logs }) => logs).reduce((sum, { bytes }) => sum + bytes, 0);
   const [ranges, gaps] = [rangeRows(catalog), gapRows(catalog)];
-  return { cluster, machine, retainMs, ranges, gaps, bases, logBytes };
+  return { cluster, machine, retainMs, ranges, gaps, bases, baseBytes, logBytes };
 }

@@ -14,7 +14,9 @@ import {
 import { open, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { assert } from '@kimberlite/base';
+import { nodeHasher } from '@kimberlite/node';
 import { syncPath } from '@kimberlite/tooling';
+import { type PackFile, packOnDisk } from '../segments/pack-file.ts';
 import type { BackupKeys } from '../store/key-file.ts';
 import { type Chunks, isMissing } from '../store/object-store.ts';
 import type { ArchiveFiles } from './archive-files.ts';
@@ -41,7 +43,7 @@ export const hasEncryptedFiles = (path: string): boolean =>
   readdirSync(path).some((name) => isDataFile(name) && hasCipherHeader(startOf(join(path, name))));
 
 /**
- * The bases and log files in a directory. With keys, all that is written is encrypted, and plain files can still be read.
+ * The bases, packs and log files in a directory. With keys, all that is written is encrypted, and plain files can still be read.
  * Offsets and sizes are those of the content. Every write is durable when it returns.
  */
 export class LocalFiles implements ArchiveFiles {
@@ -73,6 +75,31 @@ export class LocalFiles implements ArchiveFiles {
     const headerBytes = this.keys !== null && hasCipherHeader(startOf(path)) ? cipherHeaderBytes : 0;
     const size = statSync(path, { throwIfNoEntry: false })?.size;
     return size === undefined ? undefined : size - headerBytes;
+  }
+
+  /** Changes with the set of keys. */
+  get keysId(): string | null {
+    return this.keys && nodeHasher(Buffer.from(this.keys.recipients.toSorted().join()));
+  }
+
+  openPack(file: string): PackFile | null {
+    const path = join(this.path, file);
+    try {
+      const cipher = cipherOf(path, startOf(path), this.keys);
+      return packOnDisk(openSync(path, 'r'), cipher);
+    } catch {
+      // `read` reports the cause.
+      return null;
+    }
+  }
+
+  /** Its content is durable only after its `sync`. */
+  createPack(file: string): PackFile {
+    const path = join(this.path, file);
+    const cipher = newCipher(this.keys);
+    writeFileSync(path, cipher.header, { flag: 'wx', mode: 0o600 });
+    syncPath(this.path);
+    return packOnDisk(openSync(path, 'a+'), cipher);
   }
 
   /** Creates a log file or cuts it to this length, and syncs it: after `kill -9`, data can be readable without being durable. */

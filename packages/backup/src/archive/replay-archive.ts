@@ -103,13 +103,13 @@ async function checkNextState(limited: Replaying, { bases, logs }: Range, baseOp
   }
 }
 
-type ArchiveOptions = Pick<Replaying, 'stateMachine'> &
+type ArchiveOptions = Pick<Replaying, 'stateMachine' | 'workspace'> &
   Pick<ReplayOptions, 'until' | 'unchecked' | 'onDamage' | 'onGap'>;
 
 /** Replays an archive up to `until`, or to its end. Fails unless the archive holds that point. */
 export async function replayArchive(
   archive: Archive,
-  { stateMachine, until, unchecked, onDamage, onGap }: ArchiveOptions,
+  { stateMachine, workspace, until, unchecked, onDamage, onGap }: ArchiveOptions,
   reporter: Reporter,
 ): Promise<Replay> {
   const { path, files, catalog } = archive;
@@ -120,7 +120,7 @@ export async function replayArchive(
   if (range === undefined) throw fail('BackupDamaged', `${path} has no base.`, 'Use another backup.');
   const last = lastLog(range);
   const onProgress = (op: number): void => reporter.progress(() => `replaying op ${op} of ${last.end.op}`);
-  const options = { files, origin: catalog.origin, stateMachine, until, unchecked, onProgress };
+  const options = { files, workspace, origin: catalog.origin, stateMachine, until, unchecked, onProgress };
   try {
     const replay = await loadFirstIntact(options, basesFor(range, until), reporter);
     const baseOp = replay.op();

@@ -3,11 +3,15 @@ import { type backupProtocol, nodeHasher } from '@kimberlite/node';
 import { stopAt, type Until } from '@kimberlite/replay';
 import { createReplay, type Replay, type Restoring, type StateMachine } from '@kimberlite/vsr';
 import { explainWrongMachine } from '../machine.ts';
+import { runInSlices } from '../segments/run-in-slices.ts';
+import type { Workspace } from '../segments/workspace.ts';
 import { ArchiveDamage, type ArchiveFiles, readBase, readPrepares } from './archive-files.ts';
-import { type Base, baseFileName, type LogFile, logFileName, type State } from './catalog.ts';
+import { ArchivePacks } from './archive-packs.ts';
+import { baseFileName, type BaseFiles, type LogFile, logFileName, type State } from './catalog.ts';
 
 export interface Replaying {
   readonly files: ArchiveFiles;
+  readonly workspace: Workspace;
   readonly origin: backupProtocol.Origin;
   readonly stateMachine: StateMachine<unknown>;
   readonly until?: Until | undefined;
@@ -17,15 +21,30 @@ export interface Replaying {
   readonly onProgress?: (op: number) => void;
 }
 
-/** Starts a replay at a base. Throws `ArchiveDamage`. */
-export async function loadBase(options: Replaying, base: Pick<Base, 'op' | 'checkpoint'>): Promise<Replay> {
-  const { files, origin, stateMachine, until, onProgress } = options;
+/** Opens a base's packs. Throws `ArchiveDamage` only for a segment that this base needs. */
+export async function openPacks(
+  { files, workspace, onProgress }: Replaying,
+  { op, segments }: BaseFiles,
+  onDamage?: (damage: ArchiveDamage) => void,
+): Promise<ArchivePacks> {
+  const onSlice = (): void => onProgress?.(op);
+  const packs = await new ArchivePacks(workspace).open(files, segments?.packs ?? [], onSlice);
+  for (const damage of packs.damage.values()) onDamage?.(damage);
+  if (segments !== undefined) await runInSlices(packs.describe(op, segments.root), onSlice);
+  return packs;
+}
+
+/** Starts a replay at a base, whose packs may be open already. Throws `ArchiveDamage`. */
+export async function loadBase(options: Replaying, base: BaseFiles, packs?: ArchivePacks): Promise<Replay> {
+  const { files, workspace, origin, stateMachine, until, onProgress } = options;
+  const { segments } = packs ?? (await openPacks(options, base));
   const replay = createReplay({
     cluster: origin.cluster as ClusterId,
     hasher: nodeHasher,
     stateMachine: until?.type === 'position' ? stopAt(stateMachine, until.position) : stateMachine,
     checkpointInterval: origin.checkpointInterval,
     foundedIn: origin.foundedIn,
+    ...workspace.storage((name) => segments.find(name)),
   });
   const expectOk = (result: ReturnType<Restoring['finish']> | undefined): void => {
     if (result?.ok === false) throw new ArchiveDamage(baseFileName(base), 0, `it cannot be loaded: ${result.error}`);
@@ -39,7 +58,7 @@ export async function loadBase(options: Replaying, base: Pick<Base, 'op' | 'chec
         onProgress?.(base.op);
       };
     });
-    expectOk(restoring?.finish());
+    expectOk(restoring && (await runInSlices(restoring.finishInSteps(), () => onProgress?.(base.op))));
   } catch (error) {
     explainWrongMachine(error);
   }
@@ -78,7 +97,8 @@ export async function replayLogs(
     for await (const { prepare, offset } of readPrepares(files, log)) {
       if (prepare.header.op <= replay.op()) continue;
       if (until?.type === 'timestamp' && prepare.header.timestamp > until.timestamp) return 'done';
-      const applied = replay.apply(prepare);
+      let applied = replay.apply(prepare);
+      if (applied.ok) applied = await runInSlices(replay.settle(), () => onProgress?.(replay.op()));
       if (!applied.ok) throw new ArchiveDamage(logFileName(log), offset, applied.error);
       // At the target position, the rest of the op was left out.
       if (!isAtPosition()) expectState(options, replay, log.state, logFileName(log));

@@ -3,6 +3,7 @@ import { type ArchiveFiles, readBase, readPrepares } from './archive-files.ts';
 import type { ArchiveWriter } from './archive-writer.ts';
 import { markOf } from './archive.ts';
 import { type Base, firstLog, hasBase, type LogFile, logFileName, type Range } from './catalog.ts';
+import { compact, planCompaction } from './compact-packs.ts';
 
 /** The base that a restore to `cutoff` would use, or the oldest one. */
 function oldestNeeded(ranges: readonly Range[], cutoff: number): { range: Range; base: Base } | undefined {
@@ -40,6 +41,8 @@ export async function prune(writer: ArchiveWriter, cutoff: number, signal = neve
   const { range, base } = needed;
   const dropsBase = base !== catalog.ranges.find(hasBase)?.bases[0];
   if (dropsBase) await readBase(files, base);
+  const compaction =
+    dropsBase || base.segments?.isCompact === false ? await planCompaction(writer, base, signal) : null;
   // Whole files go first, because that needs no space.
   const later = catalog.ranges.slice(catalog.ranges.indexOf(range));
   catalog.ranges = later.filter((each) => hasBase(each) || each === later.at(-1));
@@ -59,5 +62,6 @@ export async function prune(writer: ArchiveWriter, cutoff: number, signal = neve
     range.logs[0] = tail;
     dropLogs();
   }
+  if (compaction !== null) await compact(writer, compaction, signal);
   return dropsBase;
 }

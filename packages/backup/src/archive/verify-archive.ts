@@ -1,8 +1,8 @@
-import { manifestBytes } from '@kimberlite/base';
 import { fail } from '@kimberlite/tooling';
 import type { Replay } from '@kimberlite/vsr';
 import type { VerifyOptions } from '../directory/verify-directory.ts';
 import { stateMachineOf } from '../machine.ts';
+import { withWorkspace } from '../segments/workspace.ts';
 import { ArchiveDamage } from './archive-files.ts';
 import {
   type Archive,
@@ -14,9 +14,9 @@ import {
   rangeRows,
   withArchive,
 } from './archive.ts';
-import { baseFileName, lastLog, lastRange, logFileName, type Range } from './catalog.ts';
+import { baseFileName, basesOf, filesOfBases, lastLog, lastRange, logFileName, type Range } from './catalog.ts';
 import { explainDamage } from './replay-archive.ts';
-import { ChangedMachine, expectState, loadBase, type Replaying, replayLogs } from './replay-range.ts';
+import { ChangedMachine, expectState, loadBase, openPacks, type Replaying, replayLogs } from './replay-range.ts';
 
 interface Problem {
   readonly file: string;
@@ -44,14 +44,10 @@ export interface ArchiveVerdict {
 /** Finds missing files and extra bytes, also where a replay does not read. */
 async function sizeProblems({ files, catalog }: Archive): Promise<Problem[]> {
   const growing = logFileName(lastLog(lastRange(catalog)));
-  const expected = catalog.ranges.flatMap(({ bases, logs }) => [
-    ...bases.flatMap(({ op, checkpoint }) =>
-      checkpoint === null
-        ? []
-        : { file: baseFileName({ op }), bytes: manifestBytes(checkpoint.contentBytes) + checkpoint.contentBytes },
-    ),
-    ...logs.map((log) => ({ file: logFileName(log), bytes: log.bytes })),
-  ]);
+  const expected = [
+    ...[...filesOfBases(basesOf(catalog))].map(([file, bytes]) => ({ file, bytes })),
+    ...catalog.ranges.flatMap(({ logs }) => logs.map((log) => ({ file: logFileName(log), bytes: log.bytes }))),
+  ];
   const sizes: (number | undefined)[] = [];
   for (const { file } of expected) sizes.push(await files.size(file));
   return expected.flatMap(({ file, bytes }, i) => {
@@ -63,28 +59,42 @@ async function sizeProblems({ files, catalog }: Archive): Promise<Problem[]> {
 }
 
 /** Loads each base and replays to the next, so that damage hides nothing after that. Returns the last replay's state. */
-async function replayBases(options: Replaying, { bases, logs }: Range, toOp: number, problems: Problem[]) {
+async function replayBases(
+  shared: Omit<Replaying, 'workspace'> & Pick<VerifyOptions, 'spoolDir'>,
+  { bases, logs }: Range,
+  toOp: number,
+  problems: Problem[],
+) {
   let reached: Pick<ArchiveVerdict, 'stateHash' | 'stateHashOp' | 'position'> | undefined;
+  const report = ({ file, offset, message }: ArchiveDamage): void => {
+    if (!problems.some((known) => known.file === file)) problems.push({ file, offset, message });
+  };
   for (const [i, base] of bases.entries()) {
     if (base.op > toOp) break;
     const next = bases[i + 1];
     let replay: Replay | undefined;
     try {
-      replay = await loadBase(options, base);
-      expectState(options, replay, base, baseFileName(base));
-      await replayLogs(options, replay, logs, Math.min(next?.op ?? toOp, toOp));
-      if (next !== undefined) expectState(options, replay, next, baseFileName(next));
+      await withWorkspace(shared.spoolDir, async (workspace) => {
+        const options = { workspace, ...shared };
+        const packs = await openPacks(options, base, report);
+        replay = await loadBase(options, base, packs);
+        expectState(options, replay, base, baseFileName(base));
+        await replayLogs(options, replay, logs, Math.min(next?.op ?? toOp, toOp));
+        if (next !== undefined) expectState(options, replay, next, baseFileName(next));
+      });
     } catch (error) {
       if (!(error instanceof ArchiveDamage) || error instanceof ChangedMachine) return explainDamage(error);
-      const { file, offset, message } = error;
-      if (!problems.some((known) => known.file === file)) problems.push({ file, offset, message });
+      report(error);
     }
     if (replay) reached = { stateHash: replay.stateHash(), stateHashOp: replay.op(), position: replay.position() };
   }
   return reached;
 }
 
-async function verifyOnce(archive: Archive, { toOp, machine, reporter }: VerifyOptions): Promise<ArchiveVerdict> {
+async function verifyOnce(
+  archive: Archive,
+  { toOp, machine, reporter, spoolDir }: VerifyOptions,
+): Promise<ArchiveVerdict> {
   const { path, files, catalog, damaged, tornBytes } = archive;
   const { origin } = catalog;
   expectMachineOf(path, origin, machine);
@@ -100,7 +110,7 @@ async function verifyOnce(archive: Archive, { toOp, machine, reporter }: VerifyO
     problems.push({ file, offset: 0, message: 'the archive has no base, so its log cannot be restored' });
   }
   const onProgress = (op: number): void => reporter.progress(() => `replaying op ${op} of ${ranges.at(-1)?.lastOp}`);
-  const options = { files, origin, stateMachine: stateMachineOf(machine), onProgress };
+  const options = { files, origin, stateMachine: stateMachineOf(machine), spoolDir, onProgress };
   let reached = { stateHash: '', stateHashOp: 0, position: 0 };
   for (const range of catalog.ranges) {
     reached =

@@ -4,7 +4,7 @@ import { copyStateMarks, createDirectory, HeldFiles, type LoadedMachine, writeMa
 import { CliFailure, fail, type Reporter, syncPath } from '@kimberlite/tooling';
 import { expectMachine } from '../machine.ts';
 import { requireDirectory } from './directory.ts';
-import { eraseCopy } from './erase-copy.ts';
+import { eraseCopy, eraseUnusedSegments } from './erase-copy.ts';
 import { warnOfOmittedOps } from './omitted-ops.ts';
 import { repairCopy } from './repair-copy.ts';
 import { type Verified, verifyDirectory, type VerifyDocument } from './verify-directory.ts';
@@ -14,9 +14,10 @@ const attemptsMax = 5;
 
 /**
  * A file is copied before the files that it refers to, so that the copy holds everything that it refers to: the
- * superblock, then checkpoints, then header records, then prepares.
+ * superblock, then checkpoints, then header records, then prepares. Packs never change and take long, so they come last,
+ * when the node's trimming no longer matters.
  */
-const order = [/^superblock$/, /^checkpoint-/, /^headers-/, /^segment-/] as const;
+const order = [/^superblock$/, /^checkpoint-/, /^headers-/, /^segment-/, /^pack-/] as const;
 
 export interface CopyOptions {
   /** Absolute paths. `to` must not exist. */
@@ -47,7 +48,7 @@ export async function copyDirectory({ from, to, machine, reporter }: CopyOptions
     throw fail('BackupExists', `${to} is a backup that was interrupted.`, 'Delete it, or choose another path.');
   if (existsSync(to)) throw fail('BackupExists', `${to} already exists.`, 'Choose another path.');
   expectMachine(from, machine);
-  const check = (): Promise<Verified> => verifyDirectory(to, { machine, reporter });
+  const check = (): Promise<Verified> => verifyDirectory(to, { machine, reporter, spoolDir: to });
   let copy: CheckedCopy | null = null;
   for (let attempt = 0; attempt < attemptsMax && problemOf(copy) !== null; attempt++) {
     rmSync(to, { recursive: true, force: true });
@@ -101,11 +102,12 @@ async function checkAgain(check: Check, repaired: number, omittedOps: readonly n
 }
 
 async function withoutErasedData(check: Check, path: string, copy: CheckedCopy): Promise<CheckedCopy> {
-  const { unerased, leftovers, repaired, document } = copy;
+  const { unerased, hasUnerasedSegments, leftovers, repaired, document } = copy;
   for (const file of leftovers) rmSync(join(path, file));
   syncPath(path);
-  if (unerased === null) return copy;
-  await eraseCopy(path, { erased: unerased, head: document.stateHashOp });
+  if (unerased !== null) await eraseCopy(path, { erased: unerased, head: document.stateHashOp });
+  else if (hasUnerasedSegments) await eraseUnusedSegments(path);
+  else return copy;
   return checkAgain(check, repaired, document.omittedOps);
 }
 

@@ -2,21 +2,24 @@ import { closeSync, openSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Result } from '@kimberlite/base';
 import type { InspectOptions, LogError } from '@kimberlite/log';
-import { type FileDisk, HeldFiles, nodeCrc32, nodeHasher, openDirectoryReadOnly } from '@kimberlite/node';
+import { HeldFiles, nodeCrc32, nodeHasher, openDirectoryReadOnly } from '@kimberlite/node';
 import { CliFailure, fail } from '@kimberlite/tooling';
+import { Workspace } from '../segments/workspace.ts';
 
-/** Runs `work` on a read-only view of a data directory. A node may be running on it. */
-export async function withDirectory<T>(path: string, work: (options: InspectOptions) => Promise<T>): Promise<T> {
+/** Opens a read-only view of a data directory until the workspace closes. A node may be running on it. */
+export function openDirectory(path: string, workspace: Workspace): InspectOptions {
   requireDirectory(path);
   const files = new HeldFiles(path);
-  const disk: FileDisk = openDirectoryReadOnly(path, files);
-  try {
-    return await work({ disk, hasher: nodeHasher, crc32: nodeCrc32 });
-  } finally {
+  const disk = openDirectoryReadOnly(path, files);
+  workspace.onClose(async () => {
     await new Promise<void>((resolve) => disk.close(resolve));
     files.release();
-  }
+  });
+  return { disk, hasher: nodeHasher, crc32: nodeCrc32 };
 }
+
+export const withDirectory = <T>(path: string, work: (options: InspectOptions) => Promise<T>): Promise<T> =>
+  new Workspace().use((workspace) => work(openDirectory(path, workspace)));
 
 /** Also refuses files that this user may not read. They would look like damage that requires replacing the node. */
 export function requireDirectory(path: string): void {

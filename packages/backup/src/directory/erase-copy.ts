@@ -1,6 +1,14 @@
 import { mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { assert, type CheckpointRef, op as toOp, type Prepare, replicaId } from '@kimberlite/base';
+import {
+  assert,
+  type CheckpointRef,
+  type Checksum,
+  op as toOp,
+  type Prepare,
+  replicaId,
+  rootOfContent,
+} from '@kimberlite/base';
 import {
   type Disk,
   formatLog,
@@ -9,12 +17,15 @@ import {
   type LogReader,
   type OpenedLog,
   openLog,
+  openPackStore,
+  type PackStore,
 } from '@kimberlite/log';
-import { nodeDecodeText, openDataDirectory } from '@kimberlite/node';
+import { nodeCrc32, nodeDecodeText, nodeHasher, openDataDirectory } from '@kimberlite/node';
 import { replayLog } from '@kimberlite/replay';
 import { fail, syncPath } from '@kimberlite/tooling';
 import { encodeDurableState } from '@kimberlite/vsr';
-import { completed, withDirectory } from './directory.ts';
+import { Workspace } from '../segments/workspace.ts';
+import { completed, openDirectory } from './directory.ts';
 import { openWholeLog } from './whole-log.ts';
 
 /** Prepares that share a sync. Bounds the memory. */
@@ -42,13 +53,18 @@ export async function eraseCopy(path: string, range: Range): Promise<void> {
   const fresh = mkdtempSync(`${path}.unfinished-`);
   try {
     const directory = await openDataDirectory(fresh);
-    await withDirectory(
-      path,
-      (source) =>
-        new Promise<void>(
-          (resolve, reject) => void rewrite(source, directory.disk, range, reject).then(resolve, reject),
-        ),
-    ).finally(() => directory.close());
+    await new Workspace(fresh)
+      .use(
+        (workspace) =>
+          new Promise<void>(
+            (resolve, reject) =>
+              void rewrite(openDirectory(path, workspace), workspace, directory.disk, range, reject).then(
+                resolve,
+                reject,
+              ),
+          ),
+      )
+      .finally(() => directory.close());
     rmSync(path, { recursive: true });
     renameSync(fresh, path);
     syncPath(dirname(path));
@@ -57,8 +73,34 @@ export async function eraseCopy(path: string, range: Range): Promise<void> {
   }
 }
 
+/** Removes the segments that no checkpoint of a verified copy needs. The copy may have packs that the node was deleting. */
+export async function eraseUnusedSegments(path: string): Promise<void> {
+  const directory = await openDataDirectory(path);
+  const inspect = { disk: directory.disk, hasher: nodeHasher, crc32: nodeCrc32 };
+  await new Promise<void>((resolve, reject) => void reclaim(inspect, reject).then(resolve, reject)).finally(() =>
+    directory.close(),
+  );
+}
+
+async function reclaim(inspect: InspectOptions, onFatal: (error: Error) => void): Promise<void> {
+  const { reader, durable } = await openWholeLog(inspect);
+  const roots: (Checksum | null)[] = [];
+  for (const ref of durable.checkpoints) {
+    const part = await new Promise<Uint8Array | null>((done) => reader.readCheckpointPart(ref, 0, done));
+    if (part === null)
+      throw fail('BackupFailed', 'A checkpoint of the copy became unreadable.', 'Check the disk and retry.');
+    roots.push(rootOfContent(part));
+  }
+  const store = await completed<PackStore>((done) => openPackStore({ onFatal, ...inspect }, done));
+  store.hold(roots.filter((root) => root !== null));
+  const isFinished = await new Promise<boolean>((done) => store.reclaim('erase', done));
+  await new Promise<void>((done) => store.close(done));
+  if (!isFinished) throw noSpace();
+}
+
 async function rewrite(
   source: InspectOptions,
+  workspace: Workspace,
   disk: Disk,
   range: Range,
   onFatal: (error: Error) => void,
@@ -67,7 +109,14 @@ async function rewrite(
   const [newest] = durable.checkpoints;
   const { header } =
     newest !== undefined && newest.header.op >= range.erased ? newest : await read(reader, range.erased);
-  const { replay } = await replayLog({ inspect: source, decodeText: nodeDecodeText, reader, durable, to: header.op });
+  const { replay } = await replayLog({
+    inspect: source,
+    decodeText: nodeDecodeText,
+    reader,
+    durable,
+    to: header.op,
+    storage: workspace.storage((name) => reader.segments.readNow(name)),
+  });
   assert(replay.id() === header.id, 'a verified copy replays up to its checkpoint');
   const { cluster, replica, geometry } = reader.superblock;
   const target = { ...source, disk, cluster, replica: replicaId(replica) };
@@ -76,8 +125,10 @@ async function rewrite(
   const { log } = await completed<OpenedLog>((done) =>
     openLog({ ...target, onFatal, onFull: () => onFatal(noSpace()) }, done),
   );
-  const content = replay.content()[Symbol.iterator]();
-  const ref = await new Promise<CheckpointRef | null>((done) => log.writeCheckpoint(header, content, done));
+  const { content, segments } = replay.checkpoint();
+  const ref = await new Promise<CheckpointRef | null>((done) =>
+    log.writeCheckpoint(header, content()[Symbol.iterator](), done, segments?.()),
+  );
   if (ref === null) throw noSpace();
   log.trim(toOp(header.op + 1), [ref]);
   await copyPrepares(reader, log, header.op + 1, range.head);

@@ -1,13 +1,14 @@
-import { fileName, type InspectOptions } from '@kimberlite/log';
+import { fileName } from '@kimberlite/log';
 import type { LoadedMachine } from '@kimberlite/node';
 import type { ReplayedLog, Until } from '@kimberlite/replay';
 import { fail, type Reporter } from '@kimberlite/tooling';
 import type { Replay, StateMachine } from '@kimberlite/vsr';
 import { expectMachine } from '../machine.ts';
+import type { Workspace } from '../segments/workspace.ts';
 import { stableRead, superblockSequence } from '../stable-read.ts';
 import type { StoreAccess } from '../store/location.ts';
 import { replayChecked } from './checked-replay.ts';
-import { withDirectory } from './directory.ts';
+import { openDirectory, withDirectory } from './directory.ts';
 import { omittedOps, warnOfOmittedOps } from './omitted-ops.ts';
 import { openWholeLog } from './whole-log.ts';
 
@@ -26,26 +27,30 @@ export interface ReplayOptions {
   readonly reporter: Reporter;
   /** Needed for a backup that is encrypted or in a bucket. */
   readonly access?: StoreAccess | undefined;
+  /** Holds the files that the replayed state reads. @default they stay open until the process ends */
+  readonly workspace?: Workspace;
 }
+
+type InWorkspace = ReplayOptions & { readonly workspace: Workspace };
 
 /** Replays a data directory, or a copy of one. */
 export const replayDirectory = (
   path: string,
-  options: ReplayOptions,
+  options: InWorkspace,
   stateMachine: StateMachine<unknown>,
 ): Promise<ReplayedLog> =>
   stableRead({
     sequence: () => withDirectory(path, superblockSequence),
-    read: () => withDirectory(path, (inspect) => replayWhole(inspect, path, options, stateMachine)),
+    read: () => replayWhole(path, options, stateMachine),
     isIntact: () => true,
   });
 
 async function replayWhole(
-  inspect: InspectOptions,
   path: string,
-  { until, machine = null, unchecked, expect, onDamage, reporter }: ReplayOptions,
+  { until, machine = null, unchecked, expect, onDamage, reporter, workspace }: InWorkspace,
   stateMachine: StateMachine<unknown>,
 ): Promise<ReplayedLog> {
+  const inspect = openDirectory(path, workspace);
   const { reader, durable, head, certain } = await openWholeLog(inspect);
   expectMachine(path, machine);
   expect?.(reader.superblock.cluster);
@@ -66,6 +71,7 @@ async function replayWhole(
       reader,
       durable,
       to: head,
+      storage: workspace.storage((name) => reader.segments.readNow(name)),
       onProgress: (op) => reporter.progress(() => `replaying op ${op} of ${head}`),
       ...(until === undefined ? {} : { until }),
       stateMachine,

@@ -1,10 +1,11 @@
-import { checkpointFile, type InspectOptions, type LogProblem, verifyLog, type VerifyReport } from '@kimberlite/log';
+import { checkpointFile, type LogProblem, verifyLog, type VerifyReport } from '@kimberlite/log';
 import { isDirectoryLocked, type LoadedMachine } from '@kimberlite/node';
 import type { Reporter } from '@kimberlite/tooling';
 import { expectMachine, stateMachineOf } from '../machine.ts';
+import { withWorkspace, type Workspace } from '../segments/workspace.ts';
 import { stableRead, superblockSequence } from '../stable-read.ts';
 import { replayChecked } from './checked-replay.ts';
-import { completed, withDirectory } from './directory.ts';
+import { completed, openDirectory, withDirectory } from './directory.ts';
 import { omittedOps } from './omitted-ops.ts';
 import { openWholeLog } from './whole-log.ts';
 
@@ -41,6 +42,8 @@ export interface Verified {
   readonly gap: string | null;
   /** The op of a requested erasure that the directory has not completed. */
   readonly unerased: number | null;
+  /** Packs hold unused segments, which may be from before an erasure. */
+  readonly hasUnerasedSegments: boolean;
   /** Files of an interrupted write or trim. */
   readonly leftovers: readonly string[];
 }
@@ -50,23 +53,26 @@ export interface VerifyOptions {
   readonly toOp?: number | undefined;
   readonly machine: LoadedMachine | null;
   readonly reporter: Reporter;
+  /** The directory for working files. @default the temporary directory */
+  readonly spoolDir?: string | undefined;
 }
 
 /** Checks every byte of a data directory and replays its log. A node may be running on it. */
 export function verifyDirectory(path: string, options: VerifyOptions): Promise<Verified> {
   return stableRead({
     sequence: () => withDirectory(path, superblockSequence),
-    read: () => withDirectory(path, (inspect) => verifyOnce(inspect, path, options)),
+    read: () => withWorkspace(options.spoolDir, (workspace) => verifyOnce(workspace, path, options)),
     isIntact: ({ document }) => document.ok,
   });
 }
 
 async function verifyOnce(
-  inspect: InspectOptions,
+  workspace: Workspace,
   path: string,
   { toOp, machine, reporter }: VerifyOptions,
 ): Promise<Verified> {
   const running = await isDirectoryLocked(path);
+  const inspect = openDirectory(path, workspace);
   const { reader, durable, head, certain } = await openWholeLog(inspect);
   // A node marks its directory on its first start.
   if (head > 0) expectMachine(path, machine);
@@ -79,6 +85,7 @@ async function verifyOnce(
       reader,
       durable,
       to,
+      storage: workspace.storage((name) => reader.segments.readNow(name)),
       onProgress: (op) => reporter.progress(() => `replaying op ${op} of ${head}`),
       stateMachine: stateMachineOf(machine),
     },
@@ -118,5 +125,6 @@ async function verifyOnce(
   const hasGap = stopped !== null && [...reader.headers.keys()].some((op) => op >= stopped.op);
   const erasure = replayed.replay.erasure();
   const unerased = report.needsErasure(erasure) ? erasure.op : null;
-  return { document, gap: hasGap ? stopped.message : null, unerased, leftovers: report.leftovers };
+  const hasUnerasedSegments = erasure.op > 0 && (report.unusedSegments > 0 || leftovers.length > 0);
+  return { document, gap: hasGap ? stopped.message : null, unerased, hasUnerasedSegments, leftovers: report.leftovers };
 }

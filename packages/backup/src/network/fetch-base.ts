@@ -1,29 +1,42 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type CheckpointManifest, checkpointParts } from '@kimberlite/base';
+import { type CheckpointManifest, checkpointParts, type Checksum, rootOfContent } from '@kimberlite/base';
 import { backupProtocol, type LoadedMachine, nodeHasher } from '@kimberlite/node';
 import { fail } from '@kimberlite/tooling';
 import { checkedManifest } from '../archive/archive-files.ts';
+import { ArchivePacks } from '../archive/archive-packs.ts';
 import { newestState } from '../archive/archive.ts';
-import { baseFileName, firstLog, type Range, type State } from '../archive/catalog.ts';
+import {
+  baseFileName,
+  basesOf,
+  filesOfBases,
+  firstLog,
+  packFileName,
+  type Range,
+  type State,
+} from '../archive/catalog.ts';
 import { loadBase, replayLogs } from '../archive/replay-range.ts';
 import { stateMachineOf } from '../machine.ts';
+import { runInSlices } from '../segments/run-in-slices.ts';
+import type { Workspace } from '../segments/workspace.ts';
 import { type Fetching, offerFrom } from './fetch-log.ts';
+import { fetchSegments } from './fetch-segments.ts';
 import { requestFrames, SourceError, type SourceNode } from './node-requests.ts';
 import { Trimmed } from './sources.ts';
 
-/** Nodes do not keep a checkpoint for a backup, so a download starts again with the next one. */
+/** If the nodes drop a checkpoint, its download moves on to the next one, and keeps the segments that it has. */
 const attemptsMax = 5;
 const pollMs = 20;
 
 type CheckpointName = NonNullable<backupProtocol.Offer['checkpoint']>;
 
-/** Writes a checkpoint's manifest and parts. They are the same on every node, so another can continue the transfer. */
+/** Writes a checkpoint's manifest and parts, and returns its root. They are the same on every node, so another can continue. */
 async function receive(
   { sources, signal }: Fetching,
   { checksum, contentBytes }: CheckpointName,
   append: (bytes: Uint8Array) => Promise<void>,
-) {
+): Promise<Checksum | null> {
   let manifest: CheckpointManifest | null = null;
+  let root: Checksum | null = null;
   let next = 0;
   const fetchStream = async (node: SourceNode): Promise<void> => {
     for await (const frames of requestFrames(node, backupProtocol.paths.checkpoint, { checksum, from: next }, signal)) {
@@ -33,6 +46,7 @@ async function receive(
         if (manifest === null || (next > 0 && nodeHasher(piece) !== manifest.parts[next - 1])) {
           throw new SourceError('Unavailable', 'a part of the checkpoint arrived damaged');
         }
+        if (next === 1) root = rootOfContent(piece);
         await append(piece);
         next += 1;
       }
@@ -46,36 +60,57 @@ async function receive(
       () => next,
     );
   }
+  return root;
 }
 
-/** Returns false if the nodes have dropped the checkpoint. */
-async function download(fetching: Fetching, { start, checkpoint }: backupProtocol.Offer): Promise<boolean> {
-  if (checkpoint === null) return true;
+/** Returns null if the nodes have dropped the checkpoint. */
+async function download(
+  fetching: Fetching,
+  packs: ArchivePacks,
+  { start, checkpoint }: backupProtocol.Offer,
+): Promise<{ readonly root: Checksum | null } | null> {
+  let root: Checksum | null = null;
+  if (checkpoint === null) return { root };
   try {
-    await fetching.writer.local.create(baseFileName(start), (append) => receive(fetching, checkpoint, append));
-    return true;
+    await fetching.writer.local.create(baseFileName(start), async (append) => {
+      root = await receive(fetching, checkpoint, append);
+    });
   } catch (error) {
-    if (error instanceof Trimmed) return false;
+    if (error instanceof Trimmed) return null;
     throw error;
   }
+  return root === null || (await fetchSegments(fetching, packs, root)) === 0 ? { root } : null;
+}
+
+/** Opens the newest base's packs, but not after a change of keys: the old key must become needless within the retention. */
+function openReusable({ writer, signal }: Fetching, workspace: Workspace): Promise<ArchivePacks> {
+  const newest = basesOf(writer.catalog).at(-1)?.segments;
+  const packs = newest?.keysId === writer.local.keysId ? newest.packs : [];
+  return new ArchivePacks(workspace).open(writer.files(signal), packs, () => signal.throwIfAborted());
 }
 
 /** A checkpoint that is on disk, and the range whose log continues from it. */
 export interface FetchedBase {
   readonly offer: backupProtocol.Offer;
   readonly range: Range;
+  /** Null unless the state is in segments. */
+  readonly root: Checksum | null;
+  readonly packs: ArchivePacks;
+  readonly workspace: Workspace;
 }
 
 /** Downloads the cluster's checkpoint, and waits until the log, which is fetched meanwhile, has reached it and `toOp`. */
-export async function fetchBase(fetching: Fetching, toOp = 0): Promise<FetchedBase> {
+export async function fetchBase(fetching: Fetching, workspace: Workspace, toOp = 0): Promise<FetchedBase> {
   const { writer, signal } = fetching;
   const lowest = (): number => writer.range.bases.at(-1)?.op ?? firstLog(writer.range).after.op;
+  const packs = await openReusable(fetching, workspace);
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const offer = await offerFrom(fetching, lowest());
-    if (!(await download(fetching, offer))) continue;
+    const downloaded = await download(fetching, packs, offer);
+    if (downloaded === null) continue;
     const hasArrived = (): boolean => (newestState(writer.range)?.op ?? -1) >= Math.max(offer.start.op, toOp);
     while (offer.start.op >= lowest() && !hasArrived()) await sleep(pollMs, undefined, { signal });
-    if (offer.start.op >= lowest()) return { offer, range: writer.range };
+    if (offer.start.op >= lowest()) return { offer, range: writer.range, packs, workspace, ...downloaded };
   }
   throw fail(
     'BackupFailed',
@@ -90,7 +125,7 @@ export async function fetchBase(fetching: Fetching, toOp = 0): Promise<FetchedBa
  */
 export async function verifyBase(
   { writer, signal }: Fetching,
-  { offer, range }: FetchedBase,
+  { offer, range, root, packs, workspace }: FetchedBase,
   machine: LoadedMachine | null,
 ): Promise<State> {
   const { catalog, spool } = writer;
@@ -98,17 +133,27 @@ export async function verifyBase(
   const onProgress = (): void => signal.throwIfAborted();
   const options = {
     files: writer.files(signal),
+    workspace,
     origin: catalog.origin,
     stateMachine: stateMachineOf(machine),
     onProgress,
   };
-  const start = { ...offer.start, checkpoint: offer.checkpoint };
-  const replay = await loadBase(options, start);
+  const created = await packs.sync();
+  const segments = root && {
+    ...(await runInSlices(packs.describe(offer.start.op, root), onProgress)),
+    keysId: writer.local.keysId,
+  };
+  const start = { ...offer.start, checkpoint: offer.checkpoint, ...(segments && { segments }) };
+  const replay = await loadBase(options, start, packs);
   const state = (): State => ({ op: replay.op(), position: replay.position(), stateHash: replay.stateHash() });
   const first = state();
   await replayLogs(options, replay, logs);
   const verifiedAtMs = Date.now();
-  if (start.checkpoint !== null) await spool?.storeBase(baseFileName(start), signal);
+  const needed = filesOfBases([start]);
+  await spool?.storeAhead(
+    [...created.map(packFileName), baseFileName(start)].filter((file) => needed.has(file)),
+    signal,
+  );
   writer.addBase(range, { ...start, ...first, verifiedAtMs });
   return state();
 }

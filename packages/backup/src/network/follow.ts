@@ -9,18 +9,12 @@ import { type FetchedBase, fetchBase, verifyBase } from './fetch-base.ts';
 import { doubtAbout, type Fetching, fetchLog, offerFrom } from './fetch-log.ts';
 import { MetricsReporter } from './metrics-reporter.ts';
 import { prune } from '../archive/retention.ts';
+import { isDiskFull, Workspace } from '../segments/workspace.ts';
 import { cleanStore } from '../store/clean-store.ts';
 import { failedWith, isStoreProblem } from '../store/object-store.ts';
 import { keepShipping, shipRest } from './ship-archive.ts';
 import { Sources } from './sources.ts';
-import {
-  archivedBy,
-  type BackupOptions,
-  createArchive,
-  explainUnverified,
-  giveUpWhenStuck,
-  isDiskFull,
-} from './take-backup.ts';
+import { archivedBy, type BackupOptions, createArchive, explainUnverified, giveUpWhenStuck } from './take-backup.ts';
 import { firstOf } from './tasks.ts';
 
 const dayMs = 86_400_000;
@@ -69,8 +63,14 @@ type BaseOutcome = { readonly ok: true } | { readonly ok: false; readonly damage
 async function takeBase(following: Following): Promise<BaseOutcome> {
   const { writer, machine, signal, onEvent } = following;
   let fetched: FetchedBase | undefined;
+  const workspace = new Workspace(writer.path);
   try {
-    fetched = await fetchBase(following);
+    fetched = await fetchBase(following, workspace);
+    for (const damage of fetched.packs.damage.values())
+      onEvent({
+        event: 'problem',
+        message: `${damage.describe()}. The new base does not use this file, but earlier ones do.`,
+      });
     const state = await verifyBase(following, fetched, machine).catch(explainUnverified);
     await writer.spool?.ship(writer.catalog, signal);
     onEvent({ event: 'base', baseOp: fetched.offer.start.op, ...state });
@@ -81,6 +81,8 @@ async function takeBase(following: Following): Promise<BaseOutcome> {
     if (!(error instanceof CliFailure) || error.report.code !== 'BackupFailed' || !writer.isRestorable) throw error;
     onEvent({ event: 'problem', message: `A new base failed. ${error.message}` });
     return { ok: false, damaged: fetched && (await writer.findDamagedLog(fetched.offer.start.op, signal)) };
+  } finally {
+    await workspace.close();
   }
 }
 

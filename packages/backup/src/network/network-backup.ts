@@ -2,6 +2,7 @@ import { fail, onInterrupt } from '@kimberlite/tooling';
 import { expectMachineOf } from '../archive/archive.ts';
 import { type Catalog, hasCatalog } from '../archive/catalog.ts';
 import { claimDirectory } from '../archive/claim-directory.ts';
+import { isDiskFull } from '../segments/workspace.ts';
 import { needsStore, openDestination } from '../store/destination.ts';
 import { keepUnsent, keepUnsentOnceStored } from '../store/keep-unsent.ts';
 import type { StoreAccess, StoreSettings } from '../store/location.ts';
@@ -11,7 +12,7 @@ import { archiveIn, removeSpool, setAside } from '../store/spool-files.ts';
 import type { Spool } from '../store/spool.ts';
 import { follow, type FollowOptions } from './follow.ts';
 import { Sources } from './sources.ts';
-import { type BackupOptions, isDiskFull, takeBackup, type TakenBackup } from './take-backup.ts';
+import { type BackupOptions, takeBackup, type TakenBackup } from './take-backup.ts';
 
 /** `path` may be an `s3://` URL. */
 type Requested<Options> = Omit<Options, 'signal' | 'spool'> & StoreSettings & { readonly access?: StoreAccess };

@@ -66,6 +66,7 @@ async function post(
   path: string,
   parameters: Parameters,
   signal: AbortSignal,
+  content?: string,
 ): Promise<IncomingMessage> {
   const token = node.endpoints.token?.();
   const headers = { [actionHeader]: node.cluster, ...(token !== undefined && { authorization: `Bearer ${token}` }) };
@@ -83,7 +84,7 @@ async function post(
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     const request = send(`${node.adminUrl}${path}?${query}`, options, resolve);
     request.on('timeout', () => request.destroy(new Error(`no data for ${silenceMsMax} ms`)));
-    request.on('error', (error) => reject(unavailable(error))).end();
+    request.on('error', (error) => reject(unavailable(error))).end(content);
   });
   if (response.statusCode === 200) return response;
   const body = await bodyOf(response);
@@ -137,10 +138,11 @@ export async function* requestFrames(
   path: string,
   parameters: Parameters,
   signal: AbortSignal,
+  content?: string,
 ): AsyncGenerator<Iterable<Frame>> {
   const queue = new ByteQueue();
   let isEmpty = true;
-  for await (const chunk of chunksOf(await post(node, path, parameters, signal))) {
+  for await (const chunk of chunksOf(await post(node, path, parameters, signal, content))) {
     queue.push(chunk);
     isEmpty = false;
     yield takeFrames(queue);

@@ -9,6 +9,7 @@ import { fetchLog } from './fetch-log.ts';
 import { requestOffer, SourceError } from './node-requests.ts';
 import { MetricsReporter } from './metrics-reporter.ts';
 import { prune } from '../archive/retention.ts';
+import { Workspace } from '../segments/workspace.ts';
 import { tryToClean } from '../store/clean-store.ts';
 import type { Spool } from '../store/spool.ts';
 import { Sources } from './sources.ts';
@@ -37,9 +38,6 @@ export function giveUpWhenStuck(reasons: string, forMs: number): void {
     "Check `kimberlite status`, and that the nodes' admin ports are reachable from here. `kimberlite backup DIR OUT` copies a node without a quorum.",
   );
 }
-
-export const isDiskFull = (error: unknown): boolean =>
-  ['ENOSPC', 'EDQUOT', 'EFBIG'].includes((error as NodeJS.ErrnoException).code ?? '');
 
 /** Rethrows a failed verification as the failure of a command. */
 export function explainUnverified(error: unknown): never {
@@ -75,13 +73,15 @@ export async function takeBackup(options: BackupOptions): Promise<TakenBackup> {
     if (sources.commit === null) throw new SourceError('Unavailable', 'no primary confirms which writes are committed');
     return sources.commit;
   });
-  const fetched = await firstOf(signal, [
-    (stop) => fetchBase({ writer, sources, signal: stop }, commit),
-    (stop) => fetchLog({ writer, sources, signal: stop }, { onCurrent: () => {}, onGap: () => {} }),
-  ]);
-  // A gap in the last moment would leave a range without a base.
-  writer.catalog.ranges = [fetched.range];
-  const state = await verifyBase({ writer, sources, signal }, fetched, machine).catch(explainUnverified);
+  const state = await new Workspace(path).use(async (workspace) => {
+    const fetched = await firstOf(signal, [
+      (stop) => fetchBase({ writer, sources, signal: stop }, workspace, commit),
+      (stop) => fetchLog({ writer, sources, signal: stop }, { onCurrent: () => {}, onGap: () => {} }),
+    ]);
+    // A gap in the last moment would leave a range without a base.
+    writer.catalog.ranges = [fetched.range];
+    return verifyBase({ writer, sources, signal }, fetched, machine).catch(explainUnverified);
+  });
   await prune(writer, 0).catch(explainUnverified);
   const metrics = new MetricsReporter(writer, sources);
   if (spool !== undefined) {

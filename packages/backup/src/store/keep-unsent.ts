@@ -5,8 +5,8 @@ import { reportOf, syncPath } from '@kimberlite/tooling';
 import type { ArchiveFiles } from '../archive/archive-files.ts';
 import { type Archive, coveredTo, openArchive, timeText } from '../archive/archive.ts';
 import {
-  baseFileName,
   type Catalog,
+  filesOfBases,
   firstLog,
   hasBase,
   lastLog,
@@ -59,15 +59,19 @@ async function writeBackup(
   const files: Files = {};
   // Damage is copied too, because the ops before it can be restored, and `verify` reports it.
   const copy = async (from: ArchiveFiles, { bases, logs }: Pick<Range, 'bases' | 'logs'>): Promise<void> => {
-    const put = async (file: string, bytesMax: number): Promise<void> => {
-      const size = await from.size(file);
+    const put = async (source: ArchiveFiles, file: string, bytesMax: number): Promise<void> => {
+      const size = await source.size(file);
       if (size === undefined) throw new UnreadableObject(file, 'ENOENT');
       const bytes = Math.min(bytesMax, size);
-      const object = await writer.put(file, sliced(from.read(file, 0), 0, bytes), signal, bytes);
+      const object = await writer.put(file, sliced(source.read(file, 0), 0, bytes), signal, bytes);
       files[file] = [{ object, bytes, level: 0 }];
     };
-    for (const base of bases) if (base.checkpoint !== null) await put(baseFileName(base), Number.POSITIVE_INFINITY);
-    for (const log of logs) await put(logFileName(log), log.bytes);
+    for (const [file, bytes] of filesOfBases(bases)) {
+      if (file in files) continue;
+      // A base in the spool may share packs that only the store has.
+      await put(stored !== null && (await from.size(file)) === undefined ? stored.files : from, file, bytes);
+    }
+    for (const log of logs) await put(from, logFileName(log), log.bytes);
   };
   const ranges: Range[] = [];
   for (const range of unsent) {

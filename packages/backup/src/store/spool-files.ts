@@ -4,8 +4,8 @@ import { CliFailure, syncPath } from '@kimberlite/tooling';
 import { ArchiveDamage, type ArchiveFiles, readIntactBytes } from '../archive/archive-files.ts';
 import { openArchive } from '../archive/archive.ts';
 import {
-  baseFileName,
   type Catalog,
+  filesOfBases,
   hasCatalog,
   lastLog,
   lastRange,
@@ -55,7 +55,7 @@ export function continuesStored(spoolPath: string, catalog: Catalog, stored: Sto
     bytesOf(stored.files[file] ?? []) >= bytes || existsSync(join(archiveIn(spoolPath), file));
   return catalog.ranges.every(
     ({ bases, logs }) =>
-      bases.every((base) => has(baseFileName(base), base.checkpoint?.contentBytes ?? 0)) &&
+      [...filesOfBases(bases)].every(([file, bytes]) => has(file, bytes)) &&
       logs.every((log) => has(logFileName(log), log.bytes)),
   );
 }

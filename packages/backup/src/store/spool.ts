@@ -4,8 +4,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type CliFailure, fail } from '@kimberlite/tooling';
 import { ArchiveDamage, type ArchiveFiles } from '../archive/archive-files.ts';
 import {
-  baseFileName,
+  basesOf,
   type Catalog,
+  filesOfBases,
   hasBase,
   lastLog,
   lastRange,
@@ -37,8 +38,7 @@ export const spoolDamaged = (spoolPath: string, reason: string): CliFailure =>
   );
 
 const logsOf = ({ ranges }: Catalog): LogFile[] => ranges.flatMap(({ logs }) => logs);
-const baseFilesOf = ({ ranges }: Catalog): string[] =>
-  ranges.flatMap(({ bases }) => bases.filter(({ checkpoint }) => checkpoint !== null).map(baseFileName));
+const baseFilesOf = (catalog: Catalog): string[] => [...filesOfBases(basesOf(catalog)).keys()];
 
 /**
  * A local archive whose files move on to a store. The archiver appends to it as to any other, so it never waits for the
@@ -57,9 +57,9 @@ export class Spool {
   private pieces: Files = {};
   /** Files whose stored pieces must be replaced. */
   private readonly outdated = new Set<string>();
-  /** A base from the start of its upload until `ship` takes it. */
-  private newBase: { readonly file: string; readonly piece: Piece; isStored: boolean } | null = null;
-  /** Bases that are here although they are stored. Another local base is being verified. */
+  /** Bases and packs from the start of their upload until `ship` takes them. */
+  private readonly ahead = new Map<string, { readonly piece: Piece; isStored: boolean }>();
+  /** Bases and packs that are here although they are stored. Other local ones are being verified. */
   private readonly storedBases = new Set<string>();
   private index: { readonly text: string; readonly object: string } | null = null;
   private warnedAtMs = Number.NEGATIVE_INFINITY;
@@ -110,6 +110,7 @@ export class Spool {
           yield* storedFiles(store, { [file]: pieces }, signal).read(file, start);
         }
       },
+      openPack: (file) => local.openPack(file),
       size: async (file) => (await local.size(file)) ?? bytesOf((await storedPieces(file)) ?? []),
     };
   }
@@ -122,16 +123,18 @@ export class Spool {
     for (const each of logs) this.outdated.add(logFileName(each));
   }
 
-  /** Uploads a base before the catalog lists it, so that a large one does not delay the log. */
-  async storeBase(file: string, signal: AbortSignal): Promise<void> {
-    await this.patiently(async () => {
-      const writer = await this.writer(signal);
-      const piece = { object: writer.newName(file), bytes: (await this.local.size(file)) ?? 0, level: 0 };
-      const newBase = { file, piece, isStored: false };
-      this.newBase = newBase;
-      await writer.store.write(piece.object, this.local.read(file, 0), signal, piece.bytes);
-      newBase.isStored = true;
-    }, signal);
+  /** Uploads bases and packs before the catalog lists them, so that they do not delay the log. */
+  async storeAhead(files: readonly string[], signal: AbortSignal): Promise<void> {
+    for (const file of files) {
+      await this.patiently(async () => {
+        const writer = await this.writer(signal);
+        const bytes = (await this.local.size(file)) ?? 0;
+        const upload = { piece: { object: writer.newName(file), bytes, level: 0 }, isStored: false };
+        this.ahead.set(file, upload);
+        await writer.store.write(upload.piece.object, this.local.read(file, 0), signal, bytes);
+        upload.isStored = true;
+      }, signal);
+    }
   }
 
   /** Makes the store hold at least what the catalog names at this call. */
@@ -178,15 +181,19 @@ export class Spool {
 
   /** Records each finished upload at once, so that a failure does not repeat it. */
   private async upload(writer: StoreWriter, catalog: Catalog, signal: AbortSignal): Promise<Files> {
-    const { pieces, newBase } = this;
+    const { pieces, ahead } = this;
     const [local, bases, logs] = [this.local, baseFilesOf(catalog), logsOf(catalog)];
     for (const file of this.outdated) delete pieces[file];
     this.outdated.clear();
-    if (newBase?.isStored === true && bases.includes(newBase.file)) {
-      pieces[newBase.file] = [newBase.piece];
-      this.storedBases.add(newBase.file);
-      this.newBase = null;
+    for (const file of bases) {
+      const upload = ahead.get(file);
+      if (upload?.isStored !== true) continue;
+      pieces[file] = [upload.piece];
+      this.storedBases.add(file);
+      ahead.delete(file);
     }
+    // No catalog will list a file that was deleted here.
+    for (const file of ahead.keys()) if (!existsSync(join(this.path, file))) ahead.delete(file);
     // An archiver ended between the upload of such a base and that of the catalog.
     for (const file of bases.filter((each) => pieces[each] === undefined)) {
       const bytes = await local.size(file);
@@ -207,7 +214,11 @@ export class Spool {
     if (this.index === null || isNew)
       this.index = { text, object: await writer.put('index', [Buffer.from(text)], signal) };
     const index = this.index.object;
-    const kept = (): string[] => [index, ...objectsOf(files), ...(this.newBase ? [this.newBase.piece.object] : [])];
+    const kept = (): string[] => [
+      index,
+      ...objectsOf(files),
+      ...[...this.ahead.values()].map(({ piece }) => piece.object),
+    ];
     const activeAtMs = isLast ? null : Date.now();
     await writer.publish({ content: { type: 'archive', index, tail }, activeAtMs }, kept, signal);
     this.pieces = files;

@@ -5,6 +5,7 @@ import {
   catalogSchema,
   decodeEnvelope,
   encodeEnvelope,
+  hasSegments,
   lastLog,
   lastRange,
   logFileName,
@@ -15,6 +16,8 @@ import { catalogObject, isMissing, joined, type ObjectStore, UnreadableObject } 
 // How a backup's files map to objects. docs/internals/archive.md describes the format.
 
 const format = 2;
+/** The format of an index that lists a base with segments. */
+const segmentedFormat = 4;
 /** How often a reader follows a writer that has replaced an object since the catalog was read. */
 export const rereadsMax = 5;
 
@@ -78,7 +81,10 @@ export function splitCatalog(catalog: Catalog, all: Files): { index: string; tai
   const logs = range.logs.with(-1, { after: log.after, end: log.after, bytes: 0, state: null });
   const ranges = catalog.ranges.with(-1, { ...range, logs, completeTo: 0 });
   return {
-    index: encodeEnvelope(format, { catalog: { ...catalog, ranges }, files: others }),
+    index: encodeEnvelope(hasSegments(catalog) ? segmentedFormat : format, {
+      catalog: { ...catalog, ranges },
+      files: others,
+    }),
     tail: { log, completeTo: range.completeTo, pieces },
   };
 }
@@ -88,7 +94,7 @@ export const catalogDamaged = ({ location }: ObjectStore, reason: string, fix = 
 
 /** Throws `UnreadableObject` if the bytes are damaged. */
 function decode<T>(store: ObjectStore, name: string, bytes: Uint8Array, schema: z.ZodType<T>): T {
-  const decoded = decodeEnvelope(bytes, format, schema);
+  const decoded = decodeEnvelope(bytes, [format, segmentedFormat], schema);
   if (decoded.ok) return decoded.value;
   const { code, text } = decoded.error;
   if (code === 'other-format') throw catalogDamaged(store, `${name} ${text}`);

@@ -6,12 +6,15 @@ import type { Archive } from '../archive/archive.ts';
 import {
   type Base,
   baseFileName,
+  basesOf,
   type Catalog,
+  filesOfBases,
   firstLog,
   hasBase,
   lastLog,
   type LogFile,
   logFileName,
+  packFileName,
   type Range,
 } from '../archive/catalog.ts';
 
@@ -33,14 +36,19 @@ async function holdsOp(files: ArchiveFiles, { logs }: Range, { op, id }: backupP
 }
 
 /** The runs of consecutive log files that are in the spool's directory, each with the bases that are there too. */
-function localRanges({ path, catalog }: Archive): Range[] {
+function localRanges({ path, catalog }: Archive, stored: Contents | null): Range[] {
+  const storedFiles = filesOfBases(stored === null ? [] : basesOf(stored.catalog));
+  const hasPack = (file: string): boolean => storedFiles.has(file) || existsSync(join(path, file));
+  // A base may share packs that have left the spool.
+  const isComplete = (base: Base): boolean =>
+    existsSync(join(path, baseFileName(base))) && (base.segments?.packs ?? []).map(packFileName).every(hasPack);
   return catalog.ranges.flatMap((range) => {
     const runs: LogFile[][] = [[]];
     for (const log of range.logs) {
       if (existsSync(join(path, logFileName(log)))) runs.at(-1)?.push(log);
       else runs.push([]);
     }
-    const bases = range.bases.filter((base) => base.checkpoint === null || existsSync(join(path, baseFileName(base))));
+    const bases = range.bases.filter((base) => base.checkpoint === null || isComplete(base));
     return runs
       .filter((logs) => logs.length > 0)
       .map((logs) => ({
@@ -66,7 +74,7 @@ async function isStored({ catalog, files }: Contents, firstOp: number, end: back
 /** The parts of the spool with ops that the store lacks. */
 export async function unsentRanges(spool: Archive, stored: Contents | null): Promise<Range[]> {
   const unsent: Range[] = [];
-  for (const range of localRanges(spool)) {
+  for (const range of localRanges(spool, stored)) {
     const whole = spool.catalog.ranges.find(({ logs }) => logs.includes(firstLog(range)));
     // No restore reaches the ops before a range's first base.
     const firstOp = Math.max(firstLog(range).after.op, whole?.bases[0]?.op ?? 0);

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { replayBackup } from '@kimberlite/backup';
+import { replayBackup, withWorkspace } from '@kimberlite/backup';
 import {
   type ExportFlags,
   type ExportProgress,
@@ -93,18 +93,27 @@ async function act(context: Context, tables: readonly string[], flags: Flags): P
   const sink = file === null ? streamSink(stdoutOf(context.terminal)) : fileSink(file, resume === true);
   try {
     const reporter = terminalReporter(context.terminal);
-    const done = await exportTables(sink, { ...(await sourceOf(context, flags, reporter)), tables, flags, reporter });
+    const done = await withSource(context, flags, reporter, (source) =>
+      exportTables(sink, { ...source, tables, flags, reporter }),
+    );
     if (!sink.isClosed()) printResult(context, flags, done);
   } finally {
     sink.close();
   }
 }
 
-async function sourceOf(context: Context, flags: Flags, reporter: Reporter): Promise<ExportSource> {
-  if (flags.backup === undefined) return { endpoints: endpointsOf(context, flags) };
+async function withSource<T>(
+  context: Context,
+  flags: Flags,
+  reporter: Reporter,
+  work: (source: ExportSource) => Promise<T>,
+): Promise<T> {
+  if (flags.backup === undefined) return work({ endpoints: endpointsOf(context, flags) });
   const { location, access } = await backupLocation(context, flags.backup, flags);
-  const replay = await replayBackup(location, { access, until: targetOf(flags), reporter });
-  return { state: stateReader(replay.query) };
+  return withWorkspace(access.spoolDir, async (workspace) => {
+    const replay = await replayBackup(location, { access, until: targetOf(flags), reporter, workspace });
+    return work({ state: stateReader(replay.query) });
+  });
 }
 
 function printResult(context: Context, flags: Flags, done: ExportProgress): void {

@@ -139,7 +139,7 @@ function showDirectory(context: Context, subject: DirectorySubject, path: string
 async function showArchive(context: Context, open: OpenArchive, flags: Flags): Promise<void> {
   const document = await inspectArchive(open);
   if (flags.json === true) return printJson(context, document);
-  const { cluster, machine, retainMs, ranges, gaps, bases, logBytes } = document;
+  const { cluster, machine, retainMs, ranges, gaps, bases, baseBytes, logBytes } = document;
   const { out, colors } = context.terminal;
   line(out, `cluster    ${cluster}${machine === null ? '' : `, machine ${escapeControls(machine)}`}`);
   if (retainMs !== null) line(out, `retention  ${durationText(retainMs)}`);
@@ -148,6 +148,7 @@ async function showArchive(context: Context, open: OpenArchive, flags: Flags): P
   for (const { op, position, bytes, verified } of bases) {
     line(out, `base       op ${op}, position ${position}, ${bytes} bytes, verified ${verified}`);
   }
+  line(out, `all bases  ${baseBytes} bytes`);
   line(out, `log        ${logBytes} bytes`);
 }
 

@@ -36,7 +36,7 @@ export function addVerify(program: Command, context: Context): void {
       const machine = await machineFrom(context, options.machine);
       const { location, access } = await backupLocation(context, path, options);
       const reporter = terminalReporter(context.terminal);
-      const settings = { toOp: options.op, machine, reporter };
+      const settings = { toOp: options.op, machine, reporter, spoolDir: access.spoolDir };
       const { ok } = await withBackup<{ readonly ok: boolean }>(location, access, {
         async archive(open) {
           const verdict = await verifyArchive(open, settings);

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { formatFrom, replayBackup } from '@kimberlite/backup';
+import { formatFrom, replayBackup, withWorkspace } from '@kimberlite/backup';
 import type { LoadedMachine } from '@kimberlite/node';
 import { configOfFile } from '@kimberlite/operations';
 import type { Until } from '@kimberlite/replay';
@@ -93,13 +93,22 @@ async function prepare(
   const clusterId = randomBytes(16).toString('hex');
   const cluster: DevCluster = { clusterId, nodes: nodes.length, basePort, formatted: false };
   const reporter = terminalReporter(context.terminal);
-  const replay = await replayBackup(from.location, { access: from.access, until: at, unchecked, machine, reporter });
-  writeCluster(directory, cluster);
-  writeConfigs(cluster, nodes);
-  for (const config of nodes.map(({ configFile }) => configOfFile(configFile))) {
-    await formatFrom(config, replay.foundation(config.clusterId, 'new'), machine?.machine.name);
-  }
-  writeCluster(directory, { ...cluster, formatted: true });
-  const when = new Date(replay.timestamp() / 1000).toISOString();
-  line(context.terminal.err, `Created a copy as of position ${replay.position()}, ${when}`);
+  await withWorkspace(from.access.spoolDir, async (workspace) => {
+    const replay = await replayBackup(from.location, {
+      access: from.access,
+      until: at,
+      unchecked,
+      machine,
+      reporter,
+      workspace,
+    });
+    writeCluster(directory, cluster);
+    writeConfigs(cluster, nodes);
+    for (const config of nodes.map(({ configFile }) => configOfFile(configFile))) {
+      await formatFrom(config, replay.foundation(config.clusterId, 'new'), machine?.machine.name);
+    }
+    writeCluster(directory, { ...cluster, formatted: true });
+    const when = new Date(replay.timestamp() / 1000).toISOString();
+    line(context.terminal.err, `Created a copy as of position ${replay.position()}, ${when}`);
+  });
 }

@@ -1,0 +1,107 @@
+import { randomBytes } from 'node:crypto';
+import { type Checksum, type Segment, SegmentUnavailable } from '@kimberlite/base';
+import { type Steps, walkSegments } from '@kimberlite/vsr';
+import { packBytesMax, recordHeadBytes } from '../segments/pack-file.ts';
+import { PackSet } from '../segments/pack-set.ts';
+import { SegmentIndex } from '../segments/segment-index.ts';
+import type { Workspace } from '../segments/workspace.ts';
+import { ArchiveDamage, type ArchiveFiles, readPack } from './archive-files.ts';
+import { baseFileName, type BaseSegments, type Pack, packFileName } from './catalog.ts';
+import type { LocalFiles } from './local-files.ts';
+
+export const newPack = (holds: Pack['holds']): Pack => ({ id: randomBytes(8).toString('hex'), holds, bytes: 0 });
+
+/** Some of an archive's packs, open for reading segments by name. */
+export class ArchivePacks {
+  readonly segments: PackSet = new PackSet();
+  /** By the number of the file in `segments`. */
+  readonly damage: Map<number, ArchiveDamage> = new Map();
+  private readonly packs: Pack[] = [];
+  private readonly growing = new Map<Pack['holds'], number>();
+  private readonly created: number[] = [];
+  private readonly workspace: Workspace;
+
+  constructor(workspace: Workspace) {
+    this.workspace = workspace;
+    workspace.onClose(() => this.segments.close());
+  }
+
+  /** Checks every byte of the packs, and records their damage. Those in a store are copied to the workspace. */
+  async open(files: ArchiveFiles, packs: readonly Pack[], onProgress: () => void = () => {}): Promise<this> {
+    const { segments } = this;
+    for (const pack of packs) {
+      const local = files.openPack?.(packFileName(pack)) ?? null;
+      const file = segments.files.push(local ?? this.workspace.createPack()) - 1;
+      this.packs.push(pack);
+      try {
+        for await (const segment of readPack(files, pack)) {
+          const { name, offset, bytes } = segment;
+          if (local === null) segments.append(file, segment);
+          else segments.index.set(name, { file, offset, lengthBytes: bytes.length });
+          onProgress();
+        }
+      } catch (error) {
+        if (!(error instanceof ArchiveDamage)) throw error;
+        this.damage.set(file, error);
+      }
+    }
+    return this;
+  }
+
+  /** Whether a new base can use the stored copy. It must not depend on a damaged pack. */
+  has(name: Checksum): boolean {
+    const place = this.segments.index.get(name);
+    return place !== undefined && !this.damage.has(place.file);
+  }
+
+  /** Appends a segment to a new pack. */
+  add(local: LocalFiles, holds: Pack['holds'], segment: Segment): void {
+    let file = this.growing.get(holds);
+    if (file === undefined) {
+      const created = newPack(holds);
+      file = this.segments.files.push(local.createPack(packFileName(created))) - 1;
+      this.packs.push(created);
+      this.created.push(file);
+      this.growing.set(holds, file);
+    }
+    const pack = this.packs[file] as Pack;
+    this.segments.append(file, segment);
+    pack.bytes += recordHeadBytes + segment.bytes.length;
+    if (pack.bytes >= packBytesMax) this.growing.delete(holds);
+  }
+
+  /** Makes the new packs durable, and returns them. */
+  async sync(): Promise<readonly Pack[]> {
+    for (const file of this.created) await this.segments.files[file]?.sync();
+    return this.created.map((file) => this.packs[file] as Pack);
+  }
+
+  /** Adds the segments under a base's root to `marks`, and passes each new one to `visit`. Throws `ArchiveDamage`. */
+  *mark(op: number, root: string, marks: SegmentIndex, visit: (name: Checksum) => void = () => {}): Steps<void> {
+    try {
+      for (const { name, isBranch } of walkSegments(this.segments, root as Checksum, (each) => marks.has(each))) {
+        marks.set(name);
+        visit(name);
+        if (isBranch) yield;
+      }
+    } catch (error) {
+      if (!(error instanceof SegmentUnavailable)) throw error;
+      const [cause] = this.damage.values();
+      throw cause ?? new ArchiveDamage(baseFileName({ op }), 0, error.message);
+    }
+  }
+
+  /** Finds the packs that a base needs. Throws `ArchiveDamage` if they lack one of its segments. */
+  *describe(op: number, root: string): Steps<Omit<BaseSegments, 'keysId'>> {
+    const used = new Set<number>();
+    let bytes = 0;
+    yield* this.mark(op, root, new SegmentIndex(), (name) => {
+      const place = this.segments.index.get(name);
+      if (place === undefined) throw new SegmentUnavailable(name, 'lost');
+      used.add(place.file);
+      bytes += recordHeadBytes + place.lengthBytes;
+    });
+    const packs = this.packs.filter((_, file) => used.has(file));
+    return { root, bytes, packs, isCompact: packs.reduce((sum, pack) => sum + pack.bytes, 0) === bytes };
+  }
+}

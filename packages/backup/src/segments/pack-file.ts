@@ -1,0 +1,69 @@
+import { closeSync, fsync, readSync, writeFileSync } from 'node:fs';
+import { promisify } from 'node:util';
+import { FixedWriter, type Segment } from '@kimberlite/base';
+import type { FileCipher } from '../archive/file-cipher.ts';
+
+// A backup's pack is a sequence of records: name 16 · length u32, little-endian · segment. Unlike a node's, it has no index, because
+// a store can only be read from start to end.
+
+export const recordHeadBytes = 20;
+/** A pack is closed once it reaches this size. That keeps the catalog of a terabyte to a few megabytes. */
+export const packBytesMax = 268_435_456;
+
+export const encodeRecord = ({ name, bytes }: Segment): Uint8Array =>
+  new FixedWriter(recordHeadBytes + bytes.length).hex128(name).u32(bytes.length).raw(bytes).bytes;
+
+/** An open pack. It stays readable if its file is deleted. */
+export interface PackFile {
+  /** The bytes that were appended. */
+  readonly appendedBytes: () => number;
+  /** Returns the offset of the segment's bytes. */
+  readonly append: (segment: Segment) => number;
+  /** Unchecked, and shorter if the file ends. */
+  readonly read: (offset: number, lengthBytes: number) => Uint8Array;
+  readonly sync: () => Promise<void>;
+  readonly close: () => void;
+}
+
+/** To be appended to, the file must end after the cipher's header. */
+export function packOnDisk(descriptor: number, cipher: FileCipher): PackFile {
+  const encrypt = cipher.from(0);
+  let end = 0;
+  let isOpen = true;
+  return {
+    appendedBytes: () => end,
+    append(segment) {
+      writeFileSync(descriptor, encrypt(encodeRecord(segment)));
+      end += recordHeadBytes + segment.bytes.length;
+      return end - segment.bytes.length;
+    },
+    read(offset, lengthBytes) {
+      const stored = Buffer.allocUnsafe(lengthBytes);
+      const readBytes = readSync(descriptor, stored, 0, lengthBytes, cipher.header.length + offset);
+      const { buffer, byteOffset } = cipher.from(offset)(stored);
+      // Not a Buffer, whose `slice` does not copy as decoders expect.
+      return new Uint8Array(buffer, byteOffset, readBytes);
+    },
+    sync: () => promisify(fsync)(descriptor),
+    close() {
+      if (isOpen) closeSync(descriptor);
+      isOpen = false;
+    },
+  };
+}
+
+export function packInMemory(): PackFile {
+  const segments = new Map<number, Uint8Array>();
+  let end = 0;
+  return {
+    appendedBytes: () => end,
+    append({ bytes }) {
+      end += recordHeadBytes + bytes.length;
+      segments.set(end - bytes.length, new Uint8Array(bytes));
+      return end - bytes.length;
+    },
+    read: (offset) => segments.get(offset) ?? new Uint8Array(0),
+    sync: async () => {},
+    close: () => segments.clear(),
+  };
+}

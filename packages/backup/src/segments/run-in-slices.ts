@@ -1,0 +1,17 @@
+import { setImmediate as nextIteration } from 'node:timers/promises';
+import type { Steps } from '@kimberlite/vsr';
+
+/** An archiver must keep fetching the log, which takes several iterations of the event loop for each batch. */
+const sliceMs = 2;
+
+/** Runs the steps beside other tasks. `onSlice` may throw to end them. */
+export async function runInSlices<T>(steps: Steps<T>, onSlice: () => void = () => {}): Promise<T> {
+  let endMs = performance.now() + sliceMs;
+  for (let step = steps.next(); ; step = steps.next()) {
+    if (step.done === true) return step.value;
+    if (performance.now() < endMs) continue;
+    await nextIteration();
+    onSlice();
+    endMs = performance.now() + sliceMs;
+  }
+}
