@@ -45,7 +45,7 @@ export class PageTree extends PageDirectory implements RecordSource {
   /** The page whose range has the key. */
   pageAt(key: string): Page {
     const page = this.pages.floor(key);
-    page.usedAt = pageLoads.count;
+    if (page.usedAt !== pageLoads.count) page.usedAt = pageLoads.count;
     return page.isGap ? (this.origin.base as Base).cache.load(this, `${key}\u0000`) : page;
   }
 

@@ -81,7 +81,7 @@ export class Page implements KeyRange {
   readonly isGap: boolean;
   usedAt = pageLoads.count;
   /** At least that of every mark. Writes are marked with it. */
-  generation = 0;
+  generation: number;
   readonly low: string;
   readonly high: string | undefined;
   /** Leading bytes that all keys in the page's range share. */
@@ -92,25 +92,30 @@ export class Page implements KeyRange {
   private firstSlot: number;
   count = 0;
   /** Bytes of the current records and their slots. */
-  liveBytes = 0;
+  liveBytes: number;
   /** End of the records, including replaced and removed ones. */
   private used = 0;
   /** Hints for `guess`: the first head, and the distance to the last. The distance is 0 while guessing fails. */
   private firstHead = 0;
   private headSpan = 0;
   /** The generation in which keys before the first record were deleted, or 0. */
-  private startCleared = 0;
-  private forgottenBefore = 1;
+  private startCleared: number;
+  private forgottenBefore: number;
 
   constructor(owner: Edit, low: string, high: string | undefined, liveBytes: number, isGap: boolean) {
-    this.owner = owner;
+    // Fields lie in memory in the order of their first assignment. Those that a lookup needs come first, then those of a write.
     this.isGap = isGap;
     this.skip = sharedLength(low, high ?? '');
     this.block = isGap && liveBytes === 0 ? noBlock : takeBlock(isGap ? liveBytes : withSlack(liveBytes));
     this.data = this.block.data;
     this.firstSlot = this.block.bytes.length - slotBytes;
+    this.owner = owner;
+    this.generation = 0;
+    this.liveBytes = 0;
     this.low = low;
     this.high = high;
+    this.startCleared = 0;
+    this.forgottenBefore = 1;
   }
 
   get memoryBytes(): number {

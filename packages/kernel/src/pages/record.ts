@@ -3,7 +3,7 @@
 // Keys are byte strings (see values/key.ts). The bytes from the key to the end of the value are what a row's hash covers,
 // and what a checkpoint holds of it.
 
-/** The record marks a key that has no value. Only overlays and undo logs hold such records. */
+/** The record marks a key that has no value. Only overlays, gaps and undo logs hold such records. */
 const absentFlag = 0x8000;
 /** A hash follows the value. */
 export const hashedFlag = 0x4000;
@@ -131,7 +131,7 @@ export interface Memory {
   readonly stamp: number;
 }
 
-/** A position among records in key order. It is valid until their map next changes. */
+/** A position among records in key order. It is valid until their map next changes or its cache is trimmed. */
 export interface RecordCursor {
   /** Null past the end. */
   readonly memory: Memory | null;
