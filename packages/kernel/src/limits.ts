@@ -247,7 +247,7 @@ export const changeBytesPerTenantDefault = 16_777_216;
 /**
  * What the default retention keeps beyond that. All recent changes stay, so that readers outlast a burst or a failover.
  * Older ones stay up to a multiple of the tenant's data, so that a scan or a watch outlasts a rewrite of every row, which
- * stores each row twice. Both are bounded, because every checkpoint writes the history.
+ * stores each row twice. Both are bounded, because a flat checkpoint writes all history.
  */
 export const elasticHistory = {
   version: features['elastic-history'],

@@ -3,7 +3,6 @@ import { storeChangeLog } from '../changes/stored-log.ts';
 import type { Memory } from '../pages/record.ts';
 import type { PageCache } from '../segments/page-cache.ts';
 import { type CheckRecord, type MapRoot, storeMap } from '../segments/stored-map.ts';
-import { OutcomeView } from '../state/outcome-record.ts';
 import { isIntactOutcome, isIntactRow } from '../state/record-checks.ts';
 import { type Entry, mapsOf } from './catalog-entries.ts';
 import type { StoredEntry } from './entry-writer.ts';
@@ -20,7 +19,7 @@ function outcomeCheck(tenantId: number): CheckRecord {
   return (data, at) => {
     if (memory?.data !== data)
       memory = { data, bytes: new Uint8Array(data.buffer, data.byteOffset, data.byteLength), stamp: 0 };
-    return isIntactOutcome(tenantId, new OutcomeView(memory, at));
+    return isIntactOutcome(tenantId, memory, at);
   };
 }
 

@@ -102,7 +102,7 @@ function* checkWindow({ tenantId, outcomes, ids, digest, usedBytes }: Idempotenc
     const outcome = outcomes.read(memory, at);
     sum.add(one.read(memory.data, outcome.to));
     bytes += outcome.bytes;
-    return isIntactOutcome(tenantId, outcome) && expected.add(outcome.idKey, key);
+    return isIntactOutcome(tenantId, memory, at) && expected.add(outcome.idKey, key);
   });
   return isRead && isSameHash(sum, digest) && bytes === usedBytes && (yield* expected.check(ids));
 }

@@ -28,7 +28,7 @@ import type { KernelState, TableState } from '../state/state.ts';
 import { tenantKey } from '../values/key.ts';
 import { PackedWriter, type Plain, tags } from './packed.ts';
 
-// The encoded state is a sequence of records (part, key, value), ascending by part and key, each
+// The flat encoding of a state is a sequence of records (part, key, value), ascending by part and key, each
 //   u8 part · u32 length + key · u32 length + value (packed, see packed.ts; for rows, see values/row-view.ts).
 // It holds nothing derived or internal: no index entries, counts or page boundaries. Equal states therefore give equal bytes.
 

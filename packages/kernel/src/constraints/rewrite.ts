@@ -20,7 +20,7 @@ import type { Alteration, StoredReference } from './schema.ts';
 
 // A column's type decides the form of its cells, and its type and nullability that of its key parts. To change them, an alteration
 // builds a copy of the rows or of the affected indexes, which writes keep current, and which replaces the original at the end.
-// Like an index, the copy is derived: a checkpoint holds only the last key that it covers.
+// Like an index, the copy is derived: the flat encoding holds only the last key that it covers.
 
 /** A batch or a decoder. */
 type Editing = Pick<Draft, 'edit' | 'accounting' | 'indexes'>;

@@ -155,8 +155,11 @@ export class MapWriter {
   }
 
   private add(data: DataView, at: number, isFromMemory: boolean): boolean {
-    if (isFromMemory && this.check?.(data, at) === false) this.isIntact = false;
-    return this.builder.addRecord(data, at);
+    if (!isFromMemory || this.check?.(data, at) !== false) return this.builder.addRecord(data, at);
+    // A damaged length makes the record unsafe to copy. The caller gives up at the next pause.
+    this.isIntact = false;
+    this.work = sliceWork;
+    return false;
   }
 
   /** Yields the finished segments, except one that the base has. Without any, yields null after a slice or a miss. */

@@ -13,7 +13,7 @@ export type { CheckRecord, MapRoot };
 export interface StoredMap {
   /** Null for an empty map. */
   readonly root: MapRoot | null;
-  /** False if a record failed the check. */
+  /** False if a record failed the check. There is then no root. */
   readonly isIntact: boolean;
   /** Lets the stored version and all later ones read from the segments, which the source must have by now. */
   adopt(): void;
@@ -37,19 +37,20 @@ export function* storeMap(map: ByteMap<unknown>, cache: PageCache, check?: Check
   for (;;) {
     const moments = map.beginStore();
     const { base } = map;
-    const stored = (root: MapRoot | null, isIntact: boolean): StoredMap => ({
+    const stored = (root: MapRoot | null): StoredMap => ({
       root,
-      isIntact,
+      isIntact: true,
       adopt: () => {
         for (const moment of moments) adoptBase(moment, root, cache);
       },
     });
-    if (map.size === 0) return stored(null, true);
-    if (base?.cache === cache && moments.at(-1)?.writes === base.writes) return stored(base.root, true);
+    if (map.size === 0) return stored(null);
+    if (base?.cache === cache && moments.at(-1)?.writes === base.writes) return stored(base.root);
     const writer = new MapWriter(map, cache, check);
     for (const steps = writer.write(); map.base === base; ) {
       const step = steps.next();
-      if (step.done) return stored(step.value, writer.isIntact);
+      if (!writer.isIntact) return { root: null, isIntact: false, adopt: () => {} };
+      if (step.done) return stored(step.value);
       yield step.value;
     }
   }

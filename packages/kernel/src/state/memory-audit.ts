@@ -278,7 +278,7 @@ function auditWindow(current: () => KernelState, key: string, slice: Slice): Aud
     const { tenantId, outcomes, ids } = window;
     const progress = visitResident(outcomes, from, (positionKey, page, slot): Progress | undefined => {
       const outcome = outcomes.read(page.block, page.offset(slot));
-      if (!isIntactOutcome(tenantId, outcome) || lacksEntry(ids, outcome.idKey, positionKey))
+      if (!isIntactOutcome(tenantId, page.block, outcome.at) || lacksEntry(ids, outcome.idKey, positionKey))
         return { problem: `a remembered outcome of tenant ${tenantId}` };
       if (positionKey >= last) return { problem: null };
       return slice.count(outcome.bytes) ? { from: `${positionKey}\u0000` } : undefined;

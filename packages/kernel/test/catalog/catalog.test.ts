@@ -97,12 +97,19 @@ const records = {
 };
 
 test.each(Object.entries(records))('damage to %s in memory is reported and not stored', (where, recordOf) => {
-  const replica = new StoredReplica(sample(3).state);
-  const { memory, to } = recordOf(replica.state);
-  memory.bytes[to - 1] ^= 1;
-  const { root, damage } = replica.write();
-  expect(damage).toContain(`${where} of tenant 1`);
-  expect(replica.open(root).ok).toBe(false);
+  const { state } = sample(3);
+  const { memory, from, to } = recordOf(state);
+  // From the length of its key to the end of its hash.
+  for (let place = from - 14; place < to + 16; place++) {
+    for (const bit of [1, 32, 64, 128]) {
+      const replica = new StoredReplica(state);
+      memory.bytes[place] ^= bit;
+      const { root, damage } = replica.write();
+      expect(damage, `bit ${bit} at ${place - from}`).toBe(`a record of ${where} of tenant 1`);
+      expect(replica.open(root).ok).toBe(false);
+      memory.bytes[place] ^= bit;
+    }
+  }
 });
 
 test.each(Object.entries(records))('the audit finds damage to a cached page of %s', (_, recordOf) => {
