@@ -51,7 +51,7 @@ export class Cluster {
   readonly spend;
   private connections = 1;
 
-  constructor(runMs = 0, entryMs = 0) {
+  constructor(runMs = 0, entryMs = 0, options = {}) {
     let spentMs = 0;
     const sandbox = { nowMs: () => spentMs, run: (work) => (work(), this.entries++, (spentMs += entryMs), 'done') };
     this.spend = (ms) => (spentMs += ms);
@@ -64,7 +64,7 @@ export class Cluster {
       this.runners[replica].load({ ...moduleOf(1), tens: timed(moduleOf(1).tens) });
       return withFunctions(createKernelStateMachine(), this.runners[replica]);
     };
-    this.hosts = new Hosts({ stateMachine });
+    this.hosts = new Hosts({ stateMachine, ...options });
     for (const tenantId of [1, 2]) {
       const table = { type: 'CreateTable', tenantId, table: 'vault', columns, primaryKey: ['owner'] };
       this.write({ type: 'CreateTenant', tenantId, name: `t${tenantId}` }, table);

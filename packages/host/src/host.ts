@@ -113,6 +113,7 @@ export class Host<State> {
       access: this.access,
       host: options,
       replica: () => this.replica,
+      segments: this.segments,
       statusRow: () => this.statusRow(),
       post,
     });

@@ -47,6 +47,7 @@ function intakeWithThree(own: Partial<Codec> = {}, booted?: object) {
   const posted: string[] = [];
   const access = new AccessGuard(host, replica);
   const intake = new ClientIntake({
+    segments: { readUs: 0, hold: () => () => {} },
     host,
     access,
     replica,

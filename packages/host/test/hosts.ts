@@ -21,6 +21,10 @@ export type Commands = Parameters<typeof encodeCommands>[0];
 
 interface HostsOptions {
   readonly count?: number;
+  readonly versionMax?: number;
+  readonly cacheBytes?: number;
+  /** Replaces methods of a replica's disk. */
+  readonly disk?: (disk: Ports['disk'], replica: number) => void;
   /** The replicas that speak only protocol version 1. */
   readonly old?: readonly number[];
   /** The replicas that no message reaches or leaves. */
@@ -52,6 +56,7 @@ export class Hosts {
 
   constructor(options: HostsOptions = {}) {
     this.all = Array.from({ length: options.count ?? 3 }, (_, replica) => this.create(replica, options));
+    for (const host of this.all) host.setVersionMax(options.versionMax);
     for (const host of this.all) host.start(ignored);
     this.run(2_000);
     this.primary = this.all.findIndex((host) => host.status()?.role === 'primary');
@@ -125,6 +130,7 @@ export class Hosts {
   private create(replica: number, options: HostsOptions): Host<KernelState> {
     const identity = { cluster: clusterId('c'.repeat(32)), replica: replicaId(replica), hasher, crc32 };
     const ports = this.ports(replica, options);
+    options.disk?.(ports.disk, replica);
     formatLog({ ...identity, disk: ports.disk, superblock: encodeDurableState(initialDurableState()) }, ignored);
     this.run(1);
     return new Host({
@@ -133,6 +139,7 @@ export class Hosts {
       replicaCount: options.count ?? 3,
       codec: options.old?.includes(replica) ? createCodec({ hasher, versions: { oldest: 1, newest: 1 } }) : codec,
       stateMachine: options.stateMachine?.(replica) ?? createKernelStateMachine(),
+      ...(options.cacheBytes && { cacheBytes: options.cacheBytes }),
       seed: replica + 1,
       nonce: String(replica).repeat(32),
       members: () => [],

@@ -18,6 +18,7 @@ class Rig {
   messages = 0;
   readonly clients = new Map();
   readonly watches = new Watches({
+    segments: { readUs: 0, hold: () => () => {} },
     hasher: (bytes) => createHash('md5').update(bytes).digest('hex'),
     ports: {
       clients: { send: () => {}, waitingBytes: () => (this.isCongested ? 1e9 : 0), close: () => {} },

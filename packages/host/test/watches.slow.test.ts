@@ -65,6 +65,7 @@ beforeEach(() => {
   [state, op, scheduled, waitingBytes] = [machine.initial(), 0, 0, 0];
   [isTrusted, keepsUp, sent, timers] = [true, true, [], []];
   watches = new Watches({
+    segments: { readUs: 0, hold: () => () => {} },
     hasher: sha256Hasher,
     ports: {
       clients: { send: () => {}, waitingBytes: () => waitingBytes, close: () => {} },

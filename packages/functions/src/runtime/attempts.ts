@@ -7,7 +7,7 @@ import type { Call } from './runner.ts';
 /** How much longer the next attempt may take. It grows faster if the database took most of the time, because that work has limits. */
 const growth = { own: 1.5, database: 3 } as const;
 /** The longest pause that a node can announce to its peers. */
-const timeoutMsMax = 2_000;
+export const timeoutMsMax = 2_000;
 const attemptsMax = 10;
 /** Attempts in which the process hardly computed. More mean that the handler itself blocks, for example in `execSync`. */
 const idleAttemptsMax = 4;
@@ -15,7 +15,7 @@ const idleShare = 0.05;
 /** The handler's own time in all attempts. It ends an endless loop on a busy host, where no one attempt reaches the limit. */
 const ownMsMax = 2.5 * handlerMsMax;
 /** A call that has not come back by then is forgotten. It exceeds the longest rest of a caller. */
-const keptMs = 5_000;
+export const keptMs = 5_000;
 
 /** What is known of an attempt that was terminated. */
 export interface Termination {
@@ -34,7 +34,7 @@ interface Pending {
   atMs: number;
 }
 
-const isSame = (a: Call, b: Call): boolean =>
+export const isSameCall = (a: Call, b: Call): boolean =>
   a.name === b.name && a.tenantId === b.tenantId && a.caller.id === b.caller.id && a.input === b.input;
 
 /** The calls that wait for another attempt. There are few, because each has taken a whole timeout within `keptMs`. */
@@ -50,7 +50,7 @@ export class Attempts {
 
   /** Returns whether the call gets another attempt. */
   noteTermination(call: Call, { timeoutMs, cpuMs, ownMs }: Termination, nowMs: number): boolean {
-    const known = this.pending.find((each) => isSame(each.call, call));
+    const known = this.pending.find((each) => isSameCall(each.call, call));
     const pending = known ?? { call, attempts: 0, idleAttempts: 0, ownMs: 0, timeoutMs, atMs: nowMs };
     const isIdle = cpuMs < idleShare * timeoutMs;
     pending.attempts += 1;
@@ -67,6 +67,6 @@ export class Attempts {
   }
 
   forget(call: Call): void {
-    if (this.pending.length > 0) this.pending = this.pending.filter((each) => !isSame(each.call, call));
+    if (this.pending.length > 0) this.pending = this.pending.filter((each) => !isSameCall(each.call, call));
   }
 }

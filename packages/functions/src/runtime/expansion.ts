@@ -1,4 +1,4 @@
-import { type Caller, encodeUtf8, isInForce } from '@kimberlite/base';
+import { type Caller, encodeUtf8, isInForce, type SegmentUnavailable } from '@kimberlite/base';
 import type { DueCall, Fork, Invoke, KernelState, ParsedCommand, Recording, TimerRun } from '@kimberlite/kernel';
 import { type ProposedOp, type ProposedRequest, systemClient } from '@kimberlite/vsr';
 import type { Body, KernelStateMachine } from '@kimberlite/wire';
@@ -102,6 +102,7 @@ export class Expansion {
     if (terminated !== null && this.current !== null)
       Object.assign(this.current, { ending: terminated, recording: null });
     this.reportTimes();
+    if (runner.coldReads.unavailable !== null) this.leaveStopped(runner.coldReads.unavailable);
     while (requests[this.started]?.hasCalls === false) this.started += 1;
     const bodies = op.requests.slice(0, this.started).map(({ body }, i) => {
       const request = requests[i] as Request | null;
@@ -112,6 +113,23 @@ export class Expansion {
     return bodies;
   }
 
+  /**
+   * Leaves a timer due if its reads have stopped it, and a request queued if they have stopped its first call. Throws if the op
+   * would then do nothing. A later call is logged as not run.
+   */
+  private leaveStopped(unavailable: SegmentUnavailable): void {
+    const request = this.requests[this.started - 1] as Request | null;
+    if (request === null) {
+      const last = this.timerRuns.at(-1);
+      if (last?.ending === notRun || last?.recording?.isStale === true) this.timerRuns.pop();
+      // Expiries may have taken the time, and only the log removes them.
+      if (this.timerRuns.length === 0 && (last !== undefined || unavailable.reason === 'lost')) this.started = 0;
+    } else if (request.runs[0] === this.current) this.started -= 1;
+    if (this.started > 0) return;
+    this.runner.report();
+    throw unavailable;
+  }
+
   private noteHandler(): void {
     const time = this.times.at(-1);
     if (time !== undefined) time.longestMs = Math.max(time.longestMs, this.runner.lastRunMs);
@@ -119,7 +137,7 @@ export class Expansion {
 
   private reportTimes(): void {
     const { op, times } = this;
-    if (this.current !== null) this.noteHandler();
+    if (this.current !== null || this.runner.coldReads.unavailable !== null) this.noteHandler();
     const endMs = this.endedMs ?? this.runner.sandbox.nowMs();
     for (const [i, { startedMs, longestMs }] of times.entries())
       op.spent?.(op.requests[i] as ProposedRequest, (times[i + 1]?.startedMs ?? endMs) - startedMs, longestMs);
@@ -162,8 +180,16 @@ export class Expansion {
       const ran = runs[i];
       const isChained = chained?.[i] === true;
       if (ran === undefined) return forecast.command(commands[i], isChained);
-      return this.settle(forecast.fork, ran) || !(mayHalt && isChained);
+      this.turnTo(ran);
+      const isSettled = this.settle(forecast.fork, ran);
+      this.turnTo(null);
+      return isSettled || !(mayHalt && isChained);
     });
+  }
+
+  private turnTo(ran: Ran | null): void {
+    this.current = ran;
+    this.runner.coldReads.chargeTo(ran === null ? null : ran.call);
   }
 
   /** Gives a call its position, and runs it if need be. Returns false if its client must send it again. */
@@ -183,12 +209,10 @@ export class Expansion {
   }
 
   private runCall(ran: Ran, recording: Recording): Ending {
-    this.current = ran;
     const ending = this.runner.run(ran.call, recording, recording, this.op.timestamp);
     ran.recording = isRecorded(ending) ? recording : null;
     ran.ending = ending;
     this.resultBytes += ending.result.length;
-    this.current = null;
     this.noteHandler();
     return ending;
   }
@@ -201,7 +225,9 @@ export class Expansion {
     const call: Call = { kind: 'mutation', tenantId, name, input, caller: timerCaller, seesReasons: true };
     const ran = new RanTimer(call, due, this.cronProgress(due));
     this.timerRuns.push(ran);
+    this.current = ran;
     this.runCall(ran, recording);
+    this.current = null;
     return ran.logged();
   }
 

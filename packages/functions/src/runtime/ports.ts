@@ -11,6 +11,15 @@ export interface Sandbox {
   readonly cpuMs?: () => number;
 }
 
+/** The host's reads of segments. */
+export interface SegmentReads {
+  /** The time of all reads so far. */
+  readonly readUs: number;
+  /** Between these calls a read does nothing else, such as sending heartbeats, so it can be terminated. */
+  limitReads(): void;
+  unlimitReads(): void;
+}
+
 /** One run of a handler. A call that meets a conflict or a failover has several. */
 export interface FunctionRun {
   readonly name: string;

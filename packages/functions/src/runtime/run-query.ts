@@ -116,6 +116,8 @@ export class UnfinishedRun {
     if (ending === notRun) ending = this.noteLeft(reader, terminated === null ? reader.paused : null);
     runner.report();
     asked.ranHandler?.(runner.lastRunMs);
+    // Only the replica can wait for a lost segment.
+    if (runner.coldReads.unavailable?.reason === 'lost') throw runner.coldReads.unavailable;
     return ending === notRun ? null : finished(reader, ending);
   }
 

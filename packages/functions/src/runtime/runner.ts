@@ -5,7 +5,8 @@ import { z } from 'zod';
 import type { CallTiming, FunctionCaller, MutationContext } from '../context.ts';
 import { mutation } from '../define-functions.ts';
 import { type Functions, type Mutation, type Query, type Rejection, rejectionMark } from '../definition.ts';
-import { Attempts } from './attempts.ts';
+import { Attempts, timeoutMsMax } from './attempts.ts';
+import { ColdReads, diskWaitMsMax } from './cold-reads.ts';
 import {
   handlerMsMax,
   handlerSlackMs,
@@ -16,7 +17,7 @@ import {
 } from './limits.ts';
 import { parseInput } from './parse-input.ts';
 import { leaving } from './pausing-reader.ts';
-import type { FunctionRun, Sandbox } from './ports.ts';
+import type { FunctionRun, Sandbox, SegmentReads } from './ports.ts';
 import { type Problem, Session } from './session.ts';
 import { Transaction } from './transaction.ts';
 
@@ -29,6 +30,8 @@ export interface FunctionRunnerOptions {
   readonly beforeRun?: (name: string) => string | null;
   /** Called before a further attempt, which may block the process for this long. */
   readonly mayBlock?: (timeoutMs: number) => void;
+  /** Returns the host's reads. It is needed if the sandbox can terminate a handler that reads segments. */
+  readonly reads?: () => SegmentReads;
   /** The work after which a query function is left at its next query. The simulator's tables need a smaller one than the default. */
   readonly inlineWorkMax?: number;
 }
@@ -105,6 +108,8 @@ function describeError(error: unknown, site: string): NonNullable<FunctionRun['e
   }
 }
 
+const waitedTooLong = `it waited for the disk for more than ${diskWaitMsMax} ms; read less in one call, or raise cacheBytes`;
+
 const isAsync = (handler: object): boolean => Reflect.get(handler, Symbol.toStringTag) === 'AsyncFunction';
 const returnedPromise = (): TypeError => new TypeError('the handler returned a promise; handlers must be synchronous');
 
@@ -139,6 +144,7 @@ export class FunctionRunner {
   readonly sandbox: Sandbox;
   readonly hasher: Hasher;
   readonly inlineWorkMax: number;
+  readonly coldReads: ColdReads;
   /** The number of modules that have been loaded. */
   loads = 0;
   /** The time of the latest run, without entering the sandbox and without stalls of the host. */
@@ -163,10 +169,12 @@ export class FunctionRunner {
     observe,
     beforeRun,
     mayBlock,
+    reads,
     inlineWorkMax: workMax = inlineWorkMax,
   }: FunctionRunnerOptions) {
     this.sandbox = sandbox;
     this.hasher = hasher;
+    this.coldReads = new ColdReads(() => sandbox.nowMs(), reads);
     this.inlineWorkMax = workMax;
     this.observe = observe;
     this.beforeRun = beforeRun;
@@ -198,26 +206,35 @@ export class FunctionRunner {
   }
 
   /**
-   * Runs `work`, in which each call must start within `startMs`. If a handler has to be terminated, returns how its call ended.
-   * Whatever `work` was changing is then in an unknown state.
+   * Runs `work`, in which each call must start within `startMs`. If a handler has to be terminated, or its reads stop it, returns
+   * how its call ended. Whatever `work` was changing is then in an unknown state.
    */
   guard(work: () => void, kind: Call['kind'], startMs: number): Ending | null {
     const { sandbox } = this;
     const enteredMs = (this.enteredMs = sandbox.nowMs());
     const wantedMs = this.attempts.timeoutMs(kind, enteredMs);
-    const timeoutMs = Math.max(startMs + handlerMsMax + handlerSlackMs, wantedMs);
-    if (wantedMs > 0) this.mayBlock?.(timeoutMs);
-    let ending: Ending | null = null;
+    const usualMs = Math.max(startMs + handlerMsMax + handlerSlackMs, wantedMs);
+    const timeoutMs = Math.min(usualMs + this.coldReads.enter(kind, enteredMs), timeoutMsMax);
+    if (wantedMs > 0 || timeoutMs > usualMs) this.mayBlock?.(timeoutMs);
+    let end: ReturnType<Sandbox['run']> | Problem;
     try {
-      const end = sandbox.run(work, timeoutMs);
-      if (this.running !== null) {
-        const cpuMs = sandbox.cpuMs?.() ?? (end === 'stalled' ? 0 : Number.MAX_SAFE_INTEGER);
-        ending = this.terminated(this.running, enteredMs, timeoutMs, cpuMs);
-      }
+      end = sandbox.run(work, timeoutMs);
     } catch (error) {
+      end = { error };
+    }
+    let ending: Ending | null = null;
+    if (this.coldReads.leave(end === 'timed-out' || end === 'stalled' ? timeoutMs : null)) {
+      // The caller rests as after a slow handler, so that other callers go first and a lost segment has time to arrive.
+      this.lastRunMs = Math.max(slowHandlerMs, sandbox.nowMs() - (this.running?.startedMs ?? enteredMs));
+      ending = notRun;
+    } else if (typeof end === 'object') {
+      const { error } = end;
       // A stack overflow in the middle of a write can leave the fork unusable. Without one, the error is a bug of the node.
       if (this.running === null && this.finished.every(({ outcome }) => outcome !== 'failed')) throw error;
       if (this.running !== null) ending = this.failed(this.running.call, describeError(error, this.running.site), 0);
+    } else if (this.running !== null) {
+      const cpuMs = sandbox.cpuMs?.() ?? (end === 'stalled' ? 0 : Number.MAX_SAFE_INTEGER);
+      ending = this.terminated(this.running, enteredMs, timeoutMs, cpuMs);
     }
     if (this.running !== null) this.running.session.isOpen = false;
     this.running = null;
@@ -246,9 +263,13 @@ export class FunctionRunner {
     this.lastRunMs = 0;
     const definition = this.definitionOf(name);
     if (definition?.kind !== kind) return { result: this.whyMissing(call), failure: 'FunctionNotFound' };
-    const refusal = this.beforeRun?.(name) ?? null;
-    if (refusal !== null)
+    const { coldReads } = this;
+    coldReads.chargeTo(call);
+    const refusal = this.beforeRun?.(name) ?? (coldReads.isSpent ? waitedTooLong : null);
+    if (refusal !== null) {
+      coldReads.noteEnded();
       return { isTerminated: true, ...this.failed(call, { message: refusal, site: definition.site }, 0) };
+    }
     const startedMs = this.sandbox.nowMs();
     const session = new Session(reader, recording, this.sandbox.nowMs);
     this.running = { call, site: definition.site, session, startedMs };
@@ -259,6 +280,8 @@ export class FunctionRunner {
       ending = isRejection(error) ? encodeReturned(error, kind) : { error };
     }
     session.isOpen = false;
+    // Whatever the handler has made of the exception, its result is void, and a write may be half done.
+    if (coldReads.unavailable !== null) throw coldReads.unavailable;
     ending = session.problem ?? ending;
     const tookMs = this.sandbox.nowMs() - startedMs;
     this.lastRunMs = this.withoutStall(name, startedMs, tookMs);
@@ -269,6 +292,7 @@ export class FunctionRunner {
       this.finished.push({ name, kind, tenantId, outcome, tookMs });
     }
     this.attempts.forget(call);
+    if (ending !== notRun) coldReads.noteEnded();
     this.running = null;
     return ending;
   }

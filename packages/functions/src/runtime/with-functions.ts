@@ -19,8 +19,12 @@ export function withFunctions(machine: KernelStateMachine, runner: FunctionRunne
     }
   };
 
+  const { segmented } = machine;
   return {
     ...machine,
+    ...(segmented && {
+      segmented: (options) => segmented({ ...options, source: runner.coldReads.limiting(options.source) }),
+    }),
     liveCalls: liveCalls(runner),
     expand: (state, op) => {
       const bodies = new Expansion(runner, machine, op).run(state, !wereRequestsPassedOver);

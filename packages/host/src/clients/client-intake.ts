@@ -37,7 +37,7 @@ import { RequestTimer } from '../monitors/request-timer.ts';
 import type { AppliedOp, ConnectionId, Ports } from '../ports.ts';
 import { LongQueries } from './long-queries.ts';
 import { MessageChecks, type RefusalCause } from './message-checks.ts';
-import { Watches } from '../watches/watches.ts';
+import { Watches, type WatchesOptions } from '../watches/watches.ts';
 
 const requestOf = (
   client: ClientId,
@@ -79,6 +79,7 @@ export interface ClientIntakeOptions<State> {
   readonly host: HostOptions<State>;
   /** Undefined until it has booted. */
   readonly replica: () => Replica<State> | undefined;
+  readonly segments: WatchesOptions<State>['segments'];
   readonly statusRow: () => StatusRow;
   readonly post: (event: Event) => void;
 }
@@ -134,6 +135,7 @@ export class ClientIntake<State> {
         const booted = replica();
         if (booted !== undefined) branchState(booted);
       },
+      segments: options.segments,
       shares: () => replica()?.shares,
       keepsUp: trackCatchUpProgress(replica),
       versionOf: (connection) => this.connections.versionOf(connection),

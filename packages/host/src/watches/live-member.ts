@@ -26,12 +26,20 @@ export interface LivePorts<State> {
   readonly send: (connection: ConnectionId, message: ServerMessage) => void;
   /** Keeps the applied state cheap to read while later commands are applied. */
   readonly branch: () => void;
+  readonly segments: {
+    /** The time of all reads from the disk so far. */
+    readonly readUs: number;
+    /** Keeps the segments of the applied state on disk until the result is called. */
+    hold(): () => void;
+  };
   readonly shares: () => TimeShares | undefined;
   readonly isCongested: (connection: ConnectionId) => boolean;
   /** Requests a call of `LiveSets.work` for a topic. */
   readonly activate: (topic: string) => void;
   /** Makes a topic's sweeps read up to the applied state. */
   readonly wake: (topic: string) => void;
+  /** Whether they wait for a lost segment. */
+  readonly isStalled: (topic: string) => boolean;
   /** Requests the next review, even if nothing is committed until then. */
   readonly needReview: () => void;
   /** Starts to look for changes after the watch's place. */

@@ -146,10 +146,12 @@ export class LiveQueue<State> {
     const canStep = set.hasWork && this.canStep(set, nowMs, position);
     let work = checkWork;
     while (canStep && work < workMax + checkWork) {
+      const beforeUs = this.ports.segments.readUs;
       const tookMs = set.step(state, nowMs, others);
       if (tookMs === null) break;
-      work += tookMs * workPerMs;
-      this.charge(caller, tookMs, nowMs);
+      const readMs = (this.ports.segments.readUs - beforeUs) / 1_000;
+      work += Math.max(tookMs, readMs) * workPerMs;
+      this.charge(caller, tookMs, readMs, nowMs);
       if (set.round === null) break;
     }
     if (!hadRound && set.round !== null) this.captured(set);
@@ -164,9 +166,9 @@ export class LiveQueue<State> {
     return this.coveredMs <= nowMs && (this.ports.shares()?.waitMs(this.tenantId, caller, nowMs) ?? 0) === 0;
   }
 
-  /** A longer step was a stall of the process, or a slow handler. That one's caller rests, so the others need not pay for it. */
-  private charge(caller: string, tookMs: number, nowMs: number): void {
-    const chargedMs = Math.min(tookMs, slowHandlerMs);
+  /** Reads count in full. Any other long step was a stall of the process, or a slow handler, whose caller rests instead. */
+  private charge(caller: string, tookMs: number, readMs: number, nowMs: number): void {
+    const chargedMs = Math.max(readMs, Math.min(tookMs, slowHandlerMs));
     this.coveredMs = Math.max(this.coveredMs, nowMs - savedMsMax) + chargedMs / timeShare;
     this.ports.shares()?.charge(this.tenantId, caller, chargedMs, nowMs);
   }

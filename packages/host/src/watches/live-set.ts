@@ -1,4 +1,4 @@
-import { backoffMs, livePauseMs, nextInTurns } from '@kimberlite/base';
+import { backoffMs, livePauseMs, nextInTurns, SegmentUnavailable } from '@kimberlite/base';
 import { queryRunMsMax } from '@kimberlite/vsr';
 import type { LiveCall, LiveRun } from '@kimberlite/wire';
 import type { ConnectionId } from '../ports.ts';
@@ -11,6 +11,8 @@ const retryMs = { first: 1_000, max: 30_000 } as const;
 const costlyMs = 50;
 /** That while is this multiple of the run's time. */
 const restFactor = 10;
+/** The delay before a set that needs a lost segment tries again. */
+const stalledMs = 50;
 /** The time to check one member, and the least that a step and a slice of a run count for. */
 const checkMs = 0.0002;
 const stepMsMin = 0.002;
@@ -45,6 +47,7 @@ export class LiveSet<State> {
   private hasResults = false;
   private hasNewMember = false;
   private pausedUntilMs = 0;
+  private stalledUntilMs = 0;
 
   constructor(identity: LiveSetIdentity, credit: number, ports: LivePorts<State>) {
     this.identity = identity;
@@ -84,6 +87,7 @@ export class LiveSet<State> {
 
   /** A client that waits for a round or for a first result skips the pause. */
   canStep(nowMs: number, position: number): boolean {
+    if (nowMs < this.stalledUntilMs) return false;
     if (position < this.neededPosition || this.ports.isCongested(this.identity.connection)) return false;
     return this.round !== null || this.pausedUntilMs <= nowMs || this.hasNewMember || this.wanted > this.sent;
   }
@@ -116,13 +120,22 @@ export class LiveSet<State> {
     if (!round.isChecked) {
       const count = round.check();
       if (count > 0) return stepMsMin + count * checkMs;
-      this.ports.wake(this.identity.topic);
+      if (this.ports.isStalled(this.identity.topic)) this.stalledUntilMs = nowMs + stalledMs;
+      else this.ports.wake(this.identity.topic);
       return null;
     }
     const member = round.current();
-    const tookMs = member === undefined ? stepMsMin : this.advance(round, member, newest, nowMs, others);
-    if (round.current() === undefined) this.end(round, nowMs);
-    return tookMs;
+    try {
+      const tookMs = member === undefined ? stepMsMin : this.advance(round, member, newest, nowMs, others);
+      if (round.current() === undefined) this.end(round, nowMs);
+      return tookMs;
+    } catch (error) {
+      if (!(error instanceof SegmentUnavailable)) throw error;
+      // The next round reads the newest state, because this one's segment may be gone for good.
+      this.abandonRound();
+      this.stalledUntilMs = nowMs + stalledMs;
+      return sliceMsMin;
+    }
   }
 
   private roundAt(newest: State, nowMs: number): LiveRound<State> {

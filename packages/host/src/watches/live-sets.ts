@@ -3,6 +3,7 @@ import type { LiveCall, RanHandler, WatchRequest } from '@kimberlite/wire';
 import type { ConnectionId } from '../ports.ts';
 import { invalidate, type LiveMember, type LivePorts } from './live-member.ts';
 import { LiveQueue } from './live-queue.ts';
+import type { LiveRound } from './live-round.ts';
 import { LiveSet } from './live-set.ts';
 import { RunMemory } from './run-memory.ts';
 import type { Watch } from './watch.ts';
@@ -34,6 +35,8 @@ export class LiveSets<State> {
   private readonly memory = new RunMemory<LiveSet<State>>();
   /** The sets that have started a round on the newest state since the last `keepCaptured`. */
   private capturing: LiveSet<State>[] = [];
+  /** The rounds that have outlasted a slice, and so hold their segments. */
+  private readonly holds = new Map<LiveRound<State>, { readonly set: LiveSet<State>; readonly release: () => void }>();
 
   constructor(ports: LivePorts<State>) {
     this.ports = ports;
@@ -143,6 +146,11 @@ export class LiveSets<State> {
   /** The timer has fired. */
   tick(): void {
     const nowMs = this.ports.nowMs();
+    for (const [round, { set, release }] of this.holds) {
+      if (set.round === round && set.members.size > 0) continue;
+      this.holds.delete(round);
+      release();
+    }
     for (const [topic, queue] of this.queues) {
       if (queue.isSettled(nowMs)) this.queues.delete(topic);
       else if (queue.tick()) this.ports.activate(topic);
@@ -164,6 +172,10 @@ export class LiveSets<State> {
   keepCaptured(): void {
     if (this.capturing.length === 0) return;
     if (this.capturing.some(({ round }) => round !== null)) this.ports.branch();
+    for (const set of this.capturing) {
+      if (set.round === null || this.holds.has(set.round)) continue;
+      this.holds.set(set.round, { set, release: this.ports.segments.hold() });
+    }
     this.capturing = [];
   }
 

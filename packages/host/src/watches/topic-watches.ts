@@ -1,3 +1,4 @@
+import { SegmentUnavailable } from '@kimberlite/base';
 import type { ChangeFeed, ChangePlace, Working } from '@kimberlite/wire';
 import { Sweep } from './sweep.ts';
 import { comparePlaces, type Watch, type WatchOutlet } from './watch.ts';
@@ -12,6 +13,8 @@ export interface TopicWatchesOptions<State> {
   readonly feed: ChangeFeed<State>;
   readonly outlet: WatchOutlet<State>;
   readonly position: (state: State) => number;
+  /** The time of all reads from the disk so far. It counts as work. */
+  readonly readUs: () => number;
 }
 
 /**
@@ -24,6 +27,8 @@ export class TopicWatches<State> {
   /** The sweeps that may have changes to read, in round-robin order. */
   private readonly awake = new Set<Sweep<State>>();
   private joining: Watch<State>[] = [];
+  /** The joining watches that the current round has taken. */
+  private placing: Watch<State>[] = [];
   /** The sweep that last reached the end of the topic. */
   private head: Sweep<State> | null = null;
   private hasChanges = false;
@@ -52,16 +57,32 @@ export class TopicWatches<State> {
     this.hasChanges = true;
   }
 
-  /** Works until it is idle or has done about `workMax`, and returns the work. */
-  work(state: State, workMax: number): number {
+  /** Works until it is idle or has done about `workMax`, and returns the work. Null: it must wait for a lost segment. */
+  work(state: State, workMax: number): number | null {
+    const { readUs } = this.options;
+    const beforeUs = readUs();
     let work = 0;
-    while (work < workMax && this.isBusy) {
-      this.running ??= this.round(state);
-      const step = this.running.next();
-      if (step.done === true) this.running = null;
-      else work += step.value;
+    try {
+      while (work + readUs() - beforeUs < workMax && this.isBusy) {
+        this.running ??= this.round(state);
+        const step = this.running.next();
+        if (step.done === true) this.running = null;
+        else work += step.value;
+      }
+    } catch (error) {
+      if (!(error instanceof SegmentUnavailable)) throw error;
+      this.abandonRound();
+      return null;
     }
-    return work;
+    return work + readUs() - beforeUs;
+  }
+
+  /** Each watch has its own place, so repeating the round sends no change twice. */
+  private abandonRound(): void {
+    this.running = null;
+    this.hasChanges = true;
+    this.joining = [...this.placing.filter(({ status }) => status === 'joining'), ...this.joining];
+    this.placing = [];
   }
 
   /** Places the joining watches, and advances one sweep by one slice. */
@@ -71,9 +92,10 @@ export class TopicWatches<State> {
     this.hasChanges = false;
     if (hasChanges) for (const sweep of this.sweeps) this.awake.add(sweep);
     yield hasChanges ? this.sweeps.size / 16 : 0;
-    const joining = this.joining.sort((a, b) => comparePlaces(a.place, b.place));
+    this.placing = this.joining.sort((a, b) => comparePlaces(a.place, b.place));
     this.joining = [];
-    for (const watch of joining) if (watch.status === 'joining') yield this.join(state, watch);
+    for (const watch of this.placing) if (watch.status === 'joining') yield this.join(state, watch);
+    this.placing = [];
     const [sweep] = this.awake;
     if (sweep === undefined) return;
     this.awake.delete(sweep);

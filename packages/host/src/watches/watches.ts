@@ -20,6 +20,7 @@ import type {
   Working,
 } from '@kimberlite/wire';
 import type { ConnectionId, Ports } from '../ports.ts';
+import type { LivePorts } from './live-member.ts';
 import { LiveSets } from './live-sets.ts';
 import { ProgressReport } from './progress.ts';
 import { TopicWatches } from './topic-watches.ts';
@@ -33,7 +34,7 @@ const slotWork = 1_024;
 const reviewedMax = 4_096;
 /** Unread bytes of a connection above which its watches wait. */
 const waitingBytesMax = 1_048_576;
-/** The interval at which such a connection is checked. */
+/** The interval at which such a connection is checked, and a topic that waits for a lost segment. */
 const drainMs = 25;
 /** The interval of reviews, which report progress and schema changes. */
 const reviewIntervalMs = 1_000;
@@ -50,6 +51,7 @@ export interface WatchesOptions<State> {
   readonly state: () => State | null;
   /** Keeps the applied state cheap to read while later commands are applied. */
   readonly branch: () => void;
+  readonly segments: LivePorts<State>['segments'];
   /** The replica's record of the time that callers use. Undefined until it has booted. */
   readonly shares: () => TimeShares | undefined;
   /** Whether this replica keeps up with the cluster's commits. Called once per interval. */
@@ -77,6 +79,8 @@ export class Watches<State> {
   private readonly busy = new Set<string | null>();
   /** The connections with watches that wait for the client to read. */
   private readonly congested = new Set<ConnectionId>();
+  /** The topics that wait for a lost segment. */
+  private readonly stalled = new Set<string>();
   private review: Working<void> | null = null;
   /** The position at which a review would find nothing to do, or null. */
   private reviewedPosition: number | null = null;
@@ -114,10 +118,12 @@ export class Watches<State> {
       setTimer: (afterMs) => options.ports.timers.set('live-call', afterMs),
       send: options.send,
       branch: options.branch,
+      segments: options.segments,
       shares: options.shares,
       isCongested: (connection) => this.isCongested(connection),
       activate: (topic) => this.activate(topic),
       wake: (topic) => this.wake(topic),
+      isStalled: (topic) => this.stalled.has(topic),
       needReview: () => {
         this.reviewedPosition = null;
       },
@@ -280,9 +286,14 @@ export class Watches<State> {
 
   private continueTopic(name: string, state: State): number {
     const topic = this.byTopic.get(name);
-    if (topic === undefined) return 0;
+    if (topic === undefined || this.stalled.has(name)) return 0;
     this.reviewedPosition = null;
     const work = topic.work(state, slotWork);
+    if (work === null) {
+      if (this.stalled.size === 0) this.options.ports.timers.set('watch-drain', drainMs);
+      this.stalled.add(name);
+      return slotWork;
+    }
     if (topic.isBusy) this.busy.add(name);
     else if (topic.isEmpty) this.byTopic.delete(name);
     return work;
@@ -301,6 +312,8 @@ export class Watches<State> {
 
   /** The `watch-drain` timer has fired. */
   resumeDrained(): void {
+    for (const name of this.stalled) this.wake(name);
+    this.stalled.clear();
     for (const connection of this.congested) {
       const watches = this.byConnection.get(connection)?.watches;
       if (watches !== undefined && this.isCongested(connection)) continue;
@@ -393,9 +406,11 @@ export class Watches<State> {
   }
 
   private join(watch: Watch<State>): void {
-    const { feed } = this.options;
+    const { feed, segments } = this.options;
     const name = watch.reader.topic;
-    const topic = this.byTopic.get(name) ?? new TopicWatches({ feed, outlet: this.outlet, position: feed.position });
+    const topic =
+      this.byTopic.get(name) ??
+      new TopicWatches({ feed, outlet: this.outlet, position: feed.position, readUs: () => segments.readUs });
     this.byTopic.set(name, topic);
     topic.add(watch);
     this.activate(name);

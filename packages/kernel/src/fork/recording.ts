@@ -47,6 +47,11 @@ export class Recording implements Reader {
     this.tenantId = tenantId;
   }
 
+  /** Whether the fork has not completed its run, so that the log would reject it. */
+  get isStale(): boolean {
+    return this.run === staleRun;
+  }
+
   /** The writes as plain commands. */
   get commands(): TransactionPart[] {
     return this.parts.map(plainCommand) as TransactionPart[];

@@ -106,8 +106,13 @@ export class NodeAssembly {
       logger ?? createLogger({ level: config.logLevel, replica: config.replica, position: () => this.host.status() });
     this.machineName = program?.machine.name;
     this.refusals = new Refusals(inMemory ? null : directory.path, this.logger);
-    this.functions = new NodeFunctions(functions, this.logger, this.metrics, this.refusals, (ms) =>
-      this.pauses.announce(ms),
+    this.functions = new NodeFunctions(
+      functions,
+      this.logger,
+      this.metrics,
+      this.refusals,
+      (ms) => this.pauses.announce(ms),
+      () => this.host.segments,
     );
     const random = seedRandom(randomBytes(4).readUInt32LE());
     let fail: (error: Error) => void = () => {};

@@ -1,4 +1,4 @@
-import { FunctionRunner, type Functions } from '@kimberlite/functions/runtime';
+import { FunctionRunner, type Functions, type SegmentReads } from '@kimberlite/functions/runtime';
 import type { Logger } from '@kimberlite/host';
 import type { StatusWarning } from '@kimberlite/wire';
 import type { NodeMetrics } from '../admin/metrics.ts';
@@ -48,6 +48,7 @@ export class NodeFunctions {
     metrics: NodeMetrics,
     refusals: Refusals,
     mayBlock?: (ms: number) => void,
+    reads?: () => SegmentReads,
   ) {
     this.refusals = refusals;
     this.logger = logger;
@@ -57,6 +58,7 @@ export class NodeFunctions {
       sandbox: applicationSandbox(),
       hasher: nodeHasher,
       mayBlock: (ms) => mayBlock?.(ms),
+      ...(reads && { reads }),
       beforeRun: (name) => {
         const owner = this.owners.get(name) ?? this.builtIn;
         enter(owner);

@@ -1,0 +1,155 @@
+import { type Checksum, type SegmentSource, SegmentUnavailable } from '@kimberlite/base';
+import { isSameCall, keptMs } from './attempts.ts';
+import type { SegmentReads } from './ports.ts';
+import type { Call } from './runner.ts';
+
+// A handler cannot pause, so a call that waits too long for the disk is stopped and runs again. It keeps the segments that it
+// has read, so that each attempt gets further however small the cache is.
+
+/** How long one attempt may wait for the disk. Each repeats the work of the last, so it gets a share of the call's wait so far. */
+const allowance = { msMin: 20, msMax: 1_000, share: 1 / 4 } as const;
+/** A call fails once its attempts have waited this long, which is also the limit of a query. */
+export const diskWaitMsMax = 60_000;
+/** The segments that all stopped calls keep. Beyond that they rely on the cache. */
+const keptBytesMax = 67_108_864;
+
+/** A call that waits for another attempt. */
+interface Stopped {
+  /** Null stands for the work between calls, such as finding the due timers. */
+  readonly call: Call | null;
+  readonly segments: Map<Checksum, Uint8Array>;
+  bytes: number;
+  waitedMs: number;
+  atMs: number;
+}
+
+const allowedMs = (stopped: Stopped | undefined): number =>
+  Math.min(allowance.msMax, Math.max(allowance.msMin, allowance.share * (stopped?.waitedMs ?? 0)));
+
+/** Limits the reads of segments inside the sandbox. A termination can interrupt any method that runs there. */
+export class ColdReads {
+  /** Why a read of the latest entry failed. It is recorded here because a handler can catch the exception. */
+  unavailable: SegmentUnavailable | null = null;
+  private readonly nowMs: () => number;
+  private readonly reads: (() => SegmentReads) | undefined;
+  private stopped: Stopped[] = [];
+  private isInside = false;
+  /** The call that reads are charged to, its earlier attempts, and whether its handler has ended. */
+  private call: Call | null = null;
+  private earlier: Stopped | undefined;
+  private hasEnded = false;
+  /** The time of its reads that have returned, and the start of one that has not. */
+  private waitedMs = 0;
+  private readingSinceMs: number | null = null;
+
+  constructor(nowMs: () => number, reads: (() => SegmentReads) | undefined) {
+    this.nowMs = nowMs;
+    this.reads = reads;
+  }
+
+  /** The source from which the state must read. */
+  limiting(source: SegmentSource): SegmentSource {
+    return {
+      read: (name) => (this.isInside ? this.read(source, name) : source.read(name)),
+      readAhead: (name) => source.readAhead?.(name),
+    };
+  }
+
+  /** Starts an entry of the sandbox. Returns how much longer than usual it may take. */
+  enter(kind: Call['kind'], nowMs: number): number {
+    this.unavailable = null;
+    this.isInside = true;
+    this.reads?.().limitReads();
+    if (this.stopped.length > 0) this.stopped = this.stopped.filter(({ atMs }) => nowMs - atMs < keptMs);
+    this.switchTo(null);
+    let extraMs = 0;
+    for (const each of this.stopped) {
+      if ((each.call?.kind ?? 'mutation') === kind) extraMs = Math.max(extraMs, allowedMs(each) - allowance.msMin);
+    }
+    return Math.ceil(extraMs);
+  }
+
+  /** Charges the reads that follow to this call. */
+  chargeTo(call: Call | null): void {
+    if (call !== this.call) this.switchTo(call);
+  }
+
+  /** Whether the call must not get another attempt. */
+  get isSpent(): boolean {
+    return this.earlier !== undefined && this.earlier.waitedMs >= diskWaitMsMax;
+  }
+
+  /** The handler has ended. The call can still be stopped while its constraints are checked. */
+  noteEnded(): void {
+    this.hasEnded = true;
+  }
+
+  /** Ends the entry, and returns whether reads have stopped it. `terminatedAfterMs` is its timeout, if it has reached that. */
+  leave(terminatedAfterMs: number | null): boolean {
+    this.isInside = false;
+    this.reads?.().unlimitReads();
+    const waitedMs = this.waitedMs + (this.readingSinceMs === null ? 0 : this.nowMs() - this.readingSinceMs);
+    const isStopped = this.unavailable !== null || (terminatedAfterMs !== null && waitedMs >= terminatedAfterMs / 2);
+    if (isStopped) this.noteStopped(waitedMs);
+    this.switchTo(null);
+    return isStopped;
+  }
+
+  private noteStopped(waitedMs: number): void {
+    const stopped = this.earlier ?? { call: this.call, segments: new Map(), bytes: 0, waitedMs: 0, atMs: 0 };
+    this.hasEnded = false;
+    stopped.atMs = this.nowMs();
+    // No wait for a lost segment may make the call fail.
+    if (this.unavailable?.reason === 'lost') return;
+    stopped.waitedMs += waitedMs;
+    if (this.earlier === undefined) this.stopped.push(stopped);
+  }
+
+  private switchTo(call: Call | null): void {
+    if (this.hasEnded && this.earlier !== undefined) this.forget(this.earlier);
+    this.hasEnded = false;
+    this.waitedMs = 0;
+    this.readingSinceMs = null;
+    this.earlier = this.stopped.length === 0 ? undefined : this.find(call);
+    this.call = call;
+  }
+
+  private find(call: Call | null): Stopped | undefined {
+    return this.stopped.find((each) => (each.call && call ? isSameCall(each.call, call) : each.call === call));
+  }
+
+  private forget(stopped: Stopped): void {
+    this.stopped = this.stopped.filter((each) => each !== stopped);
+  }
+
+  private read(source: SegmentSource, name: Checksum): Uint8Array {
+    const kept = this.earlier?.segments.get(name);
+    if (kept !== undefined) return kept;
+    if (this.waitedMs >= allowedMs(this.earlier)) this.unavailable ??= new SegmentUnavailable(name, 'slow');
+    if (this.unavailable !== null) throw this.unavailable;
+    const beforeMs = this.readClockMs();
+    this.readingSinceMs = this.nowMs();
+    try {
+      return this.keep(name, source.read(name));
+    } catch (error) {
+      if (error instanceof SegmentUnavailable) this.unavailable = error;
+      throw error;
+    } finally {
+      this.waitedMs += this.readClockMs() - beforeMs;
+      this.readingSinceMs = null;
+    }
+  }
+
+  private readClockMs(): number {
+    return this.reads === undefined ? this.nowMs() : this.reads().readUs / 1000;
+  }
+
+  /** A first attempt keeps nothing, because nearly all calls need no second one. */
+  private keep(name: Checksum, bytes: Uint8Array): Uint8Array {
+    const { earlier, stopped } = this;
+    if (earlier === undefined || stopped.reduce((sum, each) => sum + each.bytes, 0) >= keptBytesMax) return bytes;
+    earlier.bytes += bytes.length;
+    earlier.segments.set(name, new Uint8Array(bytes));
+    return bytes;
+  }
+}
