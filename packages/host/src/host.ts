@@ -26,6 +26,7 @@ import { EffectRunner } from './effect-runner.ts';
 import { ErasureMonitor } from './monitors/erasure-monitor.ts';
 import { QuorumHealth } from './monitors/quorum-health.ts';
 import { MemoryGuards } from './memory/memory-guards.ts';
+import { SpareSpace } from './memory/spare-space.ts';
 import type { DiskStatus, HostOptions, HostPhase, MembersChanged, Replaced } from './host-options.ts';
 import type { ConnectionId, HostTimer, Ports } from './ports.ts';
 import { type Loading, loadingOf, ProgressLog, operatorProblem } from './monitors/progress-log.ts';
@@ -49,6 +50,7 @@ export class Host<State> {
   phase: HostPhase = 'new';
   readonly access: AccessGuard<State>;
   readonly segments: HostSegments<State>;
+  readonly spareSpace: SpareSpace;
   private readonly options: HostOptions<State>;
   private readonly ports: Ports;
   private readonly clients: ClientIntake<State>;
@@ -84,11 +86,16 @@ export class Host<State> {
     this.erasure = new ErasureMonitor(options.ports);
     this.quorumHealth = new QuorumHealth(options);
     this.warningLog = new WarningLog(options.ports.journal);
-    const { heap, clock } = options.ports;
+    const { heap, clock, disk } = options.ports;
+    const changedBytes = (): number => this.segments.status().changedBytes;
+    this.spareSpace = new SpareSpace({ disk, log: () => this.log, changedBytes });
     const model = options.stateMachine.heapModel;
     if (heap !== undefined && model !== undefined) {
       this.memory = new MemoryGuards({
-        propose: (body) => this.ports.timers.defer(() => this.post({ type: 'system-command', body })),
+        post: (event) => this.ports.timers.defer(() => this.post(event)),
+        cacheBytes: () => this.segments.status().cacheBytes,
+        spareSpace: this.spareSpace,
+        peerSpace: (r) => this.quorumHealth.peerSpace(r),
         heap,
         model,
         clock,
@@ -343,8 +350,8 @@ export class Host<State> {
 
   /** Undefined until the replica has booted. */
   health(): ReplicaHealth | undefined {
-    const isMemoryFull = this.memory?.isFull ?? false;
-    return this.replica && this.quorumHealth.report(this.replica, this.ports.clock.read().monotonicUs, isMemoryFull);
+    const problem = this.memory?.problem ?? null;
+    return this.replica && this.quorumHealth.report(this.replica, this.ports.clock.read().monotonicUs, problem);
   }
 
   /** The conditions that an operator should act on now, at most one for each code. */
@@ -369,7 +376,7 @@ export class Host<State> {
     if (message.type === 'prepare-ok' && this.clients.watches.hasAny) return { wantsCommit: true, ...message };
     const hasVitals = message.type === 'heartbeat-ok' || message.type === 'pong';
     if (!hasVitals || this.replica === undefined) return message;
-    return { vitals: this.quorumHealth.vitals(this.replica), ...message };
+    return { vitals: this.quorumHealth.vitals(this.replica, this.spareSpace.bytes), ...message };
   }
 
   private boot(opened: OpenedLog): void {
@@ -479,6 +486,7 @@ export class Host<State> {
   private guardMemory(replica: Replica<State>, event: Event): Event {
     if (event.type !== 'client-requests' || this.memory === undefined) return event;
     const requests = this.memory.filter(replica, event.requests, ({ client, session, number }, refusal) => {
+      if (refusal.reason === 'disk-full') this.ports.metrics.count('disk_refusals_total', 1);
       if (refusal.reason === 'heap-full') this.ports.metrics.count('heap_refusals_total', 1);
       this.clients.reply(client, { type: 'refused', session, number, refusal });
     });
@@ -488,6 +496,7 @@ export class Host<State> {
   private monitor(replica: Replica<State>): void {
     this.monitorDueUs = replica.now + monitorIntervalUs;
     this.quorumHealth.contacts(replica, replica.now);
+    if (this.memory !== undefined && this.phase === 'running') this.spareSpace.refresh(replica.applied, replica.now);
     this.memory?.monitor(replica);
     this.segments.countReads();
     this.warningLog.update(this.warnings());

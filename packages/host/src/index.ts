@@ -4,6 +4,7 @@ export {
   WorkSlices as FewATurn,
 } from './clients/work-slices.ts';
 export { heapPerBudgetByte } from './memory/heap-meter.ts';
+export { besideCacheBytes } from './memory/resident-meter.ts';
 export type * from './host-options.ts';
 export * from './host.ts';
 export type * from './ports.ts';

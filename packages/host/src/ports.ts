@@ -118,7 +118,7 @@ export interface Ports {
   /** The logger. The field keeps its released name. */
   readonly journal: Logger;
   readonly applied: AppliedEffects;
-  /** Without it the host does not guard memory. */
+  /** Without it the host guards neither memory nor disk space. */
   readonly heap?: Heap;
   /** Records which notable branches ran, for test coverage. */
   readonly mark?: (name: ReplicaMark | LogMark) => void;

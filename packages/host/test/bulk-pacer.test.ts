@@ -9,9 +9,10 @@ const insertMany = (from: number, length = 2_000) =>
 const deleteAll = { type: 'DeleteWhere', ...table, where: { id: { gte: 0 } } } as const;
 
 /** Hosts with a budget of 100 MiB, which allows 160 MiB of buffers beside their 21 MiB of heap. The test sets the buffers in MiB. */
-function start() {
+function start(versionMax = 3) {
   const buffers = { live: 110, garbage: 0, collections: 0, isCollectorStuck: false };
   const hosts = new Hosts({
+    versionMax,
     heap: (_, later) => ({
       limitBytes: 1024 * mebibyte,
       usedBytes: () => 21 * mebibyte,
@@ -112,4 +113,11 @@ test('a repeated bulk write that was applied gets its outcome', () => {
   const { repeat } = request([insertMany(2_000)]);
   buffers.garbage = 100;
   expect(repeat()).toBe('outcome');
+});
+
+test('a paged state is not paced', () => {
+  const { buffers, request } = start(4);
+  buffers.garbage = 500;
+  expect(request([insertMany(2_000)]).first).toBe('outcome');
+  expect(buffers.collections).toBe(0);
 });

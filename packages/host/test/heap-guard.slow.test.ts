@@ -10,9 +10,10 @@ const remove = (id: number) => ({ type: 'Delete', ...table, key: { id } }) as co
 const inserts = (from: number, length: number) => Array.from({ length }, (_, i) => insert(from + i));
 
 /** Three hosts whose heap use the test sets, as shares of replica 2's limit. The other heaps are far larger. */
-function start(memoryLimit = (_replica: number) => 0x100_0000_0000) {
+function start(memoryLimit = (_replica: number) => 0x100_0000_0000, versionMax = 4) {
   const heap = { live: 0, garbage: 0, collections: 0 };
   const hosts = new Hosts({
+    versionMax,
     heap: (replica, later) => ({
       limitBytes: replica === 2 ? limitBytes : 1000 * limitBytes,
       memoryLimitBytes: memoryLimit(replica),
@@ -98,30 +99,27 @@ test('a request that is in the log or applied is never refused', () => {
 });
 
 test('a burst is admitted as far as it fits, and in order', () => {
-  const { hosts, heap, exec, results } = start();
-  // Each row may add a group to the projection.
-  exec([{ type: 'CreateProjection', ...table, projection: 'p', groupBy: ['id'], aggregates: { n: 'count' } }]);
+  const { hosts, heap, results } = start();
+  const tenants = (from: number) =>
+    Array.from({ length: 50 }, (_, i) => ({ type: 'CreateTenant', tenantId: from + i, name: `t${from + i}` }) as const);
   heap.live = 0.495;
-  const first = hosts.send(inserts(1000, 500));
-  const rest = [inserts(2000, 500), inserts(3000, 500), [remove(3000)]];
+  const first = hosts.send(tenants(1000));
+  const rest = [tenants(2000), tenants(3000), [remove(3000)]];
   for (const [i, commands] of rest.entries()) hosts.send(commands, first + 1 + i, first);
   expect(results()).toEqual(['overloaded', 'overloaded', 'outcome', 'outcome']);
   for (const [i, commands] of rest.slice(1).entries()) hosts.send(commands, first + 2 + i, first + 2);
   expect(results()).toEqual(['outcome', 'outcome']);
 });
 
-test('a projection is refused if its build would not fit into the heap', () => {
-  const { hosts, heap, exec } = start();
+test('indexes and projections need no heap for their data', () => {
+  const { heap, exec } = start();
   exec([{ type: 'SetRetention', tenantId: 1, retainBytes: 0 }]);
   for (let from = 10; from < 4_000; from += 500) exec(inserts(from, 500));
   const index = (column: string) => ({ type: 'CreateIndex', ...table, index: column, columns: [column] }) as const;
   const count = (by: string) =>
     ({ type: 'CreateProjection', ...table, projection: by, groupBy: [by], aggregates: { n: 'count' } }) as const;
   heap.live = 0.63;
-  expect(exec([index('v'), count('id'), count('v'), index('j'), index('missing'), count('j')])).toEqual([1]);
-  heap.live = 0;
-  hosts.run(2_000);
-  expect(exec([count('id')])).toBe('outcome');
+  expect(exec([index('v'), count('id'), count('v'), index('j'), index('missing'), count('j')])).toBe('outcome');
 });
 
 test('a version 1 client gets a refusal that it can parse', () => {
@@ -150,7 +148,7 @@ const usedBytes = (hosts: Hosts): number => hosts.host().inspect()?.state.usedBy
 const warningCodes = (hosts: Hosts) => hosts.rows().map((row) => row.warnings?.map(({ code }) => code));
 
 test('growth stops at what the smallest memory holds, until deletes free it', () => {
-  const { hosts, exec } = start(smallMemory);
+  const { hosts, exec } = start(smallMemory, 3);
   exec([{ type: 'SetRetention', tenantId: 1, retainBytes: 0 }]);
   let next = 10;
   while (next < 1_000 && exec([large(next)]) === 'outcome') next++;
@@ -165,8 +163,18 @@ test('growth stops at what the smallest memory holds, until deletes free it', ()
   expect(exec([insert(5_000)])).toBe('outcome');
 });
 
-test('history above the base amount is reclaimed before the smallest memory refuses a write', () => {
+test('memory does not limit a paged state, and its warning is about the cache', () => {
   const { hosts, exec } = start(smallMemory);
+  for (let id = 10; id < 310; id += 30)
+    expect(exec(Array.from({ length: 30 }, (_, i) => large(id + i)))).toBe('outcome');
+  expect(usedBytes(hosts)).toBeGreaterThan(2 * capacityBytes);
+  exec([{ type: 'SetBudget', budgetBytes: 2 ** 40 }]);
+  expect(warningCodes(hosts).slice(0, 2)).toEqual([[], []]);
+  expect(hosts.rows()[2]?.warnings?.[0]?.message).toContain('give the node 656 MiB or lower cacheBytes');
+});
+
+test('history above the base amount is reclaimed before the smallest memory refuses a write', () => {
+  const { hosts, exec } = start(smallMemory, 3);
   exec([{ type: 'SetRetention', tenantId: 1, retainBytes: 1_024 * mebibyte }]);
   exec([{ ...large(10), row: { id: 10, v: 'v'.repeat(250_000) } }]);
   const rewrites = Array.from(
@@ -180,7 +188,7 @@ test('history above the base amount is reclaimed before the smallest memory refu
 });
 
 test('an index is refused if its entries would not fit into the smallest memory', () => {
-  const { exec } = start(smallMemory);
+  const { exec } = start(smallMemory, 3);
   exec([{ type: 'SetRetention', tenantId: 1, retainBytes: 0 }]);
   const rows = (from: number) =>
     inserts(from, 100).map((each) => ({ ...each, row: { ...each.row, v: 'v'.repeat(900) } }));
@@ -190,7 +198,7 @@ test('an index is refused if its entries would not fit into the smallest memory'
 });
 
 test('a budget that a memory cannot hold is a warning until it is lowered', () => {
-  const { hosts, exec } = start((replica) => (replica === 2 ? 230 : 1_000_000) * mebibyte);
+  const { hosts, exec } = start((replica) => (replica === 2 ? 230 : 1_000_000) * mebibyte, 3);
   expect(warningCodes(hosts)).toEqual([[], [], ['budget-exceeds-memory', 'budget-exceeds-heap']]);
   exec([{ type: 'SetBudget', budgetBytes: 20 * mebibyte + 1 }]);
   hosts.run(500);
@@ -201,7 +209,7 @@ test('a budget that a memory cannot hold is a warning until it is lowered', () =
 });
 
 test('the memory warning asks for what updates need, and appears once a budget that lacks it is mostly used', () => {
-  const { hosts, exec } = start((replica) => (replica === 2 ? 230 : 1_000_000) * mebibyte);
+  const { hosts, exec } = start((replica) => (replica === 2 ? 230 : 1_000_000) * mebibyte, 3);
   const message = () => hosts.rows()[2]?.warnings?.find(({ code }) => code === 'budget-exceeds-memory')?.message;
   expect(message()).toContain('give the node 2298 MiB');
   exec([

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { heapFlags, oldSpaceLimitBytes } from '../src/platform/heap-limit.ts';
-import { memoryLimitBytes } from '../src/platform/memory-limit.ts';
+import { defaultCacheBytes, memoryLimitBytes } from '../src/platform/memory-limit.ts';
 
 const limitWith = (flags: readonly string[]): number => {
   const script = 'require("v8").getHeapStatistics().heap_size_limit';
@@ -30,4 +30,13 @@ test.each([
   [2 ** 64, 8_192],
 ])('a control group limit of %i on a machine with 8192 gives %i', (groupBytes, limitBytes) => {
   expect(memoryLimitBytes(groupBytes, 8_192)).toBe(limitBytes);
+});
+
+test.each([
+  [256, 128, 16],
+  [512, 256, 56],
+  [3_072, 1_536, 1_336],
+  [65_536, 4_096, 16_384],
+])('%i MiB of memory and %i MiB of heap give a cache of %i MiB', (memory, heap, cache) => {
+  expect(defaultCacheBytes(memory * 2 ** 20, heap * 2 ** 20)).toBe(cache * 2 ** 20);
 });

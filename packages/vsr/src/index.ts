@@ -57,6 +57,7 @@ export { type SessionLimits, smallSessionTable } from './sessions/eviction.ts';
 export { type DivergenceStatus, replicaStatus, type ReplicaStatus } from './status.ts';
 export { step } from './step.ts';
 export { branchState } from './execution/branch.ts';
+export { checkpointsKept } from './protocol/durable-codec.ts';
 export { queryRunMsMax } from './reads/answers.ts';
 export { offeredVersion } from './upgrade/state.ts';
 export { type Feature, features, isInForce } from '@kimberlite/base';

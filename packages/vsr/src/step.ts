@@ -38,7 +38,7 @@ import {
 import { onCheckpointDamaged, onDamageFound } from './repair/scrub-handlers.ts';
 import type { Replica } from './replica.ts';
 import { onPrepare, onPrepareOk, onPrepareTimer } from './replication/handlers.ts';
-import { proposeSystemCommand } from './requests/due-commands.ts';
+import { proposeSystemOp } from './requests/due-commands.ts';
 import { dropWaiting } from './requests/admission.ts';
 import { onClientRequests, onDueTimer, onRestTimer } from './requests/handlers.ts';
 import { considerAdoption } from './segments/adoption.ts';
@@ -139,7 +139,9 @@ function onEvent<S>(r: Replica<S>, event: Event): void {
     case 'change-members':
       return onChangeMembers(r, event.change, event.ticket, event.dryRun);
     case 'system-command':
-      return proposeSystemCommand(r, event.body);
+      return proposeSystemOp(r, { type: 'command', body: event.body });
+    case 'checkpoint-wanted':
+      return proposeSystemOp(r, { type: 'checkpoint' });
     case 'client-left':
       return dropWaiting(r, event.client);
     case 'queries-cancelled':

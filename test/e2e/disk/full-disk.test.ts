@@ -108,6 +108,35 @@ describe.skipIf(skipped !== null)(title, () => {
     for (const replica of [0, 1, 2]) expect(fixture.cluster.log(replica)).not.toContain('cannot continue');
   }, 180_000);
 
+  test('data that fills the disks is refused in time, and deleting some makes room', async () => {
+    const tenant = fixture.db.tenant(1);
+    await fixture.db.exec({ type: 'SetRetention', tenantId: 1, retainBytes: 0 });
+    await tenant.createTable('large', { columns: { id: 'int', text: 'text' }, primaryKey: ['id'] });
+    const large = tenant.table('large');
+    const fullBefore = [0, 1, 2].map((replica) => fixture.cluster.log(replica).split('the disk is full').length);
+    let count = 0;
+    const insert = () =>
+      large.insert({ id: count, text: 'x'.repeat(200_000) }, { timeoutMs: 30_000 }).then(
+        () => void count++,
+        (error: unknown) => error,
+      );
+    // The checkpoints that follow a first refusal trim the log, which makes room for more.
+    let refused: unknown;
+    await until('most of the space holds data', async () => {
+      do refused = await insert();
+      while (refused === undefined);
+      return count > 180;
+    });
+    await Promise.all([insert(), large.delete({ id: 0 })]);
+    expect(refused).toMatchObject({ code: 'DiskFull', outcome: 'not-applied', details: { scope: 'disk' } });
+    for (let id = 1; id < count; id++) if (id % 4 > 0) await large.delete({ id });
+    await until('the space is free', async () => disks.every((disk) => freeBytes(disk) > 70e6));
+    await until('growth resumes', async () => (await insert()) === undefined);
+    expect([0, 1, 2].map((replica) => fixture.cluster.log(replica).split('the disk is full').length)).toEqual(
+      fullBefore,
+    );
+  }, 180_000);
+
   test('a node restarts on a full disk, and every log is intact', async () => {
     fill(disks[0] ?? '', 0);
     await fixture.cluster.signal(0, 'SIGKILL');

@@ -6,11 +6,14 @@ import { createCluster } from '../../support/cluster.ts';
 
 const timeoutMs = 90_000;
 const within = { timeout: timeoutMs, interval: 100 };
-/** More projection groups than the heap can hold. */
-const rowsMax = 200_000;
+/** More schemas than the heap can hold. */
+const tenantsMax = 400;
+const columns = Object.fromEntries(Array.from({ length: 100 }, (_, i) => [`column_${i}`, 'int'] as const));
 
 const startSmall = (config: string) =>
-  startCli(['start', '--config', config], { launcher: [process.execPath, '--max-old-space-size=96'] });
+  startCli(['start', '--config', config, '--cache-bytes', String(2 ** 30)], {
+    launcher: [process.execPath, '--max-old-space-size=96'],
+  });
 
 test('a node refuses growth before its heap runs out, restarts, and recovers', { timeout: 240_000 }, async () => {
   const cluster = await createCluster({ nodes: 1 });
@@ -20,19 +23,23 @@ test('a node refuses growth before its heap runs out, restarts, and recovers', {
   const db = await cluster.connect({ connectTimeoutMs: timeoutMs });
   await db.createTenant({ tenantId: 1, name: 'one' });
   await db.tenant(1).createTable('t', { columns: { id: 'int' }, primaryKey: ['id'] });
-  const aggregates = { n: 'count', least: { min: 'id' }, most: { max: 'id' } } as const;
-  await db.exec({ type: 'CreateProjection', tenantId: 1, table: 't', projection: 'p', groupBy: ['id'], aggregates });
   const table = db.tenant(1).table('t');
+  await table.insertMany([{ id: 0 }, { id: 1 }]);
   const result = (call: Promise<unknown>) =>
     call.then(
       () => 'ok',
       (error: KimberliteError) => error.code,
     );
-  let next = 0;
+  let next = 2;
+  let tenantId = 1;
   const insert = () => result(table.insert({ id: next++ }, { timeoutMs }));
   const fill = async (): Promise<string | undefined> => {
-    for (let rows = 0; rows < rowsMax; rows += 1000) {
-      const failure = (await Promise.all(Array.from({ length: 1000 }, insert))).find((code) => code !== 'ok');
+    while (++tenantId < tenantsMax) {
+      const created = db.createTenant({ tenantId, name: `t${tenantId}` }, { timeoutMs });
+      const tables = Array.from({ length: 50 }, (_, i) =>
+        db.exec({ type: 'CreateTable', tenantId, table: `t${i}`, columns, primaryKey: ['column_0'] }, { timeoutMs }),
+      );
+      const failure = (await Promise.all([created, ...tables].map(result))).find((code) => code !== 'ok');
       if (failure !== undefined) return failure;
     }
     return undefined;
@@ -52,6 +59,6 @@ test('a node refuses growth before its heap runs out, restarts, and recovers', {
   expect(await table.get({ id: 1 }, { timeoutMs })).toMatchObject({ id: 1 });
   expect(await fill()).toBe('QuotaExceeded');
 
-  await Promise.all(Array.from({ length: Math.floor(next / 5) }, (_, i) => table.delete({ id: i + 1 }, { timeoutMs })));
+  for (let id = 2; id < tenantId / 2; id++) await db.exec({ type: 'DeleteTenant', tenantId: id }, { timeoutMs });
   await expect.poll(insert, within).toBe('ok');
 });

@@ -44,14 +44,14 @@ export function onRefused(
   if (number === 0) state.sender.registrationSentMs = null;
   const request = state.flight.requests.get(number);
   if (request !== undefined && request.onWire > 0) request.onWire--;
-  // Reads must not wait for an empty batch that cannot be written.
-  if (request !== undefined && refusal.reason === 'disk-full') request.fillsGap = false;
-  if (refusal.reason === 'heap-full') {
+  if (refusal.reason === 'heap-full' || refusal.heap) {
     if (request !== undefined) failRefusedGrowth(state.calls, request, refusal);
     state.refusals.succeeded();
     state.flight.resendWanted = true;
     return;
   }
+  // Reads must not wait for an empty batch that cannot be written.
+  if (request !== undefined && refusal.reason === 'disk-full') request.fillsGap = false;
   if (refusal.reason === 'invalid' && request !== undefined) {
     const certain = certainlyNotAdmitted(request) ? 'not-applied' : 'unknown';
     const message = refusal.message ?? 'the primary rejected the request as invalid';

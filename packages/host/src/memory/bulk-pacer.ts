@@ -1,7 +1,7 @@
 import { requestQueueMax } from '@kimberlite/base';
 import { type ClientRequest, isNewRequest, type Refusal, type Replica, settledView } from '@kimberlite/vsr';
 import type { HeapModel } from '@kimberlite/wire';
-import { mebibyte } from './meter.ts';
+import { isPaged, mebibyte } from './meter.ts';
 
 /**
  * The part of the sizing rule that buffers and heap objects may take: memory per byte of the budget, and a fixed amount. The
@@ -32,6 +32,7 @@ export interface BulkPacerOptions<State> {
  * Makes bulk writes wait at the primary while allocations exceed their share of the memory and waiting frees some. What a write
  * replaces stays allocated until the checkpoint in progress ends, and then until a full collection. A few short bulk commands
  * can replace the whole state in that time, which the checkpoint's own pacing by logged bytes does not prevent.
+ * A paged state needs no pacing, because its changed bytes schedule the checkpoints.
  */
 export class BulkPacer<State> {
   private readonly options: BulkPacerOptions<State>;
@@ -51,6 +52,7 @@ export class BulkPacer<State> {
     requests: readonly ClientRequest[],
     refuse: (request: ClientRequest, refusal: Refusal) => void,
   ): readonly ClientRequest[] {
+    if (isPaged(replica)) return requests;
     return requests.filter((request) => {
       if (!this.isPaced(replica, request)) return true;
       if (!this.needsPause(replica)) this.waitingSinceUs.clear();

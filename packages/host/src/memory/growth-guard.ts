@@ -1,4 +1,4 @@
-import { type ClientId, requestQueueMax } from '@kimberlite/base';
+import { type ClientId, requestQueueMax, SegmentUnavailable } from '@kimberlite/base';
 import {
   type ClientRequest,
   isNewRequest,
@@ -50,12 +50,22 @@ export class GrowthGuard<State> {
     return requests.filter((request) => {
       // A request that the replica already has is left to it: a refusal would hide the outcome.
       if (request.number === 0 || !isNewRequest(replica, request)) return true;
-      const verdict = this.decide(replica, request, usedBytes);
+      const verdict = this.decideOrWait(replica, request, usedBytes);
       if (verdict === null) return true;
       this.noteGap(request);
       refuse(request, { retryAfterMs, ...settledView(replica), ...verdict });
       return false;
     });
+  }
+
+  /** An estimate can read rows. If their segment is lost, the client retries while the replica fetches it. */
+  private decideOrWait(replica: Replica<State>, request: ClientRequest, usedBytes: number): Verdict | null {
+    try {
+      return this.decide(replica, request, usedBytes);
+    } catch (error) {
+      if (error instanceof SegmentUnavailable) return later;
+      throw error;
+    }
   }
 
   /** Reserves space for the request and returns null, or returns why it is refused. */
@@ -97,7 +107,7 @@ export class GrowthGuard<State> {
     if (commands.length === 0) return null;
     const limitBytes = Math.floor(meter.isFull ? meter.fullBytes : ceilingBytes);
     const message = meter.describeShortage(neededBytes);
-    return { reason: 'heap-full', message, heap: { commands, usedBytes, neededBytes, limitBytes } };
+    return { reason: meter.reason, message, heap: { commands, usedBytes, neededBytes, limitBytes } };
   }
 
   /** Scans only once the reservations take half of the free space, so that a node with plenty rarely does. */

@@ -1,7 +1,15 @@
 import type { ClientRequest, Replica } from '@kimberlite/vsr';
 import type { HeapModel, RequestGrowth, StatusWarning } from '@kimberlite/wire';
 import type { Clock, Heap } from '../ports.ts';
-import { knowsBudget, mebibytes, type MemberLimit, type Meter, type PeerLimits, smallestLimit } from './meter.ts';
+import {
+  isPaged,
+  knowsBudget,
+  mebibytes,
+  type MemberLimit,
+  type Meter,
+  type PeerLimits,
+  smallestLimit,
+} from './meter.ts';
 import { PendingEstimate } from './pending-estimate.ts';
 
 /** Shares of the smallest heap in the group. V8 can abort from 80% on, when collections no longer free enough. */
@@ -17,8 +25,8 @@ const heapShares = {
 } as const;
 
 /**
- * Heap bytes needed per byte of the state's budget. Rows and index entries are outside the heap, but the objects that manage
- * their pages are on it and must stay below the `full` share. Projections need more, which only the guard accounts for.
+ * Heap bytes needed per byte of data in memory. Rows and index entries are outside the heap, but the objects that manage
+ * their pages are on it and must stay below the `full` share.
  */
 export const heapPerBudgetByte = 0.25;
 
@@ -35,13 +43,15 @@ export interface HeapMeterOptions<State> {
   readonly heap: Heap;
   readonly model: HeapModel<State>;
   readonly clock: Clock;
+  readonly cacheBytes: () => number;
   readonly peerLimits: PeerLimits<State>;
 }
 
 /**
- * Separates live data from garbage on the primary's heap, which holds schemas, projections, sessions and page objects.
+ * Separates live data from garbage on the primary's heap, which holds schemas, sessions and page objects.
  */
 export class HeapMeter<State> implements Meter<State> {
+  readonly reason = 'heap-full';
   isFull = false;
   isCollecting = false;
   /** The smallest limit in the group, as of the last `read`. */
@@ -118,7 +128,7 @@ export class HeapMeter<State> implements Meter<State> {
     const problem = this.isFull ? `${heap} is full` : `${heap} cannot hold ${mebibytes(neededBytes)} MiB more`;
     const percent = Math.round(100 * (this.isFull ? heapShares.full : heapShares.ceiling));
     const use = `data takes ${mebibytes(this.last.liveBytes)} of ${mebibytes(this.smallest.bytes)} MiB, and growth stops at ${percent}%`;
-    const { shrinkAdvice = 'delete rows, drop projections' } = this.options.model;
+    const { shrinkAdvice = 'drop tables, lower cacheBytes' } = this.options.model;
     return `${problem}: ${use}; ${shrinkAdvice} or restart the nodes with a larger --max-old-space-size`;
   }
 
@@ -127,10 +137,13 @@ export class HeapMeter<State> implements Meter<State> {
       this.isFull && replica.intake.serving ? [{ code: 'heap-full', message: this.describeShortage() }] : [];
     const { limitBytes } = this.options.heap;
     const { budgetBytes } = this.options.model.budget(replica.state);
-    if (!knowsBudget(replica) || budgetBytes * heapPerBudgetByte <= limitBytes) return warnings;
+    const isCache = isPaged(replica) && this.options.cacheBytes() < budgetBytes;
+    const heldBytes = isCache ? this.options.cacheBytes() : budgetBytes;
+    if (!knowsBudget(replica) || heldBytes * heapPerBudgetByte <= limitBytes) return warnings;
     const message =
-      `a heap of ${mebibytes(limitBytes)} MiB may not hold the budget of ${mebibytes(budgetBytes)} MiB; ` +
-      `set NODE_OPTIONS=--max-old-space-size=${mebibytes(budgetBytes * heapPerBudgetByte)} or lower the budget with SetBudget`;
+      `a heap of ${mebibytes(limitBytes)} MiB may not hold the ${isCache ? 'cache' : 'budget'} of ${mebibytes(heldBytes)} MiB; ` +
+      `set NODE_OPTIONS=--max-old-space-size=${mebibytes(heldBytes * heapPerBudgetByte)} or lower ` +
+      (isPaged(replica) ? 'cacheBytes' : 'the budget with SetBudget');
     return [...warnings, { code: 'budget-exceeds-heap', message }];
   }
 

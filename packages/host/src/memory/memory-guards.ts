@@ -1,44 +1,54 @@
-import type { ClientRequest, Refusal, Replica } from '@kimberlite/vsr';
+import type { ClientRequest, Event, Refusal, Replica } from '@kimberlite/vsr';
 import type { HeapModel, StatusWarning } from '@kimberlite/wire';
 import type { Clock, Heap } from '../ports.ts';
 import { BulkPacer } from './bulk-pacer.ts';
 import { GrowthGuard } from './growth-guard.ts';
 import { HeapMeter } from './heap-meter.ts';
-import type { Meter } from './meter.ts';
+import type { Meter, PeerLimits } from './meter.ts';
 import { ResidentMeter } from './resident-meter.ts';
+import { SpaceMeter } from './space-meter.ts';
+import type { SpareSpace } from './spare-space.ts';
 
 export interface MemoryGuardsOptions<State> {
   readonly heap: Heap;
   readonly model: HeapModel<State>;
   readonly clock: Clock;
-  /** Proposes a system command. */
-  readonly propose: (body: Uint8Array) => void;
+  readonly cacheBytes: () => number;
+  readonly spareSpace: SpareSpace;
+  readonly peerSpace: PeerLimits<State>;
+  /** Passes an event to the replica after the current one. */
+  readonly post: (event: Event) => void;
   readonly peerLimits: (
     replica: Replica<State>,
     limit: 'heapLimitBytes' | 'memoryLimitBytes',
   ) => Iterable<readonly [number, number]>;
 }
 
-/** Guards both limits that can end a process: the memory of its container or machine, and its heap. */
+/** Guards the limits that can stop a replica: the memory of its container or machine, its heap and its disk. */
 export class MemoryGuards<State> {
   private readonly model: HeapModel<State>;
+  private readonly space: SpaceMeter<State>;
   private readonly meters: readonly Meter<State>[];
   private readonly guards: readonly (BulkPacer<State> | GrowthGuard<State>)[];
 
-  constructor({ heap, model, clock, peerLimits, propose }: MemoryGuardsOptions<State>) {
+  constructor({ heap, model, clock, cacheBytes, spareSpace, peerSpace, peerLimits, post }: MemoryGuardsOptions<State>) {
     const limitBytes = heap.memoryLimitBytes ?? Number.POSITIVE_INFINITY;
     this.model = model;
     const heapMeter = new HeapMeter({
       heap,
       model,
       clock,
+      cacheBytes,
       peerLimits: (replica) => peerLimits(replica, 'heapLimitBytes'),
     });
+    this.space = new SpaceMeter({ model, own: spareSpace, peers: peerSpace, post });
     this.meters = [
+      this.space,
       new ResidentMeter({
         limitBytes,
         model,
-        propose,
+        cacheBytes,
+        propose: (body) => post({ type: 'system-command', body }),
         peerLimits: (replica) => peerLimits(replica, 'memoryLimitBytes'),
       }),
       heapMeter,
@@ -48,8 +58,10 @@ export class MemoryGuards<State> {
     this.guards = [pacer, ...this.meters.map((meter) => new GrowthGuard(meter))];
   }
 
-  get isFull(): boolean {
-    return this.meters.some((meter) => meter.isFull);
+  /** Why data cannot grow, or null. */
+  get problem(): string | null {
+    if (this.space.isFull) return 'the disks are nearly full, so data cannot grow';
+    return this.meters.some((meter) => meter.isFull) ? "a member's heap or memory is full, so data cannot grow" : null;
   }
 
   /** Returns the requests that may go on to the replica, and calls `refuse` for the rest. */
@@ -65,9 +77,11 @@ export class MemoryGuards<State> {
     return admitted;
   }
 
-  /** Keeps `isFull` and the warnings current while no client writes. */
+  /** Keeps `problem` and the warnings current while no client writes. */
   monitor(replica: Replica<State>): void {
-    if (replica.intake.serving) for (const meter of this.meters) meter.read(replica);
+    if (!replica.intake.serving) return;
+    this.space.update(replica);
+    for (const meter of this.meters) meter.read(replica);
   }
 
   warnings(replica: Replica<State>): readonly StatusWarning[] {

@@ -1,3 +1,4 @@
+import { isInForce } from '@kimberlite/base';
 import type { ClientRequest, Replica } from '@kimberlite/vsr';
 import type { RequestGrowth, StatusWarning } from '@kimberlite/wire';
 
@@ -6,6 +7,8 @@ import type { RequestGrowth, StatusWarning } from '@kimberlite/wire';
  * primary's own use also stands for a member that lags or is down.
  */
 export interface Meter<State> {
+  /** The reason of its refusals. */
+  readonly reason: 'heap-full' | 'disk-full';
   /** Whether growth is stopped, as of the last `read`. */
   readonly isFull: boolean;
   /** The use at which growth stops. */
@@ -40,6 +43,10 @@ export function smallestLimit<State>(replica: Replica<State>, ownBytes: number, 
 /** A replica that is replaying its log may not have reached the current budget. */
 export const knowsBudget = <State>({ execution, applied }: Replica<State>): boolean =>
   execution.stateLoaded && applied >= execution.replayUntil;
+
+/** Whether the data is on disk, and only a cache of it in memory. */
+export const isPaged = <State>({ machine, versions }: Replica<State>): boolean =>
+  machine.segmented !== undefined && isInForce('segments', versions.inForce);
 
 export const mebibyte = 1_048_576;
 export const mebibytes = (bytes: number): number => Math.ceil(bytes / mebibyte);

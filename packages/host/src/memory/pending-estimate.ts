@@ -1,3 +1,4 @@
+import { SegmentUnavailable } from '@kimberlite/base';
 import type { Replica } from '@kimberlite/vsr';
 
 /** How long an estimate is reused while ops are applied. */
@@ -21,8 +22,18 @@ export class PendingEstimate<State> {
     if (known?.view === view && known.build === build && (known.applied === applied || now - known.atUs < reuseUs)) {
       return known.bytes;
     }
-    this.known = { bytes: this.estimate(state), view, applied, build, atUs: now };
+    this.known = { bytes: this.estimateOrKeep(state), view, applied, build, atUs: now };
     return this.known.bytes;
+  }
+
+  /** The last estimate stands while a sampled row's segment is lost. */
+  private estimateOrKeep(state: State): number {
+    try {
+      return this.estimate(state);
+    } catch (error) {
+      if (error instanceof SegmentUnavailable) return this.known?.bytes ?? 0;
+      throw error;
+    }
   }
 
   forget(): void {

@@ -2,6 +2,7 @@ import { isInForce } from '@kimberlite/base';
 import { type ClientRequest, type Replica } from '@kimberlite/vsr';
 import type { HeapModel, RequestGrowth, StatusWarning } from '@kimberlite/wire';
 import {
+  isPaged,
   knowsBudget,
   mebibyte,
   mebibytes,
@@ -11,6 +12,9 @@ import {
   smallestLimit,
 } from './meter.ts';
 import { PendingEstimate } from './pending-estimate.ts';
+
+/** Memory for the runtime, the connections and the changes since the last checkpoint. */
+export const besideCacheBytes = 400 * mebibyte;
 
 /** The sizing rule: memory per byte of the budget in use, and a fixed amount. `test/bench/memory.mjs` compares it with real use. */
 const residentPerBudgetByte = 1.5;
@@ -40,6 +44,7 @@ const neededFor = (budgetBytes: number): number => budgetBytes * residentPerBudg
 export interface ResidentMeterOptions<State> {
   /** The memory of this process's container or machine. */
   readonly limitBytes: number;
+  readonly cacheBytes: () => number;
   readonly model: HeapModel<State>;
   readonly peerLimits: PeerLimits<State>;
   /** Proposes a system command. */
@@ -48,9 +53,10 @@ export interface ResidentMeterOptions<State> {
 
 /**
  * Compares the budget in use with the largest budget that every member has memory for. It does not read the resident size,
- * which stays high after deletes and says nothing about the next checkpoint's needs.
+ * which stays high after deletes and says nothing about the next checkpoint's needs. It does not limit a paged state.
  */
 export class ResidentMeter<State> implements Meter<State> {
+  readonly reason = 'heap-full';
   isFull = false;
   fullBytes = Number.POSITIVE_INFINITY;
   ceilingBytes = Number.POSITIVE_INFINITY;
@@ -73,7 +79,7 @@ export class ResidentMeter<State> implements Meter<State> {
     this.fullBytes = capacityOf(this.smallest.bytes);
     const { usedBytes, budgetBytes } = model.budget(replica.state);
     // A budget that fits stops growth by itself.
-    const isNeeded = budgetBytes > this.fullBytes;
+    const isNeeded = !isPaged(replica) && budgetBytes > this.fullBytes;
     this.usedBytes = usedBytes + (isNeeded ? this.pending.bytes(replica) : 0);
     this.isFull = isNeeded && this.usedBytes >= this.fullBytes;
     this.ceilingBytes = isNeeded ? this.fullBytes * (this.isFull ? updateCeiling : ceiling) : Number.POSITIVE_INFINITY;
@@ -111,7 +117,18 @@ export class ResidentMeter<State> implements Meter<State> {
     return `${problem}: data takes ${mebibytes(this.usedBytes)} MiB, and ${limit}; delete rows, lower the budget with SetBudget or add memory`;
   }
 
+  private cacheWarnings(replica: Replica<State>): readonly StatusWarning[] {
+    const { limitBytes, model, cacheBytes } = this.options;
+    const cachedBytes = Math.min(cacheBytes(), model.budget(replica.state).budgetBytes);
+    if (!knowsBudget(replica) || cachedBytes + besideCacheBytes <= limitBytes) return [];
+    const message =
+      `${mebibytes(limitBytes)} MiB of memory may not hold a cache of ${mebibytes(cachedBytes)} MiB; ` +
+      `give the node ${mebibytes(cachedBytes + besideCacheBytes)} MiB or lower cacheBytes`;
+    return [{ code: 'budget-exceeds-memory', message }];
+  }
+
   warnings(replica: Replica<State>): readonly StatusWarning[] {
+    if (isPaged(replica)) return this.cacheWarnings(replica);
     const isFull = this.isFull && replica.intake.serving;
     const warnings = isFull ? [{ code: 'memory-full', message: this.describeShortage() }] : [];
     const { limitBytes, model } = this.options;

@@ -63,13 +63,14 @@ export class QuorumHealth<State> {
   }
 
   /** What this replica adds to its answers to heartbeats and pings. */
-  vitals(r: Replica<State>): Vitals {
+  vitals(r: Replica<State>, diskSpareBytes: number | undefined): Vitals {
     const { limitBytes: heapLimitBytes = 0, memoryLimitBytes = 0 } = this.options.ports.heap ?? {};
     return {
       contacts: this.contacts(r, r.now),
       isCaughtUp: this.isCaughtUp(r, r.now),
       heapLimitBytes,
       memoryLimitBytes,
+      diskSpareBytes,
     };
   }
 
@@ -82,7 +83,14 @@ export class QuorumHealth<State> {
     return limits.filter(([, limitBytes]) => limitBytes > 0);
   }
 
-  report(r: Replica<State>, nowUs: number, isMemoryFull: boolean): ReplicaHealth {
+  /** The spare disk space of each other voter that is reachable. It is infinite if the voter has reported none. */
+  peerSpace(r: Replica<State>): readonly (readonly [number, number])[] {
+    return this.contacts(r, r.now)
+      .filter((peer) => r.group.voters.includes(peer))
+      .map((peer) => [peer, this.peerVitals.get(peer)?.diskSpareBytes ?? Number.POSITIVE_INFINITY]);
+  }
+
+  report(r: Replica<State>, nowUs: number, growthProblem: string | null): ReplicaHealth {
     const contacts = this.contacts(r, nowUs);
     const own = { contacts, lag: this.lag(r), isCaughtUp: this.isCaughtUp(r, nowUs) };
     const voters = contacts.filter((peer) => r.group.voters.includes(peer));
@@ -96,9 +104,7 @@ export class QuorumHealth<State> {
       const answer = this.answers.get(peer);
       return answer?.view === r.view && isRecent(r.members.heard.get(peer)?.atUs, nowUs) ? [answer] : [];
     });
-    const problem =
-      writeProblem(r, answers, nowUs) ??
-      (isMemoryFull ? "a member's heap or memory is full, so data cannot grow" : null);
+    const problem = writeProblem(r, answers, nowUs) ?? growthProblem;
     const writes = { problem, canLose: problem === null ? canLose(r, answers) : 0 };
     const electors = voters.filter((peer) => {
       const joined = this.joined.get(peer);

@@ -125,6 +125,9 @@ export interface RetryingTimers {
   readonly example: { readonly tenantId: number; readonly function: string };
 }
 
+/** The function of the first row in each version of a table of retries, so that polling reads nothing from the disk. */
+const firstFunctions = new WeakMap<object, string | undefined>();
+
 /** Null if no timer waits for another try. Looks only at the tenants that have due work soon, as each of those has. */
 export function retryingTimers(state: KernelState): RetryingTimers | null {
   let count = 0;
@@ -134,8 +137,9 @@ export function retryingTimers(state: KernelState): RetryingTimers | null {
     if (table === undefined || table.rows.size === 0) continue;
     count += table.rows.size;
     if (example !== undefined && example.tenantId < tenantId) continue;
-    const first = readRetry(table, table.rows.ascend().key ?? '');
-    example = first && { tenantId, function: first.function };
+    const first = firstFunctions.get(table) ?? readRetry(table, table.rows.ascend().key ?? '')?.function;
+    firstFunctions.set(table, first);
+    example = first === undefined ? undefined : { tenantId, function: first };
   }
   return example === undefined ? null : { count, example };
 }

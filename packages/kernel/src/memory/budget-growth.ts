@@ -1,12 +1,13 @@
 import { addsData, type CommandWith } from '../command-definitions.ts';
 import type { ClientCommand, WriteCommand } from '../command.ts';
+import { compileGrouping } from '../derived/aggregate.ts';
+import { emptyGroupBytes } from '../derived/group.ts';
 import { bulkBytesMax, keyBytesMax, overheads, returnedBytesMax, rowBytesMax, scheduledBytesMax } from '../limits.ts';
-import type { KernelState, TableState } from '../state/state.ts';
+import type { KernelState } from '../state/state.ts';
 import { namedKey } from '../values/key.ts';
 import type { Fields } from '../values/packed-fields.ts';
-import { keyOf, pendingHeapBytes, sizeSamples } from './heap-estimate.ts';
+import { indexEstimate, projectionEstimate } from './build-estimate.ts';
 import { heapGrowthBytes, matchesMax } from './heap-growth.ts';
-import { sampleRows } from './row-sample.ts';
 
 // How much of the budget a command may take, for admission control. No outcome or hash depends on it. What the state keeps
 // on the heap counts against the budget too.
@@ -19,28 +20,6 @@ const expandedCellBytes = 41;
 const timerBytes = 256;
 /** A write stores its row in the table, and the old and new row in the change log. */
 const rowCopies = 3;
-
-/** Bytes that an index on these places takes for all rows of the table but `entriesBuilt`. */
-function indexBytes(state: KernelState, table: TableState, places: readonly number[], entriesBuilt: number): number {
-  const sample = sampleRows(table, sizeSamples);
-  let keyBytes = 0;
-  for (const [key, row] of sample) keyBytes += key.length + keyOf(table, places, row).length;
-  const entryBytes = keyBytes / (sample.size || 1) + overheads[state.accounting].entryBytes;
-  return Math.ceil(Math.max(0, table.rows.size - entriesBuilt) * entryBytes);
-}
-
-/** Budget that the state will use without any further write: the indexes, projections and copies that are still building. */
-export function pendingBudgetBytes(state: KernelState): number {
-  let bytes = pendingHeapBytes(state);
-  for (const at = state.work.ascend(); at.key !== undefined; at.next()) {
-    const index = at.value.kind === 'index' ? state.indexes.get(at.value.key) : undefined;
-    const table = index && state.tables.get(namedKey(index.tenantId, index.table));
-    if (index !== undefined && table !== undefined) bytes += indexBytes(state, table, index.places, index.entries.size);
-    const altered = at.value.kind === 'alteration' ? state.tables.get(at.value.key) : undefined;
-    if (altered?.alteration?.convertsRows) bytes += Math.max(0, altered.rowBytes - altered.alteration.target.rowBytes);
-  }
-  return bytes;
-}
 
 /**
  * A high estimate of the budget that the command takes; 0 for deletes, drops, settings and queries. `sentBytes` is its share
@@ -72,7 +51,16 @@ export function budgetGrowthBytes(state: KernelState, command: ClientCommand, se
       const places = command.columns.flatMap((name) => table?.places.get(name) ?? []);
       const isValid = table !== undefined && places.length === command.columns.length;
       const isNew = !state.indexes.has(namedKey(command.tenantId, command.index));
-      return heapGrowthBytes(state, command) + (isValid && isNew ? indexBytes(state, table, places, 0) : 0);
+      return heapGrowthBytes(state, command) + (isValid && isNew ? indexEstimate(state, table, places) : 0);
+    }
+    case 'CreateProjection': {
+      const table = state.tables.get(namedKey(command.tenantId, command.table));
+      const grouping = table && compileGrouping(table, command.groupBy, command.aggregates);
+      const isNew = !state.projections.has(namedKey(command.tenantId, command.projection));
+      return (
+        heapGrowthBytes(state, command) +
+        (table && grouping?.ok && isNew ? projectionEstimate(table, grouping.value) : 0)
+      );
     }
     default:
       command satisfies CommandWith<{ rows: 'none' } | { addsData: false }>;
@@ -90,10 +78,15 @@ function writeBytes(state: KernelState, write: WriteCommand<Fields>, sentBytes: 
     rowBytes += cellBytes + (typeof cell === 'string' || cell instanceof Uint8Array ? cell.length : 0);
   }
   for (const { type } of table.columns) if (type === 'decimal' || type === 'uuid') rowBytes += expandedCellBytes;
-  const indexEntryBytes = 2 * Math.min(keyBytesMax, rowBytes) + entryBytes;
+  const keyBytes = Math.min(keyBytesMax, rowBytes);
+  let derivedBytes = table.indexes.length * (2 * keyBytes + entryBytes);
+  for (const key of table.projections) {
+    const projection = state.projections.get(key);
+    if (projection !== undefined) derivedBytes += emptyGroupBytes(projection.grouping, '') + keyBytes;
+  }
   const allRowsBytes = Math.min(bulkBytesMax, rows * (Math.min(rowBytesMax, rowBytes) + rowOverheadBytes));
   // An idempotency window keeps the returned rows, whose other columns may be far larger than the command.
   const storedBytes = (rows * table.rowBytes) / (table.rows.size || 1);
   const resultBytes = write.returning === undefined ? 0 : Math.min(returnedBytesMax, allRowsBytes + storedBytes);
-  return Math.ceil(rowCopies * allRowsBytes + rows * table.indexes.length * indexEntryBytes + resultBytes);
+  return Math.ceil(rowCopies * allRowsBytes + rows * derivedBytes + resultBytes);
 }

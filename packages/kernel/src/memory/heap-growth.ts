@@ -1,15 +1,13 @@
-import { compileGrouping } from '../derived/aggregate.ts';
 import { toCell } from '../values/cell.ts';
 import { cellAt } from '../values/columns.ts';
 import { addsData, type CommandWith } from '../command-definitions.ts';
-import type { Assignments, ClientCommand, Increment, Update, UpdateWhere, WriteCommand } from '../command.ts';
-import { groupHeapBytes, projectionHeapBytes } from './heap-estimate.ts';
+import type { Assignments, ClientCommand, Increment, Update, UpdateWhere } from '../command.ts';
 import { windowTenant } from '../state/idempotency.ts';
 import { findOutcome } from '../state/idempotency-window.ts';
 import { findPackedRow } from '../query/point-read.ts';
 import { type Fields, rowOfFields } from '../values/packed-fields.ts';
 import { namedKey, tenantKey, utf8Key } from '../values/key.ts';
-import { bulkRowsMax, keyBytesMax } from '../limits.ts';
+import { bulkRowsMax } from '../limits.ts';
 import type { KernelState } from '../state/state.ts';
 import type { Cell, Column } from '../values/value.ts';
 
@@ -17,8 +15,6 @@ import type { Cell, Column } from '../values/value.ts';
 
 /** A written row's share of the objects that manage its page and its change. The row itself is outside the heap. */
 const writeBytes = 64;
-/** An index entry's share of the objects that manage its page, for keys of up to about 100 bytes. */
-const indexEntryBytes = 8;
 /** The rows that a mutation is assumed to write. They are known only once it has run. */
 const callWrites = 16;
 /** A tenant, or the schema of a table, index or projection. */
@@ -34,11 +30,11 @@ export function heapGrowthBytes(state: KernelState, command: ClientCommand): num
     case 'Upsert':
     case 'Update':
     case 'Increment':
-      return rowGrowthBytes(state, command);
+      return writeBytes;
     case 'InsertMany':
-      return command.rows.length * rowGrowthBytes(state, command);
+      return command.rows.length * writeBytes;
     case 'UpdateWhere':
-      return matchesMax(state, command) * rowGrowthBytes(state, command);
+      return matchesMax(state, command) * writeBytes;
     case 'Publish':
     case 'Send':
     case 'Schedule':
@@ -47,15 +43,6 @@ export function heapGrowthBytes(state: KernelState, command: ClientCommand): num
       return callWrites * writeBytes;
     case 'Transaction':
       return command.commands.reduce((bytes, part) => bytes + heapGrowthBytes(state, part), 0);
-    case 'CreateProjection': {
-      const table = tableOf(state, command);
-      if (table === undefined || state.projections.has(namedKey(command.tenantId, command.projection)))
-        return schemaBytes;
-      const grouping = compileGrouping(table, command.groupBy, command.aggregates);
-      return schemaBytes + (grouping.ok ? Math.ceil(projectionHeapBytes(table, grouping.value, 0)) : 0);
-    }
-    case 'CreateIndex':
-      return schemaBytes + (tableOf(state, command)?.rows.size ?? 0) * indexEntryBytes;
     default:
       command satisfies CommandWith<{ rows: 'none' } | { addsData: false }>;
       return addsData(command) ? schemaBytes : 0;
@@ -65,16 +52,6 @@ export function heapGrowthBytes(state: KernelState, command: ClientCommand): num
 /** The most rows that the command can update. At least one, since earlier commands may be about to insert some. */
 export const matchesMax = (state: KernelState, command: UpdateWhere<Fields>): number =>
   Math.min(command.limit ?? bulkRowsMax, Math.max(1, tableOf(state, command)?.rows.size ?? 0));
-
-function rowGrowthBytes(state: KernelState, command: WriteCommand<Fields>): number {
-  if (state.projections.size === 0) return writeBytes;
-  let bytes = writeBytes;
-  for (const key of tableOf(state, command)?.projections ?? []) {
-    const projection = state.projections.get(key);
-    if (projection !== undefined) bytes += groupHeapBytes(projection.grouping) + keyBytesMax;
-  }
-  return bytes;
-}
 
 /**
  * Whether the command leaves every table at most as large as it is. A retry under a remembered idempotency key does, and so

@@ -1,4 +1,5 @@
 import { totalmem } from 'node:os';
+import { besideCacheBytes, heapPerBudgetByte } from '@kimberlite/host';
 
 /**
  * The memory that this process may use: its control group's limit, or else the machine's memory. Without such a limit, Node
@@ -11,10 +12,10 @@ export function memoryLimitBytes(
   return groupBytes > 0 ? Math.min(groupBytes, machineBytes) : machineBytes;
 }
 
-const mebibyte = 1_048_576;
-/** Memory for the runtime, the connections and the changes since the last checkpoint. */
-const baseBytes = 400 * mebibyte;
+const defaultCacheBytesMin = 16 * 1_048_576;
 
-/** The other half is left to large queries, garbage, and the system's cache of files, which makes most misses cheap. */
-export const defaultCacheBytes = (memoryBytes: number): number =>
-  Math.max(16 * mebibyte, Math.floor((memoryBytes - baseBytes) / 2));
+/** Half of the memory is left to large queries, garbage, and the system's cache of files, which makes most misses cheap. */
+export function defaultCacheBytes(memoryBytes: number, heapBytes: number): number {
+  const fittingBytes = Math.min((memoryBytes - besideCacheBytes) / 2, heapBytes / heapPerBudgetByte);
+  return Math.max(defaultCacheBytesMin, Math.floor(fittingBytes));
+}

@@ -78,13 +78,13 @@ export interface Refusal {
   /** Durable log view of the refusing replica, and its primary: where to try next. */
   readonly view: View;
   readonly primary: ReplicaId;
-  /** What was wrong, for reasons `invalid` and `heap-full`. */
+  /** What was wrong, for reason `invalid` and with `heap`. */
   readonly message?: string;
   /** For reason `invalid`: the index of the request's first invalid command. */
   readonly command?: number;
   /** For reason `denied`: the indexes of the request's commands that `message` applies to. */
   readonly denied?: readonly number[];
-  /** For reason `heap-full`: the indexes of the commands that do not fit, and the bytes that they need together. */
+  /** If only growth is refused, as `heap-full` or `disk-full`: the indexes of the commands that do not fit, and the bytes that they need together. */
   readonly heap?: {
     readonly commands: readonly number[];
     readonly usedBytes: number;

@@ -99,6 +99,8 @@ export type Event =
     }
   /** The host proposes a command like those of `StateMachine.due`. A replica that is not serving ignores it. */
   | { readonly type: 'system-command'; readonly body: Uint8Array }
+  /** Asks a serving primary to make every replica take a checkpoint. It may be dropped. */
+  | { readonly type: 'checkpoint-wanted' }
   /** A client's authorization has ended. Its requests that wait for a predecessor must not run later. */
   | { readonly type: 'client-left'; readonly client: ClientRequest['client'] }
   /** A client no longer wants the answers to these queries, or to any if `queries` is omitted. */

@@ -91,6 +91,8 @@ export interface Vitals {
   readonly heapLimitBytes: number;
   /** The memory of the sender's container or machine. 0 if unknown. */
   readonly memoryLimitBytes: number;
+  /** From protocol version 4: the free disk space that new data may take, if it is known. */
+  readonly diskSpareBytes?: number | undefined;
 }
 
 /** Samples a peer's clock and carries the sender's state reports, in any view and status. */

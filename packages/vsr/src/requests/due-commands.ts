@@ -26,9 +26,9 @@ export function considerDue<S>(r: Replica<S>): void {
 
 const commandOf = (body: Uint8Array | null): SystemOp | null => body && { type: 'command', body };
 
-export function proposeSystemCommand<S>(r: Replica<S>, body: Uint8Array): void {
+export function proposeSystemOp<S>(r: Replica<S>, op: SystemOp): void {
   if (r.wal.diskFull || whyNotServing(r) !== null || r.members.queue.length > 1) return;
-  r.members.queue = [...r.members.queue, { type: 'command', body }];
+  r.members.queue = [...r.members.queue, op];
 }
 
 /** Without clock agreement no client request is admitted either, so none can overtake the command. */

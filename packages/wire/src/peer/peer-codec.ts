@@ -137,13 +137,15 @@ function encodeMark(mark: SuffixMark): Uint8Array {
   return writer.bytes.subarray(0, writer.offset);
 }
 
-/** Contacts as a bit set u8 · caught up u8 · heap limit u64 · memory limit u64. */
-function encodeVitals(writer: FixedWriter, { contacts, isCaughtUp, heapLimitBytes, memoryLimitBytes }: Vitals): void {
+/** Contacts as a bit set u8 · caught up u8 · heap limit u64 · memory limit u64 · optionally spare disk space u64. */
+function encodeVitals(writer: FixedWriter, vitals: Vitals, version: number): void {
+  const { contacts, isCaughtUp, heapLimitBytes, memoryLimitBytes, diskSpareBytes } = vitals;
   writer.u8(contacts.reduce((set, replica) => set | (1 << replica), 0));
   writer
     .u8(isCaughtUp ? 1 : 0)
     .u64(heapLimitBytes)
     .u64(memoryLimitBytes);
+  if (isInForce('segments', version) && diskSpareBytes !== undefined) writer.u64(diskSpareBytes);
 }
 
 /** The fixed part, and the bytes that follow it. */
@@ -168,7 +170,7 @@ function encodeParts(message: Message, writer: FixedWriter, version: number): re
       writer.u16(message.newest);
       encodeReport(writer, message.report);
       encodeCheckpointMark(writer, message.checkpoint);
-      if (isInForce('vitals', version) && message.vitals !== undefined) encodeVitals(writer, message.vitals);
+      if (isInForce('vitals', version) && message.vitals !== undefined) encodeVitals(writer, message.vitals, version);
       return [];
     case 'ping':
       writer.u64(message.sentAtUs);
@@ -176,7 +178,7 @@ function encodeParts(message: Message, writer: FixedWriter, version: number): re
       return [encodeReports(message.reports)];
     case 'pong':
       writer.u64(message.sentAtUs).u64(message.realtimeUs);
-      if (isInForce('vitals', version) && message.vitals !== undefined) encodeVitals(writer, message.vitals);
+      if (isInForce('vitals', version) && message.vitals !== undefined) encodeVitals(writer, message.vitals, version);
       return [];
     case 'start-view-change':
       writer.u64(message.view);
@@ -305,7 +307,8 @@ class MessageReader {
     if (set >> replicasMax !== 0) this.fail('a contact is not a valid replica id');
     if (flag > 1) this.fail('a flag is neither 0 nor 1');
     const contacts = [...Array(replicasMax).keys()].filter((replica) => (set & (1 << replica)) !== 0);
-    return { contacts, isCaughtUp: flag === 1, heapLimitBytes, memoryLimitBytes };
+    const vitals = { contacts, isCaughtUp: flag === 1, heapLimitBytes, memoryLimitBytes };
+    return this.fields.remaining === 0 ? vitals : { diskSpareBytes: this.fields.u64(), ...vitals };
   }
   offers(): CheckpointOffer[] {
     const count = this.fields.u8();

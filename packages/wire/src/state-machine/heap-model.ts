@@ -8,7 +8,6 @@ import {
   keepsSize,
   type KernelState,
   pendingBudgetBytes,
-  pendingHeapBytes,
   type TransactionPart,
 } from '@kimberlite/kernel';
 import type { AdmittedCommands } from './admitted-commands.ts';
@@ -71,7 +70,7 @@ export function kernelHeapModel(admitted: AdmittedCommands): HeapModel<KernelSta
     };
   return {
     budget: (state) => ({ usedBytes: budgetUseBytes(state), budgetBytes: state.budgetBytes }),
-    pendingBytes: pendingHeapBytes,
+    pendingBytes: () => 0,
     pendingBudgetBytes,
     newestBuild: ({ work }) => (work.size === 0 ? undefined : work.descend().key),
     growth: growthBy(heapGrowthBytes),

@@ -8,6 +8,8 @@ export function toVersion1(message: ServerMessage): ServerMessage {
   }
   if (message.type !== 'reply' || message.reply.type !== 'refused') return message;
   const { reason, retryAfterMs, view, primary, message: problem } = message.reply.refusal;
+  if (reason === 'disk-full')
+    return { type: 'reply', reply: { ...message.reply, refusal: { reason, retryAfterMs, view, primary } } };
   if (reason !== 'heap-full') return message;
   // Only `invalid` makes a version 1 client fail the calls at once, with the node's message.
   const text = `QuotaExceeded: ${problem}. The whole batch was refused; send deletes apart from other writes.`;
