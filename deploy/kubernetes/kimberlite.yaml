@@ -249,7 +249,7 @@ spec:
             - { name: KIMBERLITE_ADMIN, value: "0.0.0.0:7021" }
             - { name: KIMBERLITE_ADVERTISED_CLIENT, value: "wss://$(POD_NAME).kimberlite.$(POD_NAMESPACE).svc:7001" }
             - { name: KIMBERLITE_ADVERTISED_ADMIN, value: "https://$(POD_NAME).kimberlite.$(POD_NAMESPACE).svc:7021" }
-          # See docs/operations/memory.md#sizing before SetBudget.
+          # The limit sizes the cache; see docs/operations/memory.md#sizing.
           resources: {"limits":{"memory":"3Gi"},"requests":{"cpu":"1","memory":"3Gi"}}
           volumeMounts:
             - { name: data, mountPath: /var/lib/kimberlite }

@@ -8,8 +8,7 @@ nodes: 3
 # Configuration keys for all nodes, such as { logLevel: debug }. They replace those in the files that `init` wrote.
 config: {}
 
-# Enough for the default budget; see docs/operations/memory.md#sizing before SetBudget. A node reads the limit, and
-# stops growth early if it is too low.
+# A node sizes its cache by the limit, unless `config` sets cacheBytes. See docs/operations/memory.md#sizing.
 resources:
   requests: { cpu: "1", memory: 3Gi }
   limits: { memory: 3Gi }

@@ -51,6 +51,15 @@ export interface NodeCapacity {
   readonly memoryLimitBytes: number;
   /** Null if the file system does not report it in time. */
   readonly diskFreeBytes: number | null;
+  /** The part of it that new data may take. Absent before release 0.4.0, as is `cache`. */
+  readonly diskSpareBytes?: number | null;
+  /** Null for a custom state machine. `misses` and their time count from the node's start. */
+  readonly cache?: {
+    readonly usedBytes: number;
+    readonly limitBytes: number;
+    readonly misses: number;
+    readonly readUs: number;
+  } | null;
   /** When a network backup last reported success to this node. Null if none has. */
   readonly lastBackupMs: number | null;
 }

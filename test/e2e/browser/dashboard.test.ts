@@ -101,6 +101,8 @@ test('shows the verdict, links, load, capacity and past events, also on a dark p
     .locator('[data-label=State]', { hasText: /iB of \d+ .iB/ })
     .first()
     .waitFor();
+  expect(await page.locator('[data-label=Cache]').first().textContent()).toMatch(/B of [\d.]+ .iB/);
+  expect(await page.locator('[data-label=Misses]').first().textContent()).toMatch(/^\d/);
   await page.locator('#events', { hasText: 'Replica 2 started' }).waitFor();
 
   await page.getByText('No network backup reported').waitFor();

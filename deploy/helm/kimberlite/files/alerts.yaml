@@ -206,13 +206,26 @@ groups:
           summary: "Log time is {{ $value }} s ahead of the clock of {{ $labels.instance }}"
           runbook_url: deploy/runbook.md#clocks
       - alert: KimberliteDiskFillsUp
-        # Checkpoints bound the log, but both grow with the state. Adjust 8e9 to the size of your disk.
-        expr: kimberlite_disk_used_bytes + 3 * 86400 * deriv(kimberlite_disk_used_bytes[6h]) > 8e9
+        expr: predict_linear(kimberlite_disk_spare_bytes[6h], 3 * 86400) < 0
         for: 30m
         labels: { severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} is projected to use 8 GB of disk within three days"
+          summary: "{{ $labels.instance }} is projected to have no disk space for new data within three days"
           runbook_url: deploy/runbook.md#full-disk
+      - alert: KimberliteDiskNearlyFull
+        expr: kimberlite_disk_spare_bytes == 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} has only its reserve of disk space left; growth stops when no majority has more"
+          runbook_url: deploy/runbook.md#full-disk
+      - alert: KimberliteCacheMisses
+        expr: rate(kimberlite_segment_read_seconds_total[5m]) > 0.25
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} spends {{ $value | humanizePercentage }} of its time reading data that is not cached"
+          runbook_url: deploy/runbook.md#cache-misses
       - alert: KimberliteDamage
         expr: kimberlite_damage_found_total - kimberlite_damage_repaired_total > 0
         for: 10m

@@ -194,7 +194,7 @@ spec:
             {{- range $v.env }}
             - {{ toJson . }}
             {{- end }}
-          # See docs/operations/memory.md#sizing before SetBudget.
+          # The limit sizes the cache; see docs/operations/memory.md#sizing.
           resources: {{ toJson $v.resources }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/kimberlite }

@@ -9,10 +9,10 @@ export interface StateSize {
   readonly budgetBytes: number;
 }
 
-const ofKernel = (state: KernelState): StateSize => ({
+const ofKernel = (state: KernelState, version: number): StateSize => ({
   usedBytes: state.usedBytes,
   reclaimableBytes: reclaimableBytes(state),
-  budgetBytes: effectiveBudgetBytes(state),
+  budgetBytes: effectiveBudgetBytes({ accounting: state.accounting, budgetBytes: state.budgetBytes, version }),
 });
 
 const ofMachine = ({ installed }: MachineState): StateSize => ({
@@ -27,5 +27,7 @@ export function stateSize({ machineName, host }: Pick<NodeParts, 'machineName' |
   if (replica === undefined || !replica.execution.stateLoaded) return null;
   // The kind of state machine decides the type of the state.
   const { state } = replica;
-  return machineName === undefined ? ofKernel(state as KernelState) : ofMachine(state as MachineState);
+  return machineName === undefined
+    ? ofKernel(state as KernelState, replica.versions.inForce)
+    : ofMachine(state as MachineState);
 }

@@ -1,3 +1,4 @@
+import { SegmentUnavailable } from '@kimberlite/base';
 import { type KernelState, type RetryingTimers, retryingTimers, timerRetries } from '@kimberlite/kernel';
 import type { StatusWarning } from '@kimberlite/wire';
 import type { NodeParts } from './node-parts.ts';
@@ -6,11 +7,16 @@ type Parts = Pick<NodeParts, 'machineName' | 'host'>;
 
 const hours = timerRetries.forUs / 3_600_000_000;
 
-/** Null if no timer waits for another try, and until the replica has loaded its tables. */
+/** Null if no timer waits for another try, until the replica has loaded its tables, and while it fetches the timers' segment. */
 export function retryingTimersOf({ machineName, host }: Parts): RetryingTimers | null {
   const replica = host.inspect();
   if (machineName !== undefined || replica?.execution.stateLoaded !== true) return null;
-  return retryingTimers(replica.state as KernelState);
+  try {
+    return retryingTimers(replica.state as KernelState);
+  } catch (error) {
+    if (error instanceof SegmentUnavailable) return null;
+    throw error;
+  }
 }
 
 /** It follows from replicated state, so every node reports it, also after a failover or a restart. */

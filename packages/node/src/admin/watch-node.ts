@@ -70,11 +70,13 @@ function watchReplica({ host, metrics, peers }: NodeParts): void {
 }
 
 function watchCapacity(parts: NodeParts): void {
-  const { heap, metrics } = parts;
+  const { heap, host, metrics } = parts;
   metrics.watchGauge('state_bytes', () => stateSize(parts)?.usedBytes ?? null);
   metrics.watchGauge('state_reclaimable_bytes', () => stateSize(parts)?.reclaimableBytes ?? null);
   metrics.watchGauge('state_budget_bytes', () => stateSize(parts)?.budgetBytes ?? null);
   metrics.watchGauge('timers_retrying', () => retryingTimersOf(parts)?.count ?? 0);
+  metrics.watchGauge('disk_free_bytes', () => host.spareSpace.freeBytes ?? null);
+  metrics.watchGauge('disk_spare_bytes', () => host.spareSpace.bytes ?? null);
   metrics.watchGauge('heap_limit_bytes', () => heap.limitBytes);
   metrics.watchGauge('heap_live_bytes', () => heap.liveBytes);
   metrics.watchGauge('memory_limit_bytes', () => heap.memoryLimitBytes);

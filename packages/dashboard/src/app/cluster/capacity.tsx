@@ -7,10 +7,17 @@ import { Card, Table } from '../widgets.tsx';
 const waitShare = 0.8;
 const badShare = 0.95;
 
-function Meter({ usedBytes, limitBytes }: { readonly usedBytes: number; readonly limitBytes: number | null }): VNode {
+interface MeterProps {
+  readonly usedBytes: number;
+  readonly limitBytes: number | null;
+  /** Set if reaching the limit is normal. */
+  readonly mayFill?: boolean;
+}
+
+function Meter({ usedBytes, limitBytes, mayFill = false }: MeterProps): VNode {
   if (limitBytes === null) return <>{formatBytes(usedBytes)}</>;
   const share = Math.min(1, usedBytes / Math.max(1, limitBytes));
-  const tone = share >= badShare ? 'bad' : share >= waitShare ? 'wait' : '';
+  const tone = mayFill || share < waitShare ? '' : share < badShare ? 'wait' : 'bad';
   return (
     <div class={`meter ${tone}`}>
       {formatBytes(usedBytes)} <span class="quiet">of {formatBytes(limitBytes)}</span>
@@ -21,11 +28,20 @@ function Meter({ usedBytes, limitBytes }: { readonly usedBytes: number; readonly
   );
 }
 
+const Misses = ({ count, readUs }: { readonly count: number; readonly readUs: number }): VNode => (
+  <span title="Reads from the disk since the node started, and their mean time">
+    {count.toLocaleString('en-US')} {count > 0 && <span class="quiet">× {(readUs / count / 1000).toFixed(2)} ms</span>}
+  </span>
+);
+
 function CapacityRow({ node: { replica, row, overview } }: { readonly node: NodeView }): VNode {
   const capacity = overview?.capacity;
-  const freeBytes = capacity?.diskFreeBytes ?? null;
+  const freeBytes = capacity?.diskSpareBytes ?? capacity?.diskFreeBytes ?? null;
+  const cache = capacity?.cache;
   const meters = {
     State: capacity?.state && <Meter usedBytes={capacity.state.usedBytes} limitBytes={capacity.state.budgetBytes} />,
+    Cache: cache && <Meter usedBytes={cache.usedBytes} limitBytes={cache.limitBytes} mayFill />,
+    Misses: cache && <Misses count={cache.misses} readUs={cache.readUs} />,
     Heap: capacity && <Meter usedBytes={capacity.heapLiveBytes} limitBytes={capacity.heapLimitBytes} />,
     Memory: capacity && <Meter usedBytes={capacity.residentBytes} limitBytes={capacity.memoryLimitBytes} />,
     Disk: row && (
@@ -49,7 +65,11 @@ function lastBackupOf(nodes: readonly NodeView[]): string {
 
 export const Capacity = ({ nodes }: { readonly nodes: readonly NodeView[] }): VNode => (
   <Card title="Capacity" aside={lastBackupOf(nodes)}>
-    <Table label="Capacity" class="capacity" columns={['Replica', 'State', 'Heap', 'Memory', 'Disk']}>
+    <Table
+      label="Capacity"
+      class="capacity"
+      columns={['Replica', 'State', 'Cache', 'Misses', 'Heap', 'Memory', 'Disk']}
+    >
       {nodes.map((node) => (
         <CapacityRow key={node.replica} node={node} />
       ))}

@@ -19,7 +19,7 @@ export async function lastSuccessMs(
 
 /** Returns a function that reads the node's capacity. At most one of its disk queries is pending. */
 export function capacityReader(parts: NodeParts): () => Promise<NodeCapacity> {
-  const { directory, heap, metrics } = parts;
+  const { directory, heap, host, metrics } = parts;
   let pending: Promise<number | null> | null = null;
   const readFreeBytes = (): Promise<number | null> =>
     new Promise((resolve) => {
@@ -32,8 +32,13 @@ export function capacityReader(parts: NodeParts): () => Promise<NodeCapacity> {
     });
   return async () => {
     const diskFreeBytes = await (pending ??= readFreeBytes());
+    const { cachedBytes, cacheBytes } = host.segments.status();
+    const { reads: misses, readUs } = host.segments;
+    const cache = { usedBytes: cachedBytes, limitBytes: cacheBytes, misses, readUs };
     return {
       state: stateSize(parts),
+      cache: parts.machineName === undefined ? cache : null,
+      diskSpareBytes: host.spareSpace.bytes ?? null,
       heapLiveBytes: heap.liveBytes,
       heapLimitBytes: heap.limitBytes,
       residentBytes: process.memoryUsage.rss(),
