@@ -5,6 +5,7 @@ import type { MixedWorkload } from './mixed/mixed-workload.ts';
 import { type Probe, probeEveryMs } from './probe.ts';
 import type { Rig } from './rig/rig.ts';
 import type { ScenarioName } from './scenario-table.ts';
+import type { StoredData } from './stored-data.ts';
 import type { StruckCluster } from './struck-cluster.ts';
 import { waitFor } from './wait.ts';
 
@@ -21,6 +22,8 @@ export interface Stage {
   readonly tenantId: number;
   /** Runs beside the plain load. Null if only the plain load runs. */
   readonly mixed: MixedWorkload | null;
+  /** Present if the cluster was filled before the first round. */
+  readonly stored?: StoredData;
   /** One per node, in node order. */
   readonly probes: readonly Probe[];
   readonly registers: number;

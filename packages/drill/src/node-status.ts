@@ -1,6 +1,6 @@
 import { get as httpGet, type IncomingMessage } from 'node:http';
 import { get as httpsGet } from 'node:https';
-import { json } from 'node:stream/consumers';
+import { text } from 'node:stream/consumers';
 import type { StatusRow } from '@kimberlite/wire';
 import { type ClusterAccess, socketTls } from './cluster-access.ts';
 
@@ -8,16 +8,25 @@ import { type ClusterAccess, socketTls } from './cluster-access.ts';
 export type NodeStatus = StatusRow & { readonly adminUrl: string };
 
 /** Undefined while the node does not answer. */
-export async function askStatus(adminUrl: string, { token, tls }: ClusterAccess = {}): Promise<NodeStatus | undefined> {
+export const askStatus = (adminUrl: string, access: ClusterAccess = {}): Promise<NodeStatus | undefined> =>
+  ask(`${adminUrl}/status`, access, (body) => JSON.parse(body) as NodeStatus);
+
+/** The value of a metric with one series. It is 0 if the node does not answer or lacks the metric. */
+export async function askMetric(adminUrl: string, access: ClusterAccess, name: string): Promise<number> {
+  const sample = new RegExp(`^${name}\\b.* (\\S+)$`, 'm');
+  return Number((await ask(`${adminUrl}/metrics`, access, (body) => sample.exec(body)?.[1])) ?? 0);
+}
+
+async function ask<T>(url: string, { token, tls }: ClusterAccess, parse: (body: string) => T): Promise<T | undefined> {
   try {
     const headers = token === undefined ? {} : { authorization: `Bearer ${token()}` };
     const options = { ...socketTls({ tls }), headers, signal: AbortSignal.timeout(1000) };
-    const get = /^https:/i.test(adminUrl) ? httpsGet : httpGet;
+    const get = /^https:/i.test(url) ? httpsGet : httpGet;
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
-      get(`${adminUrl}/status`, options, resolve).on('error', reject);
+      get(url, options, resolve).on('error', reject);
     });
-    const body = await json(response);
-    return response.statusCode === 200 ? (body as NodeStatus) : undefined;
+    const body = await text(response);
+    return response.statusCode === 200 ? parse(body) : undefined;
   } catch {
     return undefined;
   }

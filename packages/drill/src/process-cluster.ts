@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { ClusterAccess } from './cluster-access.ts';
 import { compareHashes, type HashesAtOp, isDiverged } from './hashes.ts';
 import type { FaultSignal, StruckCluster } from './struck-cluster.ts';
-import { askStatus, type NodeStatus, primaryAmong } from './node-status.ts';
+import { askMetric, askStatus, type NodeStatus, primaryAmong } from './node-status.ts';
 import { type Credentials, createCredentials } from './rig/credentials.ts';
 import { freePort } from './rig/free-ports.ts';
 import { nodeEnvironment, runCli } from './rig/run-cli.ts';
@@ -28,8 +28,8 @@ export interface ProcessClusterOptions {
   readonly settings?: Readonly<Record<string, string | number>>;
   /** Returns additional configuration keys for a node. */
   readonly nodeSettings?: (replica: number) => Readonly<Record<string, string | readonly string[]>>;
-  /** Returns additional environment variables for a node. */
-  readonly environment?: (replica: number) => Readonly<Record<string, string>>;
+  /** Returns additional environment variables for a node that starts with this build. */
+  readonly environment?: (replica: number, bin: string) => Readonly<Record<string, string>>;
   /** Requires TLS and tokens. Clients connect with `access`. */
   readonly secure?: boolean;
   readonly routes?: Routes;
@@ -152,7 +152,7 @@ export class ProcessCluster implements StruckCluster {
     const log = openSync(member.logFile, 'a');
     const child = spawn(process.execPath, [bin, 'start', '--config', member.config], {
       stdio: ['ignore', log, log, 'ipc'],
-      env: { ...nodeEnvironment(), ...this.options.environment?.(replica) },
+      env: { ...nodeEnvironment(), ...this.options.environment?.(replica, bin) },
     });
     closeSync(log);
     member.process = child;
@@ -195,8 +195,15 @@ export class ProcessCluster implements StruckCluster {
 
   /** Returns the node's status, or undefined if it does not answer. */
   async status(replica: number): Promise<NodeStatus | undefined> {
-    const scheme = this.credentials === null ? 'http' : 'https';
-    return askStatus(`${scheme}://${loopback(this.member(replica).admin)}`, this.access);
+    return askStatus(this.adminUrl(replica), this.access);
+  }
+
+  metric(replica: number, name: string): Promise<number> {
+    return askMetric(this.adminUrl(replica), this.access, name);
+  }
+
+  private adminUrl(replica: number): string {
+    return `${this.credentials === null ? 'http' : 'https'}://${loopback(this.member(replica).admin)}`;
   }
 
   async statuses(): Promise<(NodeStatus | undefined)[]> {

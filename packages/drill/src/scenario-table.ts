@@ -15,7 +15,7 @@ import {
 } from './scenarios/network.ts';
 import { noisyFunctions } from './scenarios/noisy-tenant/function-noise.ts';
 import { judgeDisturbance, noisyTenant } from './scenarios/noisy-tenant/noisy-tenant.ts';
-import { rollingRestart, rollingUpgrade } from './scenarios/restarts.ts';
+import { coldStart, rollingRestart, rollingUpgrade } from './scenarios/restarts.ts';
 import type { RiggedInject } from './scenarios/rigged.ts';
 
 export interface Scenario {
@@ -53,6 +53,7 @@ const links: Setup = { proxies: 'peers' };
 const machine: Setup = { preload: true };
 /** The log is trimmed soon, so that a new node has to fetch a checkpoint. */
 const shortLog: Setup = { settings: { checkpointInterval: 512 } };
+const large: Setup = { dataBytes: 256 * 2 ** 20 };
 
 export const scenarios = {
   'kill-primary': signals(pauseThenKill, 'depose the primary by pausing it, then kill -9 its successor'),
@@ -73,11 +74,12 @@ export const scenarios = {
   ...rigged('slow-disk', slowDisk, machine, "delay each sync of the primary's disk by 500 ms"),
   ...rigged('full-disk', fullDisk, machine, "leave no space on the primary's disk"),
   ...rigged('failed-sync', failedSync, machine, "fail one sync of the primary's disk"),
-  ...rigged('bit-rot', bitRot, {}, "flip bits in the primary's log and checkpoint"),
+  ...rigged('bit-rot', bitRot, {}, "flip bits in the primary's log, checkpoint and packs"),
   ...rigged('lost-machine', lostMachine, shortLog, 'kill the primary, delete its data and recover it'),
   ...rigged('lost-quorum', lostQuorum, {}, 'kill a majority, and restore a new cluster from the survivors'),
   ...rigged('lost-zone', lostZone, threeZones, "silence the primary's zone, with 20 to 40 ms between zones"),
   ...rigged('clock-jump', clockJump, machine, "set the primary's clock an hour ahead, then an hour back"),
+  ...rigged('cold-start', coldStart, large, 'kill -9 all nodes of a large cluster, and time the first write'),
   ...rigged('rolling-restart', rollingRestart, {}, 'restart one node at a time'),
   ...rigged(
     'rolling-upgrade',

@@ -4,8 +4,9 @@ import { Load, longestGap } from './load.ts';
 import type { KindVerdict } from './mixed/findings.ts';
 import { MixedWorkload } from './mixed/mixed-workload.ts';
 import { Probe } from './probe.ts';
-import { Rig } from './rig/rig.ts';
+import { Rig, type Sizes } from './rig/rig.ts';
 import { type ScenarioName, scenarios } from './scenario-table.ts';
+import { StoredData } from './stored-data.ts';
 import type { StruckCluster } from './struck-cluster.ts';
 import { type FinalState, judge, type Verdict } from './verdict.ts';
 
@@ -60,7 +61,7 @@ export interface RoundsOptions {
   readonly signal?: AbortSignal;
 }
 
-export interface ScenarioOptions extends RoundsOptions {
+export interface ScenarioOptions extends RoundsOptions, Sizes {
   /** Path of the `kimberlite.js` that formats and starts the nodes. */
   readonly bin: string;
   /** A new or empty directory for data, configuration files and logs. */
@@ -98,7 +99,7 @@ export interface DrillReport extends Verdict {
   readonly stateHash: string;
   /** Number of reads answered to probes, which each query one node whatever its role. */
   readonly probeReads: number;
-  /** One verdict per feature of the mixed workload. Empty for the plain workload. */
+  /** One verdict per feature of the mixed workload, and one for stored data. Empty without either. */
   readonly kinds: readonly KindVerdict[];
 }
 
@@ -137,7 +138,8 @@ export async function drillCluster(
   const probes = endpoints.map((endpoint) => new Probe(endpoint, { access, registers, tenantId }));
   const mixed = options.workload === 'mixed' ? new MixedWorkload({ endpoints, access, tenantId, ...aborted }) : null;
   const pause = pauseMs === undefined ? {} : { pauseMs };
-  const stage: Stage = { cluster, load, tenantId, mixed, probes, registers, ...aborted, ...pause, ...(rig && { rig }) };
+  const own = rig && { rig, ...(rig.dataBytes > 0 && { stored: new StoredData(rig, rig.dataBytes) }) };
+  const stage: Stage = { cluster, load, tenantId, mixed, probes, registers, ...aborted, ...pause, ...own };
   let observer: Observer | undefined;
   try {
     await untilAborted(prepare(stage), signal);
@@ -148,7 +150,7 @@ export async function drillCluster(
     for (const probe of probes) probe.close();
     // Close the nodes first: closing a client would wait for a stopped node.
     await cluster.close();
-    await Promise.allSettled([load.close(), mixed?.close()]);
+    await Promise.allSettled([load.close(), mixed?.close(), stage.stored?.close()]);
   }
 }
 
@@ -172,14 +174,15 @@ interface Rounds {
   readonly hashes: HashesAtOp[];
 }
 
-async function prepare({ cluster, load, mixed }: Stage): Promise<void> {
+async function prepare({ cluster, load, mixed, stored }: Stage): Promise<void> {
   await cluster.primary(startMsMax);
+  await stored?.prepare();
   await load.prepare();
   await mixed?.prepare();
 }
 
 async function drillOn(stage: Stage, scenario: CustomScenario, options: RoundsOptions): Promise<DrillReport> {
-  const { cluster, load, mixed, probes } = stage;
+  const { cluster, load, mixed, stored, probes } = stage;
   const { name } = scenario;
   options.onProgress?.(`${name}: ${cluster.members.length} nodes are up`);
   for (const probe of probes) probe.start();
@@ -190,18 +193,19 @@ async function drillOn(stage: Stage, scenario: CustomScenario, options: RoundsOp
     await runRounds(stage, scenario, options, done);
     final = await readFinal(stage);
     await mixed?.settle();
+    await stored?.settle();
   } catch (error) {
     stage.signal?.throwIfAborted();
     // A cluster that does not recover or answer fails the verdict.
     troubles.push(error instanceof Error ? error.message : String(error));
     final ??= await readAfterFailure(stage);
     // Calls in flight may have taken effect, so the history must record them before it is checked.
-    await Promise.all([load.close(), mixed?.close()]);
+    await Promise.all([load.close(), mixed?.close(), stored?.close()]);
     await load.stop();
   }
   const probed = probes.flatMap((probe) => probe.history);
   troubles.push(...probes.flatMap((probe) => probe.problems));
-  const kinds = mixed?.judge(load.history) ?? [];
+  const kinds = [mixed?.judge(load.history) ?? [], stored?.judge() ?? []].flat();
   troubles.push(...kinds.flatMap(({ problems }) => problems));
   const { faults, hashes } = done;
   const gaps = faults.map((fault) => fault.writeGapMs).sort((a, b) => a - b);
@@ -257,9 +261,10 @@ async function runRound(
   acknowledgedMin: number,
   say: (what: string) => void,
 ): Promise<Fault> {
-  const { load, mixed } = stage;
+  const { load, mixed, stored } = stage;
   load.start();
   mixed?.start();
+  stored?.start();
   await acknowledgedMore(stage, acknowledgedMin);
   const { kind, replicas, at, repair, measuresRepair = false, evidence } = await inject();
   say(`${kind} hit replica ${replicas.join(', ')}`);
@@ -270,6 +275,6 @@ async function runRound(
   await acknowledgedMore(stage, 100);
   const writeGapMs = longestGap(load.writtenAt, at, measuresRepair ? performance.now() : repairBeganAt);
   const observed = await evidence();
-  await Promise.all([load.stop(), mixed?.stop()]);
+  await Promise.all([load.stop(), mixed?.stop(), stored?.stop()]);
   return { kind, replicas, startedAt: at, endedAt, evidence: observed, writeGapMs };
 }

@@ -93,6 +93,7 @@ describe('a drill does not start', () => {
   it.each([
     ['kill-all --report missing/report.html', 'ReportNotWritable', 'ENOENT'],
     ['kill-all --report .', 'ReportNotWritable', 'EISDIR'],
+    [`kill-all --data-mib 8 ${on}`, 'WrongUsage', 'apply only to a new cluster'],
     ['kill-all --max-gap-ms 0.5', 'WrongUsage', '--max-gap-ms must be a whole number'],
     ['kill-all --command true', 'WrongUsage', 'apply only to observe'],
     ['kill-all --from old.js', 'WrongUsage', '--from applies only to rolling-upgrade'],

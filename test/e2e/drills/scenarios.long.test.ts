@@ -45,6 +45,16 @@ describe('a drill passes, with evidence of its fault', () => {
   });
 });
 
+it('cold-start times the first write, and reads stored data from the disks', async () => {
+  const report = await runScenario('cold-start', short({ dataBytes: 4 * 2 ** 20, cacheBytes: 2 ** 19 }));
+  expect(report).toMatchObject({
+    problems: [],
+    faults: [{ evidence: expect.stringMatching(/^with 4 MiB of rows, the first new write was acknowledged \d+ ms/) }],
+    kinds: [{ kind: 'stored data', seen: { rows: 4096 } }],
+  });
+  expect(report.kinds[0]?.seen['segment reads']).toBeGreaterThan(0);
+});
+
 it('noisy-tenant drains its backlog, loses no message and measures every delay', async () => {
   const options = short({ clients: 1, concurrency: 2 });
   const rig = await Rig.create({ functions: noisyFunctions }, options);

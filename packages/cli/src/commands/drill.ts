@@ -39,6 +39,8 @@ import { version } from '../version.ts';
 
 /** Below this, the pauses between calls would show as write gaps. */
 const rateMin = 50;
+/** Keeps the budget that a drill sets within its limit. */
+const sizeMibMax = 262_144;
 
 export function addDrill(program: Command, context: Context): void {
   const command = withCredentials(withJson(program.command('drill')))
@@ -78,6 +80,7 @@ export function addDrill(program: Command, context: Context): void {
       'test a deployment with a fault of your own',
       "kimberlite drill observe --endpoints wss://db.example.com:7000 --command 'ssh db-1 sudo systemctl restart kimberlite'",
     ],
+    ['test with eight times as much data as cache', 'kimberlite drill cold-start --data-mib 512 --cache-mib 64'],
     ['run every scenario and print JSON', 'kimberlite drill --all --json'],
   ]);
 }
@@ -110,6 +113,16 @@ function addClusterOptions(command: Command): void {
   command
     .option('--nodes <3|5>', 'set the number of nodes (default: 3, or 5 if the scenario needs them)', nodeCount)
     .option('--secure', 'start the new cluster with TLS and tokens')
+    .option(
+      '--data-mib <n>',
+      'store this many MiB of rows first, and read and rewrite them at random (default: 256 for cold-start, else none)',
+      wholeNumber('--data-mib', 1, sizeMibMax),
+    )
+    .option(
+      '--cache-mib <n>',
+      'limit the cache of each new node to this many MiB',
+      wholeNumber('--cache-mib', 1, sizeMibMax),
+    )
     .option('--from <file>', 'start rolling-upgrade from this older kimberlite.js')
     .option('--out <dir>', 'keep data and node logs here (default: a temporary directory, deleted after a pass)')
     .option('--endpoints <list>', 'use this running cluster (comma-separated ws:// or wss:// endpoints)')

@@ -17,6 +17,8 @@ export interface DrillFlags {
   readonly acknowledged?: number;
   readonly workload: WorkloadName;
   readonly rate?: number;
+  readonly dataMib?: number;
+  readonly cacheMib?: number;
   readonly out?: string;
   readonly secure?: boolean;
   readonly from?: string;
@@ -93,7 +95,7 @@ export function chooseScenarios(scenario: string | undefined, flags: DrillFlags)
 export const rateOf = (scenario: string, { rate, endpoints }: DrillFlags): number | undefined =>
   rate ?? (isRemote(scenario) && endpoints !== undefined ? remoteRateDefault : undefined);
 
-function checkCluster({ all, nodes, out, secure, endpoints, tokenFile, ca }: DrillFlags): void {
+function checkCluster({ all, nodes, out, secure, endpoints, tokenFile, ca, dataMib, cacheMib }: DrillFlags): void {
   if (endpoints === undefined) {
     refuseIf(
       anyOf(tokenFile, ca),
@@ -102,6 +104,10 @@ function checkCluster({ all, nodes, out, secure, endpoints, tokenFile, ca }: Dri
     return;
   }
   refuseIf(anyOf(nodes, out), '--nodes and --out apply only to a new cluster. Omit them when using --endpoints.');
+  refuseIf(
+    anyOf(dataMib, cacheMib),
+    '--data-mib and --cache-mib apply only to a new cluster. Omit them when using --endpoints.',
+  );
   refuseIf(anyOf(secure), '--secure applies only to a new cluster. For a running one, use --token-file and --ca.');
   refuseIf(all === true, '--all starts new clusters. With --endpoints, specify one scenario instead.');
 }

@@ -55,6 +55,8 @@ function settingsOf(environment: DrillEnvironment, scenario: string, flags: Dril
     ],
     ['Not tested', ignoresEndpoints(environment, flags) ? notTested : undefined],
     ['Workload', rate === undefined ? flags.workload : `${flags.workload}, limited to ${rate} calls per second`],
+    ['Stored data (MiB)', flags.dataMib?.toString()],
+    ['Cache (MiB)', flags.cacheMib?.toString()],
     ['Upgrade from', flags.from],
     ['Command', flags.command],
     ['Repair command', flags.repairCommand],

@@ -33,6 +33,8 @@ export interface DrillOutcome extends Measured {
 const given = <T extends object>(fields: T): { [K in keyof T]?: Exclude<T[K], undefined> } =>
   Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as never;
 
+const bytesOf = (mib: number | undefined): number | undefined => (mib === undefined ? undefined : mib * 2 ** 20);
+
 export async function runOne(name: DrillName, run: DrillRun): Promise<DrillOutcome> {
   const { flags, bin, endpoints, signal, onProgress } = run;
   const rate = rateOf(name, flags);
@@ -54,6 +56,7 @@ export async function runOne(name: DrillName, run: DrillRun): Promise<DrillOutco
     bin,
     nodes: nodesFor(name, flags),
     ...given({ out: run.out, from: run.from, secure: flags.secure }),
+    ...given({ dataBytes: bytesOf(flags.dataMib), cacheBytes: bytesOf(flags.cacheMib) }),
   };
   const { kept, ...measured } = await runDrill(isOfTable ? name : transferScenario(run.handOver), {
     ...options,

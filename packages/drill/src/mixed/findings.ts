@@ -1,5 +1,5 @@
-/** The features that the mixed workload checks, each with its own verdict. */
-export type KindName = 'transactions' | 'watches' | 'timers' | 'locks';
+/** The features that a drill checks beside the plain load, each with its own verdict. */
+export type KindName = 'transactions' | 'watches' | 'timers' | 'locks' | 'stored data';
 
 export interface KindVerdict {
   readonly kind: KindName;

@@ -121,7 +121,7 @@ function workloadTable({ kinds }: CheckedReport): Content {
       .join(' · '),
   ]);
   const columns = [{ title: 'Feature' }, { title: 'Violations', isNumber: true }, { title: 'Checked' }];
-  return html`<h3>Mixed workload</h3>${table('Mixed workload', columns, rows)}`;
+  return html`<h3>Further checks</h3>${table('Further checks', columns, rows)}`;
 }
 
 function details(report: CheckedReport, timeline: Timeline | null): Html {

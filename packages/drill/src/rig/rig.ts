@@ -7,8 +7,22 @@ import { Machines } from './machines.ts';
 import { Network } from './network.ts';
 import { runCli } from './run-cli.ts';
 
+/** The size of a new cluster's data and caches. */
+export interface Sizes {
+  /**
+   * Bytes of rows to store before the first round. Clients read and rewrite them at random.
+   * @default 0, or 256 MiB for `cold-start`
+   */
+  readonly dataBytes?: number;
+  /**
+   * The `cacheBytes` of every node.
+   * @default the node's own default
+   */
+  readonly cacheBytes?: number;
+}
+
 /** What a scenario needs in place before the nodes start. Other scenarios do not pay for it. */
-export interface Setup {
+export interface Setup extends Pick<Sizes, 'dataBytes'> {
   /** The connections that pass through the rig's `network`. */
   readonly proxies?: 'peers' | 'clients';
   /** Whether the nodes load the preload that the rig's `machines` control. */
@@ -21,7 +35,9 @@ export interface Setup {
   readonly nodeSettings?: ProcessClusterOptions['nodeSettings'];
 }
 
-export interface RigOptions extends Pick<ProcessClusterOptions, 'bin' | 'nodes' | 'directory' | 'secure' | 'signal'> {
+export interface RigOptions
+  extends Sizes,
+    Pick<ProcessClusterOptions, 'bin' | 'nodes' | 'directory' | 'secure' | 'signal'> {
   readonly from?: string;
 }
 
@@ -31,7 +47,7 @@ const connectMsMax = 60_000;
 /** On a loaded machine, every node can miss the CLI's short status timeout. */
 const operateAttemptsMax = 10;
 
-type Parts = Pick<Rig, 'cluster' | 'network' | 'machines' | 'bin' | 'from'>;
+type Parts = Pick<Rig, 'cluster' | 'network' | 'machines' | 'bin' | 'from' | 'dataBytes'>;
 
 /** A cluster that the drill owns, with the means to inject faults from outside its nodes. */
 export class Rig {
@@ -41,23 +57,25 @@ export class Rig {
   readonly bin: string;
   /** The build that the nodes started with, if that is not `bin`. */
   readonly from: string | undefined;
+  readonly dataBytes: number;
   private readonly halting = new AbortController();
   private readonly clients = new Set<Database>();
   private lastRowId = 0;
 
-  private constructor({ cluster, network, machines, bin, from }: Parts) {
+  private constructor({ cluster, network, machines, bin, from, dataBytes }: Parts) {
     this.cluster = cluster;
     this.network = network;
     this.machines = machines;
     this.bin = bin;
     this.from = from;
+    this.dataBytes = dataBytes;
     // Each of hundreds of clients listens while it connects.
     setMaxListeners(0, this.halting.signal);
   }
 
   /** Formats the nodes; starts none. */
   static async create(setup: Setup, options: RigOptions): Promise<Rig> {
-    const { bin } = options;
+    const { bin, cacheBytes, dataBytes = setup.dataBytes ?? 0 } = options;
     const directory = resolve(options.directory);
     const from = setup.startsOlder === true ? options.from : undefined;
     if (from !== undefined && !existsSync(from)) {
@@ -78,11 +96,15 @@ export class Rig {
         directory,
         bin: from ?? bin,
         ...(setup.proxies && { routes: routes[setup.proxies] }),
-        ...(setup.preload && { environment: machines.environment }),
+        environment: (replica, started) => ({
+          ...(setup.preload && machines.environment(replica)),
+          // An older build may not know the key.
+          ...(cacheBytes !== undefined && started !== from && { KIMBERLITE_CACHE_BYTES: String(cacheBytes) }),
+        }),
         settings,
         ...(setup.nodeSettings && { nodeSettings: setup.nodeSettings }),
       });
-      return new Rig({ cluster, network, machines, bin, from });
+      return new Rig({ cluster, network, machines, bin, from, dataBytes });
     } catch (error) {
       network.close();
       throw error;

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 const blockBytes = 4_096;
 /** A prepare follows its 64-byte frame and is longer than this offset. */
 const insidePrepare = 80;
+const packFrameBytes = 12;
 
 function flipBit(path: string, at: number): void {
   const file = openSync(path, 'r+');
@@ -31,6 +32,14 @@ const newestFirst = (dataDir: string, pattern: RegExp): string[] =>
 
 export const newestCheckpoint = (dataDir: string): string | undefined =>
   newestFirst(dataDir, /^checkpoint-\d+\.ckp$/)[0];
+
+/** Flips a bit in the first segment of the newest pack, and returns the name of its file. */
+export function rotPack(dataDir: string): string {
+  const [name] = newestFirst(dataDir, /^pack-\d+\.pack$/);
+  if (name === undefined) throw new Error(`${dataDir} holds no pack`);
+  flipBit(join(dataDir, name), packFrameBytes);
+  return name;
+}
 
 /** Flips a bit in the last block that the log has written, and returns the name of its file. */
 export async function rotLog(dataDir: string): Promise<string> {

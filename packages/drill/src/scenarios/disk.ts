@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { answering, answerMsMax, awaitSign, demand, medianWriteMs, newProcesses, viewChanges } from '../evidence.ts';
 import { sleepUntil } from '../faults.ts';
-import { newestCheckpoint, rot, rotLog } from '../rig/rot.ts';
+import { newestCheckpoint, rot, rotLog, rotPack } from '../rig/rot.ts';
 import { waitFor } from '../wait.ts';
 import { caughtUp, type RiggedInject, type RiggedStage, scratchTable } from './rigged.ts';
 
@@ -105,7 +105,7 @@ async function freshCheckpoint(stage: RiggedStage, dataDir: string): Promise<str
 /** A node takes a change to a file that it has written within this time for its own. */
 const settleMs = 1_500;
 
-/** Flips a bit in the log and one in a checkpoint. The node notices the second write, and scrubs all its files. */
+/** Flips a bit in the log, a pack and a checkpoint. The node notices the last write, and scrubs all its files. */
 export const bitRot: RiggedInject = async (stage) => {
   const { cluster } = stage.rig;
   const before = await answering(stage);
@@ -115,7 +115,7 @@ export const bitRot: RiggedInject = async (stage) => {
   const checkpoint = await freshCheckpoint(stage, dataDir);
   await sleepUntil(stage, performance.now() + settleMs);
   const at = performance.now();
-  const files = [await rotLog(dataDir), checkpoint];
+  const files = [await rotLog(dataDir), rotPack(dataDir), checkpoint];
   rot(join(dataDir, checkpoint));
   let repaired = 0;
   const repair = async (): Promise<void> => {

@@ -1,9 +1,9 @@
-import { answering, newProcesses, viewChanges, newestVersionInForce } from '../evidence.ts';
+import { answering, awaitSign, newProcesses, viewChanges, newestVersionInForce } from '../evidence.ts';
 import { acknowledgedMore, successors } from '../faults.ts';
 import type { NodeStatus } from '../node-status.ts';
 import { caughtUp, type RiggedInject, type RiggedStage } from './rigged.ts';
 
-// Planned restarts, by the procedure in docs/operations/upgrades.md.
+// Restarts of all nodes. The planned ones follow the procedure in docs/operations/upgrades.md.
 
 /** Stops each node in turn, lets the cluster work without it, and starts it with `bin`. */
 async function roll(stage: RiggedStage, replicas: readonly number[], bin: string): Promise<void> {
@@ -29,6 +29,25 @@ export const rollingRestart: RiggedInject = async (stage) => {
   const at = performance.now();
   await roll(stage, replicas, stage.rig.bin);
   const evidence = async () => `${await newProcesses(stage, before, replicas)}; ${await viewChanges(stage, before)}`;
+  return { replicas, at, repair: nothingToRepair, evidence };
+};
+
+export const coldStart: RiggedInject = async (stage) => {
+  const { cluster, dataBytes } = stage.rig;
+  const { history } = stage.load;
+  const before = await answering(stage);
+  const replicas = before.map(({ replica }) => replica);
+  const at = performance.now();
+  await Promise.all(replicas.map((replica) => cluster.signal(replica, 'SIGKILL')));
+  const startedAt = performance.now();
+  cluster.startAll();
+  // A call from before the start may be answered by a reply that was already on its way.
+  const first = await awaitSign(stage, 'a write after the restart', async () =>
+    history.find(({ kind, outcome, invokedAt }) => invokedAt > startedAt && kind !== 'read' && outcome === 'ok'),
+  );
+  const took = `the first new write was acknowledged ${(first.returnedAt - startedAt).toFixed(0)} ms after the start`;
+  const evidence = async () =>
+    `with ${(dataBytes / 2 ** 20).toFixed(0)} MiB of rows, ${took}; ${await newProcesses(stage, before, replicas)}`;
   return { replicas, at, repair: nothingToRepair, evidence };
 };
 
