@@ -14,6 +14,7 @@ import { membership } from './membership.ts';
 import { model } from './model.ts';
 import { published } from './published.ts';
 import { relations } from './relations.ts';
+import { segments } from './segments.ts';
 import { storage } from './storage.ts';
 import { viewChange } from './view-change.ts';
 
@@ -22,6 +23,7 @@ export const canaries: readonly Canary[] = [
   ...published,
   ...viewChange,
   ...storage,
+  ...segments,
   ...liveness,
   ...execution,
   ...checkers,

@@ -62,7 +62,7 @@ function expectNotHollow({ cluster, workload, nemesis, plan }: Harness, scenario
   if (acknowledged < plan.acknowledgedMin) hollow(`only ${acknowledged} commands were acknowledged`);
   const seconds = cluster.scheduler.nowUs / 1_000_000;
   if (seconds < plan.simulatedSecondsMin) hollow(`it ran for ${seconds} virtual seconds only`);
-  const unfired = plan.faults.filter((kind) => !nemesis.fired.has(kind));
+  const unfired = nemesis.unfired();
   if (scenario?.ended === false) hollow(`the scripted scenario stalled at wait ${scenario.acts}`);
   if (unfired.length > 0) hollow(`faults selected but never injected: ${unfired.join(', ')}`);
 }

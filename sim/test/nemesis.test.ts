@@ -8,7 +8,8 @@ import { describeAction, type FaultAction } from '../src/nemesis/action.ts';
 import { applyAction } from '../src/nemesis/apply.ts';
 import { DamageBudget } from '../src/nemesis/damage-budget.ts';
 import { DiskTraps } from '../src/nemesis/disk-traps.ts';
-import { drawFaults } from '../src/nemesis/draw.ts';
+import { planRun } from '../src/plan.ts';
+import { withStorage } from '../src/storage-plan.ts';
 import { drawDamage } from '../src/nemesis/draw-disk.ts';
 import { type FaultKind, faultKinds, faultTraits } from '../src/nemesis/kinds.ts';
 import type { FaultWorld } from '../src/nemesis/world.ts';
@@ -198,6 +199,18 @@ const samples: { readonly [Kind in FaultKind]: FaultAction & { readonly kind: Ki
   'rot-header': { kind: 'rot-header', atUs: 0, replica: 0, file: 'headers-00000001.wal', offset: 4200, op: 1, bit: 1 },
   'rot-superblock': { kind: 'rot-superblock', atUs: 0, replica: 1, file: 'superblock', offset: 40, bit: 1 },
   'rot-file-header': { kind: 'rot-file-header', atUs: 0, replica: 0, file: 'segment-00000001.wal', offset: 40, bit: 1 },
+  'slow-reads': { kind: 'slow-reads', atUs: 0, replica: 0, readUs: 1_000, forUs: 1_000 },
+  'rot-segment': { kind: 'rot-segment', atUs: 0, replica: 0, how: 'bit', pick: 1 },
+  'lose-pack': { kind: 'lose-pack', atUs: 0, replica: 0, how: 'file', pick: 1 },
+  'crash-in-packs': {
+    kind: 'crash-in-packs',
+    atUs: 0,
+    replica: 0,
+    call: 'write',
+    keeps: 'some',
+    afterUs: 1,
+    forUs: 1_000,
+  },
   'rot-checkpoint': {
     kind: 'rot-checkpoint',
     atUs: 0,
@@ -286,7 +299,7 @@ describe('actions', () => {
     const seen = new Set<FaultKind>();
     for (let i = 0; i < 400; i++) {
       const nodes = 1 + (i % 6);
-      const drawn = drawFaults(random, nodes);
+      const { faults: drawn } = withStorage(random, planRun(random, { nodes }), {});
       expect(drawn.length).toBeGreaterThanOrEqual(2);
       for (const kind of drawn) {
         expect(nodes).toBeGreaterThanOrEqual(faultTraits[kind].nodesMin ?? 1);

@@ -14,7 +14,6 @@ const lyingDisk = (disk: CrashableDisk, lies: (file: string) => boolean): Crasha
     create: (file, sizeBytes, done) => disk.create(file, sizeBytes, done),
     size: (file, done) => disk.size(file, done),
     read: (file, offset, lengthBytes, done) => disk.read(file, offset, lengthBytes, done),
-    readNow: (file, offset, into) => disk.readNow(file, offset, into),
     write: (file, offset, bytes, done) => disk.write(file, offset, bytes, done),
     append: (file, bytes, done) => disk.append(file, bytes, done),
     writeDurable: (file, offset, bytes, done) =>

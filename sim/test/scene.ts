@@ -48,6 +48,8 @@ import { expect } from 'vitest';
 import type { FailureKind } from '../src/checkers/checker.ts';
 import { createCheckers } from '../src/checkers/index.ts';
 import { Flips } from '../src/nemesis/memory-flips.ts';
+import { SegmentArchive } from '../src/environment/segment-archive.ts';
+import { StoredPacks } from '../src/environment/stored-packs.ts';
 import { Observer } from '../src/checkers/observer.ts';
 import { simHeaderSlots } from '../src/checkers/durable-bytes.ts';
 import { SimDisk } from '../src/environment/disk.ts';
@@ -114,9 +116,11 @@ export class Scene {
       versions: ownVersions,
       nowUs: () => this.nowUs,
       storage: (replica: number): SimDisk => this.node(replica).storage,
+      packs: (replica: number) => new StoredPacks(this.node(replica).storage, sha256Hasher),
+      archive: new SegmentArchive(sha256Hasher),
       flips: this.flips,
     };
-    this.observer = new Observer((superblock) =>
+    this.observer = new Observer(world.archive, (superblock) =>
       createCheckers({ ...world, superblock }, (kind, message) => void this.failures.push({ kind, message })),
     );
     this.nodes = Array.from({ length: nodes }, (_, index) => {

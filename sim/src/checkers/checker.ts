@@ -9,6 +9,9 @@ import {
 import type { KernelState } from '@kimberlite/kernel';
 import type { Applied, AppliedRequest, Effect, Membership, Message, Replica } from '@kimberlite/vsr';
 import type { ClientMessage, ServerMessage } from '@kimberlite/wire';
+import type { SegmentArchive } from '../environment/segment-archive.ts';
+import type { StoredPacks } from '../environment/stored-packs.ts';
+import type { DocumentRead } from '../workloads/documents.ts';
 import type { Flips } from '../nemesis/memory-flips.ts';
 import type { Call, History } from '../clients/history.ts';
 import type { LiveEvent } from '../clients/live-client.ts';
@@ -68,6 +71,8 @@ const checkerNames = [
   'serializability',
   'relations',
   'live-queries',
+  'segments',
+  'cache',
 ] as const;
 export type CheckerName = (typeof checkerNames)[number];
 
@@ -142,6 +147,8 @@ export interface World {
   readonly versions: VersionRange;
   readonly nowUs: () => number;
   readonly storage: (replica: number) => DurableStorage;
+  readonly packs: (replica: number) => StoredPacks;
+  readonly archive: SegmentArchive;
   /** The latest superblock of which every copy was synced, read off the replica's disk. */
   readonly superblock: (replica: number) => SuperblockView;
   /** The replicas whose memory was corrupted and has not recovered. What they execute is not checked. */
@@ -209,6 +216,8 @@ export interface Checker {
   readonly programEnded?: (call: ProgramCall) => void;
   /** A client has received the answer to a call about the related tables. */
   readonly projectAnswered?: (call: ProjectCall) => void;
+  /** A client has received the answer to a query of the documents. */
+  readonly documentsRead?: (read: DocumentRead) => void;
   /** A watcher has received a batch of changes, which may be empty. */
   readonly watched?: (batch: ReceivedBatch) => void;
   readonly liveEvent?: (client: number, event: LiveEvent) => void;

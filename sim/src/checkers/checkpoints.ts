@@ -1,4 +1,4 @@
-import { type Hasher, replicasMax } from '@kimberlite/base';
+import { type Checksum, type Hasher, replicasMax, rootOfContent } from '@kimberlite/base';
 import type { CheckpointView, World } from './checker.ts';
 import type { DurableStorage } from './durable-bytes.ts';
 
@@ -14,9 +14,18 @@ const hashBytes = 16;
 const alignToBlock = (sizeBytes: number): number => Math.ceil(sizeBytes / blockBytes) * blockBytes;
 const hexOf = (bytes: Uint8Array): string => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 
+export const checkpointFileOf = (op: number): string => `checkpoint-${`${op}`.padStart(16, '0')}.ckp`;
+
+/** The root segment that a checkpoint file names. Null if the file is absent or holds the whole state, or the name is damaged. */
+export function rootIn({ storage, archive }: World, replica: number, file: string): Checksum | null {
+  const head = storage(replica).bytesAt(file, blockBytes, 4 + hashBytes);
+  const root = head === undefined ? null : rootOfContent(head);
+  return root !== null && archive.has(root) ? root : null;
+}
+
 /** Whether the checkpoint's file is intact and synced. Damage that was injected since the boot also counts. */
 export function isCheckpointDurable(storage: DurableStorage, checkpoint: CheckpointView, hasher: Hasher): boolean {
-  const file = `checkpoint-${`${checkpoint.op}`.padStart(16, '0')}.ckp`;
+  const file = checkpointFileOf(checkpoint.op);
   const bytes = storage.contentsOf(file);
   if (bytes === undefined) return false;
   if (storage.isDamaged(file, 0, bytes.length)) return true;

@@ -13,6 +13,7 @@ import {
 import { orderChecks, orderTables } from '../workloads/orders.ts';
 import type { Checker, Fail, World } from './checker.ts';
 import type { Ledger } from './ledger.ts';
+import type { Readable } from './reference.ts';
 
 /** A table's row in `$tables`. */
 interface Listed {
@@ -85,6 +86,7 @@ export function constraints(
   ledger: Pick<Ledger, 'onEntry'>,
   tenantId: number,
   fail: Fail,
+  readable: Readable,
 ): Checker {
   const reported = new ReportedRows(ledger, tenantId);
   const check = (replica: number, state: KernelState): void => {
@@ -132,7 +134,7 @@ export function constraints(
           ],
       );
       const text = JSON.stringify(summary);
-      if (text !== checkedTables && tables.some(Boolean)) check(replica, state);
+      if (text !== checkedTables && tables.some(Boolean)) check(replica, readable(state));
       checkedTables = text;
     },
     restored: (replica, state) => {

@@ -22,6 +22,9 @@ export interface DurableStorage {
   readonly isDamaged: (file: string, offset: number, lengthBytes: number) => boolean;
   /** A copy of one file, or undefined if it does not exist. */
   readonly contentsOf: (file: string) => Uint8Array | undefined;
+  readonly bytesAt: (file: string, offset: number, lengthBytes: number) => Uint8Array | undefined;
+  readonly fileNames: () => readonly string[];
+  readonly sizeOf: (file: string) => number;
   /** Copies of all files. */
   readonly snapshot: () => ReadonlyMap<string, Uint8Array>;
 }

@@ -71,8 +71,8 @@ export function effects(world: World, groups: Groups, commits: Commits, fail: Fa
       else list.push({ op, lists: [applied.effects] });
     },
     restored: (replica) => {
-      // A replica that rebuilds a corrupted state emits earlier ops again, marked as replayed.
-      if (!world.flips.wasEver(replica)) return;
+      // A replica that rebuilds a corrupted or unreadable state emits earlier ops again, marked as replayed.
+      if (!world.flips.wasEver(replica) && !world.packs(replica).hasFaults) return;
       lastOp[replica] = 0;
       pendingEffects[replica] = [];
       bootedAt[replica] = { onDisk: bootedAt[replica]?.onDisk ?? 0, committed: commits.highest };

@@ -26,11 +26,13 @@ import { Disks } from './durable-bytes.ts';
 import { Prepares } from './prepares.ts';
 import { projections } from './projections.ts';
 import { readConfirmation, readOrder } from './reads.ts';
+import { Reference } from './reference.ts';
 import { Relations } from './relations.ts';
 import { replacement } from './replacement.ts';
 import { replay } from './replay.ts';
 import { replies } from './replies.ts';
 import { Requests } from './requests.ts';
+import { segments } from './segments.ts';
 import { serializability } from './serializability.ts';
 import { onDisks, sessionTables, stateReports } from './state-checkers.ts';
 import { stock } from './stock.ts';
@@ -53,7 +55,8 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
   const positions = trackPositions(ledger);
   const received = trackReceivedRequests();
   const requests = new Requests(received, prepares, commits, ledger, fail);
-  const relations = new Relations(world, ledger, fail);
+  const reference = new Reference(world, ledger, fail);
+  const relations = new Relations(world, ledger, fail, reference.readable);
   const known = { groups, disks, prepares, commits };
   // Created first, so that its listeners check a new epoch before any other checker uses it.
   const epochChecker = epochs(world, known, fail);
@@ -74,7 +77,9 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
     idempotency(ledger, fail),
     expiry(ledger, fail),
     erasure(world, ledger, fail),
+    segments(world, fail),
     ledger.checker,
+    reference.checker,
     effects(world, groups, commits, fail),
     readConfirmation(world, groups, received, fail),
     readOrder(received, requests, fail),
@@ -93,10 +98,10 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
     linearizability(operations, fail),
     watches(ledger, simTenant, fail),
     projections(world, simTenant, fail),
-    constraints(world, ledger, simTenant, fail),
+    constraints(world, ledger, simTenant, fail, reference.readable),
     jobs(ledger, fail),
     stock(ledger, fail),
-    serializability(world, ledger, fail),
+    serializability(world, ledger, fail, reference.readable),
     relations.checker,
     liveQueries(relations, fail),
     topics(ledger, fail),

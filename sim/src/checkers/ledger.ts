@@ -34,7 +34,7 @@ interface IndexedExecution {
 }
 
 /** Compares states without hashing. The caller has already compared position, op and timestamp. */
-function sameState(state: KernelState, { digest, budgetBytes }: LedgerEntry): boolean {
+export function sameState(state: KernelState, { digest, budgetBytes }: LedgerEntry): boolean {
   const { a, b, c, d } = state.digest;
   return digest.a === a && digest.b === b && digest.c === c && digest.d === d && state.budgetBytes === budgetBytes;
 }
@@ -52,7 +52,7 @@ const sameRequest = (a: AppliedRequest, b: AppliedRequest): boolean =>
   bytesEqual(a.body, b.body);
 
 /** The reply that all replicas agree on. Under an older version, the primary rewords its own for commands of a newer one. */
-function replyOf({ request, applied: { reply, storedReply } }: Execution): Uint8Array {
+export function replyOf({ request, applied: { reply, storedReply } }: Execution): Uint8Array {
   if (storedReply === undefined || request.version === protocolVersion) return reply;
   return request.version === firstVersion ? storedReply : (restoreReply?.(storedReply) ?? storedReply);
 }

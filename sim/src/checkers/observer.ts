@@ -1,5 +1,6 @@
+import type { Checksum } from '@kimberlite/base';
 import type { KernelState } from '@kimberlite/kernel';
-import type { StateMachine } from '@kimberlite/vsr';
+import type { SegmentedStates, StateMachine } from '@kimberlite/vsr';
 import type { Codec, ServerMessage } from '@kimberlite/wire';
 import type { Call } from '../clients/history.ts';
 import type { LiveEvent } from '../clients/live-client.ts';
@@ -8,6 +9,8 @@ import type { ReceivedBatch } from '../clients/watcher.ts';
 import type { ProgramCall } from '../workloads/program-calls.ts';
 import type { ProjectCall } from '../workloads/project-calls.ts';
 import type { StockCall } from '../workloads/stock.ts';
+import type { DocumentRead } from '../workloads/documents.ts';
+import type { SegmentArchive } from '../environment/segment-archive.ts';
 import type { CrashableDisk } from '../environment/machine.ts';
 import type { ApplyEffects, Awaited, Checker, Ending, LogLine, MessageType, SuperblockView, World } from './checker.ts';
 import { eachHeaderRecord, eachRecord } from './durable-bytes.ts';
@@ -49,6 +52,7 @@ function listenersOf(checkers: readonly Checker[]): Listeners {
     stockAnswered: of('stockAnswered'),
     programEnded: of('programEnded'),
     projectAnswered: of('projectAnswered'),
+    documentsRead: of('documentsRead'),
     watched: of('watched'),
     liveEvent: of('liveEvent'),
     awaited: of('awaited'),
@@ -106,13 +110,17 @@ export class Observer {
   private readonly superblocks: SuperblockView[] = [];
   /** By replica: a state decoded from a checkpoint that the replica has not used yet. */
   private readonly decoded: (KernelState | undefined)[] = [];
+  /** The roots of states that were opened from segments. */
+  private readonly roots = new WeakMap<KernelState, Checksum>();
+  private readonly archive: SegmentArchive;
   /** Connection whose frame is being handled. */
   private currentConnection = 0;
   /** Encoded for a client, not yet sent. */
   private encodedForClient: readonly ServerMessage[] = [];
 
-  constructor(createCheckers: (superblock: World['superblock']) => readonly Checker[]) {
+  constructor(archive: SegmentArchive, createCheckers: (superblock: World['superblock']) => readonly Checker[]) {
     const checkers = createCheckers((replica) => this.superblocks[replica] ?? emptySuperblock);
+    this.archive = archive;
     this.listeners = listenersOf(checkers);
     this.sent = messageListenersOf(checkers, (checker) => [checker.sent, checker.sentTypes]);
     this.heard = messageListenersOf(checkers, (checker) => [checker.heard, checker.heardTypes]);
@@ -182,8 +190,10 @@ export class Observer {
 
   watchMachine(machine: StateMachine<KernelState>, replica: number, alive: () => boolean): StateMachine<KernelState> {
     const { executed } = this.listeners;
+    const { segmented } = machine;
     return {
       ...machine,
+      ...(segmented && { segmented: (options) => this.watchOpens(segmented(options), replica, alive) }),
       decoder: () => {
         const decoder = machine.decoder();
         const finish = (): ReturnType<typeof decoder.finish> => {
@@ -207,6 +217,23 @@ export class Observer {
     };
   }
 
+  private watchOpens(
+    states: SegmentedStates<KernelState>,
+    replica: number,
+    alive: () => boolean,
+  ): SegmentedStates<KernelState> {
+    const { decoded, roots } = this;
+    const open = states.open.bind(states);
+    states.open = function* (root) {
+      const state = yield* open(root);
+      if (!state.ok || !alive()) return state;
+      decoded[replica] = state.value;
+      roots.set(state.value, root);
+      return state;
+    };
+    return states;
+  }
+
   /** Reports a newly restored state. Called at the end of an event-loop iteration and before the state changes. */
   observeState(replica: number, state: KernelState): void {
     // The initial state also counts as restored: a replica without a checkpoint starts from it.
@@ -214,7 +241,10 @@ export class Observer {
     if (!isDecoded && state.position > 0) return;
     // Seeing the initial state leaves a decoded one pending.
     if (isDecoded) this.decoded[replica] = undefined;
-    for (const listener of this.listeners.restored) listener(replica, state);
+    // Checkers read a copy, so that the replica's cache stays cold.
+    const root = this.roots.get(state);
+    const restored = root === undefined ? state : this.archive.open(root);
+    for (const listener of this.listeners.restored) listener(replica, restored);
   }
 
   booted(replica: number): void {
@@ -272,6 +302,10 @@ export class Observer {
 
   projectAnswered(call: ProjectCall): void {
     for (const listener of this.listeners.projectAnswered) listener(call);
+  }
+
+  documentsRead(read: DocumentRead): void {
+    for (const listener of this.listeners.documentsRead) listener(read);
   }
 
   watched(batch: ReceivedBatch): void {

@@ -22,6 +22,7 @@ import {
 import type { Cells, ProjectStep } from '../workloads/project-steps.ts';
 import type { Checker, Fail, FailureKind, World } from './checker.ts';
 import type { Ledger, LedgerEntry } from './ledger.ts';
+import type { Readable } from './reference.ts';
 import { hasKey, predictView, type Tables } from './project-reads.ts';
 import { byKey, predictExpiries, predictSteps, type Setting } from './project-writes.ts';
 
@@ -83,7 +84,7 @@ export class Relations {
   private readonly compared = new Map<string, { readonly digest: string; readonly rows: unknown }>();
   private comparedPosition = 0;
 
-  constructor({ flips }: Pick<World, 'flips'>, ledger: Pick<Ledger, 'onEntry'>, fail: Fail) {
+  constructor({ flips }: Pick<World, 'flips'>, ledger: Pick<Ledger, 'onEntry'>, fail: Fail, readable: Readable) {
     this.fail = fail;
     ledger.onEntry((entry) => this.onEntry(entry));
     this.checker = {
@@ -92,7 +93,7 @@ export class Relations {
       executed: ({ replica, applied: { state } }) => {
         if (flips.has(replica) || state.position <= this.comparedPosition) return;
         this.comparedPosition = state.position;
-        this.compareState(replica, state, true);
+        this.compareState(replica, readable(state), true);
       },
       restored: (replica, state) => {
         if (!flips.wasEver(replica)) this.compareState(replica, state, false);

@@ -22,6 +22,7 @@ import {
 import type { Checker, Fail, World } from './checker.ts';
 import { textOf } from './idempotency.ts';
 import type { Ledger, LedgerEntry } from './ledger.ts';
+import type { Readable } from './reference.ts';
 import {
   emptyTenant,
   nextDueAt,
@@ -258,13 +259,18 @@ class Serializability {
  * - A call commits at most once, and a timer once per due time. A timer that waits too long fails as `liveness`, and one
  *   that is not retried after its mutation was missing or terminated as `timers`.
  */
-export function serializability({ flips }: Pick<World, 'flips'>, ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
+export function serializability(
+  { flips }: Pick<World, 'flips'>,
+  ledger: Pick<Ledger, 'onEntry'>,
+  fail: Fail,
+  readable: Readable,
+): Checker {
   const checker = new Serializability(fail);
   ledger.onEntry((entry) => checker.onEntry(entry));
   return {
     name: 'serializability',
     executed: ({ replica, applied }) => {
-      if (!flips.has(replica)) checker.onState(applied.state);
+      if (!flips.has(replica)) checker.onState(readable(applied.state));
     },
     programEnded: (call) => checker.onCall(call),
     ended: ({ replicas }) => checker.onEnded(replicas.length > 0),

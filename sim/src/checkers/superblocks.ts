@@ -162,7 +162,6 @@ export function watchDisk(disk: WatchableDisk, listener: DiskListener): Crashabl
     create: (file, sizeBytes, done) => disk.create(file, sizeBytes, done),
     size: (file, done) => disk.size(file, done),
     read: (file, offset, lengthBytes, done) => disk.read(file, offset, lengthBytes, done),
-    readNow: (file, offset, into) => disk.readNow(file, offset, into),
     write: (file, offset, bytes, done) => {
       if (file !== superblockFile) {
         if (file === unfinishedFile) formatted = readSuperblock(bytes) ?? formatted;

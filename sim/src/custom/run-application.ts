@@ -6,7 +6,7 @@ import { Cluster, type SimulatedStateMachine } from '../environment/cluster.ts';
 import { formatAll } from '../environment/format-machines.ts';
 import { Scheduler } from '../environment/scheduler.ts';
 import { drawFaults } from '../nemesis/draw.ts';
-import { type FaultKind, faultKinds } from '../nemesis/kinds.ts';
+import { type FaultKind, faultKinds, segmentFaultKinds } from '../nemesis/kinds.ts';
 import { Nemesis } from '../nemesis/nemesis.ts';
 import { planRun, type RunPlan } from '../plan.ts';
 import { Callers, type MakeCall } from './callers.ts';
@@ -21,6 +21,7 @@ const unsupported: readonly FaultKind[] = [
   'upgrade',
   'change-members',
   'lose-machine',
+  ...segmentFaultKinds,
 ];
 
 /** The faults that a run of an application's machine or functions can inject. */

@@ -5,10 +5,12 @@ import {
   type RandomState,
   type ReplicaId,
   randomInt,
+  randomPick,
   randomU32,
   replicasMax,
   sha256Hasher,
 } from '@kimberlite/base';
+import type { SegmentReads } from '@kimberlite/functions/runtime';
 import { type Credentials, Host, scrubSecondsDefault, upgradeWaitMessage, upgradeWaitUs } from '@kimberlite/host';
 import type { KernelState } from '@kimberlite/kernel';
 import type { LogMark } from '@kimberlite/log';
@@ -45,6 +47,9 @@ import { randomHex128 } from '../random.ts';
 import { drawUpgradePath, Releases } from './releases.ts';
 import type { RunObserver } from '../report/observer.ts';
 import { Scheduler } from './scheduler.ts';
+import { SegmentArchive } from './segment-archive.ts';
+import { StoredPacks } from './stored-packs.ts';
+import type { DocumentRead } from '../workloads/documents.ts';
 import { endpointOf } from '../clients/session-links.ts';
 import type { ProgramCall } from '../workloads/program-calls.ts';
 import type { ProjectCall } from '../workloads/project-calls.ts';
@@ -63,12 +68,14 @@ export interface ClusterSetup {
   readonly nodes: number;
   readonly checkpointInterval: number;
   readonly scrubSeconds?: number;
+  /** Each boot takes one of these as its `cacheBytes`. */
+  readonly cachesBytes?: readonly number[] | undefined;
   /** Whether the machines start on an older release, for `upgrade` faults to replace. */
   readonly upgrades?: boolean;
   readonly options: RunOptions;
   readonly hasher?: Hasher;
   /** Called for each boot. @default the table kernel */
-  readonly createStateMachine?: (() => SimulatedStateMachine) | undefined;
+  readonly createStateMachine?: ((reads: () => SegmentReads) => SimulatedStateMachine) | undefined;
   /** The token that a client presents. Without one, it is unrestricted. */
   readonly credentialsOf?: ((client: number) => Credentials | undefined) | undefined;
   readonly createCheckers: (world: World, fail: Fail) => readonly Checker[];
@@ -118,7 +125,10 @@ export class Cluster {
   whenBooted: ((replica: number) => void) | null = null;
   private readonly setup: ClusterSetup;
   private readonly random: RandomState;
+  private readonly cacheRandom: RandomState;
   private readonly observer: Observer;
+  private readonly archive: SegmentArchive;
+  private readonly packs: StoredPacks[] = [];
 
   constructor(setup: ClusterSetup) {
     this.setup = setup;
@@ -129,11 +139,13 @@ export class Cluster {
     this.trace = createTrace(setup.options.recordTrace ?? false);
     this.random = this.scheduler.random('cluster');
     this.hasher = setup.hasher ?? sha256Hasher;
+    this.cacheRandom = this.scheduler.random('caches');
+    this.archive = new SegmentArchive(this.hasher);
     const { startVersion, upgradesVia = [] } = setup.options;
     const drawn = setup.upgrades === true ? drawUpgradePath(this.scheduler.random('releases')) : [];
     this.releases = new Releases(startVersion === undefined ? drawn : [startVersion, ...upgradesVia]);
     this.codec = createCodec({ hasher: this.hasher });
-    const { scheduler, trace, hasher, codec, runObserver, flips } = this;
+    const { scheduler, trace, hasher, codec, runObserver, flips, archive } = this;
     runObserver?.watch({ codec, nowUs: () => scheduler.nowUs });
     const storage = (replica: number): SimDisk => {
       const machine = this.machines[replica];
@@ -142,9 +154,10 @@ export class Cluster {
     };
     const { versions } = codec;
     const nowUs = (): number => scheduler.nowUs;
-    const world = { nodes: setup.nodes, cluster: simCluster, hasher, versions, storage, nowUs, flips };
+    const packs = (replica: number): StoredPacks => this.packsOf(replica);
+    const world = { nodes: setup.nodes, cluster: simCluster, hasher, versions, storage, packs, archive, nowUs, flips };
     const fail: Fail = (kind, message) => this.fail(kind, message);
-    this.observer = new Observer((superblock) => setup.createCheckers({ ...world, superblock }, fail));
+    this.observer = new Observer(archive, (superblock) => setup.createCheckers({ ...world, superblock }, fail));
     this.network = new SimNetwork({
       scheduler,
       trace,
@@ -190,6 +203,10 @@ export class Cluster {
   machineFor(index: number): Machine {
     assert(index <= this.machines.length, 'machines are numbered without gaps');
     return this.machines[index] ?? this.addMachine();
+  }
+
+  packsOf(index: number): StoredPacks {
+    return (this.packs[index] ??= new StoredPacks(this.machineFor(index).storage, this.hasher));
   }
 
   /** The number of machines, running or not. */
@@ -249,9 +266,15 @@ export class Cluster {
     const versions = this.releases.of(index);
     const shared = versions === this.codec.versions ? this.codec : createCodec({ hasher: this.hasher, versions });
     const codec = this.observer.watchCodec(shared, index, alive);
-    const machineOf = this.setup.createStateMachine?.() ?? createKernelStateMachine();
+    const { cachesBytes } = this.setup;
+    let host: Host<KernelState>;
+    const machineOf = this.setup.createStateMachine?.(() => host.segments) ?? createKernelStateMachine();
     const planted = plants?.stateMachine?.(machineOf, index) ?? machineOf;
-    const observed = this.observeExecution(planted, index, alive);
+    const observed = this.observeExecution(
+      this.archive.watch(planted, () => machine.isHandling),
+      index,
+      alive,
+    );
     const { admit, watch, routing, messages } = machineOf;
     const stateMachine = { ...this.observer.watchMachine(observed, index, alive), admit, watch, routing, messages };
     machine.storage.forgetDamage();
@@ -259,7 +282,7 @@ export class Cluster {
     machine.boot(
       randomInt(this.random, 0, 1_000_000_000),
       (ports) =>
-        new Host({
+        (host = new Host({
           cluster: simCluster,
           replica: index as ReplicaId,
           replicaCount: this.founded,
@@ -284,8 +307,9 @@ export class Cluster {
             pid: index,
             version: 'sim',
           }),
+          ...(cachesBytes && { cacheBytes: randomPick(this.cacheRandom, cachesBytes) }),
           ...(timing === undefined ? {} : { timing }),
-        }),
+        })),
       () => {
         this.note('opened', `replica ${index}`);
         this.runObserver?.powered(index, 'opened');
@@ -330,6 +354,10 @@ export class Cluster {
 
   notifyProjectAnswered(call: ProjectCall): void {
     this.observer.projectAnswered(call);
+  }
+
+  notifyDocumentsRead(read: DocumentRead): void {
+    this.observer.documentsRead(read);
   }
 
   notifyWatched(batch: ReceivedBatch): void {

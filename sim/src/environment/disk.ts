@@ -33,6 +33,7 @@ export type WriteFate = 'kept' | 'lost' | { readonly landsAt: number };
 export interface DiskWatcher {
   readonly write: (file: string) => WriteFate;
   readonly sync: (file: string) => void;
+  readonly remove?: (file: string) => void;
   /** `changes` is the number of directory changes that are not durable yet. */
   readonly syncDirectory: (changes: number) => void;
   /** Whether a read that was randomly chosen to fail may do so. */
@@ -98,6 +99,8 @@ export class SimDisk implements Disk {
   private changesSynced = 0;
   private pendingWrites = new Set<PendingWrite>();
   private boot = 0;
+  /** Whether a read of intact data has ever failed. */
+  hasFailedReads = false;
   watcher: DiskWatcher | null = null;
   /** How much unsynced data survives the next crash. Use `everything` when only the process exits. */
   nextCrashKeeps: 'some' | 'nothing' | 'everything' = 'some';
@@ -172,7 +175,10 @@ export class SimDisk implements Disk {
     if (found === undefined) return err('missing');
     if (offset < 0 || offset + lengthBytes > found.length) return err('short');
     const mayFail = this.watcher?.mayFailToRead ?? (() => true);
-    if (this.chance(this.faults.readErrorChance) && mayFail(file, offset, lengthBytes)) return err('io');
+    if (this.chance(this.faults.readErrorChance) && mayFail(file, offset, lengthBytes)) {
+      this.hasFailedReads = true;
+      return err('io');
+    }
     if (this.isUnreadable(file, offset, lengthBytes)) return err('io');
     if (lengthBytes > 0 && this.chance(this.faults.rotChance)) {
       this.flipBit(file, offset + randomInt(this.random, 0, lengthBytes - 1), randomInt(this.random, 0, 7));
@@ -311,6 +317,7 @@ export class SimDisk implements Disk {
   }
 
   remove(file: string, done: Completion<void>): void {
+    this.watcher?.remove?.(file);
     this.later('remove', file, done, () => {
       if (!this.names.has(file)) return err('missing');
       const change = { type: 'remove', name: file } as const;
@@ -380,6 +387,17 @@ export class SimDisk implements Disk {
     const bit = randomInt(this.random, 0, 7);
     this.flipBit(file, offset, bit);
     return { file, offset, bit };
+  }
+
+  /** Silently and durably removes a file. */
+  loseFile(file: string): void {
+    this.names.delete(file);
+    this.durableNames.delete(file);
+  }
+
+  /** An object that stays the same for as long as the file exists. */
+  identityOf(file: string): object {
+    return this.existing(file);
   }
 
   /** Removes every file, as if the disk had been replaced. */

@@ -19,7 +19,7 @@ export const simCluster = '51000000000000000000000000000051' as ClusterId;
 const formatAgainUs = 300_000;
 
 /** The smallest files that the log allows, so that runs fill them. */
-const geometry: Geometry = { segmentBytes: 1_228_800, headerSlots: simHeaderSlots };
+export const geometry: Geometry = { segmentBytes: 1_228_800, headerSlots: simHeaderSlots };
 
 /** Formats every directory of a new cluster, then calls `done`. */
 export function formatAll(cluster: Cluster, done: () => void): void {

@@ -9,7 +9,6 @@ import type { Scheduled, Scheduler } from './scheduler.ts';
 
 /** A disk that survives its machine's crashes, except for what was not synced. */
 export interface CrashableDisk extends Disk {
-  readonly readNow: NonNullable<Disk['readNow']>;
   /** Simulates power loss. Pending calls never complete, and any unsynced data may be lost. */
   readonly crash: () => void;
   /** Replaces the disk with an empty one. */
@@ -51,6 +50,8 @@ export class Machine {
   power: Power = 'off';
   /** Counts boots. Callbacks of an earlier boot are dropped. */
   incarnation = 0;
+  /** Whether the host is handling an input. */
+  isHandling = false;
   host: Host<KernelState> | null = null;
   private readonly scheduler: Scheduler;
   private readonly outlets: MachineOutlets;
@@ -143,14 +144,16 @@ export class Machine {
       this.held.push(run);
       return;
     }
-    const { incarnation } = this;
+    const { incarnation, isHandling } = this;
     try {
+      this.isHandling = true;
       run();
     } catch (error) {
       if (this.incarnation === incarnation && this.host !== null) {
         this.outlets.fatal(this.replica, error instanceof Error ? error : new Error(String(error)));
       }
     }
+    this.isHandling = isHandling;
     if (this.host === null || this.incarnation !== incarnation) return;
     if (this.clock.aheadUs > 0) this.block();
     this.outlets.turned(this.replica);
@@ -255,7 +258,7 @@ export class Machine {
       read: (file, offset, lengthBytes, done) => live() && disk.read(file, offset, lengthBytes, back(done)),
       readNow: (file, offset, into) => {
         if (this.incarnation === incarnation) this.clock.block(this.storage.faults.blockingReadUs);
-        return disk.readNow(file, offset, into);
+        return this.storage.readNow(file, offset, into);
       },
       write: (file, offset, bytes, done) => live() && disk.write(file, offset, bytes, back(done)),
       append: (file, bytes, done) => live() && disk.append(file, bytes, back(done)),

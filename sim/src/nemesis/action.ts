@@ -1,6 +1,9 @@
 import type { FlipPart } from './flip-state.ts';
 import type { FileTarget } from './kinds.ts';
 
+export const segmentDamages = ['bit', 'sector', 'lost', 'misdirected'] as const;
+export const packDamages = ['index', 'file'] as const;
+
 /** One direction between two replicas. */
 export type LinkEnds = readonly [from: number, to: number];
 
@@ -149,6 +152,36 @@ export type FaultAction =
       readonly replica: number;
       readonly fate: 'lost' | 'misdirected';
     }
+  /** Each cache miss blocks the process for `readUs`. */
+  | {
+      readonly atUs: number;
+      readonly kind: 'slow-reads';
+      readonly replica: number;
+      readonly readUs: number;
+      readonly forUs: number;
+    }
+  /** Damages a segment, or a whole pack, as soon as the cluster can tolerate that. `pick` selects it. */
+  | {
+      readonly atUs: number;
+      readonly kind: 'rot-segment';
+      readonly replica: number;
+      readonly how: (typeof segmentDamages)[number];
+      readonly pick: number;
+    }
+  | {
+      readonly atUs: number;
+      readonly kind: 'lose-pack';
+      readonly replica: number;
+      readonly how: (typeof packDamages)[number];
+      readonly pick: number;
+    }
+  /** The machine loses power, or only the process ends, `afterUs` after it next writes or removes a pack. */
+  | ({
+      readonly atUs: number;
+      readonly kind: 'crash-in-packs';
+      readonly call: 'write' | 'remove';
+      readonly keeps: 'some' | 'nothing' | 'everything';
+    } & Outage)
   /** A backup loses the acknowledged end of its log and gets an old start_view; then its primary is down for `forUs`. */
   | { readonly atUs: number; readonly kind: 'lose-head'; readonly replica: number; readonly forUs: number }
   /** The machine and its disk are lost permanently. An operator replaces it with an empty one. */

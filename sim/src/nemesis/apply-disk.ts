@@ -4,7 +4,7 @@ import { everyBit, headerRecordBytes, type KeptRecord, superblockCopyBytes } fro
 import { type ActionEffect, type FaultWorld, takeDown } from './world.ts';
 
 /** The most outages of one machine that may be waiting for a disk call. */
-const outagesMax = 3;
+export const outagesMax = 3;
 /** The delay from the trapped call to the power loss. It is shorter than any disk latency. */
 const trapDelayUs = 1;
 /** The delay before restarting a process that exited on a read error. */

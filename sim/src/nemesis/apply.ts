@@ -21,6 +21,7 @@ import {
   endProcess,
   setClock,
 } from './apply-process.ts';
+import { crashInPacks, damagePack, slowReads } from './apply-packs.ts';
 import { changeMembers } from './membership.ts';
 import { flipState } from './flip-state.ts';
 import { loseHead } from './lose-head.ts';
@@ -91,6 +92,13 @@ export function applyAction(world: FaultWorld, action: FaultAction): ActionEffec
       return loseWrite(world, action);
     case 'superblock-astray':
       return loseSuperblockWrite(world, action);
+    case 'slow-reads':
+      return slowReads(world, action);
+    case 'rot-segment':
+    case 'lose-pack':
+      return damagePack(world, action);
+    case 'crash-in-packs':
+      return crashInPacks(world, action);
     case 'lose-head':
       return loseHead(world, action);
     case 'lose-machine':

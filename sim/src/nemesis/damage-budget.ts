@@ -1,4 +1,4 @@
-import { crc32 } from '@kimberlite/base';
+import { type Checksum, crc32 } from '@kimberlite/base';
 import { fileName, inspectOp, inspectSuperblock, listLog, type OpInspection } from '@kimberlite/log';
 import type { Group } from '@kimberlite/vsr';
 import type { Cluster } from '../environment/cluster.ts';
@@ -130,6 +130,21 @@ export class DamageBudget {
     if (record === null || !this.mayLoseRecord(replica, record)) return false;
     // Without its header record, a damaged prepare would look like a torn write.
     return target === 'segment' || (this.isWeak(replica) && record.isIntact);
+  }
+
+  /**
+   * Returns a test for whether a segment may be lost from this pack. Checkpoints share segments, so an older one is no
+   * substitute: another lasting voter must have a copy, or on a sole voter another pack.
+   */
+  dispensableIn(replica: number, file: string): (name: Checksum) => boolean {
+    if (this.exceeded || this.isWeak(replica)) return () => true;
+    const { voters } = this.cluster.group;
+    const copies = voters
+      .filter(
+        (other) => (other !== replica || voters.length === 1) && !this.isWeak(other) && this.isLastingVoter(other),
+      )
+      .map((other) => this.cluster.packsOf(other).durableNames(other === replica ? file : undefined));
+    return (name) => copies.some((names) => names.has(name));
   }
 
   /** Whether all four superblock copies are intact, equal and synced. Only then may one of them be damaged. */

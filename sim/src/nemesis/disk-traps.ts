@@ -8,6 +8,8 @@ const smallestFileBytes = 4096;
 /** A disk call that a fault waits for. Each trap triggers once. */
 export type DiskTrap =
   | { readonly on: 'write' | 'sync'; readonly target: FileTarget; readonly trigger: () => void }
+  /** A write or the removal of a pack. */
+  | { readonly on: 'pack'; readonly call: 'write' | 'remove'; readonly trigger: () => void }
   /** A directory sync with unsynced changes. */
   | { readonly on: 'names'; readonly trigger: () => void }
   /** A write to lose or misdirect. `fate` decides for each write, and the trap stays set while it returns `kept`. */
@@ -48,7 +50,7 @@ export class DiskTraps implements DiskWatcher {
 
   /** The number of traps that will crash the machine. Too many would leave a single node no time to serve clients. */
   get outagesAhead(): number {
-    return this.traps.filter(({ on }) => on === 'write' || on === 'sync' || on === 'names').length;
+    return this.traps.filter(({ on }) => on === 'write' || on === 'sync' || on === 'names' || on === 'pack').length;
   }
 
   clear(): void {
@@ -66,6 +68,7 @@ export class DiskTraps implements DiskWatcher {
   write(file: string): WriteFate {
     if (this.traps.length === 0) return 'kept';
     this.take((trap) => trap.on === 'write' && isOfTarget(file, trap.target));
+    this.touch(file, 'write');
     let fate: WriteFate = 'kept';
     this.take((trap) => {
       if (trap.on !== 'fate' || !isOfTarget(file, trap.target)) return false;
@@ -77,6 +80,14 @@ export class DiskTraps implements DiskWatcher {
 
   sync(file: string): void {
     if (this.traps.length > 0) this.take((trap) => trap.on === 'sync' && isOfTarget(file, trap.target));
+  }
+
+  remove(file: string): void {
+    this.touch(file, 'remove');
+  }
+
+  private touch(file: string, call: 'write' | 'remove'): void {
+    if (file.endsWith('.pack')) this.take((trap) => trap.on === 'pack' && trap.call === call);
   }
 
   syncDirectory(changes: number): void {

@@ -3,13 +3,13 @@ import { sessionsMax } from '@kimberlite/base';
 import { membersOf } from '@kimberlite/vsr';
 import type { Cluster } from '../environment/cluster.ts';
 import type { RunPlan } from '../plan.ts';
-import type { ActionOf, FaultAction, Outage } from './action.ts';
+import { type ActionOf, type FaultAction, type Outage, packDamages, segmentDamages } from './action.ts';
 import type { DamageBudget } from './damage-budget.ts';
 import { type DamageKind, drawDamage, drawOp } from './draw-disk.ts';
 import { drawChange } from './draw-change.ts';
 import { flipPartsWithin } from './flip-state.ts';
 import { drawLinks, type LinkShape } from './draw-links.ts';
-import { type FaultKind, faultKinds, faultTraits, type FileTarget, isAmbient } from './kinds.ts';
+import { type FaultKind, faultKinds, faultTraits, type FileTarget, isAmbient, isSegmentFault } from './kinds.ts';
 
 /** The fewest kinds of fault in a run. */
 const kindsMin = 2;
@@ -17,7 +17,7 @@ const kindsMin = 2;
 /** Swarm testing: each run enables a random subset of the kinds, so that common faults do not always mask rare ones. */
 export function drawFaults(random: RandomState, nodes: number): readonly FaultKind[] {
   const rate = randomPick(random, [0.05, 0.1, 0.2, 0.35]);
-  const possible = faultKinds.filter((kind) => nodes >= (faultTraits[kind].nodesMin ?? 1));
+  const possible = faultKinds.filter((kind) => !isSegmentFault(kind) && nodes >= (faultTraits[kind].nodesMin ?? 1));
   const drawn = new Set(possible.filter((kind) => randomChance(random, rate * (faultTraits[kind].weight ?? 1))));
   // Most bugs involve a view change.
   if (randomChance(random, 0.7))
@@ -39,6 +39,9 @@ export function drawFaults(random: RandomState, nodes: number): readonly FaultKi
 
 /** The bytes of prepares and checkpoint parts that may be queued ahead of a new session's registration. */
 const bytesAhead = 200_000;
+
+/** About the time from a pack's first write until the superblock names its checkpoint. */
+const packWorkUs = 5_000;
 
 /** Draws the faults of one run, based on the current state of the cluster. */
 export class FaultDraws {
@@ -156,6 +159,19 @@ export class FaultDraws {
         const fate = randomPick(random, ['lost', 'misdirected'] as const);
         // A superblock is written when the view changes.
         return this.onWeak((weak) => [{ kind, atUs, replica: weak, fate }, ...this.forceViewChange(atUs)]);
+      }
+      case 'slow-reads':
+        return [{ kind, atUs, replica, readUs: randomPick(random, [200, 1_000, 5_000]), forUs: 500_000 + 2 * forUs }];
+      case 'rot-segment':
+      case 'lose-pack':
+        // The replica that has the other copy may be about to leave.
+        return this.plan.faults.includes('change-members')
+          ? this.onWeak((weak) => this.damagePacks(kind, atUs, weak, forUs))
+          : this.damagePacks(kind, atUs, replica, forUs);
+      case 'crash-in-packs': {
+        const call = randomPick(random, ['write', 'write', 'remove'] as const);
+        const keeps = randomPick(random, ['some', 'nothing', 'everything'] as const);
+        return [{ kind, atUs, replica, call, keeps, afterUs: randomInt(random, 1, packWorkUs), forUs }];
       }
       // The primary stays down long enough for a view change to start.
       case 'lose-head':
@@ -291,6 +307,26 @@ export class FaultDraws {
     if (action === null || !('replica' in action)) return [];
     const restart: FaultAction = { kind: 'crash', atUs, replica: action.replica, forUs };
     return randomChance(random, 0.7) ? [action, restart] : [action];
+  }
+
+  /** Sometimes adds a restart, which empties the cache. */
+  private damagePacks(
+    kind: 'rot-segment' | 'lose-pack',
+    atUs: number,
+    replica: number,
+    forUs: number,
+  ): readonly FaultAction[] {
+    const { random } = this;
+    const place = () => ({ atUs, replica, pick: randomInt(random, 0, 1_000_000) });
+    const actions: FaultAction[] =
+      kind === 'lose-pack'
+        ? [{ kind, ...place(), how: randomPick(random, packDamages) }]
+        : Array.from({ length: randomPick(random, [1, 4, 12]) }, () => ({
+            kind,
+            ...place(),
+            how: randomPick(random, segmentDamages),
+          }));
+    return randomChance(random, 0.3) ? [...actions, { kind: 'crash', atUs, replica, forUs }] : actions;
   }
 
   private misplace(

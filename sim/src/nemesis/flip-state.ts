@@ -1,5 +1,5 @@
 import { bytesEqual, unreachable } from '@kimberlite/base';
-import { applyBatch, changesOf, type KernelState, outcomesOf, type RowView } from '@kimberlite/kernel';
+import { applyBatch, changesOf, type KernelState, type RowView } from '@kimberlite/kernel';
 import { type Replica, replicaStatus } from '@kimberlite/vsr';
 import type { Flip } from './memory-flips.ts';
 import { simTenant } from '../workloads/workload.ts';
@@ -26,16 +26,20 @@ type State = Replica<KernelState>;
 /** Changes values in place, ignoring `readonly` as real corruption does. */
 const change = (target: object, values: Readonly<Record<string, unknown>>): void => void Object.assign(target, values);
 
-/** The value at index `n` modulo the size, or null if the map is empty. */
-function nth<V>(
-  map: { readonly size: number; ascend(): { key: string | undefined; value: V; next(): void } },
-  n: number,
-): V | null {
+interface Ordered<V> {
+  readonly size: number;
+  ascend(): { key: string | undefined; value: V; next(): void };
+}
+
+/** The entry at index `n` modulo the size, or null if the map is empty. */
+function cursorAt<V>(map: Ordered<V>, n: number): ReturnType<Ordered<V>['ascend']> | null {
   if (map.size === 0) return null;
   const at = map.ascend();
   for (let i = n % map.size; i > 0; i--) at.next();
-  return at.value;
+  return at;
 }
+
+const nth = <V>(map: Ordered<V>, n: number): V | null => cursorAt(map, n)?.value ?? null;
 
 const flipOneBit = (text: string): string => String.fromCharCode(text.charCodeAt(0) ^ 1) + text.slice(1);
 
@@ -76,14 +80,8 @@ function flip(replica: State, part: FlipPart, pick: number): Gone | 'in-another-
     case 'row-version':
     case 'row-hash':
       return flipRow(state, part, pick);
-    case 'remembered-outcome': {
-      const window = nth(state.idempotency, pick);
-      const remembered = window === null ? [] : [...outcomesOf(window)];
-      const outcome = remembered[pick % Math.max(1, remembered.length)];
-      if (outcome === undefined) return null;
-      flipByte(outcome.memory.bytes, outcome.from + commandHashOffset);
-      return 'in-another-state';
-    }
+    case 'remembered-outcome':
+      return flipOutcome(state, pick);
     case 'bytes-in-use':
       change(state, { usedBytes: state.usedBytes ^ 64 });
       return 'in-another-state';
@@ -104,10 +102,26 @@ function flip(replica: State, part: FlipPart, pick: number): Gone | 'in-another-
   }
 }
 
+/** The corruption ends if its page is evicted and read again. */
+function flipOutcome(state: KernelState, pick: number): Gone | null {
+  const window = cursorAt(state.idempotency, pick);
+  const outcome = window === null ? null : nth(window.value.outcomes, pick);
+  if (window === null || outcome === null) return null;
+  const [{ key = '' }, { positionKey }] = [window, outcome];
+  const byteIn = ({ memory, from }: typeof outcome): number | undefined => memory.bytes[from + commandHashOffset];
+  const intact = byteIn(outcome);
+  flipByte(outcome.memory.bytes, outcome.from + commandHashOffset);
+  return ({ state: now }) => {
+    const found = now.idempotency.get(key)?.outcomes.get(positionKey);
+    return found === undefined || byteIn(found) === intact;
+  };
+}
+
 function flipRow(state: KernelState, part: 'row' | 'row-version' | 'row-hash', pick: number): Gone | null {
   const table = nth(state.tables, pick);
-  const row = table === null ? null : nth(table.rows, pick);
-  if (table === null || row === null) return null;
+  const entry = table === null ? null : cursorAt(table.rows, pick);
+  if (table === null || entry === null) return null;
+  const { key = '', value: row } = entry;
   const value = row.cell(1);
   if (part === 'row-hash') flipByte(row.memory.bytes, row.to);
   else if (part === 'row-version') flipByte(row.memory.bytes, row.from + versionLowByte);
@@ -117,10 +131,12 @@ function flipRow(state: KernelState, part: 'row' | 'row-version' | 'row-hash', p
     memory.bytes.subarray(from, part === 'row-hash' ? to + hashBytes : to);
   const damaged = bytesOf(row).slice();
   const isDamaged = (other: RowView | null): boolean => other !== null && bytesEqual(bytesOf(other), damaged);
+  let searched: { readonly changes: KernelState['changes']; readonly isFound: boolean } | undefined;
   return ({ state: now }) => {
-    const rows = now.tables.get(table.key)?.rows;
-    for (const at = rows?.ascend(); at?.key !== undefined; at.next()) if (isDamaged(at.value)) return false;
-    return part === 'row-hash' || !isInChanges(now, isDamaged);
+    if (isDamaged(now.tables.get(table.key)?.rows.get(key) ?? null)) return false;
+    if (part === 'row-hash') return true;
+    if (searched?.changes !== now.changes) searched = { changes: now.changes, isFound: isInChanges(now, isDamaged) };
+    return !searched.isFound;
   };
 }
 
@@ -161,8 +177,15 @@ function sessionIsGone(replica: State, flipped: FlippedOutcome): boolean {
 
 /** Whether the replica's own memory check finds the corruption. Otherwise only a comparison with its peers does. */
 const isSelfDetected = (part: FlipPart): boolean => part !== 'other-row';
-/** Parts that a later command may overwrite. */
-const overwritable: ReadonlySet<FlipPart> = new Set(['row', 'row-version', 'row-hash', 'session', 'other-row']);
+/** Parts that a later command may overwrite, or the cache evict. */
+const overwritable: ReadonlySet<FlipPart> = new Set([
+  'row',
+  'row-version',
+  'row-hash',
+  'remembered-outcome',
+  'session',
+  'other-row',
+]);
 /** These may leave damage that only a comparison reveals. A replica that stays broken takes part in none. */
 const comparedOnly: ReadonlySet<FlipPart> = new Set(['other-row', 'row-hash']);
 
@@ -181,6 +204,8 @@ export function flipState(
   if (state === undefined || cluster.nodes < 3 || cluster.flips.size > 0 || !budget.isWeak(replica)) return 'nothing';
   const isHealthy = state.status === 'normal' && state.execution.stateLoaded && state.stateSync.syncing === null;
   if (!isHealthy || state.state.position === 0 || state.divergence.quarantine !== null) return 'nothing';
+  // An op that waits for a segment continues from a later state.
+  if (state.execution.partial !== null) return 'nothing';
   if (comparedOnly.has(part) && isLeftBroken(replica)) return 'nothing';
   // A corrupted primary's answers are withheld, so too few ops would commit for a comparison.
   if (part === 'other-row' && replicaStatus(state).role === 'primary') return 'nothing';

@@ -1,3 +1,8 @@
+/** These need packs, which a cluster on an older protocol version never writes. A run is not hollow without them. */
+export const segmentFaultKinds = ['slow-reads', 'rot-segment', 'lose-pack', 'crash-in-packs'] as const;
+
+export const isSegmentFault = (kind: FaultKind): boolean => segmentFaultKinds.some((each) => each === kind);
+
 /** Kinds of fault a run may draw. */
 export const faultKinds = [
   // Continuous link behaviour.
@@ -61,6 +66,7 @@ export const faultKinds = [
   'session-flood',
   // Membership.
   'change-members',
+  ...segmentFaultKinds,
 ] as const;
 export type FaultKind = (typeof faultKinds)[number];
 
@@ -135,6 +141,10 @@ export const faultTraits: Readonly<Record<FaultKind, Traits>> = {
   flood: { ...peers, weight: 0.15 },
   'session-flood': { weight: 0.1 },
   'change-members': { weight: 0.5, forcesViewChange: true },
+  'slow-reads': {},
+  'rot-segment': {},
+  'lose-pack': {},
+  'crash-in-packs': {},
 };
 
 export const isAmbient = (kind: FaultKind): boolean => faultTraits[kind].ambient === true;

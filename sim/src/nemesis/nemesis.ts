@@ -13,7 +13,7 @@ import { breakFor } from './broken.ts';
 import { DiskTraps } from './disk-traps.ts';
 import { FaultDraws } from './draw.ts';
 import { drawExcess } from './draw-disk.ts';
-import { type FaultKind, isAmbient } from './kinds.ts';
+import { type FaultKind, isAmbient, isSegmentFault } from './kinds.ts';
 import type { Excuse, FaultWorkload, FaultWorld } from './world.ts';
 
 /**
@@ -194,9 +194,10 @@ export class Nemesis {
     return this.script === null && this.unfired().length === 0;
   }
 
-  private unfired(): readonly FaultKind[] {
+  /** The enabled kinds that must still take effect. */
+  unfired(): readonly FaultKind[] {
     const met = this.ambientCounts();
-    return this.plan.faults.filter((kind) => !this.fired.has(kind) || met.get(kind) === 0);
+    return this.plan.faults.filter((kind) => !isSegmentFault(kind) && (!this.fired.has(kind) || met.get(kind) === 0));
   }
 
   /**

@@ -30,7 +30,6 @@ export function watchDisk(
     size: (file, back) => disk.size(file, through('size', file, '', back)),
     read: (file, offset, lengthBytes, back) =>
       disk.read(file, offset, lengthBytes, through('read', file, at(offset, lengthBytes), back)),
-    readNow: (file, offset, into) => disk.readNow(file, offset, into),
     write: (file, offset, bytes, back) =>
       disk.write(file, offset, bytes, through('write', file, at(offset, bytes.length), back)),
     append: (file, bytes, back) => disk.append(file, bytes, through('append', file, `${bytes.length} B`, back)),

@@ -1,4 +1,5 @@
 import type { Hasher } from '@kimberlite/base';
+import type { SegmentReads } from '@kimberlite/functions/runtime';
 import { createCheckers } from '../checkers/index.ts';
 import type { ClusterClient } from '../clients/cluster-client.ts';
 import { LiveClient, type LiveEvent } from '../clients/live-client.ts';
@@ -13,6 +14,7 @@ import { Scheduler } from '../environment/scheduler.ts';
 import { Nemesis } from '../nemesis/nemesis.ts';
 import type { RunOptions } from '../options.ts';
 import { planRun, type RunPlan } from '../plan.ts';
+import { withStorage } from '../storage-plan.ts';
 import { machineWithPrograms } from '../workloads/program-functions.ts';
 import { Workload } from '../workloads/workload.ts';
 
@@ -48,14 +50,19 @@ export class Harness {
   constructor(seed: number, options: RunOptions, hasher: Hasher | undefined) {
     const setup = { seed, options, createCheckers, ...(hasher === undefined ? {} : { hasher }) };
     this.eventsMax = options.eventsMax ?? Number.POSITIVE_INFINITY;
-    this.plan = planRun(new Scheduler(seed).random('plan'), options);
+    this.plan = withStorage(
+      new Scheduler(seed).random('storage plan'),
+      planRun(new Scheduler(seed).random('plan'), options),
+      options,
+    );
     const { plan } = this;
     const random = new Scheduler(seed).random('functions');
     const hasFunctions = (plan.workload.programRate ?? plan.workload.projectRate) !== undefined;
-    const createStateMachine = () => {
+    const createStateMachine = (reads: () => SegmentReads) => {
       const { scheduler } = this.cluster;
       return machineWithPrograms({
         random,
+        reads,
         scheduler,
         hasher: this.cluster.hasher,
         isCalm: () => !this.workload.running,
@@ -67,6 +74,7 @@ export class Harness {
       nodes: plan.nodes,
       checkpointInterval: plan.checkpointInterval,
       scrubSeconds: plan.scrubSeconds ?? busyScrubSeconds,
+      cachesBytes: plan.cachesBytes,
       upgrades: plan.faults.includes('upgrade'),
     });
     const { cluster } = this;
@@ -105,6 +113,7 @@ export class Harness {
       },
       programEnded: (call) => cluster.notifyProgramEnded(call),
       projectAnswered: (call) => cluster.notifyProjectAnswered(call),
+      documentsRead: (read) => cluster.notifyDocumentsRead(read),
       fail: (kind, message) => this.cluster.fail(kind, message),
     });
     this.nemesis = new Nemesis({

@@ -1,5 +1,5 @@
 import { err, type Result } from '@kimberlite/base';
-import type { FaultAction, Outage } from '../nemesis/action.ts';
+import { type FaultAction, type Outage, packDamages, segmentDamages } from '../nemesis/action.ts';
 import { flipParts } from '../nemesis/flip-state.ts';
 import { isObject, listOf, number, objectOf, oneOf, orNull, pairOf, type Shape, text, whole } from './json-shape.ts';
 
@@ -79,6 +79,15 @@ const fields: {
     'flip-state': { replica: whole, part: oneOf(flipParts), pick: whole },
     flood: { replica: whole, sessions: whole, leadUs: whole },
     'session-flood': { replica: whole, sessions: whole },
+    'slow-reads': { ...lasting, readUs: whole },
+    'rot-segment': { replica: whole, how: oneOf(segmentDamages), pick: whole },
+    'lose-pack': { replica: whole, how: oneOf(packDamages), pick: whole },
+    'crash-in-packs': {
+      ...lasting,
+      afterUs: whole,
+      call: oneOf(['write', 'remove'] as const),
+      keeps: oneOf(['some', 'nothing', 'everything'] as const),
+    },
     exceed: {},
     calm: {},
   };

@@ -13,6 +13,7 @@ const format = 'kimberlite-schedule-1';
 const actionsMax = 100_000;
 const clientsMax = 1_000;
 const replicasMax = 100;
+const cachesMax = 100;
 const durationsMax = 100;
 
 /** The contents of a schedule file: what determines the run, how it failed, and which run it was shrunk from. */
@@ -65,6 +66,7 @@ const workloadShape: Shape<WorkloadOptions> = objectOf<WorkloadOptions>({
   choresRate: optional(number),
   erasures: optional(flag),
   callsMax: optional(whole),
+  documents: optional(whole),
   leases: optional(whole),
   projections: optional(flag),
 });
@@ -80,6 +82,7 @@ const planShape: Shape<RunPlan> = objectOf<RunPlan>({
   watchers: optional(whole),
   giveUpUs: number,
   checkpointInterval: whole,
+  cachesBytes: optional(listOf(whole, cachesMax)),
   scrubSeconds: optional(number),
   patienceSeconds: number,
   weak: listOf(whole, replicasMax),

@@ -5,12 +5,18 @@ import type { ClusterClient } from '../clients/cluster-client.ts';
 export const secretOf = (tenantId: number): string => `~secret-${tenantId}~`;
 
 /** Creates a tenant with one row, then erases it. Stops early if a write might still reach the log later. */
-export function createAndErase(client: ClusterClient, tenantId: number, done: () => void): void {
+export function createAndErase(
+  client: ClusterClient,
+  tenantId: number,
+  isStoredFirst: boolean,
+  done: () => void,
+): void {
   const table = { tenantId, table: 'secrets' };
   const writes: readonly CommandInput[] = [
     { type: 'CreateTenant', tenantId, name: secretOf(tenantId) },
     { type: 'CreateTable', ...table, columns: { id: 'text' }, primaryKey: ['id'] },
     { type: 'Insert', ...table, row: { id: secretOf(tenantId) } },
+    ...(isStoredFirst ? [{ type: 'Checkpoint' } as const] : []),
   ];
   submitAll(client, writes, (areAnswered) => {
     if (!areAnswered) return done();

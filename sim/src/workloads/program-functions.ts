@@ -9,7 +9,7 @@ import {
   reject,
   z,
 } from '@kimberlite/functions';
-import { FunctionRunner, withFunctions } from '@kimberlite/functions/runtime';
+import { FunctionRunner, type SegmentReads, withFunctions } from '@kimberlite/functions/runtime';
 import { createKernelStateMachine, type KernelStateMachine } from '@kimberlite/wire';
 import { SimSandbox } from '../environment/sandbox.ts';
 import type { Scheduler } from '../environment/scheduler.ts';
@@ -122,6 +122,7 @@ export interface ProgramMachineOptions {
   readonly random: RandomState;
   readonly scheduler: Scheduler;
   readonly hasher: Hasher;
+  readonly reads: () => SegmentReads;
   /** Whether the clients have stopped. */
   readonly isCalm: () => boolean;
 }
@@ -143,7 +144,7 @@ function planBadRelease(runner: FunctionRunner, functions: Functions, options: P
 
 /** The table kernel with the workloads' functions. Each boot draws how slow its handlers are, and how often they are terminated. */
 export function machineWithPrograms(options: ProgramMachineOptions): KernelStateMachine {
-  const { random, hasher, isCalm } = options;
+  const { random, hasher, reads, isCalm } = options;
   const sandbox = new SimSandbox(random, {
     slowRate: randomPick(random, [0, 0.03, 0.15]),
     terminationRate: randomPick(random, [0, 0.005, 0.02]),
@@ -152,6 +153,7 @@ export function machineWithPrograms(options: ProgramMachineOptions): KernelState
   const runner = new FunctionRunner({
     sandbox,
     hasher,
+    reads,
     ...(randomChance(random, 0.5) && { inlineWorkMax: oneQueryWork }),
   });
   const functions = { ...functionsOf(random, sandbox), ...projectFunctions(sandbox) };

@@ -3,6 +3,7 @@ import type { CommandInput } from '@kimberlite/kernel';
 import type { ClusterClient, CommandEnd, QueryEnd } from '../clients/cluster-client.ts';
 import { type Call, type CallEnd, History } from '../clients/history.ts';
 import { Deliveries } from './deliveries.ts';
+import { type DocumentRead, Documents } from './documents.ts';
 import { createAndErase } from './erasures.ts';
 import { Jobs } from './jobs.ts';
 import { Leases, leaseTable } from './leases.ts';
@@ -45,6 +46,8 @@ export interface WorkloadOptions {
   readonly orderRate?: number;
   /** The share of steps that write or query four levels of related tables. If set, the nodes have functions. */
   readonly projectRate?: number;
+  /** The number of rows in a table that takes many segments. If omitted, there is no such table. */
+  readonly documents?: number;
   /** The number of leases that the clients also compete for. @default 0 */
   readonly leases?: number;
   /** Whether one of the tables has projections. @default false */
@@ -83,6 +86,8 @@ const chores: readonly CommandInput[] = [
   tableOf('rows', 'value', { idempotencyId: 'there already' }),
 ];
 
+/** The share of steps that use the documents, if there are any. */
+const documentRate = 0.35;
 /** The share of maintenance steps that erase a tenant. */
 const erasureRate = 0.25;
 
@@ -123,6 +128,7 @@ export class Workload {
   private readonly deliveries: Deliveries;
   private readonly orders: Orders;
   private readonly stock: Stock | null;
+  private readonly documents: Documents | null;
   private readonly setup: readonly CommandInput[];
   private readonly leases: Leases | null;
   private shared: Shared[] = [];
@@ -141,6 +147,7 @@ export class Workload {
     readonly programEnded?: (call: ProgramCall) => void;
     /** Required for `projectRate`. */
     readonly projectAnswered?: (call: ProjectCall) => void;
+    readonly documentsRead?: (read: DocumentRead) => void;
     readonly fail: Fail;
   }) {
     this.scheduler = options.scheduler;
@@ -158,6 +165,7 @@ export class Workload {
     this.stock = options.stock === undefined ? null : this.createStock(options.stock);
     this.programs = options.programEnded === undefined ? null : this.createPrograms(options.programEnded, fail);
     this.projects = options.projectAnswered === undefined ? null : this.createProjects(options.projectAnswered, fail);
+    this.documents = this.createDocuments(options.documentsRead);
     const { leases: count = 0, transferRate, projections = false } = this.options;
     this.leases = count === 0 ? null : new Leases({ scheduler, tenantId: simTenant, count });
     this.setup = [
@@ -177,6 +185,20 @@ export class Workload {
         // A read at any replica does not show that the cluster serves.
         if (call.type === 'command' || call.level.type === 'linearizable') this.history.countAnswer(call.type);
         answered(call);
+      },
+    });
+  }
+
+  private createDocuments(notify: ((read: DocumentRead) => void) | undefined): Documents | null {
+    const { documents: count } = this.options;
+    if (count === undefined) return null;
+    return new Documents({
+      count,
+      random: this.scheduler.random('documents'),
+      written: () => this.history.countAnswer('command'),
+      read: (read) => {
+        this.history.countAnswer('query');
+        notify?.(read);
       },
     });
   }
@@ -280,9 +302,14 @@ export class Workload {
     const { transferRate, jobRate, deliveryRate, stockRate, programRate, orderRate, choresRate = 0 } = this.options;
     if (choresRate > 0 && randomChance(random, choresRate)) {
       if (this.options.erasures === true && randomChance(random, erasureRate)) {
-        return createAndErase(client, ++this.lastTenant, () => this.continueLane(index, epoch));
+        return createAndErase(client, ++this.lastTenant, this.documents !== null, () =>
+          this.continueLane(index, epoch),
+        );
       }
       return client.submit(randomPick(random, chores), () => this.continueLane(index, epoch));
+    }
+    if (this.documents !== null && randomChance(random, documentRate)) {
+      return this.documents.step(client, onlyReads(index), () => this.continueLane(index, epoch));
     }
     const { projectRate } = this.options;
     if (projectRate !== undefined && randomChance(random, projectRate) && this.projects?.setup.takesStep() === true) {

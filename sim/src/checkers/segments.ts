@@ -1,0 +1,74 @@
+import type { Checksum } from '@kimberlite/base';
+import { geometry } from '../environment/format-machines.ts';
+import { isPack } from '../environment/stored-packs.ts';
+import type { Checker, Fail, World } from './checker.ts';
+import { checkpointFileOf, rootIn } from './checkpoints.ts';
+
+/** The bound in docs/internals/storage.md: 1.5 times the needed bytes, a quarter of a pack, and 1/16 until the next round. */
+const packsBytesMax = (neededBytes: number): number => ((1.5 * neededBytes + geometry.segmentBytes / 16) * 17) / 16;
+/** A segment's frame and index entry, and the trailer of a pack that holds nothing else. */
+const overheadBytes = 60;
+/** The last round of reclaiming has seen the checkpoints of one of this many superblocks. None runs right after a boot. */
+const recentMax = 4;
+
+/**
+ * Every segment of a checkpoint that the superblock names is durable, unless a fault took it. In the end, the packs are within
+ * their bound.
+ */
+export function segments(world: World, fail: Fail): Checker {
+  /** By replica and newest checkpoint in this boot: the roots of the checkpoint files at that time. */
+  const kept: Map<number, readonly Checksum[]>[] = [];
+
+  const rootsOn = (replica: number): Checksum[] =>
+    world
+      .storage(replica)
+      .fileNames()
+      .flatMap((file) => (file.endsWith('.ckp') && rootIn(world, replica, file)) || []);
+
+  const neededBytes = (roots: readonly Checksum[]): number => {
+    const names = new Set(roots.flatMap((root) => [...world.archive.namesUnder(root)]));
+    return [...names].reduce((sum, name) => sum + world.archive.read(name).length + overheadBytes, 0);
+  };
+
+  const checkSpace = (replica: number, copies: number): void => {
+    const recent = [...(kept[replica]?.values() ?? [])].slice(-recentMax);
+    if (recent.length < recentMax) return;
+    const bytesMax = packsBytesMax(copies * Math.max(...[...recent, rootsOn(replica)].map(neededBytes)));
+    const sizeBytes = world.packs(replica).files.reduce((sum, file) => sum + world.storage(replica).sizeOf(file), 0);
+    if (sizeBytes > bytesMax)
+      fail(
+        'segments',
+        `replica ${replica} ends with ${sizeBytes} bytes of packs, above the bound of ${Math.floor(bytesMax)}`,
+      );
+  };
+
+  const checkDurable = (replica: number, removed?: string): void => {
+    if (world.archive.isEmpty) return;
+    const packs = world.packs(replica);
+    const durable = packs.durableNames(removed);
+    for (const { op } of world.superblock(replica).checkpoints) {
+      const root = rootIn(world, replica, checkpointFileOf(op));
+      for (const name of root === null ? [] : world.archive.namesUnder(root)) {
+        if (durable.has(name) || packs.mayLack(name)) continue;
+        const when = removed === undefined ? '' : ` once it removes ${removed}`;
+        return fail(
+          'segments',
+          `replica ${replica} lacks a durable segment ${name} of its checkpoint at op ${op}${when}`,
+        );
+      }
+    }
+  };
+  return {
+    name: 'segments',
+    booted: (replica) => void (kept[replica] = new Map()),
+    superblockSynced: (replica, { checkpoint }) => {
+      if (kept[replica]?.has(checkpoint) === false) kept[replica].set(checkpoint, rootsOn(replica));
+      checkDurable(replica);
+    },
+    ended: ({ replicas }) => {
+      // A replica that is or was a sole voter has two copies of each segment.
+      for (const { self, group } of replicas) checkSpace(self, group.voters.length === 1 || group.epoch > 0 ? 2 : 1);
+    },
+    removed: (replica, file) => isPack(file) && checkDurable(replica, file),
+  };
+}
