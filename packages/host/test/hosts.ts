@@ -9,7 +9,7 @@ import {
   encodeCommands,
   type ServerMessage,
 } from '@kimberlite/wire';
-import { createSimDisk } from '../../../sim/src/environment/disk.ts';
+import { createSimDisk, type SimDisk } from '../../../sim/src/environment/disk.ts';
 import { hasher } from '../../log/test/harness.ts';
 
 const codec = createCodec({ hasher });
@@ -31,6 +31,7 @@ interface HostsOptions {
   readonly absent?: readonly number[];
   /** How far a replica's wall clock is ahead. */
   readonly clockErrorMs?: (replica: number) => number;
+  readonly cacheBytes?: number;
   readonly stateMachine?: (replica: number) => ReturnType<typeof createKernelStateMachine>;
   readonly heap?: (replica: number, later: (work: () => void) => void) => Heap;
 }
@@ -40,6 +41,11 @@ export class Hosts {
   readonly all: readonly Host<KernelState>[];
   readonly primary: number;
   readonly backups: readonly number[];
+  readonly disks: SimDisk[] = [];
+  /** The types of the messages that each `flush` of a network followed. */
+  readonly flushed: string[] = [];
+  /** How far a blocking read advances its host's monotonic clock. */
+  usPerRead = 0;
   readonly logged: string[] = [];
   drops: (from: number, to: number, type: MessageType) => boolean = () => false;
   /** The replica whose disk completes nothing for now. */
@@ -131,6 +137,7 @@ export class Hosts {
     const identity = { cluster: clusterId('c'.repeat(32)), replica: replicaId(replica), hasher, crc32 };
     const ports = this.ports(replica, options);
     options.disk?.(ports.disk, replica);
+    this.disks.push(ports.disk as SimDisk);
     formatLog({ ...identity, disk: ports.disk, superblock: encodeDurableState(initialDurableState()) }, ignored);
     this.run(1);
     return new Host({
@@ -140,6 +147,7 @@ export class Hosts {
       codec: options.old?.includes(replica) ? createCodec({ hasher, versions: { oldest: 1, newest: 1 } }) : codec,
       stateMachine: options.stateMachine?.(replica) ?? createKernelStateMachine(),
       ...(options.cacheBytes && { cacheBytes: options.cacheBytes }),
+      cacheBytes: options.cacheBytes,
       seed: replica + 1,
       nonce: String(replica).repeat(32),
       members: () => [],
@@ -148,6 +156,7 @@ export class Hosts {
   }
 
   private ports(replica: number, { old = [], absent = [], clockErrorMs, heap }: HostsOptions): Ports {
+    let lastSent = '';
     const timers = new Map<string, () => void>();
     const diskWork = (work: () => void): void =>
       this.after(0, () => (this.hungDisk === replica ? this.after(100, () => diskWork(work)) : work()));
@@ -156,9 +165,11 @@ export class Hosts {
       disk: createSimDisk({ schedule: (_, work) => diskWork(work), random: seedRandom(replica + 1) }),
       network: {
         versionTo: (to) => (old.includes(to) || old.includes(replica) ? 1 : ownVersions.newest),
+        flush: () => void this.flushed.push(`${replica} ${lastSent}`),
         send: (to, frame) => {
           const message = codec.decodePeerMessage(frame);
           assert(message.ok, 'a peer frame can be decoded');
+          lastSent = message.value.type;
           if (absent.includes(replica) || absent.includes(to) || this.drops(replica, to, message.value.type)) return;
           this.after(1, () => this.all[to]?.receivePeer(replicaId(replica), frame));
         },
@@ -174,7 +185,7 @@ export class Hosts {
       },
       clock: {
         read: () => ({
-          monotonicUs: this.nowMs * 1000,
+          monotonicUs: this.nowMs * 1000 + this.usPerRead * (this.disks[replica]?.completed.readNow ?? 0),
           realtimeUs: 1.7e15 + (this.nowMs + (clockErrorMs?.(replica) ?? 0)) * 1000,
         }),
       },

@@ -56,12 +56,19 @@ export class PagedNode {
     this.world = world;
     this.id = id;
     this.machine = { ...pagedMachine, ...machine?.(id) };
-    this.disk = new TestDisk({ ...initialDurableState(interval), foundedIn: protocolVersion, versionInForce: protocolVersion });
+    this.disk = new TestDisk({
+      ...initialDurableState(interval),
+      foundedIn: protocolVersion,
+      versionInForce: protocolVersion,
+    });
     this.replica = this.restart();
   }
 
   restart(): Replica<PagedState> {
-    const source = { read: (name: Checksum) => this.read(name), readAhead: (name: Checksum) => this.announced.push(name) };
+    const source = {
+      read: (name: Checksum) => this.read(name),
+      readAhead: (name: Checksum) => this.announced.push(name),
+    };
     this.held = [];
     this.replica = createReplica({
       cluster,

@@ -51,6 +51,7 @@ export class ProgressLog {
   private view: { view: number; status: string } = { view: -1, status: '' };
   /** The state sync phase that was logged last; null outside a state sync. */
   private syncing: string | null = null;
+  private droppedAt = 0;
   private problem: string | null = null;
   /** The checkpoint being loaded, and the last tenth that was logged. */
   private loading: { readonly op: number; readonly tenth: number } | null = null;
@@ -64,6 +65,7 @@ export class ProgressLog {
   /** Call it after the replica has handled events. */
   check<State>(replica: Replica<State>): void {
     this.announceView(replica);
+    this.announceDropped(replica);
     this.announceSync(replica);
     this.announceProblem(operatorProblem(replica));
     this.announceLoading(replica);
@@ -90,14 +92,30 @@ export class ProgressLog {
     if (problem !== null) this.ports.journal.write('error', `this replica cannot continue: ${problem}`, {});
   }
 
-  private announceSync<State>({ stateSync: { syncing }, applied, execution: { stateLoaded } }: Replica<State>): void {
+  private announceDropped<State>({ segments: { droppedAt, unobtainable } }: Replica<State>): void {
+    if (droppedAt === this.droppedAt) return;
+    this.droppedAt = droppedAt;
+    const message = 'no replica has a segment that the state needs; rebuilding the state from another checkpoint';
+    this.ports.journal.write('error', message, { segment: unobtainable, applied: droppedAt });
+  }
+
+  private announceSync<State>({
+    stateSync: { syncing },
+    segments,
+    applied,
+    execution: { stateLoaded },
+  }: Replica<State>): void {
     const now = syncing === null ? null : syncing.phase;
     if (now === this.syncing) return;
     const began = this.syncing === null;
     this.syncing = now;
     const logger = this.ports.journal;
     if (now === null) return logger.write('info', 'state sync ended', { applied });
-    const why = stateLoaded ? 'peers have trimmed ops that this replica needs' : 'this replica has no usable state';
+    const lag =
+      segments.unconfirmed === null
+        ? 'peers have trimmed ops that this replica needs'
+        : 'peers can no longer confirm the local checkpoint';
+    const why = stateLoaded ? lag : 'this replica has no usable state';
     if (began) logger.write('info', `state sync: ${why}`, { applied });
     if (now !== 'fetching') return;
     const { header, contentBytes } = syncing?.target ?? {};
