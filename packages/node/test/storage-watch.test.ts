@@ -1,7 +1,7 @@
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { checkpointFile, type Completion, fileName } from '@kimberlite/log';
+import { checkpointFile, type Completion, fileName, packFile } from '@kimberlite/log';
 import { expect, it, onTestFinished } from 'vitest';
 import { createFileDisk } from '../src/storage/file-disk.ts';
 import { StorageWatch } from '../src/storage/storage-watch.ts';
@@ -94,4 +94,15 @@ it("ignores the node's own changes, links and other files, and watches the files
   expect(await check()).toEqual([]);
   changes.removed(join(path, fileName('segment', 41)));
   expect(await check()).toEqual([expect.stringContaining('41.wal was removed')]);
+});
+
+it('checks many packs in rotation', async () => {
+  const { path, disk, check } = await watched();
+  for (let sequence = 1; sequence <= 40; sequence++) {
+    await succeeds((done) => disk.create('unfinished-pack', 0, done));
+    await succeeds((done) => disk.rename('unfinished-pack', packFile(sequence), done));
+  }
+  changes.removed(join(path, packFile(40)));
+  expect(await check()).toEqual([]);
+  expect(await check()).toEqual([expect.stringContaining(`${packFile(40)} was removed`)]);
 });

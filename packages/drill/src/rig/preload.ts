@@ -6,6 +6,8 @@ export interface MachineFaults {
   readonly clockShiftMs?: number;
   /** Added to every sync, and to every write that syncs. */
   readonly syncDelayMs?: number;
+  /** Added to every synchronous read, as of a page that is not cached. */
+  readonly readDelayMs?: number;
   /** The next sync fails with EIO. Later ones succeed, as they do on Linux after it has dropped the data. */
   readonly failsOneSync?: boolean;
   /** No space is free, and a write that would extend a file fails with ENOSPC. */
@@ -13,7 +15,7 @@ export interface MachineFaults {
 }
 
 /** A call that the preload has changed. */
-export type Hit = 'delayed-sync' | 'failed-sync' | 'no-space';
+export type Hit = 'delayed-sync' | 'delayed-read' | 'failed-sync' | 'no-space';
 
 export interface PreloadFiles {
   /** Holds `MachineFaults` as JSON. The drill replaces it while the node runs. */
@@ -28,8 +30,8 @@ type Callback = (error: Error | null, result?: unknown) => void;
 type Call = (args: readonly unknown[], done: Callback) => void;
 
 /**
- * Runs in a node's process before the node does, and replaces `Date.now` and the callback functions of `node:fs` that
- * a data directory is written with. Its source text is written to a file, so it must refer to nothing outside itself.
+ * Runs in a node's process before the node does, and replaces `Date.now` and the functions of `node:fs` that
+ * a data directory is accessed with. Its source text is written to a file, so it must refer to nothing outside itself.
  */
 function preload(fs: typeof FileSystem, files: PreloadFiles): void {
   const pollMs = 20;
@@ -94,6 +96,22 @@ function preload(fs: typeof FileSystem, files: PreloadFiles): void {
       return fail('no-space', 'ENOSPC', done);
     }
     return open.get(fd) === true ? sync(args, done, real) : real(args, done);
+  });
+  const observe = (name: string, after: (first: unknown, result: unknown) => void): void => {
+    const original = Reflect.get(fs, name) as (...args: unknown[]) => unknown;
+    Reflect.set(fs, name, (...args: unknown[]) => {
+      const result = original(...args);
+      after(args[0], result);
+      return result;
+    });
+  };
+  observe('openSync', (path, fd) => (isData(path) && String(path).endsWith('.pack') ? open.set(fd, false) : undefined));
+  observe('closeSync', (fd) => open.delete(fd));
+  const neverSignalled = new Int32Array(new SharedArrayBuffer(4));
+  observe('readSync', (fd) => {
+    if (faults.readDelayMs === undefined || !open.has(fd)) return;
+    note('delayed-read');
+    Atomics.wait(neverSignalled, 0, 0, faults.readDelayMs);
   });
   wrap('statfs', (args, done, real) =>
     real(args, (error, stats) => {

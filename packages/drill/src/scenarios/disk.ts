@@ -8,6 +8,8 @@ import { caughtUp, type RiggedInject, type RiggedStage, scratchTable } from './r
 // Faults of the primary's disk.
 
 const syncDelayMs = 500;
+/** A cache miss on a slow network volume. */
+const readDelayMs = 2;
 /** Several delayed syncs in a row, however quickly the clients make progress. */
 const slowMsMin = 4 * syncDelayMs;
 
@@ -17,7 +19,7 @@ export const slowDisk: RiggedInject = async (stage) => {
   const primary = await cluster.primary();
   const delayed = machines.meter(primary, 'delayed-sync');
   const at = performance.now();
-  machines.set(primary, { syncDelayMs });
+  machines.set(primary, { syncDelayMs, readDelayMs });
   await awaitSign(stage, `a delayed sync of node ${primary}`, async () => delayed() > 0 || undefined);
   let until = at;
   const repair = async (): Promise<void> => {
