@@ -17,8 +17,12 @@ const listed = present(listPack(intact, hasher));
 
 function inspect(bytes: Uint8Array) {
   const { disk, clockwork } = bench(1, {}, new Map([[packFile(1), bytes]]));
-  const reader = unwrap(clockwork.await<Result<SegmentReader, LogError>>((done) => openPackReader({ disk, hasher }, done)));
-  const { problems } = unwrap(clockwork.await<Result<VerifiedPacks, LogError>>((done) => runJob(verifyPacks(disk, identity, []), done)));
+  const reader = unwrap(
+    clockwork.await<Result<SegmentReader, LogError>>((done) => openPackReader({ disk, hasher }, done)),
+  );
+  const { problems } = unwrap(
+    clockwork.await<Result<VerifiedPacks, LogError>>((done) => runJob(verifyPacks(disk, identity, []), done)),
+  );
   const lost = unreadable(reader, state);
   for (const name of lost) expect(reader.readNow(name)).toBeNull();
   return { lost, problems: problems.length };
@@ -43,10 +47,13 @@ it('returns no wrong bytes from a spliced pack whose checksum is valid', () => {
   const indexBytes = listed.length * 20 + 28;
   for (let i = 0; i < 500; i++) {
     const bytes = i % 2 === 0 ? intact.slice() : concatBytes([intact.subarray(0, position()), intact]);
-    new FixedWriter(bytes, bytes.length - 20 - 4 * randomInt(random, 0, 40)).u32(randomPick(random, [0, 1, -1, position()]));
+    new FixedWriter(bytes, bytes.length - 20 - 4 * randomInt(random, 0, 40)).u32(
+      randomPick(random, [0, 1, -1, position()]),
+    );
     new FixedWriter(bytes, bytes.length - 16).hex128(hasher(bytes.subarray(-indexBytes, -16)));
     expect(inspect(bytes).problems).toBe(Math.abs(Buffer.compare(bytes, intact)));
-    for (const { offset, lengthBytes } of listPack(bytes, hasher) ?? []) expect(offset + lengthBytes).toBeLessThan(bytes.length);
+    for (const { offset, lengthBytes } of listPack(bytes, hasher) ?? [])
+      expect(offset + lengthBytes).toBeLessThan(bytes.length);
   }
 });
 
@@ -57,12 +64,24 @@ it('finds every copy while packs come and go, also when all names share a shard'
   const packs: { readonly pack: Pack; readonly own: readonly string[] }[] = [];
   for (const sequence of range(60)) {
     const own = names.filter(() => randomInt(random, 0, 4) === 0);
-    const pack = new Pack(sequence, 0, encodePackIndex(own.map((name) => ({ name, end: 0 })), hasher));
+    const pack = new Pack(
+      sequence,
+      0,
+      encodePackIndex(
+        own.map((name) => ({ name, end: 0 })),
+        hasher,
+      ),
+    );
     table.add(pack);
     packs.unshift({ pack, own });
     for (const removed of packs.splice(randomInt(random, 0, 8), 1)) table.remove(removed.pack);
-    expect(names.map((name) => table.find(name).map((place) => place.pack.sequence).join())).toEqual(
-      names.map((name) => packs.flatMap((each) => (each.own.includes(name) ? each.pack.sequence : [])).join()),
-    );
+    expect(
+      names.map((name) =>
+        table
+          .find(name)
+          .map((place) => place.pack.sequence)
+          .join(),
+      ),
+    ).toEqual(names.map((name) => packs.flatMap((each) => (each.own.includes(name) ? each.pack.sequence : [])).join()));
   }
 });

@@ -10,7 +10,16 @@ import {
   segmentedContentForm,
   type SegmentSteps,
 } from '@kimberlite/base';
-import { type Found, listPack, type Log, type LogError, type ScrubStep, type SegmentReader, verifyLog, type VerifyReport } from '@kimberlite/log';
+import {
+  type Found,
+  listPack,
+  type Log,
+  type LogError,
+  type ScrubStep,
+  type SegmentReader,
+  verifyLog,
+  type VerifyReport,
+} from '@kimberlite/log';
 import { type Bench, chain, formatted, hasher, identity, open, present, unwrap } from './harness.ts';
 
 export function segment(text: string, branches: readonly Segment[] = [], leaves: readonly Segment[] = []): Segment {
@@ -47,7 +56,13 @@ export function* stepsOf({ root, segments }: Tree): SegmentSteps<Checksum> {
 
 const prepares = chain(range(100).fill(0));
 
-export function writeTree(log: Log, op: number, state: Tree, done: (ref: CheckpointRef | null) => void, steps: SegmentSteps<unknown> = stepsOf(state)): void {
+export function writeTree(
+  log: Log,
+  op: number,
+  state: Tree,
+  done: (ref: CheckpointRef | null) => void,
+  steps: SegmentSteps<unknown> = stepsOf(state),
+): void {
   const content = new FixedWriter(20).u32(segmentedContentForm).hex128(state.root).bytes;
   log.writeCheckpoint(present(prepares[op - 1]).header, [content].values(), done, steps);
 }

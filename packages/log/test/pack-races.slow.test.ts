@@ -20,7 +20,9 @@ it.each([1, 2] as const)('keeps %i copies for every checkpoint file through a cr
       }
     },
   );
-  m.await((done) => formatLog({ ...identity, disk: m.disk, superblock: Uint8Array.of(1), geometry: smallGeometry }, done));
+  m.await((done) =>
+    formatLog({ ...identity, disk: m.disk, superblock: Uint8Array.of(1), geometry: smallGeometry }, done),
+  );
   const { log } = m.open();
   log.segments.setCopies(copies);
   for (const [i, state] of states.entries()) {
@@ -33,7 +35,9 @@ it.each([1, 2] as const)('keeps %i copies for every checkpoint file through a cr
   for (const image of images.values()) {
     for (const lost of copies === 1 ? [''] : image.keys()) {
       const after = new Machine(new Map([...image].filter(([file]) => file !== lost)));
-      const reader = unwrap(after.await<Result<SegmentReader, LogError>>((done) => openPackReader({ disk: after.disk, hasher }, done)));
+      const reader = unwrap(
+        after.await<Result<SegmentReader, LogError>>((done) => openPackReader({ disk: after.disk, hasher }, done)),
+      );
       for (const known of [...image.keys()].map(parseFileName)) {
         if (known?.type === 'checkpoint') expect(unreadable(reader, present(states[known.op - 1]))).toEqual([]);
       }
@@ -67,7 +71,11 @@ it.each(range(4, 1))('survives crashes, closes and read errors during reclaiming
   const random = seedRandom(seed);
   const p = new PackBench(seed % 2 === 0 ? 2 : 1, seed);
   const { clockwork, disk } = p.b;
-  const draw = () => tree(range(12).map(() => randomInt(random, 0, 40)), 10_000);
+  const draw = () =>
+    tree(
+      range(12).map(() => randomInt(random, 0, 40)),
+      10_000,
+    );
   for (const round of range(24)) {
     const state = draw();
     p.advance(state);

@@ -126,7 +126,8 @@ describe('reclaiming', () => {
     p.write(other);
     const ref = present(p.write(first));
     p.restart();
-    const flip = () => (what === 'branch' ? p.damage(first.root) : p.b.disk.flipBit('checkpoint-0000000000000002.ckp', 4100, 0));
+    const flip = () =>
+      what === 'branch' ? p.damage(first.root) : p.b.disk.flipBit('checkpoint-0000000000000002.ckp', 4100, 0);
     const before = p.packs();
     flip();
     p.kept = [ref, present(p.write(second))];
@@ -142,7 +143,10 @@ describe('reclaiming', () => {
   it('frees space on a disk that has room for a fraction of a pack', () => {
     const p = new PackBench();
     p.checkpoint(tree(range(120), 10_000));
-    const sparse = tree(range(30).map((i) => 4 * i), 10_000);
+    const sparse = tree(
+      range(30).map((i) => 4 * i),
+      10_000,
+    );
     p.advance(sparse);
     p.b.disk.faults.capacityBytes = p.b.disk.usedBytes() + 80_000;
     p.b.clockwork.run();
@@ -166,6 +170,34 @@ describe('reclaiming', () => {
     expect([p.erase(), p.packs(), p.verify().needsErasure(header)]).toEqual([true, before, false]);
   });
 
+  it('frees the segments of a root when it is released', () => {
+    const p = new PackBench();
+    p.checkpoint(first);
+    p.log.segments.hold([first.root]);
+    p.checkpoint(other);
+    p.log.segments.hold([]);
+    p.b.clockwork.run();
+    expect(p.placesOf(first.root)).toEqual([]);
+  });
+
+  it('reserves space for a pack and the next changes, but not for a second conversion', () => {
+    const p = new PackBench();
+    p.checkpoint(tree(range(50), 20_000));
+    expect(p.log.reservedBytes()).toBeLessThan(320_000);
+    p.checkpoint(tree(range(60), 20_000));
+    expect(p.log.reservedBytes()).toBeGreaterThan(550_000);
+  });
+
+  it('reads a surplus copy before it removes the other', () => {
+    const p = new PackBench(2);
+    p.checkpoint(first);
+    const { file, offset } = present(p.placesOf(leaf.name)[1]);
+    p.b.disk.flipBit(file, offset, 0);
+    p.log.segments.setCopies(1);
+    p.checkpoint(first);
+    expect(unreadable(p.log.segments, first)).toEqual([]);
+  });
+
   it('follows the number of copies', () => {
     const p = new PackBench();
     const counts = () => new Set(first.segments.map(({ name }) => p.placesOf(name).length));
@@ -182,7 +214,9 @@ describe('reclaiming', () => {
     const p = new PackBench();
     p.checkpoint(first);
     const { clockwork, disk } = p.b;
-    const { segments } = unwrap(clockwork.await<Result<LogReader, LogError>>((done) => openLogReader({ ...identity, disk }, done)));
+    const { segments } = unwrap(
+      clockwork.await<Result<LogReader, LogError>>((done) => openLogReader({ ...identity, disk }, done)),
+    );
     p.checkpoint(tree([0]));
     p.erase();
     expect(clockwork.await((done) => segments.read(leaf.name, done))).toEqual(leaf.bytes);
@@ -195,7 +229,8 @@ describe('reclaiming', () => {
     const open = () => unwrap(clockwork.await<Result<PackStore, LogError>>((done) => openPackStore(options, done)));
     const store = open();
     const many = tree(range(14_000), 1);
-    for (const state of [first, many]) expect(clockwork.await((done) => store.write(stepsOf(state), done))).toEqual({ value: state.root });
+    for (const state of [first, many])
+      expect(clockwork.await((done) => store.write(stepsOf(state), done))).toEqual({ value: state.root });
     store.hold([many.root]);
     expect(clockwork.await((done) => store.reclaim('erase', done))).toBe(true);
     clockwork.await<void>((done) => store.close(done));
@@ -211,7 +246,8 @@ describe('damaged packs', () => {
     frame: (p, file) => p.b.disk.flipBit(file, 5, 0),
     index: (p, file) => p.b.disk.flipBit(file, p.b.disk.sizeOf(file) - 40, 0),
     sector: (p, file) => p.b.disk.breakSector(file, 600),
-    size: (p, file) => p.b.clockwork.await((done) => p.b.disk.append(file, Uint8Array.of(0), () => p.b.disk.sync(file, done))),
+    size: (p, file) =>
+      p.b.clockwork.await((done) => p.b.disk.append(file, Uint8Array.of(0), () => p.b.disk.sync(file, done))),
   };
 
   it.each(Object.keys(damages))('repairs a damaged %s from the other copy, before and after a restart', (what) => {
@@ -241,7 +277,11 @@ describe('damaged packs', () => {
     p.checkpoint(first);
     p.damage(leaf.name);
     const { segments } = p.restart();
-    expect([segments.has(leaf.name), segments.readNow(leaf.name), segments.has(leaf.name)]).toEqual([true, null, false]);
+    expect([segments.has(leaf.name), segments.readNow(leaf.name), segments.has(leaf.name)]).toEqual([
+      true,
+      null,
+      false,
+    ]);
     expect(kinds(p.verify().problems)).toEqual(['checkpoint-segment', 'pack']);
     p.scrub();
     expect(p.scrub()).toEqual([{ kind: 'segment', name: leaf.name, root: first.root, ref: p.kept[0], mended: false }]);

@@ -32,7 +32,7 @@ export class CheckpointPacks {
   private readonly roots: CheckpointRoots;
   /** The value of `packs.addedBytes` at which the next round is due. */
   private dueAtBytes = 0;
-  /** What the last checkpoint added. */
+  /** What the last checkpoint added. The first does not count, because it writes the whole state. */
   private lastBytes = 0;
   /** The value of `packs.addedBytes` when the checkpoint in progress began. */
   private beganAtBytes: number | null = null;
@@ -50,6 +50,9 @@ export class CheckpointPacks {
       roots: () => this.roots.current(),
       beforePack: () => this.recordPacks(),
       onNeed: (goal) => this.packs.reclaimer.request(goal),
+      onReleased: (roots) => {
+        if (roots.some((root) => this.roots.isTrimmed(root))) this.trimmed();
+      },
       onRemoved: (pack) => {
         this.scrub.noteRemoved(pack);
         options.onFreed();
@@ -76,6 +79,7 @@ export class CheckpointPacks {
     const { packs } = this;
     const release = packs.reclaimer.protect();
     const beganAtBytes = packs.addedBytes;
+    const isFirst = packs.files.packs.size === 0;
     const end = (ref: CheckpointRef | null): void => {
       this.hasAdvanced ||= ref !== null;
       release();
@@ -85,7 +89,7 @@ export class CheckpointPacks {
     packs.jobs.run(packs.write(steps), (written) => {
       this.beganAtBytes = null;
       if (written === null) return end(null);
-      this.lastBytes = packs.addedBytes - beganAtBytes;
+      this.lastBytes = isFirst ? 0 : packs.addedBytes - beganAtBytes;
       writeFile((ref) => {
         if (ref === null) packs.reclaimer.request('tight');
         end(ref);

@@ -65,6 +65,11 @@ export class CheckpointRoots {
     return [...this.known.values()].filter(({ name }) => name === root).map(({ ref }) => ref);
   }
 
+  /** Whether this is known to be the root of a checkpoint before the kept ones. */
+  isTrimmed(root: Checksum): boolean {
+    return this.refsOf(root).some((ref) => this.kept.every(({ header }) => header.op > ref.header.op));
+  }
+
   private sources(): Source[] {
     const { checkpoints } = this.options;
     const sources = this.kept

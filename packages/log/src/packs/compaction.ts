@@ -1,4 +1,5 @@
-import type { Checksum } from '@kimberlite/base';
+import { type Checksum, ok } from '@kimberlite/base';
+import { together } from '../completion.ts';
 import type { MarkPort } from '../coverage.ts';
 import { entriesBetween, readEntries } from './check-pack.ts';
 import { choosePacks, type Goal, groupPacks } from './compaction-plan.ts';
@@ -12,6 +13,8 @@ import type { PackWriter } from './pack-writer.ts';
 const windowBytes = 4_194_304;
 /** A copy is repeated if a checkpoint reused a dead segment of the pack meanwhile. */
 const attemptsMax = 3;
+/** The log's writes queue behind these reads. */
+const readsAtOnceMax = 32;
 
 export interface Roots {
   readonly names: readonly Checksum[];
@@ -89,10 +92,14 @@ export class Compaction {
     return pack.isDamaged && (this.marking.missing.size > 0 || !this.marking.isComplete);
   }
 
+  private isNeeded(pack: Pack, entry: number): boolean {
+    return !this.marking.isComplete || this.marking.isLive(pack, entry);
+  }
+
   /** The copies of an entry that must be written before the packs in `leaving` are removed. */
   private copiesNeeded(pack: Pack, entry: number, leaving: ReadonlySet<Pack>): number {
     const { files, copies } = this.options;
-    if (this.marking.isComplete && !this.marking.isLive(pack, entry)) return 0;
+    if (!this.isNeeded(pack, entry)) return 0;
     return (
       copies() - files.find(pack.name(entry)).filter((place) => isIntact(place) && !leaving.has(place.pack)).length
     );
@@ -134,11 +141,28 @@ export class Compaction {
     return (yield* this.options.writer.write(this.addCopies(packs, leaving), () => {})) !== null;
   }
 
+  /** Reads the copies that make entries surplus. Otherwise unnoticed damage could cost a segment its only intact copy. */
+  private *checkSurplus(pack: Pack, first: number, end: number, leaving: ReadonlySet<Pack>): Job {
+    const { files } = this.options;
+    const staying = entriesBetween(pack, first, end)
+      .filter((entry) => this.isNeeded(pack, entry) && this.copiesNeeded(pack, entry, leaving) <= 0)
+      .flatMap((entry) => files.find(pack.name(entry)).filter((place) => !leaving.has(place.pack)));
+    while (staying.length > 0) {
+      const places = staying.splice(0, readsAtOnceMax);
+      yield (resume) =>
+        together<never>(
+          places.map((place) => (next) => files.readPlace(place, () => next(ok(undefined)))),
+          resume,
+        );
+    }
+  }
+
   private *addCopies(packs: readonly Pack[], leaving: ReadonlySet<Pack>): Job {
     const { files, writer } = this.options;
     for (const pack of packs) {
       for (let first = 0, end = 0; first < pack.count; first = end) {
         end = pack.endOfWindow(first, windowBytes);
+        if (leaving.has(pack)) yield* this.checkSurplus(pack, first, end, leaving);
         const entries = this.entriesToCopy(pack, first, end, leaving);
         const segments = yield* readEntries(files, pack, entries);
         for (const entry of entries) {

@@ -30,6 +30,8 @@ export interface PacksOptions
   readonly packBytesMin: number;
   /** Reports work for the reclaimer. The owner decides whether to start it. */
   readonly onNeed?: (goal: Goal) => void;
+  /** Reports the roots that are no longer held. */
+  readonly onReleased?: (roots: readonly Checksum[]) => void;
   readonly onFailure: (error: DiskError) => void;
 }
 
@@ -69,7 +71,9 @@ export class Packs {
         if (this.batches.push({ segments, done }) === 1) this.storeBatches();
       },
       hold: (roots) => {
+        const released = this.held.filter((root) => !roots.includes(root));
         this.held = [...roots];
+        options.onReleased?.(released);
       },
       setCopies: (copies) => {
         const isMore = copies > this.copies;
