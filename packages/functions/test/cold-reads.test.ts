@@ -1,4 +1,5 @@
 import { SegmentUnavailable } from '@kimberlite/base';
+import { callNotRun } from '@kimberlite/kernel';
 import { systemClient } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
 import { hasher } from '../../log/test/harness.ts';
@@ -123,7 +124,7 @@ test('the calls before a stopped one are logged, and none after it runs', () => 
   const { primary, expand } = start(5);
   const calls = [call('total', 1), call('total', rows), call('store', 0)];
   expect(expand(...calls.map((each) => primary.request([each])))).toHaveLength(1);
-  const again = { code: 'StateTransitionFailed', retryable: true };
+  const again = callNotRun();
   expect(primary.commit(expand(primary.request(calls)))).toMatchObject([1, again, again]);
   expect(primary.rows('sums')).toEqual([]);
 });

@@ -3,8 +3,8 @@ import { decodeChanges, encodeQuery } from '@kimberlite/wire';
 import { expect, test } from 'vitest';
 import { Cluster, put } from './live-cluster.ts';
 
-const rows = 600;
-const ownerOf = (i) => String(i).padStart(500, '0');
+const rows = 500;
+const ownerOf = (i) => String(i).padStart(900, '0');
 
 /** A cluster with its data on disk. After `damage`, every fifth read of replica 0 fails, up to `count` times. */
 function start() {

@@ -10,6 +10,8 @@ const slackBytes = 16 * mebibyte;
 const ampleBytes = 1024 * mebibyte;
 /** While space is low: the time between two steps that free some, and the history that one trims. */
 const freeing = { intervalUs: 1_000_000, historyBytes: 64 * mebibyte } as const;
+/** Deletes get extra checkpoints for this long after space was last low, so that a cleanup is not left half freed. */
+const cleanupUs = 60_000_000;
 /** The state must shrink by this much to be worth extra checkpoints. */
 const shrunkBytesMin = mebibyte / 4;
 
@@ -38,6 +40,7 @@ export class SpaceMeter<State> implements Meter<State> {
   /** The largest state since extra checkpoints were last planned, and how many of them remain. */
   private peakBytes = 0;
   private checkpointsOwed = 0;
+  private lowUs = Number.NEGATIVE_INFINITY;
   private freedUs = Number.NEGATIVE_INFINITY;
 
   constructor(options: SpaceMeterOptions<State>) {
@@ -57,11 +60,13 @@ export class SpaceMeter<State> implements Meter<State> {
     const spareBytes = this.limiting.bytes;
     this.fullBytes = spareBytes > usedBytes + ampleBytes ? Number.POSITIVE_INFINITY : usedBytes + spareBytes;
     this.peakBytes = Math.max(this.peakBytes, usedBytes);
-    if (spareBytes <= own.lowBytes) this.freeSpace(replica, usedBytes);
+    const isLow = spareBytes <= own.lowBytes;
+    if (isLow) this.lowUs = replica.now;
+    if (replica.now < this.lowUs + cleanupUs) this.freeSpace(replica, usedBytes, isLow);
   }
 
   /** Deleted data stays on disk until it has left the history and every kept checkpoint. Without writes, it never would. */
-  private freeSpace({ state, now, checkpointing }: Replica<State>, usedBytes: number): void {
+  private freeSpace({ state, now, checkpointing }: Replica<State>, usedBytes: number, isLow: boolean): void {
     const { model, post } = this.options;
     if (now < this.freedUs + freeing.intervalUs || checkpointing.writing !== null) return;
     this.freedUs = now;
@@ -70,7 +75,7 @@ export class SpaceMeter<State> implements Meter<State> {
       this.checkpointsOwed = checkpointsKept;
     }
     const body = model.reclaim?.(state, Math.max(0, usedBytes - freeing.historyBytes)) ?? null;
-    if (body !== null) post({ type: 'system-command', body });
+    if (isLow && body !== null) post({ type: 'system-command', body });
     if (this.checkpointsOwed === 0) return;
     this.checkpointsOwed -= 1;
     post({ type: 'checkpoint-wanted' });
