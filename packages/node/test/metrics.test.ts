@@ -18,6 +18,7 @@ function watched(status: object | undefined, connected = new Map<number, boolean
   const host = {
     status: () => status,
     health: () => undefined,
+    spareSpace: {},
     inspect: () => replica,
     statusRow: () => ({}),
     group: () => foundingGroup(3),
@@ -53,6 +54,7 @@ test('a replica that has not booted is down, and has no state size', async () =>
 test('waiting requests are counted at every stage, and reclaimable bytes apart from the state', async () => {
   const answering = { count: 4, running: { size: 8 } };
   const metrics = watched(backup, undefined, {
+    versions: { inForce: 4 },
     execution: { stateLoaded: true },
     intake: { queuedCount: 7 },
     reading: { queries: { size: 1 }, positionQueries: { size: 2 }, answering },

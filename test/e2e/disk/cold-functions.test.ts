@@ -62,7 +62,8 @@ test.skipIf(whyNoPreload() !== null)(
 
     const api = db.tenant(1).functions();
     const results = await Promise.all([api.append(1), api.append(rows), api.append(2), api.sum(rows)]);
-    expect(results).toEqual(['sums 1', `sums 1 ${rows}`, `sums 1 ${rows} 2`, rows]);
+    const texts = ['sums 1', `sums 1 ${rows}`, `sums 1 ${rows} 2`];
+    expect(results).toMatchObject([...texts.map((result) => ({ result })), rows]);
     expect(await metric('replica_view')).toBe(view);
     expect(await metric('segment_reads_total')).toBeGreaterThan(2_000);
     expect(await metric('segment_read_seconds_total')).toBeGreaterThan(2);

@@ -130,7 +130,9 @@ describe.skipIf(skipped !== null)(title, () => {
     await Promise.all([insert(), large.delete({ id: 0 })]);
     expect(refused).toMatchObject({ code: 'DiskFull', outcome: 'not-applied', details: { scope: 'disk' } });
     await Promise.all([...Array(count).keys()].filter((id) => id % 4 > 0).map((id) => large.delete({ id })));
-    await expect.poll(() => Math.min(...disks.map(freeBytes)), { timeout: 30_000, interval: 250 }).toBeGreaterThan(70e6);
+    await expect
+      .poll(() => Math.min(...disks.map(freeBytes)), { timeout: 30_000, interval: 250 })
+      .toBeGreaterThan(70e6);
     await until('growth resumes', async () => (await insert()) === undefined);
     expect([0, 1, 2].map((replica) => fixture.cluster.log(replica).split('the disk is full').length)).toEqual(
       fullBefore,
