@@ -17,10 +17,15 @@ export async function closedLoop(call, { callers, warmUp, seconds }) {
   await sleep(warmUp * 1000);
   latencies.length = 0;
   const beganMs = performance.now();
-  await sleep(seconds * 1000);
+  let worstSecond = Number.POSITIVE_INFINITY;
+  for (let left = seconds; left > 0; left--) {
+    const [count, fromMs] = [latencies.length, performance.now()];
+    await sleep(Math.min(left, 1) * 1000);
+    worstSecond = Math.min(worstSecond, Math.round((1000 * (latencies.length - count)) / (performance.now() - fromMs)));
+  }
   isRunning = false;
   const perSecond = Math.round((1000 * latencies.length) / (performance.now() - beganMs));
   const { p50Ms, p99Ms } = latencyFigures(Float64Array.from(latencies));
   await Promise.all(lanes);
-  return { perSecond, p50Ms, p99Ms };
+  return { perSecond, worstSecond, p50Ms, p99Ms };
 }

@@ -37,11 +37,11 @@ function copyModule(directory, name) {
 }
 
 /** Uses the nodes and the SDK of a built checkout. `functions` names a module in this folder. */
-export async function startKimberlite({ checkout, directory, functions }) {
+export async function startKimberlite({ checkout, directory, functions, nodes = 3, settings: given = {} }) {
   const { connect } = await import(pathToFileURL(join(checkout, 'packages/client/dist/index.js')).href);
   const bin = join(checkout, 'packages/cli/bin/kimberlite.js');
-  const settings = functions === undefined ? {} : { functions: copyModule(directory, functions) };
-  const cluster = await ProcessCluster.create({ bin, nodes: 3, directory, settings });
+  const settings = functions === undefined ? given : { ...given, functions: copyModule(directory, functions) };
+  const cluster = await ProcessCluster.create({ bin, nodes, directory, settings });
   process.on('exit', () => cluster.close());
   cluster.startAll();
   await cluster.converged(patient.timeoutMs);
@@ -61,7 +61,7 @@ export async function startKimberlite({ checkout, directory, functions }) {
 }
 
 /** Returns a pool of connections to the primary. A commit waits for one of two standbys. */
-export async function startPostgres(directory, connections) {
+export async function startPostgres(directory, connections, cacheMiB = 512) {
   const { Pool } = requireFromWorkingDirectory('pg');
   const ports = await threeFreePorts();
   // PostgreSQL refuses to run as root.
@@ -69,7 +69,7 @@ export async function startPostgres(directory, connections) {
   if ('uid' in user) chownSync(directory, user.uid, user.gid);
   const data = (i) => join(directory, `postgres-${i}`);
   const tool = (command, ...args) => execFileSync(command, args.map(String), { stdio: 'pipe', ...user });
-  const settings = ['-c', 'shared_buffers=512MB', '-c', 'synchronous_standby_names=ANY 1 (*)'];
+  const settings = ['-c', `shared_buffers=${cacheMiB}MB`, '-c', 'synchronous_standby_names=ANY 1 (*)'];
   const start = (i) =>
     serve('postgres', ['-D', data(i), '-h', host, '-p', ports[i], '-k', directory, ...settings], {
       stopSignal: 'SIGQUIT',
