@@ -66,6 +66,7 @@ test('a mean is the nearest double of the exact quotient', () => {
 test('keeps the precision that floating-point addition loses', () => {
   expect(sumOf([1e300, 1, -1e300]).toFloat()).toBe(1);
   expect(sumOf(new Array<number>(10).fill(0.1)).toFloat()).toBe(1);
+  expect(sumOf(new Array<number>(10).fill(0.1)).cells()).toEqual([1, 2 ** -54]);
   expect(sumOf([2n ** 62n, 2n ** 62n, 3]).toInt()).toBe(2n ** 63n + 3n);
   expect(sumOf([1.7e308, 1.7e308]).toFloat()).toBe(Number.POSITIVE_INFINITY);
 });

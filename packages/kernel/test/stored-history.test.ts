@@ -2,7 +2,17 @@ import { type Checksum, segmentBytesMax } from '@kimberlite/base';
 import { expect, test } from 'vitest';
 import { type ChangeLog, chunksOf } from '../src/changes/change-log.ts';
 import { loadersOf } from '../src/changes/history-segments.ts';
-import { type ChangePlace, changesOf, type CommandInput, decode, encode, type KernelState, type RowView, sliceChanges, stateHash } from '../src/index.ts';
+import {
+  type ChangePlace,
+  changesOf,
+  type CommandInput,
+  decode,
+  encode,
+  type KernelState,
+  type RowView,
+  sliceChanges,
+  stateHash,
+} from '../src/index.ts';
 import { sliceMissesMax } from '../src/query/effort.ts';
 import { readLinked, storeLinked } from '../src/segments/linked-value.ts';
 import { audit, drain, hasher, StoredReplica, valueOf } from './catalog/stored-replica.ts';
@@ -34,7 +44,9 @@ class StoredKernel extends ConstrainedKernel {
   /** The segments of its stored blocks, oldest first. */
   blocks(): readonly (Checksum | undefined)[] {
     const loader = loadersOf(this.replica.cache).blocks;
-    return [...chunksOf(logOf(this.state))].flatMap(({ blocks }) => blocks.map(({ content }) => content.nameIn(loader)));
+    return [...chunksOf(logOf(this.state))].flatMap(({ blocks }) =>
+      blocks.map(({ content }) => content.nameIn(loader)),
+    );
   }
 }
 
@@ -94,7 +106,7 @@ test('a reader passes through a large cold position in short slices, and can kee
 test.each([-4, 20])('a change whose row is damaged in memory at offset %i is not stored', (offset) => {
   const kernel = new StoredKernel();
   kernel.run(put(1, 100), publish(1));
-  const { memory, from } = [...changesOf(logOf(kernel.state))][0]?.after as RowView;
+  const { memory, from } = [...changesOf(logOf(kernel.state))].map(({ after }) => after)[0] as RowView;
   memory.data.setUint8(from + offset, 0x55);
   expect(kernel.replica.write(kernel.state).damage).toMatch(/tenant 1/);
 });

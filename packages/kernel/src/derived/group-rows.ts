@@ -83,9 +83,27 @@ export class GroupRows implements SortedMap<StoredRow> {
     const found = this.groups.get(key);
     assert(found !== undefined || by === 1, 'only what was added is taken away');
     const group = found ?? emptyGroup(grouping, row);
-    changeTotals(grouping, group, row, by);
+    const valueBytes = this.changeAggregates(key, group, row, by, edit);
     const isEmpty = group[0] === 0;
-    let bytes = found === undefined || isEmpty ? emptyGroupBytes(grouping, key) : 0;
+    this.groups = isEmpty ? this.groups.delete(key, edit) : putCells(this.groups, key, group, edit);
+    return valueBytes + (found === undefined || isEmpty ? by * emptyGroupBytes(grouping, key) : 0);
+  }
+
+  /** Replaces a row that stays in its group, with at most one write of that group. Returns the change in bytes. */
+  replace(key: string, old: readonly Cell[], row: readonly Cell[], edit: Edit): number {
+    if (this.grouping.folds.every(({ place }) => place < 0 || old[place] === row[place])) return 0;
+    const group = this.groups.get(key);
+    assert(group !== undefined, 'only what was added is taken away');
+    const bytes = this.changeAggregates(key, group, row, 1, edit) + this.changeAggregates(key, group, old, -1, edit);
+    this.groups = putCells(this.groups, key, group, edit);
+    return bytes;
+  }
+
+  /** Returns the change in the bytes of the kept values. */
+  private changeAggregates(key: string, group: Cell[], row: readonly Cell[], by: 1 | -1, edit: Edit): number {
+    const { grouping } = this;
+    changeTotals(grouping, group, row, by);
+    let bytes = 0;
     for (let i = 0; i < grouping.folds.length; i++) {
       const part = this.keptPart(i, row);
       if (part === null) continue;
@@ -101,7 +119,6 @@ export class GroupRows implements SortedMap<StoredRow> {
       else if (by === 1) group[at + 1] = isBeyond(fold, part, result) ? cell : result;
       else if (part === keyPart(fold.type, false, result)) group[at + 1] = this.extreme(fold, prefix);
     }
-    this.groups = isEmpty ? this.groups.delete(key, edit) : putCells(this.groups, key, group, edit);
     return by * bytes;
   }
 

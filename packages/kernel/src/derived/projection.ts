@@ -18,7 +18,7 @@ import { placesIn, type Predicate } from '../query/predicate.ts';
 import type { Aggregates, Where } from '../query/query-types.ts';
 import { rowTooLarge } from '../rejections/reject-row.ts';
 import type { QueryTable, TableState } from '../state/state.ts';
-import type { StoredRow } from '../values/value.ts';
+import type { Cell, StoredRow } from '../values/value.ts';
 
 // A projection is a set of groups that is updated with every write to its table. Segments hold the groups. The flat
 // encoding holds only the definition, and decoding rebuilds the groups from the rows.
@@ -120,20 +120,44 @@ export function changeGroup(
   by: 1 | -1,
   edit: Edit,
 ): void {
-  if (!isShown(projection, table, row)) return;
-  const { grouping, view } = projection;
-  const key = indexPartsKey(table, grouping.by, row);
-  const cells = cellsAt(table, row, grouping.places);
-  projection.groupBytes += view.rows.change(key, cells, by, edit);
+  moveRow(projection, table, by === 1 ? null : row, by === 1 ? row : null, edit);
+}
+
+/** A row's group and the cells that the group reads, or null if the projection does not show the row. */
+function memberOf(
+  projection: ProjectionState,
+  table: TableState,
+  row: StoredRow | null,
+): { readonly key: string; readonly cells: readonly Cell[] } | null {
+  if (row === null || !isShown(projection, table, row)) return null;
+  const { by, places } = projection.grouping;
+  return { key: indexPartsKey(table, by, row), cells: cellsAt(table, row, places) };
+}
+
+function moveRow(
+  projection: ProjectionState,
+  table: TableState,
+  old: StoredRow | null,
+  row: StoredRow | null,
+  edit: Edit,
+): void {
+  const { rows } = projection.view;
+  const from = memberOf(projection, table, old);
+  const to = memberOf(projection, table, row);
+  if (from !== null && from.key === to?.key) projection.groupBytes += rows.replace(to.key, from.cells, to.cells, edit);
+  else {
+    if (from !== null) projection.groupBytes += rows.change(from.key, from.cells, -1, edit);
+    if (to !== null) projection.groupBytes += rows.change(to.key, to.cells, 1, edit);
+  }
   assert(projection.groupBytes >= 0, 'only what was added is taken away');
 }
 
 /** Bytes that a row would add to a projection, or why it is rejected. Ignores what its previous version would free. */
 export function groupGrowth(projection: ProjectionState, table: TableState, row: StoredRow): number | KernelError {
-  if (!isShown(projection, table, row)) return 0;
+  const member = memberOf(projection, table, row);
+  if (member === null) return 0;
   const { grouping, view, name } = projection;
-  const key = indexPartsKey(table, grouping.by, row);
-  const cells = cellsAt(table, row, grouping.places);
+  const { key, cells } = member;
   const longest = Math.max(key.length, longestKey(grouping, cells));
   if (longest > keyBytesMax) return rowTooLarge(table, { kind: 'projection', name }, longest, keyBytesMax);
   return view.rows.growth(key, cells);
@@ -164,8 +188,9 @@ export function moveInProjections(
   for (const name of table.projections) {
     const projection = draft.ownProjection(draft.projectionOf(name));
     const { groupBytes } = projection;
-    if (old !== null && includes(projection, key, old.version)) changeGroup(projection, table, old, -1, draft.edit);
-    if (row !== null && includes(projection, key, row.version)) changeGroup(projection, table, row, 1, draft.edit);
+    const from = old !== null && includes(projection, key, old.version) ? old : null;
+    const to = row !== null && includes(projection, key, row.version) ? row : null;
+    moveRow(projection, table, from, to, draft.edit);
     draft.count(table.tenantId, projection.groupBytes - groupBytes);
   }
 }
