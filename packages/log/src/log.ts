@@ -55,6 +55,11 @@ export interface Log {
   ) => void;
   /** The segments of checkpoints. Those that no checkpoint file, kept checkpoint or held root needs are reclaimed. */
   readonly segments: SegmentStore;
+  /**
+   * Keeps the segments of these checkpoints after their files are trimmed, until an erasure or a lack of space. It replaces the
+   * previous list, and ignores a root that is already gone.
+   */
+  readonly pinRoots: (roots: readonly Checksum[]) => void;
   /** Reads part `number`, from 0, and checks it against the manifest. Null if it is missing or damaged. */
   readonly readCheckpointPart: (ref: CheckpointRef, number: number, done: (bytes: Uint8Array | null) => void) => void;
   /** Reads the manifest and checks it against `ref`. Null if it is missing or damaged. */
@@ -321,6 +326,10 @@ export class OpenLog implements Log {
     this.assertOpen();
     this.packed.keep(keep);
     if (this.state === 'open') this.trimming.trim(op, keep);
+  }
+
+  pinRoots(roots: readonly Checksum[]): void {
+    if (this.state === 'open') this.packed.pin(roots);
   }
 
   erase(point: OpInView, done: (isErased: boolean) => void): void {

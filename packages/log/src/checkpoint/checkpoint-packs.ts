@@ -1,4 +1,4 @@
-import type { CheckpointRef, SegmentSteps } from '@kimberlite/base';
+import type { CheckpointRef, Checksum, SegmentSteps } from '@kimberlite/base';
 import type { MarkPort } from '../coverage.ts';
 import type { DiskError } from '../disk.ts';
 import { type Geometry, packBytesMin } from '../format/layout.ts';
@@ -30,6 +30,7 @@ export class CheckpointPacks {
   readonly scrub: PackScrub;
   private readonly options: CheckpointPacksOptions;
   private readonly roots: CheckpointRoots;
+  private pinned: readonly Checksum[] = [];
   /** The value of `packs.addedBytes` at which the next round is due. */
   private dueAtBytes = 0;
   /** What the last checkpoint added. The first does not count, because it writes the whole state. */
@@ -43,7 +44,7 @@ export class CheckpointPacks {
 
   constructor(options: CheckpointPacksOptions) {
     this.options = options;
-    this.roots = new CheckpointRoots({ held: () => this.packs.held, ...options });
+    this.roots = new CheckpointRoots({ held: () => [...this.packs.held, ...this.validPins()], ...options });
     this.packs = new Packs({
       files: options.packFiles,
       packBytesMin: packBytesMin(options.geometry),
@@ -103,6 +104,20 @@ export class CheckpointPacks {
     this.roots.kept = refs;
   }
 
+  /** See `Log.pinRoots`. */
+  pin(roots: readonly Checksum[]): void {
+    const isReleasing = this.pinned.some((root) => !roots.includes(root) && this.roots.isTrimmed(root));
+    this.pinned = roots;
+    if (isReleasing) this.trimmed();
+    // A root must be read while its checkpoint file exists.
+    this.packs.jobs.run(this.roots.current(), () => {});
+  }
+
+  /** An unknown root may lack branches, which would stop all reclaiming. */
+  private validPins(): readonly Checksum[] {
+    return this.pinned.filter((root) => !this.options.isLowOnSpace() && this.roots.refsOf(root).length > 0);
+  }
+
   /** Call it when a trim has removed its files. */
   trimmed(): void {
     this.isExhausted = false;
@@ -126,6 +141,7 @@ export class CheckpointPacks {
   }
 
   private *eraseBefore(op: number): Job<boolean> {
+    this.pinned = [];
     const { names } = yield* this.roots.current();
     if (!names.every((root) => this.roots.refsOf(root).some(({ header }) => header.op >= op))) return false;
     if (!(yield* this.packs.reclaim('erase')).isFinished) return false;

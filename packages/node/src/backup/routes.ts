@@ -1,4 +1,5 @@
 import type { ServerResponse } from 'node:http';
+import type { Checksum } from '@kimberlite/base';
 import type { AdminGuard } from '../admin/admin-access.ts';
 import { type AdminRoute, replyJson } from '../admin/admin-route.ts';
 import type { NodeParts } from '../admin/node-parts.ts';
@@ -6,6 +7,7 @@ import { accessProblem } from './access.ts';
 import { FrameStream } from './frame-stream.ts';
 import { backupMetrics } from './metrics.ts';
 import { type Offer, paths, type Refusal, segmentNamesMax } from './protocol.ts';
+import { rootPins } from './root-pins.ts';
 import { readSegmentNames } from './segment-names.ts';
 import { currentSource, refuse, stableCheckpoint } from './source.ts';
 import { streamCheckpoint, streamLog, streamSegments } from './streams.ts';
@@ -67,6 +69,7 @@ function offering({ machineName, host, firstOp }: NodeParts): Handler {
 export function backupRoutes(parts: NodeParts, guard: AdminGuard): readonly AdminRoute[] {
   const { host, closed } = parts;
   const record = backupMetrics(parts.metrics.registry);
+  const pin = rootPins((roots) => host.inspectLog()?.pinRoots(roots));
   const responses = new Set<ServerResponse>();
   const streamed = async (response: ServerResponse, run: (stream: FrameStream) => Promise<Refusal | null>) => {
     const source = currentSource(host);
@@ -90,7 +93,9 @@ export function backupRoutes(parts: NodeParts, guard: AdminGuard): readonly Admi
     route(parts, paths.checkpoint, ['from'], (response, { from = 0 }, query) =>
       streamed(response, (stream) => streamCheckpoint(host, stream, query.get('checksum') ?? '', from)),
     ),
-    route(parts, paths.segments, [], async (response) => {
+    route(parts, paths.segments, [], async (response, _numbers, query) => {
+      const root = query.get('root');
+      if (root !== null) pin(root as Checksum);
       const names = await readSegmentNames(response.req);
       return names === null
         ? refuse('InvalidRequest', `the body must hold 1 to ${segmentNamesMax} segment names in hex`)

@@ -1,0 +1,25 @@
+import type { Checksum } from '@kimberlite/base';
+
+/** Outlasts a stream, so that the next request renews it. */
+const pinMs = 60_000;
+/** Each root can keep a whole state on disk. This allows a backup beside an archiver. */
+const pinsMax = 2;
+
+/** Returns a function that keeps a checkpoint's segments for a while, because newer checkpoints can come faster than a download. */
+export function rootPins(onChange: (roots: readonly Checksum[]) => void): (root: Checksum) => void {
+  const timers = new Map<Checksum, NodeJS.Timeout>();
+  const drop = (root: Checksum): void => {
+    clearTimeout(timers.get(root));
+    timers.delete(root);
+  };
+  return (root) => {
+    const expire = (): void => {
+      drop(root);
+      onChange([...timers.keys()]);
+    };
+    drop(root);
+    timers.set(root, setTimeout(expire, pinMs).unref());
+    for (const older of [...timers.keys()].slice(0, -pinsMax)) drop(older);
+    onChange([...timers.keys()]);
+  };
+}
