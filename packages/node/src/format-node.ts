@@ -112,7 +112,7 @@ export async function formatRestored(config: NodeConfig, foundation: Foundation,
 }
 
 function storeFoundation(
-  { clusterId, replica }: NodeConfig,
+  { clusterId, replica, replicas }: NodeConfig,
   disk: Disk,
   ref: CheckpointRef,
   { content, segments }: Foundation,
@@ -123,6 +123,8 @@ function storeFoundation(
     openLog({ disk, ...identity, onFatal: (error) => fail(error.message) }, (opened) => {
       if (!opened.ok) return fail(opened.error.message);
       const { log } = opened.value;
+      // A single node has no peer to repair from.
+      log.segments.setCopies(replicas.length === 1 ? 2 : 1);
       let problem = 'not enough disk space; free some and restore again';
       function* noteLoss(steps: SegmentSteps<void>): SegmentSteps<void> {
         try {
