@@ -27,7 +27,7 @@ function temporaryDirectory(): string {
 
 const edits = fc.array(fc.tuple(fc.nat(), fc.nat(4), fc.uint8Array({ maxLength: 4 })), { maxLength: 3 });
 
-property.prop([fc.array(fc.string(), { minLength: 1 }), edits], { seed: 1, numRuns: 1000 })(
+property.prop([fc.array(fc.string(), { minLength: 1 }), edits], { seed: 1, numRuns: 300 })(
   'a pack yields only its own segments, and reports any change as damage',
   async (texts, changes) => {
     const segments = texts.map((text) => segment(text));

@@ -46,6 +46,8 @@ beforeAll(async () => {
 afterAll(remove);
 
 const load = (): Files => new Map(readdirSync(data).map((file) => [file, readFileSync(join(data, file))]));
+/** A single node has each segment in two of them. */
+const packs = (): string[] => readdirSync(data).filter((file) => file.startsWith('pack-'));
 const slotOf = (op: number): number => 4096 + (op - 1) * 256;
 
 function placeOf(op: number): Location {
@@ -84,7 +86,7 @@ async function expectRestored(files: Files, acknowledged: number): Promise<void>
 
 test('harmless damage of every kind is repaired in the copy', async () => {
   const files = load();
-  for (const file of ['superblock', segment, fileName('segment', 2), headers, checkpoint]) {
+  for (const file of ['superblock', segment, fileName('segment', 2), headers, checkpoint, present(packs()[0])]) {
     flip(files, file, 30);
     flip(files, file, -1);
   }
@@ -104,6 +106,7 @@ test.each([
     () => flip(flip(load(), segment, placeOf(head).offset), headers, slotOf(head)),
   ],
   ['damaged checkpoint content', () => flip(load(), checkpoint, 4100)],
+  ['damage in both copies of a segment', () => packs().reduce((files, pack) => flip(files, pack, 30), load())],
   [
     'a gap that restore would refuse',
     () => {
@@ -135,8 +138,8 @@ test('without the last header records, a corrupt prepare is refused and a zeroed
 function imageOf(files: Files): Image {
   const sectorsOf = (bytes: Buffer) =>
     Array.from(
-      { length: bytes.length / 512 },
-      (_, i) => [i, new Uint8Array(bytes.subarray(i * 512, (i + 1) * 512))] as const,
+      { length: Math.ceil(bytes.length / 512) },
+      (_, i) => [i, new Uint8Array(Buffer.concat([bytes.subarray(i * 512)], 512))] as const,
     );
   return new Map(
     [...files].map(([file, bytes]) => [file, { sizeBytes: bytes.length, sectors: new Map(sectorsOf(bytes)) }]),
@@ -147,7 +150,7 @@ function filesOf(image: Image): Files {
   const files = new Map<string, Buffer>();
   for (const [file, { sizeBytes, sectors }] of image) {
     const bytes = Buffer.alloc(sizeBytes);
-    for (const [sector, content] of sectors) bytes.set(content, sector * 512);
+    for (const [sector, content] of sectors) bytes.set(content.subarray(0, sizeBytes - sector * 512), sector * 512);
     files.set(file, bytes);
   }
   return files;

@@ -1,5 +1,5 @@
 import { neverAborted, sliced } from '../store/object-store.ts';
-import { type ArchiveFiles, readBase, readPrepares } from './archive-files.ts';
+import { ArchiveDamage, type ArchiveFiles, readBase, readPack, readPrepares } from './archive-files.ts';
 import type { ArchiveWriter } from './archive-writer.ts';
 import { markOf } from './archive.ts';
 import { type Base, firstLog, hasBase, type LogFile, logFileName, type Range } from './catalog.ts';
@@ -29,6 +29,13 @@ async function copyTail(
   return { after, end: log.end, bytes, state: log.state !== null && log.state.op >= after.op ? log.state : null };
 }
 
+async function checkPacks(files: ArchiveFiles, { segments }: Base): Promise<void> {
+  for (const pack of segments?.packs ?? []) {
+    const reading = readPack(files, pack);
+    while ((await reading.next()).done !== true);
+  }
+}
+
 /**
  * Deletes what no restore to `cutoff` (microseconds since 1970) or later needs. Returns whether it deleted a base.
  * Throws `ArchiveDamage` instead of deleting the bases before a damaged one.
@@ -41,8 +48,14 @@ export async function prune(writer: ArchiveWriter, cutoff: number, signal = neve
   const { range, base } = needed;
   const dropsBase = base !== catalog.ranges.find(hasBase)?.bases[0];
   if (dropsBase) await readBase(files, base);
-  const compaction =
-    dropsBase || base.segments?.isCompact === false ? await planCompaction(writer, base, signal) : null;
+  // Damage in a later base stops only the compaction, which must know what every base uses.
+  const deferDamage = async (error: unknown): Promise<ArchiveDamage> => {
+    if (!(error instanceof ArchiveDamage)) throw error;
+    if (dropsBase) await checkPacks(files, base);
+    return error;
+  };
+  const compacts = dropsBase || base.segments?.isCompact === false;
+  const compaction = compacts ? await planCompaction(writer, base, signal).catch(deferDamage) : null;
   // Whole files go first, because that needs no space.
   const later = catalog.ranges.slice(catalog.ranges.indexOf(range));
   catalog.ranges = later.filter((each) => hasBase(each) || each === later.at(-1));
@@ -62,6 +75,7 @@ export async function prune(writer: ArchiveWriter, cutoff: number, signal = neve
     range.logs[0] = tail;
     dropLogs();
   }
+  if (compaction instanceof ArchiveDamage) throw compaction;
   if (compaction !== null) await compact(writer, compaction, signal);
   return dropsBase;
 }

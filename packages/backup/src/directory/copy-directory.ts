@@ -4,7 +4,7 @@ import { copyStateMarks, createDirectory, HeldFiles, type LoadedMachine, writeMa
 import { CliFailure, fail, type Reporter, syncPath } from '@kimberlite/tooling';
 import { expectMachine } from '../machine.ts';
 import { requireDirectory } from './directory.ts';
-import { eraseCopy, eraseUnusedSegments } from './erase-copy.ts';
+import { eraseCopy } from './erase-copy.ts';
 import { warnOfOmittedOps } from './omitted-ops.ts';
 import { repairCopy } from './repair-copy.ts';
 import { type Verified, verifyDirectory, type VerifyDocument } from './verify-directory.ts';
@@ -17,7 +17,7 @@ const attemptsMax = 5;
  * superblock, then checkpoints, then header records, then prepares. Packs never change and take long, so they come last,
  * when the node's trimming no longer matters.
  */
-const order = [/^superblock$/, /^checkpoint-/, /^headers-/, /^segment-/, /^pack-/] as const;
+const order = [/^checkpoint-/, /^headers-/, /^segment-/, /^pack-/] as const;
 
 export interface CopyOptions {
   /** Absolute paths. `to` must not exist. */
@@ -102,12 +102,11 @@ async function checkAgain(check: Check, repaired: number, omittedOps: readonly n
 }
 
 async function withoutErasedData(check: Check, path: string, copy: CheckedCopy): Promise<CheckedCopy> {
-  const { unerased, hasUnerasedSegments, leftovers, repaired, document } = copy;
+  const { unerased, leftovers, repaired, document } = copy;
   for (const file of leftovers) rmSync(join(path, file));
   syncPath(path);
-  if (unerased !== null) await eraseCopy(path, { erased: unerased, head: document.stateHashOp });
-  else if (hasUnerasedSegments) await eraseUnusedSegments(path);
-  else return copy;
+  if (unerased === null) return copy;
+  await eraseCopy(path, { erased: unerased, head: document.stateHashOp });
   return checkAgain(check, repaired, document.omittedOps);
 }
 
@@ -121,13 +120,15 @@ const unfinishedSuperblock = 'unfinished-superblock';
 
 /** Copies into an empty directory. Returns false if a file was deleted meanwhile. */
 function copyAll(from: string, to: string): boolean {
+  // Before any file is held: the superblock may record an erasure, which says that earlier packs are gone.
+  copyFileSync(join(from, 'superblock'), join(to, unfinishedSuperblock));
   const files = new HeldFiles(from);
   try {
     for (const pattern of order) {
       files.holdNew();
       for (const [name, place] of files.places) {
         if (!pattern.test(name)) continue;
-        const copy = join(to, name === 'superblock' ? unfinishedSuperblock : name);
+        const copy = join(to, name);
         copyFileSync(place, copy, constants.COPYFILE_FICLONE);
         syncPath(copy);
       }
@@ -138,6 +139,7 @@ function copyAll(from: string, to: string): boolean {
   } finally {
     files.release();
   }
+  syncPath(join(to, unfinishedSuperblock));
   syncPath(to);
   renameSync(join(to, unfinishedSuperblock), join(to, 'superblock'));
   syncPath(to);

@@ -1,14 +1,6 @@
 import { mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
-import {
-  assert,
-  type CheckpointRef,
-  type Checksum,
-  op as toOp,
-  type Prepare,
-  replicaId,
-  rootOfContent,
-} from '@kimberlite/base';
+import { assert, type CheckpointRef, op as toOp, type Prepare, replicaId } from '@kimberlite/base';
 import {
   type Disk,
   formatLog,
@@ -17,10 +9,8 @@ import {
   type LogReader,
   type OpenedLog,
   openLog,
-  openPackStore,
-  type PackStore,
 } from '@kimberlite/log';
-import { nodeCrc32, nodeDecodeText, nodeHasher, openDataDirectory } from '@kimberlite/node';
+import { nodeDecodeText, openDataDirectory } from '@kimberlite/node';
 import { replayLog } from '@kimberlite/replay';
 import { fail, syncPath } from '@kimberlite/tooling';
 import { encodeDurableState } from '@kimberlite/vsr';
@@ -71,31 +61,6 @@ export async function eraseCopy(path: string, range: Range): Promise<void> {
   } finally {
     rmSync(fresh, { recursive: true, force: true });
   }
-}
-
-/** Removes the segments that no checkpoint of a verified copy needs. The copy may have packs that the node was deleting. */
-export async function eraseUnusedSegments(path: string): Promise<void> {
-  const directory = await openDataDirectory(path);
-  const inspect = { disk: directory.disk, hasher: nodeHasher, crc32: nodeCrc32 };
-  await new Promise<void>((resolve, reject) => void reclaim(inspect, reject).then(resolve, reject)).finally(() =>
-    directory.close(),
-  );
-}
-
-async function reclaim(inspect: InspectOptions, onFatal: (error: Error) => void): Promise<void> {
-  const { reader, durable } = await openWholeLog(inspect);
-  const roots: (Checksum | null)[] = [];
-  for (const ref of durable.checkpoints) {
-    const part = await new Promise<Uint8Array | null>((done) => reader.readCheckpointPart(ref, 0, done));
-    if (part === null)
-      throw fail('BackupFailed', 'A checkpoint of the copy became unreadable.', 'Check the disk and retry.');
-    roots.push(rootOfContent(part));
-  }
-  const store = await completed<PackStore>((done) => openPackStore({ onFatal, ...inspect }, done));
-  store.hold(roots.filter((root) => root !== null));
-  const isFinished = await new Promise<boolean>((done) => store.reclaim('erase', done));
-  await new Promise<void>((done) => store.close(done));
-  if (!isFinished) throw noSpace();
 }
 
 async function rewrite(

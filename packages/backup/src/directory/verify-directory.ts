@@ -42,8 +42,6 @@ export interface Verified {
   readonly gap: string | null;
   /** The op of a requested erasure that the directory has not completed. */
   readonly unerased: number | null;
-  /** Packs hold unused segments, which may be from before an erasure. */
-  readonly hasUnerasedSegments: boolean;
   /** Files of an interrupted write or trim. */
   readonly leftovers: readonly string[];
 }
@@ -125,6 +123,5 @@ async function verifyOnce(
   const hasGap = stopped !== null && [...reader.headers.keys()].some((op) => op >= stopped.op);
   const erasure = replayed.replay.erasure();
   const unerased = report.needsErasure(erasure) ? erasure.op : null;
-  const hasUnerasedSegments = erasure.op > 0 && (report.unusedSegments > 0 || leftovers.length > 0);
-  return { document, gap: hasGap ? stopped.message : null, unerased, hasUnerasedSegments, leftovers: report.leftovers };
+  return { document, gap: hasGap ? stopped.message : null, unerased, leftovers: report.leftovers };
 }
