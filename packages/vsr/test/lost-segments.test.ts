@@ -153,17 +153,20 @@ describe('repair', () => {
     expect(cluster.primary.marks).not.toContain('state-dropped-for-segment');
   });
 
-  test('state sync follows if the peers have reclaimed the segment', () => {
-    const cluster = new PagedCluster({ interval: 1 });
-    for (const body of ['a=1', 'b=1', 'b=2', 'b=3']) cluster.send(body);
-    const { backup } = cluster;
-    backup.lose('a=1');
-    cluster.drops = ({ type }) => type === 'segments';
-    for (let i = 2; i < 7; i++) cluster.send(`a=${i}`);
-    cluster.drops = () => false;
-    cluster.run(2_000);
-    expect([cluster.query('a', backup), backup.marks.includes('checkpoint-installed')]).toEqual([['a=6'], true]);
-  });
+  test.each([false, true])(
+    'state sync follows if the peers have reclaimed the segment (one disk hangs: %s)',
+    (hangs) => {
+      const cluster = new PagedCluster({ interval: 1 });
+      for (const body of ['a=1', 'b=1', 'b=2', 'b=3']) cluster.send(body);
+      const { backup } = cluster;
+      backup.lose('a=1');
+      cluster.drops = ({ type }) => type === 'segments';
+      for (let i = 2; i < 7; i++) cluster.send(`a=${i}`);
+      cluster.drops = ({ type, from }) => hangs && type === 'segments' && from === cluster.primary.id;
+      cluster.run(hangs ? 30_000 : 2_000);
+      expect([cluster.query('a', backup), backup.marks.includes('checkpoint-installed')]).toEqual([['a=6'], true]);
+    },
+  );
 
   test('a sole voter rebuilds it from the older checkpoint, and shows no older state meanwhile', () => {
     const cluster = new PagedCluster({ count: 1 });

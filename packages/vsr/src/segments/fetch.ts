@@ -156,8 +156,12 @@ export function expireRequests<S>(r: Replica<S>): void {
 export function takeUnobtainable<S>(r: Replica<S>): readonly Checksum[] {
   const f = r.segments.fetch;
   const peers = otherReplicas(r);
-  const longAgoUs = r.now - timeoutsUs(r, silenceTimeouts);
-  const isSilent = (peer: number): boolean => !isPastDelivery(r, peer, Math.max(1, longAgoUs));
+  // Each failed checkpoint lengthens the wait, because on a slow link one answer may take longer.
+  const longAgoUs = r.now - timeoutsUs(r, silenceTimeouts * 2 ** f.incomplete.length);
+  // A peer whose disk hangs still answers pings.
+  const ignoresRequests = (peer: number): boolean =>
+    (f.answered[peer] ?? 0) < Math.min(longAgoUs, f.unanswered[peer] ?? 0);
+  const isSilent = (peer: number): boolean => ignoresRequests(peer) || !isPastDelivery(r, peer, Math.max(1, longAgoUs));
   const names: Checksum[] = [];
   for (const [name, { phase, lacking, sinceUs }] of f.wanted) {
     // Without any answer, this replica may be the one that is cut off.

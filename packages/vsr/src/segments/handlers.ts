@@ -12,6 +12,7 @@ import { refuseEveryQuery } from '../reads/waiting-queries.ts';
 import type { Replica } from '../replica.ts';
 import { advanceApply } from '../replication/commit.ts';
 import { refuseQueued } from '../requests/admission.ts';
+import { withTime } from '../retransmission/policy.ts';
 import { loadBefore, onLoadingWalked } from '../state-sync/load-handlers.ts';
 import { voteToLeave } from '../view-change/votes.ts';
 import { startAdoption } from './adoption.ts';
@@ -87,6 +88,7 @@ function endWalk<S>(r: Replica<S>, walk: Walk, missing: Checksum | null): void {
 /** Stores the wanted segments of an answer, however late it is. */
 export function onSegments<S>(r: Replica<S>, m: SegmentsMessage): void {
   const f = r.segments.fetch;
+  f.answered = withTime(f.answered, m.from, r.now);
   const given = m.segments.map((bytes): Segment => ({ name: r.hasher(bytes), bytes }));
   const segments: Segment[] = [];
   for (const segment of given) {

@@ -34,6 +34,7 @@ export function replaceBase<S>(r: Replica<S>, opened: (Rooted & { readonly state
   s.adoptable = s.adopting = s.unconfirmed = null;
   s.adoptedBytes = s.appliedBytes;
   s.fetch.needs.clear();
+  s.fetch.incomplete = [];
   updateHeld(r);
 }
 

@@ -63,6 +63,8 @@ export interface SegmentFetch {
   requests: readonly SegmentRequest[];
   /** The send time of each peer's latest request that timed out. */
   unanswered: TimesUs;
+  /** When each peer last answered a request. */
+  answered: TimesUs;
   /** The round-robin index of the peer to ask. */
   turn: number;
   /** The number of batches that the disk is writing. */
@@ -136,6 +138,7 @@ export const createSegmentState = <S>(port: ReplicaSegments<S> | null): SegmentS
     wanted: new Map(),
     requests: [],
     unanswered: [],
+    answered: [],
     turn: 0,
     storing: 0,
     pausedUntilUs: 0,
