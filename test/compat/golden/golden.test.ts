@@ -5,11 +5,13 @@ import { fileURLToPath } from 'node:url';
 import { concatBytes, ownVersions, protocolVersion } from '@kimberlite/base';
 import { connect } from '@kimberlite/client';
 import { waitFor } from '@kimberlite/drill';
+import { decode, encode } from '@kimberlite/kernel';
 import { decodeDurableState, encodeDurableState } from '@kimberlite/vsr';
 import { createCodec, createKernelStateMachine } from '@kimberlite/wire';
 import fc from 'fast-check';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { ContentDecoder, encodeContent } from '../../../packages/vsr/src/checkpoint/content.ts';
+import { hasher, StoredReplica, valueOf } from '../../../packages/kernel/test/catalog/stored-replica.ts';
+import { ContentDecoder, encodeContent, encodeSegmentedContent } from '../../../packages/vsr/src/checkpoint/content.ts';
 import { clientMessage, peerMessage, serverMessage } from '../../../packages/wire/test/arbitraries.ts';
 import { cli } from '../../support/cli.ts';
 import { createCluster } from '../../support/cluster.ts';
@@ -102,12 +104,18 @@ describe.each(spoken)('version %i', (version) => {
 
   test.each(entriesOf(version, 'contents.txt'))('content of a checkpoint: $name', ({ name, says, bytes }) => {
     const machine = createKernelStateMachine();
-    const decoder = new ContentDecoder(machine);
+    const source = new StoredReplica();
+    for (const segment of name === 'form 5' ? entriesOf(version, 'segments.txt') : [])
+      source.segments.set(hasher(segment.bytes), segment.bytes);
+    const decoder = new ContentDecoder(machine, machine.segmented?.({ source, hasher, cacheBytes: 0 }));
     expect(decoder.push(bytes)).toEqual({ ok: true, value: undefined });
     const content = decoder.finish();
     expect(content.ok ? sayContent(content.value) : content.error, hint).toBe(says);
     if (!content.ok || name === 'form 1') return;
-    expect(concatBytes([...encodeContent(content.value, machine)]), hint).toEqual(bytes);
+    // The flat encoding has nothing derived, so every segment is built afresh.
+    const root = decoder.root && new StoredReplica(valueOf(decode(encode(content.value.state)))).write().root;
+    const encoded = root === null ? encodeContent(content.value, machine) : encodeSegmentedContent(content.value, root);
+    expect(concatBytes([...encoded]), hint).toEqual(bytes);
   });
 
   test('the data directory verifies, and a node starts on it with the same state', async () => {

@@ -22,7 +22,12 @@ import {
 } from '@kimberlite/vsr';
 import { createCodec, createKernelStateMachine, encodeCommands } from '@kimberlite/wire';
 import fc from 'fast-check';
-import { type CheckpointContent, encodeContent } from '../../../packages/vsr/src/checkpoint/content.ts';
+import { StoredReplica } from '../../../packages/kernel/test/catalog/stored-replica.ts';
+import {
+  type CheckpointContent,
+  encodeContent,
+  encodeSegmentedContent,
+} from '../../../packages/vsr/src/checkpoint/content.ts';
 import { seal, sealedOutcome } from '../../../packages/vsr/src/sessions/seals.ts';
 import type { SessionEntry } from '../../../packages/vsr/src/sessions/state.ts';
 import { sizeOfOutcome } from '../../../packages/vsr/src/sessions/table.ts';
@@ -130,16 +135,25 @@ function superblocks(): readonly Entry[] {
   ];
 }
 
-function stateOf(): State {
+function stateOf(version = 1, ...more: readonly object[]): State {
   let state = machine.initial();
   const commands = [
     { type: 'CreateTenant', tenantId: 1, name: 'one' },
     { type: 'CreateTable', tenantId: 1, table: 't', columns: { id: 'int', text: 'text' }, primaryKey: ['id'] },
     { type: 'Insert', tenantId: 1, table: 't', row: { id: 1, text: 'Ada' } },
     { type: 'Insert', tenantId: 1, table: 't', row: { id: 2, text: 'Grace' }, idempotencyId: 'ab'.repeat(16) },
+    ...more,
   ] as unknown as Parameters<typeof encodeCommands>[0];
   const body = encodeCommands(commands);
-  const request = { op: op(1), timestamp: 10, client: 'c'.repeat(32), session: 1, checksum: sha256Hasher(body), body };
+  const request = {
+    op: op(1),
+    timestamp: 10,
+    client: 'c'.repeat(32),
+    session: 1,
+    checksum: sha256Hasher(body),
+    body,
+    version,
+  };
   state = machine.apply(state, request as unknown as Parameters<typeof machine.apply>[1]).state;
   return state;
 }
@@ -153,7 +167,24 @@ export function sayContent({ state, sessions, ...rest }: CheckpointContent<State
   return show({ ...rest, sessions: bare, stateHash: machine.stateHash(state) });
 }
 
-function contents(): readonly Entry[] {
+/** A state with an index, a projection, an expiry and a revocation, whose rows take several leaves. */
+function storedState(): StoredReplica {
+  const at = { tenantId: 1, table: 't' };
+  const rows = Array.from({ length: 24 }, (_, i) => ({ id: 3 + i, text: `${i % 3}`, note: 'x'.repeat(1_400) }));
+  const aggregates = { total: { sum: 'id' }, last: { max: 'id' } };
+  return new StoredReplica(
+    stateOf(
+      protocolVersion,
+      { type: 'AlterTable', ...at, add: { note: 'text?' } },
+      { type: 'CreateIndex', ...at, index: 'by_text', columns: ['text'] },
+      { type: 'CreateProjection', ...at, projection: 'p', groupBy: ['text'], aggregates },
+      { type: 'InsertMany', ...at, rows, ttlMs: 1_000 },
+      { type: 'RevokeTokens', subject: 'ada' },
+    ),
+  );
+}
+
+function contents(stored: StoredReplica): readonly Entry[] {
   const checksum = 'd'.repeat(32) as Checksum;
   const outcome = sealedOutcome({ checksum, op: 3, timestamp: 30, body: Uint8Array.of(1, 2, 3) });
   const session: SessionEntry = {
@@ -186,11 +217,17 @@ function contents(): readonly Entry[] {
   const joined = { ...second, membership };
   const third = { ...joined, inForce: 2 };
   const fourth = { ...third, erasure: { deleted: 5, checkpoint: { op: 8, view: 3 }, requested: { op: 6, view: 2 } } };
+  const fifth = { ...fourth, inForce: protocolVersion, state: stored.state };
   return [
     { name: 'form 1', says: sayContent(second), bytes: first },
     { name: 'form 2', says: sayContent(joined), bytes: encode(joined) },
     { name: 'form 3', says: sayContent(third), bytes: encode(third) },
     { name: 'form 4', says: sayContent(fourth), bytes: encode(fourth) },
+    {
+      name: 'form 5',
+      says: sayContent(fifth),
+      bytes: concatBytes([...encodeSegmentedContent(fifth, stored.write().root)]),
+    },
   ];
 }
 
@@ -228,7 +265,7 @@ async function directory(): Promise<{ readonly files: string; readonly says: str
     if (code !== 0) throw new Error(`verify finds fault with a fresh directory: ${out}`);
     const { stateHash, stateHashOp, position, cluster: id, replica } = JSON.parse(out) as Record<string, unknown>;
     const files = readdirSync(data)
-      .filter((file) => /^(superblock|segment-|headers-|checkpoint-)/.test(file))
+      .filter((file) => /^(superblock|segment-|headers-|checkpoint-|pack-)/.test(file))
       .sort()
       .map((file) => sparseFile(file, new Uint8Array(readFileSync(join(data, file)))));
     const says = { cluster: id, position, replica, stateHash, stateHashOp };
@@ -248,7 +285,10 @@ export async function makeGolden(version: number, folder: string): Promise<void>
   const write = (file: string, text: string): void => writeFileSync(join(folder, file), text);
   write('frames.txt', writeEntries(frames()));
   write('superblocks.txt', writeEntries(superblocks()));
-  write('contents.txt', writeEntries(contents()));
+  const stored = storedState();
+  write('contents.txt', writeEntries(contents(stored)));
+  const segments = Array.from(stored.segments, ([name, bytes]) => ({ name, says: `${bytes.length} bytes`, bytes }));
+  write('segments.txt', writeEntries(segments));
   const { files, says } = await directory();
   write('directory.txt', files);
   write('directory-says.json', says);
