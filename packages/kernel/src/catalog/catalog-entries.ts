@@ -47,31 +47,52 @@ const tenantKeyBytes = 8;
 export const ownerOf = (kind: EntryKind, key: string): string =>
   kind === 'revocation' ? '\u0100' : key.slice(0, tenantKeyBytes);
 
-/** Advances the cursor over the keys with this prefix. */
-function* take<K extends EntryKind>(kind: K, at: MapCursor<Entities[K]>, prefix: string): Generator<Entry<K>> {
-  for (; at.key?.startsWith(prefix) === true; at.next()) yield { kind, key: at.key, entity: at.value };
+/** A run ends at one key in `odds`, or at `max` entries. */
+const runEntries = { max: 128, odds: 32 } as const;
+
+/** Appends an entry, and returns whether the run ends with it. The hash is FNV-1a. */
+function completes(run: Entry[], entry: Entry): boolean {
+  const { key } = entry;
+  let hash = 0x811c9dc5;
+  for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
+  return run.push(entry) === runEntries.max || (hash >>> 24) % runEntries.odds === 0;
+}
+
+/** Moves the cursor over the keys with this prefix, and appends their entries. */
+function take<K extends EntryKind>(into: Entry[], kind: K, at: MapCursor<Entities[K]>, prefix: string): void {
+  for (; at.key?.startsWith(prefix) === true; at.next()) into.push({ kind, key: at.key, entity: at.value } as Entry);
+}
+
+/** Yields all entries in order, in runs of one owner. The keys alone decide where a run ends. */
+export function* runsOf(state: KernelState): Generator<readonly Entry[]> {
+  const [tables, indexes, projections] = [state.tables.ascend(), state.indexes.ascend(), state.projections.ascend()];
+  const [tenants, windows, logs] = [state.tenants.ascend(), state.idempotency.ascend(), state.changes.ascend()];
+  const run: Entry[] = [];
+  for (let owner: string | undefined = tenantKey(0); owner !== undefined; owner = tenants.key) {
+    const owned: Entry[] = [];
+    take(owned, 'tenant', tenants, owner);
+    take(owned, 'table', tables, owner);
+    take(owned, 'index', indexes, owner);
+    for (const { kind, key, entity } of owned) {
+      if (kind === 'table' && hasCopies(entity.alteration))
+        owned.push({ kind: 'alteration', key, entity: entity.alteration });
+    }
+    take(owned, 'projection', projections, owner);
+    // The flat encoding has no empty window, so a replica that loaded it lacks one.
+    if (windows.key === owner && windows.value.outcomes.size === 0) windows.next();
+    take(owned, 'window', windows, owner);
+    take(owned, 'log', logs, owner);
+    for (const entry of owned) if (completes(run, entry)) yield run.splice(0);
+    if (run.length > 0) yield run.splice(0);
+  }
+  for (const at = state.revocations.entries.ascend(); at.key !== undefined; at.next()) {
+    if (completes(run, { kind: 'revocation', key: at.key, entity: at.value })) yield run.splice(0);
+  }
+  if (run.length > 0) yield run;
 }
 
 export function* entriesOf(state: KernelState): Generator<Entry> {
-  const [tables, indexes, projections] = [state.tables.ascend(), state.indexes.ascend(), state.projections.ascend()];
-  const [windows, logs] = [state.idempotency.ascend(), state.changes.ascend()];
-  // The flat encoding has no empty window, so a replica that loaded it lacks one.
-  const windowOf = (owner: string): Entry[] =>
-    [...take('window', windows, owner)].filter(({ entity }) => entity.outcomes.size > 0);
-  yield* windowOf(tenantKey(0));
-  for (const tenant of take('tenant', state.tenants.ascend(), '')) {
-    const owned = [...take('table', tables, tenant.key)];
-    yield tenant;
-    yield* owned;
-    yield* take('index', indexes, tenant.key);
-    for (const { key, entity } of owned) {
-      if (hasCopies(entity.alteration)) yield { kind: 'alteration', key, entity: entity.alteration };
-    }
-    yield* take('projection', projections, tenant.key);
-    yield* windowOf(tenant.key);
-    yield* take('log', logs, tenant.key);
-  }
-  yield* take('revocation', state.revocations.entries.ascend(), '');
+  for (const run of runsOf(state)) yield* run;
 }
 
 export const hasCopies = (alteration: Alteration | null): alteration is Alteration =>

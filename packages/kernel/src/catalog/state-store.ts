@@ -3,16 +3,13 @@ import type { ByteMap } from '../pages/byte-map.ts';
 import type { PageCache } from '../segments/page-cache.ts';
 import { retainMaps } from '../segments/stored-map.ts';
 import type { KernelState } from '../state/state.ts';
-import { describeEntry, entriesOf, type Entry, mapsOf, ownerOf } from './catalog-entries.ts';
+import { describeEntry, type Entry, mapsOf, runsOf } from './catalog-entries.ts';
 import { pieceBytes, storeRoot, storeSequence } from './catalog-tree.ts';
 import { encodeHeader, EntryWriter, type StoredEntry } from './entry-writer.ts';
 import { type Adoptable, storeData } from './store-data.ts';
 
-// Entries are stored in runs of one owner. Their keys alone decide where a run ends, and a changed entity is always a new object,
-// so an unchanged run is recognised without encoding it.
+// A changed entity is always a new object, so an unchanged run of entries is recognised without encoding it.
 
-/** A run ends at one key in `odds`, or at `max` entries. */
-const runEntries = { max: 128, odds: 32 } as const;
 /** Unchanged entries that take about a millisecond. */
 const sliceEntries = 512;
 
@@ -36,27 +33,8 @@ interface Progress {
   readonly data: Adoptable[];
 }
 
-/** Uses the top byte of FNV-1a. */
-function endsRun(key: string): boolean {
-  let hash = 0x811c9dc5;
-  for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
-  return (hash >>> 24) % runEntries.odds === 0;
-}
-
-function* runsOf(state: KernelState): Generator<readonly Entry[]> {
-  const run: Entry[] = [];
-  let lastOwner = '';
-  for (const entry of entriesOf(state)) {
-    const owner = ownerOf(entry.kind, entry.key);
-    if (run.length > 0 && owner !== lastOwner) yield run.splice(0);
-    lastOwner = owner;
-    if (run.push(entry) === runEntries.max || endsRun(entry.key)) yield run.splice(0);
-  }
-  if (run.length > 0) yield run;
-}
-
 function* allMaps(state: KernelState): Generator<ByteMap<unknown>> {
-  for (const entry of entriesOf(state)) yield* mapsOf(entry);
+  for (const run of runsOf(state)) for (const entry of run) for (const map of mapsOf(entry)) yield map;
 }
 
 /** Its root has no header, so that no replica can open it. */
@@ -85,13 +63,16 @@ export class StateStore {
     let passed = 0;
     for (const entries of runsOf(state)) {
       const stored: StoredEntry[] = [];
+      const adopted = this.adoptedRun(entries);
       for (const entry of entries) {
+        if (++passed % sliceEntries === 0) yield null;
+        // A write that was rolled back leaves the entity as it was, but only storing its map frees the memory.
+        if (adopted !== undefined && mapsOf(entry).every((map) => map.isStored)) continue;
         const data = yield* storeData(entry, this.cache, progress.data);
         if (data === null) return yield* storeDamaged(hasher, entry);
         stored.push(data);
-        if (++passed % sliceEntries === 0) yield null;
       }
-      const run = this.adoptedRun(entries) ?? (yield* this.storeRun(stored, progress.writer));
+      const run = adopted ?? (yield* this.storeRun(stored, progress.writer));
       progress.runs.add(run);
       names.push(...run.names);
     }
@@ -117,11 +98,11 @@ export class StateStore {
   }
 
   private *adopt({ runs, data }: Progress, current: () => KernelState): Generator<undefined, void, undefined> {
-    this.adoptedRuns = runs;
     while (data.length > 0) {
       data.pop()?.adopt();
       if (data.length % sliceEntries === sliceEntries - 1) yield;
     }
+    this.adoptedRuns = runs;
     yield* retainMaps(allMaps(current()), this.cache);
   }
 }

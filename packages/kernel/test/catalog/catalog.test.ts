@@ -71,6 +71,18 @@ test('a checkpoint leaves out idle tenants, and keeps nothing of a deleted one',
   expect(stateHash(valueOf(replica.open(root)))).toBe(stateHash(kernel.state));
 });
 
+test('a checkpoint frees the memory of writes that were rolled back', () => {
+  const kernel = sample(3);
+  const replica = new StoredReplica(kernel.state);
+  replica.checkpoint();
+  kernel.refuse('InsertMany', 't', { rows: [7, 8, 1].map((id) => ({ id, n: id, text: '' })) });
+  replica.state = kernel.state;
+  replica.cache.trim();
+  expect(replica.cache.status().changedBytes).toBeGreaterThan(0);
+  replica.checkpoint();
+  expect(replica.cache.status().changedBytes).toBe(0);
+});
+
 test('a schema may be larger than a segment', () => {
   const kernel = new ConstrainedKernel();
   const column = { type: 'json', default: new Array(30_000).fill(0) };
