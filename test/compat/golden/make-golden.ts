@@ -159,7 +159,7 @@ function stateOf(version = 1, ...more: readonly object[]): State {
 }
 
 /** Describes checkpoint content, with the state as its hash and without the seals that detect memory corruption. */
-export function sayContent({ state, sessions, ...rest }: CheckpointContent<State>): string {
+export function sayContent({ state, sessions, opened: _opened, ...rest }: CheckpointContent<State>): string {
   const bare = [...sessions].map(([client, { seal: _seal, outcomes, ...entry }]) => {
     const kept = [...outcomes].map(([number, { seal: _sealed, ...outcome }]) => [number, outcome]);
     return [client, { ...entry, outcomes: kept }];
