@@ -256,7 +256,7 @@ describe('damaged packs', () => {
     for (const restarts of [false, true]) {
       const file = present(p.packs()[0]);
       present(damages[what])(p, file);
-      expect(p.verify().problems).toMatchObject([{ kind: 'pack', file }]);
+      expect(p.verify().problems).toMatchObject([{ kind: 'pack', file, ...(what === 'frame' && { offset: 0 }) }]);
       if (restarts) p.restart();
       expect(unreadable(p.log.segments, first)).toEqual([]);
       expect(p.scrub()).toEqual([{ kind: 'pack', file, mended: true }]);

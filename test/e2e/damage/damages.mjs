@@ -1,6 +1,6 @@
-import { closeSync, openSync, readdirSync, readSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readdirSync, readFileSync, readSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { inspectOp, openLogReader } from '@kimberlite/log';
+import { inspectOp, listPack, openLogReader } from '@kimberlite/log';
 import { nodeCrc32, nodeHasher } from '@kimberlite/node';
 import { createFileDisk } from '../../../packages/node/dist/storage/file-disk.js';
 
@@ -60,16 +60,23 @@ export async function places(directory, kind, share) {
     const at = (n) => ({ file: 'superblock', offset: n * copyBytes, bytes: 256 });
     return [at(copy), at(copy + 1)];
   }
+  if (kind === 'pack') {
+    const file = readdirSync(directory)
+      .filter((name) => name.startsWith('pack-'))
+      .sort()
+      .at(-1);
+    const segments = listPack(readFileSync(join(directory, file)), nodeHasher);
+    const first = Math.floor(share * (segments.length - 1));
+    return segments.slice(first, first + 2).map(({ offset, lengthBytes }) => ({ file, offset, bytes: lengthBytes }));
+  }
   const seen = await look(directory);
   if (kind === 'checkpoint') {
     const ref = seen.reader.checkpoints.at(-1);
     const name = readdirSync(directory).find(
       (file) => file.startsWith('checkpoint-') && Number(file.slice(11, 27)) === ref.header.op,
     );
-    const blocks = Math.floor(ref.contentBytes / blockBytes) - 1;
-    const at = (n) => ({ file: name, offset: blockBytes * (1 + n), bytes: blockBytes });
-    const block = Math.floor(share * (blocks - 1));
-    return [at(block), at(block + 1)];
+    // The start of the content, and the header block.
+    return [blockBytes, 0].map((offset) => ({ file: name, offset, bytes: Math.min(blockBytes, ref.contentBytes) }));
   }
   const at = (op) => {
     const { place } = seen.reader.headers.get(op);

@@ -8,7 +8,7 @@ const command = fileURLToPath(new URL('table.mjs', import.meta.url));
 
 // The whole table is the same command without `--only`.
 test('damage to the files of a running and of a stopped node is found and repaired while the cluster serves', async () => {
-  const cells = ['rot/segment/running', 'torn/checkpoint/running', 'misdirected/headers/stopped'];
+  const cells = ['rot/segment/running', 'torn/checkpoint/running', 'rot/pack/running', 'misdirected/headers/stopped'];
   const seed = String(1 + Math.floor(Math.random() * 1e6));
   const args = [command, '--only', cells.join(','), '--seed', seed, '--json'];
   const { stdout } = await run(process.execPath, args);

@@ -22,7 +22,7 @@ const options = readArguments({ seed: 1, rows: 200, only: '', json: false });
 const random = new Random(options.seed);
 const say = (line) => process.stderr.write(`${line}\n`);
 const hows = ['rot', 'torn', 'misdirected', 'unreadable'];
-const kinds = ['segment', 'headers', 'superblock', 'checkpoint'];
+const kinds = ['segment', 'headers', 'superblock', 'checkpoint', 'pack'];
 const whens = ['running', 'stopped'];
 const everywhere = 'rot/all/everywhere';
 /** A pass over the few megabytes of such a directory takes a few seconds at this pace. */
@@ -96,7 +96,7 @@ async function start() {
   db = await connect({ endpoints: cluster.endpoints, connectTimeoutMs: 30_000 });
   await db.createTenant({ tenantId: 1, name: 'damage' });
   await db.tenant(1).createTable('rows', { columns: { id: 'int', value: 'int', text: 'text' }, primaryKey: ['id'] });
-  // Two checkpoints of several parts, and a log that goes over several files behind them.
+  // Two checkpoints of many segments, and a log that goes over several files behind them.
   for (let op = 0; op < 800; op++) await put(op % options.rows, op);
   await cluster.converged();
 }
@@ -186,8 +186,8 @@ async function mended(victim, before, began, how, kind) {
     );
   await until('damage found', ({ found }) => found > before.found);
   const foundS = seconds();
-  // A drive gives a sector it cannot read another place when it is written; a prepare is written elsewhere anyway.
-  if (how === 'unreadable' && kind !== 'segment') setRules(victim, []);
+  // A drive gives a sector it cannot read another place when it is written; prepares and packs are written elsewhere anyway.
+  if (how === 'unreadable' && kind !== 'segment' && kind !== 'pack') setRules(victim, []);
   await until('damage repaired', ({ found, repaired }) => found > before.found && repaired === found);
   const repairedS = seconds();
   setRules(victim, []);
@@ -229,6 +229,8 @@ async function runEverywhere(cell) {
   const began = performance.now();
   for (const replica of [0, 1, 2]) {
     for (const [i, kind] of kinds.entries()) {
+      // A checkpoint file has only one part.
+      if (kind === 'checkpoint' && replica === 0) continue;
       const share = 0.1 + 0.25 * replica + 0.05 * i;
       await damage(directoryOf(replica), kind, 'rot', share, () => {});
     }

@@ -77,10 +77,10 @@ function* checkPacks(files: PackFiles): Job<PackProblem[]> {
 
 function problemOf(pack: Pack): PackProblem {
   const { file, damaged, count } = pack;
-  const [first = count] = damaged;
+  const [first] = damaged;
   const message =
     damaged.size > 0 ? `has damage in ${damaged.size} of its ${count} segments` : 'its index or a frame is damaged';
-  return { file, offset: pack.start(first), kind: 'pack', message };
+  return { file, offset: first === undefined ? (pack.malformedAt ?? 0) : pack.start(first), kind: 'pack', message };
 }
 
 function* findMissing(

@@ -26,7 +26,7 @@ export function* readEntries(files: PackFiles, pack: Pack, entries: readonly num
     const bytes = yield* waitFor<Uint8Array | null>((done) => files.readPlace({ pack, entry }, done));
     if (bytes === null) continue;
     segments.set(entry, { name, bytes });
-    if (window.ok) pack.isMalformed = true;
+    if (window.ok) pack.malformedAt ??= pack.start(entry);
   }
   return segments;
 }
@@ -34,7 +34,7 @@ export function* readEntries(files: PackFiles, pack: Pack, entries: readonly num
 /** The entries from `first` until `end` that hold a segment. */
 export const entriesBetween = (pack: Pack, first: number, end: number): number[] =>
   Array.from({ length: end - first }, (_, i) => first + i).filter(
-    (entry) => !pack.isMalformed || pack.name(entry) !== gapName,
+    (entry) => pack.malformedAt === null || pack.name(entry) !== gapName,
   );
 
 /** Checks the records from `first` that fit `bytesMax`, and after the last record the index. Returns the next entry. */
@@ -44,6 +44,6 @@ export function* checkPack(files: PackFiles, pack: Pack, first: number, bytesMax
   if (end < pack.count) return end;
   const size = yield* attempt<number>((done) => files.disk.size(pack.file, done));
   const index = size.ok && size.value === pack.sizeBytes ? yield* readIndex(files, pack.file, size.value) : null;
-  if (index === null) pack.isMalformed = true;
+  if (index === null) pack.malformedAt ??= pack.start(pack.count);
   return end;
 }

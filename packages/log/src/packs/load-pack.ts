@@ -33,7 +33,7 @@ export function* loadPack(options: PackOptions, sequence: number): Job<Pack | nu
     // A read error may be transient, and a second attempt costs far less than a scan.
     const index = (yield* readIndex(options, file, sizeBytes)) ?? (yield* readIndex(options, file, sizeBytes));
     const pack = new Pack(sequence, sizeBytes, index ?? (yield* rebuildIndex(options, file, sizeBytes)));
-    pack.isMalformed = index === null;
+    if (index === null) pack.malformedAt = pack.start(pack.count);
     return pack;
   } catch (thrown) {
     if (thrown instanceof DiskFailure && thrown.error.code === 'missing') return null;

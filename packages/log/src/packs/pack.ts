@@ -15,8 +15,8 @@ export class Pack {
   readonly count: number;
   /** Entries whose last read failed. */
   readonly damaged = new Set<number>();
-  /** Whether the index, a frame or the file's size is wrong. */
-  isMalformed = false;
+  /** The offset of a damaged frame, or of the index if that or the file's size is wrong. */
+  malformedAt: number | null = null;
   /** The records, if the disk has no `readNow`. */
   records: Uint8Array | null = null;
 
@@ -30,7 +30,7 @@ export class Pack {
   }
 
   get isDamaged(): boolean {
-    return this.isMalformed || this.damaged.size > 0;
+    return this.malformedAt !== null || this.damaged.size > 0;
   }
 
   name(entry: number): Checksum {
