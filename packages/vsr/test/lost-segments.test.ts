@@ -1,5 +1,5 @@
 import { SegmentUnavailable } from '@kimberlite/base';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { type SegmentOptions, trustedState } from '../src/index.ts';
 import { bytesOf } from './byte-machine.ts';
 import { nameOf, PagedCluster } from './paged-cluster.ts';
@@ -256,8 +256,10 @@ describe('state sync', () => {
     for (let i = 0; i < 100; i++) cluster.send(`a=x${i}`);
     cluster.isolate(null);
     cluster.run(500);
+    const write = vi.spyOn(backup.disk.checkpoints, 'write');
     backup.stalls = null;
     cluster.run(100);
+    expect(write).not.toHaveBeenCalled();
     expect(backup.replica.segments.states).not.toBe(states);
     expect(backup.replica.segments.base).toEqual(cluster.primary.replica.segments.base);
     expect([backup.marks.includes('segments-adopted'), backup.has('a=1')]).toEqual([false, false]);

@@ -5,6 +5,7 @@ import { quarantineForCheckpoint } from '../divergence/quarantine.ts';
 import { noteMemoryDamage } from '../divergence/state.ts';
 import type { Replica } from '../replica.ts';
 import { isBacklogged } from '../segments/adoption.ts';
+import { isDiscarded } from '../segments/encode.ts';
 import { needSegment } from '../segments/fetch.ts';
 import type { Encoding } from '../segments/state.ts';
 import { flush } from '../superblock/flush.ts';
@@ -20,10 +21,9 @@ export function onCheckpointWritten<S>(r: Replica<S>, op: number, ref: Checkpoin
   assert(capture !== null && capture.header.op === op, 'one checkpoint is written at a time');
   // Applying may have waited for this write.
   if (isBacklogged(r)) armTimer(r, 'go-on', 0);
-  const { encoding, firstGeneration } = r.segments;
+  const { encoding } = r.segments;
   c.writing = r.segments.encoding = null;
-  // A state that was replaced has released its base, so the checkpoint may lack the segments that it shares with that.
-  if (c.isDiscarded || capture.generation < firstGeneration) {
+  if (isDiscarded(r, capture)) {
     c.isDiscarded = false;
     trimLog(r, true);
     return writeNext(r);

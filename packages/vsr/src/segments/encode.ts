@@ -1,7 +1,7 @@
 import { assert, isInForce, type SegmentSteps, SegmentUnavailable } from '@kimberlite/base';
 import { encodeSegmentedContent } from '../checkpoint/content.ts';
 import type { Capture } from '../checkpoint/state.ts';
-import type { SegmentedStates } from '../protocol/segmented-states.ts';
+import type { StoredState } from '../protocol/segmented-states.ts';
 import type { Replica } from '../replica.ts';
 import type { Encoding } from './state.ts';
 
@@ -18,14 +18,28 @@ export function writeSegmented<S>(r: Replica<S>, capture: Capture<S>): void {
   r.out.push({
     type: 'write-checkpoint',
     header: capture.header,
-    segments: segmentsOf(states, capture.state, encoding),
+    segments: segmentsOf(states.store(capture.state), encoding, () => isDiscarded(r, capture)),
     content: contentOf(capture, encoding),
   });
 }
 
-function* segmentsOf<S>(states: SegmentedStates<S>, state: S, encoding: Encoding<S>): SegmentSteps<void> {
+/** A state that was replaced has released its base, so its checkpoint may lack the segments that it shares with that. */
+export const isDiscarded = <S>(r: Replica<S>, writing: Capture<S>): boolean =>
+  r.checkpointing.isDiscarded || writing.generation < r.segments.firstGeneration;
+
+function* segmentsOf<S>(
+  steps: SegmentSteps<StoredState<S>>,
+  encoding: Encoding<S>,
+  isUnwanted: () => boolean,
+): SegmentSteps<void> {
   try {
-    encoding.stored = yield* states.store(state);
+    let step = steps.next();
+    for (; step.done !== true; step = steps.next()) {
+      // Finishing could mean writing the whole state, while the next checkpoint waits.
+      if (step.value !== null && isUnwanted()) throw new SegmentUnavailable(step.value.name, 'lost');
+      yield step.value;
+    }
+    encoding.stored = step.value;
   } catch (error) {
     if (error instanceof SegmentUnavailable) encoding.lost = error.segment;
     throw error;
