@@ -5,7 +5,8 @@ import { ArchiveWriter } from '../../../packages/backup/src/archive/archive-writ
 import { basesOf, packFileName, readCatalog } from '../../../packages/backup/src/archive/catalog.ts';
 import { prune } from '../../../packages/backup/src/archive/retention.ts';
 import { Workspace } from '../../../packages/backup/src/segments/workspace.ts';
-import { trackConcurrentTests } from '../../support/cleanup.ts';
+import { OpenLog } from '../../../packages/log/src/log.ts';
+import { cleanUp, trackConcurrentTests } from '../../support/cleanup.ts';
 import { clientOf, serve } from '../../support/nodes.ts';
 import { until } from '../../support/wait.ts';
 import { followHere, restoreOne, singleNode, statusOf, workspace } from './fixture.ts';
@@ -29,9 +30,11 @@ async function fill(node: Node): Promise<number> {
 }
 
 async function erase(node: Node): Promise<void> {
+  const before = packsIn(node.config.dataDir);
   await node.db.exec({ type: 'DeleteTenant', tenantId: 2 });
   await node.checkpoint();
   await node.db.exec({ type: 'Compact' });
+  await until('the node has erased', () => packsIn(node.config.dataDir).every((name) => !before.includes(name)));
 }
 
 async function addBase(space: ReturnType<typeof workspace>, node: Node, op: number) {
@@ -132,40 +135,21 @@ test.concurrent('a new base does not depend on a damaged pack', async () => {
   expect((await space.json('verify', 'archive')).problems).toEqual([]);
 });
 
-/** Takes a backup, during which `interrupt` runs once, after the root has been sent. */
-async function interruptedBy(interrupt: (node: Node) => Promise<void>) {
-  const urls: string[] = [];
-  let interruption: Promise<void> | undefined;
+test.concurrent('a download pins its root, and after an erasure moves on without the erased data', async () => {
+  const pinRoots = vi.spyOn(OpenLog.prototype, 'pinRoots');
+  cleanUp(() => pinRoots.mockRestore());
+  const roots: (string | null)[] = [];
+  let erasure: Promise<void> | undefined;
   const { space, node, sent, backup } = await counted(async (url) => {
-    if (url.startsWith('/backup/segments') && urls.push(url) >= 2) await (interruption ??= interrupt(node));
+    const [path, query] = url.split('?');
+    if (path === '/backup/segments' && roots.push(new URLSearchParams(query).get('root')) >= 2)
+      await (erasure ??= erase(node));
   });
   await fill(node);
   expect(await backup()).toMatchObject({ ok: true });
   expect((await space.json('verify', 'copy')).problems).toEqual([]);
-  return { space, sent, roots: new Set(urls).size };
-}
-
-test.concurrent('a node keeps the segments of a download while it takes newer checkpoints', async () => {
-  const { roots } = await interruptedBy(async (node) => {
-    await node.db.exec({ type: 'DropTable', tenantId: 1, table: 't' });
-    const oldest = readdirSync(node.config.dataDir).find((name) => name.startsWith('checkpoint-')) ?? '';
-    await until('the checkpoint is gone', async () => {
-      await node.checkpoint();
-      await node.db.exec({ type: 'Compact' });
-      return !readdirSync(node.config.dataDir).includes(oldest);
-    });
-    await node.checkpoint();
-  });
-  expect(roots).toBe(1);
-});
-
-test.concurrent('a download does not delay an erasure, and moves on without the erased data', async () => {
-  const { space, sent, roots } = await interruptedBy(async (node) => {
-    const before = packsIn(node.config.dataDir);
-    await erase(node);
-    await until('the node has erased', () => packsIn(node.config.dataDir).every((name) => !before.includes(name)));
-  });
-  expect(roots).toBe(2);
+  expect(pinRoots).toHaveBeenCalledWith([roots[0]]);
+  expect(new Set(roots).size).toBe(2);
   expect(sent.bytes).toBeLessThan(1.2 * (await space.json('inspect', 'archive', 'copy')).baseBytes);
   expect(space.filesWith('copy', secret)).toEqual([]);
 });
