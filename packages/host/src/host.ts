@@ -87,8 +87,7 @@ export class Host<State> {
     this.quorumHealth = new QuorumHealth(options);
     this.warningLog = new WarningLog(options.ports.journal);
     const { heap, clock, disk } = options.ports;
-    const changedBytes = (): number => this.segments.status().changedBytes;
-    this.spareSpace = new SpareSpace({ disk, log: () => this.log, changedBytes });
+    this.spareSpace = new SpareSpace({ disk, log: () => this.log });
     const model = options.stateMachine.heapModel;
     if (heap !== undefined && model !== undefined) {
       this.memory = new MemoryGuards({
@@ -496,7 +495,7 @@ export class Host<State> {
   private monitor(replica: Replica<State>): void {
     this.monitorDueUs = replica.now + monitorIntervalUs;
     this.quorumHealth.contacts(replica, replica.now);
-    if (this.memory !== undefined && this.phase === 'running') this.spareSpace.refresh(replica.applied, replica.now);
+    if (this.memory !== undefined && this.phase === 'running') this.spareSpace.refresh(replica);
     this.memory?.monitor(replica);
     this.segments.countReads();
     this.warningLog.update(this.warnings());

@@ -47,12 +47,14 @@ test.skipIf(whyNoPreload() !== null)(
     await table.insert({ id: 0, n: 0, text: 'sums' });
     for (let from = 1; from <= rows; from += 100)
       await table.insertMany(Array.from({ length: 100 }, (_, i) => ({ id: from + i, n: 1, text: 'x'.repeat(8_000) })));
-    await db.exec({ type: 'Checkpoint' });
     const primary = await cluster.primary();
     const metric = async (name: string): Promise<number> => {
       const text = await (await fetch(`${cluster.adminUrl(primary)}/metrics`)).text();
       return Number(new RegExp(`^kimberlite_${name} (.+)$`, 'm').exec(text)?.[1]);
     };
+    const op = await metric('replica_op');
+    await db.exec({ type: 'Checkpoint' });
+    await until('the checkpoint is written', async () => (await metric('replica_checkpoint_op')) > op);
     await until(
       'the data is on disk',
       async () => (await metric('cache_changed_bytes')) + (await metric('cache_bytes')) < 1e6,

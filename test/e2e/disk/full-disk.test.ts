@@ -1,3 +1,4 @@
+import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { until } from '../../support/wait.ts';
@@ -10,6 +11,11 @@ const skipped = whyNoMounts();
 const title = skipped === null ? 'full disks' : `full disks (skipped: ${skipped})`;
 /** Too little for a new segment, but enough for writes to existing files. */
 const leftBytes = 300_000;
+
+const packBytes = (disk: string): number =>
+  readdirSync(disk)
+    .filter((file) => file.startsWith('pack-'))
+    .reduce((bytes, file) => bytes + (statSync(join(disk, file), { throwIfNoEntry: false })?.size ?? 0), 0);
 
 describe.skipIf(skipped !== null)(title, () => {
   let mounts: Mounts;
@@ -120,19 +126,19 @@ describe.skipIf(skipped !== null)(title, () => {
         () => void count++,
         (error: unknown) => error,
       );
-    // The checkpoints that follow a first refusal trim the log, which makes room for more.
+    // The checkpoints that follow a first refusal lower the reserve, which makes room for more.
     let refused: unknown;
-    await until('most of the space holds data', async () => {
+    await until('the packs hold the data', async () => {
       do refused = await insert();
       while (refused === undefined);
-      return count > 180;
+      return count > 100 && disks.every((disk) => packBytes(disk) > count * 150_000);
     });
     await Promise.all([insert(), large.delete({ id: 0 })]);
     expect(refused).toMatchObject({ code: 'DiskFull', outcome: 'not-applied', details: { scope: 'disk' } });
     await Promise.all([...Array(count).keys()].filter((id) => id % 4 > 0).map((id) => large.delete({ id })));
     await expect
-      .poll(() => Math.min(...disks.map(freeBytes)), { timeout: 30_000, interval: 250 })
-      .toBeGreaterThan(70e6);
+      .poll(() => Math.max(...disks.map(packBytes)), { timeout: 30_000, interval: 250 })
+      .toBeLessThan(count * 100_000);
     await until('growth resumes', async () => (await insert()) === undefined);
     expect([0, 1, 2].map((replica) => fixture.cluster.log(replica).split('the disk is full').length)).toEqual(
       fullBefore,

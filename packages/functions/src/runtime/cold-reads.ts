@@ -50,17 +50,21 @@ export class ColdReads {
   /** The source from which the state must read. */
   limiting(source: SegmentSource): SegmentSource {
     return {
-      read: (name) => (this.isInside ? this.read(source, name) : source.read(name)),
+      read: (name) => {
+        if (this.isInside) return this.read(source, name);
+        this.expire();
+        return source.read(name);
+      },
       readAhead: (name) => source.readAhead?.(name),
     };
   }
 
   /** Starts an entry of the sandbox. Returns how much longer than usual it may take. */
-  enter(kind: Call['kind'], nowMs: number): number {
+  enter(kind: Call['kind']): number {
     this.unavailable = null;
     this.isInside = true;
     this.reads?.().limitReads();
-    if (this.stopped.length > 0) this.stopped = this.stopped.filter(({ atMs }) => nowMs - atMs < keptMs);
+    this.expire();
     this.switchTo(null);
     let extraMs = 0;
     for (const each of this.stopped) {
@@ -93,6 +97,10 @@ export class ColdReads {
     if (isStopped) this.noteStopped(waitedMs);
     this.switchTo(null);
     return isStopped;
+  }
+
+  private expire(): void {
+    if (this.stopped.length > 0) this.stopped = this.stopped.filter(({ atMs }) => this.nowMs() - atMs < keptMs);
   }
 
   private noteStopped(waitedMs: number): void {
@@ -144,10 +152,10 @@ export class ColdReads {
     return this.reads === undefined ? this.nowMs() : this.reads().readUs / 1000;
   }
 
-  /** A first attempt keeps nothing, because nearly all calls need no second one. */
+  /** A first attempt keeps nothing, because nearly all calls need no second one. The work between calls only gets more time. */
   private keep(name: Checksum, bytes: Uint8Array): Uint8Array {
     const { earlier, stopped } = this;
-    if (earlier === undefined || stopped.reduce((sum, each) => sum + each.bytes, 0) >= keptBytesMax) return bytes;
+    if (earlier?.call == null || stopped.reduce((sum, each) => sum + each.bytes, 0) >= keptBytesMax) return bytes;
     earlier.bytes += bytes.length;
     earlier.segments.set(name, new Uint8Array(bytes));
     return bytes;

@@ -214,7 +214,7 @@ export class FunctionRunner {
     const enteredMs = (this.enteredMs = sandbox.nowMs());
     const wantedMs = this.attempts.timeoutMs(kind, enteredMs);
     const usualMs = Math.max(startMs + handlerMsMax + handlerSlackMs, wantedMs);
-    const timeoutMs = Math.min(usualMs + this.coldReads.enter(kind, enteredMs), timeoutMsMax);
+    const timeoutMs = Math.min(usualMs + this.coldReads.enter(kind), timeoutMsMax);
     if (wantedMs > 0 || timeoutMs > usualMs) this.mayBlock?.(timeoutMs);
     let end: ReturnType<Sandbox['run']> | Problem;
     try {

@@ -79,9 +79,9 @@ export class MemoryGuards<State> {
 
   /** Keeps `problem` and the warnings current while no client writes. */
   monitor(replica: Replica<State>): void {
-    if (!replica.intake.serving) return;
+    // Backups follow the space too, so that a new primary continues a cleanup.
     this.space.update(replica);
-    for (const meter of this.meters) meter.read(replica);
+    if (replica.intake.serving) for (const meter of this.meters) meter.read(replica);
   }
 
   warnings(replica: Replica<State>): readonly StatusWarning[] {

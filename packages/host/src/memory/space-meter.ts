@@ -2,7 +2,7 @@ import { checkpointsKept, type ClientRequest, type Event, type Replica } from '@
 import type { HeapModel, RequestGrowth, StatusWarning } from '@kimberlite/wire';
 import { isPaged, mebibyte, mebibytes, type MemberLimit, type Meter, type PeerLimits } from './meter.ts';
 import { PendingEstimate } from './pending-estimate.ts';
-import type { SpareSpace } from './spare-space.ts';
+import { type SpareSpace, unstoredBytes } from './spare-space.ts';
 
 /** What admitted requests may take of the reserve. It holds the estimate of the largest write. */
 const slackBytes = 16 * mebibyte;
@@ -53,7 +53,7 @@ export class SpaceMeter<State> implements Meter<State> {
     const { model, own, peers } = this.options;
     const voters = [[replica.self, own.bytes ?? Number.POSITIVE_INFINITY] as const, ...peers(replica)];
     const last = isPaged(replica) ? voters.sort((a, b) => b[1] - a[1])[replica.quorums.replication - 1] : undefined;
-    // Checkpoints trim the log, free overwritten data, and lower a reserve that one large checkpoint has raised.
+    // Checkpoints free overwritten data, and lower a reserve that one large checkpoint has raised.
     if (last?.[1] === 0 && this.limiting.bytes > 0) this.checkpointsOwed = checkpointsKept;
     this.limiting = { replica: last?.[0] ?? replica.self, bytes: last?.[1] ?? Number.POSITIVE_INFINITY };
     const { usedBytes } = model.budget(replica.state);
@@ -62,14 +62,19 @@ export class SpaceMeter<State> implements Meter<State> {
     this.peakBytes = Math.max(this.peakBytes, usedBytes);
     const isLow = spareBytes <= own.lowBytes;
     if (isLow) this.lowUs = replica.now;
-    if (replica.now < this.lowUs + cleanupUs) this.freeSpace(replica, usedBytes, isLow);
+    if (replica.intake.serving && replica.now < this.lowUs + cleanupUs) this.freeSpace(replica, usedBytes, isLow);
   }
 
   /** Deleted data stays on disk until it has left the history and every kept checkpoint. Without writes, it never would. */
-  private freeSpace({ state, now, checkpointing }: Replica<State>, usedBytes: number, isLow: boolean): void {
-    const { model, post } = this.options;
+  private freeSpace(replica: Replica<State>, usedBytes: number, isLow: boolean): void {
+    const { model, own, post } = this.options;
+    const { state, now, checkpointing } = replica;
     if (now < this.freedUs + freeing.intervalUs || checkpointing.writing !== null) return;
+    // A slower quorum would skip a checkpoint, and so keep an old one.
+    if ((checkpointing.stable?.op ?? 0) < replica.checkpoint) return;
     this.freedUs = now;
+    // Storing the changes replaces their estimate.
+    if (isLow && unstoredBytes(replica) > own.lowBytes) this.checkpointsOwed ||= 1;
     if (usedBytes <= this.peakBytes - shrunkBytesMin) {
       this.peakBytes = usedBytes;
       this.checkpointsOwed = checkpointsKept;

@@ -1,4 +1,5 @@
 import type { Disk, Log } from '@kimberlite/log';
+import type { Replica } from '@kimberlite/vsr';
 import { mebibyte } from './meter.ts';
 
 /** The space left for deletes, which are logged and checkpointed before they free any: a share of the disk, up to a limit. */
@@ -6,11 +7,13 @@ const margin = { share: 1 / 4, bytesMax: 1024 * mebibyte } as const;
 /** How often an idle replica with enough space reads it. */
 const idleIntervalUs = 5_000_000;
 
+/** A high estimate of the changes that no checkpoint has stored yet. A sole voter stores them twice. */
+export const unstoredBytes = <State>({ segments, group }: Replica<State>): number =>
+  (segments.appliedBytes - segments.adoptedBytes) * (group.voters.length === 1 ? 2 : 1);
+
 export interface SpareSpaceOptions {
   readonly disk: Pick<Disk, 'free'>;
   readonly log: () => Pick<Log, 'usedBytes' | 'reservedBytes'> | undefined;
-  /** The changes that no checkpoint has stored yet. */
-  readonly changedBytes: () => number;
 }
 
 /** Tracks the part of this replica's free disk space that new data may take. */
@@ -32,14 +35,14 @@ export class SpareSpace {
     return this.bytes !== undefined && this.bytes <= this.lowBytes;
   }
 
-  refresh(applied: number, nowUs: number): void {
-    const { disk, changedBytes } = this.options;
+  refresh<State>(replica: Replica<State>): void {
+    const { applied, now: nowUs } = replica;
     const log = this.options.log();
     const isCurrent = applied === this.last.applied && nowUs - this.last.atUs < idleIntervalUs && !this.isLow;
     if (log === undefined || this.isReading || isCurrent) return;
     this.isReading = true;
     this.last = { applied, atUs: nowUs };
-    disk.free((free) => {
+    this.options.disk.free((free) => {
       this.isReading = false;
       // The disk reports an unknown size as the largest one.
       this.freeBytes = free.ok && free.value < Number.MAX_SAFE_INTEGER ? free.value : undefined;
@@ -47,7 +50,7 @@ export class SpareSpace {
       if (this.freeBytes === undefined) return;
       const marginBytes = Math.min(margin.bytesMax, margin.share * (this.freeBytes + log.usedBytes()));
       this.lowBytes = marginBytes / 2;
-      this.bytes = Math.max(0, Math.floor(this.freeBytes - log.reservedBytes() - changedBytes() - marginBytes));
+      this.bytes = Math.max(0, Math.floor(this.freeBytes - log.reservedBytes() - unstoredBytes(replica) - marginBytes));
     });
   }
 }

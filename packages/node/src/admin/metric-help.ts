@@ -17,7 +17,7 @@ const help: Readonly<Record<string, string>> = {
   disk_refusals_total: 'requests refused because no majority had spare disk space',
   cache_bytes: 'memory of the cached pages',
   cache_limit_bytes: 'cacheBytes in effect',
-  cache_changed_bytes: 'memory of the changes that no checkpoint has stored yet',
+  cache_changed_bytes: 'memory of changed records whose pages were evicted, which only a checkpoint frees',
   segment_reads_total: 'segments read from the disk because they were not cached',
   segment_read_bytes_total: 'bytes of the segments that were read because they were not cached',
   segment_read_seconds_total: 'time for which the node waited for segments that were not cached',
