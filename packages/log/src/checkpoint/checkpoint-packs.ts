@@ -12,8 +12,11 @@ import { CheckpointRoots, type CheckpointRootsOptions } from './checkpoint-roots
 
 /** A round reads every branch, so it waits until this share of the packs' size has been written. */
 const writtenShare = 1 / 16;
-/** Free space, in log files, below which every trim reclaims: 1 GiB by default. */
-const tightLogFiles = 16;
+/**
+ * Free space, in log files, below which every trim reclaims, and below which it does so tightly: 4 and 2 GiB by default. Both exceed
+ * the margin at which the host stops growth, or deletes would free nothing then.
+ */
+const freeLogFiles = { eager: 64, tight: 32 } as const;
 
 export interface CheckpointPacksOptions extends MarkPort, Omit<CheckpointRootsOptions, 'held'> {
   readonly packFiles: PackFiles;
@@ -162,11 +165,11 @@ export class CheckpointPacks {
     const { packs } = this;
     const { disk, geometry, isLowOnSpace } = this.options;
     const free = yield* attempt<number>((done) => disk.free(done));
-    const isTight =
-      isLowOnSpace() || (free.ok && free.value < tightLogFiles * geometry.segmentBytes + this.reserveBytes());
+    const logFiles = free.ok ? (free.value - this.reserveBytes()) / geometry.segmentBytes : Infinity;
+    const isTight = isLowOnSpace() || logFiles < freeLogFiles.tight;
     // A trim counts as a write too, because deleting data writes little.
     this.dueAtBytes -= packs.packBytes() / 4;
-    if (!isTight && packs.addedBytes < this.dueAtBytes) return;
+    if (!isTight && logFiles >= freeLogFiles.eager && packs.addedBytes < this.dueAtBytes) return;
     this.dueAtBytes = packs.addedBytes + packs.files.sizeBytes * writtenShare;
     packs.reclaimer.request(isTight ? 'tight' : 'space');
   }
