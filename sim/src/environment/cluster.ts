@@ -143,7 +143,9 @@ export class Cluster {
     this.archive = new SegmentArchive(this.hasher);
     const { startVersion, upgradesVia = [] } = setup.options;
     const drawn = setup.upgrades === true ? drawUpgradePath(this.scheduler.random('releases')) : [];
-    this.releases = new Releases(startVersion === undefined ? drawn : [startVersion, ...upgradesVia]);
+    // Caches matter only in the newest version, which few runs reach through several upgrades.
+    const path = setup.cachesBytes === undefined ? drawn : drawn.slice(0, 1);
+    this.releases = new Releases(startVersion === undefined ? path : [startVersion, ...upgradesVia]);
     this.codec = createCodec({ hasher: this.hasher });
     const { scheduler, trace, hasher, codec, runObserver, flips, archive } = this;
     runObserver?.watch({ codec, nowUs: () => scheduler.nowUs });
