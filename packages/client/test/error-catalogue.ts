@@ -211,7 +211,8 @@ export const failures: { readonly [Code in ClientErrorCode]: string } = {
   Aborted: "The caller's `AbortSignal` fired.",
   Overloaded:
     'A queue in the client or the primary is full, or the call timed out because its subject is over [its rate](limits.md#limits-of-a-subject).',
-  DiskFull: 'No majority has [disk space](../operations/capacity.md#when-the-disks-fill) for the write. Reads continue, as do deletes while the reserve lasts, and writes resume when there is space.',
+  DiskFull:
+    'No majority has [disk space](../operations/capacity.md#when-the-disks-fill) for the write. Reads continue, as do deletes while the reserve lasts, and writes resume when there is space.',
   SessionEvicted: 'The cluster evicted the session while the call was in flight.',
   Closed: 'The client was closed.',
   RequestTooLarge: 'One command, query or input of a function exceeds the request size limit.',
