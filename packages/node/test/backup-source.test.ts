@@ -7,7 +7,9 @@ const healthy = { hasQuorum: true, isCaughtUp: true };
 function hostWith({ health = healthy, divergence = {}, checkpointing = {} }) {
   const replica = {
     state: {},
+    applied: 200,
     execution: { stateLoaded: true },
+    segments: { droppedAt: 0 },
     divergence: { quarantine: null, dispute: null, ...divergence },
     durable: { checkpoints: [{ header: { op: 200 }, checksum: 'b' }, ref] },
     checkpointing: {
