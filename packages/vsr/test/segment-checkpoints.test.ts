@@ -56,6 +56,12 @@ test('a checkpoint is not adopted before it is kept', () => {
   expect(backup.replica.segments.base).toEqual(cluster.primary.replica.segments.base);
 });
 
+test.each([1, 3])('extra checkpoints free the segments of those that they replace, on %i replicas', (count) => {
+  const cluster = new PagedCluster({ count });
+  for (const body of ['a=1', 'a=2', 'a=3']) cluster.send(body, 'checkpoint');
+  for (const node of cluster.nodes) expect([node.has('a=1'), node.has('a=2')]).toEqual([false, true]);
+});
+
 /** A cluster with a checkpoint at every op, whose query reads `a=1` once it is released. */
 function withLongQuery(): { readonly cluster: PagedCluster; readonly release: () => void } {
   let isReleased = false;

@@ -4,6 +4,7 @@ import type { CheckpointMark } from '../protocol/durable-state.ts';
 import { sizeOf, withReplica } from '../protocol/replica-set.ts';
 import type { Replica } from '../replica.ts';
 import { startPrepares } from '../replication/pipeline.ts';
+import { writesSegments } from '../segments/encode.ts';
 import { flush } from '../superblock/flush.ts';
 import { considerCompaction } from './compaction.ts';
 import { trimLog } from './retention.ts';
@@ -21,7 +22,8 @@ const marksKept = 2;
 /** Acts on a new or newly stable checkpoint once the superblock records it. */
 export function afterCheckpointDurable<S>(r: Replica<S>): void {
   recordCheckpoint(r, r.self, reportedMark(r));
-  trimLog(r, false);
+  // The file of a replaced checkpoint would keep its segments, and with them the space of deleted data.
+  trimLog(r, writesSegments(r, r.versions.inForce));
   considerCompaction(r);
 }
 
