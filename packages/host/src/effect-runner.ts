@@ -103,7 +103,7 @@ export class EffectRunner<State> {
         return log.writeCheckpoint(effect.header, effect.content, written, effect.segments);
       }
       case 'hold-segments':
-        return log.segments.hold(effect.roots);
+        return log.segments.hold(effect.roots, effect.fetching);
       case 'list-missing-segments': {
         const { walk, root, countMax } = effect;
         if (this.walk?.id !== walk) this.walk = { id: walk, steps: log.segments.walk(root) };

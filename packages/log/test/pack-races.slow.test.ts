@@ -1,4 +1,4 @@
-import { type CheckpointRef, type Op, randomInt, type Result, seedRandom } from '@kimberlite/base';
+import { type CheckpointRef, type Checksum, type Op, randomInt, type Result, seedRandom } from '@kimberlite/base';
 import { formatLog, type LogError, openPackReader, parseFileName, type SegmentReader } from '@kimberlite/log';
 import { expect, it } from 'vitest';
 import { type Image, keyOf } from './crash-images.ts';
@@ -64,6 +64,29 @@ it.each(['write', 'hold'])('keeps dead segments that a %s revives at any step of
     }
     p.b.clockwork.run();
     expect(unreadable(p.log.segments, old)).toEqual([]);
+  }
+});
+
+it.each([false, true])('completes a fetch on a disk that abandoned ones have filled; pauses: %s', (pauses) => {
+  for (const abandoned of [1, 20, 60, 150]) {
+    const p = new PackBench(1, abandoned);
+    const { clockwork, disk } = p.b;
+    const [own, target] = [tree([99]), tree(range(8), 1000)];
+    p.checkpoint(own);
+    for (const i of range(abandoned)) p.store(tree([100 + i], 2000 + 20_000 / abandoned).segments);
+    // These look dead until their branch arrives.
+    p.store(target.segments.slice(0, 4));
+    p.log.segments.hold([target.root], target.root);
+    disk.faults.capacityBytes = disk.usedBytes();
+    const walk = p.log.segments.walk(target.root);
+    for (let attempts = 0; attempts < 50; attempts++) {
+      const missing = clockwork.await<readonly Checksum[]>((done) => walk.next(8, done));
+      if (missing.length === 0) break;
+      if (pauses && missing.includes(present(target.segments[7]).name)) clockwork.run();
+      p.store(target.segments.filter(({ name }) => missing.includes(name)));
+    }
+    clockwork.run();
+    expect([...unreadable(p.log.segments, own), ...unreadable(p.log.segments, target)]).toEqual([]);
   }
 });
 

@@ -198,6 +198,16 @@ describe('reclaiming', () => {
     expect(unreadable(p.log.segments, first)).toEqual([]);
   });
 
+  it('reclaims when a trim keeps a checkpoint that is still being written', () => {
+    const p = new PackBench();
+    p.checkpoint(first);
+    const { header } = present(chain([0, 0, 0])[2]);
+    p.log.trim(3 as Op, [present(p.write(other)), { header, contentBytes: 0, checksum: header.id }]);
+    p.write(other);
+    p.b.clockwork.run();
+    expect(p.placesOf(first.root)).toEqual([]);
+  });
+
   it('follows the number of copies', () => {
     const p = new PackBench();
     const counts = () => new Set(first.segments.map(({ name }) => p.placesOf(name).length));

@@ -72,7 +72,9 @@ export class CheckpointRoots {
 
   private sources(): Source[] {
     const { checkpoints } = this.options;
+    // A ref without content has no root. The replica passes one to keep the file that it is writing.
     const sources = this.kept
+      .filter(({ contentBytes }) => contentBytes > 0)
       .map((ref): Source => ({ key: ref.checksum, file: checkpointFile(ref.header.op), op: ref.header.op, ref }))
       .sort((a, b) => b.op - a.op);
     for (const file of checkpoints.names()) {

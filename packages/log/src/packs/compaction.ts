@@ -39,6 +39,8 @@ export interface CompactionOptions extends MarkPort {
 export class Compaction {
   readonly marking: Marking;
   private readonly options: CompactionOptions;
+  /** A root that is being fetched, and is marked only as far as it has arrived. */
+  private partial: { readonly root: Checksum; readonly completedWalks: number } | null = null;
 
   constructor(options: CompactionOptions) {
     this.options = options;
@@ -52,6 +54,7 @@ export class Compaction {
     yield* pause(files.disk);
     // Without complete marks every segment counts as needed, so small packs can be merged even during a state sync.
     if (goal === 'merge') marking.isComplete = false;
+    else if (goal === 'tight') yield* this.markDespiteFetch();
     else yield* this.markRoots();
     const liveBytes = (pack: Pack): number => (marking.isComplete ? marking.liveBytes(pack) : pack.sizeBytes);
     const chosen = choosePacks([...files.packs.values()], liveBytes, marking.isComplete ? goal : 'merge', packBytes());
@@ -75,13 +78,32 @@ export class Compaction {
     return marking.isComplete && !chosen.some((pack) => files.includes(pack));
   }
 
-  /** Returns at a moment when no root is unmarked. */
-  private *markRoots(): Job {
+  /** Tolerates the missing branches of a fetched root. Otherwise abandoned transfers could fill the disk for good. */
+  private *markDespiteFetch(): Job {
     const { marking } = this;
+    const { fetching: root, completedWalks } = this.options.files;
+    // The others come first, so that a missing branch which they share counts against them.
+    yield* this.markRoots(root);
+    if (root === undefined || !marking.isComplete) return;
+    yield* marking.addRoot(root);
+    if (!marking.isComplete) this.partial = { root, completedWalks };
+    marking.isComplete = true;
+  }
+
+  /** Whether the partly marked root may be in use by now. */
+  private hasFetchEnded({ root, completedWalks }: NonNullable<Compaction['partial']>): boolean {
+    return root !== this.options.files.fetching || completedWalks !== this.options.files.completedWalks;
+  }
+
+  /** Returns at a moment when no root but `except` is unmarked. */
+  private *markRoots(except?: Checksum): Job {
+    const { marking, partial } = this;
     for (;;) {
       const { names, isComplete } = yield* this.options.roots();
       if (!isComplete) marking.isComplete = false;
-      const added = names.filter((root) => !marking.hasRoot(root));
+      const added = names.filter((root) => root !== except && !marking.hasRoot(root));
+      // A new root may share a branch that was only partly followed.
+      if (partial !== null && (added.length > 0 || this.hasFetchEnded(partial))) marking.isComplete = false;
       if (added.length === 0) return;
       for (const root of added) yield* marking.addRoot(root);
     }
@@ -129,6 +151,7 @@ export class Compaction {
     const { files, mark, onRemoved } = this.options;
     if (this.marking.isComplete) yield* this.markRoots();
     if (this.mayHideSegments(pack) || this.entriesToCopy(pack, 0, pack.count, leaving).length > 0) return;
+    if (this.partial !== null) files.blindRemovals += 1;
     files.delete(pack);
     leaving.delete(pack);
     yield* removeFile(files.disk, pack.file);

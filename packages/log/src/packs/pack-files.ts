@@ -28,6 +28,12 @@ export class PackFiles implements PackOptions {
   /** The size of the packs that are being written. */
   unfinishedBytes = 0;
   lastSequence = 0;
+  /** See `SegmentStore.hold`. A completed walk clears it. */
+  fetching: Checksum | undefined;
+  /** Counts the packs removed while a fetched root was only partly marked. Each may have had segments that a walk has passed. */
+  blindRemovals = 0;
+  /** Counts the walks that have found their root complete. */
+  completedWalks = 0;
   private readonly role: PackRole;
   private readonly table = new SegmentTable();
   private buffer = new Uint8Array(0);

@@ -70,7 +70,8 @@ export class Packs {
       store: (segments, done) => {
         if (this.batches.push({ segments, done }) === 1) this.storeBatches();
       },
-      hold: (roots) => {
+      hold: (roots, fetching) => {
+        this.files.fetching = fetching;
         const released = this.held.filter((root) => !roots.includes(root));
         this.held = [...roots];
         options.onReleased?.(released);

@@ -26,8 +26,11 @@ export interface SegmentStore extends SegmentReader {
    * false if the disk is full, or if a segment does not match its name. The bytes must not change until then.
    */
   readonly store: (segments: readonly Segment[], done: (stored: boolean) => void) => void;
-  /** Keeps these roots' segments besides those of checkpoint files. It replaces the previous list. */
-  readonly hold: (roots: readonly Checksum[]) => void;
+  /**
+   * Keeps these roots' segments besides those of checkpoint files. It replaces the previous list. `fetching` is one of them that
+   * nothing uses until a walk has found it complete, so its missing branches do not prevent reclaiming on a full disk.
+   */
+  readonly hold: (roots: readonly Checksum[], fetching?: Checksum) => void;
   /** Sets how many packs hold each segment, initially 1. Existing segments follow in the background. */
   readonly setCopies: (copies: 1 | 2) => void;
 }

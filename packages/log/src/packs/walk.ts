@@ -9,15 +9,34 @@ export const branchesAtOnceMax = 16;
 /** Goes depth first, so it holds the links of only a few branches per level. */
 class Walk {
   private readonly files: PackFiles;
+  private readonly root: Checksum;
+  /** The value in `files` when the walk last left the root. */
+  private blindRemovals: number;
   private readonly branches: Checksum[];
   private readonly leaves: Checksum[] = [];
 
   constructor(files: PackFiles, root: Checksum) {
     this.files = files;
+    this.root = root;
+    this.blindRemovals = files.blindRemovals;
     this.branches = [root];
   }
 
   *next(countMax: number): Job<Checksum[]> {
+    const { files } = this;
+    for (;;) {
+      const missing = yield* this.advance(countMax);
+      if (missing.length > 0) return missing;
+      if (this.blindRemovals === files.blindRemovals) break;
+      this.blindRemovals = files.blindRemovals;
+      this.branches.push(this.root);
+    }
+    files.completedWalks += 1;
+    files.fetching = undefined;
+    return [];
+  }
+
+  private *advance(countMax: number): Job<Checksum[]> {
     const { files, branches, leaves } = this;
     /** Each with the stack that it returns to. */
     const missing = new Map<Checksum, Checksum[]>();

@@ -38,7 +38,7 @@ export type Effect =
       readonly segments?: SegmentSteps<void>;
     }
   /** Keeps the segments of these roots, besides those of checkpoint files. It replaces the previous list. Not answered. */
-  | { readonly type: 'hold-segments'; readonly roots: readonly Checksum[] }
+  | { readonly type: 'hold-segments'; readonly roots: readonly Checksum[]; readonly fetching?: Checksum }
   /** Starts or continues a walk through the segments of a root. Answered by `missing-segments-listed`. */
   | {
       readonly type: 'list-missing-segments';

@@ -28,7 +28,7 @@ import {
   timeoutsUs,
   want,
 } from './fetch.ts';
-import { releaseRetired, updateHeld } from './retention.ts';
+import { freeSpaceForSync, releaseRetired, updateHeld } from './retention.ts';
 import type { Rooted, Walk } from './state.ts';
 
 /** Steps of an adoption per slice: a few milliseconds of work. */
@@ -118,6 +118,7 @@ export function onSegmentsStored<S>(r: Replica<S>, names: readonly Checksum[], s
   if (!stored) {
     requeue(f, names, 'storing');
     f.pausedUntilUs = r.now + r.timing.checkpointRetryMs * 1000;
+    freeSpaceForSync(r);
     return giveUpWritten(r);
   }
   r.mark('segments-fetched');

@@ -52,3 +52,23 @@ export function updateHeld<S>(r: Replica<S>): void {
   s.held = roots;
   r.out.push({ type: 'hold-segments', roots });
 }
+
+/**
+ * Lets a full disk drop what abandoned transfers have left, although the target of state sync is incomplete. The permission
+ * ends with the walk.
+ */
+export function freeSpaceForSync<S>(r: Replica<S>): void {
+  const {
+    fetch: { walk },
+    retired,
+    base,
+    held,
+  } = r.segments;
+  if (walk?.isForLoading !== true || r.stateSync.loading?.why !== 'sync') return;
+  const isOwn = [...r.checkpointing.refs, ...r.durable.checkpoints].some(
+    ({ checksum }) => checksum === walk.ref.checksum,
+  );
+  if (isOwn || [...retired, base].some((each) => each?.root === walk.root)) return;
+  r.out.push({ type: 'hold-segments', roots: held, fetching: walk.root });
+  trimLog(r, true);
+}
