@@ -1,4 +1,4 @@
-/** These need packs, which a cluster on an older protocol version never writes. A run is not hollow without them. */
+/** These need packs, which other faults can prevent. A run that has other faults is not hollow without them. */
 export const segmentFaultKinds = ['slow-reads', 'rot-segment', 'lose-pack', 'crash-in-packs'] as const;
 
 export const isSegmentFault = (kind: FaultKind): boolean => segmentFaultKinds.some((each) => each === kind);

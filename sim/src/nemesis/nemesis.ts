@@ -197,7 +197,9 @@ export class Nemesis {
   /** The enabled kinds that must still take effect. */
   unfired(): readonly FaultKind[] {
     const met = this.ambientCounts();
-    return this.plan.faults.filter((kind) => !isSegmentFault(kind) && (!this.fired.has(kind) || met.get(kind) === 0));
+    const { faults } = this.plan;
+    const required = faults.every(isSegmentFault) ? faults : faults.filter((kind) => !isSegmentFault(kind));
+    return required.filter((kind) => !this.fired.has(kind) || met.get(kind) === 0);
   }
 
   /**
