@@ -1,5 +1,7 @@
+import { readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { replicaId } from '@kimberlite/base';
-import { type InspectOptions, type OpenedLog, openLog, type ScrubStep } from '@kimberlite/log';
+import { type InspectOptions, type OpenedLog, openLog, parseFileName, type ScrubStep } from '@kimberlite/log';
 import { nodeCrc32, nodeHasher, openDataDirectory } from '@kimberlite/node';
 import { completed } from './directory.ts';
 import { openWholeLog } from './whole-log.ts';
@@ -18,11 +20,22 @@ export async function repairCopy(path: string): Promise<void> {
   const directory = await openDataDirectory(path);
   try {
     const inspect = { disk: directory.disk, hasher: nodeHasher, crc32: nodeCrc32 };
+    await removeUnnamedCheckpoints(path, inspect);
     for (let pass = 0; pass < passes; pass++) {
       await new Promise<void>((resolve, reject) => void repair(inspect, reject).then(resolve, reject));
     }
   } finally {
     await directory.close();
+  }
+}
+
+/** The log rewrites no damaged pack while it cannot read the root of some checkpoint file, even of a leftover one. */
+async function removeUnnamedCheckpoints(path: string, inspect: InspectOptions): Promise<void> {
+  const { checkpoints } = (await openWholeLog(inspect)).durable;
+  for (const file of readdirSync(path)) {
+    const parsed = parseFileName(file);
+    if (parsed?.type !== 'checkpoint') continue;
+    if (!checkpoints.some(({ header }) => header.op === parsed.op)) rmSync(join(path, file));
   }
 }
 
