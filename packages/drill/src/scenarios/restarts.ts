@@ -73,6 +73,8 @@ export const rollingUpgrade: RiggedInject = async (stage, round) => {
   const before = await answering(stage);
   const restarted = await rollingRestart(stage, round);
   const after = await newestVersionInForce(stage);
+  // Stored data is converted by the next checkpoint, which a short drill would not reach.
+  if (stage.stored !== undefined) await (await stage.rig.connect()).exec({ type: 'Checkpoint' });
   const builds = `upgraded from ${buildsOf(before)} to ${buildsOf(after)}, whose protocol is now in force`;
   return { ...restarted, evidence: async () => `${builds}; ${await restarted.evidence()}` };
 };
