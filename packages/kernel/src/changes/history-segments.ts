@@ -64,13 +64,11 @@ export function readNode(value: Plain, unread: Unread, loaders: HistoryLoaders):
   const shapes = unread.branches
     .splice(0, tables.length)
     .map((name, i) => ({ table: String(tables[i]), columns: Pageable.stored(name, loaders.columns) }));
-  const blocks = unread.leaves
-    .splice(0, counts.length)
-    .map((name, i) => ({
-      content: Pageable.stored(name, loaders.blocks),
-      count: counts[i] ?? 0,
-      lastPosition: positions[i] ?? 0,
-    }));
+  const blocks = unread.leaves.splice(0, counts.length).map((name, i) => ({
+    content: Pageable.stored(name, loaders.blocks),
+    count: counts[i] ?? 0,
+    lastPosition: positions[i] ?? 0,
+  }));
   return {
     height: 0,
     firstTimestamp,
