@@ -14,6 +14,7 @@ import {
   type Event,
   type Group,
   type Message,
+  takeMessages,
 } from '@kimberlite/vsr';
 import { WorkSlices } from './clients/work-slices.ts';
 import type { HostOptions, MembersChanged, Replaced } from './host-options.ts';
@@ -44,6 +45,9 @@ export class EffectRunner<State> {
   private readonly replacing = new Map<number, (result: Replaced) => void>();
   private readonly changing = new Map<number, (result: MembersChanged) => void>();
   private nextTicket = 1;
+  /** The effects of the latest step, and how many of them have been started. */
+  private effects: Effect[] = [];
+  private started = 0;
   private walk: { readonly id: number; readonly steps: SegmentWalk } | undefined;
   /** Delivers one completed read per event-loop iteration, because the replica then decodes or applies it. */
   private readonly readResults: WorkSlices;
@@ -65,7 +69,19 @@ export class EffectRunner<State> {
     return this.nextTicket++;
   }
 
-  execute(effect: Effect): void {
+  executeStep(effects: Effect[]): void {
+    this.effects = effects;
+    for (this.started = 0; this.started < effects.length; ) this.execute(effects[this.started++] as Effect);
+    effects.length = 0;
+  }
+
+  /** Sends messages from within a slow step or effect, after those that wait for that effect. */
+  sendNow(messages: readonly Effect[]): void {
+    for (const message of [...takeMessages(this.effects, this.started), ...messages]) this.execute(message);
+    this.options.host.ports.network.flush?.();
+  }
+
+  private execute(effect: Effect): void {
     const { host, scrub, post } = this.options;
     const { timers } = host.ports;
     const log = this.options.log();

@@ -432,8 +432,7 @@ export class Host<State> {
 
   private keepAlive(): void {
     if (this.replica === undefined || this.phase === 'failed') return;
-    for (const effect of keepAlive(this.replica)) this.effects.execute(effect);
-    this.ports.network.flush?.();
+    this.effects.sendNow(keepAlive(this.replica));
   }
 
   private post(event: Event): void {
@@ -461,14 +460,15 @@ export class Host<State> {
     // Iterate by index: 100,000 waiting writes may complete at once, and `shift` would then dominate the cost.
     for (let next = 0; next < this.queue.length; next++) {
       const event = this.queue[next] as Event;
-      const { applied } = replica;
+      const { applied, head } = replica;
       const effects = step(replica, this.guardMemory(replica, event), this.ports.clock.read());
       if (replica.applied > applied) this.noteApplied(replica);
       if (event.type === 'message') this.quorumHealth.observe(replica, event.message);
       // Log the end of a quarantine before this step's effects and its start after them, so that no reply appears to be
       // sent during one.
       if (this.divergence.isQuarantined) this.divergence.check(replica);
-      for (const effect of effects) this.effects.execute(effect);
+      this.effects.executeStep(effects);
+      if (replica.head > head && this.segments.expectsLongOp(replica, head)) this.ports.network.flush?.();
       this.divergence.check(replica);
       if (this.divergence.isQuarantined) this.clients.withholdAnswers();
       if (this.phase === 'failed' || this.phase === 'stopped') break;

@@ -8,7 +8,7 @@ export type ConnectionId = number;
 /** Sends frames to peers. A full or missing connection drops them, and the protocol retransmits. */
 export interface Network {
   readonly send: (to: ReplicaId, frame: Uint8Array) => void;
-  /** Transmits buffered frames now, because the current input will take long. Omit it if `send` buffers nothing. */
+  /** Transmits buffered frames now, because reads may block the process for long. Omit it if `send` buffers nothing. */
   readonly flush?: () => void;
   /** Reports the durable incarnation and view of a message's sender. Omit it if no peer history is kept. */
   readonly heard?: (from: ReplicaId, incarnation: number, view: number) => void;

@@ -1,6 +1,6 @@
 import { assert, clusterId, crc32, ownVersions, replicaId, seedRandom } from '@kimberlite/base';
 import { type Heap, Host, type Ports } from '@kimberlite/host';
-import { formatLog } from '@kimberlite/log';
+import { formatLog, type Geometry } from '@kimberlite/log';
 import { encodeDurableState, initialDurableState, type MessageType } from '@kimberlite/vsr';
 import {
   type ClientMessage,
@@ -31,14 +31,15 @@ interface HostsOptions {
   readonly absent?: readonly number[];
   /** How far a replica's wall clock is ahead. */
   readonly clockErrorMs?: (replica: number) => number;
-  readonly cacheBytes?: number;
+  readonly checkpointInterval?: number;
+  readonly geometry?: Geometry;
   readonly stateMachine?: (replica: number) => ReturnType<typeof createKernelStateMachine>;
   readonly heap?: (replica: number, later: (work: () => void) => void) => Heap;
 }
 
 /** Hosts on simulated disks in virtual time, with one client session on the first primary. */
 export class Hosts {
-  readonly all: readonly Host<KernelState>[];
+  all: readonly Host<KernelState>[];
   readonly primary: number;
   readonly backups: readonly number[];
   readonly disks: SimDisk[] = [];
@@ -48,6 +49,9 @@ export class Hosts {
   usPerRead = 0;
   readonly logged: string[] = [];
   drops: (from: number, to: number, type: MessageType) => boolean = () => false;
+  delayMs: (type: MessageType) => number = () => 1;
+  /** The disks complete only this many more calls. */
+  diskCallsLeft = Number.POSITIVE_INFINITY;
   /** The replica whose disk completes nothing for now. */
   hungDisk: number | undefined;
   /** What the clients other than the session's were sent, by connection. */
@@ -79,6 +83,17 @@ export class Hosts {
     const host = this.all[replica];
     assert(host !== undefined, 'the replica exists');
     return host;
+  }
+
+  /** Cuts the power of all hosts, and starts them again. */
+  restart(options: HostsOptions): void {
+    this.due.clear();
+    this.diskCallsLeft = Number.POSITIVE_INFINITY;
+    for (const disk of this.disks) disk.crash();
+    this.all = this.all.map((_, replica) => this.create(replica, options));
+    for (const host of this.all) host.start(ignored);
+    this.run(1_000);
+    this.connect(ownVersions.newest);
   }
 
   run(ms: number): void {
@@ -136,9 +151,13 @@ export class Hosts {
   private create(replica: number, options: HostsOptions): Host<KernelState> {
     const identity = { cluster: clusterId('c'.repeat(32)), replica: replicaId(replica), hasher, crc32 };
     const ports = this.ports(replica, options);
-    options.disk?.(ports.disk, replica);
-    this.disks.push(ports.disk as SimDisk);
-    formatLog({ ...identity, disk: ports.disk, superblock: encodeDurableState(initialDurableState()) }, ignored);
+    if (this.disks[replica] === undefined) {
+      const { checkpointInterval, geometry } = options;
+      const superblock = encodeDurableState(initialDurableState(checkpointInterval));
+      options.disk?.(ports.disk, replica);
+      this.disks.push(ports.disk as SimDisk);
+      formatLog({ ...identity, disk: ports.disk, superblock, ...(geometry && { geometry }) }, ignored);
+    }
     this.run(1);
     return new Host({
       ...identity,
@@ -146,7 +165,6 @@ export class Hosts {
       replicaCount: options.count ?? 3,
       codec: options.old?.includes(replica) ? createCodec({ hasher, versions: { oldest: 1, newest: 1 } }) : codec,
       stateMachine: options.stateMachine?.(replica) ?? createKernelStateMachine(),
-      ...(options.cacheBytes && { cacheBytes: options.cacheBytes }),
       cacheBytes: options.cacheBytes,
       seed: replica + 1,
       nonce: String(replica).repeat(32),
@@ -159,10 +177,14 @@ export class Hosts {
     let lastSent = '';
     const timers = new Map<string, () => void>();
     const diskWork = (work: () => void): void =>
-      this.after(0, () => (this.hungDisk === replica ? this.after(100, () => diskWork(work)) : work()));
+      this.after(0, () =>
+        this.hungDisk === replica ? this.after(100, () => diskWork(work)) : this.diskCallsLeft-- > 0 && work(),
+      );
     return {
       ...(heap && { heap: heap(replica, (work) => this.after(20, work)) }),
-      disk: createSimDisk({ schedule: (_, work) => diskWork(work), random: seedRandom(replica + 1) }),
+      disk:
+        this.disks[replica] ??
+        createSimDisk({ schedule: (_, work) => diskWork(work), random: seedRandom(replica + 1) }),
       network: {
         versionTo: (to) => (old.includes(to) || old.includes(replica) ? 1 : ownVersions.newest),
         flush: () => void this.flushed.push(`${replica} ${lastSent}`),
@@ -171,7 +193,7 @@ export class Hosts {
           assert(message.ok, 'a peer frame can be decoded');
           lastSent = message.value.type;
           if (absent.includes(replica) || absent.includes(to) || this.drops(replica, to, message.value.type)) return;
-          this.after(1, () => this.all[to]?.receivePeer(replicaId(replica), frame));
+          this.after(this.delayMs(message.value.type), () => this.all[to]?.receivePeer(replicaId(replica), frame));
         },
       },
       clients: {

@@ -1,6 +1,8 @@
 import { type Checksum, frameBytesMax, segmentBytesMax, SegmentUnavailable } from '@kimberlite/base';
 import { listPack } from '@kimberlite/log';
+import { decodeOutcomes } from '@kimberlite/wire';
 import { describe, expect, test } from 'vitest';
+import { geometry } from '../../../sim/src/environment/format-machines.ts';
 import { hasher } from '../../log/test/harness.ts';
 import { HostSegments } from '../src/segments/host-segments.ts';
 import { readForPeer } from '../src/segments/read-for-peer.ts';
@@ -11,8 +13,8 @@ const ids = Array.from({ length: 200 }, (_, id) => id);
 const deletions: Commands = ids.map((id) => ({ type: 'Delete', ...table, key: { id } }));
 
 /** Hosts whose rows are in a checkpoint and not in the cache. */
-function stored(count: number): Hosts {
-  const hosts = new Hosts({ count, cacheBytes: 1 });
+function stored(count: number, options: ConstructorParameters<typeof Hosts>[0] = {}): Hosts {
+  const hosts = new Hosts({ count, cacheBytes: 1, geometry, ...options });
   hosts.send([
     { type: 'CreateTenant', tenantId: 1, name: 'one' },
     { type: 'CreateTable', ...table, columns: { id: 'int', text: 'text' }, primaryKey: ['id'] },
@@ -63,15 +65,93 @@ describe('hosts with segments on disk', () => {
     const expected = [`${hosts.primary} heartbeat`, ...hosts.backups.map((backup) => `${backup} heartbeat-ok`)];
     expect(new Set(hosts.flushed)).toEqual(new Set(expected));
   });
+
+  test.each([1, 2 ** 26])('a bulk op is announced only if a cache of %i bytes has had misses', (cacheBytes) => {
+    const hosts = stored(3, { cacheBytes });
+    hosts.send(deletions.slice(0, 1));
+    hosts.run(10);
+    hosts.send([{ type: 'InsertMany', ...table, rows: Array.from({ length: 1_001 }, () => ({ id: 1, text: '' })) }]);
+    hosts.run(10);
+    expect(hosts.flushed).toEqual(cacheBytes === 1 ? [`${hosts.primary} prepare`] : []);
+  });
+
+  test('the audit and the scrub load no page and evict none', () => {
+    const hosts = stored(1, { cacheBytes: 131_072 });
+    const before = hosts.host().segments.status();
+    hosts.host().fileModified('');
+    hosts.run(5_000);
+    expect(before.cachedBytes).toBeGreaterThan(0);
+    expect(hosts.host().segments.status()).toEqual(before);
+  });
+
+  test('a slow state sync ends while the peers keep replacing and reclaiming every segment', () => {
+    const hosts = stored(3, { checkpointInterval: 16 });
+    const [late] = hosts.backups;
+    const { stateSync } = hosts.host(late).inspect();
+    const targets = new Set<number>();
+    const write = (ops: number): void => {
+      for (let op = 0; op < ops; op++) {
+        const rows = ids.filter((id) => id % 40 === op % 40).map((id) => ({ id, text: `${hosts.nowMs}`.repeat(250) }));
+        hosts.send(rows.map((row) => ({ type: 'Upsert', ...table, row })));
+        expect(hosts.replies(50)).toMatchObject([{ type: 'outcome' }]);
+        if (stateSync.syncing?.target) targets.add(stateSync.syncing.target.header.op);
+      }
+    };
+    hosts.drops = (from, to) => from === late || to === late;
+    write(75);
+    hosts.drops = () => false;
+    hosts.delayMs = (type) => (type === 'segments' ? 500 : 1);
+    write(10);
+    hosts.drops = (_from, to, type) => to === late && ['segments', 'prepare', 'start-view'].includes(type);
+    write(70);
+    hosts.drops = () => false;
+    write(140);
+    const [first, second = first] = targets;
+    // The second sync covers the ops between the first one's checkpoint and the replica's own log.
+    expect([targets.size, second - first >= 3 * 16, stateSync.syncing]).toEqual([2, true, null]);
+    expect(new Set(hosts.all.map((host) => host.status()?.stateHash)).size).toBe(1);
+  });
+
+  test('a sole voter keeps every row if it loses power at any disk call of its conversion', () => {
+    const stride = process.env['TEST_ALL_CASES'] === '1' ? 1 : 19;
+    let calls = 0;
+    for (let isDone = false; !isDone; calls += stride) {
+      const hosts = stored(1, { versionMax: 3 });
+      expect(hosts.host().inspect().segments.base).toBeNull();
+      hosts.diskCallsLeft = calls;
+      hosts.host().setVersionMax(undefined);
+      // The second checkpoint replaces the last one of the earlier format.
+      const convert = (): void => {
+        for (const number of [2, 3]) {
+          hosts.run(1_000);
+          hosts.send([{ type: 'Checkpoint' }], number, 2);
+        }
+        hosts.replies();
+      };
+      convert();
+      isDone = hosts.diskCallsLeft >= 0;
+      hosts.restart({ count: 1, cacheBytes: 1 });
+      convert();
+      expect(hosts.host().inspect().segments.base).not.toBeNull();
+      hosts.send(deletions, 4);
+      const outcomes = decodeOutcomes(hosts.replies()[0].body).value;
+      expect(
+        outcomes.filter(({ ok }) => ok),
+        `after ${calls} calls`,
+      ).toHaveLength(ids.length);
+    }
+    expect(calls).toBeGreaterThan(20);
+  });
 });
 
 /** A source whose blocking reads take 10 ms, and find every segment but `lost`. */
-function slowSource(): { readonly source: HostSegments<unknown>; readonly calls: string[] } {
+function slowSource() {
+  const deferred: (() => void)[] = [];
   const calls: string[] = [];
   let monotonicUs = 0;
   const ports = {
     clock: { read: () => ({ monotonicUs }) },
-    timers: { defer: (work: () => void) => work() },
+    timers: { defer: (work: () => void) => deferred.push(work) },
     metrics: { count: (name: string, by: number) => calls.push(`${name} ${by}`) },
   };
   const reader = {
@@ -91,7 +171,10 @@ function slowSource(): { readonly source: HostSegments<unknown>; readonly calls:
     keepAlive: () => calls.push('alive'),
     onLost: (name) => calls.push(name),
   });
-  return { source, calls };
+  const endIteration = (): void => {
+    for (const work of deferred.splice(0)) work();
+  };
+  return { source, calls, endIteration, spend: (ms: number) => void (monotonicUs += ms * 1000) };
 }
 
 test('the source counts its reads, notices slow ones, and does not block for what it has read ahead', () => {
@@ -102,18 +185,32 @@ test('the source counts its reads, notices slow ones, and does not block for wha
   expect(source.forReplica().isSlow()).toBe(true);
   source.countReads();
   const counts = ['segment_reads_total 5', 'segment_read_bytes_total 27', 'segment_read_seconds_total 0.04'];
-  expect(calls).toEqual(['read e', 'alive', 'alive', ...counts]);
+  expect(calls).toEqual(['read e', 'alive', ...counts]);
+});
+
+test('the source keeps the peers informed by the time that one iteration of the event loop has taken', () => {
+  const { source, calls, endIteration, spend } = slowSource();
+  for (const name of 'abcdefgh') {
+    source.read(name);
+    endIteration();
+  }
+  source.readAhead('i');
+  source.read('i');
+  spend(40);
+  source.read('i');
+  expect(calls).toEqual(['read i', 'alive']);
 });
 
 test('the source starts nothing else while its caller may be terminated', () => {
-  const { source, calls } = slowSource();
+  const { source, calls, endIteration } = slowSource();
   source.limitReads();
   source.readAhead('b');
-  source.read('a');
+  for (const name of 'acd') source.read(name);
   expect(() => source.read('lost')).toThrow(SegmentUnavailable);
   expect(calls).toEqual([]);
   source.unlimitReads();
-  expect(calls).toEqual(['read b', 'lost', 'alive']);
+  endIteration();
+  expect(calls).toEqual(['read b', 'alive', 'lost']);
 });
 
 test.each([

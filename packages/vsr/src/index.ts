@@ -23,7 +23,7 @@ export {
   restoredDurableState,
 } from './protocol/durable-codec.ts';
 export * from './protocol/durable-state.ts';
-export type * from './protocol/effect.ts';
+export * from './protocol/effect.ts';
 export type * from './protocol/event.ts';
 export {
   addressBytesMax,

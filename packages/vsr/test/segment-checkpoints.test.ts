@@ -1,7 +1,7 @@
 import { rootOfContent, sha256Hasher } from '@kimberlite/base';
 import { expect, test } from 'vitest';
 import { ContentDecoder, encodeSegmentedContent } from '../src/checkpoint/content.ts';
-import { holdState } from '../src/index.ts';
+import { holdState, keepAlive } from '../src/index.ts';
 import { bytesOf } from './byte-machine.ts';
 import { nameOf, PagedCluster } from './paged-cluster.ts';
 import { lookUp, pagedMachine, type PagedState } from './paged-machine.ts';
@@ -152,6 +152,14 @@ test.each([
   const node = alone({ ...pagedMachine, sizeBytes: () => sizeBytes });
   node.send({ type: 'timer', timer: 'heartbeat' });
   expect(node.replica.durable.checkpoints).toHaveLength(checkpoints);
+});
+
+test('a heartbeat from within a step follows the messages that the step has queued', () => {
+  const { replica } = new PagedCluster().primary;
+  const timer = { type: 'cancel-timer', timer: 'repair' };
+  replica.out.push({ type: 'broadcast', to: [], message: { type: 'start-view' } }, timer);
+  expect(keepAlive(replica).map(({ message }) => message.type)).toEqual(['start-view', 'heartbeat']);
+  expect(replica.out).toEqual([timer]);
 });
 
 test('prepares are read ahead only while reads are slow, and slow reads end a step of queries', () => {

@@ -10,8 +10,6 @@ const numberNames = ['view', 'logView', 'commit', 'checkpoint'] as const;
 export function neverBack(world: World, fail: Fail): Checker {
   /** By replica: the highest values sent in this boot, starting from those on its disk. */
   const highestSent: (Numbers | undefined)[] = [];
-  /** By replica: when it last sent a message, and what the messages of that moment raise `highestSent` to. */
-  const latest: ({ readonly atUs: number; readonly numbers: Numbers } | undefined)[] = [];
   const written: (Numbers | undefined)[] = [];
 
   const numbersOf = (kept: SuperblockView): Numbers => ({
@@ -25,19 +23,7 @@ export function neverBack(world: World, fail: Fail): Checker {
     if (value < numbers[name]) {
       fail('never-back', `replica ${replica} sends ${type} with ${name} ${value} after ${numbers[name]}`);
     }
-    // A heartbeat from within a slow read overtakes the messages that the same step has queued.
-    if (world.archive.isEmpty || !type.startsWith('heartbeat')) numbers[name] = value;
-    const raised = latest[replica]?.numbers ?? numbers;
-    raised[name] = Math.max(raised[name], value);
-  };
-
-  const floorOf = (replica: number): Numbers => {
-    const [known, last] = [highestSent[replica], latest[replica]];
-    if (known !== undefined && last?.atUs === world.nowUs()) return known;
-    const numbers = last?.numbers ?? known ?? numbersOf(world.superblock(replica));
-    highestSent[replica] = numbers;
-    latest[replica] = { atUs: world.nowUs(), numbers: { ...numbers } };
-    return numbers;
+    numbers[name] = value;
   };
 
   return {
@@ -56,7 +42,7 @@ export function neverBack(world: World, fail: Fail): Checker {
       'request-start-view',
     ],
     sent: (replica, message) => {
-      const numbers = floorOf(replica);
+      const numbers = (highestSent[replica] ??= numbersOf(world.superblock(replica)));
       const { type } = message;
       if ('view' in message) checkSent(replica, numbers, 'view', message.view, type);
       if ('commit' in message) checkSent(replica, numbers, 'commit', message.commit, type);
@@ -77,11 +63,11 @@ export function neverBack(world: World, fail: Fail): Checker {
       written[replica] = numbersOf(kept);
     },
     wiped: (replica) => {
-      highestSent[replica] = latest[replica] = undefined;
+      highestSent[replica] = undefined;
       written[replica] = undefined;
     },
     down: (replica) => {
-      highestSent[replica] = latest[replica] = undefined;
+      highestSent[replica] = undefined;
       // Unsynced writes may be lost, so the next write is compared with the synced superblock.
       written[replica] = undefined;
     },

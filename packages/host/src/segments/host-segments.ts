@@ -12,6 +12,8 @@ const slowReadUs = 150;
 const slowLeadMin = 4;
 /** How long they then count as slow. Reading ahead hides the delay that it was started for. */
 const slowForUs = 10_000_000;
+/** How long after a read further misses are expected. */
+const coldForUs = 10_000_000;
 
 export interface HostSegmentsOptions<State> {
   readonly host: Pick<HostOptions<State>, 'cacheBytes' | 'hasher' | 'stateMachine'> & {
@@ -36,9 +38,12 @@ export class HostSegments<State> implements SegmentSource {
   private readonly cacheBytes: number;
   private readBytes = 0;
   private counted = { readUs: 0, reads: 0, readBytes: 0 };
-  private keptAliveAtReadUs = 0;
+  /** The start of the first read in this iteration of the event loop, or the last sign of life since. */
+  private silentSinceUs: number | null = null;
+  private awaitsIterationEnd = false;
   private slowLead = 0;
   private slowUntilUs = 0;
+  private coldUntilUs = 0;
   private isConfined = false;
   private lost: Checksum | null = null;
 
@@ -65,6 +70,7 @@ export class HostSegments<State> implements SegmentSource {
   }
 
   read(name: Checksum): Uint8Array {
+    this.silentSinceUs ??= this.options.host.ports.clock.read().monotonicUs;
     const bytes = this.ahead.take(name) ?? this.readFromDisk(name);
     this.reads += 1;
     if (bytes === null) this.lost = name;
@@ -88,6 +94,13 @@ export class HostSegments<State> implements SegmentSource {
     this.isConfined = false;
     this.ahead.start();
     this.afterReads();
+  }
+
+  /** Whether this primary has prepared an op after `head` that may have thousands of misses. */
+  expectsLongOp({ now, intake }: ReplicaState<State>, head: number): boolean {
+    return (
+      now < this.coldUntilUs && intake.prepared.some(({ op, bulkGroups }) => op > head && bulkGroups !== undefined)
+    );
   }
 
   /** See `holdState`. */
@@ -119,6 +132,7 @@ export class HostSegments<State> implements SegmentSource {
     const bytes = this.options.reader()?.readNow(name) ?? null;
     const endUs = clock.read().monotonicUs;
     this.readUs += endUs - startUs;
+    this.coldUntilUs = endUs + coldForUs;
     this.slowLead = Math.max(0, Math.min(slowLeadMin, this.slowLead + (endUs - startUs >= slowReadUs ? 1 : -1)));
     if (this.slowLead === slowLeadMin) this.slowUntilUs = endUs + slowForUs;
     return bytes;
@@ -128,10 +142,24 @@ export class HostSegments<State> implements SegmentSource {
     const { lost, options } = this;
     this.lost = null;
     if (lost !== null) options.host.ports.timers.defer(() => options.onLost(lost));
+    if (this.silentSinceUs !== null) this.keepAliveIfDue(this.silentSinceUs);
+  }
+
+  /** Counts the time between reads too, because using a page can take much longer than reading it. */
+  private keepAliveIfDue(silentSinceUs: number): void {
+    const { options } = this;
+    const { clock, timers } = options.host.ports;
+    if (!this.awaitsIterationEnd) {
+      this.awaitsIterationEnd = true;
+      timers.defer(() => {
+        this.awaitsIterationEnd = false;
+        this.silentSinceUs = null;
+      });
+    }
+    const nowUs = clock.read().monotonicUs;
     const heartbeatMs = options.replica()?.timing.heartbeatMs ?? Number.POSITIVE_INFINITY;
-    // Half the interval, because decoding what was read takes time too.
-    if (this.readUs - this.keptAliveAtReadUs < (heartbeatMs * 1000) / 2) return;
-    this.keptAliveAtReadUs = this.readUs;
+    if (nowUs - silentSinceUs < heartbeatMs * 1000) return;
+    this.silentSinceUs = nowUs;
     options.keepAlive();
   }
 }

@@ -6,7 +6,7 @@ import { send } from '../core/send.ts';
 import { disarm, jittered, setTimer } from '../core/timers.ts';
 import { noteReports } from '../divergence/reports.ts';
 import { mayHaveDiverged } from '../divergence/state.ts';
-import type { Effect } from '../protocol/effect.ts';
+import { type Effect, takeMessages } from '../protocol/effect.ts';
 import type { HeartbeatMessage, HeartbeatOkMessage } from '../protocol/message.ts';
 import { countRoundEcho, startRound } from '../reads/confirmation.ts';
 import { startRepair } from '../repair/fetch.ts';
@@ -56,14 +56,14 @@ export function onHeartbeat<S>(r: Replica<S>, m: HeartbeatMessage): void {
 
 /**
  * The messages that tell the peers that this replica is alive. The host may ask for them in the middle of a step, from a read of a
- * segment, so that a long run of slow reads costs no view. They claim nothing that the step could still take back.
+ * segment, so that a long run of slow reads costs no view. They claim nothing that the step could still take back. The messages
+ * that the step has queued go first: a backup needs `start_view` before any heartbeat, and a commit may wait for an ack.
  */
 export function keepAlive<S>(r: Replica<S>): Effect[] {
-  const start = r.out.length;
   if (r.shutdown.stopped) return [];
   if (isNormalPrimary(r)) sendHeartbeat(r);
   else if (isNormalBackup(r)) answerHeartbeat(r, { from: primaryOf(r, r.view), number: r.detector.heartbeatSeen });
-  return r.out.splice(start);
+  return takeMessages(r.out, 0);
 }
 
 function answerHeartbeat<S>(r: Replica<S>, m: Pick<HeartbeatMessage, 'from' | 'number'>): void {

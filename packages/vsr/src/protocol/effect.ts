@@ -116,3 +116,11 @@ export type Effect =
   | { readonly type: 'removed' }
   /** The replica has stopped, after any hand-over. This is always its last effect. */
   | { readonly type: 'stopped' };
+
+/** Removes the messages to peers from index `start` on, and returns them in order. */
+export function takeMessages(effects: Effect[], start: number): Effect[] {
+  const messages: Effect[] = [];
+  for (const effect of effects.splice(start))
+    (effect.type === 'send-message' || effect.type === 'broadcast' ? messages : effects).push(effect);
+  return messages;
+}
