@@ -2,9 +2,11 @@ import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:tls';
 import { checkSecurityFiles } from '@kimberlite/node';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { WebSocket } from 'ws';
 import { createAuthority } from '@kimberlite/auth/certificates';
+import { PauseNotices } from '../../../packages/node/src/network/peer/pause-notices.ts';
+import { PeerNetwork } from '../../../packages/node/src/network/peer/peer-network.ts';
 import { randomId } from '../../support/nodes.ts';
 import { SecureCluster } from '../../support/secure-cluster.ts';
 import { until } from '../../support/wait.ts';
@@ -38,6 +40,16 @@ it.each([
   });
   expect(await once(socket, 'open').then(() => 'open', String)).toContain(expected);
   socket.terminate();
+});
+
+it('a node announces a pause before slow reads, during which TLS holds back heartbeats', async ({ onTestFinished }) => {
+  const profiles = vi.spyOn(PeerNetwork.prototype, 'sendProfile');
+  const received = vi.spyOn(PauseNotices.prototype, 'received');
+  onTestFinished(() => void vi.restoreAllMocks());
+  const pair = await SecureCluster.start(2);
+  onTestFinished(() => pair.close());
+  for (const network of new Set(profiles.mock.contexts)) network.flush();
+  await until('both nodes have a notice', () => received.mock.calls.filter(([, ms]) => ms === 2_000).length === 2);
 });
 
 it.for(Object.keys(foreign))('a node sends nothing to a listener from %s', async (name, { onTestFinished }) => {

@@ -41,6 +41,7 @@ export function createPeerNetwork(node: NodeAssembly, random: RandomState, inMem
       node.timers.fireBackground();
     },
     pausing: (from, pauseMs) => node.pauses.received(from, pauseMs),
+    mayFallSilent: () => node.pauses.announce(Number.POSITIVE_INFINITY),
     exited: (peer) => node.host.peerDown(peer),
     groupMismatch: (message) => {
       if (node.fatal === null) node.identity.refuseToFound(message);

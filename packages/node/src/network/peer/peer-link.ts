@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { WebSocket } from 'ws';
 import { closeCodeOf, closeReason, type PeerRefusal, refusalOfCloseCode } from '../close-codes.ts';
-import { cork, flushCorked } from '../cork-socket.ts';
+import { cork } from '../cork-socket.ts';
 import { decodePauseNotice, encodePauseNotice } from './pause-notices.ts';
 import type { PeerFigures } from './peer-figures.ts';
 import type { HandshakeOptions } from './peer-handshake.ts';
@@ -130,6 +130,10 @@ export class PeerLink {
     );
   }
 
+  get isEncrypted(): boolean {
+    return this.raw !== null && 'encrypted' in this.raw;
+  }
+
   figures(): PeerFigures {
     return { roundTripMs: this.roundTripMs, queuedBytes: this.socket.bufferedAmount };
   }
@@ -144,12 +148,12 @@ export class PeerLink {
     return true;
   }
 
-  /** Sends a pause notice at once. Its pong is counted, but not timed. */
+  /** Sends a pause notice with the next flush. Its pong is counted, but not timed. */
   announcePause(pauseMs: number): void {
     if (!this.accepted) return;
     this.pings += 1;
+    if (this.raw !== null) cork(this.raw);
     this.socket.ping(encodePauseNotice(pauseMs));
-    flushCorked();
   }
 
   /** Closes the connection. The close frame carries the refusal, so that both nodes log it. */

@@ -46,6 +46,8 @@ export interface PeerNetworkOptions {
   readonly receive: (from: ReplicaId, frame: Uint8Array) => void;
   /** A peer may be silent for this long. */
   readonly pausing?: (from: ReplicaId, pauseMs: number) => void;
+  /** This node may be unable to send for a while. */
+  readonly mayFallSilent?: () => void;
   /** Without it the node exchanges no profiles. */
   readonly zones?: {
     readonly profile: () => ZoneProfile;
@@ -179,6 +181,7 @@ export class PeerNetwork implements Network {
 
   announcePause(pauseMs: number): void {
     for (const { link } of this.peers) link?.announcePause(pauseMs);
+    flushCorked();
   }
 
   private onProfile(peer: Peer, frame: Uint8Array): void {
@@ -191,7 +194,11 @@ export class PeerNetwork implements Network {
   readonly heard = (from: ReplicaId, incarnation: number, view: number): void =>
     this.options.wipedPeerCheck.record(from, { incarnation, view });
 
-  readonly flush = flushCorked;
+  /** A TLS socket transmits only one write per event-loop iteration, so heartbeats cannot leave during a long one. */
+  readonly flush = (): void => {
+    if (this.peers.some(({ link }) => link?.isEncrypted === true)) this.options.mayFallSilent?.();
+    flushCorked();
+  };
 
   readonly versionTo = (to: ReplicaId): number => this.peers[to]?.version ?? ownVersions.newest;
 
