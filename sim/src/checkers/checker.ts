@@ -7,7 +7,8 @@ import {
   type VersionRange,
 } from '@kimberlite/base';
 import type { KernelState } from '@kimberlite/kernel';
-import type { Applied, AppliedRequest, Effect, Membership, Message, Replica } from '@kimberlite/vsr';
+import type { LogMark } from '@kimberlite/log';
+import type { Applied, AppliedRequest, Effect, Membership, Message, Replica, ReplicaMark } from '@kimberlite/vsr';
 import type { ClientMessage, ServerMessage } from '@kimberlite/wire';
 import type { SegmentArchive } from '../environment/segment-archive.ts';
 import type { StoredPacks } from '../environment/stored-packs.ts';
@@ -207,6 +208,8 @@ export interface Checker {
   /** Replaces `told` for a replica with corrupted memory, whose frames to clients are dropped. */
   readonly muted?: (replica: number, messages: readonly ServerMessage[]) => void;
   readonly journaled?: (replica: number, line: LogLine) => void;
+  /** The replica has reached a coverage mark. */
+  readonly marked?: (replica: number, name: ReplicaMark | LogMark) => void;
   readonly returned?: (call: Call) => void;
   /** An SDK client has learnt the position of a call of any workload. */
   readonly callSettled?: (call: SettledCall) => void;

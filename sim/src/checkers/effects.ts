@@ -25,6 +25,10 @@ function isComplete({ lists }: PendingEffects, effects: readonly unknown[]): boo
 export function effects(world: World, groups: Groups, commits: Commits, fail: Fail): Checker {
   const pendingEffects: (PendingEffects[] | undefined)[] = [];
   const lastOp: number[] = [];
+  /** By replica: the highest op that it emitted in this boot before it rebuilt its state. */
+  const rebuiltAt: number[] = [];
+  /** By replica: the effects so far of the last op that had to wait for a segment. */
+  const interrupted: (PendingEffects | undefined)[] = [];
   const bootedAt: { readonly onDisk: number; readonly committed: number }[] = [];
   /** By replica: the last op whose effects it emitted as a backup, and when. */
   const asBackup: { readonly op: number; readonly atUs: number }[] = [];
@@ -39,6 +43,8 @@ export function effects(world: World, groups: Groups, commits: Commits, fail: Fa
       fail('effects', `replica ${replica} marks op ${op} as replayed; op ${committed} was the last before its boot`);
     if (!replay && op <= onDisk)
       fail('effects', `replica ${replica} marks op ${op} as new, but its superblock recorded it as committed`);
+    if (!replay && op <= (rebuiltAt[replica] ?? 0))
+      fail('effects', `replica ${replica} marks op ${op} as new again after rebuilding its state`);
     if (!primary) asBackup[replica] = { op, atUs: world.nowUs() };
   };
 
@@ -56,10 +62,18 @@ export function effects(world: World, groups: Groups, commits: Commits, fail: Fa
     checkFlags(replica, emitted);
   };
 
+  /** A replica that rebuilds a corrupted or unreadable state emits earlier ops again, marked as replayed. */
+  const onRebuild = (replica: number): void => {
+    rebuiltAt[replica] = Math.max(rebuiltAt[replica] ?? 0, lastOp[replica] ?? 0);
+    lastOp[replica] = 0;
+    pendingEffects[replica] = [];
+    bootedAt[replica] = { onDisk: bootedAt[replica]?.onDisk ?? 0, committed: commits.highest };
+  };
+
   return {
     name: 'effects',
     booted: (replica) => {
-      lastOp[replica] = 0;
+      lastOp[replica] = rebuiltAt[replica] = 0;
       pendingEffects[replica] = [];
       bootedAt[replica] = { onDisk: world.superblock(replica).commit, committed: commits.highest };
     },
@@ -71,11 +85,13 @@ export function effects(world: World, groups: Groups, commits: Commits, fail: Fa
       else list.push({ op, lists: [applied.effects] });
     },
     restored: (replica) => {
-      // A replica that rebuilds a corrupted or unreadable state emits earlier ops again, marked as replayed.
-      if (!world.flips.wasEver(replica) && !world.packs(replica).hasFaults) return;
-      lastOp[replica] = 0;
-      pendingEffects[replica] = [];
-      bootedAt[replica] = { onDisk: bootedAt[replica]?.onDisk ?? 0, committed: commits.highest };
+      if (world.flips.wasEver(replica)) onRebuild(replica);
+      // State sync skips the rest of an interrupted op.
+      else pendingEffects[replica] = pendingEffects[replica]?.filter((pending) => pending !== interrupted[replica]);
+    },
+    marked: (replica, name) => {
+      if (name === 'op-waits-for-segment') interrupted[replica] = pendingEffects[replica]?.at(-1);
+      if (name === 'state-dropped-for-segment' && world.packs(replica).hasFaults) onRebuild(replica);
     },
     handedOn: onEmitted,
     told: (replica, _connection, messages) => {

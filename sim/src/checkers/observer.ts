@@ -1,6 +1,7 @@
 import type { Checksum } from '@kimberlite/base';
 import type { KernelState } from '@kimberlite/kernel';
-import type { SegmentedStates, StateMachine } from '@kimberlite/vsr';
+import type { LogMark } from '@kimberlite/log';
+import type { ReplicaMark, SegmentedStates, StateMachine } from '@kimberlite/vsr';
 import type { Codec, ServerMessage } from '@kimberlite/wire';
 import type { Call } from '../clients/history.ts';
 import type { LiveEvent } from '../clients/live-client.ts';
@@ -52,6 +53,7 @@ function listenersOf(checkers: readonly Checker[]): Listeners {
     stockAnswered: of('stockAnswered'),
     programEnded: of('programEnded'),
     projectAnswered: of('projectAnswered'),
+    marked: of('marked'),
     documentsRead: of('documentsRead'),
     watched: of('watched'),
     liveEvent: of('liveEvent'),
@@ -302,6 +304,10 @@ export class Observer {
 
   projectAnswered(call: ProjectCall): void {
     for (const listener of this.listeners.projectAnswered) listener(call);
+  }
+
+  marked(replica: number, name: ReplicaMark | LogMark): void {
+    for (const listener of this.listeners.marked) listener(replica, name);
   }
 
   documentsRead(read: DocumentRead): void {

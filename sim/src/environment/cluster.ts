@@ -441,7 +441,10 @@ export class Cluster {
       waitingBytes: (connection) => this.links.waitingBytes(connection),
       closeClient: (_from, connection) => this.links.closeFromNode(connection),
       applied: (from, applied) => this.observer.handedOn(from, applied),
-      mark: (name) => this.marks.add(name),
+      mark: (from, name) => {
+        this.marks.add(name);
+        this.observer.marked(from, name);
+      },
       log: (from, level, message, fields) => {
         this.observer.journaled(from, { message, fields });
         if (message === upgradeWaitMessage) this.upgradeWaitEndUs = this.scheduler.nowUs + upgradeWaitUs;

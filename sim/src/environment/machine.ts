@@ -23,7 +23,7 @@ export interface MachineOutlets {
   readonly closeClient: (from: ReplicaId, connection: number, reason: string) => void;
   readonly applied: (from: ReplicaId, applied: Extract<Effect, { readonly type: 'apply-effects' }>) => void;
   readonly log: (from: ReplicaId, level: string, message: string, fields: Record<string, unknown>) => void;
-  readonly mark: (name: ReplicaMark | LogMark) => void;
+  readonly mark: (from: ReplicaId, name: ReplicaMark | LogMark) => void;
   readonly fatal: (from: ReplicaId, error: Error) => void;
   /** The machine went down, by an armed crash, by `crash`, or after `fatal`. */
   readonly down: (from: ReplicaId) => void;
@@ -210,7 +210,7 @@ export class Machine {
         write: (level, message, fields) => outlets.log(replica, level, message, fields),
       },
       applied: { execute: (applied) => live() && outlets.applied(replica, applied) },
-      mark: outlets.mark,
+      mark: (name) => outlets.mark(replica, name),
       fatal: (error) => this.incarnation === incarnation && this.power !== 'off' && outlets.fatal(replica, error),
     };
   }
