@@ -122,6 +122,8 @@ export const ordinary: World = { type: 'ordinary' };
 export const busy: Partial<WorkloadOptions> = { window: 4, thinkUs: 5_000, readRate: 0.1 };
 
 export const seedsMax = 60;
+/** For a bug that few seeds reveal. Any change to the order of events changes which ones do. */
+export const rareSeedsMax = 200;
 
 /** What most canaries have in common. */
 export const plain = { assertions: 'silent', seedsMax } as const;

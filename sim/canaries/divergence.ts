@@ -1,9 +1,10 @@
-import { type Canary, faults, importing, plain, vsr } from './canary.ts';
+import { type Canary, faults, importing, plain, rareSeedsMax, vsr } from './canary.ts';
 import { slowDiskOf } from './scenarios-storage.ts';
 
 // Detecting and isolating a diverged replica (pitfall 65). Memory is corrupted at one replica at a time.
 
-const flips = faults('flip-state', 'crash');
+/** Without checkpoints, because writing segments checks the memory too. */
+const flips = { ...faults('flip-state', 'crash'), plan: { checkpointInterval: 16_384 } };
 
 export const divergence: readonly Canary[] = [
   {
@@ -25,6 +26,7 @@ export const divergence: readonly Canary[] = [
     ],
     // An uncorrupted replica reports that it has diverged.
     caughtBy: { kind: 'divergence', message: 'but its state is correct' },
+    seedsMax: rareSeedsMax,
     world: flips,
   },
   {

@@ -1,4 +1,16 @@
-import { base, type Canary, client, faults, importing, kernel, plain, scenario, sim, vsr } from './canary.ts';
+import {
+  base,
+  type Canary,
+  client,
+  faults,
+  importing,
+  kernel,
+  plain,
+  rareSeedsMax,
+  scenario,
+  sim,
+  vsr,
+} from './canary.ts';
 import { readAtOldPrimary, readReturns } from './scenarios.ts';
 import { sessionEvicted, writeReturns, uncommittedRegistration } from './scenarios-clients.ts';
 import { requestResent, readBeforeInherited } from './scenarios-views.ts';
@@ -333,6 +345,7 @@ export const execution: readonly Canary[] = [
     name: 'the SDK reports not-applied when only the last transmission was refused',
     patches: [client('request.onWire === 0 && request.lost === 0', 'request.onWire === 0')],
     caughtBy: { kind: 'honest-outcomes' },
+    seedsMax: rareSeedsMax,
     world: {
       ...faults('client-cut', 'isolate', 'crash'),
       plan: { clients: ['sdk', 'sdk', 'sdk', 'sdk'], giveUpUs: 1_000_000 },

@@ -1,4 +1,4 @@
-import { type Canary, functions, kernel, ordinary, plain, wire } from './canary.ts';
+import { type Canary, functions, kernel, ordinary, plain, rareSeedsMax, wire } from './canary.ts';
 import { withWorkload } from './checkers.ts';
 
 // Transactions that read, and functions (pitfalls 77 to 79, and 86). The workload of programs finds these.
@@ -74,7 +74,7 @@ export const inFunctions: readonly Canary[] = [
   {
     ...inPrograms,
     id: '77.7',
-    seedsMax: 60,
+    seedsMax: rareSeedsMax,
     name: 'a mutation commits although one of its writes now returns something else',
     patches: [kernel('writeDigest(written) === digest ?', 'true ?')],
     caughtBy: { kind: 'serializability', message: 'saw' },

@@ -178,7 +178,8 @@ export const storage: readonly Canary[] = [
     patches: [log('        (next) => disk.syncDirectory(next),\n', '', 'function createNumberedFile(')],
     caughtBy: { kind: 'fatal', message: 'is missing' },
     assertions: 'on',
-    world: faults('crash-all', 'crash'),
+    // Avoid checkpoints, because each one syncs the directory several times.
+    world: { ...faults('crash-all', 'crash'), plan: { checkpointInterval: 16_384 } },
   },
   {
     ...plain,
