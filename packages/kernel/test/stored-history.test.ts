@@ -1,4 +1,4 @@
-import { type Checksum, segmentBytesMax } from '@kimberlite/base';
+import { type Checksum, segmentBytesMax, SegmentUnavailable } from '@kimberlite/base';
 import { expect, test } from 'vitest';
 import { type ChangeLog, chunksOf } from '../src/changes/change-log.ts';
 import { loadersOf } from '../src/changes/history-segments.ts';
@@ -119,4 +119,24 @@ test('a value and its links can exceed a segment', () => {
     if (segment !== null && segment.bytes.length <= segmentBytesMax) replica.segments.set(segment.name, segment.bytes);
   });
   expect(readLinked(first, (name) => replica.read(name))).toEqual(linked);
+});
+
+test('a linked value that is cut or changed at any byte is read or counts as lost', () => {
+  const other = '1'.repeat(32) as Checksum;
+  let intact: Uint8Array = new Uint8Array();
+  const linked = { value: ['text', 2 ** 40, [null]], branches: [other], leaves: [other] };
+  const first = drain(storeLinked(linked, hasher), (segment) => void (intact = segment?.bytes ?? intact));
+  const read = (bytes: Uint8Array): unknown => {
+    try {
+      return readLinked(first, (name) => (name === first ? bytes : new Uint8Array()));
+    } catch (error) {
+      if (error instanceof SegmentUnavailable) return error.reason;
+      throw error;
+    }
+  };
+  expect(read(intact)).toEqual(linked);
+  for (const [at, byte] of intact.entries()) {
+    expect(read(intact.slice(0, at))).toBe('lost');
+    for (const mask of [0x01, 0x80, 0xff]) expect(() => read(intact.with(at, byte ^ mask))).not.toThrow();
+  }
 });

@@ -35,6 +35,24 @@ test('content decodes from single bytes, and not with bytes after the sessions o
   expect(sourceless.finish().error).toMatch(/no source of segments/);
 });
 
+test('content that is cut at any byte is refused, and none that is changed throws', () => {
+  const cluster = new PagedCluster({ count: 1 });
+  cluster.send('a=1', 'checkpoint');
+  const { replica, disk } = cluster.primary;
+  const intact = disk.checkpoints.read(replica.durable.checkpoints[0], 0);
+  const isAccepted = (bytes: Uint8Array): boolean => {
+    const decoder = new ContentDecoder(pagedMachine, replica.segments.states);
+    return decoder.push(bytes).ok && decoder.finish().ok;
+  };
+  const rootEnd = 20;
+  expect(isAccepted(intact)).toBe(true);
+  for (const [at, byte] of intact.entries()) {
+    expect(isAccepted(intact.slice(0, at))).toBe(false);
+    const accepted = [0x08, 0x80, 0xff].filter((mask) => isAccepted(intact.with(at, byte ^ mask)));
+    if (at < rootEnd) expect(accepted).toEqual([]);
+  }
+});
+
 test('a replica without a source of segments writes the whole state', () => {
   const node = alone(pagedMachine);
   node.send({ type: 'timer', timer: 'heartbeat' });
