@@ -104,6 +104,8 @@ export interface Replay {
   readonly stateHash: () => string;
   /** The op up to which the applied log has requested an erasure, or op 0. */
   readonly erasure: () => ErasurePoint;
+  /** Changes with each op that removes data for an erasure: a deletion, and the first extra checkpoint after it. */
+  readonly erasureId: () => string;
   /** Starts from a checkpoint. Call it before applying any op. */
   readonly restore: (ref: CheckpointRef) => Restoring;
   /** The bytes of a checkpoint at the op that was applied last. */
@@ -253,6 +255,10 @@ export function createReplay<S>(options: ReplayOptions<S>): Replay {
     checkpoint,
     foundation,
     erasure: () => r.checkpointing.erasure.requested,
+    erasureId: () => {
+      const marks = r.checkpointing.erasure;
+      return `${marks.deleted}${marks.deleted > marks.checkpoint.op ? '-pending' : ''}`;
+    },
     op: () => r.applied,
     id: () => r.execution.appliedId,
     position: () => r.machine.position(r.state),

@@ -118,7 +118,7 @@ test.concurrent('a damaged spool keeps the ops before the damage', async () => {
   const position = await node.insert(1);
   await node.insert(1);
   await spoolReaches(space, (await statusOf(node)).op);
-  const log = `${spool}/archive/${readdirSync(`${spool}/archive`).sort().at(-1)}`;
+  const log = `${spool}/archive/${readdirSync(`${spool}/archive`).findLast((name) => name.startsWith('log-'))}`;
   writeFileSync(log, Buffer.concat([readFileSync(log).subarray(0, -8), Buffer.from('damaged!')]));
   expect((await second.command.kill('SIGTERM')).code).toBe(1);
   await space.cli('backup', 'archive', '--endpoints', node.endpoint);

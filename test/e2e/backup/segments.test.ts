@@ -57,7 +57,7 @@ async function counted(beforeRequest?: (url: string) => Promise<void>) {
   return { sent, ...(await behindProxy(count, beforeRequest)) };
 }
 
-test.concurrent('a base adds only its new segments, and pruning removes deleted data from shared packs', async () => {
+test.concurrent('a base fetches only its new segments, and shares no pack that holds a deleted tenant', async () => {
   const { space, node, sent } = await counted();
   const format = (): number => JSON.parse(readFileSync(space.path('archive', 'archive.json'), 'utf8')).format;
   await addBase(space, node, 0);
@@ -65,12 +65,12 @@ test.concurrent('a base adds only its new segments, and pruning removes deleted 
   await addBase(space, node, await fill(node));
   expect(format()).toBe(3);
   const wholeBytes = sent.bytes;
-  await node.db.exec({ type: 'DeleteTenant', tenantId: 2 });
-  await addBase(space, node, await node.checkpoint());
   await node.insert(1);
   await addBase(space, node, await node.checkpoint());
-  expect(sent.bytes).toBeLessThan(1.2 * wholeBytes);
   expect((await space.json('inspect', 'archive', 'archive')).baseBytes).toBeLessThan(1.2 * wholeBytes);
+  await node.db.exec({ type: 'DeleteTenant', tenantId: 2 });
+  await addBase(space, node, await node.checkpoint());
+  expect(sent.bytes).toBeLessThan(1.2 * wholeBytes);
   expect(space.filesWith('archive', secret)).toContainEqual(expect.stringMatching(/^pack-/));
 
   const writer = await ArchiveWriter.resume(space.path('archive'), expect.unreachable);
@@ -83,18 +83,17 @@ test.concurrent('a base adds only its new segments, and pruning removes deleted 
   renameSync(branches, space.path('away'));
   await expect(prune(writer, newest.timestamp)).rejects.toThrow('missing');
   expect(basesOf(writer.catalog)).toHaveLength(4);
-  await expect(prune(writer, kept.timestamp)).rejects.toThrow('missing');
+  await prune(writer, kept.timestamp);
   expect(basesOf(writer.catalog)).toEqual([kept, newest]);
   renameSync(space.path('away'), branches);
-  for (const { timestamp } of [kept, newest]) {
-    await prune(writer, timestamp);
-    expect(space.filesWith('archive', secret)).toEqual([]);
-    expect(await space.json('verify', 'archive')).toMatchObject({ ok: true, stateHash });
-  }
-  expect(packsIn(space.path('archive'))).toHaveLength(2);
+  expect(await space.json('verify', 'archive')).toMatchObject({ ok: true, stateHash });
+  await prune(writer, newest.timestamp);
+  expect(space.filesWith('archive', secret)).toEqual([]);
+  expect(await space.json('verify', 'archive')).toMatchObject({ ok: true, stateHash });
+  expect(packsIn(space.path('archive'))).toHaveLength(newest.segments.packs.length);
 });
 
-test.concurrent('an encrypted store shares and frees segments too', async () => {
+test.concurrent('an encrypted store frees the packs of a deleted tenant too', async () => {
   const space = storeWorkspace({});
   await space.cli('backup', '--new-key', 'key');
   space.env['KIMBERLITE_BACKUP_KEY_FILE'] = space.path('key');
@@ -110,8 +109,6 @@ test.concurrent('an encrypted store shares and frees segments too', async () => 
     await archiver.stop();
   };
   await run(`verified the base at op ${op}:`, '--base-every', '1s');
-  const { bases, baseBytes } = await space.json('inspect', 'archive', 'archive');
-  expect([bases.length, baseBytes < 1.2 * bases[0].bytes]).toEqual([2, true]);
   await run('pruned to', '--retain', '1s');
   expect(packsIn(space.path('archive')).filter((name) => first.includes(name))).toEqual([]);
   expect(await space.json('verify', 'archive')).toMatchObject({
@@ -159,7 +156,8 @@ test.concurrent('a replay that outgrows its cache gives the same checkpoint, and
   const node = await singleNode(space);
   await fill(node);
   await node.insert(10, 'y'.repeat(20_000));
-  await space.cli('backup', 'archive', '--endpoints', node.endpoint);
+  await space.cli('backup', 'taken', '--endpoints', node.endpoint);
+  renameSync(space.path('taken'), space.path('archive'));
   await node.running.stop();
   const reporter = { note: () => {}, progress: () => {}, endProgress: () => {} };
   const contentOf = (path: string, cacheBytes?: number) =>

@@ -177,3 +177,9 @@ export async function* readPack(files: ArchiveFiles, pack: Pack): AsyncGenerator
   }
   if (damage !== undefined) throw damage;
 }
+
+/** Reads every byte of a pack. Throws `ArchiveDamage`. */
+export async function checkPack(files: ArchiveFiles, pack: Pack): Promise<void> {
+  const reading = readPack(files, pack);
+  while ((await reading.next()).done !== true);
+}

@@ -3,13 +3,14 @@ import { type Checksum, type Segment, SegmentUnavailable } from '@kimberlite/bas
 import { type Steps, walkSegments } from '@kimberlite/vsr';
 import { packBytesMax, recordHeadBytes } from '../segments/pack-file.ts';
 import { PackSet } from '../segments/pack-set.ts';
-import { SegmentIndex } from '../segments/segment-index.ts';
+import { type Place, SegmentIndex } from '../segments/segment-index.ts';
 import type { Workspace } from '../segments/workspace.ts';
 import { ArchiveDamage, type ArchiveFiles, readPack } from './archive-files.ts';
-import { baseFileName, type BaseSegments, type Pack, packFileName } from './catalog.ts';
+import { baseFileName, type Pack, packFileName } from './catalog.ts';
 import type { LocalFiles } from './local-files.ts';
+import type { PackUsage } from './pack-sharing.ts';
 
-export const newPack = (holds: Pack['holds']): Pack => ({ id: randomBytes(8).toString('hex'), holds, bytes: 0 });
+const newPack = (holds: Pack['holds']): Pack => ({ id: randomBytes(8).toString('hex'), holds, bytes: 0 });
 
 /** Some of an archive's packs, open for reading segments by name. */
 export class ArchivePacks {
@@ -76,32 +77,38 @@ export class ArchivePacks {
     return this.created.map((file) => this.packs[file] as Pack);
   }
 
-  /** Adds the segments under a base's root to `marks`, and passes each new one to `visit`. Throws `ArchiveDamage`. */
-  *mark(op: number, root: string, marks: SegmentIndex, visit: (name: Checksum) => void = () => {}): Steps<void> {
+  /** Finds the packs that a base needs. Throws `ArchiveDamage` if they lack one of its segments. */
+  *usage(op: number, root: string): Steps<PackUsage> {
+    const usage = new Map<Pack, number>();
+    yield* this.walk(op, root, (_name, pack, { lengthBytes }) => {
+      usage.set(pack, (usage.get(pack) ?? 0) + recordHeadBytes + lengthBytes);
+    });
+    return usage;
+  }
+
+  /** Copies a base's segments from these packs to new ones. Throws `ArchiveDamage`. */
+  *leave(local: LocalFiles, op: number, root: string, left: ReadonlySet<Pack>): Steps<void> {
+    for (const [holds, file] of this.growing) if (left.has(this.packs[file] as Pack)) this.growing.delete(holds);
+    yield* this.walk(op, root, (name, pack) => {
+      if (left.has(pack)) this.add(local, pack.holds, { name, bytes: this.segments.read(name) });
+    });
+  }
+
+  /** Visits each segment under a base's root once. */
+  private *walk(op: number, root: string, visit: (name: Checksum, pack: Pack, place: Place) => void): Steps<void> {
+    const seen = new SegmentIndex();
     try {
-      for (const { name, isBranch } of walkSegments(this.segments, root as Checksum, (each) => marks.has(each))) {
-        marks.set(name);
-        visit(name);
-        if (isBranch) yield;
+      for (const { name } of walkSegments(this.segments, root as Checksum, (each) => seen.has(each))) {
+        const place = this.segments.index.get(name);
+        if (place === undefined) throw new SegmentUnavailable(name, 'lost');
+        seen.set(name);
+        visit(name, this.packs[place.file] as Pack, place);
+        yield;
       }
     } catch (error) {
       if (!(error instanceof SegmentUnavailable)) throw error;
       const [cause] = this.damage.values();
       throw cause ?? new ArchiveDamage(baseFileName({ op }), 0, error.message);
     }
-  }
-
-  /** Finds the packs that a base needs. Throws `ArchiveDamage` if they lack one of its segments. */
-  *describe(op: number, root: string): Steps<Omit<BaseSegments, 'keysId'>> {
-    const used = new Set<number>();
-    let bytes = 0;
-    yield* this.mark(op, root, new SegmentIndex(), (name) => {
-      const place = this.segments.index.get(name);
-      if (place === undefined) throw new SegmentUnavailable(name, 'lost');
-      used.add(place.file);
-      bytes += recordHeadBytes + place.lengthBytes;
-    });
-    const packs = this.packs.filter((_, file) => used.has(file));
-    return { root, bytes, packs, isCompact: packs.reduce((sum, pack) => sum + pack.bytes, 0) === bytes };
   }
 }

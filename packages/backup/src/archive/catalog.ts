@@ -18,7 +18,7 @@ const { opMark, checkpointName, origin, firstOp } = backupProtocol;
 const count = z.number().int().nonnegative();
 const state = z.object({ op: count, position: count, stateHash: z.string() });
 
-/** A file of segments. Branches are apart from leaves, so that finding the segments of a base reads little. */
+/** A file of segments. Branches are apart from leaves, because they are replaced sooner. */
 const pack = z.object({ id: z.string().regex(/^[\da-f]{16}$/), holds: z.enum(['branches', 'leaves']), bytes: count });
 const segments = z.object({
   root: checkpointName.shape.checksum,
@@ -26,8 +26,8 @@ const segments = z.object({
   bytes: count,
   /** Bases share packs. */
   packs: z.array(pack),
-  /** The packs hold no segment that only earlier states use. */
-  isCompact: z.boolean(),
+  /** A base shares only fully used packs with one whose value differs. */
+  erasureId: z.string(),
   /** Identifies the keys with which a store's copies of the packs were encrypted. */
   keysId: z.string().nullable(),
 });

@@ -30,7 +30,7 @@ export async function openPacks(
   const onSlice = (): void => onProgress?.(op);
   const packs = await new ArchivePacks(workspace).open(files, segments?.packs ?? [], onSlice);
   for (const damage of packs.damage.values()) onDamage?.(damage);
-  if (segments !== undefined) await runInSlices(packs.describe(op, segments.root), onSlice);
+  if (segments !== undefined) await runInSlices(packs.usage(op, segments.root), onSlice);
   return packs;
 }
 

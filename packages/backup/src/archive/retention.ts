@@ -1,9 +1,8 @@
 import { neverAborted, sliced } from '../store/object-store.ts';
-import { ArchiveDamage, type ArchiveFiles, readBase, readPack, readPrepares } from './archive-files.ts';
+import { type ArchiveFiles, checkPack, readBase, readPrepares } from './archive-files.ts';
 import type { ArchiveWriter } from './archive-writer.ts';
 import { markOf } from './archive.ts';
-import { type Base, firstLog, hasBase, type LogFile, logFileName, type Range } from './catalog.ts';
-import { compact, planCompaction } from './compact-packs.ts';
+import { type Base, basesOf, firstLog, hasBase, type LogFile, logFileName, type Range } from './catalog.ts';
 
 /** The base that a restore to `cutoff` would use, or the oldest one. */
 function oldestNeeded(ranges: readonly Range[], cutoff: number): { range: Range; base: Base } | undefined {
@@ -29,11 +28,19 @@ async function copyTail(
   return { after, end: log.end, bytes, state: log.state !== null && log.state.op >= after.op ? log.state : null };
 }
 
-async function checkPacks(files: ArchiveFiles, { segments }: Base): Promise<void> {
-  for (const pack of segments?.packs ?? []) {
-    const reading = readPack(files, pack);
-    while ((await reading.next()).done !== true);
-  }
+/**
+ * Checks the packs that a base does not share with the oldest one, since keeping older bases is no remedy for damage to the others.
+ * The signal ends only requests to a store, because an archiver that starts on a full disk must finish this before it can delete.
+ */
+async function checkNewerPacks(
+  { catalog, spool, local }: ArchiveWriter,
+  { segments }: Base,
+  signal: AbortSignal,
+): Promise<void> {
+  if (segments === undefined) return;
+  const shared = new Set(basesOf(catalog)[0]?.segments?.packs.map(({ id }) => id));
+  const files = (await spool?.storedFiles(signal)) ?? local;
+  for (const pack of segments.packs) if (!shared.has(pack.id)) await checkPack(files, pack);
 }
 
 /**
@@ -47,15 +54,10 @@ export async function prune(writer: ArchiveWriter, cutoff: number, signal = neve
   if (needed === undefined) return false;
   const { range, base } = needed;
   const dropsBase = base !== catalog.ranges.find(hasBase)?.bases[0];
-  if (dropsBase) await readBase(files, base);
-  // Damage in a later base stops only the compaction, which must know what every base uses.
-  const deferDamage = async (error: unknown): Promise<ArchiveDamage> => {
-    if (!(error instanceof ArchiveDamage)) throw error;
-    if (dropsBase) await checkPacks(files, base);
-    return error;
-  };
-  const compacts = dropsBase || base.segments?.isCompact === false;
-  const compaction = compacts ? await planCompaction(writer, base, signal).catch(deferDamage) : null;
+  if (dropsBase) {
+    await readBase(files, base);
+    await checkNewerPacks(writer, base, signal);
+  }
   // Whole files go first, because that needs no space.
   const later = catalog.ranges.slice(catalog.ranges.indexOf(range));
   catalog.ranges = later.filter((each) => hasBase(each) || each === later.at(-1));
@@ -75,7 +77,5 @@ export async function prune(writer: ArchiveWriter, cutoff: number, signal = neve
     range.logs[0] = tail;
     dropLogs();
   }
-  if (compaction instanceof ArchiveDamage) throw compaction;
-  if (compaction !== null) await compact(writer, compaction, signal);
   return dropsBase;
 }

@@ -7,6 +7,7 @@ import { ArchivePacks } from '../archive/archive-packs.ts';
 import { newestState } from '../archive/archive.ts';
 import {
   baseFileName,
+  type BaseSegments,
   basesOf,
   filesOfBases,
   firstLog,
@@ -14,10 +15,12 @@ import {
   type Range,
   type State,
 } from '../archive/catalog.ts';
+import { needsPurge, packsToLeave } from '../archive/pack-sharing.ts';
 import { loadBase, replayLogs } from '../archive/replay-range.ts';
 import { stateMachineOf } from '../machine.ts';
 import { runInSlices } from '../segments/run-in-slices.ts';
 import type { Workspace } from '../segments/workspace.ts';
+import { dropPacks, hasSpaceToShare, reconcilePacks } from '../store/spooled-packs.ts';
 import { type Fetching, offerFrom } from './fetch-log.ts';
 import { fetchSegments } from './fetch-segments.ts';
 import { requestFrames, SourceError, type SourceNode } from './node-requests.ts';
@@ -83,10 +86,19 @@ async function download(
 }
 
 /** Opens the newest base's packs, but not after a change of keys: the old key must become needless within the retention. */
-function openReusable({ writer, signal }: Fetching, workspace: Workspace): Promise<ArchivePacks> {
-  const newest = basesOf(writer.catalog).at(-1)?.segments;
-  const packs = newest?.keysId === writer.local.keysId ? newest.packs : [];
-  return new ArchivePacks(workspace).open(writer.files(signal), packs, () => signal.throwIfAborted());
+async function openReusable({ writer, signal }: Fetching, workspace: Workspace): Promise<ArchivePacks> {
+  const { catalog, local, spool } = writer;
+  const packs = new ArchivePacks(workspace);
+  const newest = basesOf(catalog).at(-1)?.segments;
+  if (newest === undefined) return packs;
+  if (spool !== undefined) {
+    if (newest.keysId !== local.keysId || !(await hasSpaceToShare(spool, newest))) {
+      await dropPacks(spool, catalog, newest.packs, signal);
+      return packs;
+    }
+    await reconcilePacks(spool, newest.packs, signal);
+  }
+  return packs.open(writer.files(signal), newest.packs, () => signal.throwIfAborted());
 }
 
 /** A checkpoint that is on disk, and the range whose log continues from it. */
@@ -119,15 +131,36 @@ export async function fetchBase(fetching: Fetching, workspace: Workspace, toOp =
   );
 }
 
+/** Moves a base's segments out of the packs that it should not share, and lists those that it then needs. */
+async function choosePacks(
+  { writer, signal }: Fetching,
+  { offer, root, packs }: FetchedBase,
+  erasureId: string,
+): Promise<BaseSegments | null> {
+  if (root === null) return null;
+  const { op, timestamp } = offer.start;
+  const onSlice = (): void => signal.throwIfAborted();
+  let usage = await runInSlices(packs.usage(op, root), onSlice);
+  const left = packsToLeave(usage, needsPurge(basesOf(writer.catalog).at(-1), timestamp, erasureId));
+  if (left.size > 0) {
+    await runInSlices(packs.leave(writer.local, op, root, left), onSlice);
+    usage = await runInSlices(packs.usage(op, root), onSlice);
+  }
+  const bytes = [...usage.values()].reduce((sum, used) => sum + used, 0);
+  return { root, bytes, packs: [...usage.keys()], erasureId, keysId: writer.local.keysId };
+}
+
 /**
  * Replays a fetched base and the log after it, and lists the base if that gives the cluster's state hash. Returns the
  * state at the end of the replay. Throws `ArchiveDamage`.
  */
 export async function verifyBase(
-  { writer, signal }: Fetching,
-  { offer, range, root, packs, workspace }: FetchedBase,
+  fetching: Fetching,
+  fetched: FetchedBase,
   machine: LoadedMachine | null,
 ): Promise<State> {
+  const { writer, signal } = fetching;
+  const { offer, range, packs, workspace } = fetched;
   const { catalog, spool } = writer;
   const logs = structuredClone(range.logs);
   const onProgress = (): void => signal.throwIfAborted();
@@ -138,13 +171,11 @@ export async function verifyBase(
     stateMachine: stateMachineOf(machine),
     onProgress,
   };
+  const offered = { ...offer.start, checkpoint: offer.checkpoint };
+  const replay = await loadBase(options, offered, packs);
+  const segments = await choosePacks(fetching, fetched, replay.erasureId());
+  const start = { ...offered, ...(segments && { segments }) };
   const created = await packs.sync();
-  const segments = root && {
-    ...(await runInSlices(packs.describe(offer.start.op, root), onProgress)),
-    keysId: writer.local.keysId,
-  };
-  const start = { ...offer.start, checkpoint: offer.checkpoint, ...(segments && { segments }) };
-  const replay = await loadBase(options, start, packs);
   const state = (): State => ({ op: replay.op(), position: replay.position(), stateHash: replay.stateHash() });
   const first = state();
   await replayLogs(options, replay, logs);

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type CliFailure, fail } from '@kimberlite/tooling';
 import { ArchiveDamage, type ArchiveFiles } from '../archive/archive-files.ts';
 import {
+  type Base,
   basesOf,
   type Catalog,
   filesOfBases,
@@ -12,6 +13,7 @@ import {
   lastRange,
   type LogFile,
   logFileName,
+  packFileName,
 } from '../archive/catalog.ts';
 import { LocalFiles } from '../archive/local-files.ts';
 import type { Destination } from './destination.ts';
@@ -38,11 +40,12 @@ export const spoolDamaged = (spoolPath: string, reason: string): CliFailure =>
   );
 
 const logsOf = ({ ranges }: Catalog): LogFile[] => ranges.flatMap(({ logs }) => logs);
+const packFilesOf = (base: Base | undefined): string[] => base?.segments?.packs.map(packFileName) ?? [];
 const baseFilesOf = (catalog: Catalog): string[] => [...filesOfBases(basesOf(catalog)).keys()];
 
 /**
  * A local archive whose files move on to a store. The archiver appends to it as to any other, so it never waits for the
- * store. A file is deleted here once the store's catalog names all of it.
+ * store. A file is deleted here once the store's catalog names all of it, except for the newest base's packs.
  */
 export class Spool {
   /** The directory of the local archive. */
@@ -113,6 +116,15 @@ export class Spool {
       openPack: (file) => local.openPack(file),
       size: async (file) => (await local.size(file)) ?? bytesOf((await storedPieces(file)) ?? []),
     };
+  }
+
+  /** Reads a file from the store if it has been uploaded, even if the spool has a copy. */
+  async storedFiles(signal: AbortSignal): Promise<ArchiveFiles> {
+    await this.writer(signal);
+    const pieces = { ...this.pieces };
+    const stored = storedFiles(this.destination.store, pieces, signal);
+    const sourceOf = (file: string): ArchiveFiles => (file in pieces ? stored : this.files(signal));
+    return { read: (file, start) => sourceOf(file).read(file, start), size: (file) => sourceOf(file).size(file) };
   }
 
   /** Makes the first of these files local again, so that it can be cut. The others are about to be dropped. */
@@ -224,7 +236,13 @@ export class Spool {
     this.pieces = files;
     this.storedOp = tail.log.end.op;
     this.isEmptied = isLast;
-    const closed = new Set([...this.storedBases, ...logsOf(catalog).slice(0, -1).map(logFileName)]);
+    const bases = basesOf(catalog);
+    const closed = new Set([
+      ...this.storedBases,
+      ...bases.flatMap(packFilesOf),
+      ...logsOf(catalog).slice(0, -1).map(logFileName),
+    ]);
+    for (const file of packFilesOf(bases.at(-1))) closed.delete(file);
     for (const file of readdirSync(this.path)) if (closed.has(file)) rmSync(join(this.path, file), { force: true });
     this.storedBases.clear();
   }

@@ -1,0 +1,31 @@
+import { packBytesMax } from '../segments/pack-file.ts';
+import type { Base, Pack } from './catalog.ts';
+
+// A new base shares the previous one's packs, or copies its segments out of them. Pruning therefore only deletes whole files.
+
+/** A base's packs take at most one and a half times its size, and each replaced byte causes at most two to be copied. */
+const usedShareMin = 2 / 3;
+/** Each base adds files that would stay as long as any of their data, so small ones are merged once there are more than this. */
+const smallPacksMax = 16;
+const smallPackBytes = packBytesMax / 32;
+/** Thirty days. Deleted rows must not stay forever in a pack that rarely changes. */
+const purgeEveryMicros = 30 * 86_400_000_000;
+
+/** The bytes that a base uses in each pack. */
+export type PackUsage = ReadonlyMap<Pack, number>;
+
+/** Whether a new base's packs must hold nothing but its own state. */
+export const needsPurge = (
+  previous: Pick<Base, 'segments' | 'timestamp'> | undefined,
+  timestamp: number,
+  erasureId: string,
+): boolean =>
+  previous?.segments?.erasureId !== erasureId ||
+  Math.floor(timestamp / purgeEveryMicros) !== Math.floor(previous.timestamp / purgeEveryMicros);
+
+/** The packs that a new base does not share. */
+export function packsToLeave(usage: PackUsage, purges: boolean): ReadonlySet<Pack> {
+  const sparse = [...usage].flatMap(([pack, bytes]) => (bytes < pack.bytes * (purges ? 1 : usedShareMin) ? pack : []));
+  const small = [...usage.keys()].filter(({ bytes }) => bytes < smallPackBytes);
+  return new Set(small.length > smallPacksMax ? [...sparse, ...small] : sparse);
+}

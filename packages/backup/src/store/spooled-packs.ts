@@ -1,0 +1,71 @@
+import { rmSync, statfsSync, statSync, utimesSync } from 'node:fs';
+import { join } from 'node:path';
+import { ArchiveDamage, type ArchiveFiles, checkPack } from '../archive/archive-files.ts';
+import { type BaseSegments, type Catalog, type Pack, packFileName } from '../archive/catalog.ts';
+import { UnreadableObject } from './object-store.ts';
+import type { Spool } from './spool.ts';
+
+// A spool keeps a copy of the newest base's packs, because the next base reads the shared ones to verify its state.
+
+/** A week. All later bases may depend on a stored pack, so it is read back this often. Its copy's modification time records when. */
+const checkEveryMs = 7 * 86_400_000;
+/** A new base may have grown by this factor, and may share nothing. */
+const growthMax = 1.25;
+
+async function isIntact(files: ArchiveFiles, pack: Pack): Promise<boolean> {
+  try {
+    await checkPack(files, pack);
+    return true;
+  } catch (error) {
+    if (error instanceof ArchiveDamage) return false;
+    throw error;
+  }
+}
+
+async function reconcile(spool: Spool, stored: ArchiveFiles, pack: Pack, signal: AbortSignal): Promise<void> {
+  signal.throwIfAborted();
+  const { local, destination } = spool;
+  const file = packFileName(pack);
+  if (!(await isIntact(local, pack))) {
+    return local.write(file, stored.read(file, 0)).catch((error: unknown) => {
+      // Opening the pack reports it.
+      if (!(error instanceof UnreadableObject)) throw error;
+    });
+  }
+  const path = join(spool.path, file);
+  const isDue = Math.abs(Date.now() - statSync(path).mtimeMs) >= checkEveryMs;
+  if (isDue ? await isIntact(stored, pack) : (await stored.size(file)) === pack.bytes) {
+    if (isDue) utimesSync(path, new Date(), new Date());
+    return;
+  }
+  destination.warn(`${file} is missing or damaged in ${destination.store.location}. Uploading it again.`);
+  await spool.storeAhead([file], signal);
+}
+
+/** Downloads the packs that the spool lacks, and uploads those that the store has lost. */
+export async function reconcilePacks(spool: Spool, packs: readonly Pack[], signal: AbortSignal): Promise<void> {
+  const stored = await spool.storedFiles(signal);
+  for (const pack of packs) await reconcile(spool, stored, pack, signal);
+}
+
+/** Whether the spool can hold this base's packs and a new base. Warns if it cannot. */
+export async function hasSpaceToShare(spool: Spool, { bytes, packs }: BaseSegments): Promise<boolean> {
+  const { bavail, bsize } = statfsSync(spool.path);
+  let lackingBytes = bytes * growthMax - bavail * bsize;
+  for (const pack of packs) lackingBytes += pack.bytes - ((await spool.local.size(packFileName(pack))) ?? 0);
+  if (lackingBytes <= 0) return true;
+  const fix = `Free ${Math.ceil(lackingBytes / 2 ** 20)} MiB there, or choose another --spool-dir.`;
+  spool.destination.warn(`${spool.path} has no space for two bases, so the new one is transferred in full. ${fix}`);
+  return false;
+}
+
+/** Frees the space of packs that the next base will not share. */
+export async function dropPacks(
+  spool: Spool,
+  catalog: Catalog,
+  packs: readonly Pack[],
+  signal: AbortSignal,
+): Promise<void> {
+  await spool.ship(catalog, signal);
+  for (const pack of packs) rmSync(join(spool.path, packFileName(pack)), { force: true });
+}
