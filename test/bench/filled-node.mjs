@@ -7,12 +7,6 @@ import { createKernelStateMachine } from '@kimberlite/wire';
 
 const batchSize = 512;
 
-/** A table `t` of tenant 1 with `id` from 0, and a `text` of `valueBytes`. */
-function textTable(valueBytes) {
-  const text = 'v'.repeat(valueBytes);
-  return { columns: { id: 'int', text: 'text' }, rowOf: (id) => ({ id, text }), rowBytes: valueBytes + 100 };
-}
-
 function* tableCommands(rows, { columns, indexes = [], rowOf, rowBytes }) {
   yield { type: 'CreateTenant', tenantId: 1, name: 'one' };
   yield { type: 'SetBudget', budgetBytes: 2 * rows * rowBytes + 134_217_728 };
@@ -42,10 +36,10 @@ function filledState(inputs) {
 /**
  * Formats the directories of a cluster that has never been started, so that it begins with a checkpoint of these rows. That
  * is much faster than writing them through a client. Returns the budget that the rows use, and the checkpoint's size.
- * `shape` is the bytes of a text column, or a table as `textTable` describes one.
+ * `shape` describes table `t` of tenant 1, whose key is `id`.
  */
 export const formatWithRows = (configFiles, rows, shape) =>
-  formatWithCommands(configFiles, tableCommands(rows, typeof shape === 'number' ? textTable(shape) : shape));
+  formatWithCommands(configFiles, tableCommands(rows, shape));
 
 /** Like `formatWithRows`, with the state that these commands produce. */
 export async function formatWithCommands(configFiles, commands) {

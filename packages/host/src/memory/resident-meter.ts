@@ -16,7 +16,7 @@ import { PendingEstimate } from './pending-estimate.ts';
 /** Memory for the runtime, the connections and the changes since the last checkpoint. */
 export const besideCacheBytes = 400 * mebibyte;
 
-/** The sizing rule: memory per byte of the budget in use, and a fixed amount. `test/bench/memory.mjs` compares it with real use. */
+/** The sizing rule: memory per byte of the budget in use, and a fixed amount. */
 const residentPerBudgetByte = 1.5;
 const residentBaseBytes = 200 * mebibyte;
 /** The larger rule, for sustained updates while the budget is nearly full, and the share of the budget that counts as that. */
