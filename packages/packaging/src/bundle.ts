@@ -1,7 +1,8 @@
-import { readFileSync, rmSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 import { entryPoints } from './entry-points.ts';
+import { inFunctionScope } from './function-scope.ts';
 
 /** Keeps `import.meta.url` pointing at each module's own file. The packages are siblings in a checkout and in the tarball. */
 const originalUrls = (repository: string, outdir: string): Plugin => ({
@@ -22,6 +23,9 @@ const requireBuiltin = `const require = (id) => {
   return builtin;
 };`;
 
+/** The packages in which a busy node spends its time. */
+const hotModule = /^packages\/(base|functions|host|kernel|log|node|vsr|wire)\//;
+
 /**
  * Joins all that Node runs into a few files, because loading hundreds of modules would be most of a start. Each module
  * is in exactly one file, so the CLI and the entry points share their classes.
@@ -29,7 +33,7 @@ const requireBuiltin = `const require = (id) => {
 export async function bundle(repository: string): Promise<void> {
   const outdir = join(repository, 'packages/cli/dist/bundle');
   rmSync(outdir, { recursive: true, force: true });
-  await build({
+  const { metafile } = await build({
     absWorkingDir: repository,
     entryPoints: {
       index: 'packages/cli/dist/index.js',
@@ -45,5 +49,12 @@ export async function bundle(repository: string): Promise<void> {
     external: ['bufferutil', 'utf-8-validate'],
     banner: { js: requireBuiltin },
     plugins: [originalUrls(repository, outdir)],
+    metafile: true,
   });
+  for (const [file, { inputs, imports }] of Object.entries(metafile.outputs)) {
+    if (!Object.keys(inputs).some((path) => hotModule.test(path))) continue;
+    const statements = imports.filter(({ kind }) => kind === 'import-statement');
+    const path = join(repository, file);
+    writeFileSync(path, await inFunctionScope(readFileSync(path, 'utf8'), statements.length));
+  }
 }
