@@ -38,8 +38,7 @@ function filledState(inputs) {
  * is much faster than writing them through a client. Returns the budget that the rows use, and the checkpoint's size.
  * `shape` describes table `t` of tenant 1, whose key is `id`.
  */
-export const formatWithRows = (configFiles, rows, shape) =>
-  formatWithCommands(configFiles, tableCommands(rows, shape));
+export const formatWithRows = (configFiles, rows, shape) => formatWithCommands(configFiles, tableCommands(rows, shape));
 
 /** Like `formatWithRows`, with the state that these commands produce. */
 export async function formatWithCommands(configFiles, commands) {

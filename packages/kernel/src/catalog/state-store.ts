@@ -56,7 +56,7 @@ export class StateStore {
   }
 
   /** Equal states give equal roots. Most segments of the checkpoint that the state last adopted are omitted. */
-  *store(state: KernelState): SegmentSteps<StoredKernelState> {
+  *store(state: KernelState, isCompared = false): SegmentSteps<StoredKernelState> {
     const { hasher } = this.cache;
     const progress: Progress = { writer: new EntryWriter(), runs: new Set(), data: [] };
     const names: Checksum[] = [];
@@ -68,7 +68,7 @@ export class StateStore {
         if (++passed % sliceEntries === 0) yield null;
         // A write that was rolled back leaves the entity as it was, but only storing its map frees the memory.
         if (adopted !== undefined && mapsOf(entry).every((map) => map.isStored)) continue;
-        const data = yield* storeData(entry, this.cache, progress.data);
+        const data = yield* storeData(entry, this.cache, progress.data, isCompared);
         if (data === null) return yield* storeDamaged(hasher, entry);
         stored.push(data);
       }

@@ -8,7 +8,7 @@ import { type Entry, mapsOf } from './catalog-entries.ts';
 import type { StoredEntry } from './entry-writer.ts';
 
 // Opening a state hashes no record, so one that was damaged in memory would stay for good under its segment's valid checksum.
-// Records are therefore compared with their hashes as they are stored.
+// Records are therefore compared with their hashes as they are stored, unless the replicas compare their checkpoints.
 
 export interface Adoptable {
   adopt(): void;
@@ -31,15 +31,20 @@ function checkOf({ kind, entity }: Entry): CheckRecord | undefined {
 }
 
 /** Stores an entry's maps or changes, and adds them to `pending`. Returns null if a record is damaged. */
-export function* storeData(entry: Entry, cache: PageCache, pending: Adoptable[]): SegmentSteps<StoredEntry | null> {
+export function* storeData(
+  entry: Entry,
+  cache: PageCache,
+  pending: Adoptable[],
+  isCompared: boolean,
+): SegmentSteps<StoredEntry | null> {
   const roots: (MapRoot | null)[] = [];
   if (entry.kind === 'log') {
-    const log = yield* storeChangeLog(entry.entity, cache);
+    const log = yield* storeChangeLog(entry.entity, cache, isCompared);
     pending.push(log);
     return log.isDamaged ? null : { entry, roots, log };
   }
   for (const map of mapsOf(entry)) {
-    const stored = yield* storeMap(map, cache, roots.length === 0 ? checkOf(entry) : undefined);
+    const stored = yield* storeMap(map, cache, roots.length === 0 && !isCompared ? checkOf(entry) : undefined);
     if (!stored.isIntact) return null;
     pending.push(stored);
     roots.push(stored.root);

@@ -5,6 +5,7 @@ import { type ColumnsHash, columnsHash } from '../state/entry-digest.ts';
 import { RowView } from '../values/row-view.ts';
 import type { Column, Lanes } from '../values/value.ts';
 import { Pageable } from './pageable.ts';
+import { compareRows, restoreRow, rowEnd, writeDifference } from './row-difference.ts';
 
 // Changes are stored one after another in chunks:
 //   f64 position, op, timestamp, session · u16 shape · u16 key length · key · row before · row after
@@ -13,6 +14,8 @@ import { Pageable } from './pageable.ts';
 const shapeOffset = 32;
 const keyLengthOffset = 34;
 const keyOffset = 36;
+/** In the key length: the row before is stored as a difference (row-difference.ts). */
+const differenceFlag = 0x8000;
 
 /** The start of a block, which holds whole changes. */
 export interface FilledBlock {
@@ -212,14 +215,16 @@ function writeRow(data: DataView, at: number, row: RowView | null): number {
   return at + valueLengthBytes + length;
 }
 
+/** The size of a change with both rows whole. Limits and the budget count this. */
+export const wholeChangeBytes = ({ key, before, after }: RowChange): number =>
+  keyOffset + key.length + 2 * valueLengthBytes + valueBytes(before) + valueBytes(after);
+
 /** Appends a change, and returns its offset in the chunk's current block. */
-export function writeChange(
-  chunk: ChangeChunk,
-  origin: Origin,
-  shape: number,
-  { key, before, after }: RowChange,
-): number {
-  const bytes = keyOffset + key.length + 2 * valueLengthBytes + valueBytes(before) + valueBytes(after);
+export function writeChange(chunk: ChangeChunk, origin: Origin, shape: number, change: RowChange): number {
+  const { key, before, after } = change;
+  const savedBytes = before === null || after === null ? 0 : compareRows(before, after);
+  const isDifference = before !== null && savedBytes > 0;
+  const bytes = wholeChangeBytes(change) - savedBytes;
   reserve(chunk, bytes);
   const at = chunk.length;
   const end = at + bytes;
@@ -229,8 +234,9 @@ export function writeChange(
   data.setFloat64(at + 16, origin.timestamp, true);
   data.setFloat64(at + 24, origin.session, true);
   data.setUint16(at + shapeOffset, shape);
-  data.setUint16(at + keyLengthOffset, key.length);
-  writeRow(data, writeRow(data, writeByteString(data, at + keyOffset, key), before), after);
+  data.setUint16(at + keyLengthOffset, isDifference ? key.length | differenceFlag : key.length);
+  const beforeAt = writeByteString(data, at + keyOffset, key);
+  writeRow(data, isDifference ? writeDifference(data, beforeAt, before) : writeRow(data, beforeAt, before), after);
   chunk.length = end;
   chunk.count += 1;
   chunk.written.length = end;
@@ -247,8 +253,10 @@ export const timestampAt = (data: DataView, at: number): number => data.getFloat
 export const sessionAt = (data: DataView, at: number): number => data.getFloat64(at + 24, true);
 export const shapeAt = (data: DataView, at: number): number => data.getUint16(at + shapeOffset);
 export const keyStart = (at: number): number => at + keyOffset;
-export const keyEnd = (data: DataView, at: number): number => at + keyOffset + data.getUint16(at + keyLengthOffset);
-export const rowEnd = (data: DataView, at: number): number => at + valueLengthBytes + data.getUint32(at);
+const keyLengthAt = (data: DataView, at: number): number => data.getUint16(at + keyLengthOffset) & ~differenceFlag;
+export const keyEnd = (data: DataView, at: number): number => at + keyOffset + keyLengthAt(data, at);
+export const hasDifference = (data: DataView, at: number): boolean =>
+  data.getUint16(at + keyLengthOffset) >= differenceFlag;
 export const changeEnd = (data: DataView, at: number): number => rowEnd(data, rowEnd(data, keyEnd(data, at)));
 
 /** A block's changes above a position, oldest first. `only` limits them to these ascending indexes in the block. */
@@ -284,6 +292,7 @@ export class ChangeView implements WriteToLog {
   readonly columns: readonly Column[];
   readonly #block: Block;
   readonly #at: number;
+  #restored: RowView | null = null;
 
   constructor(tenantId: number, shapes: readonly Shape[], block: Block, at: number) {
     const { data } = block;
@@ -314,7 +323,11 @@ export class ChangeView implements WriteToLog {
   }
 
   get before(): RowView | null {
-    return this.#row(keyEnd(this.#block.data, this.#at));
+    const { data } = this.#block;
+    const beforeAt = keyEnd(data, this.#at);
+    if (!hasDifference(data, this.#at)) return this.#row(beforeAt);
+    this.#restored ??= restoreRow(data, beforeAt, keyLengthAt(data, this.#at));
+    return this.#restored;
   }
 
   get after(): RowView | null {
@@ -324,6 +337,6 @@ export class ChangeView implements WriteToLog {
   #row(at: number): RowView | null {
     const { data } = this.#block;
     if (data.getInt32(at) === 0) return null;
-    return new RowView(this.#block, at + valueLengthBytes, data.getUint16(this.#at + keyLengthOffset));
+    return new RowView(this.#block, at + valueLengthBytes, keyLengthAt(data, this.#at));
   }
 }

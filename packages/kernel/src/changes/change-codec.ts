@@ -12,8 +12,9 @@ import { isRecord } from '../values/canonical-json.ts';
 import { intKey, intOfKey } from '../values/key.ts';
 import type { RowView } from '../values/row-view.ts';
 import type { Column } from '../values/value.ts';
-import { keyEnd, keyStart, opAt, positionAt, rowEnd, sessionAt, shapeAt, timestampAt } from './change-chunk.ts';
+import { hasDifference, keyEnd, keyStart, opAt, positionAt, sessionAt, shapeAt, timestampAt } from './change-chunk.ts';
 import { appendChange, type ChangeLog, emptyChangeLog } from './change-log.ts';
+import { restoreRow, rowEnd } from './row-difference.ts';
 import { readTrimmed } from './trimmed-channels.ts';
 
 // A change in an encoded state is the packed list [op, timestamp, session, shape, key, before, after].
@@ -81,7 +82,7 @@ function writeKey(writer: PackedWriter, data: DataView, from: number, to: number
 export const changeKeyBytes = 16;
 
 /**
- * Encodes the changes of one log, in order. It reads them in place and creates no object or string for one, because history is
+ * Encodes the changes of one log, in order. It copies their bytes without decoding them, because history is
  * most of a busy cluster's checkpoint.
  */
 export class ChangeWriter {
@@ -111,7 +112,10 @@ export class ChangeWriter {
     else writer.plain(shape);
     const beforeAt = keyEnd(data, at);
     writeKey(writer, data, keyStart(at), beforeAt);
-    writeRow(writer, data, beforeAt);
+    if (hasDifference(data, at)) {
+      const { memory, from } = restoreRow(data, beforeAt, 0);
+      writeRow(writer, memory.data, from - valueLengthBytes);
+    } else writeRow(writer, data, beforeAt);
     writeRow(writer, data, rowEnd(data, beforeAt));
   }
 

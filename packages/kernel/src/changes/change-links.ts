@@ -7,17 +7,18 @@ import type { Lanes } from '../values/value.ts';
 import {
   changeEnd,
   type FilledBlock,
+  hasDifference,
   keyEnd,
   keyStart,
   opAt,
   type Origin,
   positionAt,
-  rowEnd,
   sessionAt,
   type Shape,
   shapeAt,
   timestampAt,
 } from './change-chunk.ts';
+import { isValidDifference, restoreRow, rowEnd } from './row-difference.ts';
 
 // The hashes of a log's changes form a chain, so the newest link stands for all of them in the state hash.
 
@@ -62,12 +63,15 @@ const origin = { position: 0, op: 0, timestamp: 0, session: 0 };
 function hashRow(out: Digest, seed: Lanes, data: DataView, at: number, rowAt: number): Lanes {
   if (data.getInt32(rowAt) === 0) return zeroDigest;
   row.reset().range(data, keyStart(at), keyEnd(data, at));
-  row.range(data, rowAt, rowEnd(data, rowAt));
+  if (rowAt === keyEnd(data, at) && hasDifference(data, at)) {
+    const { memory, from, to } = restoreRow(data, rowAt, 0);
+    row.range(memory.data, from - valueLengthBytes, to);
+  } else row.range(data, rowAt, rowEnd(data, rowAt));
   row.hash(out, seed);
   return out;
 }
 
-/** Follows a chain through stored changes, whose rows it hashes afresh. It creates no object for a change. */
+/** Follows a chain through stored changes, whose rows it hashes afresh. */
 export class Relinker {
   readonly link: Digest;
   private readonly tenantId: number;
@@ -108,5 +112,6 @@ function isWithin({ block: { data }, length }: FilledBlock, at: number): boolean
   if (keyStart(at) > length) return false;
   const beforeAt = keyEnd(data, at);
   const lastLengthAt = length - valueLengthBytes;
-  return beforeAt <= lastLengthAt && rowEnd(data, beforeAt) <= lastLengthAt && changeEnd(data, at) <= length;
+  if (beforeAt > lastLengthAt || rowEnd(data, beforeAt) > lastLengthAt || changeEnd(data, at) > length) return false;
+  return !hasDifference(data, at) || isValidDifference(data, beforeAt);
 }

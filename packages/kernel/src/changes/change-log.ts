@@ -20,6 +20,7 @@ import {
   sealChunk,
   type Shape,
   shapesOf,
+  wholeChangeBytes,
   writeChange,
 } from './change-chunk.ts';
 import { linkChange } from './change-links.ts';
@@ -133,7 +134,7 @@ export function appendChange(
   const rowBytes = (change.before?.countedBytes(1) ?? 0) + (change.after?.countedBytes(1) ?? 0);
   const version1Bytes = changeOverheadBytes + rowBytes + (repeatsColumns ? 0 : hash.bytes);
   const version2Bytes =
-    chunk.length - at + (isFirst ? chunkOverheadBytes : 0) + (index < shapes.length ? 0 : hash.bytes);
+    wholeChangeBytes(change) + (isFirst ? chunkOverheadBytes : 0) + (index < shapes.length ? 0 : hash.bytes);
   if (isFirst) chunk.firstTimestamp = origin.timestamp;
   chunk.version1Bytes += version1Bytes;
   chunk.version2Bytes += version2Bytes;

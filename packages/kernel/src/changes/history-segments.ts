@@ -1,7 +1,7 @@
-import { type Checksum, concatBytes, encodeLinks, isNatural, SegmentUnavailable } from '@kimberlite/base';
+import { type Checksum, encodeLinks, isNatural, SegmentUnavailable } from '@kimberlite/base';
 import { readColumns } from '../codec/decode-columns.ts';
 import type { Plain } from '../codec/packed.ts';
-import { Block } from '../pages/block.ts';
+import { Block, takeBlock } from '../pages/block.ts';
 import { readLinked } from '../segments/linked-value.ts';
 import type { PageCache } from '../segments/page-cache.ts';
 import { Digest } from '../state/digest.ts';
@@ -20,8 +20,14 @@ import { channelsOf, needsExamining } from './trimmed-channels.ts';
 
 const noLinks = /* @__PURE__ */ encodeLinks({ branches: [], leaves: [] });
 
-export const blockSegment = ({ block, length }: FilledBlock): Uint8Array =>
-  concatBytes([noLinks, block.bytes.subarray(0, length)]);
+/** The segment, in a block that the caller may release. */
+export function blockSegment(filled: FilledBlock): FilledBlock {
+  const length = noLinks.length + filled.length;
+  const block = takeBlock(length);
+  block.bytes.set(noLinks);
+  block.bytes.set(filled.block.bytes.subarray(0, filled.length), noLinks.length);
+  return { block, length };
+}
 
 export function nodePlain(node: ChunkNode): Plain {
   const { a, b, c, d } = node.link;

@@ -9,7 +9,7 @@ import { isInternalTable } from '../state/internal-tables.ts';
 import { copyChangeLog } from '../state/mutable-copies.ts';
 import { effectiveBudgetBytes, type TableState } from '../state/state.ts';
 import { tenantKey } from '../values/key.ts';
-import { ChangeView, type FullChunk, type RowChange } from './change-chunk.ts';
+import { ChangeView, type FullChunk, type RowChange, wholeChangeBytes } from './change-chunk.ts';
 import { appendChange, type ChangeLog, closeChunk, emptyChangeLog, historyBytes, startsChunk } from './change-log.ts';
 import { chunksAbove, treeAbove } from './chunk-tree.ts';
 import { examinedChunksMax, needsExamining, withTrimmed } from './trimmed-channels.ts';
@@ -82,7 +82,8 @@ export function storeChange(
   draft.digest.add(log.link);
   draft.changeBytes += historyBytes(log, draft.accounting) - bytesBefore;
   const { shapes, block, length } = log.open;
-  if (draft.countChange(length - at))
+  draft.changedBytes += length - at;
+  if (draft.countChange(wholeChangeBytes(change)))
     draft.emit({ type: 'BroadcastMessage', topic: `changes/${tenantId}`, position: draft.position });
   else draft.emit(effect ?? new ChangeView(tenantId, shapes, block, at));
   if (isNewChunk) applyRetention(draft, log);

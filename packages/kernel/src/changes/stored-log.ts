@@ -1,5 +1,6 @@
 import { type Checksum, isNatural, type SegmentSteps } from '@kimberlite/base';
 import type { Plain } from '../codec/packed.ts';
+import { releaseBlock } from '../pages/block.ts';
 import { storeLinked } from '../segments/linked-value.ts';
 import type { PageCache } from '../segments/page-cache.ts';
 import { changeLogPlain, columnsPlain } from '../state/entry-digest.ts';
@@ -33,10 +34,12 @@ class LogWriter {
   readonly releases: (() => void)[] = [];
   private readonly tenantId: number;
   private readonly cache: PageCache;
+  private readonly isCompared: boolean;
   private readonly loaders: HistoryLoaders;
   private readonly columnNames = new WeakMap<readonly Column[], Checksum>();
 
-  constructor(tenantId: number, cache: PageCache) {
+  constructor(tenantId: number, cache: PageCache, isCompared: boolean) {
+    this.isCompared = isCompared;
     this.tenantId = tenantId;
     this.cache = cache;
     this.loaders = loadersOf(cache);
@@ -67,7 +70,7 @@ class LogWriter {
     for (const [i, node] of nodes.entries()) {
       const before = nodes[i - 1]?.link ?? first;
       if (isChunk(node)) {
-        yield* this.check(node, before);
+        if (!this.isCompared) yield* this.check(node, before);
         if (this.isDamaged) break;
         for (const { columns } of node.shapes)
           branches.push(yield* this.once(columns, loaders.columns, (each) => this.columns(each)));
@@ -102,9 +105,11 @@ class LogWriter {
   }
 
   private *block(filled: FilledBlock): SegmentSteps<Checksum> {
-    const bytes = blockSegment(filled);
+    const { block, length } = blockSegment(filled);
+    const bytes = block.bytes.subarray(0, length);
     const name = this.cache.hasher(bytes);
     yield { name, bytes };
+    releaseBlock(block);
     return name;
   }
 }
@@ -112,8 +117,8 @@ class LogWriter {
 /** The `open` of all logs with a `storedOpen`. A draft replaces it before it writes. */
 const noChanges = /* @__PURE__ */ emptyChunk(0);
 
-export function* storeChangeLog(log: ChangeLog, cache: PageCache): SegmentSteps<StoredChangeLog> {
-  const writer = new LogWriter(log.tenantId, cache);
+export function* storeChangeLog(log: ChangeLog, cache: PageCache, isCompared = false): SegmentSteps<StoredChangeLog> {
+  const writer = new LogWriter(log.tenantId, cache, isCompared);
   const { full, floorLink } = log;
   const open = openTree(log);
   const branches: Checksum[] = [];

@@ -4,7 +4,8 @@ import type { Block } from '../pages/block.ts';
 import { valueLengthBytes } from '../pages/record.ts';
 import { messagesTable } from '../state/internal-tables.ts';
 import { RowView } from '../values/row-view.ts';
-import { changeEnd, type FullChunk, keyEnd, positionAt, rowEnd, shapeAt } from './change-chunk.ts';
+import { changeEnd, type FullChunk, keyEnd, positionAt, shapeAt } from './change-chunk.ts';
+import { rowEnd } from './row-difference.ts';
 
 // From protocol version 3, a change log records how far trimming has reached into each table, topic and inbox. A reader that
 // resumes below the log's floor can then continue if none of the trimmed changes was meant for it.

@@ -15,6 +15,8 @@ const branchShare = 1 / 4;
 /** The parts that history may take. Its nodes are apart from its blocks, so that a long read does not evict them. */
 const changeBlockShare = 3 / 32;
 const changeNodeShare = 1 / 32;
+/** History is read once, soon after it is written, so more cache would mostly hold trimmed changes. */
+const historyBytesMax = 16_777_216;
 /** A miss evicts only once the limit is exceeded by this much, or is doubled, because only `trim` can reuse the blocks. */
 const excessBytesMax = 16_777_216;
 
@@ -47,8 +49,8 @@ export class PageCache {
     this.hasher = hasher;
     this.limitBytes = cacheBytes;
     this.reader = new TreeReader(this, branchShare * cacheBytes);
-    this.changeBlocks = new DecodedCache(changeBlockShare * cacheBytes);
-    this.changeNodes = new DecodedCache(changeNodeShare * cacheBytes);
+    this.changeBlocks = new DecodedCache(Math.min(historyBytesMax, changeBlockShare * cacheBytes));
+    this.changeNodes = new DecodedCache(Math.min(historyBytesMax, changeNodeShare * cacheBytes));
     this.eviction = new Eviction(cacheBytes);
   }
 

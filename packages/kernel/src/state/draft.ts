@@ -168,7 +168,6 @@ export class Draft {
    * times, so a bulky op must not keep each intermediate row alive in an effect or an undo log.
    */
   countChange(bytes: number): boolean {
-    this.changedBytes += bytes;
     this.setOpChangeBytes(this.opChangeBytes + bytes);
     return this.edit.copiesPages;
   }

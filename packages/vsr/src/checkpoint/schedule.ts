@@ -4,7 +4,7 @@ import type { Replica } from '../replica.ts';
 // Decides when a regular checkpoint is due. Every input is replicated, so all replicas choose the same ops.
 //
 // If a checkpoint writes the whole state, a larger state gets a longer interval, which keeps the cost per op constant. With segments
-// the interval is fixed and counts the changed bytes too, which bounds both the replay and the changes in memory.
+// the interval is fixed and counts the changed bytes if they are more, which bounds both the replay and the changes in memory.
 
 /** Bytes of state per byte of log in an interval. Replaying a byte takes longer than loading one. */
 const stateBytesPerLogByte = 2;
@@ -32,7 +32,7 @@ export function advanceSchedule<S>(r: Replica<S>, header: PrepareHeader, changed
   const c = r.checkpointing;
   const hasSegments = isSegmented(r, r.versions.inForce);
   const scale = hasSegments ? 1 : intervalScale(r);
-  const addedBytes = header.bodyLengthBytes + (hasSegments ? Math.ceil(changedBytes) : 0);
+  const addedBytes = Math.max(header.bodyLengthBytes, hasSegments ? Math.ceil(changedBytes) : 0);
   if (hasSegments) r.segments.appliedBytes += addedBytes;
   const opsMax = Math.max(c.interval, Math.min(scaledOpsMax, scale * c.interval));
   const bytes = c.schedule.bytes + addedBytes;

@@ -32,8 +32,11 @@ export interface CacheStatus {
  * may throw `SegmentUnavailable`.
  */
 export interface SegmentedStates<State> {
-  /** Equal states give equal roots. Segments of the checkpoint that the state last adopted or was opened from may be omitted. */
-  store(state: State): SegmentSteps<StoredState<State>>;
+  /**
+   * Equal states give equal roots. Segments of the checkpoint that the state last adopted or was opened from may be omitted.
+   * `isCompared`: other replicas can outvote a wrong root, so the state need not be checked for damage.
+   */
+  store(state: State, isCompared?: boolean): SegmentSteps<StoredState<State>>;
   /** Reads the schemas but not the data, and yields after about a millisecond. Invalid content returns an error. */
   open(root: Checksum): Generator<undefined, Result<State, string>, undefined>;
   /** Reads all data, and compares it with the state's hash and counts. It yields after about a millisecond. */

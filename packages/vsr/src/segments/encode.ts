@@ -15,10 +15,11 @@ export function writeSegmented<S>(r: Replica<S>, capture: Capture<S>): void {
   assert(states !== null, 'a replica that writes segments has a cache');
   const encoding: Encoding<S> = { stored: null, lost: null };
   r.segments.encoding = encoding;
+  const isCompared = r.group.voters.length >= 3;
   r.out.push({
     type: 'write-checkpoint',
     header: capture.header,
-    segments: segmentsOf(states.store(capture.state), encoding, () => isDiscarded(r, capture)),
+    segments: segmentsOf(states.store(capture.state, isCompared), encoding, () => isDiscarded(r, capture)),
     content: contentOf(capture, encoding),
   });
 }

@@ -15,7 +15,7 @@ export function segmentedStates(options: SegmentOptions): Required<SegmentedStat
   let seenMisses = 0;
   let requestsLeft = requestsPerMiss;
   return {
-    store: (state) => store.store(state),
+    store: (state, isCompared) => store.store(state, isCompared),
     open: (root) => openState(root, cache),
     verify: verifyState,
     readAhead: (state, body) => {
