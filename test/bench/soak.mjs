@@ -73,7 +73,10 @@ const peaks = range(3).map(() => ({ memory: [0, 0, 0], disk: [0, 0, 0] }));
 function sample() {
   const third = Math.min(2, Math.floor(3 * progress()));
   return peaks.map(({ memory, disk }, replica) => {
-    const [resident, stored] = [memoryMiB(cluster.pid(replica)).now, diskMiB(cluster.member(replica).dataDir)];
+    const [resident, stored] = [
+      Math.round(memoryMiB(cluster.pid(replica)).now),
+      diskMiB(cluster.member(replica).dataDir),
+    ];
     memory[third] = Math.max(memory[third], resident);
     disk[third] = Math.max(disk[third], stored);
     return `${resident}/${stored}`;
