@@ -7,7 +7,7 @@ import { idleConnectionsMax } from './socket-limits.ts';
 // A node that cannot open a log file stops, and its clients then exhaust the next node. So the open file limit is
 // divided up at the start, and no port can take more than its share.
 
-/** Descriptors for the runtime (about 25), the disk's open files (64), dials to peers, and short-lived files. */
+/** Descriptors for the runtime (about 25), the disk's open files (48), the first packs, dials to peers, and short-lived files. */
 const reservedMax = 128;
 /** Below this limit the reserve shrinks, and a node with many log files may still run out. */
 const descriptorsMin = 176;
@@ -24,6 +24,14 @@ function descriptorsMax(): number {
   }
 }
 
+/** Packs that stay open for synchronous reads: a few within the reserve, and a share of what the default clients leave. */
+const openPacks = { reserved: 16, max: 512, share: 1 / 2, aboveDescriptors: 18_000 } as const;
+
+export function packDescriptors(descriptors = descriptorsMax()): number {
+  const further = Math.floor(Math.max(0, descriptors - openPacks.aboveDescriptors) * openPacks.share);
+  return Math.min(openPacks.max, openPacks.reserved + further);
+}
+
 export interface DescriptorPlan {
   /** Descriptors for admitted clients. A client that this node forwards takes two. */
   readonly clients: number;
@@ -32,7 +40,8 @@ export interface DescriptorPlan {
 }
 
 export function planDescriptors(clientsMax: number, descriptors = descriptorsMax()): DescriptorPlan {
-  const available = descriptors - Math.min(reservedMax, Math.floor(descriptors * 0.75)) - replicasMax;
+  const forPacks = packDescriptors(descriptors) - openPacks.reserved;
+  const available = descriptors - forPacks - Math.min(reservedMax, Math.floor(descriptors * 0.75)) - replicasMax;
   const wanted = Math.max(available / 20, Math.min(smallShare, available / 8), 1);
   const share = Math.floor(Math.min(idleConnectionsMax, wanted));
   // With enough descriptors `clientsMax` is the tighter bound, on served and on forwarded connections.
@@ -46,7 +55,8 @@ export function descriptorProblems(clientsMax: number, descriptors = descriptors
   if (admitted === clientsMax && !isTooLow) return [];
   const risk = isTooLow ? `; below ${descriptorsMin}, the node may be unable to open its own files` : '';
   const message = `is ${clientsMax}, but the limit of ${descriptors} open files allows only ${admitted} clients${risk}`;
-  const needed = clientsMax + reservedMax + replicasMax + 3 * idleConnectionsMax;
+  const withoutPacks = clientsMax + reservedMax + replicasMax + 3 * idleConnectionsMax;
+  const needed = withoutPacks + (withoutPacks > openPacks.aboveDescriptors ? openPacks.max - openPacks.reserved : 0);
   const fix = `Allow ${needed} open files (ulimit -n, LimitNOFILE in systemd)${isTooLow ? '' : ', or lower clientsMax'}.`;
   return [{ severity: 'warning', key: 'clientsMax', message, fix }];
 }

@@ -2,6 +2,7 @@ import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { assert, err, ok, type Result } from '@kimberlite/base';
 import type { Completion, Disk, DiskError } from '@kimberlite/log';
+import { packDescriptors } from '../network/descriptor-limit.ts';
 import { ReadDescriptors } from './read-descriptors.ts';
 
 /** A `Disk` backed by the files of one directory. */
@@ -19,7 +20,7 @@ export interface FileDiskOptions {
 }
 
 /** Files kept open. The log uses few at a time; only reads of old log files and of packs cause evictions. */
-const openFilesMax = 64;
+const openFilesMax = 48;
 /**
  * Bytes of zeros written and synced at a time while a file is created, so that concurrent appends still sync quickly.
  */
@@ -68,7 +69,7 @@ class FileDiskImpl implements FileDisk {
   private readonly readOnly: boolean;
   private readonly places: ReadonlyMap<string, string> | undefined;
   private readonly handles = new Map<string, Handle>();
-  private readonly readers = new ReadDescriptors((file) => this.path(file));
+  private readonly readers = new ReadDescriptors((file) => this.path(file), packDescriptors());
   private readonly opening = new Map<string, Opened[]>();
   /**
    * Files created or grown since their last sync, which must also cover the length. The value changes with each growth.

@@ -1,8 +1,5 @@
 import * as fs from 'node:fs';
 
-/** With more packs than this, a read may also have to open its file. */
-const descriptorsMax = 512;
-
 /**
  * Descriptors for synchronous reads. They are apart from those for asynchronous calls, so they need no use counts and never
  * evict the log's. If V8 terminates the caller, one descriptor may leak, but a closed one is never used again.
@@ -10,8 +7,11 @@ const descriptorsMax = 512;
 export class ReadDescriptors {
   private readonly open = new Map<string, number>();
   private readonly pathOf: (file: string) => string;
+  /** With more packs than this, a read may also have to open its file. */
+  private readonly countMax: number;
 
-  constructor(pathOf: (file: string) => string) {
+  constructor(pathOf: (file: string) => string, countMax: number) {
+    this.countMax = countMax;
     this.pathOf = pathOf;
   }
 
@@ -19,7 +19,7 @@ export class ReadDescriptors {
   get(file: string): number {
     const known = this.open.get(file);
     if (known !== undefined) return known;
-    if (this.open.size >= descriptorsMax) this.closeOldest();
+    if (this.open.size >= this.countMax) this.closeOldest();
     for (;;) {
       try {
         const fd = fs.openSync(this.pathOf(file), 'r');
