@@ -301,7 +301,10 @@ export class OpenLog implements Log {
     assert(header.cluster === this.options.identity.cluster, 'a checkpoint belongs to this cluster');
     if (this.state !== 'open') return;
     if (segments === undefined) this.writer.write(header, content, done);
-    else this.packed.write(segments, (written) => this.writer.write(header, content, written), done);
+    else
+      this.packed.pace(() =>
+        this.packed.write(segments, (written) => this.writer.write(header, content, written), done),
+      );
   }
 
   readCheckpointPart(ref: CheckpointRef, number: number, done: (bytes: Uint8Array | null) => void): void {

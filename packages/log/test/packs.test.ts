@@ -109,6 +109,41 @@ describe('reclaiming', () => {
     expect(unreadable(p.restart().segments, tree(values, 4000))).toEqual([]);
   });
 
+  it('slows checkpoints that would outrun it', () => {
+    const p = new PackBench();
+    const { disk, clockwork } = p.b;
+    const remove = disk.remove.bind(disk);
+    const delay = (calls: number, then: () => void): void =>
+      calls === 0 ? then() : disk.size('superblock', () => delay(calls - 1, then));
+    const slowly: typeof remove = (file, done) => delay(file.endsWith('.pack') ? 2000 : 0, () => remove(file, done));
+    Object.assign(disk, { remove: slowly });
+    const stateBytes = 1_300_000;
+    for (const round of range(14)) {
+      p.advance(tree(range(26, 26 * round), stateBytes / 26));
+      // Twice the state, four checkpoints that each replace all of it, and the lead of eight packs.
+      expect(p.packedBytes()).toBeLessThan(6 * stateBytes + 8 * 296_000);
+    }
+    clockwork.run();
+    expect(p.packedBytes()).toBeLessThan(1.5 * stateBytes);
+  });
+
+  it.each(['branch', 'root'])('ignores a leftover checkpoint without its %s until a walk completes it', (what) => {
+    const p = new PackBench();
+    const flip = () => what === 'root' && p.b.disk.flipBit('checkpoint-0000000000000050.ckp', 4100, 0);
+    p.checkpoint(first);
+    const arrived = stepsOf({ ...other, segments: other.segments.slice(-1) });
+    p.b.clockwork.await((done) => writeTree(p.log, 50, other, done, arrived));
+    p.restart();
+    flip();
+    p.advance(second);
+    p.b.clockwork.run();
+    expect([p.erase(), p.placesOf(first.root), unreadable(p.log.segments, second)]).toEqual([true, [], []]);
+    flip();
+    p.store(other.segments);
+    expect(p.b.clockwork.await((done) => p.log.segments.walk(other.root).next(1, done))).toEqual([]);
+    expect([p.scrub(), unreadable(p.log.segments, other)]).toEqual([[], []]);
+  });
+
   it('merges small packs, also while a root is incomplete', () => {
     const p = new PackBench();
     for (const count of range(25, 1)) p.checkpoint(tree(range(count)));

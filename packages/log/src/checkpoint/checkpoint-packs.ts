@@ -4,7 +4,6 @@ import type { DiskError } from '../disk.ts';
 import { type Geometry, packBytesMin } from '../format/layout.ts';
 import { PackScrub } from '../integrity/scrub-packs.ts';
 import { attempt, type Job, waitFor } from '../packs/jobs.ts';
-import type { PackFiles } from '../packs/pack-files.ts';
 import { Packs } from '../packs/packs.ts';
 import type { SuperblockWrites } from '../write/superblock-writes.ts';
 import { checkpointGrowth } from './checkpoint-files.ts';
@@ -12,6 +11,8 @@ import { CheckpointRoots, type CheckpointRootsOptions } from './checkpoint-roots
 
 /** A round reads every branch, so it waits until this share of the packs' size has been written. */
 const writtenShare = 1 / 16;
+/** Checkpoints may run ahead of a round by the same share, and by at least this many packs, so that a small state rarely waits. */
+const leadPacksMin = 8;
 /**
  * Free space, in log files, below which every trim reclaims, and below which it does so tightly: 4 and 2 GiB by default. Both exceed
  * the margin at which the host stops growth, or deletes would free nothing then.
@@ -19,7 +20,6 @@ const writtenShare = 1 / 16;
 const freeLogFiles = { eager: 64, tight: 32 } as const;
 
 export interface CheckpointPacksOptions extends MarkPort, Omit<CheckpointRootsOptions, 'held'> {
-  readonly packFiles: PackFiles;
   readonly geometry: Geometry;
   readonly superblock: SuperblockWrites;
   readonly isLowOnSpace: () => boolean;
@@ -74,6 +74,13 @@ export class CheckpointPacks {
     return checkpointBytes + Math.min(packs.files.sizeBytes, packs.packBytes());
   }
 
+  /** Calls `start` once the next checkpoint would not outrun reclaiming. The replica slows its writes if that takes long. */
+  pace(start: () => void): void {
+    const { files, reclaimer } = this.packs;
+    const leadBytes = Math.max(files.sizeBytes * writtenShare, leadPacksMin * packBytesMin(this.options.geometry));
+    reclaimer.pace(leadBytes - this.lastBytes, start);
+  }
+
   /** Stores a checkpoint's segments, and protects them until `writeFile` has written the file that names their root. */
   write(
     steps: SegmentSteps<unknown>,
@@ -104,7 +111,7 @@ export class CheckpointPacks {
   keep(refs: readonly CheckpointRef[]): void {
     const { kept } = this.roots;
     this.hasAdvanced ||= kept.length > 0 && refs.some((ref) => kept.every(({ header }) => header.op < ref.header.op));
-    this.roots.kept = refs;
+    this.roots.keep(refs);
   }
 
   /** See `Log.pinRoots`. */

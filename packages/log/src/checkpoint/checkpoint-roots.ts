@@ -3,6 +3,8 @@ import type { Disk } from '../disk.ts';
 import { blockBytes, checkpointFile, type LogIdentity, parseFileName } from '../format/layout.ts';
 import type { Roots } from '../packs/compaction.ts';
 import { attempt, type Job, waitFor } from '../packs/jobs.ts';
+import { Marking } from '../packs/marking.ts';
+import type { PackFiles } from '../packs/pack-files.ts';
 import { decodeCheckpointHeader } from './checkpoint-file.ts';
 import type { CheckpointEntry, CheckpointFiles } from './checkpoint-files.ts';
 
@@ -25,6 +27,7 @@ export interface CheckpointRootsOptions {
   readonly disk: Disk;
   readonly identity: LogIdentity;
   readonly checkpoints: CheckpointFiles;
+  readonly packFiles: PackFiles;
   readonly held: () => readonly Checksum[];
 }
 
@@ -36,27 +39,51 @@ interface Source {
   readonly ref: CheckpointRef | null;
 }
 
+/** Whether a file's root and branches could be read. A walk that completes later may have fetched them. */
+interface Verdict {
+  readonly isComplete: boolean;
+  readonly completedWalks: number;
+}
+
 /** Finds the root segments of a log's checkpoints, and remembers them in case a file is damaged or replaced later. */
 export class CheckpointRoots {
   /** The checkpoints of the last trim. */
   kept: readonly CheckpointRef[] = [];
   private readonly options: CheckpointRootsOptions;
   private readonly known = new Map<Source['key'], CheckpointRoot>();
+  /**
+   * The files that the last trim spared although the replica does not keep them, such as that of an abandoned transfer. An incomplete
+   * one is no root, because it would stop all reclaiming. The replica holds and walks such a checkpoint before it uses it.
+   */
+  private readonly leftovers = new Map<Source['key'], Verdict | null>();
 
   constructor(options: CheckpointRootsOptions) {
     this.options = options;
+  }
+
+  keep(refs: readonly CheckpointRef[]): void {
+    const ops = refs.map(({ header }): number => header.op);
+    this.kept = refs;
+    this.leftovers.clear();
+    for (const { key, file, op } of this.sources()) {
+      const isSpared = op > Math.max(0, ...ops) || parseFileName(file)?.type === 'receiving';
+      if (isSpared && !ops.includes(op)) this.leftovers.set(key, null);
+    }
   }
 
   /** The kept checkpoints' roots come first, newest first. */
   *current(): Job<Roots> {
     const tried = new Set<Source['key']>();
     for (;;) {
-      const sources = this.sources();
+      const sources = this.sources().filter(({ key }) => this.verdictOn(key)?.isComplete !== false);
       const source = sources.find(({ key }) => !this.known.has(key) && !tried.has(key));
-      if (source === undefined) return this.rootsOf(sources);
-      tried.add(source.key);
-      const root = yield* this.read(source);
-      if (root !== null) this.known.set(source.key, root);
+      const unchecked = sources.find(({ key }) => this.leftovers.has(key) && this.verdictOn(key) === null);
+      if (source !== undefined) {
+        tried.add(source.key);
+        const root = yield* this.read(source);
+        if (root !== null) this.known.set(source.key, root);
+      } else if (unchecked !== undefined) yield* this.checkLeftover(unchecked);
+      else return this.rootsOf(sources);
     }
   }
 
@@ -68,6 +95,21 @@ export class CheckpointRoots {
   /** Whether this is known to be the root of a checkpoint before the kept ones. */
   isTrimmed(root: Checksum): boolean {
     return this.refsOf(root).some((ref) => this.kept.every(({ header }) => header.op > ref.header.op));
+  }
+
+  private verdictOn(key: Source['key']): Verdict | null {
+    const verdict = this.leftovers.get(key);
+    return verdict?.completedWalks === this.options.packFiles.completedWalks ? verdict : null;
+  }
+
+  private *checkLeftover(source: Source): Job {
+    const { packFiles } = this.options;
+    const { completedWalks } = packFiles;
+    const root = this.known.get(source.key) ?? (yield* this.read(source));
+    const marking = new Marking(packFiles, 1);
+    if (root?.name != null) yield* marking.addRoot(root.name);
+    const isComplete = root !== null && marking.isComplete;
+    if (this.leftovers.has(source.key)) this.leftovers.set(source.key, { isComplete, completedWalks });
   }
 
   private sources(): Source[] {

@@ -39,10 +39,13 @@ export interface CompactionOptions extends MarkPort {
 export class Compaction {
   readonly marking: Marking;
   private readonly options: CompactionOptions;
+  /** Receives the size of each pack that has been removed or duplicated. */
+  private readonly onProgress: (bytes: number) => void;
   /** A root that is being fetched, and is marked only as far as it has arrived. */
   private partial: { readonly root: Checksum; readonly completedWalks: number } | null = null;
 
-  constructor(options: CompactionOptions) {
+  constructor(options: CompactionOptions, onProgress: (bytes: number) => void) {
+    this.onProgress = onProgress;
     this.options = options;
     this.marking = new Marking(options.files, options.copies());
   }
@@ -67,13 +70,9 @@ export class Compaction {
     }
     if (removable.length > 0) yield* call((done) => files.disk.syncDirectory(done));
     for (const group of groupPacks([...marking.lackingCopies], liveBytes, packBytes())) {
-      if (
-        !(yield* this.copy(
-          group.filter((pack) => files.includes(pack)),
-          new Set(),
-        ))
-      )
-        break;
+      const remaining = group.filter((pack) => files.includes(pack));
+      if (!(yield* this.copy(remaining, new Set()))) break;
+      for (const pack of remaining) this.onProgress(pack.sizeBytes);
     }
     return marking.isComplete && !chosen.some((pack) => files.includes(pack));
   }
@@ -157,6 +156,7 @@ export class Compaction {
     yield* removeFile(files.disk, pack.file);
     mark?.(this.marking.liveBytes(pack) > 0 ? 'pack-compacted' : 'pack-removed');
     onRemoved?.(pack);
+    this.onProgress(pack.sizeBytes);
   }
 
   /** False if the disk is full. */

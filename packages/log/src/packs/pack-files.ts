@@ -4,13 +4,15 @@ import type { Disk } from '../disk.ts';
 import { packSequences, superblockFile } from '../format/layout.ts';
 import { packFrameBytes } from '../format/pack-file.ts';
 import { readTolerant } from '../tolerant-read.ts';
-import { attempt, call, type Job, runJob } from './jobs.ts';
+import { attempt, call, type Job, pause, runJob } from './jobs.ts';
 import { loadPack, type PackOptions } from './load-pack.ts';
 import { gapName, isIntact, type Pack, type Place } from './pack.ts';
 import { SegmentTable } from './segment-table.ts';
 
 /** Each listing is repeated only if a running node removed a pack before its index was read. */
 const listingsMax = 16;
+/** Names that enter the table without yielding to the event loop. */
+const namesAtOnceMax = 65_536;
 
 /** `owner`: only this process changes the packs. `reader`: a running node may. `checker`: a reader that never uses `readNow`. */
 export type PackRole = 'owner' | 'reader' | 'checker';
@@ -44,6 +46,10 @@ export class PackFiles implements PackOptions {
     this.role = role;
   }
 
+  get tableBytes(): number {
+    return this.table.sizeBytes;
+  }
+
   /** Loads the packs among `files` that are new. False if one is gone. */
   *load(files: readonly string[]): Job<boolean> {
     const sequences = packSequences(files).filter((sequence) => !this.packs.has(sequence));
@@ -55,7 +61,14 @@ export class PackFiles implements PackOptions {
       loaded.push(pack);
     }
     this.table.reserve(loaded.reduce((sum, { count }) => sum + count, 0));
-    for (const pack of loaded) if (!this.packs.has(pack.sequence)) this.add(pack);
+    let names = 0;
+    for (const pack of loaded) {
+      if (!this.packs.has(pack.sequence)) this.add(pack);
+      names += pack.count;
+      if (names < namesAtOnceMax) continue;
+      names = 0;
+      yield* pause(this.disk);
+    }
     return loaded.length === sequences.length;
   }
 

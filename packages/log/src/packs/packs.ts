@@ -81,6 +81,7 @@ export class Packs {
         this.copies = copies;
         if (isMore && (this.files.packs.size > 0 || this.addedBytes > 0)) options.onNeed?.('repair');
       },
+      tableBytes: () => this.files.tableBytes,
       ...segmentReader(this.files, this.jobs),
     };
   }
@@ -136,6 +137,7 @@ export class Packs {
     this.reclaimer.keep(places);
     const copies = Math.max(0, this.copies - places.filter(isIntact).length);
     this.addedBytes += copies * segment.bytes.length;
+    this.reclaimer.noteAdded(copies * segment.bytes.length);
     return writer.add(segment, copies);
   }
 

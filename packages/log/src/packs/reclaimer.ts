@@ -1,4 +1,4 @@
-import type { Checksum } from '@kimberlite/base';
+import { assert, type Checksum } from '@kimberlite/base';
 import { Compaction, type CompactionOptions } from './compaction.ts';
 import { type Goal, goals } from './compaction-plan.ts';
 import type { Jobs } from './jobs.ts';
@@ -12,6 +12,12 @@ export interface Reclaimed {
 
 const abandoned: Reclaimed = { isFinished: false, missing: new Map() };
 
+/**
+ * What writers may add for each byte of packs that a round has finished. At least a third of a sparse pack is dead, so a round
+ * frees more than twice that.
+ */
+const addedPerFinishedByte = 1 / 8;
+
 /** Runs one round of reclaiming at a time. Requests that arrive meanwhile share the next. */
 export class Reclaimer {
   private readonly options: CompactionOptions;
@@ -20,6 +26,9 @@ export class Reclaimer {
   private readonly wanted = new Set<Goal>();
   private readonly waiting: ((result: Reclaimed) => void)[] = [];
   private writers = 0;
+  /** What writers have added during this round, beyond what its progress allows. */
+  private leadBytes = 0;
+  private paced: { readonly leadBytesMax: number; readonly start: () => void } | null = null;
 
   constructor(options: CompactionOptions, jobs: Jobs) {
     this.options = options;
@@ -49,24 +58,49 @@ export class Reclaimer {
     this.round?.marking.keep(places);
   }
 
+  noteAdded(bytes: number): void {
+    this.leadBytes += bytes;
+  }
+
+  /** Calls `start` once writers lead the running round by at most `leadBytesMax`, or that round ends. */
+  pace(leadBytesMax: number, start: () => void): void {
+    assert(this.paced === null, 'one writer waits at a time');
+    this.paced = { leadBytesMax, start };
+    this.resumePaced();
+  }
+
   /** Answers the requests that have not started. */
   abandon(): void {
+    this.paced = null;
     this.wanted.clear();
     for (const done of this.waiting.splice(0)) done(abandoned);
+  }
+
+  private resumePaced(): void {
+    const { paced } = this;
+    if (paced === null || (this.round !== null && this.leadBytes > paced.leadBytesMax)) return;
+    this.paced = null;
+    paced.start();
   }
 
   private pump(): void {
     const goal = goals.findLast((each) => this.wanted.has(each));
     if (goal === undefined || this.round !== null || this.writers > 0) return;
     const waiting = this.waiting.splice(0);
-    const round = new Compaction(this.options);
+    const round = new Compaction(this.options, (finishedBytes) => {
+      this.leadBytes -= finishedBytes * addedPerFinishedByte;
+      this.resumePaced();
+    });
     const end = (result: Reclaimed): void => {
       this.round = null;
+      // The writer goes first, or a series of rounds could keep it waiting.
+      this.resumePaced();
       for (const done of waiting) done(result);
       this.pump();
     };
     this.wanted.clear();
     this.round = round;
+    this.leadBytes = 0;
     this.jobs.run(
       round.run(goal),
       (isFinished) => end({ isFinished, missing: round.marking.missing }),

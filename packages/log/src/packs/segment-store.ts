@@ -33,6 +33,8 @@ export interface SegmentStore extends SegmentReader {
   readonly hold: (roots: readonly Checksum[], fetching?: Checksum) => void;
   /** Sets how many packs hold each segment, initially 1. Existing segments follow in the background. */
   readonly setCopies: (copies: 1 | 2) => void;
+  /** The memory that holds the places of all segments. */
+  readonly tableBytes: () => number;
 }
 
 /** Segments in a directory without a log. */

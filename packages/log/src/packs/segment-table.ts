@@ -5,8 +5,8 @@ import type { Pack, Place } from './pack.ts';
 /** Each shard grows by itself, so that growth rehashes about 100,000 names at 1 TiB instead of all. */
 const shardCount = 1024;
 const loadMax = 0.8;
-/** Slots per name in a shard that has just been sized. */
-const slotsPerName = 1.6;
+/** The ratio between successive sizes of a shard. */
+const growth = 1.28;
 const packsMax = 2 ** (32 - packEntryBits);
 const entryMask = packEntriesMax - 1;
 const noSlots = new Int32Array(0);
@@ -14,11 +14,20 @@ const noSlots = new Int32Array(0);
 const homeOf = (word: number, slots: Int32Array): number => (word >>> 2) % slots.length;
 const after = (at: number, slots: Int32Array): number => (at + 1 === slots.length ? 0 : at + 1);
 
+/** Shards fill at the same rate, so each has its own series of sizes. Otherwise a few packs would make them all grow. */
+function slotsFor(shard: number, count: number): number {
+  let slots = 1 + ((growth - 1) * shard) / shardCount;
+  while (slots * loadMax < count) slots *= growth;
+  return Math.ceil(slots) + 4;
+}
+
 /**
  * Maps a name to its copies, by linear probing. A slot holds only a pack's id and an entry's number, because the name is in
  * that pack's index. A name's first word selects the shard, and its second the slot.
  */
 export class SegmentTable {
+  /** The memory of the slots and the packs' indexes. */
+  sizeBytes = 0;
   /** By id. Id 0 is unused, so that 0 is an empty slot. */
   private readonly packs: (Pack | null)[] = [null];
   private readonly shards: Int32Array[] = new Array<Int32Array>(shardCount).fill(noSlots);
@@ -37,6 +46,7 @@ export class SegmentTable {
     const id = free < 0 ? this.packs.length : free;
     assert(id < packsMax, 'merging keeps the number of packs within its bound');
     this.packs[id] = pack;
+    this.sizeBytes += pack.index.length;
     for (let entry = 0; entry < pack.count; entry++) {
       const slot = (id << packEntryBits) | entry;
       const shard = this.word(slot, 0) & (shardCount - 1);
@@ -56,6 +66,7 @@ export class SegmentTable {
       this.delete(this.shards[shard] as Int32Array, slot);
     }
     this.packs[id] = null;
+    this.sizeBytes -= pack.index.length;
   }
 
   /** Every copy, including damaged ones, newest first. */
@@ -88,7 +99,8 @@ export class SegmentTable {
   private fit(shard: number, count: number): Int32Array {
     const slots = this.shards[shard] as Int32Array;
     if (count <= slots.length * loadMax) return slots;
-    const grown = new Int32Array(Math.ceil(count * slotsPerName) + 4);
+    const grown = new Int32Array(slotsFor(shard, count));
+    this.sizeBytes += grown.byteLength - slots.byteLength;
     for (const slot of slots) if (slot !== 0) this.insert(grown, slot);
     this.shards[shard] = grown;
     return grown;

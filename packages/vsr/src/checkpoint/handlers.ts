@@ -10,7 +10,7 @@ import { needSegment } from '../segments/fetch.ts';
 import type { Encoding } from '../segments/state.ts';
 import { flush } from '../superblock/flush.ts';
 import { writeNext } from './capture.ts';
-import { keepWritten, setRefs, trimLog } from './retention.ts';
+import { keepWritten, releaseUnwanted, setRefs, trimLog } from './retention.ts';
 import { isVouchedFor, recordCheckpoint } from './stability.ts';
 import { type Capture, reportedMark } from './state.ts';
 
@@ -43,7 +43,10 @@ export function onCheckpointWritten<S>(r: Replica<S>, op: number, ref: Checkpoin
 function retryLater<S>(r: Replica<S>, capture: Capture<S>, encoding: Encoding<S> | null): void {
   if (encoding?.stored?.damage !== undefined) noteMemoryDamage(r, encoding.stored.damage);
   else if (encoding !== null && encoding.lost !== null) needSegment(r, encoding.lost, true);
-  else r.mark('checkpoint-without-space');
+  else {
+    r.mark('checkpoint-without-space');
+    releaseUnwanted(r);
+  }
   r.checkpointing.waiting ??= capture;
   armTimer(r, 'checkpoint', jittered(r, r.timing.checkpointRetryMs));
 }

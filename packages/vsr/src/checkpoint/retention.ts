@@ -1,4 +1,4 @@
-import { assert, type CheckpointRef, op as toOp } from '@kimberlite/base';
+import { assert, type CheckpointRef, isInForce, op as toOp } from '@kimberlite/base';
 import { isDurableAt } from '../log/entries.ts';
 import { checkpointsKept } from '../protocol/durable-codec.ts';
 import type { Replica } from '../replica.ts';
@@ -99,6 +99,11 @@ export function trimLog<S>(r: Replica<S>, files: boolean): void {
   const low = Math.min(kept, c.schedule.op);
   if (low <= c.trimmed && !files) return;
   trimTo(r, Math.max(low, c.trimmed));
+}
+
+/** Tells a full disk which checkpoints are wanted. Until a trim does, the file of an abandoned transfer stops all reclaiming. */
+export function releaseUnwanted<S>(r: Replica<S>): void {
+  if (r.segments.states !== null && isInForce('segments', r.versions.inForce)) trimLog(r, true);
 }
 
 export function trimTo<S>(r: Replica<S>, op: number): void {

@@ -1,5 +1,5 @@
 import type { Checksum } from '@kimberlite/base';
-import { keepWritten } from '../checkpoint/retention.ts';
+import { keepWritten, releaseUnwanted } from '../checkpoint/retention.ts';
 import { isNormalPrimary } from '../core/role.ts';
 import type { Replica } from '../replica.ts';
 import { acknowledge, ackOnceEpochPrefixDurable } from '../replication/commit.ts';
@@ -32,5 +32,6 @@ export function onLogWritten<S>(r: Replica<S>, op: number, id: Checksum): void {
 /** Refuses queued requests when the disk fills. The backups may still commit ops that are already in the log. */
 export function onDiskFull<S>(r: Replica<S>, full: boolean): void {
   r.wal.diskFull = full;
+  if (full) releaseUnwanted(r);
   if (full && isNormalPrimary(r)) refuseQueued(r, 'disk-full');
 }
