@@ -38,10 +38,10 @@ export interface HostOptions<State> {
    */
   readonly scrubSeconds?: number;
   /**
-   * Bounds the pages of the state that stay in memory.
+   * Bounds the pages of the state that stay in memory. A function receives the size of the segment table at the boot.
    * @default 256 MiB
    */
-  readonly cacheBytes?: number;
+  readonly cacheBytes?: number | ((tableBytes: number) => number);
   /**
    * Bytes of unread query results per client, beyond which its queries are refused as overloaded.
    * @default 16 MiB

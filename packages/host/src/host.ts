@@ -93,6 +93,7 @@ export class Host<State> {
       this.memory = new MemoryGuards({
         post: (event) => this.ports.timers.defer(() => this.post(event)),
         cacheBytes: () => this.segments.status().cacheBytes,
+        tableBytes: () => this.log?.segments.tableBytes() ?? 0,
         spareSpace: this.spareSpace,
         peerSpace: (r) => this.quorumHealth.peerSpace(r),
         heap,
@@ -398,7 +399,7 @@ export class Host<State> {
         seed,
         nonce,
         stateMachine,
-        segments: this.segments.forReplica(),
+        segments: this.segments.forReplica(opened.log.segments.tableBytes()),
         durable: durable.value,
         recovered,
         versions: codec.versions,

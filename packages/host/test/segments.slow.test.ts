@@ -1,7 +1,7 @@
 import { type Checksum, frameBytesMax, segmentBytesMax, SegmentUnavailable } from '@kimberlite/base';
 import { listPack } from '@kimberlite/log';
 import { decodeOutcomes } from '@kimberlite/wire';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { geometry } from '../../../sim/src/environment/format-machines.ts';
 import { hasher } from '../../log/test/harness.ts';
 import { HostSegments } from '../src/segments/host-segments.ts';
@@ -55,6 +55,23 @@ describe('hosts with segments on disk', () => {
     hosts.send(deletions);
     expect(hosts.replies(2_000)).toMatchObject([{ type: 'outcome' }]);
     expect(hosts.host().inspect().segments.droppedAt > 0).toBe(copies === 2);
+  });
+
+  test('a checkpoint without space tells the log which checkpoints are wanted', () => {
+    const hosts = stored(1);
+    const trim = vi.spyOn(hosts.host().inspectLog(), 'trim');
+    hosts.disks[0].faults.capacityBytes = hosts.disks[0].usedBytes();
+    hosts.send([...deletions, { type: 'Checkpoint' }]);
+    hosts.run(100);
+    expect(trim).toHaveBeenCalledWith(1, hosts.host().inspect().durable.checkpoints);
+  });
+
+  test('the segment table counts towards the memory that a node needs', () => {
+    const heap = () => ({ limitBytes: 2 ** 32, memoryLimitBytes: 2 ** 30, usedBytes: () => 0, collect: () => {} });
+    const host = new Hosts({ count: 1, heap }).host();
+    expect(host.statusRow().warnings).toEqual([]);
+    vi.spyOn(host.inspectLog().segments, 'tableBytes').mockReturnValue(2 ** 29);
+    expect(host.statusRow().warnings).toMatchObject([{ message: expect.stringContaining('give the node 1168 MiB') }]);
   });
 
   test('all replicas keep in contact within an op of slow reads', () => {

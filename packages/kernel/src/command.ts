@@ -400,7 +400,9 @@ export type CallFailureKind =
   /** Its last write was rejected. If that write succeeds, the run saw another state. */
   | 'Conflict'
   /** The primary has left the call for a later op, or its idempotency key has an outcome already. */
-  | 'NotRun';
+  | 'NotRun'
+  /** It would add data while the disks are nearly full. Needs protocol version 4. */
+  | 'DiskFull';
 
 /**
  * Changes rows of one tenant atomically. If all preconditions hold, the commands run in order and each sees the earlier
@@ -529,6 +531,8 @@ export interface TimerFired {
   readonly type: 'TimerFired';
   /** The mutations that the primary has run for due timers. A timer that calls one and has no run here stays due. */
   readonly runs?: readonly TimerRun[];
+  /** The disks are nearly full, so a timer whose commands would add data waits. Ignored before protocol version 4. */
+  readonly isGrowthStopped?: true;
 }
 
 /** One run of a timer's mutation. */

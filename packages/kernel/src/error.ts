@@ -86,6 +86,7 @@ export type KernelError =
       /** Earlier commands used up a shared limit. This command was not run; send it again at once. */
       readonly scope: 'batch';
     })
+  | (Rejection<'DiskFull'> & { readonly scope: 'disk' })
   | (Rejection<'QueryTooExpensive'> &
       InTable & {
         /** Name of the bound that was reached. */

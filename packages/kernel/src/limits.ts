@@ -145,7 +145,7 @@ export const clientRateReserve = { share: 0.25, forUs: 750_000 } as const;
 /** How long `$timers` keeps a finished timer, in milliseconds: an hour after a success, a week after a failure. */
 export const doneTimerKeptMs = 3_600_000;
 export const failedTimerKeptMs = 604_800_000;
-/** The longest wait before a timer tries its tenant's rate quota again under protocol version 2: a minute. */
+/** The longest wait before a timer is tried again after a conflict, a full disk or, in version 2, its rate quota: a minute. */
 export const timerBackoffUsMax = 60_000_000;
 /** Retries of a timer whose mutation is missing or was terminated. */
 export const timerRetries = {

@@ -106,7 +106,7 @@ export class Expansion {
     while (requests[this.started]?.hasCalls === false) this.started += 1;
     const bodies = op.requests.slice(0, this.started).map(({ body }, i) => {
       const request = requests[i] as Request | null;
-      if (request === null) return encodeTimerRuns(this.timerRuns, runner);
+      if (request === null) return encodeTimerRuns(this.timerRuns, runner, op.isGrowthStopped);
       return (request.hasCalls ? encodeRequest(request.body, request.runs, runner) : null) ?? body;
     });
     runner.report();
@@ -163,8 +163,9 @@ export class Expansion {
       this.started = i + 1;
       if (request !== null) this.runRequest(forecast, request, this.op.requests[i] as ProposedRequest);
       else
-        fork.fireTimers((due, recording) =>
-          mayRunTimers && this.hasTimeForTimer(fork) ? this.runTimer(due, recording) : undefined,
+        fork.fireTimers(
+          (due, recording) => (mayRunTimers && this.hasTimeForTimer(fork) ? this.runTimer(due, recording) : undefined),
+          this.op.isGrowthStopped !== true,
         );
     }
     this.endedMs = this.runner.sandbox.nowMs();
@@ -209,7 +210,9 @@ export class Expansion {
   }
 
   private runCall(ran: Ran, recording: Recording): Ending {
-    const ending = this.runner.run(ran.call, recording, recording, this.op.timestamp);
+    let ending = this.runner.run(ran.call, recording, recording, this.op.timestamp);
+    if (this.op.isGrowthStopped === true && ending.failure === undefined && recording.hasGrown)
+      ending = this.runner.refuseGrowth();
     ran.recording = isRecorded(ending) ? recording : null;
     ran.ending = ending;
     this.resultBytes += ending.result.length;

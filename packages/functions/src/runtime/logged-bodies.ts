@@ -169,7 +169,11 @@ export class RanTimer implements Ran {
 }
 
 /** A TimerFired with as many of the runs as fit. The other timers stay due. */
-export function encodeTimerRuns(timers: readonly RanTimer[], runner: FunctionRunner): Uint8Array {
+export function encodeTimerRuns(
+  timers: readonly RanTimer[],
+  runner: FunctionRunner,
+  isGrowthStopped = false,
+): Uint8Array {
   const bytesOf = (ran: RanTimer): number => encodeCommands([{ type: 'TimerFired', runs: [ran.logged()] }]).length;
   const runs: TimerRun[] = [];
   let freeBytes = bodyBytesMax;
@@ -183,5 +187,5 @@ export function encodeTimerRuns(timers: readonly RanTimer[], runner: FunctionRun
     if (freeBytes < 0) break;
     runs.push(ran.logged());
   }
-  return encodeCommands([{ type: 'TimerFired', runs }]);
+  return encodeCommands([{ type: 'TimerFired', runs, ...(isGrowthStopped && { isGrowthStopped }) }]);
 }

@@ -25,7 +25,7 @@ export interface FunctionRun {
   readonly name: string;
   readonly kind: 'mutation' | 'query';
   readonly tenantId: number;
-  /** `refused` means that the input or the caller's role kept the handler from running. */
+  /** `refused` means that the input or the caller's role kept the handler from running, or that the disks had no space for its writes. */
   readonly outcome: 'ok' | 'rejected' | 'refused' | 'failed';
   readonly tookMs: number;
   /** Set if it failed. `site` is the frame of the application's code that threw, or else the function's definition. */

@@ -376,6 +376,13 @@ export class FunctionRunner {
     return this.failedOutside(call, message, counted?.tookMs);
   }
 
+  /** Reports that the disks have no space for what the latest run has written. */
+  refuseGrowth(): Ending {
+    const run = this.finished.pop();
+    if (run !== undefined) this.finished.push({ ...run, outcome: 'refused' });
+    return { result: '', failure: 'DiskFull' };
+  }
+
   private whyMissing({ kind, name }: Call): string {
     if (this.functions === null) return 'this node has no functions; start every node with --functions';
     return `the node's module has no ${kind} named ${JSON.stringify(shortened(name).slice(0, 64))}`;

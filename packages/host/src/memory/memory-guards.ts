@@ -14,6 +14,7 @@ export interface MemoryGuardsOptions<State> {
   readonly model: HeapModel<State>;
   readonly clock: Clock;
   readonly cacheBytes: () => number;
+  readonly tableBytes: () => number;
   readonly spareSpace: SpareSpace;
   readonly peerSpace: PeerLimits<State>;
   /** Passes an event to the replica after the current one. */
@@ -31,7 +32,17 @@ export class MemoryGuards<State> {
   private readonly meters: readonly Meter<State>[];
   private readonly guards: readonly (BulkPacer<State> | GrowthGuard<State>)[];
 
-  constructor({ heap, model, clock, cacheBytes, spareSpace, peerSpace, peerLimits, post }: MemoryGuardsOptions<State>) {
+  constructor({
+    heap,
+    model,
+    clock,
+    cacheBytes,
+    tableBytes,
+    spareSpace,
+    peerSpace,
+    peerLimits,
+    post,
+  }: MemoryGuardsOptions<State>) {
     const limitBytes = heap.memoryLimitBytes ?? Number.POSITIVE_INFINITY;
     this.model = model;
     const heapMeter = new HeapMeter({
@@ -48,6 +59,7 @@ export class MemoryGuards<State> {
         limitBytes,
         model,
         cacheBytes,
+        tableBytes,
         propose: (body) => post({ type: 'system-command', body }),
         peerLimits: (replica) => peerLimits(replica, 'memoryLimitBytes'),
       }),
@@ -73,6 +85,7 @@ export class MemoryGuards<State> {
     if (!replica.intake.serving) return requests;
     let admitted = requests;
     for (const guard of this.guards) admitted = guard.filter(replica, admitted, refuse);
+    replica.intake.isGrowthStopped = this.space.isFull;
     if (admitted.length < requests.length) this.model.dropCaches();
     return admitted;
   }
@@ -82,6 +95,7 @@ export class MemoryGuards<State> {
     // Backups follow the space too, so that a new primary continues a cleanup.
     this.space.update(replica);
     if (replica.intake.serving) for (const meter of this.meters) meter.read(replica);
+    replica.intake.isGrowthStopped = replica.intake.serving && this.space.isFull;
   }
 
   warnings(replica: Replica<State>): readonly StatusWarning[] {

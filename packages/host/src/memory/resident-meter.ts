@@ -45,6 +45,8 @@ export interface ResidentMeterOptions<State> {
   /** The memory of this process's container or machine. */
   readonly limitBytes: number;
   readonly cacheBytes: () => number;
+  /** The memory of the segment table, which grows with the data on disk. */
+  readonly tableBytes: () => number;
   readonly model: HeapModel<State>;
   readonly peerLimits: PeerLimits<State>;
   /** Proposes a system command. */
@@ -118,12 +120,13 @@ export class ResidentMeter<State> implements Meter<State> {
   }
 
   private cacheWarnings(replica: Replica<State>): readonly StatusWarning[] {
-    const { limitBytes, model, cacheBytes } = this.options;
+    const { limitBytes, model, cacheBytes, tableBytes } = this.options;
     const cachedBytes = Math.min(cacheBytes(), model.budget(replica.state).budgetBytes);
-    if (!knowsBudget(replica) || cachedBytes + besideCacheBytes <= limitBytes) return [];
+    const neededBytes = cachedBytes + besideCacheBytes + tableBytes();
+    if (!knowsBudget(replica) || neededBytes <= limitBytes) return [];
     const message =
       `${mebibytes(limitBytes)} MiB of memory may not hold a cache of ${mebibytes(cachedBytes)} MiB; ` +
-      `give the node ${mebibytes(cachedBytes + besideCacheBytes)} MiB or lower cacheBytes`;
+      `give the node ${mebibytes(neededBytes)} MiB or lower cacheBytes`;
     return [{ code: 'budget-exceeds-memory', message }];
   }
 

@@ -99,7 +99,9 @@ export class SpaceMeter<State> implements Meter<State> {
   }
 
   growth(state: State, request: ClientRequest): RequestGrowth {
-    return this.options.model.budgetGrowth(state, request);
+    const { bytes, keepsSize, isCall } = this.options.model.budgetGrowth(state, request);
+    // A mutation may only delete, so the primary judges it after its run.
+    return { bytes, keepsSize: (index) => isCall?.(index) === true || keepsSize(index) };
   }
 
   describeShortage(neededBytes = 0): string {

@@ -35,7 +35,7 @@ export class HostSegments<State> implements SegmentSource {
   reads = 0;
   private readonly options: HostSegmentsOptions<State>;
   private readonly ahead: ReadAhead;
-  private readonly cacheBytes: number;
+  private cacheBytes: number;
   private readBytes = 0;
   private counted = { readUs: 0, reads: 0, readBytes: 0 };
   /** The start of the first read in this iteration of the event loop, or the last sign of life since. */
@@ -49,7 +49,7 @@ export class HostSegments<State> implements SegmentSource {
 
   constructor(options: HostSegmentsOptions<State>) {
     this.options = options;
-    this.cacheBytes = options.host.cacheBytes ?? cacheBytesDefault;
+    this.cacheBytes = this.cacheBytesBeside(0);
     this.ahead = new ReadAhead((name, done) => options.reader()?.read(name, done));
     const { metrics } = options.host.ports;
     metrics.watchGauge?.('cache_bytes', () => this.status().cachedBytes);
@@ -58,7 +58,8 @@ export class HostSegments<State> implements SegmentSource {
   }
 
   /** Undefined for a state machine whose checkpoints hold the whole state. */
-  forReplica(): ReplicaSegments<State> | undefined {
+  forReplica(tableBytes = 0): ReplicaSegments<State> | undefined {
+    this.cacheBytes = this.cacheBytesBeside(tableBytes);
     const { hasher, stateMachine } = this.options.host;
     const { segmented } = stateMachine;
     if (segmented === undefined) return undefined;
@@ -124,6 +125,11 @@ export class HostSegments<State> implements SegmentSource {
     metrics.count('segment_read_bytes_total', readBytes - counted.readBytes);
     metrics.count('segment_read_seconds_total', (readUs - counted.readUs) / 1_000_000);
     this.counted = { readUs, reads, readBytes };
+  }
+
+  private cacheBytesBeside(tableBytes: number): number {
+    const { cacheBytes = cacheBytesDefault } = this.options.host;
+    return typeof cacheBytes === 'number' ? cacheBytes : cacheBytes(tableBytes);
   }
 
   private readFromDisk(name: Checksum): Uint8Array | null {

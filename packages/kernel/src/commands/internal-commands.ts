@@ -1,4 +1,4 @@
-import { features, isNatural, ok, type Result } from '@kimberlite/base';
+import { features, isInForce, isNatural, ok, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import type { CommandOf, InternalCommand, TimerFired, TimerRun } from '../command.ts';
 import type { KernelError } from '../error.ts';
@@ -27,10 +27,14 @@ function readTimerRun(value: unknown, version: number): TimerRun | null {
   return value['isTerminated'] === true ? { isTerminated: true, ...run } : run;
 }
 
-function readTimerFired({ runs }: Unknowns, version: number): TimerFired | null {
-  if (!Array.isArray(runs)) return { type: 'TimerFired' };
+function readTimerFired({ runs, isGrowthStopped }: Unknowns, version: number): TimerFired | null {
+  const fired: TimerFired = {
+    type: 'TimerFired',
+    ...(isGrowthStopped === true && isInForce('segments', version) && { isGrowthStopped }),
+  };
+  if (!Array.isArray(runs)) return fired;
   const read = runs.map((run) => readTimerRun(run, version));
-  return read.every((run) => run !== null) ? { type: 'TimerFired', runs: read } : null;
+  return read.every((run) => run !== null) ? { ...fired, runs: read } : null;
 }
 
 const readers: { readonly [Type in InternalType]: (value: Unknowns, version: number) => CommandOf<Type> | null } = {

@@ -2,7 +2,7 @@ import { assert, isInForce } from '@kimberlite/base';
 import { unpack } from '../codec/packed.ts';
 import type { TimerCall, TimerRun, Transaction } from '../command.ts';
 import type { KernelError } from '../error.ts';
-import { doneTimerKeptMs, failedTimerKeptMs, timerBackoffUsMax, timerWork } from '../limits.ts';
+import { doneTimerKeptMs, failedTimerKeptMs, timerBackoffUsMax, timerRetries, timerWork } from '../limits.ts';
 import { isCrowdedOut } from '../outcome.ts';
 import { invalidInLog } from '../rejections/reject-request.ts';
 import type { Draft } from '../state/draft.ts';
@@ -10,7 +10,7 @@ import { timersTable } from '../state/internal-tables.ts';
 import { checkTransaction } from '../validation/validate-transaction.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import type { Row } from '../values/value.ts';
-import { setColumns } from './write-row.ts';
+import { postponeExpiry, setColumns } from './write-row.ts';
 import { pauseTimers } from './pause.ts';
 import { alertOfWork } from './quota-alerts.ts';
 import { countCommand, rateWaitUs, timerWaitUs } from './rate-quota.ts';
@@ -42,13 +42,22 @@ export interface DueCall {
 /** Gives the run of a due call. Without one, the timer stays due. */
 export type RunOf = (due: DueCall, hasConflicted: boolean) => TimerRun | undefined;
 
-function run(draft: Draft, stored: Transaction | undefined): KernelError | undefined {
+/** What the primary has decided for one TimerFired. */
+export interface Firing {
+  readonly runOf: RunOf;
+  /** Whether a timer's stored commands may add data. */
+  readonly mayGrow: boolean;
+}
+
+function run(draft: Draft, stored: Transaction | undefined, mayGrow = true): KernelError | undefined {
   if (stored === undefined) return invalidInLog('commands');
   const transaction = parseCommand(stored);
   beginCommand(draft);
-  const error = applyTransaction(draft, transaction);
+  const error = applyTransaction(draft, transaction, mayGrow);
   if (error !== undefined) draft.result = undefined;
-  if (error === undefined || isInForce('fair-shares', draft.version)) countCommand(draft, transaction);
+  // Timers that wait for space must leave the rate quota to the deletes that free it.
+  if (error === undefined || (isInForce('fair-shares', draft.version) && error.code !== 'DiskFull'))
+    countCommand(draft, transaction);
   draft.result = undefined;
   spend(draft, timerWork.part * (transaction.if.length + partsOf(transaction).length));
   return error;
@@ -108,6 +117,17 @@ function waitsForQuota(draft: Draft, tenantId: number, key: string, dueAt: numbe
   return true;
 }
 
+/** Keeps a timer pending with its due time, and lets others pass. The delay doubles, so that a long backlog costs little. */
+function waitForSpace(draft: Draft, tenantId: number, key: string, { dueAt, scheduledAt, lastError }: TimerRow): void {
+  const { timestamp } = draft;
+  const waitedUs = timestamp - Math.max(dueAt ?? 0, scheduledAt);
+  const retryAt = timestamp + Math.max(timerRetries.backoffUsMin, Math.min(waitedUs, timerBackoffUsMax));
+  const table = draft.table(tenantId, timersTable);
+  // Only the first try adds to the history.
+  if (lastError === 'DiskFull' && table !== undefined) postponeExpiry(draft, table, key, retryAt);
+  else update(draft, tenantId, key, { lastError: 'DiskFull', lastErrorPart: null }, retryAt);
+}
+
 /**
  * Runs the transaction of a timer whose row has reached its expiry, and records the outcome in the same command. A `finished`
  * timer's row is to be removed. A `blocked` one calls a mutation that the primary has yet to run on this state.
@@ -116,7 +136,7 @@ export function runScheduled(
   draft: Draft,
   tenantId: number,
   key: string,
-  runOf: RunOf,
+  { runOf, mayGrow }: Firing,
 ): 'handled' | 'finished' | 'blocked' {
   const timer = readTimer(draft.table(tenantId, timersTable), key);
   assert(timer !== undefined, 'a due timer exists');
@@ -132,7 +152,8 @@ export function runScheduled(
     return ended;
   }
   alertOfWork(draft, tenantId, () => {
-    const error = run(draft, transactionOf(draft, tenantId, packed));
+    const error = run(draft, transactionOf(draft, tenantId, packed), mayGrow);
+    if (error?.code === 'DiskFull') return waitForSpace(draft, tenantId, key, timer);
     update(draft, tenantId, key, ...afterRun(draft, timer, dueAt, error, null));
   });
   return 'handled';
@@ -154,6 +175,7 @@ function runCall(draft: Draft, key: string, timer: TimerRow, due: DueCall, runOf
   let isBlocked = false;
   alertOfWork(draft, tenantId, () => {
     const error = run(draft, calledTransaction(draft, called));
+    if (error?.code === 'DiskFull') return waitForSpace(draft, tenantId, key, timer);
     isBlocked = error !== undefined && (error.code === 'Conflict' || isCrowdedOut(error));
     if (error?.code === 'Conflict') noteConflict(draft, key, timer, due);
     if (!isBlocked && !isRewritten()) recordCall(draft, key, timer, due, called, error);

@@ -18,7 +18,7 @@ import { intOfKey, namedKey } from '../values/key.ts';
 import { expireRow } from '../constraints/cascade.ts';
 import { areTimersPaused, endTurn } from './pause.ts';
 import { isCall, readTimer } from './timer-row.ts';
-import { type RunOf, runScheduled } from './run-scheduled.ts';
+import { type Firing, type RunOf, runScheduled } from './run-scheduled.ts';
 import { rowsWork, spend } from './write-limits.ts';
 
 // Time passes only in the log: a row expires when the TimerFired that removes it is applied. The state determines what
@@ -42,11 +42,11 @@ function nextTable(draft: Draft, tenantId: number): TableState | undefined {
 }
 
 /** Expires the table's first row or runs its first timer. Returns false if that timer is blocked. */
-function fireFirst(draft: Draft, table: TableState, runOf: RunOf): boolean {
+function fireFirst(draft: Draft, table: TableState, firing: Firing): boolean {
   const key = table.expiries.ascend().value;
   const row = table.rows.get(key);
   assert(row !== undefined, 'an expiring row exists');
-  const timer = table.name === timersTable ? runScheduled(draft, table.tenantId, key, runOf) : 'finished';
+  const timer = table.name === timersTable ? runScheduled(draft, table.tenantId, key, firing) : 'finished';
   if (timer === 'finished') {
     if (isInForce('fair-shares', draft.version)) spend(draft, dueWork.expiry + rowsWork(table, 1, 0));
     expireRow(draft, table, key, row);
@@ -63,7 +63,7 @@ function fireInOrder(draft: Draft): void {
     const { opWork } = spentIn(draft, draft.op).writes;
     const isFull = opWork > timersWorkMax || draft.storedChangeBytes > timersChangeBytesMax;
     if (table.name === timersTable && isFull) return;
-    fireFirst(draft, table, () => undefined);
+    fireFirst(draft, table, { runOf: () => undefined, mayGrow: true });
   }
 }
 
@@ -79,12 +79,12 @@ function workDone(draft: Draft): number {
  * Gives a little work to the tables that wait behind their tenant's backlog, such as its locks. Timers come last, because one
  * can cost any amount, and only if the turn has not run any.
  */
-function overtake(draft: Draft, tenantId: number, served: ReadonlySet<string>, runOf: RunOf): void {
+function overtake(draft: Draft, tenantId: number, served: ReadonlySet<string>, firing: Firing): void {
   const serve = (key: string, workMax: number): void => {
     if (served.has(key)) return;
     const end = Math.min(workMax, workDone(draft) + overtakingWork.table);
     for (let table = dueTable(draft, key); table !== undefined && workDone(draft) < end; table = dueTable(draft, key)) {
-      if (!fireFirst(draft, table, runOf)) return;
+      if (!fireFirst(draft, table, firing)) return;
     }
   };
   const timers = namedKey(tenantId, timersTable);
@@ -96,33 +96,34 @@ function overtake(draft: Draft, tenantId: number, served: ReadonlySet<string>, r
 }
 
 /** Handles a tenant's due rows in order until it has used its share of work. The last one may go beyond it. */
-function takeTurn(draft: Draft, tenantId: number, share: number, runOf: RunOf): void {
+function takeTurn(draft: Draft, tenantId: number, share: number, firing: Firing): void {
   const before = workDone(draft);
   const served = new Set<string>();
   let table = nextTable(draft, tenantId);
   for (; table !== undefined && workDone(draft) - before < share; table = nextTable(draft, tenantId)) {
     served.add(table.key);
-    if (!fireFirst(draft, table, runOf)) break;
+    if (!fireFirst(draft, table, firing)) break;
   }
-  if (table !== undefined) overtake(draft, tenantId, served, runOf);
+  if (table !== undefined) overtake(draft, tenantId, served, firing);
   endTurn(draft, tenantId, workDone(draft) - before, table !== undefined);
   spend(draft, dueWork.turn);
 }
 
 /** The tenants with due rows take turns, the longest waiting first. Each gets an equal share of what the op has left. */
-export function fireInTurns(draft: Draft, runOf: RunOf): void {
+export function fireInTurns(draft: Draft, firing: Firing): void {
   const tenantIds = dueTenants(draft, draft.timestamp, turnsPerOpMax);
   const shareMax = draft.turns.size > 1 && isInForce('short-turns', draft.version) ? crowdedTurnWorkMax : timersWorkMax;
   for (const [i, tenantId] of tenantIds.entries()) {
     const left = timersWorkMax - workDone(draft);
     if (left <= 0) return;
-    takeTurn(draft, tenantId, Math.min(shareMax, Math.ceil(left / (tenantIds.length - i))), runOf);
+    takeTurn(draft, tenantId, Math.min(shareMax, Math.ceil(left / (tenantIds.length - i))), firing);
   }
 }
 
 /** Removes expired rows and runs due timers. The primary proposes the command again while any remain due. */
-export function fireTimers(draft: Draft, { runs = [] }: TimerFired): undefined {
-  if (isInForce('fair-shares', draft.version)) fireInTurns(draft, loggedRuns(runs));
+export function fireTimers(draft: Draft, { runs = [], isGrowthStopped }: TimerFired): undefined {
+  if (isInForce('fair-shares', draft.version))
+    fireInTurns(draft, { runOf: loggedRuns(runs), mayGrow: isGrowthStopped !== true });
   else fireInOrder(draft);
   return undefined;
 }

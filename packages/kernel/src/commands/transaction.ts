@@ -12,7 +12,7 @@ import type { KernelError } from '../error.ts';
 import { returnedBytesMax, transactionPartsMax } from '../limits.ts';
 import type { CommandResult } from '../outcome.ts';
 import type { PackedFields } from '../values/packed-fields.ts';
-import { callFailure, conflict } from '../rejections/reject-call.ts';
+import { callFailure, conflict, diskFull } from '../rejections/reject-call.ts';
 import { tenantNotFound } from '../rejections/reject-schema.ts';
 import { reserveReturned, spend, surcharge } from './write-limits.ts';
 import { preconditionFailed } from '../rejections/reject-row.ts';
@@ -76,7 +76,12 @@ export function applyAlone(draft: Draft, command: TransactionPart<PackedFields>)
   return needsSavepoint ? draft.atomically(apply, command) : apply(draft, command);
 }
 
-export function applyTransaction(draft: Draft, command: Transaction<PackedFields>): KernelError | undefined {
+/** `mayGrow` does not affect a mutation's run, which the primary has judged already. */
+export function applyTransaction(
+  draft: Draft,
+  command: Transaction<PackedFields>,
+  mayGrow = true,
+): KernelError | undefined {
   const run = runOf(command);
   if (run !== undefined) return applyRun(draft, command, run);
   const { tenantId, if: conditions, commands } = command;
@@ -86,11 +91,17 @@ export function applyTransaction(draft: Draft, command: Transaction<PackedFields
     const problem = objection(draft, tenantId, conditions[i] as Precondition<PackedFields>);
     if (problem !== undefined) return staleRead(draft, command) ?? within(`if[${i}]`, problem);
   }
+  if (!mayGrow) return draft.atomically(applyWithoutGrowth, command);
   const isPlain = command.reads === undefined && command.result === undefined;
   const isSimple =
     commands.length === 0 ||
     (isPlain && commands.length === 1 && !handlerOf(commands[0] as TransactionPart<PackedFields>).needsSavepoint);
   return isSimple ? applyParts(draft, command) : draft.atomically(applyParts, command);
+}
+
+function applyWithoutGrowth(draft: Draft, command: Transaction<PackedFields>): KernelError | undefined {
+  const { usedBytes } = draft;
+  return applyParts(draft, command) ?? (draft.usedBytes > usedBytes ? diskFull() : undefined);
 }
 
 /** Applies a mutation that the primary has run. Once the guard holds, nothing that the run has checked can fail. */

@@ -1,7 +1,7 @@
 import { features, isInForce } from '@kimberlite/base';
 import { applyOne } from '../commands/apply.ts';
 import { countCommand, rateWaitUs } from '../commands/rate-quota.ts';
-import type { DueCall } from '../commands/run-scheduled.ts';
+import type { DueCall, RunOf } from '../commands/run-scheduled.ts';
 import { fireInTurns } from '../commands/timers.ts';
 import { beginCommand, beginTenant, spentNow } from '../commands/write-limits.ts';
 import { forkBranch } from '../collections/ordered-map.ts';
@@ -160,10 +160,10 @@ export class Fork {
   }
 
   /** Does the work of a TimerFired. `run` records each due mutation, or returns undefined to leave its timer due. */
-  fireTimers(run: (due: DueCall, recording: Recording) => TimerRun | undefined): void {
+  fireTimers(run: (due: DueCall, recording: Recording) => TimerRun | undefined, mayGrow = true): void {
     const { draft } = this;
     draft.position += 1;
-    fireInTurns(draft, (due, hasConflicted) => {
+    const runOf: RunOf = (due, hasConflicted) => {
       const { spent, changedRowBytes } = draft;
       const recording = new Recording(draft, due.tenantId, !hasConflicted && this.isGuarded(due.tenantId));
       let recorded = undefined as TimerRun | undefined;
@@ -177,7 +177,8 @@ export class Fork {
       draft.spent = spent;
       draft.changedRowBytes = changedRowBytes;
       return recorded?.run === undefined ? recorded : withRun(recorded, recording.run);
-    });
+    };
+    fireInTurns(draft, { runOf, mayGrow });
   }
 
   private isGuarded(tenantId: number): boolean {

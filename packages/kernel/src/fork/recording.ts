@@ -40,11 +40,18 @@ export class Recording implements Reader {
   /** Stays true if a write throws, as on a stack overflow. The fork may then be inconsistent. */
   isWriting = false;
   private readonly draft: Draft;
+  private readonly usedBytesBefore: number;
 
   constructor(draft: Draft, tenantId: number, isGuarded = false) {
     this.run = isGuarded ? staleRun : undefined;
     this.draft = draft;
     this.tenantId = tenantId;
+    this.usedBytesBefore = draft.usedBytes;
+  }
+
+  /** Whether its writes so far have added more data than they have removed. */
+  get hasGrown(): boolean {
+    return this.draft.usedBytes > this.usedBytesBefore;
   }
 
   /** Whether the fork has not completed its run, so that the log would reject it. */

@@ -19,7 +19,15 @@ export const callNotRun = defineRejection('callNotRun', () => ({
   scope: 'batch',
 }));
 
-type Ended = Exclude<CallFailureKind, 'Conflict' | 'NotRun'>;
+/** Needs protocol version 4. */
+export const diskFull = defineRejection('diskFull', () => ({
+  code: 'DiskFull',
+  message: 'the call would add data, but the disks are nearly full; delete rows, drop tables or enlarge the volumes',
+  retryable: true,
+  scope: 'disk',
+}));
+
+type Ended = Exclude<CallFailureKind, 'Conflict' | 'NotRun' | 'DiskFull'>;
 
 /** `text` comes from the log, so it is equal on all replicas. */
 const callEnded = defineRejection('callEnded', (tenantId: number, code: Ended, text: string): KernelError => {
@@ -31,5 +39,6 @@ const callEnded = defineRejection('callEnded', (tenantId: number, code: Ended, t
 /** The rejection of a call that ended without a result. */
 export function callFailure(tenantId: number, kind: CallFailureKind, text: string): KernelError {
   if (kind === 'NotRun') return callNotRun();
+  if (kind === 'DiskFull') return diskFull();
   return kind === 'Conflict' ? conflict(tenantId, null) : callEnded(tenantId, kind, text);
 }

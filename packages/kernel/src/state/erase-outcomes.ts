@@ -18,6 +18,7 @@ const harmless: readonly KernelErrorCode[] = [
   'TenantNotFound',
   'InvalidTenantId',
   'QuotaExceeded',
+  'DiskFull',
   'PositionUnavailable',
 ];
 /** Text fields whose values come from the kernel. */

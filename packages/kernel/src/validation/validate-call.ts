@@ -1,4 +1,4 @@
-import { isWellFormed, ok, type Result } from '@kimberlite/base';
+import { isInForce, isWellFormed, ok, type Result } from '@kimberlite/base';
 import type { CallFailureKind, Invoke, Read, TimerCall, Transaction } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { transactionReadsMax } from '../limits.ts';
@@ -96,7 +96,8 @@ function checkRead(value: unknown, tenantId: number, version: number): Checked<R
   return checkSource(value, read, tenantId, version);
 }
 
-const failureKinds: Readonly<Record<CallFailureKind, true>> = {
+/** Those of protocol version 3, which a replicated rejection lists. */
+const failureKinds: Readonly<Record<Exclude<CallFailureKind, 'DiskFull'>, true>> = {
   FunctionRejected: true,
   FunctionFailed: true,
   FunctionNotFound: true,
@@ -106,8 +107,10 @@ const failureKinds: Readonly<Record<CallFailureKind, true>> = {
   NotRun: true,
 };
 
-const isFailureKind = (value: unknown): value is CallFailureKind =>
-  typeof value === 'string' && Object.hasOwn(failureKinds, value);
+const isFailureKind = (value: unknown, version: number): value is CallFailureKind =>
+  value === 'DiskFull'
+    ? isInForce('segments', version)
+    : typeof value === 'string' && Object.hasOwn(failureKinds, value);
 
 /** Checks `reads`, `result`, `failure` and `fingerprint`, and adds those that are given to a new transaction. */
 export function checkRun(transaction: Mutable<Transaction>, value: Unknowns, version: number): Checked<Transaction> {
@@ -118,7 +121,7 @@ export function checkRun(transaction: Mutable<Transaction>, value: Unknowns, ver
   }
   if (failure !== undefined) {
     const kinds = Object.keys(failureKinds).join(', ');
-    if (!isFailureKind(failure) || result === undefined)
+    if (!isFailureKind(failure, version) || result === undefined)
       return invalid('failure', ['rule', `needs result, and must be one of ${kinds}`]);
     transaction.failure = failure;
   }

@@ -43,7 +43,9 @@ export function hostOptionsOf(
       if (!inMemory) claimForMachine(node.directory.path, program?.machine.name ?? null, isEmpty);
     },
     scrubSeconds,
-    cacheBytes: node.config.cacheBytes ?? defaultCacheBytes(node.heap.memoryLimitBytes, node.heap.limitBytes),
+    cacheBytes:
+      node.config.cacheBytes ??
+      ((tableBytes) => defaultCacheBytes(node.heap.memoryLimitBytes - tableBytes, node.heap.limitBytes)),
     timing: failureTiming(failureTimeoutMs),
     // Refuse a client's queries as overloaded well before its unread replies would disconnect it.
     answerBytesMax: clientQueueBytes / 4,

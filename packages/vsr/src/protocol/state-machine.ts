@@ -73,6 +73,8 @@ export interface ProposedOp {
   readonly requests: readonly ProposedRequest[];
   /** From protocol version 4: the ops between the applied state and this one. */
   readonly inFlight?: readonly OpInFlight[];
+  /** From protocol version 4: the disks are nearly full, so expanded requests must not add data. */
+  readonly isGrowthStopped?: boolean;
   /** Receives the time spent on each request in order, and that of its longest handler. */
   readonly spent?: (request: ProposedRequest, tookMs: number, longestMs: number) => void;
 }
@@ -250,9 +252,10 @@ export interface StateMachine<State> {
   readonly segmented?: (options: SegmentOptions) => SegmentedStates<State>;
   /**
    * The next scheduled command, or null. The primary proposes it as a sessionless request from `systemClient` and
-   * discards the reply. `apply` must tolerate receiving it twice, or after the state has changed.
+   * discards the reply. `apply` must tolerate receiving it twice, or after the state has changed. With `isGrowthStopped`,
+   * the command should postpone work that adds data.
    */
-  readonly due?: (state: State) => DueCommand | null;
+  readonly due?: (state: State, isGrowthStopped?: boolean) => DueCommand | null;
   /** A background command, or null. The primary proposes it like those of `due`, but only when idle. */
   readonly unfinished?: (state: State) => Uint8Array | null;
   /**

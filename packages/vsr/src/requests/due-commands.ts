@@ -57,7 +57,7 @@ function dueNow<S>(r: Replica<S>): SystemOp | null {
 }
 
 function readDue<S>(r: Replica<S>): SystemOp | null {
-  const next = r.machine.due?.(r.state) ?? null;
+  const next = r.machine.due?.(r.state, r.intake.isGrowthStopped) ?? null;
   if (next === null) {
     cancelTimer(r, 'due');
     return null;

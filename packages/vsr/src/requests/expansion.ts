@@ -145,6 +145,7 @@ export function expandBatch<S>(
     version: r.versions.inForce,
     requests,
     inFlight: opsInFlight(r),
+    isGrowthStopped: r.intake.isGrowthStopped,
     spent: charger(r),
   };
   const bodies = r.machine.expand?.(r.state, op) ?? [];

@@ -63,6 +63,8 @@ export interface IntakeState {
   /** By `client/session`; session 0 for a registration. */
   admissions: Map<string, Admission>;
   due: Due;
+  /** The host sets this while the disks are nearly full. It covers the work that admission cannot judge. */
+  isGrowthStopped: boolean;
 }
 
 /** The state when a primary starts serving, and after each scheduled command. */
@@ -79,6 +81,7 @@ export const createIntakeState = (): IntakeState => ({
   prepared: [],
   admissions: new Map(),
   due: createDue(),
+  isGrowthStopped: false,
 });
 
 export const cloneIntakeState = (intake: IntakeState): IntakeState => ({

@@ -19,6 +19,8 @@ export interface RequestGrowth {
   readonly bytes: readonly number[];
   /** Checks against the stored rows that the command at this index enlarges no table. Slower than `bytes`. */
   readonly keepsSize: (index: number) => boolean;
+  /** Whether the command at this index calls a mutation, whose growth is known only once it has run. */
+  readonly isCall?: (index: number) => boolean;
 }
 
 type Growth<State> = (
@@ -66,6 +68,7 @@ export function kernelHeapModel(admitted: AdmittedCommands): HeapModel<KernelSta
       return {
         bytes: commands.map((command) => estimate(state, command, sentBytes)),
         keepsSize: (index) => commands[index] !== undefined && keepsSize(state, commands[index]),
+        isCall: (index) => commands[index]?.type === 'Invoke',
       };
     };
   return {

@@ -279,12 +279,12 @@ function apply(
 }
 
 const timerFired = encodeCommands([{ type: 'TimerFired' }]);
+const timerFiredWithoutGrowth = encodeCommands([{ type: 'TimerFired', isGrowthStopped: true }]);
 
-function due(state: KernelState): DueCommand | null {
+function due(state: KernelState, isGrowthStopped = false): DueCommand | null {
   const atUs = nextExpiry(state);
-  return atUs === null
-    ? null
-    : { atUs, body: timerFired, needsExpansion: (timestampUs) => hasDueCall(state, timestampUs) };
+  const body = isGrowthStopped ? timerFiredWithoutGrowth : timerFired;
+  return atUs === null ? null : { atUs, body, needsExpansion: (timestampUs) => hasDueCall(state, timestampUs) };
 }
 
 /** Whether a rejected query may have examined the maximum number of rows. */

@@ -1,0 +1,95 @@
+import { ok } from '@kimberlite/base';
+import { stateHash, validateInVersion } from '@kimberlite/kernel';
+import { createKernelStateMachine, decodeOutcomes, decodeQueryAnswer, encodeQuery } from '@kimberlite/wire';
+import { expect, test } from 'vitest';
+import { defineFunctions, mutation, z } from '../src/index.ts';
+import { Cluster, put } from './live-cluster.ts';
+import { call } from './primary.ts';
+
+const plenty = 2 ** 40;
+const app = defineFunctions({
+  add: mutation(z.string(), ({ tx }, owner) => void tx.table('vault').insert({ owner, secret: 0 })),
+  remove: mutation(z.string(), ({ tx }, owner) => void tx.table('vault').delete({ owner })),
+  shorten: mutation(z.string(), ({ tx }, owner) => {
+    tx.table('vault').insert({ owner: owner[0], secret: 0 });
+    tx.table('vault').delete({ owner });
+  }),
+  later: mutation(z.any(), ({ tx }, [name, owner, afterMs]) => void tx.schedule(owner, { afterMs }, name, owner)),
+});
+
+/** Applies the commands, and then leaves no disk any spare space. */
+function start(...commands) {
+  let freeBytes = plenty;
+  const { hosts, runners, runs } = new Cluster(0, 0, {
+    heap: () => ({ limitBytes: plenty, memoryLimitBytes: plenty, usedBytes: () => 0, collect: () => {} }),
+    disk: (disk) => {
+      const free = disk.free.bind(disk);
+      disk.free = (done) => free(() => done(ok(freeBytes)));
+    },
+  });
+  const exec = (...sent) => {
+    hosts.send(sent);
+    const reply = hosts.replies().at(-1);
+    return reply.refusal ?? decodeOutcomes(reply.body).value.map((each) => each.error?.code ?? 'ok');
+  };
+  const rows = (table) => {
+    const states = hosts.all.map((host) => host.inspect().state);
+    expect(new Set(states.map((state) => stateHash(state))).size).toBe(1);
+    const answer = createKernelStateMachine().query(states[0], encodeQuery({ tenantId: 1, table }));
+    return decodeQueryAnswer(answer).value.value.rows;
+  };
+  const setFree = (bytes) => {
+    freeBytes = bytes;
+    hosts.run(9_000);
+  };
+  for (const runner of runners) runner.load(app);
+  expect(exec(...commands)).toEqual(commands.map(() => 'ok'));
+  setFree(2 ** 23);
+  return { hosts, runs, exec, rows, setFree, owners: () => rows('vault').map(({ owner }) => owner) };
+}
+
+test('nearly full disks refuse only the mutations that add data, and leave their keys unused', () => {
+  const { exec, runs, owners, setFree } = start(put('ada', 1), put('bob', 1));
+  const add = call('add', 'cy', { idempotencyId: 'key' });
+  expect(exec(call('remove', 'ada'), add, call('shorten', 'bob'))).toEqual(['ok', 'DiskFull', 'ok']);
+  expect(runs.map(({ outcome }) => outcome)).toEqual(['ok', 'refused', 'ok']);
+  expect(owners()).toEqual(['b']);
+  setFree(plenty);
+  expect([exec(add), owners()]).toEqual([['ok'], ['b', 'cy']]);
+});
+
+test('the failure DiskFull needs protocol version 4', () => {
+  const command = { type: 'Transaction', tenantId: 1, result: '', failure: 'DiskFull' };
+  expect([3, 4].map((version) => validateInVersion(command, version).ok)).toEqual([false, true]);
+});
+
+const calling = (...input) => call('later', input);
+function storing(name, owner, afterMs) {
+  const command = name === 'add' ? put(owner, 0) : { type: 'Delete', tenantId: 1, table: 'vault', key: { owner } };
+  return { type: 'Schedule', tenantId: 1, timer: owner, afterMs, commands: [command] };
+}
+
+test.each([
+  ['commands', storing, storing],
+  ['mutations', calling, calling],
+  ['both', calling, storing],
+])('timers with %s that add data wait for space, while deletes and expiry pass them', (_, first, second) => {
+  const { hosts, rows, owners, setFree } = start(
+    put('old', 1),
+    { ...put('expiring', 1), ttlMs: 10_500 },
+    first('add', 'a', 10_000),
+    second('add', 'b', 10_000),
+    first('remove', 'old', 10_000),
+  );
+  const waiting = { state: 'pending', lastError: 'DiskFull', runs: 0, failures: 0 };
+  const done = { state: 'done', lastError: null, runs: 1, failures: 0 };
+  const { op } = hosts.host().status();
+  hosts.run(3_500);
+  expect([owners(), rows('$timers')]).toMatchObject([[], [waiting, waiting, done]]);
+  expect(hosts.host().status().op - op).toBeLessThan(12);
+  setFree(plenty);
+  expect([owners(), rows('$timers')]).toMatchObject([
+    ['a', 'b'],
+    [done, done, done],
+  ]);
+});
