@@ -154,7 +154,7 @@ export const inFunctions: readonly Canary[] = [
     name: "a timer's rejected transaction keeps its messages",
     patches: [
       kernel(
-        'const error = applyTransaction(draft, transaction);',
+        'const error = applyTransaction(draft, transaction, mayGrow);',
         'const error = transaction.commands.map((part) => applyTransaction(draft, { ...transaction, commands: [part] })).find(Boolean);',
       ),
     ],
