@@ -7,8 +7,8 @@ import type { Checksum } from './ids.ts';
 //
 // Little-endian: branches u16 · leaves u16 · 16 for each branch's name · 16 for each leaf's name · payload
 
-/** Holds two of the largest rows with room to spare, and several fit a frame. */
-export const segmentBytesMax = 1_048_576;
+/** Holds the largest record, a remembered outcome whose returned JSON packs into just over 2 MiB, and fits a frame. */
+export const segmentBytesMax = 2_621_440;
 
 const countsBytes = 4;
 const nameBytes = 16;
