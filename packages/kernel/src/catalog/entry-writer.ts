@@ -9,7 +9,6 @@ import {
   tablePlain,
   tenantPlain,
 } from '../state/entry-digest.ts';
-import { firstExpiry } from '../state/expiry.ts';
 import { revocationPlain } from '../state/revocations.ts';
 import type { KernelState, TableState } from '../state/state.ts';
 import { type Entry, entryKinds } from './catalog-entries.ts';
@@ -26,6 +25,8 @@ export interface StoredEntry {
   readonly roots: readonly (MapRoot | null)[];
   /** Null unless the entry is a change log. */
   readonly log: { readonly header: Plain; readonly branches: readonly Checksum[] } | null;
+  /** Null unless the entry is a table with rows that expire. */
+  readonly firstExpiry: number | null;
 }
 
 /** The state's header, and the totals that its entries must add up to. */
@@ -67,7 +68,7 @@ export class EntryWriter {
     return { bytes, branches: this.branches.splice(0), leaves: this.leaves.splice(0) };
   }
 
-  private writeEntity({ entry, log }: StoredEntry): void {
+  private writeEntity({ entry, log, firstExpiry }: StoredEntry): void {
     const { out } = this;
     switch (entry.kind) {
       case 'tenant':
@@ -75,7 +76,7 @@ export class EntryWriter {
       case 'table':
         out.plain(tablePlain(entry.entity));
         out.plain(constraintsPlain(entry.entity) ?? null);
-        out.plain(firstExpiry(entry.entity));
+        out.plain(firstExpiry);
         return this.writeRowSums(entry.entity);
       case 'index':
         out.plain(indexPlain(entry.entity));

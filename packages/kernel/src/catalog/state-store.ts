@@ -6,7 +6,7 @@ import type { KernelState } from '../state/state.ts';
 import { describeEntry, type Entry, mapsOf, runsOf } from './catalog-entries.ts';
 import { pieceBytes, storeRoot, storeSequence } from './catalog-tree.ts';
 import { encodeHeader, EntryWriter, type StoredEntry } from './entry-writer.ts';
-import { type Adoptable, storeData } from './store-data.ts';
+import { type Adoption, storeData } from './store-data.ts';
 
 // A changed entity is always a new object, so an unchanged run of entries is recognised without encoding it.
 
@@ -30,7 +30,7 @@ export interface StoredKernelState {
 interface Progress {
   readonly writer: EntryWriter;
   readonly runs: Set<Run>;
-  readonly data: Adoptable[];
+  readonly data: Adoption[];
 }
 
 function* allMaps(state: KernelState): Generator<ByteMap<unknown>> {
@@ -76,6 +76,8 @@ export class StateStore {
       progress.runs.add(run);
       names.push(...run.names);
     }
+    // Adoption takes its steps from the end.
+    progress.data.reverse();
     return { root: yield* storeRoot(hasher, names, encodeHeader(state)), adopt: this.adopt.bind(this, progress) };
   }
 
@@ -99,7 +101,7 @@ export class StateStore {
 
   private *adopt({ runs, data }: Progress, current: () => KernelState): Generator<undefined, void, undefined> {
     while (data.length > 0) {
-      data.pop()?.adopt();
+      data.pop()?.();
       if (data.length % sliceEntries === sliceEntries - 1) yield;
     }
     this.adoptedRuns = runs;

@@ -1,18 +1,21 @@
 import type { SegmentSteps } from '@kimberlite/base';
 import { storeChangeLog } from '../changes/stored-log.ts';
+import { catchUpRecordsMin } from '../limits.ts';
+import { matchesChecksum } from '../pages/record-checksum.ts';
 import type { Memory } from '../pages/record.ts';
 import type { PageCache } from '../segments/page-cache.ts';
 import { type CheckRecord, type MapRoot, storeMap } from '../segments/stored-map.ts';
+import { firstExpiry } from '../state/expiry.ts';
 import { isIntactOutcome, isIntactRow } from '../state/record-checks.ts';
+import type { TableState } from '../state/state.ts';
 import { type Entry, mapsOf } from './catalog-entries.ts';
 import type { StoredEntry } from './entry-writer.ts';
 
 // Opening a state hashes no record, so one that was damaged in memory would stay for good under its segment's valid checksum.
-// Records are therefore compared with their hashes as they are stored, unless the replicas compare their checkpoints.
+// Records are therefore compared with their hashes or checksums as they are stored, unless the replicas compare their checkpoints.
 
-export interface Adoptable {
-  adopt(): void;
-}
+/** One short step of adopting a checkpoint. */
+export type Adoption = () => void;
 
 function outcomeCheck(tenantId: number): CheckRecord {
   let memory: Memory | undefined;
@@ -24,30 +27,46 @@ function outcomeCheck(tenantId: number): CheckRecord {
 }
 
 /** The check for the entry's first map. */
-function checkOf({ kind, entity }: Entry): CheckRecord | undefined {
+function checkOf({ kind, entity }: Entry): CheckRecord {
   if (kind === 'window') return outcomeCheck(entity.tenantId);
   const table = kind === 'table' ? entity : kind === 'alteration' ? entity.target : undefined;
-  return table && ((data, at) => isIntactRow(table.seed, data, at));
+  return table === undefined ? matchesChecksum : (data, at) => isIntactRow(table.seed, data, at);
+}
+
+/** Reading a captured map first undoes all later writes, and a long checkpoint sees too many for one step. */
+function* findFirstExpiry(table: TableState, cache: PageCache): SegmentSteps<number | null> {
+  const { expiries } = table;
+  if (expiries.size === 0) return null;
+  for (let seen = expiries.loggedWrites; !expiries.catchUp(expiries.loggedWrites - seen + catchUpRecordsMin); ) {
+    seen = expiries.loggedWrites;
+    yield null;
+  }
+  const { misses } = cache;
+  const first = firstExpiry(table);
+  if (cache.misses !== misses) yield null;
+  return first;
 }
 
 /** Stores an entry's maps or changes, and adds them to `pending`. Returns null if a record is damaged. */
 export function* storeData(
   entry: Entry,
   cache: PageCache,
-  pending: Adoptable[],
+  pending: Adoption[],
   isCompared: boolean,
 ): SegmentSteps<StoredEntry | null> {
   const roots: (MapRoot | null)[] = [];
   if (entry.kind === 'log') {
     const log = yield* storeChangeLog(entry.entity, cache, isCompared);
-    pending.push(log);
-    return log.isDamaged ? null : { entry, roots, log };
+    for (const release of log.releases) pending.push(release);
+    return log.isDamaged ? null : { entry, roots, log, firstExpiry: null };
   }
   for (const map of mapsOf(entry)) {
-    const stored = yield* storeMap(map, cache, roots.length === 0 && !isCompared ? checkOf(entry) : undefined);
+    const check = roots.length === 0 ? checkOf(entry) : matchesChecksum;
+    const stored = yield* storeMap(map, cache, isCompared ? undefined : check);
     if (!stored.isIntact) return null;
-    pending.push(stored);
+    pending.push(stored.adopt);
     roots.push(stored.root);
   }
-  return { entry, roots, log: null };
+  const first = entry.kind === 'table' ? yield* findFirstExpiry(entry.entity, cache) : null;
+  return { entry, roots, log: null, firstExpiry: first };
 }

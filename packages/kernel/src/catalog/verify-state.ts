@@ -3,9 +3,12 @@ import type { ChangeLog } from '../changes/change-log.ts';
 import { checkChangeLog } from '../changes/check-log.ts';
 import { scratch } from '../codec/packed.ts';
 import { includes } from '../derived/background-build.ts';
+import { GroupBalance } from '../derived/group-balance.ts';
 import { indexEntryKey, rowKey } from '../derived/index-entry.ts';
+import { projectionMaps, type ProjectionState } from '../derived/projection.ts';
 import { auditSliceBytes, overheads } from '../limits.ts';
 import type { ByteMap } from '../pages/byte-map.ts';
+import { matchesChecksum } from '../pages/record-checksum.ts';
 import { keyAt, type Memory, recordBytes } from '../pages/record.ts';
 import { Digest, isSameHash, zeroDigest } from '../state/digest.ts';
 import { expiryKey, timerKey } from '../state/expiry.ts';
@@ -13,7 +16,7 @@ import type { IdempotencyWindow } from '../state/idempotency-window.ts';
 import { isIntactOutcome, isIntactRow } from '../state/record-checks.ts';
 import type { IndexState, KernelState, TableState } from '../state/state.ts';
 import type { RowView } from '../values/row-view.ts';
-import { describeEntry, entriesOf, type Entry, mapsOf } from './catalog-entries.ts';
+import { describeEntry, entriesOf, type Entry } from './catalog-entries.ts';
 
 // Opening a state checks its catalog against its hash. This checks the data against the catalog. Each map is read once and in
 // order: a derived one is compared with its source by a sum of hashes, because lookups would miss the cache.
@@ -42,6 +45,9 @@ function* checkRecords(map: ByteMap<unknown>, test: TestRecord): Check {
   }
 }
 
+const checkDerived = <V>(map: ByteMap<V>, test: (key: string, value: V) => boolean): Check =>
+  checkRecords(map, (key, memory, at) => matchesChecksum(memory.data, at) && test(key, map.read(memory, at)));
+
 /** The entries that a map should have. */
 class ExpectedEntries {
   keyBytes = 0;
@@ -58,7 +64,7 @@ class ExpectedEntries {
 
   *check(map: ByteMap<string>): Check {
     const found = new ExpectedEntries();
-    const isRead = yield* checkRecords(map, (key, memory, at) => found.add(key, map.read(memory, at)));
+    const isRead = yield* checkDerived(map, (key, value) => found.add(key, value));
     return isRead && isSameHash(found.sum, this.sum);
   }
 }
@@ -77,10 +83,21 @@ function* checkRows(state: KernelState, table: TableState, visit?: (key: string,
   return isRead && isSameHash(sum, table.digest) && bytes === table.rowBytes;
 }
 
+function* checkGroups(balance: GroupBalance): Check {
+  const [groups, frequencies] = projectionMaps(balance.projection);
+  return (
+    (yield* checkDerived(groups, (key, cells) => balance.subtractGroup(key, cells))) &&
+    (yield* checkDerived(frequencies, (key, cells) => balance.subtractFrequency(key, cells))) &&
+    balance.isSettled
+  );
+}
+
 function* checkTable(state: KernelState, table: TableState): Check {
   const expiries = new ExpectedEntries();
   const indexes = table.indexes.map((key) => [state.indexes.get(key) as IndexState, new ExpectedEntries()] as const);
+  const balances = table.projections.map((key) => new GroupBalance(state.projections.get(key) as ProjectionState));
   const isIntact = yield* checkRows(state, table, (key, row) => {
+    for (const balance of balances) if (includes(balance.projection, key, row.version)) balance.addRow(table, row);
     if (row.expiresAt !== undefined) expiries.add(expiryKey(row.expiresAt, key), key);
     for (const [index, expected] of indexes) {
       if (includes(index, key, row.version)) expected.add(indexEntryKey(table, index, key, row), key);
@@ -91,6 +108,7 @@ function* checkTable(state: KernelState, table: TableState): Check {
     const bytes = expected.keyBytes + entries.size * overheads[state.accounting].entryBytes;
     if (bytes !== entryBytes || !(yield* expected.check(entries))) return false;
   }
+  for (const balance of balances) if (!(yield* checkGroups(balance))) return false;
   const timer = timerKey(table);
   return timer === undefined || state.timers.get(timer) === table.key;
 }
@@ -123,11 +141,11 @@ function* checkEntry(state: KernelState, entry: Entry): Check {
   if (entry.kind === 'table') return yield* checkTable(state, entry.entity);
   if (entry.kind === 'window') return yield* checkWindow(entry.entity);
   if (entry.kind === 'log') return yield* checkLog(entry.entity);
-  // An index is checked with its table.
-  if (entry.kind === 'index') return true;
-  if (entry.kind === 'alteration' && !(yield* checkRows(state, entry.entity.target))) return false;
-  for (const map of mapsOf(entry)) if (!(yield* checkRecords(map, () => true))) return false;
-  return true;
+  // Indexes and projections are checked with their table.
+  if (entry.kind !== 'alteration') return true;
+  for (const { entries } of entry.entity.indexes.values())
+    if (!(yield* checkDerived(entries, () => true))) return false;
+  return yield* checkRows(state, entry.entity.target);
 }
 
 /** Reads all data of a state, and compares it with the state's sums. It throws only `SegmentUnavailable`. */

@@ -24,8 +24,8 @@ export interface StoredChangeLog {
   readonly branches: readonly Checksum[];
   /** Whether a change in memory does not match its hash. The result must not be used then. */
   readonly isDamaged: boolean;
-  /** Releases the memory of what was stored, in every state that has it. */
-  adopt(): void;
+  /** Each releases the memory of one stored part, in every state that has it. Call them in order: a node follows its children. */
+  readonly releases: readonly (() => void)[];
 }
 
 /** Writes the parts of one log that its replica has not stored yet. */
@@ -123,7 +123,13 @@ export function* storeChangeLog(log: ChangeLog, cache: PageCache, isCompared = f
   const open = openTree(log);
   const branches: Checksum[] = [];
   if (full !== null) branches.push(yield* writer.tree(full, floorLink));
-  if (open !== null) branches.push(yield* writer.tree(open, full?.link ?? floorLink));
+  if (open !== null) {
+    branches.push(yield* writer.tree(open, full?.link ?? floorLink));
+    // The current state has this very object if the tenant has been idle. Otherwise its open chunk is in use.
+    writer.releases.push(() => {
+      [log.storedOpen, log.open] = [open, noChanges];
+    });
+  }
   return {
     header: [
       changeLogPlain(log),
@@ -134,11 +140,7 @@ export function* storeChangeLog(log: ChangeLog, cache: PageCache, isCompared = f
     ],
     branches,
     isDamaged: writer.isDamaged,
-    adopt: () => {
-      for (const release of writer.releases.splice(0)) release();
-      // The current state has this very object if the tenant has been idle. Otherwise its open chunk is in use.
-      if (open !== null) [log.storedOpen, log.open] = [open, noChanges];
-    },
+    releases: writer.releases,
   };
 }
 

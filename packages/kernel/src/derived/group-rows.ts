@@ -8,6 +8,7 @@ import type { Cell, StoredRow } from '../values/value.ts';
 import type { Fold, Grouping } from './aggregate.ts';
 import {
   type CellMap,
+  cellsToChange,
   changeTotals,
   emptyGroup,
   emptyGroupBytes,
@@ -19,7 +20,7 @@ import {
 } from './group.ts';
 
 /** What the keys of one aggregate's values in one group start with. */
-const valuesPrefix = (groupKey: string, index: number): string => groupKey + String.fromCharCode(index);
+export const valuesPrefix = (groupKey: string, index: number): string => groupKey + String.fromCharCode(index);
 
 /** A projection's groups, which read as rows. Only the edit that owns the projection may change them. */
 export class GroupRows implements SortedMap<StoredRow> {
@@ -80,7 +81,7 @@ export class GroupRows implements SortedMap<StoredRow> {
   /** Adds a row to the group with this key, or removes it. Returns the change in bytes. */
   change(key: string, row: readonly Cell[], by: 1 | -1, edit: Edit): number {
     const { grouping } = this;
-    const found = this.groups.get(key);
+    const found = cellsToChange(this.groups, key);
     assert(found !== undefined || by === 1, 'only what was added is taken away');
     const group = found ?? emptyGroup(grouping, row);
     const valueBytes = this.changeAggregates(key, group, row, by, edit);
@@ -92,7 +93,7 @@ export class GroupRows implements SortedMap<StoredRow> {
   /** Replaces a row that stays in its group, with at most one write of that group. Returns the change in bytes. */
   replace(key: string, old: readonly Cell[], row: readonly Cell[], edit: Edit): number {
     if (this.grouping.folds.every(({ place }) => place < 0 || old[place] === row[place])) return 0;
-    const group = this.groups.get(key);
+    const group = cellsToChange(this.groups, key);
     assert(group !== undefined, 'only what was added is taken away');
     const bytes = this.changeAggregates(key, group, row, 1, edit) + this.changeAggregates(key, group, old, -1, edit);
     this.groups = putCells(this.groups, key, group, edit);
@@ -132,7 +133,7 @@ export class GroupRows implements SortedMap<StoredRow> {
   /** Changes a value's frequency. Returns true if the value is new or gone. */
   private count(key: string, cell: Cell, by: 1 | -1, edit: Edit): boolean {
     const { frequencies } = this;
-    const before = (frequencies.get(key)?.[0] ?? 0) as number;
+    const before = (cellsToChange(frequencies, key)?.[0] ?? 0) as number;
     const count = before + by;
     assert(count >= 0, 'only what was added is taken away');
     this.frequencies = count === 0 ? frequencies.delete(key, edit) : putCells(frequencies, key, [count, cell], edit);
@@ -148,7 +149,7 @@ export class GroupRows implements SortedMap<StoredRow> {
 }
 
 /** Whether a new value replaces the minimum or maximum. */
-const isBeyond = ({ kind, type }: Fold, part: string, result: Cell): boolean =>
+export const isBeyond = ({ kind, type }: Fold, part: string, result: Cell): boolean =>
   result === null || part < keyPart(type, false, result) === (kind === 'min');
 
 class GroupCursor implements Cursor<StoredRow> {

@@ -3,6 +3,7 @@ import { cellEnd, PackedWriter } from '../codec/packed.ts';
 import type { Edit } from '../collections/ordered-map.ts';
 import { groupOverheadBytes, valuesOverheadBytes } from '../limits.ts';
 import type { ByteMap } from '../pages/byte-map.ts';
+import { checksumBytes, matchesChecksum, writeChecksum } from '../pages/record-checksum.ts';
 import { type Memory, valueAt, valueEnd } from '../pages/record.ts';
 import { columnRules } from '../values/column-rules.ts';
 import { keyPart } from '../values/key.ts';
@@ -23,15 +24,24 @@ const cellsPerFold = 3;
 /** The place of an aggregate's first cell. */
 export const foldAt = (index: number): number => 1 + cellsPerFold * index;
 
-/** Records whose values are packed cells. Each read returns a new list. */
+/** Records whose values are packed cells and a checksum. Each read returns a new list. */
 export type CellMap = ByteMap<Cell[]>;
 
 export function readCells(memory: Memory, at: number): Cell[] {
   const { data } = memory;
   const cells: Cell[] = [];
-  const end = valueEnd(data, at);
+  const end = valueEnd(data, at) - checksumBytes;
   for (let from = valueAt(data, at); from < end; from = cellEnd(data, from)) cells.push(readCell(memory, from));
   return cells;
+}
+
+/** The cells of a record that is about to be replaced. They are checked, because the new checksum would hide any damage. */
+export function cellsToChange(map: CellMap, key: string): Cell[] | undefined {
+  const records = map.records(key, key);
+  const memory = records.find(key);
+  if (memory === null) return undefined;
+  assert(matchesChecksum(memory.data, records.foundAt), "a projection's record is intact in memory");
+  return readCells(memory, records.foundAt);
 }
 
 const record = new PackedWriter();
@@ -41,7 +51,9 @@ export function putCells(map: CellMap, key: string, cells: readonly Cell[], edit
   record.codeUnits(key);
   const value = record.beginLength();
   for (const cell of cells) record.cell(cell);
+  record.u16(0);
   record.endLength(value);
+  writeChecksum(record.data, record.length - checksumBytes);
   return map.put(key, record.data, 0, edit);
 }
 
@@ -59,7 +71,7 @@ export const keepsValues = ({ kind }: Fold): boolean => kind === 'min' || kind =
 const decimalSumAt = (group: readonly Cell[], at: number): DecimalSum =>
   new DecimalSum().add((group[at + 1] as string | null) ?? '0');
 
-const exactSumAt = (group: readonly Cell[], at: number): ExactSum =>
+export const exactSumAt = (group: readonly Cell[], at: number): ExactSum =>
   ExactSum.fromCells((group[at + 1] ?? 0) as number | string, (group[at + 2] ?? 0) as number);
 
 /** Adds a row to the group's counts and sums, or removes it. The caller updates the results of aggregates that keep values. */

@@ -124,7 +124,7 @@ export function changeGroup(
 }
 
 /** A row's group and the cells that the group reads, or null if the projection does not show the row. */
-function memberOf(
+export function memberOf(
   projection: ProjectionState,
   table: TableState,
   row: StoredRow | null,

@@ -2,6 +2,7 @@ import { assert } from '@kimberlite/base';
 import type { Edit } from '../collections/ordered-map.ts';
 import { idempotencyWindowMin } from '../limits.ts';
 import { ByteMap } from '../pages/byte-map.ts';
+import { checksumBytes, writeChecksum } from '../pages/record-checksum.ts';
 import {
   byteStringAt,
   keyOffset,
@@ -31,7 +32,7 @@ export interface IdempotencyWindow {
 }
 
 const readPositionKey = ({ data }: Memory, at: number): string =>
-  byteStringAt(data, valueAt(data, at), valueEnd(data, at));
+  byteStringAt(data, valueAt(data, at), valueEnd(data, at) - checksumBytes);
 
 export function emptyWindow(tenantId: number, edit: Edit | null): IdempotencyWindow {
   assert(tenantId >= 0, 'a window belongs to a tenant or, as 0, to none');
@@ -87,8 +88,8 @@ export function addOutcome(window: IdempotencyWindow, outcome: OutcomeView, idKe
   const { positionKey, memory } = outcome;
   idRecord.setUint16(0, idKey.length);
   const keyEnd = writeByteString(idRecord, keyOffset, idKey);
-  idRecord.setUint32(keyEnd, positionKey.length);
-  writeByteString(idRecord, keyEnd + valueLengthBytes, positionKey);
+  idRecord.setUint32(keyEnd, positionKey.length + checksumBytes);
+  writeChecksum(idRecord, writeByteString(idRecord, keyEnd + valueLengthBytes, positionKey));
   window.usedBytes += outcome.bytes;
   window.excessBytes += excessOf(outcome);
   window.digest.add(hash.read(memory.data, outcome.to));

@@ -3,11 +3,14 @@ import {
   decodeLinks,
   encodeLinks,
   concatBytes,
+  type Segment,
   segmentBytesMax,
   SegmentUnavailable,
 } from '@kimberlite/base';
 import { expect, test } from 'vitest';
 import { newEdit } from '../../src/collections/ordered-map.ts';
+import type { GroupRows } from '../../src/derived/group-rows.ts';
+import { putCells } from '../../src/derived/group.ts';
 import {
   Batch,
   type CommandInput,
@@ -16,13 +19,16 @@ import {
   parseCommand,
   readAhead,
   stateHash,
+  StateStore,
 } from '../../src/index.ts';
+import type { ByteMap } from '../../src/pages/byte-map.ts';
 import { addEntry } from '../../src/pages/entry-map.ts';
+import { type Memory, valueAt, valueEnd } from '../../src/pages/record.ts';
 import type { TableState } from '../../src/state/state.ts';
 import { accept, committed } from '../arbitrary.ts';
 import { ConstrainedKernel } from '../constrained-kernel.ts';
 import { Draw } from '../histories/draw.ts';
-import { audit, hasher, StoredReplica, valueOf } from './stored-replica.ts';
+import { audit, drain, hasher, StoredReplica, valueOf } from './stored-replica.ts';
 
 const at = { tenantId: 1, table: 't' } as const;
 
@@ -86,12 +92,61 @@ test('a checkpoint frees the memory of writes that were rolled back', () => {
 test('a schema may be larger than a segment', () => {
   const kernel = new ConstrainedKernel();
   const column = { type: 'json', default: new Array(30_000).fill(0) };
-  kernel.create('t', { a: column, b: column, c: column, d: column });
+  kernel.create('t', Object.fromEntries([...'abcdefghijkl'].map((name) => [name, column])));
   expect(kernel.state.usedBytes).toBeGreaterThan(segmentBytesMax);
   const replica = new StoredReplica(kernel.state);
   replica.restart();
   expect(stateHash(replica.state)).toBe(stateHash(kernel.state));
   expect(Math.max(...Array.from(replica.segments.values(), ({ length }) => length))).toBeLessThan(segmentBytesMax);
+});
+
+test('the largest outcomes are stored, evicted and read back', () => {
+  const kernel = new ConstrainedKernel();
+  kernel.version = 4;
+  kernel.create('t', { n: 'int', list: 'json' });
+  // Together they reach the limit of returned bytes, and an outcome packs each `0,` into nine bytes.
+  kernel.fill('t', 2, () => ({ n: 0, list: new Array(116_500).fill(0) }));
+  const replica = new StoredReplica(kernel.state);
+  for (const idempotencyId of ['a', 'b', 'c']) {
+    const command = { type: 'Update', ...at, set: { n: 1 }, returning: ['list'] } as const;
+    const commands = [1, 2].map((id) => ({ ...command, key: { id } }));
+    expect(kernel.run({ type: 'Transaction', tenantId: 1, commands, idempotencyId }).ok).toBe(true);
+    replica.state = kernel.state;
+    if (idempotencyId === 'a') replica.checkpoint();
+    replica.cache.trim();
+  }
+  expect(kernel.state.idempotency.ascend().value.usedBytes).toBeGreaterThan(3 * 2 ** 21);
+  replica.restart();
+  expect(replica.verify().ok).toBe(true);
+});
+
+test('a checkpoint undoes later writes to the expiries in steps', () => {
+  const kernel = sample(3);
+  const replica = new StoredReplica(kernel.state, 1e9);
+  const table = tableOf(kernel.state);
+  const steps = new StateStore(replica.cache).store(kernel.state);
+  // Stop in the history, which is stored after the table and before its entry.
+  while (!holds((steps.next().value as Segment | null)?.bytes, 'nullable')) continue;
+  const rows = Array.from({ length: 3_000 }, (_, i) => ({ id: 10 + i, n: i, text: '' }));
+  kernel.do('InsertMany', 't', { rows, ttlMs: 9_000 });
+  let { writes } = table.expiries.backlog;
+  expect(writes).toBe(3_000);
+  drain(steps, () => {
+    expect(writes - table.expiries.backlog.writes).toBeLessThan(3_000);
+    ({ writes } = table.expiries.backlog);
+  });
+});
+
+test('a long history is adopted in steps', () => {
+  const kernel = sample(3);
+  kernel.create('long', { text: 'text' });
+  for (let i = 0; i < 12; i++) kernel.fill('long', 100, () => ({ text: 'x'.repeat(5_000) }), 100 * i);
+  const replica = new StoredReplica(kernel.state, 1e9);
+  const steps = replica.write().adopt(() => kernel.state);
+  steps.next();
+  const { bytes } = replica.cache.changeBlocks;
+  drain(steps);
+  expect(bytes).toBeLessThan(replica.cache.changeBlocks.bytes / 2);
 });
 
 test('counts beyond 32 bits survive', () => {
@@ -120,6 +175,55 @@ test.each(Object.entries(records))('damage to %s in memory is reported and not s
       expect(damage, `bit ${bit} at ${place - from}`).toBe(`a record of ${where} of tenant 1`);
       expect(replica.open(root).ok).toBe(false);
       memory.bytes[place] ^= bit;
+    }
+  }
+});
+
+const groupsOf = (state: KernelState): GroupRows => state.projections.ascend().value.view.rows;
+
+test.each<[string, (state: KernelState) => ByteMap<unknown>]>([
+  ['table t', (state) => tableOf(state).expiries],
+  ['index by_n', (state) => state.indexes.ascend().value.entries],
+  ['projection p', (state) => groupsOf(state).groups],
+  ['projection p', (state) => groupsOf(state).frequencies],
+  ['the idempotency window', (state) => state.idempotency.ascend().value.ids],
+])('a damaged derived record of %s is not stored', (where, mapOf) => {
+  const { state } = sample(3);
+  const cursor = mapOf(state).records().seek('', true);
+  const { bytes, data } = cursor.memory as Memory;
+  for (let place = cursor.at; place < valueEnd(data, cursor.at); place++) {
+    for (const bit of [1, 64, 128]) {
+      bytes[place] ^= bit;
+      expect(new StoredReplica(state).write().damage).toBe(`a record of ${where} of tenant 1`);
+      bytes[place] ^= bit;
+    }
+  }
+});
+
+test('a write does not give a damaged group a valid checksum', () => {
+  const kernel = sample(3);
+  const cursor = groupsOf(kernel.state).groups.records().seek('', true);
+  const { bytes, data } = cursor.memory as Memory;
+  bytes[valueAt(data, cursor.at) + 8] ^= 4;
+  expect(() => kernel.do('Insert', 't', { row: { id: 9, n: 9, text: 'secret' } })).toThrow('intact in memory');
+});
+
+test.each(['groups', 'frequencies'] as const)("verification finds any wrong cell in a projection's %s", (which) => {
+  const kernel = new ConstrainedKernel();
+  kernel.create('t', { by: 'int', f: 'float', d: 'decimal' });
+  const sums = { a: { sum: 'id' }, b: { avg: 'f' }, c: { sum: 'd' } };
+  const aggregates = { ...sums, e: { min: 'id' }, g: { max: 'id' }, h: { countDistinct: 'f' } };
+  kernel.do('CreateProjection', 't', { projection: 'p', groupBy: ['by'], aggregates });
+  kernel.fill('t', 8, (id) => ({ by: id >> 2, f: id / 10, d: `-0.${id}${'1'.repeat(id === 1 ? 37 : 0)}` }));
+  const replica = new StoredReplica(kernel.state);
+  const rows = groupsOf(kernel.state);
+  const { key = '', value: cells } = rows[which].ascend();
+  expect(replica.verify().ok).toBe(true);
+  for (const [place, cell] of cells.entries()) {
+    for (const by of cell === null ? [] : [1, -1]) {
+      const wrong = cells.with(place, typeof cell === 'number' ? cell + by : `${by}`);
+      rows[which] = putCells(rows[which], key, wrong, newEdit());
+      expect(replica.verify().ok, `cell ${place}`).toBe(false);
     }
   }
 });
@@ -181,11 +285,14 @@ test('a catalog with changed bytes is refused or has the same hash, and never th
   expect(refused).toBeGreaterThan(300);
 });
 
-test.each<CommandInput>([
-  { type: 'Delete', ...at, key: { id: 1 } },
-  { type: 'InsertMany', ...at, rows: [{ id: 9, n: 9, text: '' }] },
-  { type: 'Transaction', tenantId: 1, commands: [{ type: 'Upsert', ...at, row: { id: 1, n: 1, text: '' } }] },
-])('$type announces the segment of its row without reading it', (command) => {
+test.each<[CommandInput, boolean]>([
+  [{ type: 'Delete', ...at, key: { id: 1 } }, false],
+  [{ type: 'Update', ...at, key: { id: 1 }, set: { n: 2 } }, true],
+  [{ type: 'Update', ...at, key: { id: 1 }, set: { n: 'two' } }, false],
+  [{ type: 'Update', ...at, key: { id: 1 }, set: { n: null, unknown: 1 } }, false],
+  [{ type: 'InsertMany', ...at, rows: [{ id: 9, n: 9, text: '' }] }, true],
+  [{ type: 'Transaction', tenantId: 1, commands: [{ type: 'Upsert', ...at, row: { id: 1, n: 1, text: '' } }] }, true],
+])('command %# announces the segments of its row and new entry without reading them', (command, hasEntry) => {
   const replica = new StoredReplica(sample(3).state);
   replica.restart();
   [replica.reads, replica.announced] = [[], []];
@@ -193,6 +300,7 @@ test.each<CommandInput>([
   const announced = [...replica.announced];
   expect(replica.reads).toEqual([]);
   tableOf(replica.state).rows.ascend();
+  if (hasEntry) replica.state.indexes.ascend().value.entries.ascend();
   expect(announced).toEqual(replica.reads);
 });
 
