@@ -169,3 +169,14 @@ test.each([true, false])('a cursor whose page is evicted continues within the le
       .map((entry) => entry.slice(0, 8)),
   ).toEqual((up ? entries : entries.reverse()).map(([key]) => key));
 });
+
+test('a large map leaves the cache gradually after its first checkpoint', () => {
+  const store = new MapStore(100_000);
+  const map = changed(empty(), numbered(0, 400, 'v'.repeat(100_000)));
+  store.checkpoint(map);
+  while (map.isCached(keyOf(0))) store.cache.trim();
+  expect(store.missesOf(() => map.has(keyOf(0)))).toBeGreaterThan(0);
+  expect(store.cache.cachedBytes).toBeGreaterThan(38_000_000);
+  for (let i = 0; i < 100; i++) store.cache.trim();
+  expect(store.cache.cachedBytes).toBeLessThanOrEqual(100_000);
+});

@@ -24,6 +24,12 @@ const excessBytesMax = 16_777_216;
 const trimWorkMax = 32_768;
 const missWorkMax = 4_096;
 const evictionWork = 32;
+/**
+ * A first checkpoint puts a whole state into the cache. One event-loop iteration can have enough misses and trims to evict all of
+ * it, so this far above the limit they do only `pacedWork` each, and a trim as much again for each change of a page's memory.
+ */
+const pacedAboveBytes = 2 * excessBytesMax;
+const pacedWork = 4 * evictionWork;
 
 export interface PageCacheOptions {
   readonly source: SegmentSource;
@@ -43,6 +49,7 @@ export class PageCache {
   /** The number of calls of `retainMaps`. */
   round = 0;
   private readonly eviction: Eviction;
+  private changesSinceTrim = 0;
 
   constructor({ source, hasher, cacheBytes }: PageCacheOptions) {
     this.source = source;
@@ -78,12 +85,13 @@ export class PageCache {
   trim(): void {
     this.changeBlocks.trim();
     this.changeNodes.trim();
-    this.evict(this.limitBytes, trimWorkMax, false);
+    this.evict(this.limitBytes, this.paced(trimWorkMax, 1 + this.changesSinceTrim), false);
+    this.changesSinceTrim = 0;
   }
 
   /** Loads the page with the keys just below `bound`, which lie in a gap. */
   load(tree: PageDirectory, bound: string | undefined): Page {
-    this.evict(this.limitBytes + Math.min(this.limitBytes, excessBytesMax), missWorkMax, true);
+    this.evict(this.limitBytes + Math.min(this.limitBytes, excessBytesMax), this.paced(missWorkMax, 1), true);
     const gap = tree.pages.descend(bound).value;
     const page = readPage(tree, gap, this.reader.locate(tree.origin.base?.root ?? null, gap, bound), this.reader);
     pageLoads.count += 1;
@@ -98,12 +106,17 @@ export class PageCache {
   }
 
   account(tree: PageDirectory): void {
+    this.changesSinceTrim += 1;
     this.eviction.account(tree, tree.origin.base?.cache === this);
   }
 
   /** The trees whose memory is counted. */
   trees(): Iterable<PageDirectory> {
     return this.eviction.trees();
+  }
+
+  private paced(workMax: number, shares: number): number {
+    return this.cachedBytes > this.limitBytes + pacedAboveBytes ? Math.min(workMax, shares * pacedWork) : workMax;
   }
 
   private evict(limitBytes: number, workMax: number, isInRead: boolean): void {
