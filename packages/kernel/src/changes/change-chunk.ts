@@ -259,6 +259,16 @@ export const hasDifference = (data: DataView, at: number): boolean =>
   data.getUint16(at + keyLengthOffset) >= differenceFlag;
 export const changeEnd = (data: DataView, at: number): number => rowEnd(data, rowEnd(data, keyEnd(data, at)));
 
+const wholeRow = (block: Block, at: number, rowAt: number): RowView | null =>
+  block.data.getInt32(rowAt) === 0 ? null : new RowView(block, rowAt + valueLengthBytes, keyLengthAt(block.data, at));
+
+/** The old row of the change at `at`. Its memory need not be the block. */
+export function rowBefore(block: Block, at: number): RowView | null {
+  const { data } = block;
+  const rowAt = keyEnd(data, at);
+  return hasDifference(data, at) ? restoreRow(data, rowAt, keyLengthAt(data, at)) : wholeRow(block, at, rowAt);
+}
+
 /** A block's changes above a position, oldest first. `only` limits them to these ascending indexes in the block. */
 export function changesIn(
   tenantId: number,
@@ -292,7 +302,7 @@ export class ChangeView implements WriteToLog {
   readonly columns: readonly Column[];
   readonly #block: Block;
   readonly #at: number;
-  #restored: RowView | null = null;
+  #before: RowView | null = null;
 
   constructor(tenantId: number, shapes: readonly Shape[], block: Block, at: number) {
     const { data } = block;
@@ -322,21 +332,17 @@ export class ChangeView implements WriteToLog {
     return byteStringAt(this.#block.data, this.#at + keyOffset, keyEnd(this.#block.data, this.#at));
   }
 
+  /** Where it starts in its block. */
+  get offset(): number {
+    return this.#at;
+  }
+
   get before(): RowView | null {
-    const { data } = this.#block;
-    const beforeAt = keyEnd(data, this.#at);
-    if (!hasDifference(data, this.#at)) return this.#row(beforeAt);
-    this.#restored ??= restoreRow(data, beforeAt, keyLengthAt(data, this.#at));
-    return this.#restored;
+    this.#before ??= rowBefore(this.#block, this.#at);
+    return this.#before;
   }
 
   get after(): RowView | null {
-    return this.#row(rowEnd(this.#block.data, keyEnd(this.#block.data, this.#at)));
-  }
-
-  #row(at: number): RowView | null {
-    const { data } = this.#block;
-    if (data.getInt32(at) === 0) return null;
-    return new RowView(this.#block, at + valueLengthBytes, keyLengthAt(data, this.#at));
+    return wholeRow(this.#block, this.#at, rowEnd(this.#block.data, keyEnd(this.#block.data, this.#at)));
   }
 }

@@ -1,5 +1,5 @@
 import { assert, err, ok, type Result } from '@kimberlite/base';
-import { type ChangeBlock, ChangeView } from '../changes/change-chunk.ts';
+import { type ChangeBlock, ChangeView, rowBefore } from '../changes/change-chunk.ts';
 import { type ChangeLog, changesBack } from '../changes/change-log.ts';
 import type { WriteToLog } from '../effect.ts';
 import type { KernelError } from '../error.ts';
@@ -48,11 +48,16 @@ export interface HistoricalTable {
 /** Memory of a restored row's view and of its record, apart from the key. */
 const undoneRowBytes = 160;
 
-/** A converted row, or a row's place in the change log. A view would keep the whole block in memory. */
-type Restored = RowView | { readonly block: ChangeBlock; readonly from: number; readonly keyLength: number };
+interface StoredChange {
+  readonly block: ChangeBlock;
+  readonly offset: number;
+}
+
+/** A converted row, or the change that replaced a row. A view would keep the whole block in memory. */
+type Restored = RowView | StoredChange;
 
 const viewOf = (row: Restored): RowView =>
-  row instanceof RowView ? row : new RowView(row.block.content.get().block, row.from, row.keyLength);
+  row instanceof RowView ? row : (rowBefore(row.block.content.get().block, row.offset) as RowView);
 
 /** A table's rows with some changes undone. Restored rows stay in the change log: their records hold an index into `restored`. */
 class PastRows extends RecordMap<RowView> {
@@ -89,9 +94,9 @@ class PastRows extends RecordMap<RowView> {
     return new Overlay(this.present.records(low, high), this.changes);
   }
 
-  /** Returns the bytes of memory that this adds. `block` holds the change, unless it was converted. */
-  undo({ key, before: row, after }: UndoneChange, block: ChangeBlock | null): number {
-    const before = row === null || block === null ? row : { block, from: row.from, keyLength: row.keyLength };
+  /** Returns the bytes of memory that this adds. `stored` is null if the change was converted. */
+  undo({ key, before: row, after }: UndoneChange, stored: StoredChange | null): number {
+    const before = row === null ? null : (stored ?? row);
     const { changes, restored } = this;
     this.size += (before === null ? 0 : 1) - (after === null ? 0 : 1);
     const later = changes.find(key)?.data;
@@ -205,7 +210,10 @@ function* undoChanges(
     if (change.table === table.name && (afterKey === null || change.key > afterKey)) {
       const undone = withPresentTypes(table, change, effort);
       if (undone === undefined) return err(positionUnavailable({ oldest: change.position, newest: state.position }));
-      effort.memoryBytes += rows.undo(undone, undone === change ? block : null);
+      effort.memoryBytes += rows.undo(
+        undone,
+        undone === change && block !== null ? { block, offset: change.offset } : null,
+      );
       indexes.undo(undone);
     }
     if (effort.isOverMemory) return err(queryTooLarge(table, queryMemoryBytesMax));
