@@ -2,7 +2,7 @@ import type { Checksum } from '@kimberlite/base';
 import { geometry } from '../environment/format-machines.ts';
 import { isPack } from '../environment/stored-packs.ts';
 import type { Checker, Fail, World } from './checker.ts';
-import { checkpointFileOf, rootIn } from './checkpoints.ts';
+import { checkpointFileOf, isCheckpointDurable, rootIn } from './checkpoints.ts';
 
 /** The bound in docs/internals/storage.md: 1.5 times the needed bytes, a quarter of a pack, and 1/16 until the next round. */
 const packsBytesMax = (neededBytes: number): number => ((1.5 * neededBytes + geometry.segmentBytes / 16) * 17) / 16;
@@ -46,10 +46,13 @@ export function segments(world: World, fail: Fail): Checker {
     if (world.archive.isEmpty) return;
     const packs = world.packs(replica);
     const durable = packs.durableNames(removed);
-    for (const { op } of world.superblock(replica).checkpoints) {
+    for (const checkpoint of world.superblock(replica).checkpoints) {
+      const { op } = checkpoint;
       const root = rootIn(world, replica, checkpointFileOf(op));
       for (const name of root === null ? [] : world.archive.namesUnder(root)) {
         if (durable.has(name) || packs.mayLack(name)) continue;
+        // State sync replaces a diverged checkpoint's file with another of that op, which the superblock names only later.
+        if (!isCheckpointDurable(world.storage(replica), checkpoint, world.hasher)) break;
         const when = removed === undefined ? '' : ` once it removes ${removed}`;
         return fail(
           'segments',
