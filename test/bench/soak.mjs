@@ -44,7 +44,14 @@ function damagePacks({ dataDir }) {
 
 async function replaceDisk({ dataDir, config }) {
   rmSync(dataDir, { recursive: true });
-  await promisify(execFile)(process.execPath, [shipped, 'recover', '--config', config, '--old-machine-is-gone']);
+  await promisify(execFile)(process.execPath, [
+    shipped,
+    'recover',
+    '--config',
+    config,
+    '--old-machine-is-gone',
+    ...cluster.flags,
+  ]);
 }
 
 const faults = Object.entries({

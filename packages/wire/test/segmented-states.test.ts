@@ -86,9 +86,9 @@ test('reading ahead ignores an invalid body, and stops while nothing misses the 
     states.readAhead(state, body);
     return announced.length;
   };
-  expect([update.body.subarray(0, 20), new Uint8Array(0), update.body].map(announcedBy)).toEqual([0, 0, 2]);
+  expect([update.body.subarray(0, 20), new Uint8Array(0), update.body].map(announcedBy)).toEqual([0, 0, 3]);
   for (let i = 0; i < 100; i++) announcedBy(update.body);
   expect(announcedBy(update.body)).toBe(0);
   expect(() => machine.apply(state, update)).toThrow(SegmentUnavailable);
-  expect(announcedBy(update.body)).toBe(2);
+  expect(announcedBy(update.body)).toBe(3);
 });
