@@ -9,10 +9,11 @@ const usualBudgetBytes = 20 * 2 ** 30;
 const batchBytes = 500_000;
 
 /** Creates table `t` of tenant 1, with ids from 0. If `valuesOf` gives a `token` beside the `text`, it gets an index. */
-export async function createFilledTable(db, rows, valuesOf) {
+export async function createFilledTable(db, rows, valuesOf, retainBytes = 0) {
   const { text, token } = valuesOf();
   await db.exec({ type: 'SetBudget', budgetBytes: Math.max(usualBudgetBytes, rows * (text.length + 200)) });
   await db.createTenant({ tenantId: 1, name: 'bench' });
+  if (retainBytes > 0) await db.exec({ type: 'SetRetention', tenantId: 1, retainBytes });
   const columns = { id: 'int', text: 'text', ...(token && { token: 'uuid' }) };
   await db.tenant(1).createTable('t', { columns, primaryKey: ['id'] });
   if (token) await db.exec({ type: 'CreateIndex', tenantId: 1, table: 't', index: 'by_token', columns: ['token'] });

@@ -1,7 +1,7 @@
 // Time from the start of one node to its first write, by the number of rows and beside other builds. Linux only.
 //
 //   node test/bench/start.mjs [--rows 0,10000000] [--row-bytes 100] [--cache-mib MIB] [--checkout DIR,DIR] [--rounds 3]
-//     [--replay] [--directory DIR]
+//     [--history-mib MIB] [--replay] [--directory DIR]
 //
 // A client inserts the rows and takes a checkpoint; with --replay, the node is killed after the last insert instead. Each round starts
 // the node, reads the last row, writes one and kills the node. Finally, queries check every row. The system's cache of files is left
@@ -18,7 +18,7 @@ import { compareInRounds } from './rounds.mjs';
 import { startKimberlite } from './servers.mjs';
 
 const here = fileURLToPath(new URL('../..', import.meta.url));
-const sizes = { rows: '0,10000000', rowBytes: 100, cacheMib: 0, rounds: 3 };
+const sizes = { rows: '0,10000000', rowBytes: 100, cacheMib: 0, historyMib: 0, rounds: 3 };
 const options = readArguments({ ...sizes, replay: false, checkout: here, directory: tmpdir() });
 const root = mkdtempSync(join(options.directory, 'kimberlite-start-'));
 const text = 'v'.repeat(options.rowBytes);
@@ -31,7 +31,7 @@ try {
       const node = await startKimberlite({ checkout, directory: mkdtempSync(join(root, 'node-')), nodes: 1, settings });
       systems.push({ name: `${rows} rows, ${checkout}`, rows, checkout, ...node });
       const db = await node.connect();
-      await createFilledTable(db, rows, () => ({ text }));
+      await createFilledTable(db, rows, () => ({ text }), options.historyMib * 2 ** 20);
       if (!options.replay) await checkpoint(db, node.cluster);
       console.log('loaded', rows, usage(node.cluster));
       await db.close();
