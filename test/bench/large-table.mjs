@@ -14,7 +14,7 @@ export async function createFilledTable(db, rows, valuesOf, retainBytes = 0) {
   await db.exec({ type: 'SetBudget', budgetBytes: Math.max(usualBudgetBytes, rows * (text.length + 200)) });
   await db.createTenant({ tenantId: 1, name: 'bench' });
   if (retainBytes > 0) await db.exec({ type: 'SetRetention', tenantId: 1, retainBytes });
-  const columns = { id: 'int', text: 'text', ...(token && { token: 'uuid' }) };
+  const columns = { id: 'int', text: typeof text === 'string' ? 'text' : 'bytes', ...(token && { token: 'uuid' }) };
   await db.tenant(1).createTable('t', { columns, primaryKey: ['id'] });
   if (token) await db.exec({ type: 'CreateIndex', tenantId: 1, table: 't', index: 'by_token', columns: ['token'] });
   const table = db.tenant(1).table('t');

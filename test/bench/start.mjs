@@ -1,12 +1,13 @@
 // Time from the start of one node to its first write, by the number of rows and beside other builds. Linux only.
 //
 //   node test/bench/start.mjs [--rows 0,10000000] [--row-bytes 100] [--cache-mib MIB] [--checkout DIR,DIR] [--rounds 3]
-//     [--history-mib MIB] [--replay] [--directory DIR]
+//     [--history-mib MIB] [--binary] [--replay] [--directory DIR]
 //
 // A client inserts the rows and takes a checkpoint; with --replay, the node is killed after the last insert instead. Each round starts
 // the node, reads the last row, writes one and kills the node. Finally, queries check every row. The system's cache of files is left
 // as it is. `ratio` divides this row's time by the first row's, round by round.
 import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -19,9 +20,9 @@ import { startKimberlite } from './servers.mjs';
 
 const here = fileURLToPath(new URL('../..', import.meta.url));
 const sizes = { rows: '0,10000000', rowBytes: 100, cacheMib: 0, historyMib: 0, rounds: 3 };
-const options = readArguments({ ...sizes, replay: false, checkout: here, directory: tmpdir() });
+const options = readArguments({ ...sizes, binary: false, replay: false, checkout: here, directory: tmpdir() });
 const root = mkdtempSync(join(options.directory, 'kimberlite-start-'));
-const text = 'v'.repeat(options.rowBytes);
+const text = options.binary ? new Uint8Array(randomBytes(options.rowBytes)) : 'v'.repeat(options.rowBytes);
 const settings = options.cacheMib > 0 ? { cacheBytes: options.cacheMib * 2 ** 20 } : {};
 
 const systems = [];
@@ -73,7 +74,7 @@ async function restart({ cluster, connect, rows }) {
   const beganMs = performance.now();
   const db = await start({ cluster, connect });
   const table = db.tenant(1).table('t');
-  if (rows > 0) assert.equal((await table.get({ id: rows - 1 }, patient)).text, text);
+  if (rows > 0) assert.deepEqual((await table.get({ id: rows - 1 }, patient)).text, text);
   await table.upsert({ id: 0, text }, patient);
   const seconds = (performance.now() - beganMs) / 1000;
   const used = usage(cluster);
