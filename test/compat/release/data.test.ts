@@ -116,8 +116,17 @@ describe.each(releases)('release $name', (release) => {
     let node: TestCluster;
     let openedAtUs: number;
     beforeAll(async () => {
-      openedAtUs = Date.now() * 1000;
-      node = await createNode('opened', { clusterId, ...functions });
+      // Idempotency keys last a day, so the node's clock is set to an hour after the recording.
+      const timestamps = fixtures.text('changes.txt').match(/(?<="timestamp":)\d+/g) ?? [];
+      openedAtUs = Math.max(...timestamps.map(Number)) + 3_600_000_000;
+      const shiftMs = Math.ceil(openedAtUs / 1000) - Date.now();
+      const clock = encodeURIComponent(`const { now } = Date; Date.now = () => now() + ${shiftMs};`);
+      node = await createCluster({
+        nodes: 1,
+        directory: path('opened'),
+        settings: { clusterId, ...functions },
+        environment: () => ({ NODE_OPTIONS: `--import=data:text/javascript,${clock}` }),
+      });
       unpackDirectory(fixtures.text('directory.txt'), path('opened', 'node-0'));
       await start(node);
     });
