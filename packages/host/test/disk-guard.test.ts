@@ -77,9 +77,9 @@ test('deletes on nearly full disks replace every kept checkpoint, and then the c
   fill(0, 1, 2);
   exec([remove(1), remove(2)]);
   const op = hosts.host().status()?.op ?? 0;
-  hosts.run(9_000);
+  hosts.run(20_000);
   for (const host of hosts.all)
-    expect(host.inspect()?.durable.checkpoints.map(({ header }) => header.op)).toEqual([op + 2, op + 1]);
+    expect(host.inspect()?.durable.checkpoints.map(({ header }) => header.op)).toEqual([op + 3, op + 2]);
 });
 
 test('the guard is off before protocol version 4', () => {

@@ -12,6 +12,8 @@ const ampleBytes = 1024 * mebibyte;
 const freeing = { intervalUs: 1_000_000, historyBytes: 64 * mebibyte } as const;
 /** Deletes get extra checkpoints for this long after space was last low, so that a cleanup is not left half freed. */
 const cleanupUs = 60_000_000;
+/** A lagging replica may have skipped one of them and kept an older one, so one more follows after this long. */
+const followUpUs = 5_000_000;
 /** The state must shrink by this much to be worth extra checkpoints. */
 const shrunkBytesMin = mebibyte / 4;
 
@@ -40,6 +42,7 @@ export class SpaceMeter<State> implements Meter<State> {
   /** The largest state since extra checkpoints were last planned, and how many of them remain. */
   private peakBytes = 0;
   private checkpointsOwed = 0;
+  private followUpAtUs = Number.POSITIVE_INFINITY;
   private lowUs = Number.NEGATIVE_INFINITY;
   private freedUs = Number.NEGATIVE_INFINITY;
 
@@ -81,8 +84,9 @@ export class SpaceMeter<State> implements Meter<State> {
     }
     const body = model.reclaim?.(state, Math.max(0, usedBytes - freeing.historyBytes)) ?? null;
     if (isLow && body !== null) post({ type: 'system-command', body });
-    if (this.checkpointsOwed === 0) return;
-    this.checkpointsOwed -= 1;
+    if (this.checkpointsOwed === 0 && now < this.followUpAtUs) return;
+    this.followUpAtUs = this.checkpointsOwed > 0 ? now + followUpUs : Number.POSITIVE_INFINITY;
+    this.checkpointsOwed = Math.max(0, this.checkpointsOwed - 1);
     post({ type: 'checkpoint-wanted' });
   }
 
