@@ -75,6 +75,9 @@ describe.skipIf(skipped !== null)(title, () => {
         // Do not poll its memory: each scan stops the replica and the clients, which would leave them almost no time.
         await until('its state is rebuilt', () => rebuilds(replica) > rebuildsBefore);
       });
+      // A rebuilt state caches a page only once it is used.
+      await keepOutcome(unique());
+      await fixture.cluster.converged();
       expect(countText(pid, text, form)).toBeGreaterThan(0);
       expect(problems).toEqual([]);
       await fixture.cluster.converged();

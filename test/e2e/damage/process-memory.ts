@@ -45,12 +45,12 @@ export const asLastCell: IsState = (bytes, at, length) => {
   return at >= beforeBytes + 4 && bytes.readUInt32BE(at - beforeBytes - 4) === beforeBytes + length;
 };
 
-/** A key of an idempotency window is followed by the length of a position. */
+/** A key of an idempotency window is followed by the length of a position and a checksum. */
 export const asIdempotencyId: IsState = (bytes, at, length) =>
   at >= 2 &&
   at + length + 4 <= bytes.length &&
   bytes.readUInt16BE(at - 2) === length &&
-  bytes.readUInt32BE(at + length) === 8;
+  bytes.readUInt32BE(at + length) === 10;
 
 function placesOf(memory: number, regions: readonly Region[], text: string, isState: IsState): readonly number[] {
   return regions.flatMap((region) => {
