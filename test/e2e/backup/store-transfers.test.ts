@@ -1,4 +1,5 @@
-import { readdirSync, rmSync, statSync, truncateSync, utimesSync } from 'node:fs';
+import fs, { readdirSync, rmSync, statSync, truncateSync, utimesSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { basesOf, packFileName, readCatalog } from '../../../packages/backup/src/archive/catalog.ts';
@@ -9,14 +10,16 @@ import { cleanUp } from '../../support/cleanup.ts';
 import { until } from '../../support/wait.ts';
 import { followHere, singleNode, workspace } from './fixture.ts';
 
-const disk = vi.hoisted(() => ({ fullPath: '' }));
-vi.mock('node:fs', async (original) => {
-  const fs = await original<typeof import('node:fs')>();
-  return {
-    ...fs,
-    statfsSync: (path: string) => ({ ...fs.statfsSync(path), ...(path === disk.fullPath && { bavail: 0 }) }),
-  };
-});
+function reportFull(fullPath: string): void {
+  const { statfsSync } = fs;
+  const spy = vi.spyOn(fs, 'statfsSync');
+  spy.mockImplementation((path) => ({ ...statfsSync(path), ...(path === fullPath && { bavail: 0 }) }));
+  syncBuiltinESMExports();
+  cleanUp(() => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+}
 
 /** A store with one base. It is a directory, whose transfers are counted. */
 async function archived() {
@@ -65,7 +68,7 @@ test('a base and its pruning transfer no shared pack, unless the spool is too sm
   expect(uploadedBytes).toBeLessThan(wholeBytes / 10);
   expect(warn).not.toHaveBeenCalled();
 
-  disk.fullPath = spool.path;
+  reportFull(spool.path);
   expect((await advance()).uploadedBytes).toBeGreaterThan(wholeBytes);
   expect(warn).toHaveBeenCalledWith(expect.stringContaining('no space for two bases'));
 });
