@@ -41,7 +41,7 @@ export type * from './protocol/message.ts';
 export * from './protocol/state-machine.ts';
 export { clientsWithRunningQueries } from './reads/answers.ts';
 export { decodeSystemOp, systemClient, type SystemOp, systemOpIn } from './protocol/system-op.ts';
-export { defaultTiming, type Timing } from './protocol/timing.ts';
+export { defaultTiming, queryRunMsMax, type Timing } from './protocol/timing.ts';
 export { firstVersion, foundingVersion, whyNotSpoken } from './protocol/version.ts';
 export { cloneReplica, createReplica, type Replica } from './released-fields.ts';
 export { createReplay, type Foundation, type Replay, type ReplayOptions, type Restoring } from './replay.ts';
@@ -58,7 +58,6 @@ export { type DivergenceStatus, replicaStatus, type ReplicaStatus } from './stat
 export { step } from './step.ts';
 export { branchState } from './execution/branch.ts';
 export { checkpointsKept } from './protocol/durable-codec.ts';
-export { queryRunMsMax } from './reads/answers.ts';
 export { offeredVersion } from './upgrade/state.ts';
 export { type Feature, features, isInForce } from '@kimberlite/base';
 export * from './protocol/segmented-states.ts';

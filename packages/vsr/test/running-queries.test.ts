@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { cloneReplica } from '../src/index.ts';
-import { queryRunMsMax, refuseAnswers } from '../src/reads/answers.ts';
+import { queryRunMsMax } from '../src/protocol/timing.ts';
+import { refuseAnswers } from '../src/reads/answers.ts';
 import { byteMachine, bytesOf, textOf } from './byte-machine.ts';
 import { alone, register, request } from './replica-alone.ts';
 

@@ -172,3 +172,6 @@ export const defaultTiming: Timing = {
   stopMs: 1500,
   retryAfterMs: 50,
 };
+
+/** How long a query may run, including the time it waits for slices. It bounds how long its captured state is kept. */
+export const queryRunMsMax = 60_000;

@@ -5,6 +5,7 @@ import { mustRest, SenderHandlers, senderKey } from '../core/shares.ts';
 import { armTimer } from '../core/timers.ts';
 import { branchState } from '../execution/branch.ts';
 import type { ClientQuery, RefusalReason } from '../protocol/client-messages.ts';
+import { queryRunMsMax } from '../protocol/timing.ts';
 import type { Replica } from '../replica.ts';
 import { awaitSegment } from '../segments/fetch.ts';
 import { describeSessions } from '../sessions/table.ts';
@@ -20,8 +21,6 @@ import type { Captured, DueAnswer } from './state.ts';
 export const examinedAtOnceMax = 10_000;
 /** Entries examined per step for running queries. It is less, because they keep the replica busy for many steps. */
 const runningExaminedMax = 2_000;
-/** How long a query may run, including the time it waits for slices. It bounds how long its captured state is kept. */
-export const queryRunMsMax = 60_000;
 
 /** Fixes the query's result to the captured state. It is started now, or in its client's next round-robin slot. */
 export function answer<S>(r: Replica<S>, query: ClientQuery, at: Captured<S>, newestUs?: number | null): void {

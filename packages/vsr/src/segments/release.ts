@@ -1,6 +1,7 @@
 import { refuseQuery } from '../core/send.ts';
 import type { SegmentedStates } from '../protocol/segmented-states.ts';
-import { queryRunMsMax, refuseAnswers } from '../reads/answers.ts';
+import { queryRunMsMax } from '../protocol/timing.ts';
+import { refuseAnswers } from '../reads/answers.ts';
 import type { Captured } from '../reads/state.ts';
 import type { Replica } from '../replica.ts';
 import { abandonWalk } from './fetch.ts';
