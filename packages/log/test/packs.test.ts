@@ -24,13 +24,13 @@ describe('writing segments', () => {
     expect(unreadable(p.restart().segments, second)).toEqual([]);
   });
 
-  it('changes the superblock format only with the first pack', () => {
+  it('keeps the superblock format, so that older releases do not report damage', () => {
     const p = new PackBench();
     const formats = () => range(4).map((copy) => p.b.disk.bytesAt('superblock', copy * 16_384 + 20, 1)?.[0]);
     expect(formats()).toEqual([2, 2, 2, 2]);
     p.log.segments.store([leaf], () => {});
     p.b.clockwork.run(() => p.packs().some((file) => file.startsWith('pack-')));
-    expect(formats()).toEqual([3, 3, 3, 3]);
+    expect(formats()).toEqual([2, 2, 2, 2]);
   });
 
   it('gives up when a segment is unavailable or the disk is full, and leaves nothing', () => {

@@ -160,7 +160,7 @@ export class CheckpointPacks {
     return true;
   }
 
-  /** Makes older releases refuse the directory. No pack can hold a state from before the start of the log. */
+  /** Records the first erased op: no pack can hold a state from before the start of the log. */
   private *recordPacks(): Job {
     const { superblock } = this.options;
     if (superblock.packs !== undefined) return;

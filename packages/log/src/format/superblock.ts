@@ -16,13 +16,14 @@ import { diskFailure, type LogError } from '../log-error.ts';
 
 // Four copies in one file, 16 KiB each. A copy, little-endian: id 16 over the rest of its 128-byte header · magic u32 ·
 // version u16 · copy u16 · cluster 16 · replica u32 · payload length u32 · sequence u64 · payload checksum 16 · segment
-// bytes u64 · header slots u32 · trimmed to u64 · lowest segment u32 · zeros; the payload; zeros. Version 1 ends after
-// the header slots, and means that nothing was trimmed. Version 3 adds the erased op u64 after the lowest segment. It is
-// written only once the directory has packs, so that a release which cannot read them refuses to open it.
+// bytes u64 · header slots u32 · trimmed to u64 · lowest segment u32 · erased op + 1 u64, or 0 without packs · zeros; the
+// payload; zeros. Version 1 ends after the header slots, and means that nothing was trimmed.
+//
+// Releases up to 0.3.0 ignore the erased op, and stop at the protocol version in the payload. They would report another
+// format version as damage, and tell the operator to replace the replica.
 const magic = 0x4253_4d4b;
 const version = 2;
 const versionWithoutTrim = 1;
-const versionWithPacks = 3;
 const headerBytes = 128;
 export const superblockCopies = 4;
 export const superblockCopyBytes = 16_384;
@@ -72,11 +73,10 @@ function encodeSuperblockCopy(
   const { payload, geometry, trim, packs } = superblock;
   assert(payload.length <= superblockPayloadBytesMax, 'the payload fits a copy of the superblock');
   const writer = new FixedWriter(superblockCopyBytes);
-  const format = packs === undefined ? version : versionWithPacks;
-  writer.raw(new Uint8Array(16)).u32(magic).u16(format).u16(copy).hex128(superblock.cluster);
+  writer.raw(new Uint8Array(16)).u32(magic).u16(version).u16(copy).hex128(superblock.cluster);
   writer.u32(superblock.replica).u32(payload.length).u64(superblock.sequence).hex128(payloadChecksum);
   writer.u64(geometry.segmentBytes).u32(geometry.headerSlots).u64(trim.op).u32(trim.segment);
-  writer.u64(packs?.erasedOp ?? 0);
+  writer.u64(packs === undefined ? 0 : packs.erasedOp + 1);
   assert(writer.offset <= headerBytes, 'the header of a copy fits its size');
   const { bytes } = writer;
   bytes.set(payload, headerBytes);
@@ -92,10 +92,8 @@ export function decodeSuperblockCopy(bytes: Uint8Array, copy: number, hasher: Lo
   if (reader.u32() !== magic) return bad('its magic number is wrong');
   const found = reader.u16();
   if (hasher(bytes.subarray(16, headerBytes)) !== id) return bad('the checksum of its header does not match');
-  if (found < versionWithoutTrim || found > versionWithPacks) {
-    return bad(
-      `its format is version ${found}, but this release supports ${versionWithoutTrim} to ${versionWithPacks}`,
-    );
+  if (found !== version && found !== versionWithoutTrim) {
+    return bad(`its format is version ${found}, but this release supports ${versionWithoutTrim} to ${version}`);
   }
   if (reader.u16() !== copy) return bad('it holds another copy (misdirected write)');
   const cluster = reader.hex128() as ClusterId;
@@ -105,7 +103,8 @@ export function decodeSuperblockCopy(bytes: Uint8Array, copy: number, hasher: Lo
   const payloadChecksum = reader.hex128();
   const geometry: Geometry = { segmentBytes: reader.u64(), headerSlots: reader.u32() };
   const trim = found === versionWithoutTrim ? nothingTrimmed : { op: reader.u64(), segment: reader.u32() };
-  const packs = found === versionWithPacks ? { packs: { erasedOp: reader.u64() } } : {};
+  const erasedOp = reader.u64() - 1;
+  const packs = erasedOp < 0 ? {} : { packs: { erasedOp } };
   const inBounds = isGeometry(geometry) && trim.op >= 1 && trim.segment >= 1;
   if (reader.failed || payloadLength > superblockPayloadBytesMax || !inBounds) {
     return bad('its sizes are out of bounds');
@@ -150,13 +149,13 @@ export function readSuperblockCopies(
   eachInTurn([0, 1, 2, 3], readCopy, (result) => done(result.ok ? ok(copies) : result));
 }
 
+/** An older release drops `packs` from a copy that it repairs. That only repeats an erasure. */
 const sameContent = (a: Superblock, b: Superblock): boolean =>
   a.cluster === b.cluster &&
   a.replica === b.replica &&
   a.sequence === b.sequence &&
   a.trim.op === b.trim.op &&
   a.trim.segment === b.trim.segment &&
-  a.packs?.erasedOp === b.packs?.erasedOp &&
   bytesEqual(a.payload, b.payload);
 
 /** The intact copy with the highest sequence. */
