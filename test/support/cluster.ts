@@ -11,7 +11,6 @@ export type TestCluster = ProcessCluster & {
   readonly directory: string;
   /** Opens a client that `destroy` closes. */
   readonly connect: (options?: Partial<ConnectOptions>) => Promise<Database>;
-  readonly adminUrl: (replica: number) => string;
   readonly log: (replica: number) => string;
   /** Closes the clients, kills the nodes and removes the directory, unless the caller supplied it. */
   readonly destroy: () => Promise<void>;
@@ -33,7 +32,6 @@ export async function createCluster(options: ClusterOptions = {}): Promise<TestC
       clients.push(db);
       return db;
     },
-    adminUrl: (replica: number) => `http://127.0.0.1:${cluster.member(replica).admin}`,
     log: (replica: number) => readFileSync(cluster.member(replica).logFile, 'utf8'),
     destroy: async () => {
       await Promise.all(clients.map((db) => db.close()));

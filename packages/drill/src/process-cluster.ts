@@ -202,7 +202,7 @@ export class ProcessCluster implements StruckCluster {
     return askMetric(this.adminUrl(replica), this.access, name);
   }
 
-  private adminUrl(replica: number): string {
+  adminUrl(replica: number): string {
     return `${this.credentials === null ? 'http' : 'https'}://${loopback(this.member(replica).admin)}`;
   }
 
