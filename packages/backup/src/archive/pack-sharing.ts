@@ -5,7 +5,7 @@ import type { Base, Pack } from './catalog.ts';
 
 /** A base's packs take at most one and a half times its size, and each replaced byte causes at most two to be copied. */
 const usedShareMin = 2 / 3;
-/** Each base adds files that would stay as long as any of their data, so small ones are merged once there are more than this. */
+/** Small packs are merged above this count. Otherwise each base would add one that stays until its data is replaced. */
 const smallPacksMax = 16;
 const smallPackBytes = packBytesMax / 32;
 /** Thirty days. Deleted rows must not stay forever in a pack that rarely changes. */
