@@ -51,15 +51,19 @@ const flooders = (4 * requestQueueMax) / sessionWindowMax;
 const burstsMin = 3;
 /** Bounds the history, which the verdict holds in memory. */
 const burstsMax = 8;
+/** A cluster may drain its queue as fast as one process fills it. Each burst without a refusal slows its syncs by this. */
+const syncDelayStepMs = 200;
 
 /** Returns the number of requests that the primary refused as overloaded. */
-async function burst(stage: RiggedStage): Promise<number> {
-  const { cluster } = stage.rig;
+async function burst(stage: RiggedStage, replicas: readonly number[], syncDelayMs: number): Promise<number> {
+  const { cluster, machines } = stage.rig;
   const { endpoint } = cluster.member(await cluster.primary());
   const all = Array.from({ length: flooders }, () => new Flooder(stage, endpoint));
   const registered = await Promise.all(all.map(({ ready }) => ready));
+  for (const replica of replicas) machines.set(replica, { syncDelayMs });
   for (const send of all.filter((_, index) => registered[index]).map((flooder) => flooder.prepare())) send();
   await Promise.all(all.map(({ done }) => done));
+  for (const replica of replicas) machines.set(replica, {});
   return all.reduce((sum, { overloaded }) => sum + overloaded, 0);
 }
 
@@ -67,17 +71,20 @@ async function burst(stage: RiggedStage): Promise<number> {
 export const overload: RiggedInject = async (stage) => {
   const before = await answering(stage);
   const primary = await stage.cluster.primary();
-  const seen = { bursts: 0, refused: 0 };
+  const replicas = before.map(({ replica }) => replica);
+  const seen = { bursts: 0, refused: 0, syncDelayMs: 0 };
   const at = performance.now();
   const stop = repeat(stage.rig, burstsMin, async (time) => {
     if (time >= burstsMax && seen.refused > 0) return sleepUntil(stage, performance.now() + calmMs);
-    seen.refused += await burst(stage);
+    if (seen.refused === 0) seen.syncDelayMs = time * syncDelayStepMs;
+    seen.refused += await burst(stage, replicas, seen.syncDelayMs);
     seen.bursts++;
   });
   await awaitSign(stage, 'the primary to refuse a request as overloaded', async () => seen.refused > 0 || undefined);
   const evidence = async (): Promise<string> => {
     const bursts = `${seen.bursts} bursts of ${flooders * sessionWindowMax} requests`;
-    return `${bursts}, of which ${seen.refused} were refused as overloaded; ${await viewChanges(stage, before)}`;
+    const disks = seen.syncDelayMs > 0 ? ` once syncs took ${seen.syncDelayMs} ms longer` : '';
+    return `${bursts}, of which ${seen.refused} were refused as overloaded${disks}; ${await viewChanges(stage, before)}`;
   };
   return { replicas: [primary], at, repair: async () => void (await stop()), evidence };
 };
