@@ -54,6 +54,18 @@ test.each([
   expect(people().ask({ ...at, ...query })).toMatchObject({ error: { message: expect.stringContaining(text) } });
 });
 
+test.each([false, true])('contains treats short, long and non-ASCII texts alike (ignoreCase: %s)', (ignoreCase) => {
+  const parts = ['', 'a', 'A', 'z', 'Z', '@', '`', '[', '{', 'aaZ', 'aaaz', 'é'];
+  const names = parts.flatMap((part) => [part, `É${part}`, `${'-'.repeat(94)}${part}`]);
+  const kernel = people();
+  kernel.run(...names.map((name, i) => ({ type: 'Insert', ...at, row: { id: 10 + i, name } })));
+  const fold = (text) => (ignoreCase ? text.toLowerCase() : text);
+  for (const contains of parts) {
+    const rows = kernel.rows({ ...at, where: { id: { gte: 10 }, name: { contains, ignoreCase } } });
+    expect(rows.map(({ name }) => name)).toEqual(names.filter((name) => fold(name).includes(fold(contains))));
+  }
+});
+
 test('* selects all columns beside others', () => {
   expect(people().rows({ ...at, where: { id: 2 }, select: ['*', '$version'] })).toEqual([
     { id: 2, name: 'Ёлка É', meta: null, $version: 5 },

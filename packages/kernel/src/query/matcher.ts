@@ -5,6 +5,7 @@ import { showCell } from '../values/cell.ts';
 import type { Layout } from '../values/columns.ts';
 import { readCell } from '../values/row-view.ts';
 import type { Column, JsonValue, StoredRow } from '../values/value.ts';
+import { asciiContains } from './ascii-search.ts';
 import { Cells } from './cells.ts';
 import type { Comparable } from './comparable.ts';
 import { type DecodedTest, passesDecoded } from './decoded-test.ts';
@@ -12,7 +13,7 @@ import { valueAtPath } from './json-path.ts';
 import type { Probe, RelatedTest } from './related-test.ts';
 import { type OneOf, placesIn, type Predicate, type Test } from './predicate.ts';
 import { columnRules } from '../values/column-rules.ts';
-import { equal, resultOf } from './operators.ts';
+import { equal, operators, resultOf } from './operators.ts';
 
 const unchanged = (text: string): string => text;
 
@@ -131,6 +132,11 @@ export class Matcher {
     const { cells } = this;
     const at = cells.offsets[place] as number;
     cells.bytesRead += decodeBytes + cellEnd(cells.data, at) - at;
+    const part = test.operands[0];
+    if (test.rules === operators.contains && typeof part === 'string' && this.columns[place]?.type === 'text') {
+      const isFound = asciiContains(cells.memory, at, part, ignoreCase);
+      if (isFound !== null) return isFound;
+    }
     this.decoded ??= [];
     this.decoded[place] ??= this.decode(place, at);
     const value = valueAtPath(this.decoded[place], steps);
