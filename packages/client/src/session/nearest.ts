@@ -33,8 +33,9 @@ const isMeasured = (link: MeasuredLink): boolean => link.samplesMs.length >= sam
  */
 function distanceMs({ samplesMs, roundTripMs }: MeasuredLink): number {
   // The longest is left out, because a login or a single stall says nothing about the load.
-  const slowMs = samplesMs.toSorted((a, b) => b - a)[1] ?? 0;
-  return slowMs > busyFactor * roundTripMs + marginMs ? 0 : roundTripMs;
+  let slow = 0;
+  for (const ms of samplesMs) if (ms > busyFactor * roundTripMs + marginMs) slow++;
+  return slow > 1 ? 0 : roundTripMs;
 }
 
 /** Requests a status every `checkMs`, and sooner while the link's health or distance is in doubt. */
