@@ -89,7 +89,7 @@ export const scenarios = {
   ),
   ...rigged('grow-and-shrink', growAndShrink, shortLog, 'add nodes, then remove as many, including the primary'),
   ...rigged('reconnect-storm', reconnectStorm, { proxies: 'clients' }, 'close the connections of 200 clients at once'),
-  ...rigged('overload', overload, {}, 'send the primary more requests than it can queue'),
+  ...rigged('overload', overload, machine, 'send the primary more requests than it can queue'),
   ...rigged(
     'noisy-tenant',
     noisyTenant({ scale: 10, judge: judgeDisturbance }),

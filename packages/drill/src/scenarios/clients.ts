@@ -60,7 +60,7 @@ async function burst(stage: RiggedStage, replicas: readonly number[], syncDelayM
   const { endpoint } = cluster.member(await cluster.primary());
   const all = Array.from({ length: flooders }, () => new Flooder(stage, endpoint));
   const registered = await Promise.all(all.map(({ ready }) => ready));
-  for (const replica of replicas) machines.set(replica, { syncDelayMs });
+  for (const replica of replicas) machines.set(replica, syncDelayMs > 0 ? { syncDelayMs } : {});
   for (const send of all.filter((_, index) => registered[index]).map((flooder) => flooder.prepare())) send();
   await Promise.all(all.map(({ done }) => done));
   for (const replica of replicas) machines.set(replica, {});
@@ -72,6 +72,7 @@ export const overload: RiggedInject = async (stage) => {
   const before = await answering(stage);
   const primary = await stage.cluster.primary();
   const replicas = before.map(({ replica }) => replica);
+  const delayed = stage.rig.machines.meter(primary, 'delayed-sync');
   const seen = { bursts: 0, refused: 0, syncDelayMs: 0 };
   const at = performance.now();
   const stop = repeat(stage.rig, burstsMin, async (time) => {
@@ -83,7 +84,7 @@ export const overload: RiggedInject = async (stage) => {
   await awaitSign(stage, 'the primary to refuse a request as overloaded', async () => seen.refused > 0 || undefined);
   const evidence = async (): Promise<string> => {
     const bursts = `${seen.bursts} bursts of ${flooders * sessionWindowMax} requests`;
-    const disks = seen.syncDelayMs > 0 ? ` once syncs took ${seen.syncDelayMs} ms longer` : '';
+    const disks = delayed() > 0 ? `, with ${delayed()} syncs delayed by up to ${seen.syncDelayMs} ms` : '';
     return `${bursts}, of which ${seen.refused} were refused as overloaded${disks}; ${await viewChanges(stage, before)}`;
   };
   return { replicas: [primary], at, repair: async () => void (await stop()), evidence };
