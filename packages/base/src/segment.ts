@@ -64,6 +64,14 @@ export class SegmentUnavailable extends Error {
   }
 }
 
+/** Abandons a request whose search has had many misses, so that the replica can search in slices and then apply it again. */
+export class SearchDeferred extends Error {
+  constructor() {
+    super('the search must run in slices');
+    this.name = 'SearchDeferred';
+  }
+}
+
 /**
  * Yields the segments that a checkpoint adds, each after those that it refers to. Their bytes are valid until the next step, and
  * some may be stored already. Null stands for about a millisecond of work without output. It may throw `SegmentUnavailable`.

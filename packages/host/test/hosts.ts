@@ -119,6 +119,24 @@ export class Hosts {
     return number;
   }
 
+  /** Registers another client on the primary. Returns a function that sends a request; the replies go to `sent`. */
+  addClient(connection: number): (commands: Commands) => void {
+    const received: ServerMessage[] = [];
+    const post = (message: object): void => this.post(message, this.primary, connection);
+    const request = (session: number, number: number, body: Uint8Array): void =>
+      post({ type: 'request', request: { session, number, floor: Math.min(1, number), checksum: hasher(body), body } });
+    this.sent.set(connection, received);
+    this.host().clientOpened(connection);
+    const client = String(connection).padStart(32, 'b');
+    post({ type: 'hello', protocolVersion: ownVersions.newest, protocolVersionOldest: 1, client, cluster: null });
+    request(0, 0, new Uint8Array(0));
+    this.run(20);
+    const reply = received.splice(0).find((message) => message.type === 'reply')?.reply;
+    assert(reply?.type === 'registered', 'the client has a session');
+    let number = 0;
+    return (commands) => request(reply.session, ++number, encodeCommands(commands));
+  }
+
   /** Lets time pass and returns the replies since the last call. */
   replies(ms = 100): readonly Reply[] {
     this.run(ms);
@@ -139,8 +157,8 @@ export class Hosts {
     return this.received.splice(0).filter((message) => message.type === 'status');
   }
 
-  private post(message: object, replica = this.primary): void {
-    this.host(replica).receiveClient(1, codec.encodeClientFrame([message as ClientMessage], 1));
+  private post(message: object, replica = this.primary, connection = 1): void {
+    this.host(replica).receiveClient(connection, codec.encodeClientFrame([message as ClientMessage], 1));
   }
 
   private after(ms: number, work: () => void): void {

@@ -86,6 +86,7 @@ export { PageCache } from './segments/page-cache.ts';
 export { StateStore } from './catalog/state-store.ts';
 export { verifyState } from './catalog/verify-state.ts';
 export { readAhead } from './commands/read-ahead.ts';
+export { searchAhead } from './commands/search-ahead.ts';
 export { decode, decoder, type StateDecoder } from './codec/state-decoder.ts';
 export { encode, encodeChunks, recomputeStateHash, stateHash } from './codec/encode.ts';
 export {

@@ -46,6 +46,7 @@ import { considerConfirmation } from './segments/confirm-base.ts';
 import { needSegment } from './segments/fetch.ts';
 import {
   onAdoptTimer,
+  onSearchTimer,
   onSegments,
   onSegmentsDamaged,
   onSegmentsListed,
@@ -244,6 +245,8 @@ function onTimer<S>(r: Replica<S>, timer: TimerName): void {
       return onCheckpointTimer(r);
     case 'adopt':
       return onAdoptTimer(r);
+    case 'search':
+      return onSearchTimer(r);
     case 'segments':
       return onSegmentTimer(r);
     case 'audit':

@@ -1,11 +1,9 @@
-import { assert, err, isInForce, ok, type Result } from '@kimberlite/base';
+import { assert, isInForce } from '@kimberlite/base';
 import type { BulkCommand, DeleteWhere, InsertMany, UpdateWhere } from '../command.ts';
 import { Cascade } from '../constraints/cascade.ts';
 import { hasCostlyChecks } from '../constraints/enforce.ts';
 import type { KernelError } from '../error.ts';
-import { bulkBytesMax, bulkRowsMax, bulkWork, rowsExaminedMax, searchSurcharge } from '../limits.ts';
-import { Effort } from '../query/effort.ts';
-import { queryWith } from '../query/query.ts';
+import { bulkBytesMax, bulkRowsMax, bulkWork } from '../limits.ts';
 import { insertTooLarge } from '../rejections/reject-write.ts';
 import { within } from '../rejections/stored-rejection.ts';
 import type { Draft } from '../state/draft.ts';
@@ -17,6 +15,7 @@ import type { Cell, Column, Row } from '../values/value.ts';
 import { assignments, deleteRow, insertRow, updateRow } from './apply-row.ts';
 import { lacksId } from './generated-columns.ts';
 import { type ReturnedRows, returnedRows } from './returning.ts';
+import { searchNow } from './search-ahead.ts';
 import { isCommandSpent, rowsWork, spend, surcharge, workProblem } from './write-limits.ts';
 import { isError } from './write-row.ts';
 
@@ -53,43 +52,6 @@ function insertMany(draft: Draft, table: TableState, command: InsertMany<PackedF
   return failure;
 }
 
-interface Matches {
-  /** The primary keys of the first rows that match: one more than the limit, if there are as many. */
-  readonly keys: readonly Row[];
-  /** Whether the query left out further rows. */
-  readonly isCut: boolean;
-}
-
-function findMatches(
-  draft: Draft,
-  table: TableState,
-  command: UpdateWhere<PackedFields> | DeleteWhere,
-  extraRows: 0 | 1 = 1,
-): Result<Matches, KernelError> {
-  const { tenantId, where, orderBy, limit = bulkRowsMax } = command;
-  const asked = {
-    tenantId,
-    table: table.name,
-    where,
-    select: keyNames(table),
-    limit: limit + extraRows,
-    explain: true,
-  };
-  const effort = new Effort(true);
-  const answer = queryWith(effort, draft, orderBy === undefined ? asked : { orderBy, ...asked });
-  if (!answer.ok) {
-    if (answer.error.code !== 'QueryTooExpensive') return err(answer.error);
-    spendOnSearch(draft, rowsExaminedMax, effort.work);
-    // The extra row only decides `more`, so the search for it must not fail the command.
-    return extraRows === 1 && command.limit !== undefined ? findMatches(draft, table, command, 0) : err(answer.error);
-  }
-  const { rows, cursor, plan } = answer.value;
-  assert(plan !== undefined, 'an explained answer has a plan');
-  const examined = plan.examined * (plan.sorted ? bulkWork.sorted : 1);
-  spendOnSearch(draft, examined, effort.work - rows.length * searchSurcharge.foundRow);
-  return ok({ keys: rows, isCut: cursor !== undefined });
-}
-
 function foundKey({ keyPlaces, columns }: TableState, row: Row): string {
   let key = '';
   for (const place of keyPlaces) {
@@ -100,12 +62,14 @@ function foundKey({ keyPlaces, columns }: TableState, row: Row): string {
 }
 
 /** All rows are found before the first is changed, so a change cannot make a row match twice. */
-function changeMatches(draft: Draft, table: TableState, command: UpdateWhere<PackedFields> | DeleteWhere): Failure {
+function changeMatches(draft: Draft, found: TableState, command: UpdateWhere<PackedFields> | DeleteWhere): Failure {
+  const table = draft.ownTable(found);
   const invalid = command.type === 'UpdateWhere' ? assignments.check(table, command) : undefined;
   if (invalid !== undefined) return invalid;
   const returned = returnedRows(table, command.returning);
   if (returned !== null && isError(returned)) return returned;
-  const matches = findMatches(draft, table, command);
+  const { matches, costs } = searchNow(draft, found, command);
+  for (const { examined, work } of costs) spendOnSearch(draft, examined, work);
   if (!matches.ok) return matches.error;
   const { keys, isCut } = matches.value;
   const countMax = Math.min(keys.length, command.limit ?? bulkRowsMax);
@@ -147,7 +111,7 @@ export function applyBulkCommand(draft: Draft, command: BulkCommand<PackedFields
   const problem = workProblem(draft, rows <= smallRowsMax ? 'small' : 'large');
   if (problem !== undefined) return problem;
   spend(draft, bulkWork.command);
+  if (command.type !== 'InsertMany') return changeMatches(draft, found, command);
   // Every row is then written to this same object.
-  const table = draft.ownTable(found);
-  return command.type === 'InsertMany' ? insertMany(draft, table, command) : changeMatches(draft, table, command);
+  return insertMany(draft, draft.ownTable(found), command);
 }

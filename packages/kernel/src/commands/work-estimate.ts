@@ -11,6 +11,7 @@ import { compileWhere } from '../query/compile-where.ts';
 import type { KernelState, TableState } from '../state/state.ts';
 import { namedKey } from '../values/key.ts';
 import type { Fields } from '../values/packed-fields.ts';
+import { needsSearchAhead } from './search-ahead.ts';
 import { rowsWork } from './write-limits.ts';
 
 // What commands will cost, for the primary's batching. No outcome or hash depends on it.
@@ -21,6 +22,10 @@ type Search = Pick<Query, 'where' | 'limit'>;
 const countedKeysMax = 256;
 /** A search in a table of up to this many rows cannot cost much more than its estimate. */
 const smallTableRowsMax = 1_000;
+/** A search of up to this many rows has too few misses to be worth a trial. */
+const fewRowsMax = 64;
+/** Searches of one request that are tried, each for one slice. */
+const trialsMax = 4;
 
 /** The keys in the narrowest range of the primary key or an index, if it has few. `wide` and `scan` can reach any row. */
 function countCandidates(state: KernelState, table: TableState, where: Where): number | 'wide' | 'scan' {
@@ -49,6 +54,9 @@ export class WorkEstimate {
   work = 0;
   /** Whether a command inserts a large table's worth of rows, or searches one and so may cost far more than its estimate. */
   isBulk = false;
+  /** Whether a write may have many misses while it finds its rows. */
+  needsSearch = false;
+  private trialsLeft = trialsMax;
   private readonly state: KernelState;
   /** The table of the latest command: requests mostly stay with one. */
   private last: TableState | undefined;
@@ -101,7 +109,10 @@ export class WorkEstimate {
 
   private addMatches(command: UpdateWhere<Fields> | DeleteWhere): void {
     const table = this.table(command);
-    this.addRows(table, Math.min(this.addSearch(table, command), command.limit ?? bulkRowsMax));
+    const rows = this.addSearch(table, command);
+    if (table !== undefined && rows > fewRowsMax && this.trialsLeft-- > 0)
+      this.needsSearch ||= needsSearchAhead(this.state, table, command);
+    this.addRows(table, Math.min(rows, command.limit ?? bulkRowsMax));
   }
 
   /** Returns the number of rows that it is assumed to examine. */

@@ -123,6 +123,11 @@ export class ByteMap<V> extends RecordMap<V> {
     return (this.later === null ? (this.lineage?.tree ?? this.idleBase?.root) : this.lastLeft)?.liveBytes ?? 0;
   }
 
+  /** Whether some lookup could miss. */
+  get hasGaps(): boolean {
+    return this.lineage === null ? this.idleBase !== null : this.lineage.tree.gapCount > 0;
+  }
+
   /** Whether the key can be looked up without a miss. */
   isCached(key: string): boolean {
     return this.lineage === null ? this.idleBase === null : !this.lineage.tree.pages.floor(key).isGap;

@@ -22,6 +22,7 @@ export abstract class PageDirectory {
   /** The memory of pages, and that of gaps with patches. */
   pageBytes = 0;
   patchBytes = 0;
+  gapCount = 0;
   /** Set while only old versions use the tree. The cache then ignores the bytes that it had, which a copy may share. */
   retired: { readonly pageBytes: number; readonly round: number } | null = null;
   writes = 0;
@@ -51,6 +52,7 @@ export abstract class PageDirectory {
     this.lastPage = page;
     this.pageBytes = page.memoryBytes;
     if (source === undefined) return;
+    this.gapCount = 1;
     this.size = source.root?.size ?? 0;
     this.liveBytes = source.root?.liveBytes ?? 0;
     this.changed = OrderedMap.empty<Page>().apart(this.edit);
@@ -62,6 +64,7 @@ export abstract class PageDirectory {
     this.liveBytes = source.liveBytes;
     this.pageBytes = source.pageBytes;
     this.patchBytes = source.patchBytes;
+    this.gapCount = source.gapCount;
     this.writes = source.writes;
     this.generation = source.generation;
     this.changed = source.changed?.apart(this.edit) ?? null;
@@ -100,10 +103,11 @@ export abstract class PageDirectory {
    */
   replace(old: readonly Page[], fresh: readonly Page[], isInRead = false): void {
     const { edit, since } = this;
-    let { pageBytes, patchBytes, lastPage } = this;
+    let { pageBytes, patchBytes, gapCount, lastPage } = this;
     const pages = isInRead ? this.pages.apart(edit) : this.pages;
     const changed = isInRead ? (this.changed?.apart(edit) ?? null) : this.changed;
     for (const page of old) {
+      gapCount -= Number(page.isGap);
       if (page.isGap) patchBytes -= page.memoryBytes;
       else pageBytes -= page.memoryBytes;
       if (page === old[0]) continue;
@@ -111,6 +115,7 @@ export abstract class PageDirectory {
       changed?.delete(page.low, edit);
     }
     for (const page of fresh) {
+      gapCount += Number(page.isGap);
       if (page.isGap) patchBytes += page.memoryBytes;
       else pageBytes += page.memoryBytes;
       pages.set(page.low, page, edit);
@@ -124,6 +129,7 @@ export abstract class PageDirectory {
     this.changed = changed;
     this.pageBytes = pageBytes;
     this.patchBytes = patchBytes;
+    this.gapCount = gapCount;
     this.report();
     // A reader may still refer to a page's records, but never to a gap's.
     for (const page of old) if (page.owner === edit && (page.isGap || !isInRead)) page.release();

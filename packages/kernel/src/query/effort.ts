@@ -1,3 +1,4 @@
+import { SearchDeferred } from '@kimberlite/base';
 import { GroupRows } from '../derived/group-rows.ts';
 import { charactersExaminedMax, rowsExaminedMax } from '../limits.ts';
 import { RecordMap } from '../pages/record-map.ts';
@@ -22,6 +23,8 @@ export const bytesPerWork = 16;
 
 /** Cache misses after which a slice outside the log ends early: a few milliseconds on a slow disk. */
 export const sliceMissesMax = 8;
+/** Cache misses after which a search in the log is worth starting again in slices. */
+const deferralMisses = 4 * sliceMissesMax;
 /** What a miss counts for when callers share time. It is never part of `Effort.work`, on which plans depend. */
 export const missWork = 256;
 
@@ -35,6 +38,9 @@ const freePlanningWork = 256;
 
 /** Bytes that one query may hold for its groups, distinct values, sort keys and undone changes. */
 export const queryMemoryBytesMax = 134_217_728;
+
+/** What a query does after several cache misses. `defer` throws `SearchDeferred`. */
+type AfterMisses = 'continue' | 'pause' | 'defer';
 
 /** What one query has used, and may use. */
 export class Effort {
@@ -56,6 +62,7 @@ export class Effort {
   readonly rowsMax: number;
   readonly bytesMax: number;
   readonly isInLog: boolean;
+  private readonly afterMisses: AfterMisses;
   private sliceEnd = sliceWork;
   /** The count of segment reads that interrupts the slice, and whether it has. */
   private readsEnd = Number.POSITIVE_INFINITY;
@@ -63,7 +70,9 @@ export class Effort {
   /** The maps that it reads, with the bytes of their overlays that `memoryBytes` includes. */
   private readonly maps = new Map<RecordMap<unknown>, number>();
 
-  constructor(isInLog: boolean) {
+  constructor(isInLog: boolean, afterMisses: AfterMisses = isInLog ? 'continue' : 'pause') {
+    this.afterMisses = afterMisses;
+    if (afterMisses === 'defer') this.readsEnd = segmentReads.count + deferralMisses;
     this.isInLog = isInLog;
     this.rowsMax = isInLog ? rowsExaminedMax : Number.POSITIVE_INFINITY;
     this.bytesMax = isInLog ? charactersExaminedMax : Number.POSITIVE_INFINITY;
@@ -85,6 +94,7 @@ export class Effort {
    */
   interrupt(): boolean {
     if (segmentReads.count < this.readsEnd || this.isOverMemory) return false;
+    if (this.afterMisses === 'defer') throw new SearchDeferred();
     this.wasInterrupted = true;
     return true;
   }
@@ -97,7 +107,7 @@ export class Effort {
   startSlice(): boolean {
     if (!this.wasInterrupted || this.isSpent) this.sliceEnd = this.work + sliceWork;
     this.wasInterrupted = false;
-    if (!this.isInLog) this.readsEnd = segmentReads.count + sliceMissesMax;
+    if (this.afterMisses === 'pause') this.readsEnd = segmentReads.count + sliceMissesMax;
     for (const map of this.maps.keys()) if (!this.prepare(map) && !this.isOverMemory) return false;
     return true;
   }

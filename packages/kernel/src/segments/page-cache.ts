@@ -46,6 +46,8 @@ export class PageCache {
   readonly changeBlocks: DecodedCache;
   readonly changeNodes: DecodedCache;
   misses = 0;
+  /** While it is set, a write whose search has many misses throws `SearchDeferred`. */
+  defersSearches = false;
   /** The number of calls of `retainMaps`. */
   round = 0;
   private readonly eviction: Eviction;

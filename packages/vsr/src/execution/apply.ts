@@ -5,6 +5,7 @@ import {
   type Prepare,
   prepareBody,
   type PrepareHeader,
+  SearchDeferred,
   type SessionNumber,
   unreachable,
 } from '@kimberlite/base';
@@ -28,6 +29,7 @@ import { releaseRequest } from '../requests/admission.ts';
 import { createDue } from '../requests/state.ts';
 import { isBacklogged } from '../segments/adoption.ts';
 import { awaitSegment } from '../segments/fetch.ts';
+import { mayDefer, startSearch } from '../segments/search-ahead.ts';
 import { replyOutcome, replySession } from '../sessions/replies.ts';
 import { followsHalt, sessionFacts, sessionRow } from '../sessions/rules.ts';
 import { isIntact, seal, sealedOutcome } from '../sessions/seals.ts';
@@ -49,6 +51,7 @@ const readUsMax = 5_000;
 
 /** Applies one slice of committed ops. Returns false if it stopped at an op that is not available or must wait. */
 export function applyReady<S>(r: Replica<S>): boolean {
+  if (r.execution.partial?.search !== undefined) return false;
   const last = Math.min(r.commit, r.applied + appliedAtOnceMax);
   const { port, states } = r.segments;
   const readUntilUs = (port?.readUs() ?? 0) + readUsMax;
@@ -58,8 +61,9 @@ export function applyReady<S>(r: Replica<S>): boolean {
     if (prepare === undefined || prepare.header.id !== r.wal.entries.get(r.applied + 1)?.id) return false;
     if (!r.intake.serving && (r.segments.unconfirmed !== null || isBacklogged(r))) return false;
     try {
-      applyOp(r, prepare);
+      applyOp(r, prepare, mayDefer(r, prepare.header.timestamp));
     } catch (error) {
+      if (error instanceof SearchDeferred) return false;
       // Only a request can be repeated.
       if (r.execution.partial === null) throw error;
       awaitSegment(r, error, true);
@@ -73,15 +77,18 @@ export function applyReady<S>(r: Replica<S>): boolean {
   return r.applied === last;
 }
 
-/** Applies one committed op. Offline replay uses this too. After `SegmentUnavailable`, another call continues the op. */
-export function applyOp<S>(r: Replica<S>, prepare: Prepare): void {
+/**
+ * Applies one committed op. Offline replay uses this too. After `SegmentUnavailable`, or `SearchDeferred` if it `defers`, another
+ * call continues the op.
+ */
+export function applyOp<S>(r: Replica<S>, prepare: Prepare, defers = false): void {
   const { header } = prepare;
   assert(header.op === r.applied + 1, 'ops are applied in order');
   assert(header.parent === r.execution.appliedId, () => `op ${header.op} does not follow the applied op`);
   assert(header.timestamp > r.execution.appliedTimestamp, () => `the timestamp does not increase at op ${header.op}`);
   const batch = decodeBatch(prepareBody(prepare));
   assert(batch.ok, () => `op ${header.op} is committed but holds no batch`);
-  const { effects, versionBefore, changedBytes, wantsCheckpoint } = applyBatch(r, header, batch.value);
+  const { effects, versionBefore, changedBytes, wantsCheckpoint } = applyBatch(r, header, batch.value, defers);
   markEarlierDeletions(r, header.op, versionBefore);
   const extraCheckpoint = markErasure(r, header, wantsCheckpoint) || startsConversion(r, versionBefore);
   r.members.fences.delete(header.op);
@@ -102,7 +109,13 @@ export function applyOp<S>(r: Replica<S>, prepare: Prepare): void {
   forgetBehind(r, header.op);
 }
 
-function applyBatch<S>(r: Replica<S>, header: PrepareHeader, batch: readonly ClientRequest[]): OpProgress {
+function applyBatch<S>(
+  r: Replica<S>,
+  header: PrepareHeader,
+  batch: readonly ClientRequest[],
+  defers: boolean,
+): OpProgress {
+  const deferring = defers ? r.segments.states : null;
   const { state, execution } = r;
   const { partial, appliedTimestamp } = execution;
   const progress: OpProgress =
@@ -115,16 +128,22 @@ function applyBatch<S>(r: Replica<S>, header: PrepareHeader, batch: readonly Cli
   try {
     for (; progress.next < batch.length; progress.next++) {
       const request = batch[progress.next] as ClientRequest;
+      // A request is deferred only once, because its search may be of no use.
+      deferring?.deferSearches?.(progress.next !== partial?.next && request.client !== systemClient);
       if (applyRequest(r, header, request, progress)) progress.wantsCheckpoint = true;
       releaseRequest(r, request);
       captureAfterRequest(r, header.op, request);
     }
   } catch (error) {
+    const { body } = batch[progress.next] as ClientRequest;
+    const search = error instanceof SearchDeferred ? startSearch(r, body) : undefined;
     // The request has only raised its session's floor, which is safe to repeat.
-    execution.partial = { ...progress, state: r.state };
+    execution.partial = { ...progress, state: r.state, search };
     execution.appliedTimestamp = appliedTimestamp;
     r.state = state;
     throw error;
+  } finally {
+    deferring?.deferSearches?.(false);
   }
   return progress;
 }

@@ -1,5 +1,6 @@
 import type { Checksum, PrepareHeader } from '@kimberlite/base';
 import type { DurableState } from '../protocol/durable-state.ts';
+import type { SearchSteps } from '../protocol/segmented-states.ts';
 
 /** The progress within one op. */
 export interface OpProgress {
@@ -13,10 +14,10 @@ export interface OpProgress {
 
 export interface ExecutionState<S> {
   /**
-   * The op after the applied one, if a lost segment has interrupted it. The sessions include its finished requests. The replica's
-   * state does not, so that no reader sees part of an op.
+   * The op after the applied one, if a lost segment or a search has interrupted it. The sessions include its finished requests.
+   * The replica's state does not, so that no reader sees part of an op. It waits while `search` is set.
    */
-  partial: Readonly<OpProgress & { state: S }> | null;
+  partial: Readonly<OpProgress & { state: S; search?: SearchSteps | undefined }> | null;
   /** False while the checkpoint for the applied op is being read or fetched. Nothing is applied or served meanwhile. */
   stateLoaded: boolean;
   /** Id and timestamp of the applied op: the next one must link to it. */

@@ -19,6 +19,7 @@ export type TimerName =
   | 'sync'
   | 'checkpoint'
   | 'adopt'
+  | 'search'
   | 'segments'
   | 'audit'
   | 'go-on'

@@ -20,6 +20,9 @@ export interface StoredState<State> {
   adopt(current: () => State): Generator<undefined, void, undefined>;
 }
 
+/** Yields after about a millisecond, or a few misses. */
+export type SearchSteps = Iterator<undefined, void>;
+
 export interface CacheStatus {
   readonly cachedBytes: number;
   /** Memory that only a checkpoint can free. */
@@ -43,6 +46,10 @@ export interface SegmentedStates<State> {
   verify?(state: State): Generator<undefined, Result<void, string>, undefined>;
   /** Announces the segments that a request will probably need. It does not throw. */
   readAhead(state: State, body: Uint8Array): void;
+  /** Finds the rows that a request will write, so that applying it need not. No outcome depends on whether it has run. */
+  searchAhead?(current: () => State, body: Uint8Array, version: number): SearchSteps;
+  /** While it is on, applying a request that would gain from `searchAhead` throws `SearchDeferred`. */
+  deferSearches?(isOn: boolean): void;
   /** Evicts pages down to the limit. Call it often, but never during a command or a slice of a query. */
   trim(): void;
   status(): CacheStatus;

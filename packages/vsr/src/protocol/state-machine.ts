@@ -89,6 +89,8 @@ export interface RequestLoad {
   readonly isBulk: boolean;
   /** Whether it must be expanded. Its group then waits until the applied state has that group's ordinary ops. */
   readonly needsExpansion?: boolean;
+  /** Whether `SegmentedStates.searchAhead` should run before it is prepared. Its group waits meanwhile. */
+  readonly needsSearch?: boolean;
 }
 
 /** Decodes a state incrementally. Damaged input returns an error and never throws. */

@@ -6,6 +6,7 @@ import { decodeBatch, requestBytes, senderBytesMax } from '../protocol/batch.ts'
 import type { ClientRequest, RefusalReason } from '../protocol/client-messages.ts';
 import { systemClient, systemRequest } from '../protocol/system-op.ts';
 import type { Replica } from '../replica.ts';
+import { withoutSearching } from '../segments/search-ahead.ts';
 import { canExpand, expandBatch, leastUsedFirst, mayOverlap, withoutResting } from './expansion.ts';
 import { takeFairBatch } from './fair-queue.ts';
 import { OpLoad } from './op-load.ts';
@@ -149,7 +150,8 @@ export function takeBatch<S>(
   command: Uint8Array | null = null,
 ): readonly ClientRequest[] {
   const load = new OpLoad(r.intake.prepared, r.applied, r.now < r.intake.sharedUntilUs);
-  const { ready, resting } = withoutResting(r, r.intake.queue);
+  const { ready: rested, resting } = withoutResting(r, r.intake.queue);
+  const { ready, searching } = withoutSearching(r, rested);
   load.holdFor(ready, mayOverlap(r));
   const { batch: fair, rest } = takeFairBatch(ready, load);
   const isExpanded = command !== null || (fair.some((request) => request.load?.needsExpansion) && canExpand(r));
@@ -158,7 +160,10 @@ export function takeBatch<S>(
   const taken = logged.length - (command === null ? 0 : 1);
   r.intake.prepared = load.preparedAs(r.head + 1, isExpanded);
   for (const group of load.largeGroups) r.shares.startBulk(group, r.now / 1000);
-  r.intake.queue = taken === batch.length && resting.length === 0 ? rest : [...batch.slice(taken), ...rest, ...resting];
+  r.intake.queue =
+    taken === batch.length && searching.length + resting.length === 0
+      ? rest
+      : [...batch.slice(taken), ...rest, ...searching, ...resting];
   for (const request of batch.slice(0, taken)) countQueued(r, admissionOfQueued(r, request), request, -1);
   if (load.isGap && logged.length === 0) return [systemRequest(r.hasher, { type: 'nothing' })];
   return isInForce('logged-senders', r.versions.inForce) ? logged : logged.map(withoutSender);

@@ -29,6 +29,7 @@ import {
   want,
 } from './fetch.ts';
 import { freeSpaceForSync, releaseRetired, updateHeld } from './retention.ts';
+import { continueSearch } from './search-ahead.ts';
 import type { Rooted, Walk } from './state.ts';
 
 /** Steps of an adoption per slice: a few milliseconds of work. */
@@ -55,6 +56,11 @@ export function onAdoptTimer<S>(r: Replica<S>): void {
   releaseRetired(r);
   writeNext(r);
   advanceApply(r);
+}
+
+export function onSearchTimer<S>(r: Replica<S>): void {
+  disarm(r, 'search');
+  if (continueSearch(r)) advanceApply(r);
 }
 
 export function onSegmentsDamaged<S>(r: Replica<S>, checkpoint: Rooted): void {

@@ -1,6 +1,7 @@
 import type { CheckpointRef, Checksum } from '@kimberlite/base';
 import type { ReplicaSet } from '../protocol/replica-set.ts';
-import type { ReplicaSegments, SegmentedStates, StoredState } from '../protocol/segmented-states.ts';
+import type { ReplicaSegments, SearchSteps, SegmentedStates, StoredState } from '../protocol/segmented-states.ts';
+import type { WeighedRequest } from '../requests/state.ts';
 import type { TimesUs } from '../retransmission/state.ts';
 
 /** A checkpoint whose state is in segments. */
@@ -104,6 +105,8 @@ export interface SegmentState<S> {
   /** The bytes that the checkpoint schedule has counted since the boot, and how many of them the base covers. */
   appliedBytes: number;
   adoptedBytes: number;
+  /** The queued requests that search ahead, at most one of each group. A finished search has no steps. */
+  searches: readonly { readonly request: WeighedRequest; readonly steps: SearchSteps | undefined }[];
   /** An expansion has met a lost segment, so nothing is prepared until the next attempt. */
   isExpansionPaused: boolean;
   /** Replay waits for the peers to confirm the base: until this time, or for the state sync that replaces it. */
@@ -129,6 +132,7 @@ export const createSegmentState = <S>(port: ReplicaSegments<S> | null): SegmentS
   adopting: null,
   appliedBytes: 0,
   adoptedBytes: 0,
+  searches: [],
   isExpansionPaused: false,
   unconfirmed: null,
   unobtainable: null,

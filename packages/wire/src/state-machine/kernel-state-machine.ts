@@ -69,8 +69,8 @@ import { StaleRuns } from './stale-runs.ts';
 import { isExpandedBody } from '../compact/expanded-body.ts';
 
 // Adapts the kernel to the replica, which passes only bytes. This code runs on every replica for every committed
-// request, so it may throw only `SegmentUnavailable` and depend only on its arguments. Admitted commands are valid, but a
-// log can outlive the rules that admitted it, so invalid ones are handled too.
+// request, so it may throw only `SegmentUnavailable` or `SearchDeferred`, and depend only on its arguments. Admitted
+// commands are valid, but a log can outlive the rules that admitted it, so invalid ones are handled too.
 
 type When = Pick<AppliedRequest, 'op' | 'timestamp'>;
 

@@ -23,6 +23,8 @@ export function requestLoad(state: KernelState, { commands, bytes, heapBytes }: 
   const work = (estimate.work + bytes * byteWork) / opWork;
   const isBulk = estimate.isBulk || work >= 1 || heapBytes * heapByteWork >= opWork;
   const call = commands.find(isInvoke);
+  if (call === undefined && estimate.needsSearch)
+    return { group: tenantOf(commands[0]), work, isBulk, needsSearch: true };
   return call === undefined
     ? { group: tenantOf(commands[0]), work, isBulk }
     : { group: call.tenantId, work, isBulk, needsExpansion: true };

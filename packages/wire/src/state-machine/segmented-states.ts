@@ -1,5 +1,13 @@
 import { type ClientId, protocolVersion } from '@kimberlite/base';
-import { type KernelState, openState, PageCache, readAhead, StateStore, verifyState } from '@kimberlite/kernel';
+import {
+  type KernelState,
+  openState,
+  PageCache,
+  readAhead,
+  searchAhead,
+  StateStore,
+  verifyState,
+} from '@kimberlite/kernel';
 import type { SegmentedStates, SegmentOptions } from '@kimberlite/vsr';
 import { readLogged } from './read-logged.ts';
 
@@ -25,6 +33,14 @@ export function segmentedStates(options: SegmentOptions): Required<SegmentedStat
       requestsLeft -= 1;
       const logged = readLogged({ body, client }, protocolVersion, undefined);
       for (const command of logged.ok ? logged.value.commands : []) if (command.ok) readAhead(state, command.value);
+    },
+    searchAhead: (current, body, version) => {
+      const logged = readLogged({ body, client }, version, undefined);
+      const commands = (logged.ok ? logged.value.commands : []).flatMap((each) => (each.ok ? [each.value] : []));
+      return searchAhead(current, commands, version);
+    },
+    deferSearches: (isOn) => {
+      cache.defersSearches = isOn;
     },
     trim: () => cache.trim(),
     status: () => cache.status(),

@@ -1,0 +1,60 @@
+import { assert, err, ok, type Result } from '@kimberlite/base';
+import type { DeleteWhere } from '../command.ts';
+import type { KernelError } from '../error.ts';
+import { bulkRowsMax, bulkWork, rowsExaminedMax, searchSurcharge } from '../limits.ts';
+import type { Effort, Steps } from '../query/effort.ts';
+import type { QueryState } from '../query/prepare-query.ts';
+import type { Query } from '../query/query-types.ts';
+import { presentSteps } from '../query/query.ts';
+import type { TableState } from '../state/state.ts';
+import { keyNames } from '../values/columns.ts';
+import type { Row } from '../values/value.ts';
+
+/** The members of an UpdateWhere or a DeleteWhere that choose its rows. */
+export type Choice = Pick<DeleteWhere, 'where' | 'orderBy' | 'limit'>;
+
+export interface Matches {
+  /** The primary keys of the first rows that match: one more than the limit, if there are as many. */
+  readonly keys: readonly Row[];
+  /** Whether the query left out further rows. */
+  readonly isCut: boolean;
+}
+
+export interface Searched {
+  readonly matches: Result<Matches, KernelError>;
+  /** What each of its queries counts for. */
+  readonly costs: readonly { readonly examined: number; readonly work: number }[];
+}
+
+export function queryFor(table: TableState, { where, orderBy, limit = bulkRowsMax }: Choice, extraRows = 1): Query {
+  const { tenantId, name } = table;
+  const asked = { tenantId, table: name, where, select: keyNames(table), limit: limit + extraRows, explain: true };
+  return orderBy === undefined ? asked : { orderBy, ...asked };
+}
+
+/** Finds the rows of a write. Neither they nor the costs depend on where it pauses. */
+export function* findMatches(
+  state: QueryState,
+  table: TableState,
+  choice: Choice,
+  newEffort: () => Effort,
+): Steps<Searched> {
+  const costs = [];
+  for (let extraRows = 1; ; extraRows = 0) {
+    const effort = newEffort();
+    const steps = presentSteps(effort, state, queryFor(table, choice, extraRows));
+    let answer;
+    while ((answer = effort.startSlice() ? steps.next().value : undefined) === undefined) yield;
+    if (answer.ok) {
+      const { rows, cursor, plan } = answer.value;
+      assert(plan !== undefined, 'an explained answer has a plan');
+      const examined = plan.examined * (plan.sorted ? bulkWork.sorted : 1);
+      costs.push({ examined, work: effort.work - rows.length * searchSurcharge.foundRow });
+      return { matches: ok({ keys: rows, isCut: cursor !== undefined }), costs };
+    }
+    const isTooExpensive = answer.error.code === 'QueryTooExpensive';
+    if (isTooExpensive) costs.push({ examined: rowsExaminedMax, work: effort.work });
+    // The extra row only decides `more`, so the search for it must not fail the command.
+    if (!isTooExpensive || extraRows === 0 || choice.limit === undefined) return { matches: err(answer.error), costs };
+  }
+}
