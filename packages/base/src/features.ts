@@ -76,6 +76,8 @@ export const features = {
   'timer-retries': 4,
   /** The run of a cron timer counts the due times that it has missed. */
   'cron-missed': 4,
+  /** Started actions, which `$actions` lists. */
+  actions: 4,
   /** Tables remember replaced settings, and calls may carry `types`. */
   definitions: 4,
   /** Reads by key, timers' calls, a transaction's reads and all members of a query have shapes. */

@@ -40,6 +40,27 @@ export interface QueryTransaction {
 
 export type { CallTiming };
 
+/** Options of `tx.start`. */
+export interface StartOptions {
+  /**
+   * The number of failed attempts after which the action has failed. An attempt that a failover interrupts does not count.
+   * @default 10
+   */
+  readonly attempts?: number;
+  /**
+   * Milliseconds between the first failure and the next attempt. The wait doubles with each failure, up to an hour.
+   * @default 1000
+   */
+  readonly backoffMs?: number;
+  /**
+   * Milliseconds from the commit to the first attempt.
+   * @default 0
+   */
+  readonly afterMs?: number;
+  /** In place of `afterMs`: a `Date`, an ISO 8601 time or microseconds since 1970. */
+  readonly at?: Date | string | number;
+}
+
 /** Reads and writes a tenant, and sees its own writes. An error of any method fails the call, even if the handler catches it. */
 export interface MutationTransaction {
   /** Returns a handle whose types follow from the definition. */
@@ -62,4 +83,13 @@ export interface MutationTransaction {
   ): { readonly dueAt: number; readonly skipped: boolean };
   /** Removes a timer, and returns whether it was pending. */
   cancel(timer: string): { readonly cancelled: boolean };
+  /**
+   * Starts an action if the call commits. It runs at least once, also through failovers, and is retried if it fails.
+   * @returns The id that all its attempts share, which is its key in `$actions`.
+   */
+  start(action: string, input?: unknown, options?: StartOptions): { readonly runId: string };
+  /** Gives a failed action all its attempts again, or ends the wait of a pending one. Returns whether it did either. */
+  retryAction(runId: string): { readonly retried: boolean };
+  /** Removes a started action, and returns whether it existed. A running attempt is aborted within seconds. */
+  cancelAction(runId: string): { readonly cancelled: boolean };
 }

@@ -2,6 +2,7 @@ import type { Checksum, ClusterId, Crc32, Hasher, ReplicaId, Result } from '@kim
 import type { Effect, ReplicaState, StateMachine, StateMark, SessionLimits, Timing } from '@kimberlite/vsr';
 import type {
   AccessPolicy,
+  ActionQueue,
   ChangeFeed,
   Codec,
   HeapModel,
@@ -24,7 +25,11 @@ export interface HostOptions<State> {
   readonly codec: Codec;
   readonly stateMachine: StateMachine<State> &
     Admission &
-    ChangeFeed<State> & { readonly heapModel?: HeapModel<State>; readonly access?: AccessPolicy<State> };
+    ChangeFeed<State> & {
+      readonly heapModel?: HeapModel<State>;
+      readonly access?: AccessPolicy<State>;
+      readonly actions?: ActionQueue<State>;
+    };
   /** Seeds the replica's jitter. Must differ between replicas, so that their timeouts do not fire together. */
   readonly seed: number;
   /** 128 random bits as hex, new for every boot. */

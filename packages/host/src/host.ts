@@ -18,6 +18,7 @@ import {
   type Timing,
 } from '@kimberlite/vsr';
 import type { ReplicaHealth, StatusRow, StatusWarning } from '@kimberlite/wire';
+import { HostActions } from './actions/host-actions.ts';
 import { AccessGuard } from './clients/access-guard.ts';
 import { ClientIntake } from './clients/client-intake.ts';
 import { ClockMonitor, clockWarnings } from './monitors/clock-monitor.ts';
@@ -49,6 +50,7 @@ const monitorIntervalUs = 250_000;
 export class Host<State> {
   phase: HostPhase = 'new';
   readonly access: AccessGuard<State>;
+  readonly actions: HostActions<State>;
   readonly segments: HostSegments<State>;
   readonly spareSpace: SpareSpace;
   private readonly options: HostOptions<State>;
@@ -115,6 +117,7 @@ export class Host<State> {
         post({ type: 'segment-lost', name });
       },
     });
+    this.actions = new HostActions({ host: options, replica: () => this.replica, post });
     this.access = new AccessGuard(options, () => this.replica);
     this.clients = new ClientIntake({
       access: this.access,
@@ -144,6 +147,7 @@ export class Host<State> {
       applied: ({ type, op, timestamp, primary, replay, effects }) => {
         const isOld = replay || op <= this.headAtBoot;
         this.clients.applied({ type, op, timestamp, primary, replay, effects, isOld });
+        this.actions.applied(effects);
       },
       annotate: (message) => this.annotate(message),
       onGroup: (group) => {
@@ -252,6 +256,7 @@ export class Host<State> {
     else if (timer === 'watch') this.clients.watches.check();
     else if (timer === 'watch-drain') this.clients.watches.resumeDrained();
     else if (timer === 'live-call') this.clients.watches.resumeCalls();
+    else if (timer === 'actions') this.actions.timerFired();
     else this.post({ type: 'timer', timer });
   }
 
@@ -478,6 +483,7 @@ export class Host<State> {
     this.options.afterEvents?.(replica);
     this.progress.check(replica);
     this.clock.check(replica);
+    if (this.phase !== 'failed') this.actions.check(replica);
     if (this.phase === 'running' && this.log !== undefined) this.erasure.check(replica, this.log);
     this.scrub.sawCheckpoints(replica.checkpointing.damaged);
     if (replica.now >= this.monitorDueUs) this.monitor(replica);
@@ -532,6 +538,7 @@ export class Host<State> {
     if (this.phase === 'failed') return;
     this.phase = 'failed';
     this.queue.length = 0;
+    this.actions.stop();
     this.ports.fatal(error);
   }
 }

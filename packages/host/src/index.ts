@@ -6,6 +6,7 @@ export {
 export { heapPerBudgetByte } from './memory/heap-meter.ts';
 export { besideCacheBytes } from './memory/resident-meter.ts';
 export type * from './host-options.ts';
+export type * from './actions/action-port.ts';
 export * from './host.ts';
 export type * from './ports.ts';
 export { isFitForPrimary } from './placement/fitness.ts';

@@ -1,6 +1,7 @@
 import type { ReplicaId } from '@kimberlite/base';
 import type { Disk, LogMark } from '@kimberlite/log';
 import type { ClockReading, Effect, ReplicaMark, TimerName } from '@kimberlite/vsr';
+import type { ActionPort } from './actions/action-port.ts';
 
 /** Identifies a client connection. Ids are never reused. */
 export type ConnectionId = number;
@@ -39,10 +40,10 @@ export interface Clock {
 
 /**
  * The replica's timers and the host's own: `space` rechecks a full disk, `scrub` continues the scrub, `watch`
- * reviews all watches, `watch-drain` resumes those that waited for their connection, and `live-call` ends the pauses of
- * live calls.
+ * reviews all watches, `watch-drain` resumes those that waited for their connection, `live-call` ends the pauses of
+ * live calls, and `actions` drives the dispatcher of started actions.
  */
-export type HostTimer = TimerName | 'space' | 'scrub' | 'watch' | 'watch-drain' | 'live-call';
+export type HostTimer = TimerName | 'space' | 'scrub' | 'watch' | 'watch-drain' | 'live-call' | 'actions';
 
 /** Calls the host's `timerFired(name)` once after the delay unless set again or cancelled. */
 export interface Timers {
@@ -120,6 +121,8 @@ export interface Ports {
   readonly applied: AppliedEffects;
   /** Without it the host guards neither memory nor disk space. */
   readonly heap?: Heap;
+  /** Without it, started actions wait while this replica is the primary. */
+  readonly actions?: ActionPort | undefined;
   /** Records which notable branches ran, for test coverage. */
   readonly mark?: (name: ReplicaMark | LogMark) => void;
   /** This replica was removed from the cluster, and has stopped. */

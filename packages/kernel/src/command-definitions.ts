@@ -64,6 +64,7 @@ const tableAdmin = { ...tenantAdmin, access: { role: 'admin', on: 'table' } } as
 const rowWrite = { ...inTenant, access: { role: 'write', on: 'table' }, inTransaction: true, rows: 'one' } as const;
 const bulkWrite = { ...rowWrite, rows: 'many' } as const;
 const delivery = { ...rowWrite, access: { role: 'write', on: 'tenant' }, rows: 'none' } as const;
+const ofAction = { ...delivery, access: tenantAdmin.access } as const;
 const unremembered = { ...alone, idempotency: 'none', addsData: false, isRateLimited: false } as const;
 const internal = { ...unremembered, members: {}, access: 'internal' } as const;
 
@@ -184,7 +185,18 @@ export const commandDefinitions = {
     isRateLimited: false,
   },
   Invoke: { ...alone, ...inTenant, members: { 3: [...ofTenant, 'name', 'input'] }, access: 'custom', addsData: true },
+  // A started action has no role of its own to check, and its command names its caller.
+  StartAction: {
+    ...ofAction,
+    members: {
+      4: [...ofTenant, 'name', 'input', 'runId', 'attempts', 'backoffMs', 'at', 'afterMs', 'caller', 'error'],
+    },
+    addsData: true,
+  },
+  RetryAction: { ...ofAction, members: { 4: [...ofTenant, 'runId'] }, addsData: false },
+  CancelAction: { ...ofAction, members: { 4: [...ofTenant, 'runId'] }, addsData: false, isRateLimited: false },
   TimerFired: internal,
+  AdvanceActions: internal,
   ContinueWork: internal,
   ReclaimHistory: internal,
 } satisfies { readonly [Type in LoggedCommand['type']]: CommandDefinition<Type> };

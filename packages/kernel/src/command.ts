@@ -1,3 +1,4 @@
+import type { ActionCommand, AdvanceActions } from './actions/action-commands.ts';
 import type { Aggregates, JsonValue, Nulls, OrderBy, Query, Where } from './query/query-types.ts';
 import type { Fields, PackedFields } from './values/packed-fields.ts';
 import type { PackedJson } from './values/packed-json.ts';
@@ -358,7 +359,7 @@ export interface Cancel extends Idempotent {
 }
 
 /** The commands that a transaction may hold. */
-export type TransactionPart<F = Row> = WriteCommand<F> | Publish<F> | Send<F> | Schedule<F> | Cancel;
+export type TransactionPart<F = Row> = WriteCommand<F> | Publish<F> | Send<F> | Schedule<F> | Cancel | ActionCommand;
 
 /** Conditions on one row. All must hold before the transaction runs. */
 export interface Precondition<F = Row> {
@@ -564,7 +565,7 @@ export interface ReclaimHistory {
 }
 
 /** A command that the primary issues itself. `validate` rejects it. */
-export type InternalCommand = TimerFired | ContinueWork | ReclaimHistory;
+export type InternalCommand = TimerFired | ContinueWork | ReclaimHistory | AdvanceActions;
 
 /** A client's valid command, plain or parsed. */
 export type ClientCommand = Command<Fields>;

@@ -72,8 +72,8 @@ export interface SendMessage {
 
 export type Notice = 'QuotaNearlyUsed' | 'DirectMessage';
 
-/** The changes and messages of one tenant, by tenant id. */
-export type Topic = `changes/${number}`;
+/** The changes and messages of one tenant, or its actions that become ready, by tenant id. */
+export type Topic = `${'changes' | 'actions'}/${number}`;
 
 /**
  * Wakes a topic's subscribers on each node for an event that has no WriteToLog, such as a published message. Skipped on

@@ -44,8 +44,12 @@ export type CommandResult =
   | { readonly state: 'ready' | 'building' }
   /** Schedule: when the timer is next due, in microseconds since 1970, and whether `ifNotExists` kept a pending one. */
   | { readonly dueAt: number; readonly skipped: boolean }
-  /** Cancel: whether the timer was pending. */
+  /** Cancel: whether the timer was pending. CancelAction: whether the action existed. */
   | { readonly cancelled: boolean }
+  /** StartAction: the generated id. With an id of its own, the command returns `skipped`. */
+  | { readonly runId: string }
+  /** RetryAction: whether the action had failed or was waiting for its due time. */
+  | { readonly retried: boolean }
   /** Checkpoint and Compact: the request was accepted, and each node will perform it. */
   | { readonly scheduled: true };
 

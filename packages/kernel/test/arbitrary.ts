@@ -166,6 +166,11 @@ const immediate = fc.oneof(
   of('Publish', { tenantId, topic: label, message }),
   of('Send', { tenantId, inbox: label, message }),
   of('Cancel', { tenantId, timer: label }),
+  fc.oneof(
+    of('StartAction', { tenantId, name: label, input: label, runId: label, afterMs: fc.constantFrom(0, 1) }),
+    of('RetryAction', { tenantId, runId: label }),
+    of('CancelAction', { tenantId, runId: label }),
+  ),
 );
 const scheduledPart = fc
   .oneof(data, immediate)

@@ -140,7 +140,7 @@ function checkDerived(state: KernelState): void {
   for (const at = state.tenants.ascend(); at.key !== undefined; at.next()) {
     let tables = 0;
     for (const t = state.tables.ascend(); t.key !== undefined; t.next())
-      if (t.value.tenantId === at.value.tenantId && t.value.name !== '$timers') tables++;
+      if (t.value.tenantId === at.value.tenantId && !t.value.name.startsWith('$')) tables++;
     expect(at.value.tables).toBe(tables);
     used += at.value.usedBytes;
   }

@@ -109,7 +109,16 @@ const ofMessages = (command: CommandInput): Provoked => ({
   QuotaExceeded: [noRoom, { ...command, idempotencyId: 'once' } as CommandInput],
 });
 
-type NewerType = 'Increment' | 'Publish' | 'Send' | 'Schedule' | 'Cancel' | 'ClaimKey' | 'Invoke' | BulkCommand['type'];
+type NewerType =
+  | 'Increment'
+  | 'Publish'
+  | 'Send'
+  | 'Schedule'
+  | 'Cancel'
+  | 'ClaimKey'
+  | 'Invoke'
+  | `${string}Action`
+  | BulkCommand['type'];
 
 /** The commands that protocol version 1 also has. */
 export const rejections: { readonly [Type in Exclude<CommandType, NewerType>]: Provoked } = {
@@ -237,6 +246,12 @@ export const allRejections: { readonly [Type in CommandType]: Provoked } = {
   },
   ClaimKey: { TenantNotFound: [{ type: 'ClaimKey', tenantId: 9, idempotencyId: 'k', fingerprint: 'f' }] },
   Cancel: { TenantNotFound: [{ type: 'Cancel', tenantId: 9, timer: 'a' }] },
+  StartAction: {
+    TenantNotFound: [{ type: 'StartAction', tenantId: 9, name: 'mail', input: '' }],
+    QuotaExceeded: [noRoom, { type: 'StartAction', tenantId: 1, name: 'mail', input: '' }],
+  },
+  RetryAction: { TenantNotFound: [{ type: 'RetryAction', tenantId: 9, runId: 'a' }] },
+  CancelAction: { TenantNotFound: [{ type: 'CancelAction', tenantId: 9, runId: 'a' }] },
   Invoke: { QuotaExceeded: [{ type: 'Invoke', tenantId: 1, name: 'order', input: '' }] },
   Transaction: {
     ...rejections.Transaction,

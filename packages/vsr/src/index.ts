@@ -42,6 +42,7 @@ export * from './protocol/state-machine.ts';
 export { clientsWithRunningQueries } from './reads/answers.ts';
 export { decodeSystemOp, systemClient, type SystemOp, systemOpIn } from './protocol/system-op.ts';
 export { defaultTiming, queryRunMsMax, type Timing } from './protocol/timing.ts';
+export { whyNotServing } from './requests/serving.ts';
 export { firstVersion, foundingVersion, whyNotSpoken } from './protocol/version.ts';
 export { cloneReplica, createReplica, type Replica } from './released-fields.ts';
 export { createReplay, type Foundation, type Replay, type ReplayOptions, type Restoring } from './replay.ts';

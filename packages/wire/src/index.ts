@@ -10,6 +10,8 @@ export {
 } from './client/state-agreement.ts';
 export { describeModuleDifference } from './client/module-agreement.ts';
 export { type VoterZones, zoneWarnings } from './client/zone-warnings.ts';
+export type { ActionCaller, ActionEnd, ActionQueue, ActionStep, StartedAction } from './state-machine/action-queue.ts';
+export { needsVersion } from './client/missing-feature.ts';
 export type { HeapModel, RequestGrowth } from './state-machine/heap-model.ts';
 export { describeDivergence } from './client/divergence-text.ts';
 export { frameHeaderBytes, isProfileFrame } from './frame.ts';

@@ -74,6 +74,24 @@ const write = fc.oneof(
   { weight: 1, arbitrary: of('Publish', fc.record({ topic: label, message: mostly(json, strange) })) },
   { weight: 1, arbitrary: of('Send', fc.record({ inbox: label, message: json })) },
   { weight: 1, arbitrary: of('Cancel', fc.record({ timer: label })) },
+  {
+    weight: 1,
+    arbitrary: fc.oneof(
+      of(
+        'StartAction',
+        fc.record({ name: table, input: label }),
+        some({
+          runId: label,
+          attempts: small,
+          afterMs: small,
+          error: label,
+          caller: fc.record({ id: label, role: label }),
+        }),
+      ),
+      of('RetryAction', fc.record({ runId: label })),
+      of('CancelAction', fc.record({ runId: label })),
+    ),
+  },
 );
 const precondition = merged(
   fc.record({ table, key }),

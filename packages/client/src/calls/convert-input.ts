@@ -152,7 +152,9 @@ function convertMembers<T>(input: T, conversion: Conversion, depth: number): T {
         return member instanceof Date ? toMicros(member, name) : member;
       case 'at':
         if (!(member instanceof Date)) return member;
-        return input['type'] === 'Schedule' ? toMicros(member, name) : { timestamp: toMicros(member, name) };
+        return input['type'] === 'Schedule' || input['type'] === 'StartAction'
+          ? toMicros(member, name)
+          : { timestamp: toMicros(member, name) };
       case 'if':
       case 'commands':
         return mapList(member, nested);

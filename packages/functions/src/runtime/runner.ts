@@ -324,7 +324,7 @@ export class FunctionRunner {
     if (isAsync(definition.handler)) throw returnedPromise();
     const input = parseInput(definition.input, call.input);
     if (!input.ok) return { result: shortened(input.error), failure: 'InvalidCommand' };
-    const tx = new Transaction(session, this.find, timestamp);
+    const tx = new Transaction(session, this.find, timestamp, caller);
     const context =
       definition.kind === 'query' ? { tx, caller, tenantId } : { tx, caller, tenantId, now: this.dateOf(timestamp) };
     return encodeReturned(definition.handler(context as unknown as MutationContext, input.value as never), call.kind);

@@ -1,5 +1,7 @@
+import { features, isInForce } from '@kimberlite/base';
 import { convertInput, encodeValue, type TableDefinition, untyped } from '@kimberlite/client/internal';
-import type { CallTiming } from '../context.ts';
+import { needsVersion } from '@kimberlite/wire';
+import type { CallTiming, FunctionCaller, StartOptions } from '../context.ts';
 import type { Mutation, Query } from '../definition.ts';
 import { nextCronTime } from './cron.ts';
 import { parseInput } from './parse-input.ts';
@@ -9,13 +11,17 @@ import { TableHandle } from './table-handle.ts';
 
 export type FindFunction = (name: string) => Mutation | Query | undefined;
 
+const startOptions: readonly string[] = ['attempts', 'backoffMs', 'afterMs', 'at'] satisfies (keyof StartOptions)[];
+
 /** A handler's `tx`. `context.ts` has its public types. */
 export class Transaction {
   readonly #session: Session;
   readonly #find: FindFunction;
   readonly #timestamp: number;
+  readonly #caller: FunctionCaller;
 
-  constructor(session: Session, find: FindFunction, timestamp: number) {
+  constructor(session: Session, find: FindFunction, timestamp: number, caller: FunctionCaller) {
+    this.#caller = caller;
     this.#session = session;
     this.#find = find;
     this.#timestamp = timestamp;
@@ -50,6 +56,37 @@ export class Transaction {
       const command = { ...rest, ...at, type: 'Schedule', timer, call: { name, input, cron, timeZone } };
       return this.#session.write(convertInput(command, untyped));
     });
+  }
+
+  start(name: string, given?: unknown, options: StartOptions = {}): unknown {
+    return this.#session.step(() => {
+      const target = this.#find(name);
+      if (target === undefined || String(target.kind) !== 'action')
+        throw new TypeError(`start: the module has no action named "${name}"`);
+      const unknown = Object.keys(options).find((option) => !startOptions.includes(option));
+      if (unknown !== undefined)
+        throw new TypeError(`start: ${unknown} is not an option; the options are ${startOptions.join(', ')}`);
+      const input = encodeValue(given);
+      const parsed = parseInput(target.input, input);
+      if (!parsed.ok) throw new TypeError(`start: "${name}" would refuse its ${parsed.error}`);
+      const command = { ...options, type: 'StartAction', name, input, caller: this.#caller };
+      return this.#writeAction('start', convertInput(command, untyped));
+    });
+  }
+
+  retryAction(runId: string): unknown {
+    return this.#session.step(() => this.#writeAction('retryAction', { type: 'RetryAction', runId }));
+  }
+
+  cancelAction(runId: string): unknown {
+    return this.#session.step(() => this.#writeAction('cancelAction', { type: 'CancelAction', runId }));
+  }
+
+  #writeAction(method: string, command: object): unknown {
+    const { recording } = this.#session;
+    if (recording !== null && !isInForce('actions', recording.version))
+      throw new Error(needsVersion(`tx.${method}`, features.actions).message);
+    return this.#session.write(command);
   }
 
   #firstTime(cron: string, { at, afterMs, everyMs, timeZone }: CallTiming): number {

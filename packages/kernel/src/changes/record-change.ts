@@ -5,7 +5,7 @@ import { changeBytesMax, changeBytesPerTenantDefault, elasticHistory, trimmedChu
 import { Digest, zeroDigest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { changeLogPlain, digestEntity, part } from '../state/entry-digest.ts';
-import { isInternalTable } from '../state/internal-tables.ts';
+import { isInternalTable, readyActionsTable } from '../state/internal-tables.ts';
 import { copyChangeLog } from '../state/mutable-copies.ts';
 import { effectiveBudgetBytes, type TableState } from '../state/state.ts';
 import { tenantKey } from '../values/key.ts';
@@ -56,9 +56,11 @@ export const tableDropped: RowChange = {
   afterHash: zeroDigest,
 };
 
-/** Stores and emits a change that the current command has made. Timers have no history. */
+/** Stores and emits a change that the current command has made. Timers and actions have no history. */
 export function recordChange(draft: Draft, table: TableState, change: RowChange): void {
   if (!isInternalTable(table.name)) storeChange(draft, table, change, null);
+  else if (table.name === readyActionsTable && change.after !== null)
+    draft.emit({ type: 'BroadcastMessage', topic: `actions/${table.tenantId}`, position: draft.position });
 }
 
 const valueBytes = (row: RowChange['after']): number => (row === null ? 0 : row.to - row.from);

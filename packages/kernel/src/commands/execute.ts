@@ -1,4 +1,5 @@
 import { assert } from '@kimberlite/base';
+import { applyAdvanceActions } from '../actions/apply-actions.ts';
 import { isTransactionPart } from '../command-definitions.ts';
 import type { ClaimKey, Expecting, Parsed, QueryCommand, TransactionPart } from '../command.ts';
 import type { KernelError } from '../error.ts';
@@ -79,6 +80,7 @@ const handlers: { readonly [Type in StandaloneType]: Handler<Parsed<Type>> } = {
   // The primary replaces the calls that it runs, so this one was left out.
   Invoke: () => callNotRun(),
   TimerFired: fireTimers,
+  AdvanceActions: applyAdvanceActions,
   // The background work runs after every command, in apply.ts.
   ContinueWork: () => undefined,
   ReclaimHistory: (draft, { limitBytes }) => reclaimHistoryTo(draft, limitBytes),

@@ -1,4 +1,5 @@
 import { features, isInForce, isNatural, ok, type Result } from '@kimberlite/base';
+import { readAdvanceActions } from '../actions/read-steps.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import type { CommandOf, InternalCommand, TimerFired, TimerRun } from '../command.ts';
 import type { KernelError } from '../error.ts';
@@ -39,6 +40,7 @@ function readTimerFired({ runs, isGrowthStopped }: Unknowns, version: number): T
 
 const readers: { readonly [Type in InternalType]: (value: Unknowns, version: number) => CommandOf<Type> | null } = {
   TimerFired: readTimerFired,
+  AdvanceActions: readAdvanceActions,
   ContinueWork: () => ({ type: 'ContinueWork' }),
   ReclaimHistory: ({ limitBytes }) => (isNatural(limitBytes) ? { type: 'ReclaimHistory', limitBytes } : null),
 };

@@ -1,4 +1,5 @@
 import { assert, isInForce } from '@kimberlite/base';
+import { expireAction } from '../actions/apply-actions.ts';
 import type { TimerFired, TimerRun } from '../command.ts';
 import {
   bulkWork,
@@ -12,7 +13,7 @@ import {
 } from '../limits.ts';
 import type { Draft } from '../state/draft.ts';
 import { dueTenants, firstTable, nextExpiry, overdueTables } from '../state/expiry.ts';
-import { timersTable } from '../state/internal-tables.ts';
+import { actionsTable, timersTable } from '../state/internal-tables.ts';
 import { type KernelState, spentIn, type TableState } from '../state/state.ts';
 import { intOfKey, namedKey } from '../values/key.ts';
 import { expireRow } from '../constraints/cascade.ts';
@@ -44,6 +45,10 @@ function nextTable(draft: Draft, tenantId: number): TableState | undefined {
 /** Expires the table's first row or runs its first timer. Returns false if that timer is blocked. */
 function fireFirst(draft: Draft, table: TableState, firing: Firing): boolean {
   const key = table.expiries.ascend().value;
+  if (table.name === actionsTable) {
+    expireAction(draft, table.tenantId, key);
+    return true;
+  }
   const row = table.rows.get(key);
   assert(row !== undefined, 'an expiring row exists');
   const timer = table.name === timersTable ? runScheduled(draft, table.tenantId, key, firing) : 'finished';

@@ -1,4 +1,5 @@
 import { assert, utf8Length } from '@kimberlite/base';
+import { applyCancelAction, applyRetryAction, applyStartAction } from '../actions/apply-actions.ts';
 import { applyBulkCommand } from './apply-bulk.ts';
 import { applyMessage } from './apply-message.ts';
 import { applyCancel, applySchedule } from './apply-schedule.ts';
@@ -65,6 +66,9 @@ const partHandlers: { readonly [Type in TransactionPart['type']]: PartHandler<Pa
   Send: { apply: applyMessage, needsSavepoint: false },
   Schedule: { apply: applySchedule, needsSavepoint: true },
   Cancel: { apply: applyCancel, needsSavepoint: false },
+  StartAction: { apply: applyStartAction, needsSavepoint: true },
+  RetryAction: { apply: applyRetryAction, needsSavepoint: false },
+  CancelAction: { apply: applyCancelAction, needsSavepoint: false },
 };
 
 export const handlerOf = (command: TransactionPart<PackedFields>) =>

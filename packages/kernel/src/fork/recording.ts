@@ -69,6 +69,11 @@ export class Recording implements Reader {
     return this.draft.position;
   }
 
+  /** The protocol version in force. */
+  get version(): number {
+    return this.draft.version;
+  }
+
   isTable(name: string): boolean {
     return this.table(name) !== undefined;
   }

@@ -18,6 +18,8 @@ const cellBytes = 9;
 const expandedCellBytes = 41;
 /** A timer's row and expiry, without its name and transaction. */
 const timerBytes = 256;
+/** A started action's row and its entry in a list, without its input. */
+const actionBytes = 768;
 /** A write stores its row in the table, and the old and new row in the change log. */
 const rowCopies = 3;
 
@@ -42,6 +44,8 @@ export function budgetGrowthBytes(state: KernelState, command: ClientCommand, se
       return (
         heapGrowthBytes(state, command) + timerBytes + Math.ceil(Math.min(scheduledBytesMax, sentBytes * cellBytes))
       );
+    case 'StartAction':
+      return heapGrowthBytes(state, command) + actionBytes + Math.ceil(sentBytes);
     case 'Transaction': {
       const share = sentBytes / command.commands.length;
       return command.commands.reduce((bytes, part) => bytes + budgetGrowthBytes(state, part, share), 0);

@@ -38,6 +38,7 @@ export function heapGrowthBytes(state: KernelState, command: ClientCommand): num
     case 'Publish':
     case 'Send':
     case 'Schedule':
+    case 'StartAction':
       return writeBytes;
     case 'Invoke':
       return callWrites * writeBytes;

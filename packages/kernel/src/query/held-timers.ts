@@ -1,6 +1,6 @@
 import { newEdit, OrderedMap } from '../collections/ordered-map.ts';
 import { emptyEntries } from '../pages/entry-map.ts';
-import { timersTable } from '../state/internal-tables.ts';
+import { heldTables, timersTable } from '../state/internal-tables.ts';
 import { findTenant, type KernelState, type TableState } from '../state/state.ts';
 import { namedKey } from '../values/key.ts';
 import type { QueryState } from './prepare-query.ts';
@@ -51,8 +51,8 @@ function timersOf(state: QueryState, scope: Scope): Pick<Hold, 'tables' | 'bytes
   const edit = newEdit();
   let tables = OrderedMap.empty<TableState>();
   let bytes = 0;
-  for (const tenantId of tenantIds) {
-    const table = state.tables.get(namedKey(tenantId, timersTable));
+  for (const key of tenantIds.flatMap((tenantId) => heldTables.map((name) => namedKey(tenantId, name)))) {
+    const table = state.tables.get(key);
     if (table === undefined) continue;
     tables = tables.set(table.key, { ...table, expiries: emptyEntries() }, edit);
     bytes += table.rowBytes;
@@ -60,7 +60,7 @@ function timersOf(state: QueryState, scope: Scope): Pick<Hold, 'tables' | 'bytes
   return { tables, bytes };
 }
 
-/** The earlier versions of `$timers` that one node keeps for exports. */
+/** The earlier versions of `$timers` and `$actions` that one node keeps for exports. */
 export class HeldTimers {
   /** Oldest first. */
   private holds: Hold[] = [];
@@ -73,7 +73,7 @@ export class HeldTimers {
 
   /** The state from which to answer a valid query outside the log. `scope` is the tenant of the caller's token. */
   stateFor(state: SizedState, asked: Query, scope: Scope): QueryState {
-    if (asked.table !== timersTable) return state;
+    if (!heldTables.includes(asked.table)) return state;
     if (startsHold(asked)) this.add(state, scope);
     const position = asked.at !== undefined && 'position' in asked.at ? asked.at.position : undefined;
     const hold = this.holds.findLast((each) => each.scope === scope && each.position === position);

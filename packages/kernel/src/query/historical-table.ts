@@ -21,7 +21,7 @@ import {
   tooFarBack,
 } from '../rejections/reject-query.ts';
 import type { Moment, Query } from './query-types.ts';
-import { timersTable } from '../state/internal-tables.ts';
+import { heldTables } from '../state/internal-tables.ts';
 import { findTenant, type QueryTable, type TableState } from '../state/state.ts';
 import { type UndoneChange, withPresentTypes } from './past-types.ts';
 import { hide, Overlay } from '../pages/overlay.ts';
@@ -143,7 +143,7 @@ export function* historicalTable(
   }
   const found = findTable(state, asked);
   if (!found.ok) return found;
-  if (asked.table === timersTable) return pastTimers(state, found.value, at);
+  if (heldTables.includes(asked.table)) return pastTimers(state, found.value, at);
   const table = state.tables.get(found.value.key);
   if (table === undefined) return err(projectionHasNoPast());
   const relating = outer ?? (relatedTablesOf(state, table, asked).length > 0 ? asked : undefined);
@@ -155,7 +155,7 @@ export function* historicalTable(
   return yield* undoChanges(state, table, indexes, asked, at, effort);
 }
 
-/** Timers have no history. Their past is known only if it is this state, or if the tenant has never had a timer. */
+/** Timers and actions have no history. Their past is known only if it is this state, or if the tenant has never had any. */
 function pastTimers(state: QueryState, table: QueryTable, at: Moment): Result<HistoricalTable, KernelError> {
   const { position: newest, timestamp } = state;
   if ('position' in at && at.position > newest) return err(positionUnavailable({ oldest: null, newest }));

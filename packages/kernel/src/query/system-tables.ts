@@ -8,7 +8,7 @@ import { canonicalJson, parseCanonicalJson } from '../values/canonical-json.ts';
 import { isDropped, isNullable } from '../values/columns.ts';
 import type { Derived } from '../derived/background-build.ts';
 import { rowKey } from '../derived/index-entry.ts';
-import { isInternalTable, timerColumns, timersTable } from '../state/internal-tables.ts';
+import { actionColumns, actionsTable, isInternalTable, timerColumns, timersTable } from '../state/internal-tables.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
 import { newEdit, OrderedMap } from '../collections/ordered-map.ts';
 import type { ProjectionState } from '../derived/projection.ts';
@@ -32,7 +32,7 @@ export type Catalogue = Pick<
 
 const column = (name: string, type: ColumnType, nullable = false): Column => ({ name, type, nullable });
 
-const schemas: Readonly<Record<Exclude<SystemTable, '$timers'>, readonly Column[]>> = {
+const schemas: Readonly<Record<Exclude<SystemTable, '$timers' | '$actions'>, readonly Column[]>> = {
   $tenants: [
     column('tenantId', 'int'),
     column('name', 'text'),
@@ -179,7 +179,7 @@ const constraintColumns: readonly Column[] = [
 
 /** The columns that a later protocol version added to each table. */
 const newerColumns: Readonly<
-  Record<Exclude<Catalogued, '$timers'>, readonly [since: number, columns: readonly Column[]]>
+  Record<Exclude<Catalogued, '$timers' | '$actions'>, readonly [since: number, columns: readonly Column[]]>
 > = {
   $tenants: [features['tenant-limits'], coverageColumns],
   $tables: [features.constraints, constraintColumns],
@@ -320,10 +320,14 @@ function* rowsOf(state: Catalogue, name: Catalogued, tenantId: number): Generato
 }
 
 /** The stored timers. Their last column, the packed transaction, is left out unless `withWork` is set. */
-export function visibleTimers({ tables }: Catalogue, tenantId: number, withWork = false): QueryTable {
-  const columns = withWork ? timerColumns : timerColumns.slice(0, -1);
-  const parts = { tenantId, name: timersTable, columns, keyPlaces: [0], created: 0 };
-  const stored = tables.get(namedKey(tenantId, timersTable));
+export function visibleTimers(state: Catalogue, tenantId: number, withWork = false): QueryTable {
+  return storedTable(state, tenantId, timersTable, withWork ? timerColumns : timerColumns.slice(0, -1));
+}
+
+/** An internal table, which is empty until the tenant first uses it. */
+function storedTable({ tables }: Catalogue, tenantId: number, name: string, columns: readonly Column[]): QueryTable {
+  const parts = { tenantId, name, columns, keyPlaces: [0], created: 0 };
+  const stored = tables.get(namedKey(tenantId, name));
   const empty = fill(parts, []);
   return stored === undefined ? empty : { ...stored, edit: null, places: empty.places };
 }
@@ -332,6 +336,7 @@ export function visibleTimers({ tables }: Catalogue, tenantId: number, withWork 
 export function systemTable(state: Catalogue, name: Catalogued, tenantId: number): QueryTable {
   assert(tenantId !== 0 || name === '$tenants', 'only $tenants is about all tenants');
   if (name === timersTable) return visibleTimers(state, tenantId);
+  if (name === actionsTable) return storedTable(state, tenantId, name, actionColumns);
   const { version = protocolVersion } = state;
   const [since, newer] = newerColumns[name];
   const columns = [...schemas[name], ...(version >= since ? newer : [])];

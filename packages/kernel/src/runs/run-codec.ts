@@ -24,6 +24,9 @@ const partCodes: Readonly<Record<TransactionPart['type'], number>> = {
   Send: 9,
   Schedule: 10,
   Cancel: 11,
+  StartAction: 12,
+  RetryAction: 13,
+  CancelAction: 14,
 };
 const listParts = (): RunChanges['parts'] => Object.keys(partCodes).map((type) => ({ type })) as RunChanges['parts'];
 const partsByCode = /* @__PURE__ */ listParts();

@@ -1,4 +1,5 @@
-import { isNatural, protocolVersion } from '@kimberlite/base';
+import { isNatural, protocolVersion, utf8Length } from '@kimberlite/base';
+import { actionInputBytesMax } from '../actions/action-limits.ts';
 import { commandsIn, partsIn } from '../command-definitions.ts';
 import type { CommandType } from '../command.ts';
 import {
@@ -103,6 +104,8 @@ export const commandMembers = membersOf(['Transaction', ...partsIn(protocolVersi
   topic: label,
   inbox: label,
   timer: label,
+  runId: label,
+  input: value('x', (given) => isText(given) && utf8Length(given) <= actionInputBytesMax),
   message: { kind: 'json' },
   at: whole(atMin),
   afterMs: whole(0, ttlMsMax),

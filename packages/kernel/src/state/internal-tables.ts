@@ -1,6 +1,6 @@
 import type { Column, ColumnType } from '../values/value.ts';
 
-// Timers and messages are stored as rows and changes, so encoding, hashing, audits, accounting and erasure cover them.
+// Timers, actions and messages are stored as rows and changes, so encoding, hashing, audits, accounting and erasure cover them.
 // No command can name these tables, because a valid name does not start with "$". Their columns are a stored format.
 
 const column = (name: string, type: ColumnType, nullable = false): Column => ({ name, type, nullable });
@@ -37,13 +37,49 @@ export const retryColumns: readonly Column[] = [
   column('since', 'timestamp'),
 ];
 
+/** A tenant's started actions. A row's expiry ends its wait, its lease, or its time as a failed action. */
+export const actionsTable = '$actions';
+
+export const actionColumns: readonly Column[] = [
+  column('runId', 'text'),
+  column('action', 'text'),
+  column('state', 'text'),
+  column('attempt', 'int'),
+  column('failures', 'int'),
+  column('attempts', 'int'),
+  column('backoffMs', 'int'),
+  column('startedAt', 'timestamp'),
+  column('dueAt', 'timestamp', true),
+  column('lastError', 'text', true),
+  column('holder', 'text', true),
+  column('caller', 'json'),
+  column('input', 'text'),
+];
+
+/** List the actions that wait only for a lease, and those that have failed. No query reads them. */
+export const readyActionsTable = '$readyActions';
+export const failedActionsTable = '$failedActions';
+
+/** All three are the key. */
+export const actionListColumns: readonly Column[] = [
+  column('action', 'text'),
+  column('since', 'timestamp'),
+  column('runId', 'text'),
+];
+
 /** The columns of the internal tables that a tenant's state can hold. They have no history, and do not count as tables. */
 export const internalColumns: ReadonlyMap<string, readonly Column[]> = new Map([
   [timersTable, timerColumns],
   [retriesTable, retryColumns],
+  [actionsTable, actionColumns],
+  [readyActionsTable, actionListColumns],
+  [failedActionsTable, actionListColumns],
 ]);
 
-export const isInternalTable = (name: string): boolean => name === timersTable || name === retriesTable;
+export const isInternalTable = (name: string): boolean => name[0] === '$' && internalColumns.has(name);
+
+/** The internal tables that queries read, and that a node can hold at one position for an export. */
+export const heldTables: readonly string[] = [timersTable, actionsTable];
 
 /** Exists only in the change log, where each message is an insert. */
 export const messagesTable = '$messages';

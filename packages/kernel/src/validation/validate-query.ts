@@ -19,6 +19,7 @@ export const systemTables = [
   '$sessions',
   '$revocations',
   '$timers',
+  '$actions',
 ] as const;
 export type SystemTable = (typeof systemTables)[number];
 export const isSystemTable = (value: unknown): value is SystemTable => systemTables.some((name) => name === value);
@@ -225,6 +226,7 @@ export function checkQuery(value: unknown, version: number): Result<Query, Kerne
   const isSystem =
     isSystemTable(table) &&
     (table !== '$revocations' || isInForce('revocations', version)) &&
+    (table !== '$actions' || isInForce('actions', version)) &&
     (table !== '$timers' || isInForce('timers', version));
   const hasNoTenant = isSystem && (table === '$sessions' || table === '$revocations');
   const anyTenant = (table === '$tenants' || hasNoTenant) && (givenTenant === 0 || givenTenant === undefined);
@@ -249,7 +251,8 @@ export function checkQuery(value: unknown, version: number): Result<Query, Kerne
   if (explain !== undefined && typeof explain !== 'boolean') return invalid('explain', ['flag', explain]);
   const at = value['at'] === undefined ? ok(undefined) : checkMoment(value['at']);
   if (!at.ok) return at;
-  if (at.value !== undefined && isSystem && !selectsTimerWork(query, version)) return invalid('at', ['systemHistory']);
+  if (at.value !== undefined && isSystem && table !== '$actions' && !selectsTimerWork(query, version))
+    return invalid('at', ['systemHistory']);
   if (cursor !== undefined) query.cursor = cursor;
   if (explain === true) query.explain = explain;
   if (at.value !== undefined) query.at = at.value;

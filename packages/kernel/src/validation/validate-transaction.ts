@@ -8,6 +8,7 @@ import type { Where } from '../query/query-types.ts';
 import { within } from '../rejections/stored-rejection.ts';
 import { type Allowance, checkWhere, whereProblem } from './validate-where.ts';
 import { withReturning, writeCheck } from './validate-write.ts';
+import { checkRunCommand, checkStartAction } from './validate-action.ts';
 import { checkRun, checkTimerCall } from './validate-call.ts';
 import { checkDelivery, checkTiming } from './validate-delivery.ts';
 import {
@@ -43,6 +44,9 @@ export const partChecks: Readonly<Record<TransactionPart['type'], Check<Transact
   Send: (value, given) => checkDelivery('Send', value, given),
   Schedule: checkSchedule,
   Cancel: (value, given) => checkDelivery('Cancel', value, given),
+  StartAction: checkStartAction,
+  RetryAction: (value, given) => checkRunCommand('RetryAction', value, given),
+  CancelAction: (value, given) => checkRunCommand('CancelAction', value, given),
 };
 
 /** Checks one command of a transaction. */

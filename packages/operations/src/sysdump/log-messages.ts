@@ -29,6 +29,7 @@ const knownMessages: readonly (string | RegExp)[] = [
   'state sync: this replica has no usable state',
   'state sync ended',
   'erasure complete',
+  'started actions wait, because the module lacks their action',
   'damage found and repaired while opening the log',
   'damage found and repaired',
   'another process modified a data file',

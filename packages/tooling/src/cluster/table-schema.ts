@@ -61,6 +61,7 @@ export const typesOf = ({ columns }: TableSchema): ColumnTypes =>
 
 /** The timestamp columns of system tables, which no catalogue lists. */
 const systemTimestamps: ReadonlyMap<string, readonly string[]> = new Map([
+  ['$actions', ['startedAt', 'dueAt']],
   ['$revocations', ['revokedAt', 'expiresAt']],
   ['$sessions', ['lastAt']],
   ['$timers', ['dueAt', 'scheduledAt', 'lastRunAt']],

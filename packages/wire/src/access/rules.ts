@@ -162,6 +162,7 @@ function sourceDenial(grant: Grant, query: unknown): string | null {
   switch (table) {
     case '$tenants':
     case '$timers':
+    case '$actions':
       return need(grant, table, 'read', tenantId, all);
     case '$tables':
     case '$indexes':

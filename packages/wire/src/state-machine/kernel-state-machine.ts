@@ -45,6 +45,7 @@ import {
 import { type Applied, type AppliedRequest, type DueCommand, firstVersion, type StateMachine } from '@kimberlite/vsr';
 import { type AccessPolicy, kernelAccessPolicy } from '../access/access-policy.ts';
 import { decodeSender, encodeSender, lateDenial, ownerAt, type Sender } from '../access/logged-sender.ts';
+import { type ActionQueue, kernelActionQueue } from './action-queue.ts';
 import { AdmittedCommands, type Sent } from './admitted-commands.ts';
 import { answerQuery, startQuery } from './answer-query.ts';
 import { type AdmissionError, type Body, encodeCommands, readCommands } from '../client/commands.ts';
@@ -309,6 +310,7 @@ export interface KernelStateMachine extends StateMachine<KernelState>, ChangeFee
   readonly loggedOf: (request: Sent & Pick<AppliedRequest, 'client'>, version: number) => Result<Logged, WireError>;
   /** Whether a guard of the tenant has failed lately, so that its next op should do without. Ask once per op. */
   readonly mustCheckReads: (tenantId: number, timestamp: number) => boolean;
+  readonly actions: ActionQueue<KernelState>;
   readonly heapModel: HeapModel<KernelState>;
   readonly access: AccessPolicy<KernelState>;
 }
@@ -329,6 +331,7 @@ export function createKernelStateMachine({
   const heldTimers = new HeldTimers();
   return {
     initial: initialState,
+    actions: kernelActionQueue,
     heapModel: kernelHeapModel(admitted),
     access: kernelAccessPolicy(admitted),
     admit: (body, checksum) => {

@@ -1,0 +1,27 @@
+import type { ActionCaller, ActionEnd } from '@kimberlite/wire';
+
+export type { ActionEnd };
+
+/** One attempt of a started action, whose lease is committed. */
+export interface ActionAttempt {
+  readonly tenantId: number;
+  readonly name: string;
+  /** JSON text. */
+  readonly input: string;
+  /** The same for all attempts. */
+  readonly runId: string;
+  /** Counts from 1. */
+  readonly attempt: number;
+  /** The caller of the mutation that started it. */
+  readonly caller: ActionCaller;
+}
+
+/** Runs an application's actions. */
+export interface ActionPort {
+  /** The actions of the loaded module. Others are never leased. */
+  readonly names: () => readonly string[];
+  /** How many more attempts could begin now. */
+  readonly free: () => number;
+  /** Begins an attempt, and returns a function that aborts it. Unless it is aborted, it must call `done` within a bounded time. */
+  readonly run: (attempt: ActionAttempt, done: (end: ActionEnd) => void) => () => void;
+}

@@ -1,0 +1,144 @@
+import type { StartedAction } from '@kimberlite/wire';
+import { type Lease, Leases, Proposal } from './leases.ts';
+import { Rotation, type RotationOptions } from './rotation.ts';
+import { unlessLost } from './unless-lost.ts';
+
+/** The interval at which leases, free slots and the module are checked while there are actions. */
+const pollMs = 250;
+/** The pause after each op, which leaves the log to clients and lets the next op gather steps. */
+const restMs = 5;
+/** A proposal that has not been applied after this time is made again. */
+const resendUs = 1_000_000;
+/** A lease is extended once only this part of it is left. */
+const leaseLeftMin = 0.7;
+
+export interface DispatcherOptions<State> extends Omit<RotationOptions<State>, 'leases'> {
+  /** Asks for a `tick` within this time. */
+  readonly tickWithin: (delayMs: number) => void;
+  /** Proposes a system command, which may be lost. */
+  readonly propose: (body: Uint8Array) => void;
+}
+
+/**
+ * Leases ready actions for a primary, runs them and records their ends. It has one proposal in flight, and learns the outcome of
+ * each step from the committed state. All times are log time.
+ */
+export class Dispatcher<State> {
+  private readonly options: DispatcherOptions<State>;
+  private readonly leases = new Leases();
+  private readonly rotation: Rotation<State>;
+  private inFlight: { readonly proposal: Proposal; sentUs: number } | null = null;
+  private pollAtUs = 0;
+  private restUntilUs = 0;
+
+  constructor(options: DispatcherOptions<State>) {
+    this.options = options;
+    this.rotation = new Rotation({ leases: this.leases, ...options });
+  }
+
+  /** Whether attempts run or are about to. */
+  get isBusy(): boolean {
+    return this.leases.all.size > 0 || this.rotation.hasNext;
+  }
+
+  /** Finds the ready actions of a state whose effects `applied` may not have seen. */
+  resume(state: State): void {
+    for (const tenantId of this.options.queue.tenants(state)) this.rotation.wake(tenantId);
+    if (this.isBusy) this.options.tickWithin(0);
+  }
+
+  /** Call it with the effects of each op. */
+  applied(effects: readonly unknown[]): void {
+    let hasNews = this.inFlight !== null;
+    for (const effect of effects) {
+      const tenantId = this.options.queue.wokenBy(effect);
+      if (tenantId === undefined) continue;
+      this.rotation.wake(tenantId);
+      hasNews = true;
+    }
+    if (hasNews) this.options.tickWithin(0);
+  }
+
+  /** Aborts all attempts, whose ends this replica can no longer record. Their leases then expire. */
+  reset(): void {
+    for (const lease of this.leases.all) this.leases.drop(lease);
+    this.rotation.clear();
+    this.inFlight = null;
+    this.pollAtUs = this.restUntilUs = 0;
+  }
+
+  /** Replaces `tick` while the primary cannot commit. Another primary may take over an expired lease, so its attempt is aborted. */
+  tickStalled(nowUs: number): void {
+    for (const lease of this.leases.all) {
+      if (lease.abort !== null && lease.end === null && lease.expiresAt <= nowUs) this.drop(lease);
+    }
+    if (this.leases.all.size > 0) this.options.tickWithin(pollMs);
+  }
+
+  tick(state: State, nowUs: number): void {
+    const { inFlight, options } = this;
+    if (inFlight === null) {
+      if (nowUs < this.restUntilUs) options.tickWithin(restMs);
+      else this.proposeNext(state, nowUs);
+    } else if (inFlight.proposal.leases.every((lease) => this.isDecided(state, lease))) {
+      this.inFlight = null;
+      for (const lease of inFlight.proposal.leases) this.settle(state, lease, nowUs);
+      this.restUntilUs = nowUs + restMs * 1000;
+      options.tickWithin(restMs);
+    } else if (nowUs - inFlight.sentUs >= resendUs) this.send(inFlight.proposal, nowUs);
+    if (this.inFlight !== null || this.leases.all.size > 0 || this.rotation.hasBacklog) options.tickWithin(pollMs);
+  }
+
+  /** An unreadable row counts as gone. The lease is then dropped and expires, so that one segment cannot stop all tenants. */
+  private find(state: State, { tenantId, runId }: Lease): StartedAction | undefined {
+    return unlessLost(() => this.options.queue.find(state, tenantId, runId), undefined);
+  }
+
+  /** Whether the step has been applied, or can no longer be. */
+  private isDecided(state: State, lease: Lease): boolean {
+    return this.find(state, lease)?.version !== lease.version;
+  }
+
+  private drop(lease: Lease): void {
+    this.leases.drop(lease);
+    this.rotation.wake(lease.tenantId);
+  }
+
+  private settle(state: State, lease: Lease, nowUs: number): void {
+    const action = this.find(state, lease);
+    if (action?.row.holder !== lease.holder) return this.drop(lease);
+    lease.expiresAt = action.expiresAt ?? 0;
+    if (lease.abort !== null || lease.expiresAt <= nowUs) return;
+    const { action: name, input, runId, attempt, caller } = action.row;
+    lease.abort = this.options.port.run({ tenantId: lease.tenantId, name, input, runId, attempt, caller }, (end) => {
+      lease.end ??= end;
+      if (this.leases.all.has(lease)) this.options.tickWithin(0);
+    });
+  }
+
+  private proposeNext(state: State, nowUs: number): void {
+    const proposal = new Proposal();
+    const extendBeforeUs = nowUs + this.options.queue.leaseMs * 1000 * leaseLeftMin;
+    for (const lease of this.leases.all) {
+      if (proposal.space === 0) break;
+      if (lease.end === null && lease.expiresAt > extendBeforeUs) continue;
+      const action = this.find(state, lease);
+      if (action?.row.holder === lease.holder) {
+        lease.version = action.version;
+        proposal.add(lease);
+      } else this.drop(lease);
+    }
+    if (nowUs >= this.pollAtUs) {
+      this.pollAtUs = nowUs + pollMs * 1000;
+      this.rotation.wakeAll();
+    }
+    const hasSlots = this.rotation.fill(state, proposal);
+    if (proposal.leases.length > 0) this.send(proposal, nowUs);
+    else if (hasSlots && this.rotation.hasNext) this.options.tickWithin(restMs);
+  }
+
+  private send(proposal: Proposal, sentUs: number): void {
+    this.inFlight = { proposal, sentUs };
+    this.options.propose(this.options.queue.encode(proposal.steps));
+  }
+}

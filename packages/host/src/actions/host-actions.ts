@@ -1,0 +1,112 @@
+import { type Event, logTimeUs, type Replica, whyNotServing } from '@kimberlite/vsr';
+import type { ActionQueue } from '@kimberlite/wire';
+import type { HostOptions } from '../host-options.ts';
+import type { Ports } from '../ports.ts';
+import { Dispatcher } from './dispatcher.ts';
+import { unlessLost } from './unless-lost.ts';
+
+export interface HostActionsOptions<State> {
+  readonly host: Pick<HostOptions<State>, 'stateMachine' | 'ports' | 'nonce'>;
+  readonly replica: () => Replica<State> | undefined;
+  readonly post: (event: Event) => void;
+}
+
+/** Runs the dispatcher of started actions while the replica is the primary, and reports the actions' metrics on any replica. */
+export class HostActions<State> {
+  private readonly ports: Ports;
+  private readonly replica: HostActionsOptions<State>['replica'];
+  private readonly dispatcher: Dispatcher<State> | undefined;
+  /** The view in which the dispatcher works. */
+  private view: Replica<State>['view'] | null = null;
+  private isServing = false;
+  /** When the timer fires, by the monotonic clock. */
+  private tickAtUs = Number.POSITIVE_INFINITY;
+
+  constructor({ host: { stateMachine, ports, nonce }, replica, post }: HostActionsOptions<State>) {
+    this.ports = ports;
+    this.replica = replica;
+    const queue = stateMachine.actions;
+    if (queue === undefined) return;
+    this.watchGauges(queue);
+    if (ports.actions === undefined) return;
+    this.dispatcher = new Dispatcher({
+      queue,
+      nonce,
+      port: ports.actions,
+      logger: ports.journal,
+      tickWithin: (delayMs) => this.tickWithin(delayMs),
+      propose: (body) => post({ type: 'system-command', body }),
+    });
+  }
+
+  /** Whether attempts run on this replica, or are about to. */
+  get isBusy(): boolean {
+    return this.dispatcher?.isBusy === true;
+  }
+
+  /** Call it whenever the replica has handled its pending events. */
+  check(replica: Replica<State>): void {
+    const { dispatcher } = this;
+    if (dispatcher === undefined) return;
+    const refusal = whyNotServing(replica);
+    const mayRecover = refusal === null || refusal === 'unavailable' || refusal === 'recovering';
+    if (this.view !== null && (this.view !== replica.view || !mayRecover)) this.stop();
+    if (refusal !== null || !replica.execution.stateLoaded) this.isServing = false;
+    // A restored cluster must move to its own positions before any other command.
+    else if (!this.isServing && (replica.machine.firstCommand?.(replica.state) ?? null) === null) {
+      this.isServing = true;
+      this.view = replica.view;
+      dispatcher.resume(replica.state);
+    }
+  }
+
+  applied(effects: readonly unknown[]): void {
+    if (this.isServing) this.dispatcher?.applied(effects);
+  }
+
+  stop(): void {
+    this.view = null;
+    this.isServing = false;
+    this.dispatcher?.reset();
+  }
+
+  timerFired(): void {
+    this.tickAtUs = Number.POSITIVE_INFINITY;
+    const replica = this.replica();
+    if (replica === undefined || this.view === null) return;
+    if (this.isServing) this.dispatcher?.tick(replica.state, this.nowUs(replica));
+    else this.dispatcher?.tickStalled(this.nowUs(replica));
+  }
+
+  /** The replica's own time is that of its last step. */
+  private nowUs(replica: Replica<State>): number {
+    return logTimeUs(replica) + Math.max(0, this.ports.clock.read().monotonicUs - replica.now);
+  }
+
+  private tickWithin(delayMs: number): void {
+    const atUs = this.ports.clock.read().monotonicUs + delayMs * 1000;
+    if (atUs >= this.tickAtUs) return;
+    this.tickAtUs = atUs;
+    this.ports.timers.set('actions', delayMs);
+  }
+
+  private watchGauges(queue: ActionQueue<State>): void {
+    const { metrics } = this.ports;
+    const reading = (read: (replica: Replica<State>) => number) => (): number => {
+      const replica = this.replica();
+      return replica?.execution.stateLoaded === true ? unlessLost(() => read(replica), 0) : 0;
+    };
+    const pending = reading(({ state }) => queue.count(state).pending);
+    const failed = reading(({ state }) => queue.count(state).failed);
+    const overdue = reading((replica) => {
+      const nowUs = logTimeUs(replica);
+      let oldestUs = nowUs;
+      for (const tenantId of queue.tenants(replica.state))
+        oldestUs = Math.min(oldestUs, ...queue.readyActions(replica.state, tenantId).values());
+      return (nowUs - oldestUs) / 1_000_000;
+    });
+    metrics.watchGauge?.('actions_pending', pending);
+    metrics.watchGauge?.('actions_failed', failed);
+    metrics.watchGauge?.('actions_overdue_seconds', overdue);
+  }
+}

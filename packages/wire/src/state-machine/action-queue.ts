@@ -1,0 +1,56 @@
+import {
+  type ActionStep,
+  actionLeaseMs,
+  actionTextLengthMax,
+  countActions,
+  type Effect,
+  findAction,
+  type KernelState,
+  readyActions,
+  readyRuns,
+  type StartedAction,
+  tenantsWithReadyActions,
+  tenantWokenBy,
+} from '@kimberlite/kernel';
+import { encodeCommands } from '../client/commands.ts';
+
+export type { ActionCaller, ActionEnd, ActionStep, StartedAction } from '@kimberlite/kernel';
+
+/** What a host needs to run a state machine's started actions. A function that reads rows may throw `SegmentUnavailable`. */
+export interface ActionQueue<State> {
+  readonly leaseMs: number;
+  /** The tenants that have ready actions. */
+  readonly tenants: (state: State) => readonly number[];
+  /** The tenant in which an action has become ready, if the effect announces that. */
+  readonly wokenBy: (effect: unknown) => number | undefined;
+  /** The actions of which a tenant has ready runs, each with its earliest due time. It may leave some out. */
+  readonly readyActions: (state: State, tenantId: number) => ReadonlyMap<string, number>;
+  /** The ids of the ready runs of one action, the longest due first. */
+  readonly readyRuns: (state: State, tenantId: number, name: string) => Iterator<string, undefined>;
+  readonly find: (state: State, tenantId: number, runId: string) => StartedAction | undefined;
+  readonly count: (state: State) => { readonly pending: number; readonly failed: number };
+  /** The body of the system command that takes these steps, which are given by tenant. */
+  readonly encode: (steps: ReadonlyMap<number, readonly ActionStep[]>) => Uint8Array;
+}
+
+/** The log takes only short, well-formed text. */
+function loggable(step: ActionStep): ActionStep {
+  const { event } = step;
+  if (event.type !== 'failed') return step;
+  const message = event.message.slice(0, actionTextLengthMax).replace(/\p{Surrogate}/gu, '\uFFFD');
+  return { ...step, event: { type: 'failed', message, isFinal: event.isFinal === true } };
+}
+
+export const kernelActionQueue: ActionQueue<KernelState> = {
+  leaseMs: actionLeaseMs,
+  tenants: tenantsWithReadyActions,
+  wokenBy: (effect) => tenantWokenBy(effect as Effect),
+  readyActions,
+  readyRuns,
+  find: findAction,
+  count: countActions,
+  encode: (byTenant) =>
+    encodeCommands(
+      [...byTenant].map(([tenantId, steps]) => ({ type: 'AdvanceActions', tenantId, steps: steps.map(loggable) })),
+    ),
+};
