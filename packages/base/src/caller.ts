@@ -1,3 +1,5 @@
+import { type ClientId, clientId } from './ids.ts';
+
 /** In ascending order. Each role may do everything that the earlier ones may, except that `read` cannot call mutations. */
 export const roles = ['call', 'read', 'write', 'admin'] as const;
 export type Role = (typeof roles)[number];
@@ -18,7 +20,27 @@ export interface Caller extends Grant {
   /** Milliseconds since 1970. */
   readonly issuedAtMs: number;
   readonly expiresAtMs: number;
+  /** Set for a caller without a token, who may only call public functions. Its subject is then its address. */
+  readonly isVisitor?: true;
+  /** Set for the verified token of a single call. No connection ends with its revocation, so the call checks that when it runs. */
+  readonly isPerCall?: true;
+  /** Set if an action or a route calls: the role of its own caller, which handlers see. Such a call may reach every function. */
+  readonly internalRole?: Role | 'timer' | 'visitor';
 }
+
+/** What a caller has in place of claims if a node vouches for it. */
+export const withoutToken = { tokenId: null, issuedAtMs: 0, expiresAtMs: Number.MAX_SAFE_INTEGER } as const;
+
+/** The issuer keeps an address's limits apart from those of an equal subject. */
+export const visitorAt = (address: string): Caller => ({
+  role: 'call',
+  tenantId: 'all',
+  tables: null,
+  issuer: '(visitor)',
+  subject: address,
+  isVisitor: true,
+  ...withoutToken,
+});
 
 /** Characters of a token. With the other headers of an admin request, it must fit in 16 KiB. */
 export const tokenLengthMax = 12_288;
@@ -27,3 +49,9 @@ export const tokenLengthMax = 12_288;
 export function callerFields({ issuer, subject, tokenId, role, tenantId }: Caller): Readonly<Record<string, unknown>> {
   return { caller: { issuer, subject, tokenId, role, tenantId } };
 }
+
+/** Ends the client ids of visitors, so that every replica can tell their sessions. A random id has it by a chance of 2^-48. */
+const visitorSuffix = '76697369746f';
+
+export const asVisitorClient = (id: ClientId): ClientId => clientId(id.slice(0, -visitorSuffix.length) + visitorSuffix);
+export const isVisitorClient = (id: ClientId): boolean => id.endsWith(visitorSuffix);

@@ -88,6 +88,8 @@ export const features = {
   'logged-senders': 4,
   /** A mutation is logged as its changes behind a guard, and may run while the op before it replicates. */
   'logged-runs': 4,
+  /** Visitors, whose sessions are evicted first; a token per call; and input errors that list their fields. */
+  callers: 4,
   /** A uuid column can be searched with any text. */
   'uuid-search': 4,
   /** A connection's live queries advance together in rounds. */

@@ -20,6 +20,7 @@ export type { BigintDatabase, BigintTenant } from './api/bigint-client.ts';
 export type { Counted, CreateOptions, DropOptions, Matched, Pending, SchemaResult } from './calls/write-types.ts';
 export type { CallTiming, CancelResult, ScheduleResult, Timing } from './calls/timer-types.ts';
 export type * from './functions/function-types.ts';
+export type { FieldError } from '@kimberlite/kernel';
 export { LiveCall, type LiveCallSnapshot } from './functions/live-call.ts';
 export { LiveQuery } from './live/live-query.ts';
 export type { LiveOptions, LiveResult, LiveSnapshot } from './live/live-types.ts';

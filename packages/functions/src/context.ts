@@ -6,8 +6,8 @@ import type { MutationTable, QueryTable, UntypedMutationTable, UntypedQueryTable
 export interface FunctionCaller {
   /** The subject of the token. It is `'anonymous'` if there is no subject, and `'timer'` for a timer. */
   readonly id: string;
-  /** The role of the token. A node without authentication reports `'admin'`. */
-  readonly role: 'call' | 'read' | 'write' | 'admin' | 'timer';
+  /** The role of the token. It is `'visitor'` without one, but a node without authentication reports `'admin'`. */
+  readonly role: 'call' | 'read' | 'write' | 'admin' | 'timer' | 'visitor';
   /** The issuer of the token, if it names one. */
   readonly issuer: string | null;
 }

@@ -11,6 +11,7 @@ import {
   type Rejection,
   rejectionMark,
 } from './definition.ts';
+import { callSite, composeSync, type Extended, middlewareFor } from './middleware.ts';
 
 /** Makes the compiler refuse an async handler. */
 type Synchronous<Returned> = 0 extends 1 & Returned
@@ -19,8 +20,45 @@ type Synchronous<Returned> = 0 extends 1 & Returned
     ? unknown
     : 'a handler must be synchronous';
 
-/** The stack frame that called `mutation` or `query`. */
-const callSite = (): string => new Error().stack?.split('\n')[3]?.trim() ?? '';
+/** Defines mutations whose handlers run after some middleware. */
+export interface MutationDefiner<Context, Rejected> {
+  <Schema extends z.ZodType, Returned, Role extends MutationRole = 'call'>(
+    input: Schema,
+    handler: ((context: Context, input: z.output<Schema>) => Returned) & Synchronous<Returned>,
+    options?: FunctionOptions<Role>,
+  ): Mutation<z.input<Schema>, Returned | Rejected, NoInfer<Role>>;
+  /**
+   * Adds a middleware, which runs before the handler. It returns members to add to the context, `reject(…)`, or nothing.
+   * @example
+   * const userMutation = mutation.use(({ tx, caller }) => {
+   *   const user = tx.table(users).get({ id: caller.id });
+   *   return user === null ? reject('NoAccount') : { user };
+   * });
+   */
+  use<Returned extends object | void>(
+    middleware: ((context: Context, input: unknown) => Returned) & Synchronous<Returned>,
+  ): MutationDefiner<Extended<Context, Returned>, Rejected | Extract<Returned, Rejection>>;
+}
+
+/** Defines queries whose handlers run after some middleware. */
+export interface QueryDefiner<Context, Rejected> {
+  <Schema extends z.ZodType, Returned, Role extends QueryRole = 'call'>(
+    input: Schema,
+    handler: ((context: Context, input: z.output<Schema>) => Returned) & Synchronous<Returned>,
+    options?: FunctionOptions<Role>,
+  ): Query<z.input<Schema>, Returned | Rejected, NoInfer<Role>>;
+  /**
+   * Adds a middleware, which runs before the handler. It returns members to add to the context, `reject(…)`, or nothing.
+   * @example
+   * const userQuery = query.use(({ tx, caller }) => {
+   *   const user = tx.table(users).get({ id: caller.id });
+   *   return user === null ? reject('NoAccount') : { user };
+   * });
+   */
+  use<Returned extends object | void>(
+    middleware: ((context: Context, input: unknown) => Returned) & Synchronous<Returned>,
+  ): QueryDefiner<Extended<Context, Returned>, Rejected | Extract<Returned, Rejection>>;
+}
 
 /**
  * Defines a function that reads and writes as one serializable transaction. It commits once, but may run more than once, so it
@@ -35,30 +73,47 @@ export function mutation<Schema extends z.ZodType, Returned, Role extends Mutati
   handler: ((context: MutationContext, input: z.output<Schema>) => Returned) & Synchronous<Returned>,
   options: FunctionOptions<Role> = {},
 ): Mutation<z.input<Schema>, Returned, NoInfer<Role>> {
-  checkOptions('mutation', options);
-  const role = options.role ?? ('call' as Role);
-  return { kind: 'mutation', input: input as z.ZodType<unknown, z.input<Schema>>, handler, role, site: callSite() };
+  const access = accessOf('mutation', options);
+  return {
+    kind: 'mutation',
+    input: input as z.ZodType<unknown, z.input<Schema>>,
+    handler,
+    site: callSite(),
+    ...access,
+  };
 }
+mutation.use = middlewareFor<MutationDefiner<MutationContext, never>['use']>(mutation, composeSync);
 
 /**
  * Defines a function that reads from one snapshot. Clients can follow its result with `live`.
  * @example
  * const me = query(z.object({}), ({ tx, caller }) => tx.table(users).get({ id: caller.id }));
  */
-export function query<Schema extends z.ZodType, Returned>(
+export function query<Schema extends z.ZodType, Returned, Role extends QueryRole = Exclude<QueryRole, 'internal'>>(
   input: Schema,
   handler: ((context: QueryContext, input: z.output<Schema>) => Returned) & Synchronous<Returned>,
-  options: FunctionOptions<QueryRole> = {},
-): Query<z.input<Schema>, Returned> {
-  checkOptions('query', options);
-  const { role = 'call' } = options;
-  return { kind: 'query', input: input as z.ZodType<unknown, z.input<Schema>>, handler, role, site: callSite() };
+  options: FunctionOptions<Role> = {},
+): Query<z.input<Schema>, Returned, NoInfer<Role>> {
+  const access = accessOf('query', options);
+  return { kind: 'query', input: input as z.ZodType<unknown, z.input<Schema>>, handler, site: callSite(), ...access };
 }
+query.use = middlewareFor<QueryDefiner<QueryContext, never>['use']>(query, composeSync);
 
-/** A misspelt option would leave the function open to every token. */
-function checkOptions(caller: string, options: object): void {
-  const unknown = Object.keys(options).find((name) => name !== 'role');
-  if (unknown !== undefined) throw new TypeError(`${caller}: ${unknown} is not an option; the only option is role.`);
+/** Checks the options of a definition, which may also have `others`. A misspelt one would leave it open to every token. @internal */
+export function accessOf<Role>(
+  kind: string,
+  options: FunctionOptions<Role>,
+  others: readonly string[] = [],
+): Required<FunctionOptions<Role>> {
+  const names = ['role', 'public', ...others];
+  const unknown = Object.keys(options).find((name) => !names.includes(name));
+  if (unknown !== undefined)
+    throw new TypeError(`${kind}: ${unknown} is not an option; valid options are ${names.join(', ')}.`);
+  const [role, isPublic] = [options.role ?? ('call' as Role), options.public ?? false];
+  if (typeof isPublic !== 'boolean') throw new TypeError(`${kind}: public must be true or false.`);
+  if (isPublic && role !== 'call')
+    throw new TypeError(`${kind}: a public ${kind} cannot require the ${String(role)} role; remove public or role.`);
+  return { role, public: isPublic };
 }
 
 /**
@@ -74,8 +129,8 @@ export function reject<const Code extends string, Details = undefined>(
 }
 
 const rolesByKind: Readonly<Record<string, readonly unknown[]>> = {
-  mutation: ['call', 'write', 'admin', 'timer'],
-  query: ['call', 'read', 'write', 'admin'],
+  mutation: ['call', 'write', 'admin', 'timer', 'internal'],
+  query: ['call', 'read', 'write', 'admin', 'internal'],
 };
 
 function problemOfFunction(name: string, definition: Partial<Mutation | Query> | null | undefined): string | null {

@@ -16,19 +16,28 @@ export interface Rejection<Code extends string = string, Details = unknown> {
 /** @internal */
 export const rejectionMark: unique symbol = Symbol.for('kimberlite.rejection');
 
+/** @internal */
+export const isRejection = (value: unknown): value is Rejection =>
+  typeof value === 'object' && value !== null && rejectionMark in value;
+
 /** Who may call a function. */
 export interface FunctionOptions<Role> {
   /**
-   * The lowest role of a token that may call it. With `'timer'`, only timers may.
+   * The lowest role of a token that may call it. With `'timer'`, only timers may; with `'internal'`, only actions, routes and timers.
    * @default 'call'
    */
   readonly role?: Role;
+  /**
+   * Lets visitors call it without a token, in the tenants that the nodes list in `publicTenants`. It excludes `role`.
+   * @default false
+   */
+  readonly public?: boolean;
 }
 
 /** The roles that a mutation can require. */
-export type MutationRole = 'call' | 'write' | 'admin' | 'timer';
+export type MutationRole = 'call' | 'write' | 'admin' | 'timer' | 'internal';
 /** The roles that a query can require. */
-export type QueryRole = 'call' | 'read' | 'write' | 'admin';
+export type QueryRole = 'call' | 'read' | 'write' | 'admin' | 'internal';
 
 /** What mutations and queries have in common. */
 export interface Definition<Context, Input, Returned> {
@@ -38,6 +47,8 @@ export interface Definition<Context, Input, Returned> {
   readonly handler: (context: Context, input: never) => Returned;
   /** Where the function was defined, for the log. */
   readonly site: string;
+  /** Whether visitors may call it. */
+  readonly public?: boolean;
 }
 
 /** A function that may write, returned by `mutation`. */
@@ -52,11 +63,12 @@ export interface Mutation<Input = unknown, Returned = unknown, Role = MutationRo
 }
 
 /** A function that only reads, returned by `query`. */
-export interface Query<Input = unknown, Returned = unknown> extends Definition<QueryContext, Input, Returned> {
+export interface Query<Input = unknown, Returned = unknown, Role = QueryRole>
+  extends Definition<QueryContext, Input, Returned> {
   /** Tells a query from a mutation. */
   readonly kind: 'query';
   /** The lowest role that may call it. */
-  readonly role: QueryRole;
+  readonly role: Role;
   /** Exists only as a type, from which clients derive theirs. */
   readonly types?: Types<Input, Returned>;
 }

@@ -4,6 +4,14 @@ export type { JsonColumn, LinkedSchema, LinkedTable, TableDefinition } from '@ki
 /** [zod](https://zod.dev), for the schemas of inputs. */
 export { z } from 'zod';
 export type * from './context.ts';
-export { defineFunctions, mutation, query, reject } from './define-functions.ts';
+export {
+  defineFunctions,
+  mutation,
+  type MutationDefiner,
+  query,
+  type QueryDefiner,
+  reject,
+} from './define-functions.ts';
 export type * from './definition.ts';
+export type { Added, Extended } from './middleware.ts';
 export type * from './table-types.ts';

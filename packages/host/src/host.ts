@@ -20,6 +20,7 @@ import {
 import type { ReplicaHealth, StatusRow, StatusWarning } from '@kimberlite/wire';
 import { HostActions } from './actions/host-actions.ts';
 import { AccessGuard } from './clients/access-guard.ts';
+import type { TokenCheck } from './clients/call-tokens.ts';
 import { ClientIntake } from './clients/client-intake.ts';
 import { ClockMonitor, clockWarnings } from './monitors/clock-monitor.ts';
 import { DivergenceLog } from './monitors/divergence-log.ts';
@@ -231,10 +232,10 @@ export class Host<State> {
   }
 
   /**
-   * Like `receiveClient`, one message per step. Each step yields the size of the body that the next one handles. The
-   * caller must finish a connection's frame before it starts the next.
+   * Like `receiveClient`, one message per step. Each step yields the size of the body that the next one handles, or
+   * tokens to check before it. The caller must finish a connection's frame before it starts the next.
    */
-  receiveClientInSteps(connection: ConnectionId, frame: Uint8Array): Iterable<number> {
+  receiveClientInSteps(connection: ConnectionId, frame: Uint8Array): Iterable<number | TokenCheck> {
     return this.clients.receiveInSteps(connection, frame);
   }
 

@@ -21,6 +21,9 @@ export {
   subjectKey,
   type SubjectLimits,
   subjectLimitsDefault,
+  visitorLimitsDefault,
 } from './clients/subject-limits.ts';
+export type { TokenCheck, TokenVerdict } from './clients/call-tokens.ts';
+export { notPublicMessage, visitorCallBytes } from './clients/visitors.ts';
 export { type Credentials, revokedMessage } from './clients/access-guard.ts';
 export type { HostSegments } from './segments/host-segments.ts';

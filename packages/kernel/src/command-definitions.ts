@@ -184,7 +184,13 @@ export const commandDefinitions = {
     addsData: false,
     isRateLimited: false,
   },
-  Invoke: { ...alone, ...inTenant, members: { 3: [...ofTenant, 'name', 'input'] }, access: 'custom', addsData: true },
+  Invoke: {
+    ...alone,
+    ...inTenant,
+    members: { 3: [...ofTenant, 'name', 'input'], 4: ['token'] },
+    access: 'custom',
+    addsData: true,
+  },
   // A started action has no role of its own to check, and its command names its caller.
   StartAction: {
     ...ofAction,

@@ -403,7 +403,9 @@ export type CallFailureKind =
   /** The primary has left the call for a later op, or its idempotency key has an outcome already. */
   | 'NotRun'
   /** It would add data while the disks are nearly full. Needs protocol version 4. */
-  | 'DiskFull';
+  | 'DiskFull'
+  /** An `InvalidCommand` whose `result` is `{ message, fields }` as JSON. Needs protocol version 4. */
+  | 'InvalidInput';
 
 /**
  * Changes rows of one tenant atomically. If all preconditions hold, the commands run in order and each sees the earlier
@@ -433,6 +435,8 @@ export interface Invoke extends Idempotent {
   readonly name: string;
   /** The input as JSON text. */
   readonly input: string;
+  /** Calls as this token's holder, or as a visitor if it is empty. It is never logged. Needs protocol version 4. */
+  readonly token?: string;
 }
 
 /** A read that goes through the log. Takes no idempotency key: it changes nothing. */

@@ -15,6 +15,16 @@ interface InTable {
   readonly table: string;
 }
 
+/** A part of a function's input that its schema has refused. */
+export interface FieldError {
+  /** Such as `email` or `items.0.count`. It is empty for the input as a whole. */
+  readonly path: string;
+  /** The code of the zod issue, such as `too_small`. */
+  readonly code: string;
+  /** The schema's message, without the path. */
+  readonly message: string;
+}
+
 /** Why a command or query was rejected. Deterministic: every replica rejects it the same way. */
 export type KernelError =
   | (Rejection<'TenantNotFound'> & { readonly tenantId: number })
@@ -118,6 +128,8 @@ export type KernelError =
       readonly path: string;
       /** The release that every node needs, if the command uses a feature that is not in force. */
       readonly neededRelease?: string;
+      /** Set if a function's schema has refused its input. */
+      readonly fields?: readonly FieldError[];
     })
   | (Rejection<'StateTransitionFailed'> & { readonly reason: string });
 

@@ -129,7 +129,7 @@ export { TableCalls } from './fork/table-calls.ts';
 export type { Recording } from './fork/recording.ts';
 export { mayFollowRelations, ownConditions } from './query/own-conditions.ts';
 export { answerDigest } from './query/result-digest.ts';
-export { callFailure, callNotRun } from './rejections/reject-call.ts';
+export { callFailure, callNotRun, inputFieldsMax } from './rejections/reject-call.ts';
 export { checkPart } from './validation/validate-transaction.ts';
 export { checkRow } from './validation/validate-value.ts';
 export { findTenant } from './state/state.ts';

@@ -17,6 +17,7 @@ import {
   upgradesPerIteration,
 } from '../src/network/socket-limits.ts';
 import { Authenticator } from '../src/security/authenticator.ts';
+import { Visitors } from '../src/security/visitors.ts';
 import { SocketBudget } from '../src/network/socket-budget.ts';
 import { eventually } from './eventually.ts';
 import { quietMetrics, RecordingLogger, sample } from './records.ts';
@@ -42,6 +43,7 @@ async function server(bounds: Bounds = {}, steps: () => Iterable<number> = () =>
     access: new OriginCheck({ hosts: ['db.example.com'], origins: () => ['http://127.0.0.1:7021'] }),
     codec,
     authenticator: new Authenticator({ verifier: null, isRequired: false, logger, metrics }),
+    visitors: new Visitors({ clientsMax: 10 }, { authMode: null, descriptorsMax: Infinity, metrics }),
     replica: replicaId(0),
     connectionsMax: 10,
     descriptorsMax: Number.POSITIVE_INFINITY,

@@ -13,6 +13,7 @@ import { InputScheduler } from '../src/network/client/input-scheduler.ts';
 import { OriginCheck } from '../src/network/origin-check.ts';
 import { SocketBudget } from '../src/network/socket-budget.ts';
 import { Authenticator } from '../src/security/authenticator.ts';
+import { Visitors } from '../src/security/visitors.ts';
 import { quietMetrics, RecordingLogger } from './records.ts';
 
 // The HTTP API in front of a node that never answers. test/e2e/http has it on real clusters.
@@ -27,6 +28,8 @@ async function start(changes: Partial<HttpApiOptions> = {}) {
   const api = new HttpApi({
     access: new OriginCheck({ hosts: [], origins: () => ['https://app.example'] }),
     authenticator: new Authenticator({ verifier: null, isRequired: false, logger, metrics }),
+    visitors: new Visitors({ clientsMax: 10 }, { authMode: null, descriptorsMax: Infinity, metrics }),
+    isPublic: () => false,
     isRevoked: () => false,
     inputs: new InputScheduler(),
     subjectLimits: () => subjectLimitsDefault,

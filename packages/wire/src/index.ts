@@ -50,11 +50,11 @@ export { validate, validateChangeFilter, validateQuery } from '@kimberlite/kerne
 export { changeDetector, conditionBytes } from './state-machine/kernel-change-feed.ts';
 export { ExpandedBodyWriter, guardBytesMax } from './compact/expanded-body.ts';
 export { createKernelStateMachine, isHalting, type KernelStateMachine } from './state-machine/kernel-state-machine.ts';
-export type { AccessPolicy, Denial } from './access/access-policy.ts';
+export type { AccessPolicy, Denial, FunctionCall } from './access/access-policy.ts';
 export { clusterDenial, mayReceiveNotice } from './access/rules.ts';
 export { relatedQueryDenial } from './access/related-tables.ts';
-export { visibleOutcomes } from './access/visible-outcomes.ts';
-export { encodeQueryCall, type QueryCall, readQueryCall } from './client/query-call.ts';
+export { outcomesVisibleTo, visibleOutcomes } from './access/visible-outcomes.ts';
+export { encodeQueryCall, hasCallToken, type QueryCall, readQueryCall } from './client/query-call.ts';
 export { keyQuery } from './compact/key-query.ts';
 export { countNotRun } from './client/not-run.ts';
 export { listedDefault, needsStringDefaults } from './client/listed-default.ts';

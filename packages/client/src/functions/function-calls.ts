@@ -1,4 +1,4 @@
-import { isNatural, isWellFormed, utf8Length } from '@kimberlite/base';
+import { isNatural, isWellFormed, tokenLengthMax, utf8Length } from '@kimberlite/base';
 import { idempotencyIdBytesMax, isName } from '@kimberlite/kernel';
 import { encodeQueryCall, invokeEncoder, pack } from '@kimberlite/wire/client';
 import type { ReadOptions, WriteOptions } from '../calls/call-types.ts';
@@ -9,13 +9,14 @@ import { invalidOption } from '../driver/call-options.ts';
 import type { Driver } from '../driver/driver.ts';
 import { KimberliteError } from '../session/failure.ts';
 import type { CallResult } from '../session/session-types.ts';
+import type { CallerOptions } from './function-types.ts';
 
-export type FunctionOptions = ReadOptions & WriteOptions;
+export type FunctionOptions = ReadOptions & WriteOptions & CallerOptions;
 
 /** Converts the end of a call. `isQuery` tells as what it was sent. */
 export type Finish<T> = (result: CallResult, isQuery: boolean) => T;
 
-const optionNames = ['idempotencyKey', 'consistency', 'timeoutMs', 'signal'];
+const optionNames = ['idempotencyKey', 'consistency', 'timeoutMs', 'signal', 'token'];
 /** Tenants whose calls a client keeps. A cluster has at most this many. */
 const tenantsMax = 10_000;
 
@@ -32,6 +33,17 @@ function checkOptions(options: FunctionOptions): void {
   if (key === undefined) return;
   if (typeof key !== 'string' || key === '' || !isWellFormed(key) || utf8Length(key) > idempotencyIdBytesMax)
     throw invalid(`idempotencyKey: must be well-formed text of 1 to ${idempotencyIdBytesMax} bytes`);
+}
+
+/** Undefined for the client's own token, and empty for a visitor. */
+function tokenOf(options: FunctionOptions): string | undefined {
+  if (!('token' in options)) return undefined;
+  const token = options.token ?? '';
+  if (typeof token === 'string' && token.length <= tokenLengthMax && isWellFormed(token)) return token.trim();
+  throw new KimberliteError({
+    ...invalidOption(`token: must be text of at most ${tokenLengthMax} characters`),
+    code: 'Unauthenticated',
+  });
 }
 
 /** Sends one client's calls to one tenant's functions. Inputs and results are encoded text here. */
@@ -66,31 +78,41 @@ export class FunctionCalls {
       return finish(given.idempotencyKey === undefined ? result : retryableWithKey(result), isQuery === true);
     };
     if (isQuery !== undefined) return this.#send(name, input, isQuery, given).then(end);
-    const packed = this.#commandBody(name, input, given.idempotencyKey);
+    const packed = this.#commandBody(name, input, given);
+    const token = tokenOf(given);
     const decision = this.#learnKinds().then(() => {
       // A name that is still unknown is sent as a mutation, and the primary says what is wrong with it.
       isQuery = this.#kinds.get(name) === true;
-      return isQuery ? this.queryBody(name, input) : undefined;
+      return isQuery ? this.queryBody(name, input, token) : undefined;
     });
     return this.driver.mutation(packed, given, this.tenantId, decision).then(end);
   }
 
   /** The body of a query, or of a watch that follows it. */
-  queryBody(name: string | null, input: string): Uint8Array {
-    return encodeQueryCall({ tenantId: this.tenantId, name, input });
+  queryBody(name: string | null, input: string, token?: string): Uint8Array {
+    return encodeQueryCall({ tenantId: this.tenantId, name, input, token });
   }
 
   #send(name: string, input: string, isQuery: boolean, options: FunctionOptions): Promise<CallResult> {
-    if (!isQuery)
-      return this.driver.mutation(this.#commandBody(name, input, options.idempotencyKey), options, this.tenantId);
+    if (!isQuery) return this.driver.mutation(this.#commandBody(name, input, options), options, this.tenantId);
     this.#check(name);
-    return this.driver.query(this.queryBody(name, input), levelOf(options.consistency), options);
+    return this.driver.query(this.queryBody(name, input, tokenOf(options)), levelOf(options.consistency), options);
   }
 
-  #commandBody(name: string, input: string, idempotencyId: string | undefined): Uint8Array {
+  #commandBody(name: string, input: string, options: FunctionOptions): Uint8Array {
     const { tenantId } = this;
     const encode = this.#encoderOf(name);
-    return idempotencyId === undefined ? encode(input) : pack({ type: 'Invoke', tenantId, name, input, idempotencyId });
+    const idempotencyId = options.idempotencyKey;
+    const token = tokenOf(options);
+    if ((idempotencyId ?? token) === undefined) return encode(input);
+    return pack({
+      type: 'Invoke',
+      tenantId,
+      name,
+      input,
+      ...(idempotencyId && { idempotencyId }),
+      ...(token !== undefined && { token }),
+    });
   }
 
   #check(name: string): void {

@@ -48,6 +48,15 @@ export type MutationOutcome<Result = unknown, Rejection = { readonly code: strin
       ? MutationRejected<Code, Details>
       : never);
 
+/** Chooses the caller of one call. */
+export interface CallerOptions {
+  /**
+   * Calls with this user's token, in place of the client's. If the member is present but null, undefined or empty, the call is a
+   * visitor's, so a user without a token never gets the client's rights.
+   */
+  readonly token?: string | null | undefined;
+}
+
 /** The arguments of a call. The input may be omitted if its schema accepts `undefined` or `{}`. */
 export type CallArguments<Input, Options> = undefined extends Input
   ? [input?: Input, options?: Options]
@@ -61,7 +70,7 @@ export type CallArguments<Input, Options> = undefined extends Input
  * threw, or the error of a write that the tables rejected. None of these changes anything.
  */
 export type MutationCall<T extends FunctionTypes> = (
-  ...args: CallArguments<T['input'], WriteOptions>
+  ...args: CallArguments<T['input'], WriteOptions & CallerOptions>
 ) => Promise<MutationOutcome<T['result'], T['rejection']>>;
 
 /** A query function. */
@@ -71,7 +80,7 @@ export interface QueryCall<T extends FunctionTypes> {
    * @throws {@link KimberliteError} with `FunctionRejected` if the handler returned `reject(…)`. The error's `details` then has
    * `code` and `details`.
    */
-  (...args: CallArguments<T['input'], ReadOptions>): Promise<T['result']>;
+  (...args: CallArguments<T['input'], ReadOptions & CallerOptions>): Promise<T['result']>;
   /**
    * Follows the query: yields its current result, and a new one whenever a change to something that it read alters the result.
    * @example
@@ -81,11 +90,14 @@ export interface QueryCall<T extends FunctionTypes> {
 }
 
 /** A function of unknown kind. A mutation resolves with a {@link MutationOutcome}, and a query with its value. */
-export type UntypedCall = QueryCall<FunctionTypes> & ((input: unknown, options: WriteOptions) => Promise<unknown>);
+export type UntypedCall = QueryCall<FunctionTypes> &
+  ((input: unknown, options: WriteOptions & CallerOptions) => Promise<unknown>);
 
-/** The functions of a module by name, without the mutations that only timers may call. */
+/** The functions of a module by name, without those that no client may call. */
 export type FunctionsApi<App> = {
-  readonly [Name in keyof App as App[Name] extends { readonly role: 'timer' } ? never : Name]: App[Name] extends {
+  readonly [Name in keyof App as App[Name] extends { readonly role: 'timer' | 'internal' }
+    ? never
+    : Name]: App[Name] extends {
     readonly kind: infer Kind;
     readonly types?: infer T extends FunctionTypes;
   }

@@ -1,4 +1,4 @@
-import type { KernelErrorCode } from '@kimberlite/kernel';
+import type { FieldError, KernelErrorCode } from '@kimberlite/kernel';
 
 /** Codes for failures other than a rejection of the command or query itself. */
 export type ClientErrorCode =
@@ -87,6 +87,11 @@ export class KimberliteError extends Error {
     this.outcome = from.outcome;
     this.position = from.position ?? null;
     this.details = from.details ?? {};
+  }
+
+  /** What a function's schema has refused in its input. It is empty for any other error. */
+  get fields(): readonly FieldError[] {
+    return (this.details['fields'] ?? []) as readonly FieldError[];
   }
 
   /** Returns the error as the CLI's `--json` prints it, with `details` merged into the top level. */

@@ -87,7 +87,7 @@ export function onQueryRefused(state: SessionState, link: Link, number: number, 
   query.onWire = false;
   if (refusal.reason === 'denied') {
     state.flight.queries.take(number);
-    return state.calls.fail(query.call, permissionDenied(refusal.message));
+    return state.calls.fail(query.call, permissionDenied(refusal));
   }
   if (refusal.reason === 'invalid') {
     state.flight.queries.take(number);

@@ -405,7 +405,7 @@ export class Watches {
   #onEnded(link: Link, ended: Extract<ServerMessage, { type: 'watch-ended' }>, nowMs: number): void {
     const watch = this.#watches.get(ended.watch);
     if (watch === undefined && !this.#live.includes(ended.watch)) return;
-    if (ended.reason === 'denied') return this.#fail(ended.watch, permissionDenied(ended.message));
+    if (ended.reason === 'denied') return this.#fail(ended.watch, permissionDenied(ended));
     if (ended.reason === 'elsewhere') {
       link.leaveFor = ended.message;
       return;

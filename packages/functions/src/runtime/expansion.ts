@@ -1,7 +1,8 @@
-import { type Caller, encodeUtf8, isInForce, type SegmentUnavailable } from '@kimberlite/base';
+import { assert, type Caller, encodeUtf8, isInForce, type SegmentUnavailable } from '@kimberlite/base';
 import type { DueCall, Fork, Invoke, KernelState, ParsedCommand, Recording, TimerRun } from '@kimberlite/kernel';
 import { type ProposedOp, type ProposedRequest, systemClient } from '@kimberlite/vsr';
 import type { Body, KernelStateMachine } from '@kimberlite/wire';
+import { callerOf, isInternal, isRevokedIn, keyOwnerOf, readsAllTables, timerCaller } from './callers.ts';
 import { countCronTimes, nextCronTime } from './cron.ts';
 import { startBytesMax, startMsMax } from './limits.ts';
 import {
@@ -12,15 +13,7 @@ import {
   type Ran,
   RanTimer,
 } from './logged-bodies.ts';
-import {
-  type Call,
-  callerOf,
-  type Ending,
-  type FunctionRunner,
-  notRun,
-  readsAllTables,
-  timerCaller,
-} from './runner.ts';
+import { type Call, type Ending, type FunctionRunner, notRun } from './runner.ts';
 import { Forecast } from './forecast.ts';
 
 /** A client's request, and the run of each call in it by the command's index. */
@@ -34,6 +27,13 @@ interface Request {
 const isRecorded = ({ failure }: Ending): boolean =>
   failure === undefined || failure === 'FunctionRejected' || failure === 'FunctionFailed' || failure === 'Conflict';
 
+function holderOf({ caller, callers }: ProposedRequest, { token }: Invoke, index: number): Caller | undefined {
+  if (token === undefined) return caller;
+  const holder = callers?.get(index);
+  assert(holder !== undefined, 'admission has verified the token of each call');
+  return holder;
+}
+
 /**
  * Runs the mutations of one op in order on a fork, and gives the bodies to log in their place. Nothing is encoded until the
  * sandbox has ended, because encoders keep state that a termination could leave half written.
@@ -42,6 +42,7 @@ export class Expansion {
   /** The requests that have been started. They are logged, with any calls that did not run marked as such. */
   private started = 1;
   private readonly runner: FunctionRunner;
+  private readonly state: KernelState;
   private readonly op: ProposedOp;
   /** Null stands for the scheduled command. */
   private readonly requests: readonly (Request | null)[];
@@ -60,15 +61,16 @@ export class Expansion {
   /** For each request that has been started, when that was, and the time of its longest handler. */
   private readonly times: { readonly startedMs: number; longestMs: number }[] = [];
 
-  constructor(runner: FunctionRunner, machine: KernelStateMachine, op: ProposedOp) {
+  constructor(runner: FunctionRunner, machine: KernelStateMachine, state: KernelState, op: ProposedOp) {
+    this.state = state;
     this.runner = runner;
     this.machine = machine;
     this.op = op;
     this.requests = op.requests.map((request) => {
       if (request.client === systemClient) return null;
       const body = machine.bodyOf(request);
-      const runs = body.commands.map((command) =>
-        command.type === 'Invoke' ? this.plan(command, request.caller) : undefined,
+      const runs = body.commands.map((command, i) =>
+        command.type === 'Invoke' ? this.plan(command, holderOf(request, command, i)) : undefined,
       );
       return { body, runs, hasCalls: runs.some(Boolean) };
     });
@@ -83,19 +85,24 @@ export class Expansion {
       input,
       caller: callerOf(holder),
       seesReasons: readsAllTables(holder),
+      isInternal: isInternal(holder),
+      isRevoked: isRevokedIn(this.state, holder),
+      listsFields: isInForce('callers', this.op.version),
     };
     // A subject's tokens share their keys, but one that may not call the function must not get its stored outcome either.
-    if (key === undefined || this.runner.denies(call)) return { call, ending: notRun, recording: null };
+    if (key === undefined || call.isRevoked === true || this.runner.denies(call))
+      return { call, ending: notRun, recording: null };
     const hash = (...parts: unknown[]): string => this.runner.hasher(encodeUtf8(JSON.stringify(parts)));
-    // Users have keys of their own, so that one can neither read nor block another's outcome. Tokens without a subject share by role.
-    const { issuer = null, subject = null, role = 'admin' } = holder ?? {};
-    const id = subject === null && role === 'admin' ? key : hash(issuer, subject ?? { role }, key);
-    return { call, ending: notRun, recording: null, key: { id, fingerprint: hash(name, input) } };
+    const owner = keyOwnerOf(holder);
+    const id = owner === null ? key : hash(...owner, key);
+    // A later attempt of an action may compute another input, and must still get the first outcome.
+    const fingerprint = isInternal(holder) ? hash(name) : hash(name, input);
+    return { call, ending: notRun, recording: null, key: { id, fingerprint } };
   }
 
   /** Without `mayRunTimers`, due mutations stay due. */
-  run(state: KernelState, mayRunTimers: boolean): Uint8Array[] {
-    const { runner, op, requests } = this;
+  run(mayRunTimers: boolean): Uint8Array[] {
+    const { runner, state, op, requests } = this;
     const forecast = new Forecast(this.machine, state, op, this.tenants);
     const work = (): void => this.runAll(forecast, mayRunTimers);
     const terminated = forecast.fork.checkingRows(() => runner.guard(work, 'mutation', startMsMax.call));

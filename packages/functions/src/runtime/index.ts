@@ -1,6 +1,7 @@
 // `@kimberlite/functions/runtime`: what a node and the simulator need to run functions.
 export { problemOfFunctions } from '../define-functions.ts';
 export type { Functions } from '../definition.ts';
+export { callerOf, denialOf, mayCall, readsAllTables } from './callers.ts';
 export * from './limits.ts';
 export type * from './ports.ts';
 export { FunctionRunner, type FunctionRunnerOptions } from './runner.ts';

@@ -19,3 +19,7 @@ export const resultLengthMax = 524_288;
 export const queryResultBytesMax = 2_000_000;
 /** UTF-16 units of an error's message that are logged and returned. */
 export const messageLengthMax = 1_000;
+
+/** The log takes only well-formed text. */
+export const shortened = (text: string, lengthMax: number = messageLengthMax): string =>
+  text.slice(0, lengthMax).replace(/\p{Surrogate}/gu, '\uFFFD');

@@ -100,6 +100,21 @@ function addCall(items: Uint8Array[], ran: Ran, isChained: boolean, bytesMax: nu
   return itemBytes(item) + (run === undefined ? 0 : guardBytesMax);
 }
 
+/**
+ * A request whose calls cannot run is logged as it came, unless it has tokens. Each of its commands is then logged as a call that
+ * did not run, or as itself if all fit.
+ */
+function withoutTokens(commands: readonly ClientCommand[], chained: Body<ClientCommand>['chained']): Uint8Array | null {
+  const call = commands.find((command) => command.type === 'Invoke' && command.token !== undefined);
+  if (call?.type !== 'Invoke') return null;
+  const skipped = encodeCommand({ type: 'Invoke', tenantId: call.tenantId, name: call.name, input: '' });
+  const items = commands.map((each) => (each.type === 'Invoke' ? skipped : encode(plainCommand(each) as CommandInput)));
+  const fits = items.reduce((bytes, item) => bytes + itemBytes(item), 0) <= bodyBytesMax;
+  return joinCommands(
+    items.map((item) => (fits ? item : skipped)).map((item, i) => (chained?.[i] === true ? chainCommand(item) : item)),
+  );
+}
+
 /** The request with a transaction for each call. Null if its other commands leave no space for that. */
 export function encodeRequest(
   { commands, chained }: Body<ClientCommand>,
@@ -113,7 +128,7 @@ export function encodeRequest(
     (free, item) => free - (item === null ? emptyCallBytes : itemBytes(item)),
     bodyBytesMax,
   );
-  if (freeBytes < 0) return null;
+  if (freeBytes < 0) return withoutTokens(commands, chained);
   const items: Uint8Array[] = [];
   body.begin();
   for (let i = 0; i < others.length; i++) {

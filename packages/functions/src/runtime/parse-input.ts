@@ -1,7 +1,9 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import { bytesOfBase64, decodeValue, parseIsoTime } from '@kimberlite/client/internal';
+import { type FieldError, inputFieldsMax } from '@kimberlite/kernel';
 import type { z } from 'zod';
 import { adaptCoercedDates } from './coerced-dates.ts';
+import { shortened } from './limits.ts';
 
 // Callers outside the SDK send plain JSON, in which a Date is ISO 8601 text, a bigint is text or a number, and bytes are base64. Such
 // a value is converted only where the schema has refused it.
@@ -47,17 +49,41 @@ const ownMember = (value: unknown, name: PropertyKey): unknown =>
 
 const describe = ({ path, message }: Issue): string => `${['input', ...path.map(String)].join('.')}: ${message}`;
 
+/** Why a schema has refused an input. */
+export interface InputProblem {
+  readonly message: string;
+  readonly fields: readonly FieldError[];
+}
+
+/** An issue about unknown members belongs to their object, but a form needs their own paths. */
+function fieldsOf(issue: Issue): FieldError[] {
+  const { count, textLength } = inputFieldsMax;
+  const paths =
+    issue.code === 'unrecognized_keys' ? issue.keys.slice(0, count).map((key) => [...issue.path, key]) : [issue.path];
+  const text = (value: unknown): string => shortened(String(value), textLength);
+  return paths.map((path) => ({
+    path: text(path.map(String).join('.')),
+    code: text(issue.code),
+    message: text(issue.message),
+  }));
+}
+
+const problemOf = (issues: readonly Issue[]): InputProblem => ({
+  message: shortened(issues.slice(0, shownIssuesMax).map(describe).join('; ')),
+  fields: issues.slice(0, inputFieldsMax.count).flatMap(fieldsOf).slice(0, inputFieldsMax.count),
+});
+
 /** Decodes and checks a call's input. An omitted input counts as `{}` unless the schema accepts `undefined`. */
-export function parseInput(schema: z.ZodType, text: string): Result<unknown, string> {
+export function parseInput(schema: z.ZodType, text: string): Result<unknown, InputProblem> {
   const holder: { input?: unknown } = {};
   try {
     holder.input = decodeValue(text);
   } catch {
-    return err('input: must be JSON text');
+    return err(problemOf([{ code: 'custom', path: [], message: 'must be JSON text' }]));
   }
   if (microseconds.test(text)) adaptCoercedDates(schema);
   let parsed = schema.safeParse(holder.input);
   if (!parsed.success && text === '') parsed = schema.safeParse({});
   else if (!parsed.success && convert(holder, parsed.error.issues, ['input'])) parsed = schema.safeParse(holder.input);
-  return parsed.success ? ok(parsed.data) : err(parsed.error.issues.slice(0, shownIssuesMax).map(describe).join('; '));
+  return parsed.success ? ok(parsed.data) : err(problemOf(parsed.error.issues));
 }

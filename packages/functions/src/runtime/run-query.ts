@@ -9,10 +9,11 @@ import {
   type Source,
 } from '@kimberlite/kernel';
 import type { QueryCall } from '@kimberlite/wire';
+import { callerOf, isInternal, isRevokedIn, readsAllTables } from './callers.ts';
 import { queriesAheadMax } from './limits.ts';
 import { KnownQueries, PausingReader } from './pausing-reader.ts';
 import { Repeatable } from './repeatable.ts';
-import { type Call, callerOf, type Ending, type FunctionRunner, notRun, readsAllTables } from './runner.ts';
+import { type Call, type Ending, type FunctionRunner, notRun } from './runner.ts';
 
 export interface AskedQuery {
   /** A state that is not the replica's newest needs `catchUpTenant` first. */
@@ -35,7 +36,7 @@ const missesMax = 2;
 /** Each run repeats the earlier ones, so later runs may do up to this many times the work before they are left. */
 const workFactorMax = 5;
 
-function callOf({ call: { tenantId, name, input }, caller }: AskedQuery): Call {
+function callOf({ state, call: { tenantId, name, input }, caller }: AskedQuery): Call {
   return {
     kind: 'query',
     tenantId,
@@ -43,11 +44,14 @@ function callOf({ call: { tenantId, name, input }, caller }: AskedQuery): Call {
     input,
     caller: callerOf(caller),
     seesReasons: readsAllTables(caller),
+    isInternal: isInternal(caller),
+    isRevoked: isRevokedIn(state, caller),
+    listsFields: true,
   };
 }
 
 function runHandler(runner: FunctionRunner, asked: AskedQuery, reader: PausingReader): Ending {
-  if (asked.call.name === null) return { result: runner.describe() };
+  if (asked.call.name === null) return { result: runner.describe(isInternal(asked.caller)) };
   return runner.run(callOf(asked), reader, null, asked.state.timestamp);
 }
 

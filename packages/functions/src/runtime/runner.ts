@@ -1,19 +1,21 @@
-import { type Caller, type Hasher, roles, slowHandlerMs, utf8Length } from '@kimberlite/base';
+import { type Hasher, slowHandlerMs, utf8Length } from '@kimberlite/base';
 import { encodeValue, toDate } from '@kimberlite/client/internal';
 import { type CallFailureKind, isCrowdedOut, type Reader, type Recording } from '@kimberlite/kernel';
 import { z } from 'zod';
 import type { CallTiming, FunctionCaller, MutationContext } from '../context.ts';
 import { mutation } from '../define-functions.ts';
-import { type Functions, type Mutation, type Query, type Rejection, rejectionMark } from '../definition.ts';
+import { type Functions, isRejection, type Mutation, type Query } from '../definition.ts';
+import { isAsync } from '../middleware.ts';
 import { Attempts, timeoutMsMax } from './attempts.ts';
+import { denialOf, mayCall } from './callers.ts';
 import { ColdReads, diskWaitMsMax } from './cold-reads.ts';
 import {
   handlerMsMax,
   handlerSlackMs,
   inlineWorkMax,
-  messageLengthMax,
   queryResultBytesMax,
   resultLengthMax,
+  shortened,
 } from './limits.ts';
 import { parseInput } from './parse-input.ts';
 import { leaving } from './pausing-reader.ts';
@@ -44,6 +46,11 @@ export interface Call {
   readonly caller: FunctionCaller;
   /** Whether the caller may learn why a handler failed. The reason can quote any row of the tenant. */
   readonly seesReasons: boolean;
+  /** Whether an action or a route calls, so that the function's role does not apply. */
+  readonly isInternal?: boolean;
+  readonly isRevoked?: boolean;
+  /** Whether an input error can list its fields. */
+  readonly listsFields?: boolean;
 }
 
 /** How a call ended, as a Transaction's `result` and `failure`. */
@@ -63,13 +70,6 @@ interface Running {
 
 /** The call has changed nothing, and must run again. */
 export const notRun: Ending = { result: '', failure: 'NotRun' };
-export const timerCaller: FunctionCaller = Object.freeze({ id: 'timer', role: 'timer', issuer: null });
-
-export const callerOf = (holder: Caller | undefined): FunctionCaller =>
-  Object.freeze({ id: holder?.subject ?? 'anonymous', role: holder?.role ?? 'admin', issuer: holder?.issuer ?? null });
-
-export const readsAllTables = (holder: Caller | undefined): boolean =>
-  holder === undefined || (holder.role !== 'call' && holder.tables === null);
 
 /** `Tenant.schedule` calls this, because only nodes know the module and can interpret a cron schedule. */
 const scheduleCall = mutation(
@@ -82,17 +82,6 @@ const scheduleCall = mutation(
   ({ tx }, { timer, timing, name, input }) => tx.schedule(timer, timing as CallTiming, name, input),
   { role: 'admin' },
 );
-
-const isRejection = (value: unknown): value is Rejection =>
-  typeof value === 'object' && value !== null && rejectionMark in value;
-
-function mayCall({ role }: FunctionCaller, { role: needed }: Mutation | Query): boolean {
-  if (role === 'timer' || needed === 'timer') return role === 'timer';
-  return roles.indexOf(role) >= roles.indexOf(needed);
-}
-
-/** The log takes only well-formed text. */
-const shortened = (text: string): string => text.slice(0, messageLengthMax).replace(/\p{Surrogate}/gu, '\uFFFD');
 
 /** The file of a stack frame, without its line and column. */
 const fileOf = (frame: string): string => /([^\s(]+):\d+:\d+\)?$/.exec(frame)?.[1] ?? frame;
@@ -110,7 +99,6 @@ function describeError(error: unknown, site: string): NonNullable<FunctionRun['e
 
 const waitedTooLong = `it waited for the disk for more than ${diskWaitMsMax} ms; read less in one call, or raise cacheBytes`;
 
-const isAsync = (handler: object): boolean => Reflect.get(handler, Symbol.toStringTag) === 'AsyncFunction';
 const returnedPromise = (): TypeError => new TypeError('the handler returned a promise; handlers must be synchronous');
 
 function checkSize(result: string, isOfQuery: boolean): void {
@@ -194,14 +182,22 @@ export class FunctionRunner {
   }
 
   /** Whether the function needs a higher role than the caller has. */
-  denies({ name, caller }: Call): boolean {
+  denies({ name, caller, isInternal }: Call): boolean {
     const definition = this.definitionOf(name);
-    return definition !== undefined && !mayCall(caller, definition);
+    return definition !== undefined && isInternal !== true && !mayCall(caller, definition);
   }
 
-  /** The kind of each function, as JSON. */
-  describe(): string {
-    const open = [...(this.functions ?? [])].filter(([, { role }]) => role !== 'timer');
+  /** Whether visitors may call the function. */
+  isPublic(name: string): boolean {
+    // Each query of a batch is checked when it runs.
+    return name === '_batch' || this.find(name)?.public === true;
+  }
+
+  /** The kind of each function that a client can call, or else of all, as JSON. */
+  describe(showsAll = false): string {
+    const open = [...(this.functions ?? [])].filter(
+      ([, { role }]) => showsAll || (role !== 'timer' && role !== 'internal'),
+    );
     return JSON.stringify(Object.fromEntries(open.map(([name, { kind }]) => [name, kind])));
   }
 
@@ -312,18 +308,18 @@ export class FunctionRunner {
 
   private attempt(definition: Mutation | Query, call: Call, session: Session, timestamp: number): Ending {
     const { name, caller, tenantId } = call;
-    if (!mayCall(caller, definition)) {
-      const needed =
-        definition.role === 'timer' ? 'is only for timers' : `needs a token with the ${definition.role} role`;
-      return {
-        result: `the function "${name}" ${needed}, but this token has the ${caller.role} role`,
-        failure: 'PermissionDenied',
-      };
-    }
+    if (call.isRevoked === true)
+      return { result: 'the token was revoked while the call waited; get a new one', failure: 'PermissionDenied' };
+    const denial = call.isInternal === true ? null : denialOf(name, caller, definition);
+    if (denial !== null) return { result: denial, failure: 'PermissionDenied' };
     // What follows its first `await` would run outside the sandbox, without a time limit.
     if (isAsync(definition.handler)) throw returnedPromise();
     const input = parseInput(definition.input, call.input);
-    if (!input.ok) return { result: shortened(input.error), failure: 'InvalidCommand' };
+    if (!input.ok) {
+      return call.listsFields === true
+        ? { result: JSON.stringify(input.error), failure: 'InvalidInput' }
+        : { result: input.error.message, failure: 'InvalidCommand' };
+    }
     const tx = new Transaction(session, this.find, timestamp, caller);
     const context =
       definition.kind === 'query' ? { tx, caller, tenantId } : { tx, caller, tenantId, now: this.dateOf(timestamp) };

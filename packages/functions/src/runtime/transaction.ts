@@ -50,7 +50,7 @@ export class Transaction {
       if (target?.kind !== 'mutation') throw new TypeError(`schedule: the module has no mutation named "${name}"`);
       const input = encodeValue(given);
       const parsed = parseInput(target.input, input);
-      if (!parsed.ok) throw new TypeError(`schedule: "${name}" would refuse its ${parsed.error}`);
+      if (!parsed.ok) throw new TypeError(`schedule: "${name}" would refuse its ${parsed.error.message}`);
       const { cron, timeZone, ...rest } = timing;
       const at = cron === undefined ? {} : { at: this.#firstTime(cron, timing) };
       const command = { ...rest, ...at, type: 'Schedule', timer, call: { name, input, cron, timeZone } };
@@ -68,7 +68,7 @@ export class Transaction {
         throw new TypeError(`start: ${unknown} is not an option; the options are ${startOptions.join(', ')}`);
       const input = encodeValue(given);
       const parsed = parseInput(target.input, input);
-      if (!parsed.ok) throw new TypeError(`start: "${name}" would refuse its ${parsed.error}`);
+      if (!parsed.ok) throw new TypeError(`start: "${name}" would refuse its ${parsed.error.message}`);
       const command = { ...options, type: 'StartAction', name, input, caller: this.#caller };
       return this.#writeAction('start', convertInput(command, untyped));
     });

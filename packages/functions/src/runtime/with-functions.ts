@@ -27,7 +27,7 @@ export function withFunctions(machine: KernelStateMachine, runner: FunctionRunne
     }),
     liveCalls: liveCalls(runner),
     expand: (state, op) => {
-      const bodies = new Expansion(runner, machine, op).run(state, !wereRequestsPassedOver);
+      const bodies = new Expansion(runner, machine, state, op).run(!wereRequestsPassedOver);
       wereRequestsPassedOver =
         !wereRequestsPassedOver &&
         op.requests[0]?.client === systemClient &&

@@ -1,17 +1,30 @@
-import { assert, type Caller, type ClientId, clientId, encodeUtf8, type Role } from '@kimberlite/base';
-import { type ClientReply, isApplyingInherited, type Replica, trustedState } from '@kimberlite/vsr';
+import {
+  assert,
+  asVisitorClient,
+  type Caller,
+  type ClientId,
+  clientId,
+  encodeUtf8,
+  type Role,
+  sessionWindowMax,
+} from '@kimberlite/base';
+import { type ClientReply, type ClientRequest, isApplyingInherited, type Replica, trustedState } from '@kimberlite/vsr';
 import {
   type AccessPolicy,
   type ClientMessage,
   clusterDenial,
   type Denial,
+  type FunctionCall,
   mayReceiveNotice,
+  outcomesVisibleTo,
   type StatusRow,
   visibleOutcomes,
 } from '@kimberlite/wire';
 import type { HostOptions } from '../host-options.ts';
 import type { ConnectionId } from '../ports.ts';
 import { AuditLog } from './audit-log.ts';
+import type { CallDenial } from './call-tokens.ts';
+import { notPublicMessage } from './visitors.ts';
 
 /** The authenticated identity of a connection. */
 export interface Credentials {
@@ -44,6 +57,8 @@ export class AccessGuard<State> {
   private readonly callers = new Map<ConnectionId, Caller>();
   private readonly unverified = new Map<ConnectionId, Caller>();
   private readonly identities = new Map<ConnectionId, string>();
+  /** The `callers` of the unanswered requests that have any, by request number. */
+  private readonly awaiting = new Map<ConnectionId, Map<number, ReadonlyMap<number, Caller>>>();
   private readonly audit: AuditLog;
   /** The version of the revocations that all connections were checked against; null if some were not. */
   private checkedVersion: number | null = null;
@@ -70,6 +85,7 @@ export class AccessGuard<State> {
 
   close(connection: ConnectionId): void {
     this.identities.delete(connection);
+    this.awaiting.delete(connection);
     this.callers.delete(connection);
     this.unverified.delete(connection);
   }
@@ -89,6 +105,9 @@ export class AccessGuard<State> {
    * id reaches neither that client's session nor its replies.
    */
   ownClientId(connection: ConnectionId, claimed: ClientId): ClientId {
+    // A visitor keeps its session when its address changes.
+    if (this.callers.get(connection)?.isVisitor === true)
+      return asVisitorClient(clientId(this.options.hasher(encodeUtf8(claimed))));
     const identity = this.identities.get(connection);
     return identity === undefined ? claimed : clientId(this.options.hasher(encodeUtf8(claimed + identity)));
   }
@@ -114,6 +133,35 @@ export class AccessGuard<State> {
     return null;
   }
 
+  /** Why a visitor, or the holder of a call's own token, may not make it. A null `call` stands for any other operation. */
+  authorizeCall(caller: Caller, call: FunctionCall | null): CallDenial | null {
+    if (call === null || (caller.isVisitor === true && this.options.isPublic?.(call.tenantId, call.name) !== true)) {
+      // Not logged, because anyone can cause it.
+      this.options.ports.metrics.count('access_denied_total', 1);
+      return { code: 'Unauthenticated', message: notPublicMessage };
+    }
+    if (caller.isPerCall === true && this.isRevoked(caller))
+      return { code: 'Unauthenticated', message: revokedMessage };
+    const { calls } = this.policy;
+    assert(calls !== undefined, 'only the policy finds calls');
+    const message = calls.denial(caller, call);
+    if (message === null) return null;
+    this.audit.denial(caller, message);
+    return { message };
+  }
+
+  /** Remembers whose calls a request holds, because a server may show each user the error of its call. */
+  expectReply(connection: ConnectionId, { number, floor, caller, callers }: ClientRequest): void {
+    // Such a connection sees no more than any of its callers would.
+    if (callers === undefined || (caller?.role === 'call' && caller.internalRole === undefined)) return;
+    const requests = this.awaiting.get(connection) ?? new Map<number, ReadonlyMap<number, Caller>>();
+    this.awaiting.set(connection, requests.set(number, callers));
+    for (const oldest of requests.keys()) {
+      if (oldest >= floor && requests.size <= sessionWindowMax) return;
+      requests.delete(oldest);
+    }
+  }
+
   /** Returns why the caller may not use an admin route that needs `role`, or null. */
   authorizeRoute(caller: Caller, route: string, role: Role): string | null {
     const denial = clusterDenial(caller, route, role);
@@ -130,8 +178,11 @@ export class AccessGuard<State> {
   visibleReply(connection: ConnectionId, reply: ClientReply): ClientReply {
     if (reply.type !== 'outcome') return reply;
     const caller = this.callers.get(connection);
-    if (caller === undefined) return reply;
-    const body = visibleOutcomes(caller, reply.body);
+    const callers = this.awaiting.get(connection)?.get(reply.number);
+    let body = callers === undefined ? reply.body : outcomesVisibleTo((index) => callers.get(index), reply.body);
+    // A node's relay has no rights of its own, and passes on what its callers may see.
+    const isRelayed = callers !== undefined && caller?.internalRole !== undefined;
+    if (caller !== undefined && !isRelayed) body = visibleOutcomes(caller, body);
     return body === reply.body ? reply : { ...reply, body };
   }
 
@@ -147,7 +198,7 @@ export class AccessGuard<State> {
   /** Logs a denial if the token is revoked. False while the replica has no state, and so no data to serve. */
   isRevoked(caller: Caller): boolean {
     const state = this.state();
-    if (state === null || !this.policy.isRevoked(state, caller)) return false;
+    if (state === null || caller.isVisitor === true || !this.policy.isRevoked(state, caller)) return false;
     this.audit.denial(caller, revokedMessage);
     return true;
   }

@@ -35,11 +35,11 @@ export class AuditLog {
   }
 
   /** Adds to this second's count, and returns its previous value. */
-  private count(kind: string, { tenantId, subject, tokenId }: Caller, by: number): number {
+  private count(kind: string, { tenantId, subject, tokenId, isVisitor }: Caller, by: number): number {
     const second = Math.floor(this.ports.clock.read().monotonicUs / 1_000_000);
     if (second !== this.second) this.counts.clear();
     this.second = second;
-    const key = `${kind} ${tenantId} ${subject ?? tokenId}`;
+    const key = isVisitor === true ? kind : `${kind} ${tenantId} ${subject ?? tokenId}`;
     const before = this.counts.get(key) ?? 0;
     this.counts.set(key, before + by);
     return before;

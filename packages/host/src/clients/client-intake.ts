@@ -30,6 +30,7 @@ import type {
 } from '@kimberlite/wire';
 import { type AccessGuard, revokedMessage } from './access-guard.ts';
 import { type AppliedEffectsOptions, runAppliedEffects } from './applied-effects.ts';
+import { covers, queriesAheadMax, type TokenCheck, tokenCheckOf } from './call-tokens.ts';
 import { Connections } from './connections.ts';
 import type { HostOptions } from '../host-options.ts';
 import { trackCatchUpProgress } from '../monitors/catch-up-progress.ts';
@@ -43,9 +44,10 @@ const requestOf = (
   client: ClientId,
   request: Omit<ClientRequest, 'client'>,
   caller: Caller | undefined,
+  callers: ClientRequest['callers'],
 ): ClientRequest => {
   const { session, number, floor, checksum, body } = request;
-  return { client, session, number, floor, checksum, body, caller };
+  return { client, session, number, floor, checksum, body, caller, callers };
 };
 
 const queryOf = (client: ClientId, message: Omit<ClientQuery, 'client'>, caller: Caller | undefined): ClientQuery => {
@@ -118,7 +120,8 @@ export class ClientIntake<State> {
     this.access = options.access;
     this.ports = host.ports;
     const liveCountOf = (caller: Caller): number => this.watches.liveCountOf(caller);
-    this.checks = new MessageChecks({ host, replica, liveCountOf, access: options.access });
+    const arriving = (): number => this.arrived.length + this.queries.length;
+    this.checks = new MessageChecks({ host, replica, liveCountOf, arriving, access: options.access });
     this.connections = new Connections(host.answerBytesMax);
     const { clock, metrics } = host.ports;
     this.requestTimer = metrics.observeRequest && new RequestTimer(clock, metrics.observeRequest);
@@ -190,7 +193,7 @@ export class ClientIntake<State> {
     while (steps.next().done !== true);
   }
 
-  *receiveInSteps(connection: ConnectionId, frame: Uint8Array): Generator<number, void> {
+  *receiveInSteps(connection: ConnectionId, frame: Uint8Array): Generator<number | TokenCheck, void> {
     const messages = this.options.codec.decodeClientFrame(frame);
     if (!messages.ok) {
       this.ports.metrics.count('client_frames_bad_total', 1);
@@ -198,7 +201,10 @@ export class ClientIntake<State> {
       return;
     }
     let freeQueries = 0;
+    let check: TokenCheck | undefined;
+    let next = 0;
     for (const message of messages.value) {
+      next += 1;
       const bytes = bodyBytesOf(message);
       const isSmall = message.type === 'query' && bytes <= smallQueries.bytesMax;
       if (!isSmall || freeQueries-- === 0) {
@@ -206,30 +212,59 @@ export class ClientIntake<State> {
         yield bytes;
       }
       if (!this.connections.isOpen(connection)) return;
-      this.onClientMessage(connection, message);
+      if (message.type === 'hello') {
+        this.onHello(connection, message);
+        continue;
+      }
+      const client = this.admit(connection, message);
+      if (client === null) continue;
+      const calls = this.checks.callsWithTokens(message);
+      if (calls === null) {
+        this.onAdmitted(connection, client, message);
+        continue;
+      }
+      if (check === undefined || !covers(check, calls)) {
+        // A visitor has only the tokens checked that its rate has paid for.
+        const ahead = this.access.callerOf(connection)?.isVisitor === true ? 0 : queriesAheadMax;
+        yield (check = tokenCheckOf(calls, messages.value.slice(next, next + ahead)));
+        if (!this.connections.isOpen(connection)) return;
+      }
+      const callers = this.checks.callersOf(connection, message, calls, check);
+      if (callers.ok) this.onAdmitted(connection, client, message, callers.value);
+      else this.refuse(connection, message, callers.error);
     }
   }
 
-  private onClientMessage(connection: ConnectionId, message: ClientMessage): void {
-    if (message.type === 'hello') return this.onHello(connection, message);
+  /** Returns the sender of a message that its connection may send. Otherwise it answers, and returns null. */
+  private admit(connection: ConnectionId, message: Exclude<ClientMessage, Hello>): ClientId | null {
     const client = this.connections.clientOf(connection);
     if (client === null) {
-      return this.disconnect(connection, 'not-greeted', 'the first message of a connection must be a hello');
+      this.disconnect(connection, 'not-greeted', 'the first message of a connection must be a hello');
+      return null;
     }
     const refusal = this.checks.refusal(connection, message);
-    if (refusal !== null) return this.refuse(connection, message, refusal);
+    if (refusal === null) return client;
+    this.refuse(connection, message, refusal);
+    return null;
+  }
+
+  private onAdmitted(
+    connection: ConnectionId,
+    client: ClientId,
+    message: Exclude<ClientMessage, Hello>,
+    callers?: ClientRequest['callers'],
+  ): void {
     switch (message.type) {
-      case 'request':
+      case 'request': {
         this.requestTimer?.arrived(connection, 'write', message.request.number);
-        this.arrived.push({
-          connection,
-          request: requestOf(client, message.request, this.access.holderOf(connection)),
-          caller: this.access.callerOf(connection),
-        });
+        const request = requestOf(client, message.request, this.access.holderOf(connection), callers);
+        this.access.expectReply(connection, request);
+        this.arrived.push({ connection, request, caller: this.access.callerOf(connection) });
         return this.scheduleFlush();
+      }
       case 'query':
         this.requestTimer?.arrived(connection, 'read', message.query.query);
-        this.queries.push(queryOf(client, message.query, this.access.holderOf(connection)));
+        this.queries.push(queryOf(client, message.query, callers?.get(0) ?? this.access.holderOf(connection)));
         return this.scheduleFlush();
       case 'cancel-query':
         this.requestTimer?.forget(connection, 'read', message.query);
@@ -293,9 +328,10 @@ export class ClientIntake<State> {
   }
 
   private refuse(connection: ConnectionId, message: ClientMessage, cause: RefusalCause): void {
-    const { reason, retryAfterMs, command, ...details } = cause;
+    const { reason, retryAfterMs, command, code, ...details } = cause;
+    const coded = code !== undefined && isInForce('callers', this.connections.versionOf(connection)) && { code };
     const hasIndex = command !== undefined && isInForce('coded-refusals', this.connections.versionOf(connection));
-    const refusal = { reason, retryAfterMs, ...this.currentView(), ...details, ...(hasIndex && { command }) };
+    const refusal = { reason, retryAfterMs, ...this.currentView(), ...details, ...coded, ...(hasIndex && { command }) };
     const { message: text = reason } = details;
     if (message.type === 'request') {
       const { session, number } = message.request;
@@ -309,6 +345,7 @@ export class ClientIntake<State> {
         reason: reason === 'denied' ? 'denied' : 'invalid',
         oldest: null,
         message: text,
+        ...coded,
       });
     } else this.disconnect(connection, 'bad-frame', text);
   }

@@ -1,18 +1,28 @@
-import { type Caller, requestBodyBytesMax } from '@kimberlite/base';
+import { type Caller, err, isInForce, ok, requestBodyBytesMax, type Result } from '@kimberlite/base';
 import type { ClientRequest, Refusal, Replica } from '@kimberlite/vsr';
-import { type ClientMessage, countNotRun, readQueryCall, type WatchRequest } from '@kimberlite/wire';
+import {
+  type ClientMessage,
+  countNotRun,
+  type FunctionCall,
+  hasCallToken,
+  readQueryCall,
+  type WatchRequest,
+} from '@kimberlite/wire';
 import type { HostOptions } from '../host-options.ts';
 import type { ConnectionId } from '../ports.ts';
 import type { AccessGuard } from './access-guard.ts';
+import { type CallDenial, gatherVerdicts, type TokenCheck, type TokenVerdict } from './call-tokens.ts';
 import { PrematureRequests } from './premature-requests.ts';
 import {
   CallRates,
   isLimited,
+  limitsOf,
   liveQueriesMessage,
   rateMessage,
   type SubjectLimits,
   subjectLimitsDefault,
 } from './subject-limits.ts';
+import { admitsVisitorQuery, admitsVisitorRequest, crowdedMessage, visitorCallBytes } from './visitors.ts';
 
 export type RefusalCause = Omit<Refusal, 'view' | 'primary'>;
 
@@ -25,12 +35,21 @@ export interface MessageChecksOptions<State> {
   readonly replica: () => Replica<State> | undefined;
   /** The live queries of the caller's subject on this node. */
   readonly liveCountOf: (caller: Caller) => number;
+  /** The requests and queries that have been admitted, but have not reached the replica yet. */
+  readonly arriving: () => number;
 }
 
 const prematureMessage = 'the request needs a protocol version that is not in force on this replica yet';
 const noLimits: SubjectLimits = { ...subjectLimitsDefault, roles: [] };
 
 const invalid = (message: string): RefusalCause => ({ reason: 'invalid', retryAfterMs: 0, message });
+
+const denied = (denial: CallDenial): RefusalCause => ({ reason: 'denied', retryAfterMs: 0, ...denial });
+const unchecked: TokenVerdict = err({
+  code: 'Overloaded',
+  message: "the call's token cannot be checked now; try again shortly",
+});
+const tokenNeedsUpgrade = 'a token per call needs protocol version 4; finish the upgrade of the cluster';
 
 /** Decides whether a client's message is admitted, with the cheapest checks first. Replicas do not check it again. */
 export class MessageChecks<State> {
@@ -50,15 +69,100 @@ export class MessageChecks<State> {
   /** Null if the message is admitted. */
   refusal(connection: ConnectionId, message: ClientMessage): RefusalCause | null {
     const caller = this.options.access.callerOf(connection);
-    if (message.type === 'watch') return this.watchRefusal(message, caller) ?? this.denial(connection, message);
-    if (message.type !== 'request' && message.type !== 'query') return this.denial(connection, message);
+    if (message.type === 'watch') return this.watchRefusal(message, caller) ?? this.denial(connection, message, caller);
+    if (message.type !== 'request' && message.type !== 'query') return this.denial(connection, message, caller);
     const replica = this.options.replica();
     if (replica === undefined) return { reason: 'recovering', retryAfterMs: 50 };
     return (
       (caller && this.rateRefusal(caller)) ??
+      (caller?.isVisitor === true ? this.visitorRefusal(caller, message, replica) : null) ??
       (message.type === 'request' ? this.requestRefusal(connection, message.request, replica) : null) ??
-      this.denial(connection, message)
+      this.denial(connection, message, caller)
     );
+  }
+
+  /** The calls of a message that `refusal` has passed, if any has a token of its own. `callersOf` must then pass it too. */
+  callsWithTokens(message: ClientMessage): readonly (FunctionCall | null)[] | null {
+    const calls = this.options.host.stateMachine.access?.calls;
+    return calls?.hasTokens(message) === true ? calls.of(message) : null;
+  }
+
+  /** Admits calls by their own tokens. Each then counts towards the rate of its subject, in place of the connection's. */
+  callersOf(
+    connection: ConnectionId,
+    message: ClientMessage,
+    calls: readonly (FunctionCall | null)[],
+    { verdicts }: TokenCheck,
+  ): Result<ReadonlyMap<number, Caller>, RefusalCause> {
+    // The replica would refuse it anyway, and may not know the version in force yet.
+    if (message.type === 'request' && this.options.replica()?.intake.serving !== true)
+      return err({ reason: 'recovering', retryAfterMs: 5 });
+    const callers = gatherVerdicts(
+      calls.map((call) =>
+        call?.token === undefined ? null : this.verdictOn(message, call, verdicts.get(call.token) ?? unchecked),
+      ),
+    );
+    if (!callers.ok) return err(denied(callers.error));
+    const counted = [...callers.value].filter(([index]) => calls[index]?.token !== '');
+    for (const [, caller] of counted) this.rates.charge(caller, 1);
+    const own = this.options.access.callerOf(connection);
+    if (own !== undefined && own.isVisitor !== true) this.rates.refund(own, counted.length);
+    return callers;
+  }
+
+  /** A caller over its limit is denied, because a pause would hold up all users of the connection. */
+  private verdictOn(message: ClientMessage, call: FunctionCall, verdict: TokenVerdict): TokenVerdict {
+    const replica = this.options.replica();
+    if (replica === undefined) return unchecked;
+    // An older version might log the token. A new cluster upgrades within moments, so the error is retryable.
+    if (message.type === 'request' && !isInForce('callers', replica.versions.inForce))
+      return err({ code: 'Overloaded', message: tokenNeedsUpgrade });
+    if (!verdict.ok) return verdict;
+    const caller = verdict.value;
+    const denial = this.options.access.authorizeCall(caller, call);
+    if (denial !== null) return err(denial);
+    // The address of such a visitor is unknown, so its call counts as the connection's.
+    if (call.token === '') return verdict;
+    if (caller.isVisitor === true && !this.hasSpaceForVisitor(message, replica))
+      return err({ code: 'Overloaded', message: crowdedMessage });
+    return this.rates.waitMs(caller) === 0 ? verdict : err({ code: 'Overloaded', message: this.noteOverRate(caller) });
+  }
+
+  private hasSpaceForVisitor(message: ClientMessage, replica: Replica<State>): boolean {
+    const arriving = this.options.arriving();
+    const hasSpace =
+      message.type === 'query'
+        ? admitsVisitorQuery(replica, arriving, message.query.body.length)
+        : admitsVisitorRequest(replica, arriving);
+    if (!hasSpace) this.options.host.ports.metrics.count('visitor_refusals_total', 1);
+    return hasSpace;
+  }
+
+  private visitorRefusal(
+    visitor: Caller,
+    message: Extract<ClientMessage, { readonly type: 'request' | 'query' }>,
+    replica: Replica<State>,
+  ): RefusalCause | null {
+    const { body } = message.type === 'request' ? message.request : message.query;
+    this.rates.charge(visitor, Math.floor(body.length / visitorCallBytes));
+    // Before that version, a visitor's session could evict any other.
+    if (message.type === 'request' && !isInForce('callers', replica.versions.inForce))
+      return { reason: 'recovering', retryAfterMs: 50, message: prematureMessage };
+    return this.hasSpaceForVisitor(message, replica)
+      ? null
+      : { reason: 'overloaded', retryAfterMs: 100, message: crowdedMessage };
+  }
+
+  private visitorDenial(visitor: Caller, message: ClientMessage): RefusalCause | null {
+    const { access, host } = this.options;
+    const verdicts = (host.stateMachine.access?.calls?.of(message) ?? [null]).map((call) => {
+      // A call with its own token needs only a public tenant of its connection.
+      const asked = call?.token === undefined ? call : { tenantId: call.tenantId, name: null, input: '' };
+      const denial = access.authorizeCall(visitor, asked);
+      return denial === null ? ok(visitor) : err(denial);
+    });
+    const gathered = gatherVerdicts(verdicts);
+    return gathered.ok ? null : denied(gathered.error);
   }
 
   /** Call it with the outcomes of each request. The calls that a halted one did not run count when they are sent again. */
@@ -76,8 +180,16 @@ export class MessageChecks<State> {
       this.rates.charge(caller, 1);
       return null;
     }
-    this.options.host.ports.metrics.count('subject_rate_refusals_total', 1);
-    return { reason: 'overloaded', retryAfterMs, message: rateMessage(this.limits()) };
+    return { reason: 'overloaded', retryAfterMs, message: this.noteOverRate(caller) };
+  }
+
+  /** Counts the refusal, and returns its message. */
+  private noteOverRate(caller: Caller): string {
+    this.options.host.ports.metrics.count(
+      caller.isVisitor === true ? 'visitor_refusals_total' : 'subject_rate_refusals_total',
+      1,
+    );
+    return rateMessage(this.limits(), caller);
   }
 
   private requestRefusal(connection: ConnectionId, request: Request, replica: Replica<State>): RefusalCause | null {
@@ -108,20 +220,25 @@ export class MessageChecks<State> {
         `the live query or watch has ${body.length} bytes, but the limit is ${requestBodyBytesMax}; send a smaller input`,
       );
     }
+    if (hasCallToken(body)) return invalid('a live query cannot have a token of its own; connect with that token');
     const limits = this.limits();
     if (caller === undefined || !isLimited(limits, caller)) return null;
-    if (this.rates.waitMs(caller) === 0) this.rates.charge(caller, 1);
-    else if (set !== undefined) return invalid(this.rateRefusal(caller)?.message ?? rateMessage(limits));
-    if (this.options.liveCountOf(caller) < limits.liveQueries) return null;
+    if (this.rates.waitMs(caller) === 0)
+      this.rates.charge(caller, caller.isVisitor === true ? 1 + Math.floor(body.length / visitorCallBytes) : 1);
+    else if (set !== undefined || caller.isVisitor === true) return invalid(this.noteOverRate(caller));
+    if (this.options.liveCountOf(caller) < limitsOf(limits, caller).liveQueries) return null;
     if (set === undefined && readQueryCall(body) === null) return null;
-    this.options.host.ports.metrics.count('subject_live_query_refusals_total', 1);
-    return invalid(liveQueriesMessage(limits));
+    this.options.host.ports.metrics.count(
+      caller.isVisitor === true ? 'visitor_refusals_total' : 'subject_live_query_refusals_total',
+      1,
+    );
+    return invalid(liveQueriesMessage(limits, caller));
   }
 
-  private denial(connection: ConnectionId, message: ClientMessage): RefusalCause | null {
+  private denial(connection: ConnectionId, message: ClientMessage, caller: Caller | undefined): RefusalCause | null {
+    if (caller?.isVisitor === true) return this.visitorDenial(caller, message);
     const denial = this.options.access.authorize(connection, message);
     if (denial === null) return null;
-    const { commands: denied } = denial;
-    return { reason: 'denied', retryAfterMs: 0, message: denial.message, ...(denied && { denied }) };
+    return { ...denied({ message: denial.message }), ...(denial.commands && { denied: denial.commands }) };
   }
 }

@@ -7,7 +7,27 @@ export interface SubjectLimits {
   readonly liveQueries: number;
   /** Tokens with another role, or without a subject, have no limits. */
   readonly roles: readonly Role[];
+  /** @default visitorLimitsDefault */
+  readonly visitors?: VisitorLimits;
 }
+
+/** The same for the visitors of one address. */
+export interface VisitorLimits extends Pick<SubjectLimits, 'callsPerSecond' | 'liveQueries'> {
+  /** Of all addresses together. */
+  readonly callsPerSecondTotal: number;
+}
+
+/** An address has enough for an office of readers. All visitors together get the rate of one subject. */
+export const visitorLimitsDefault: VisitorLimits = {
+  callsPerSecond: 100,
+  liveQueries: 1_024,
+  callsPerSecondTotal: 5_000,
+};
+
+const ofVisitors = ({ visitors = visitorLimitsDefault }: SubjectLimits): VisitorLimits => visitors;
+
+export const limitsOf = (limits: SubjectLimits, { isVisitor }: Caller): SubjectLimits | VisitorLimits =>
+  isVisitor === true ? ofVisitors(limits) : limits;
 
 /**
  * Only the `call` role is meant for end users; a backend with another role may need a whole node. At this rate, the
@@ -22,8 +42,8 @@ const pauseUs = 500_000;
 /** Subjects whose use is remembered: one for each connection. Beyond this, the least recently active one starts afresh. */
 export const ratedSubjectsMax = 16_384;
 
-export const isLimited = (limits: SubjectLimits, { role, subject }: Caller): boolean =>
-  subject !== null && limits.roles.includes(role);
+export const isLimited = (limits: SubjectLimits, { role, subject, isVisitor, internalRole }: Caller): boolean =>
+  isVisitor === true || (subject !== null && internalRole === undefined && limits.roles.includes(role));
 
 const keys = new WeakMap<Caller, string>();
 
@@ -34,16 +54,25 @@ export function subjectKey(caller: Caller): string {
   return key;
 }
 
-export const rateMessage = ({ callsPerSecond }: SubjectLimits): string =>
-  `this token's subject has passed its limit of ${callsPerSecond} calls a second; slow down, or raise subjectCallsPerSecond on the nodes`;
+export const rateMessage = (limits: SubjectLimits, caller?: Caller): string =>
+  caller?.isVisitor === true
+    ? `calls without a token are limited to ${ofVisitors(limits).callsPerSecond} a second from ${caller.subject} (visitorCallsPerSecond), and ${ofVisitors(limits).callsPerSecondTotal} in all (visitorCallsPerSecondTotal); slow down, or sign in`
+    : `this token's subject has passed its limit of ${limits.callsPerSecond} calls a second; slow down, or raise subjectCallsPerSecond on the nodes`;
 
-export const liveQueriesMessage = ({ liveQueries }: SubjectLimits): string =>
-  `this token's subject has reached its limit of ${liveQueries} live queries; close some, or raise subjectLiveQueries on the nodes`;
+export const liveQueriesMessage = (limits: SubjectLimits, { isVisitor, subject }: Caller): string =>
+  isVisitor === true
+    ? `${subject} has reached its limit of ${ofVisitors(limits).liveQueries} live queries without a token; close some, or raise visitorLiveQueries on the nodes`
+    : `this token's subject has reached its limit of ${limits.liveQueries} live queries; close some, or raise subjectLiveQueries on the nodes`;
 
 interface Use {
   /** When the calls so far would have ended if they had been made at the allowed rate. */
   paidUs: number;
   pausedUntilUs: number;
+}
+
+function spend(use: Use, calls: number, callsPerSecond: number, nowUs: number): void {
+  use.paidUs = Math.max(use.paidUs, nowUs) + (calls * 1_000_000) / callsPerSecond;
+  if (use.paidUs >= nowUs + burstUs) use.pausedUntilUs = use.paidUs - burstUs + pauseUs;
 }
 
 /** Limits each subject's rate of calls. It remembers only the subjects that have not regained their full burst. */
@@ -52,6 +81,7 @@ export class CallRates {
   private readonly nowUs: () => number;
   /** The least recently active comes first. */
   private readonly uses = new Map<string, Use>();
+  private readonly allVisitors: Use = { paidUs: 0, pausedUntilUs: 0 };
 
   constructor(limits: () => SubjectLimits, nowUs: () => number) {
     this.limits = limits;
@@ -65,7 +95,8 @@ export class CallRates {
   /** How long the subject must wait before its next call; 0 if it need not. */
   waitMs(caller: Caller): number {
     const use = isLimited(this.limits(), caller) ? this.uses.get(subjectKey(caller)) : undefined;
-    return use === undefined ? 0 : Math.max(0, Math.ceil((use.pausedUntilUs - this.nowUs()) / 1000));
+    const untilUs = Math.max(use?.pausedUntilUs ?? 0, caller.isVisitor === true ? this.allVisitors.pausedUntilUs : 0);
+    return untilUs === 0 ? 0 : Math.max(0, Math.ceil((untilUs - this.nowUs()) / 1000));
   }
 
   /** Counts calls that were admitted. They may overdraw the burst, so a batch of any size can pass. */
@@ -74,8 +105,8 @@ export class CallRates {
     if (!isLimited(limits, caller)) return;
     const [key, nowUs] = [subjectKey(caller), this.nowUs()];
     const use = this.uses.get(key) ?? { paidUs: 0, pausedUntilUs: 0 };
-    use.paidUs = Math.max(use.paidUs, nowUs) + (calls * 1_000_000) / limits.callsPerSecond;
-    if (use.paidUs >= nowUs + burstUs) use.pausedUntilUs = use.paidUs - burstUs + pauseUs;
+    spend(use, calls, limitsOf(limits, caller).callsPerSecond, nowUs);
+    if (caller.isVisitor === true) spend(this.allVisitors, calls, ofVisitors(limits).callsPerSecondTotal, nowUs);
     if (!this.uses.delete(key)) this.forgetIdle(nowUs);
     this.uses.set(key, use);
   }
@@ -84,7 +115,7 @@ export class CallRates {
   refund(caller: Caller, calls: number): void {
     const use = this.uses.get(subjectKey(caller));
     if (use === undefined) return;
-    const us = (calls * 1_000_000) / this.limits().callsPerSecond;
+    const us = (calls * 1_000_000) / limitsOf(this.limits(), caller).callsPerSecond;
     use.paidUs -= us;
     use.pausedUntilUs -= us;
   }

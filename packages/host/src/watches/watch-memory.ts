@@ -19,10 +19,12 @@ export interface ConnectionUse {
 /** Bounds the memory of a node's watches. A tenant may take as much as it leaves free, so the next one always finds space. */
 export class WatchMemory {
   private readonly byTopic = new Map<string, number>();
+  private readonly totalBytes: number;
   private freeBytes: number;
 
   constructor(heapLimitBytes: number) {
-    this.freeBytes = Math.max(totalBytesMin, heapShare * heapLimitBytes);
+    this.totalBytes = Math.max(totalBytesMin, heapShare * heapLimitBytes);
+    this.freeBytes = this.totalBytes;
   }
 
   /** Why a connection cannot open a watch with a filter of this size, or null. */
@@ -31,6 +33,13 @@ export class WatchMemory {
       return `a connection can have at most ${watchesPerConnectionMax} watches; close some first`;
     }
     return this.sizeProblem(filterBytes, topic, bytes);
+  }
+
+  /** Why a visitor cannot open one, or null. Visitors leave at least half of the memory, and of what their tenant may take. */
+  visitorProblem(topic: string, bytes: number): string | null {
+    const topicBytes = (this.byTopic.get(topic) ?? 0) + bytes;
+    if (3 * topicBytes < this.freeBytes && 2 * this.freeBytes > this.totalBytes) return null;
+    return 'this node has no memory for more live queries without a token; sign in, or give the node a larger heap';
   }
 
   /** Why a connection whose filters take `filterBytes` cannot have another of this size, or null. */

@@ -152,7 +152,10 @@ export class Watches<State> {
     if (!reader.ok) return this.refuse(connection, number, reader.error.message);
     const watcher = this.byConnection.get(connection) ?? { watches: new Map<number, Watch<State>>(), filterBytes: 0 };
     const { heapBytes, topic } = reader.value;
-    const problem = this.memory.problem(watcher, topic, heapBytes) ?? this.live.problem(connection, request.set, topic);
+    const problem =
+      (caller?.isVisitor === true ? this.memory.visitorProblem(topic, heapBytes) : null) ??
+      this.memory.problem(watcher, topic, heapBytes) ??
+      this.live.problem(connection, request.set, topic);
     if (problem !== null) return this.refuse(connection, number, problem);
     const watch: Watch<State> = {
       connection,

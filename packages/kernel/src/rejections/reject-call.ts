@@ -1,5 +1,6 @@
+import { isWellFormed } from '@kimberlite/base';
 import type { CallFailureKind } from '../command.ts';
-import type { KernelError } from '../error.ts';
+import type { FieldError, KernelError } from '../error.ts';
 import { defineRejection } from './stored-rejection.ts';
 
 // Rejections of transactions that read, and of calls to functions. They need protocol version 3.
@@ -27,7 +28,7 @@ export const diskFull = defineRejection('diskFull', () => ({
   scope: 'disk',
 }));
 
-type Ended = Exclude<CallFailureKind, 'Conflict' | 'NotRun' | 'DiskFull'>;
+type Ended = Exclude<CallFailureKind, 'Conflict' | 'NotRun' | 'DiskFull' | 'InvalidInput'>;
 
 /** `text` comes from the log, so it is equal on all replicas. */
 const callEnded = defineRejection('callEnded', (tenantId: number, code: Ended, text: string): KernelError => {
@@ -36,9 +37,36 @@ const callEnded = defineRejection('callEnded', (tenantId: number, code: Ended, t
   return { code, message: 'the function rejected the call', retryable: false, tenantId, json: text };
 });
 
+/** The fields that an input error lists, and the UTF-16 units of each one's path and message. */
+export const inputFieldsMax = { count: 100, textLength: 300 } as const;
+/** Bounds the time for parsing. It is several times what those fields take. */
+const problemLengthMax = 262_144;
+
+const textOf = (value: unknown): string => (typeof value === 'string' && isWellFormed(value) ? value : '');
+
+/** A client's transaction can hold any text. */
+function readInputProblem(json: string): { readonly message: string; readonly fields: readonly FieldError[] } {
+  try {
+    const problem = JSON.parse(json.slice(0, problemLengthMax)) as { message: unknown; fields: FieldError[] };
+    const fields = problem.fields
+      .slice(0, inputFieldsMax.count)
+      .map(({ path, code, message }) => ({ path: textOf(path), code: textOf(code), message: textOf(message) }));
+    return { message: textOf(problem.message), fields };
+  } catch {
+    return { message: 'input: does not match the schema', fields: [] };
+  }
+}
+
+/** Needs protocol version 4. */
+const inputRefused = defineRejection('inputRefused', (json: string): KernelError => {
+  const { message, fields } = readInputProblem(json);
+  return { code: 'InvalidCommand', message, retryable: false, path: 'input', fields };
+});
+
 /** The rejection of a call that ended without a result. */
 export function callFailure(tenantId: number, kind: CallFailureKind, text: string): KernelError {
   if (kind === 'NotRun') return callNotRun();
   if (kind === 'DiskFull') return diskFull();
+  if (kind === 'InvalidInput') return inputRefused(text);
   return kind === 'Conflict' ? conflict(tenantId, null) : callEnded(tenantId, kind, text);
 }

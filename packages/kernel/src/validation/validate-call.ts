@@ -1,4 +1,4 @@
-import { isInForce, isWellFormed, ok, type Result } from '@kimberlite/base';
+import { isInForce, isWellFormed, ok, type Result, tokenLengthMax } from '@kimberlite/base';
 import type { CallFailureKind, Invoke, Read, TimerCall, Transaction } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { transactionReadsMax } from '../limits.ts';
@@ -38,6 +38,11 @@ export function checkInvoke(value: Unknowns, { idempotencyId }: Given): Checked<
   const { name, input } = call.value;
   const invoke: Mutable<Invoke> = { type: 'Invoke', tenantId: tenantId.value, name, input };
   if (idempotencyId !== undefined) invoke.idempotencyId = idempotencyId;
+  const { token } = value;
+  if (token === undefined) return ok(invoke);
+  if (!isText(token) || token.length > tokenLengthMax)
+    return invalid('token', ['rule', `must be text of at most ${tokenLengthMax} characters`]);
+  invoke.token = token;
   return ok(invoke);
 }
 
@@ -97,7 +102,7 @@ function checkRead(value: unknown, tenantId: number, version: number): Checked<R
 }
 
 /** Those of protocol version 3, which a replicated rejection lists. */
-const failureKinds: Readonly<Record<Exclude<CallFailureKind, 'DiskFull'>, true>> = {
+const failureKinds: Readonly<Record<Exclude<CallFailureKind, 'DiskFull' | 'InvalidInput'>, true>> = {
   FunctionRejected: true,
   FunctionFailed: true,
   FunctionNotFound: true,
@@ -108,8 +113,8 @@ const failureKinds: Readonly<Record<Exclude<CallFailureKind, 'DiskFull'>, true>>
 };
 
 const isFailureKind = (value: unknown, version: number): value is CallFailureKind =>
-  value === 'DiskFull'
-    ? isInForce('segments', version)
+  value === 'DiskFull' || value === 'InvalidInput'
+    ? isInForce(value === 'DiskFull' ? 'segments' : 'callers', version)
     : typeof value === 'string' && Object.hasOwn(failureKinds, value);
 
 /** Checks `reads`, `result`, `failure` and `fingerprint`, and adds those that are given to a new transaction. */

@@ -74,6 +74,8 @@ const help: Readonly<Record<string, string>> = {
   client_input_rest_seconds_total: 'time for which callers were held back after costly inputs',
   subject_rate_refusals_total: 'requests and queries refused because their subject passed subjectCallsPerSecond',
   subject_live_query_refusals_total: 'live queries refused because their subject had subjectLiveQueries',
+  visitor_refusals_total: 'calls and live queries without a token that were refused at a limit',
+  visitor_connections: 'open connections without a token, on a node that requires tokens',
   client_frames_sent_total: 'frames sent to clients',
   client_bytes_sent_total: 'bytes sent to clients',
   client_refusals_total: 'client connections refused or closed by this node, by reason',

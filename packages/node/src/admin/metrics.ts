@@ -144,5 +144,6 @@ const fromZero = [
   'segment_read_seconds_total',
   'subject_rate_refusals_total',
   'subject_live_query_refusals_total',
+  'visitor_refusals_total',
   'client_input_rest_seconds_total',
 ] as const;

@@ -50,6 +50,8 @@ export function hostOptionsOf(
     // Refuse a client's queries as overloaded well before its unread replies would disconnect it.
     answerBytesMax: clientQueueBytes / 4,
     subjectLimits: () => node.settings.subjectLimits,
+    isPublic: (tenantId, name) =>
+      node.visitors.admits(tenantId) && (name === null || node.functions.runner.isPublic(name)),
     // Random, so that no two replicas time out together (pitfall 30: identical jitter seeds).
     seed: randomBytes(4).readUInt32LE(),
     nonce: randomBytes(16).toString('hex'),

@@ -39,6 +39,7 @@ import { ProcessHeap } from '../platform/process-heap.ts';
 import { NodeTimers } from '../platform/timers.ts';
 import type { StartOptions } from '../running-node.ts';
 import { NodeSecurity, type SecurityFiles } from '../security/node-security.ts';
+import { Visitors } from '../security/visitors.ts';
 import type { DataDirectory } from '../storage/data-directory.ts';
 import { ZoneKeeper } from '../zones/zone-keeper.ts';
 import { createActions, createAdminHttp } from './admin-port.ts';
@@ -73,6 +74,7 @@ export class NodeAssembly {
   readonly zones: ZoneKeeper;
   readonly actions: AdminActions;
   readonly security: NodeSecurity;
+  readonly visitors: Visitors;
   readonly guard: AdminGuard;
   readonly peers: PeerNetwork;
   readonly pauses: PauseNotices;
@@ -132,6 +134,12 @@ export class NodeAssembly {
       logger: this.logger,
       metrics: this.metrics,
     });
+    this.visitors = new Visitors(config, {
+      authMode: authModeOf(config),
+      descriptorsMax: this.descriptors.clients,
+      metrics: this.metrics,
+    });
+    this.settings.onChange((changed) => this.visitors.configure(changed));
     this.guard = adminGuard(this.security.authenticator, () => this.host);
     this.peers = createPeerNetwork(this, random, inMemory);
     this.pauses = new PauseNotices({

@@ -272,6 +272,44 @@ const definitions = {
     reloads: true,
     report: asIs,
   }),
+  publicTenants: optional(type.list(type.tenantOrAll, 'tenants'), {
+    help: 'tenants whose public functions and routes need no token: ids, or all (default: none)',
+    details: 'see [Public functions](../guides/callers.md#public-functions)',
+    defaultText: 'None',
+    reloads: true,
+    report: asIs,
+  }),
+  trustedProxies: optional(type.list(type.subnet, 'addresses'), {
+    help: 'addresses or subnets of the proxies whose X-Forwarded-For header names a visitor (default: none)',
+    defaultText: 'None',
+    reloads: true,
+    report: asIs,
+  }),
+  visitorCallsPerSecond: optional(type.integer('calls', 1, 1_000_000_000), {
+    help: 'calls a second that one address may make without a token on this node (default 100)',
+    details: 'see [Limits of visitors](limits.md#limits-of-visitors)',
+    defaultText: '100',
+    reloads: true,
+    report: asIs,
+  }),
+  visitorCallsPerSecondTotal: optional(type.integer('calls', 1, 1_000_000_000), {
+    help: 'calls a second that all addresses may make without a token on this node (default 5000)',
+    defaultText: '5000',
+    reloads: true,
+    report: asIs,
+  }),
+  visitorConnections: optional(type.integer('connections', 1, 1_000_000_000), {
+    help: 'connections, and running HTTP requests, that one address may have without a token (default 128)',
+    defaultText: '128',
+    reloads: true,
+    report: asIs,
+  }),
+  visitorLiveQueries: optional(type.integer('live queries', 1, 1_000_000_000), {
+    help: 'live queries that one address may have without a token on this node (default 1024)',
+    defaultText: '1024',
+    reloads: true,
+    report: asIs,
+  }),
   // Null uses the data directory's value. Below the minimum, the state would be written more often than the log.
   checkpointInterval: nullable(type.integer('ops', 16, 1_048_576), {
     help: 'ops between checkpoints; fixed by `format`, and the same on all nodes (default 16384)',

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Result } from '@kimberlite/base';
-import type { Logger, SubjectLimits } from '@kimberlite/host';
+import { type Logger, type SubjectLimits, visitorLimitsDefault } from '@kimberlite/host';
 import type { StatusWarning } from '@kimberlite/wire';
 import { truncateUtf8 } from '../network/truncate-utf8.ts';
 import { type ConfigKeyName, keyDefinitions, keyNames } from './config-keys.ts';
@@ -13,9 +13,21 @@ export type RereadConfig = () => Result<LoadedConfig, readonly ConfigProblem[]>;
 /** Clients refuse a status row with a long text. */
 const problemBytesMax = 2000;
 
+const subjectLimitsOf = (config: NodeConfig): SubjectLimits => ({
+  callsPerSecond: config.subjectCallsPerSecond,
+  liveQueries: config.subjectLiveQueries,
+  roles: config.subjectLimitRoles,
+  visitors: {
+    callsPerSecond: config.visitorCallsPerSecond ?? visitorLimitsDefault.callsPerSecond,
+    callsPerSecondTotal: config.visitorCallsPerSecondTotal ?? visitorLimitsDefault.callsPerSecondTotal,
+    liveQueries: config.visitorLiveQueries ?? visitorLimitsDefault.liveQueries,
+  },
+});
+
 /** The configuration in use. A reload replaces the keys that can change while the node runs, and names the others. */
 export class LiveSettings {
   current: NodeConfig;
+  subjectLimits: SubjectLimits;
   private readonly reread: RereadConfig | undefined;
   private readonly listeners: ((config: NodeConfig) => void)[] = [];
   private needRestart: readonly ConfigKeyName[] = [];
@@ -23,12 +35,8 @@ export class LiveSettings {
 
   constructor(config: NodeConfig, reread?: RereadConfig) {
     this.current = config;
+    this.subjectLimits = subjectLimitsOf(config);
     this.reread = reread;
-  }
-
-  get subjectLimits(): SubjectLimits {
-    const { subjectCallsPerSecond, subjectLiveQueries, subjectLimitRoles } = this.current;
-    return { callsPerSecond: subjectCallsPerSecond, liveQueries: subjectLiveQueries, roles: subjectLimitRoles };
   }
 
   /** Calls `listener` after each reload that changed a key. */
@@ -57,6 +65,7 @@ export class LiveSettings {
       // Log first, because a new `logLevel` may drop the line.
       logger.write('info', `reloaded the settings: ${keys.join(', ')}`, {});
       this.current = { ...this.current, ...Object.fromEntries(keys.map((key) => [key, next[key]])) };
+      this.subjectLimits = subjectLimitsOf(this.current);
       for (const listener of this.listeners) listener(this.current);
     }
     for (const { code, message } of this.warnings()) logger.write('warn', message, { code });

@@ -1,4 +1,4 @@
-import { isIPv6 } from 'node:net';
+import { isIP, isIPv6 } from 'node:net';
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import type { RoleRule, TenantRule } from '@kimberlite/auth/verifier';
@@ -132,6 +132,18 @@ export const hostName = parsedText<string>((value, refuse) => {
   const bare = value.replace(/^\[(.*)\]$/, '$1');
   if (/^[a-z0-9._-]+$/i.test(value) || isIPv6(bare)) return bare.toLowerCase();
   return refuse(`is not a plain host name (${quote(value)})`, 'Use the host name without a scheme or port.');
+});
+
+export const subnet = parsedText<string>((value, refuse) => {
+  const [, host = '', prefix = '0'] = /^([^/%]+)(?:\/(\d{1,3}))?$/.exec(value) ?? [];
+  if (isIP(host) !== 0 && Number(prefix) <= (isIPv6(host) ? 128 : 32)) return value;
+  return refuse(`is not an IP address or a subnet (${quote(value)})`, 'Write "10.0.0.5" or "10.0.0.0/8".');
+});
+
+export const tenantOrAll = parsedText<number | 'all'>((value, refuse) => {
+  if (value === 'all') return value;
+  if (/^[1-9]\d*$/.test(value) && Number.isSafeInteger(Number(value))) return Number(value);
+  return refuse(`is not a tenant (${quote(value)})`, 'Write its id, such as 1, or "all".');
 });
 
 /** The syntax of a Kubernetes label value, which every cloud's zone names follow. */

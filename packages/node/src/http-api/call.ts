@@ -33,6 +33,8 @@ export interface CallTarget {
 
 export interface CallOptions {
   readonly client: Database;
+  /** Names the caller if the client is a relay. */
+  readonly token?: string | undefined;
   readonly budget: ResponseBudget;
   /** Sets the size with which the budget counts this response. */
   readonly resize: (bytes: number) => void;
@@ -57,7 +59,7 @@ function consistencyOf(parameters: URLSearchParams): Result<CallTarget['consiste
   return atLeast === null ? wrongUsage('atLeast must be a position (a non-negative integer)') : ok({ atLeast });
 }
 
-/** `ownTenant` is the token's, and `all` without a token. */
+/** `ownTenant` is the token's, or the visitors' default, or else `all`. */
 export function callTargetOf(
   path: string,
   parameters: URLSearchParams,
@@ -85,7 +87,7 @@ export function* call(
   header: string | undefined,
   options: CallOptions,
 ): Steps<Answer | Promise<Answer>> {
-  const { client, budget, timeoutMs } = options;
+  const { client, token, budget, timeoutMs } = options;
   const input = yield* parseInput(body);
   if (!input.ok) return input.error;
   yield largeLengthOf(input.value);
@@ -94,7 +96,12 @@ export function* call(
   // The result of a mutation that has committed is never dropped, so the budget must be checked first.
   if (!budget.allowsGrowth(smallResponseBytes)) return errorAnswer(tooManyResponses);
   const { name, tenantId, consistency } = target;
-  const settings = { timeoutMs, idempotencyKey: key.value, ...(consistency && { consistency }) };
+  const settings = {
+    timeoutMs,
+    idempotencyKey: key.value,
+    ...(consistency && { consistency }),
+    ...(token !== undefined && { token }),
+  };
   return callFunction(client, { tenantId, name, input: input.value }, settings).then(answering(options));
 }
 

@@ -1,10 +1,10 @@
-import type { Duplex } from 'node:stream';
-import { err, isInForce, ok, type Result } from '@kimberlite/base';
+import { type Caller, crc32, encodeUtf8, err, isInForce, ok, type Result } from '@kimberlite/base';
 import type { Database } from '@kimberlite/client';
 import { type CommandSender, commandSender, embeddedClient } from '@kimberlite/client/embedded';
+import type { OpenLocal } from '../network/client/local-socket.ts';
 import { stoppingMessage } from './answers.ts';
 import { CommandQueue } from './command-queue.ts';
-import { clientIdleMs, clientsMax, largeBatchesMax } from './limits.ts';
+import { clientIdleMs, clientsMax, largeBatchesMax, ownClientsMax, relaysMax } from './limits.ts';
 import { Slots } from './slots.ts';
 
 /** Requests share a client only if all of this is equal. */
@@ -15,10 +15,15 @@ export interface ClientKey {
   readonly isEncrypted: boolean;
   /** A client keeps its calls in order, so a slow query would delay other callers' writes. */
   readonly purpose: 'exec' | 'query' | 'call';
+  /** Names a relay, which has no token. Each of its calls names its caller. */
+  readonly relay?: string;
 }
 
+const nameOf = ({ token, isEncrypted, purpose, relay }: ClientKey): string =>
+  JSON.stringify([token, isEncrypted, purpose, relay]);
+
 export interface ClientPoolOptions {
-  readonly openStream: (isEncrypted: boolean) => Duplex;
+  readonly openStream: OpenLocal;
   /** Why the node cannot take another connection, or null. */
   readonly capacityProblem: () => string | null;
   /** As far as this replica knows. */
@@ -54,9 +59,22 @@ export class ClientPool {
     this.sizeMax = sizeMax;
   }
 
+  /**
+   * The relay for a verified caller's call, or null if it gets a client of its own. A slow call delays the others of its client, so
+   * users share only when there are many, and never with visitors.
+   */
+  relayFor(key: ClientKey, { isVisitor, subject }: Caller, tenantId: number): ClientKey | null {
+    if (!isVisitor) {
+      const hasOwn = this.pooled.size < ownClientsMax || this.pooled.has(nameOf(key));
+      if (hasOwn || !isInForce('callers', this.options.versionInForce())) return null;
+    }
+    const place = [tenantId % relaysMax.tenants, crc32(encodeUtf8(subject ?? '')) % relaysMax.callers];
+    return { ...key, token: undefined, relay: [isVisitor, ...place].join() };
+  }
+
   /** The error says why there is no capacity. */
   async lease(key: ClientKey): Promise<Result<Lease, string>> {
-    const name = JSON.stringify([key.token, key.isEncrypted, key.purpose]);
+    const name = nameOf(key);
     if (!this.pooled.has(name) && this.problem() !== null) await this.closeOneIdle();
     const problem = this.pooled.has(name) ? null : this.problem();
     if (problem !== null) return err(problem);
@@ -79,8 +97,8 @@ export class ClientPool {
     await Promise.all([...this.pooled].map(([name, entry]) => this.remove(name, entry)));
   }
 
-  private open({ token, isEncrypted }: ClientKey): Pooled {
-    const client = embeddedClient(token, () => this.options.openStream(isEncrypted));
+  private open({ token, isEncrypted, relay }: ClientKey): Pooled {
+    const client = embeddedClient(token, () => this.options.openStream(isEncrypted, relay !== undefined));
     const sender = commandSender(client);
     const canChain = (): boolean => isInForce('chained-commands', this.options.versionInForce());
     const queue = new CommandQueue({ sender, canChain, slots: this.slots });

@@ -1,32 +1,33 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { type Caller, err, ok, type Result, type Role } from '@kimberlite/base';
+import { type Caller, err, ok, type Result } from '@kimberlite/base';
 import { defaultTiming } from '@kimberlite/client';
-import { type Credentials, type Logger, revokedMessage } from '@kimberlite/host';
+import type { Logger } from '@kimberlite/host';
 import type { NodeMetrics } from '../admin/metrics.ts';
 import { type Account, accountOf, type InputScheduler, type Steps } from '../network/client/input-scheduler.ts';
 import type { OriginCheck } from '../network/origin-check.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
 import { closeGraceMs, transferTimeoutMs } from '../network/socket-limits.ts';
 import { expire } from '../platform/expire.ts';
-import { type Authenticator, bearerToken } from '../security/authenticator.ts';
+import { bearerToken } from '../security/authenticator.ts';
 import { isEncrypted } from '../security/node-tls.ts';
+import { vouchFor } from '../security/relay.ts';
 import { type Answer, errorAnswer, lengthOf, refusal, stoppingMessage } from './answers.ts';
 import { call, callPath, type CallTarget, callTargetOf } from './call.ts';
 import { ClaimSupport } from './claim-support.ts';
 import { type ClientKey, ClientPool, type ClientPoolOptions, type Lease } from './client-pool.ts';
 import { exec } from './exec.ts';
+import { HttpCallers, type HttpCallersOptions } from './http-callers.ts';
 import { bodyBytesTotalMax, requestsMax, timeoutMsMax } from './limits.ts';
 import { query } from './query.ts';
 import { bodyProblem, readBody } from './read-body.ts';
 import { ResponseBudget } from './response-budget.ts';
-import { type Share, SubjectQuotas, type SubjectQuotasOptions } from './subject-quotas.ts';
+import { type Share, shareMax } from './subject-quotas.ts';
 
-export interface HttpApiOptions extends ClientPoolOptions, SubjectQuotasOptions {
+export interface HttpApiOptions extends ClientPoolOptions, HttpCallersOptions {
   readonly inputs: InputScheduler;
   readonly access: OriginCheck;
-  readonly authenticator: Authenticator;
-  readonly isRevoked: (caller: Caller) => boolean;
+  readonly isPublic: (name: string) => boolean;
   readonly budget: SocketBudget;
   /** Bytes of responses that are being built, or that callers have not read yet. */
   readonly unreadBytesMax: number;
@@ -47,8 +48,8 @@ interface Admitted {
   readonly key: ClientKey;
   readonly work: Work;
   readonly account: Account;
-  /** Of a verified token. */
-  readonly role: Role | undefined;
+  /** A visitor, or the holder of a verified token. */
+  readonly caller: Caller | undefined;
   readonly share: Share;
 }
 
@@ -59,6 +60,7 @@ interface Exchange {
   /** Aborted at the end of the exchange. */
   readonly signal: AbortSignal;
   readonly ended: Promise<void>;
+  readonly budget: ResponseBudget;
   /** Sets the size with which the response is counted. */
   readonly resize: (bytes: number) => void;
 }
@@ -94,14 +96,14 @@ function timeoutMsOf(text: string | null, rule: string): Result<number, Answer> 
   return err(refusal(400, 'WrongUsage', `${rule} an integer from 1 to ${timeoutMsMax}`));
 }
 
-function workOf(purpose: Purpose, path: string, search: string, caller: Caller | undefined): Result<Work, Answer> {
+function workOf(purpose: Purpose, path: string, search: string, ownTenant: Caller['tenantId']): Result<Work, Answer> {
   if (purpose !== 'call') {
     const text = search === '' ? null : (/^timeoutMs=(.*)$/.exec(search)?.[1] ?? '');
     const timeoutMs = timeoutMsOf(text, 'the only URL parameter is timeoutMs,');
     return timeoutMs.ok ? ok({ purpose, timeoutMs: timeoutMs.value }) : timeoutMs;
   }
   const parameters = new URLSearchParams(search);
-  const target = callTargetOf(path, parameters, caller?.tenantId ?? 'all');
+  const target = callTargetOf(path, parameters, ownTenant);
   if (!target.ok) return target;
   const timeoutMs = timeoutMsOf(parameters.get('timeoutMs'), 'timeoutMs must be');
   return timeoutMs.ok ? ok({ purpose, target: target.value, timeoutMs: timeoutMs.value }) : timeoutMs;
@@ -109,11 +111,13 @@ function workOf(purpose: Purpose, path: string, search: string, caller: Caller |
 
 /** The client port's plain HTTP requests: `POST /v1/exec`, `POST /v1/query` and `POST /v1/call/NAME`. */
 export class HttpApi {
+  readonly callers: HttpCallers;
   private readonly options: HttpApiOptions;
   private readonly pool: ClientPool;
   private readonly responses: ResponseBudget;
+  /** Apart from the others, so that the responses that visitors leave unread cannot block those. */
+  private readonly visitorResponses: ResponseBudget;
   private readonly claims: ClaimSupport;
-  private readonly quotas: SubjectQuotas;
   /** What ends each open exchange of a connection. There are several only if the caller pipelines. */
   private readonly exchanges = new WeakMap<Socket, Set<() => void>>();
   /** The admitted requests. Each resolves when its calls have settled and its exchange has ended. */
@@ -125,7 +129,8 @@ export class HttpApi {
     this.options = options;
     this.pool = new ClientPool(options);
     this.responses = new ResponseBudget(options.unreadBytesMax);
-    this.quotas = new SubjectQuotas(options);
+    this.visitorResponses = new ResponseBudget(shareMax * options.unreadBytesMax);
+    this.callers = new HttpCallers(options);
     this.claims = new ClaimSupport(options.versionInForce);
   }
 
@@ -166,11 +171,13 @@ export class HttpApi {
         for (const end of open) end();
       });
     }
+    const isVisitor = this.options.authenticator.isRequired && bearerToken(request.headers) === undefined;
+    const budget = isVisitor ? this.visitorResponses : this.responses;
     const controller = new AbortController();
     const ended = new Promise<void>((resolve) => {
       const end = (): void => {
         open.delete(end);
-        if (open.size === 0) this.options.budget.idle(socket);
+        if (open.size === 0) this.options.budget.idle(socket, isVisitor);
         // Without a reason, every request would pay for an exception with a stack.
         controller.abort('ended');
         resolve();
@@ -178,7 +185,7 @@ export class HttpApi {
       open.add(end);
       response.once('close', end);
     });
-    return { request, response, signal: controller.signal, ended, resize: this.responses.open() };
+    return { request, response, signal: controller.signal, ended, budget, resize: budget.open() };
   }
 
   private async route(exchange: Exchange): Promise<void> {
@@ -198,18 +205,46 @@ export class HttpApi {
     if (request.method === 'OPTIONS') return this.send(exchange, preflight);
     if (request.method !== 'POST') return refuse(refusal(405, 'WrongUsage', `${path} takes only POST`));
     const token = bearerToken(headers);
-    const login = await this.login(token, socket);
+    const { visitors, isPublic } = this.options;
+    // The serving replica checks the token again. This keeps callers without a valid one from taking any capacity.
+    const login = await this.callers.identify(
+      token,
+      token === undefined ? visitors.addressOf(request) : String(socket.remoteAddress),
+    );
     if (!login.ok) return refuse(login.error);
     const holder = login.value?.caller;
     const caller = login.value?.isVerified === true ? holder : undefined;
-    const problem = this.quotas.admit(caller) ?? bodyProblem(request) ?? this.loadProblem();
-    if (problem !== null) return refuse(problem);
-    const work = workOf(purpose, path, search, holder);
+    const work = workOf(
+      purpose,
+      path,
+      search,
+      (token === undefined ? visitors.defaultTenant : holder?.tenantId) ?? 'all',
+    );
     if (!work.ok) return refuse(work.error);
-    this.options.budget.established(socket);
+    const target = work.value.purpose === 'call' ? work.value.target : null;
+    const share = this.callers.admit(
+      login.value,
+      target && { tenantId: target.tenantId, isPublic: isPublic(target.name) },
+    );
+    if (!share.ok) return refuse(share.error);
+    const problem = bodyProblem(request) ?? this.loadProblem();
+    if (problem !== null) {
+      share.value.end();
+      return refuse(problem);
+    }
     const key = { token, purpose, isEncrypted: isEncrypted(socket) };
-    const share = this.quotas.begin(caller);
-    const admitted = { key, work: work.value, account: accountOf(holder, socket), role: caller?.role, share };
+    await this.serveAdmitted(exchange, {
+      key,
+      work: work.value,
+      account: accountOf(holder, socket),
+      caller,
+      share: share.value,
+    });
+  }
+
+  private async serveAdmitted(exchange: Exchange, admitted: Admitted): Promise<void> {
+    const { share } = admitted;
+    this.options.budget.established(exchange.request.socket);
     const done = this.run(exchange, admitted).then((answer) => this.send(exchange, answer));
     const finished = Promise.all([done, exchange.ended]).finally(() => {
       this.running.delete(finished);
@@ -219,20 +254,6 @@ export class HttpApi {
     await finished;
   }
 
-  /** Keeps callers without a valid token from taking any capacity. The serving replica checks the token again. */
-  private async login(token: string | undefined, socket: Socket): Promise<Result<Credentials | undefined, Answer>> {
-    const login = await this.options.authenticator.login(token, socket.remoteAddress);
-    if (!login.ok) {
-      const { code, message } = login.error;
-      return err(
-        code === 'unauthenticated' ? refusal(401, 'Unauthenticated', message) : refusal(503, 'Unavailable', message),
-      );
-    }
-    const { credentials } = login.value;
-    const isRevoked = credentials?.isVerified === true && this.options.isRevoked(credentials.caller);
-    return isRevoked ? err(refusal(401, 'Unauthenticated', revokedMessage)) : ok(credentials);
-  }
-
   private loadProblem(): Answer | null {
     if (this.isStopping) return refusal(503, 'Unavailable', stoppingMessage);
     if (this.running.size < requestsMax) return null;
@@ -240,7 +261,7 @@ export class HttpApi {
   }
 
   private async run(exchange: Exchange, admitted: Admitted): Promise<Answer> {
-    const { key, account, share } = admitted;
+    const { key, work, caller, account, share } = admitted;
     let reserved = 0;
     const reserve = (bytes: number): Answer | null => {
       if (this.bodyBytes + bytes > bodyBytesTotalMax)
@@ -253,24 +274,32 @@ export class HttpApi {
       const body = await readBody(exchange.request, reserve);
       if (!body.ok) return body.error;
       if (this.isStopping) return refusal(503, 'Unavailable', stoppingMessage);
-      const lease = await this.pool.lease(key);
+      const relay = caller && work.purpose === 'call' ? this.pool.relayFor(key, caller, work.target.tenantId) : null;
+      const token = caller && relay ? (key.token ?? vouchFor(caller)) : undefined;
+      const lease = await this.pool.lease(relay ?? key);
       if (!lease.ok) return refusal(503, 'Overloaded', lease.error);
-      const steps = this.perform(exchange, admitted, body.value, lease.value);
+      const steps = this.perform(exchange, admitted, body.value, lease.value, token);
       return await this.options.inputs.run(account, steps).finally(lease.value.release);
     } finally {
       this.bodyBytes -= reserved;
     }
   }
 
-  private perform(exchange: Exchange, admitted: Admitted, body: Buffer, lease: Lease): Steps<Answer | Promise<Answer>> {
-    const { work, role, share } = admitted;
-    const { request, signal, resize } = exchange;
+  private perform(
+    exchange: Exchange,
+    admitted: Admitted,
+    body: Buffer,
+    lease: Lease,
+    token: string | undefined,
+  ): Steps<Answer | Promise<Answer>> {
+    const { work, share } = admitted;
+    const role = admitted.caller?.role;
+    const { request, signal, budget, resize } = exchange;
     const { client, sender, queue } = lease;
-    const budget = this.responses;
     const { timeoutMs } = work;
     if (work.purpose === 'query') return query(body, { client, role, budget, resize, signal, timeoutMs });
     const key = request.headers['idempotency-key']?.toString();
-    if (work.purpose === 'call') return call(body, work.target, key, { client, budget, resize, timeoutMs });
+    if (work.purpose === 'call') return call(body, work.target, key, { client, token, budget, resize, timeoutMs });
     const deadlineMs = performance.now() + timeoutMs;
     const supportsClaims = (): Promise<boolean | null> => this.claims.ask(client, deadlineMs, () => this.isStopping);
     return exec(body, key, { sender, queue, role, budget, resize, deadlineMs, supportsClaims, counted: share.counted });

@@ -70,9 +70,9 @@ export class SocketBudget {
   }
 
   /** An HTTP connection has had its last response. It may be displaced, but takes no place from new connections. */
-  idle(socket: Duplex): void {
+  idle(socket: Duplex, isVisitor = false): void {
     if (!this.sockets.has(socket)) return;
-    const wasLetIn = !this.takeDisplaceable(socket);
+    const wasLetIn = !this.takeDisplaceable(socket) && !isVisitor;
     const [idle, max] = wasLetIn ? [this.idleKnown, idleKnownMax] : [this.idleAnonymous, idleAnonymousMax];
     idle.add(socket);
     if (idle.size <= max) return;

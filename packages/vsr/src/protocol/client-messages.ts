@@ -25,6 +25,8 @@ export interface ClientRequest {
   readonly body: Uint8Array;
   /** The holder of the connection's token, for `StateMachine.expand`. It is neither sent nor logged. */
   readonly caller?: Caller | undefined;
+  /** In its place, by index, the callers of the commands that have a token of their own. */
+  readonly callers?: ReadonlyMap<number, Caller> | undefined;
   /** The result of `StateMachine.describeSender`. The primary adds it, and the log keeps it. */
   readonly sender?: Uint8Array | undefined;
 }
@@ -84,6 +86,8 @@ export interface Refusal {
   readonly command?: number;
   /** For reason `denied`: the indexes of the request's commands that `message` applies to. */
   readonly denied?: readonly number[];
+  /** For reason `denied`: the error's code, unless it is `PermissionDenied`. Since protocol version 4. */
+  readonly code?: 'Unauthenticated' | 'Overloaded';
   /** If only growth is refused, as `heap-full` or `disk-full`: the indexes of the commands that do not fit, and the bytes that they need together. */
   readonly heap?: {
     readonly commands: readonly number[];

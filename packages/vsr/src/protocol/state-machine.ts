@@ -53,6 +53,7 @@ export interface DueCommand {
 /** A request of the op that the primary is about to prepare. A scheduled command comes from `systemClient`. */
 export interface ProposedRequest extends Pick<AppliedRequest, 'client' | 'checksum' | 'body' | 'isHalted'> {
   readonly caller?: Caller | undefined;
+  readonly callers?: ReadonlyMap<number, Caller> | undefined;
   readonly load?: RequestLoad;
   /** If an earlier request of the op is halted, so is this one, unless its floor is above that one's number. */
   readonly number?: number;

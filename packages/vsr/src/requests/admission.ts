@@ -39,10 +39,10 @@ const groupMultiple = 7;
 export function weighed<S>(r: Replica<S>, request: ClientRequest): WeighedRequest {
   const load = request.number === 0 ? undefined : r.machine.weigh?.(r.state, request);
   if (load === undefined) return request;
-  const { client, session, number, floor, checksum, body, caller } = request;
+  const { client, session, number, floor, checksum, body, caller, callers } = request;
   const sender = r.machine.describeSender?.(request);
   assert((sender?.length ?? 0) <= senderBytesMax, 'a request fits into a prepare with its sender');
-  return { client, session, number, floor, checksum, body, caller, sender, load };
+  return { client, session, number, floor, checksum, body, caller, callers, sender, load };
 }
 
 const nothingQueued: Readonly<Queued> = { queuedCount: 0, queuedBytes: 0 };

@@ -1,4 +1,4 @@
-import { type ClientId, sessionsMax } from '@kimberlite/base';
+import { type ClientId, isVisitorClient, sessionsMax } from '@kimberlite/base';
 
 // Clients never close their sessions, so a registration evicts the least recently used ones. The choice is replicated
 // behaviour: it depends on the table's content and never on its order, which differs after a restart.
@@ -23,20 +23,38 @@ export const smallSessionTable: SessionLimits = { kept: sessionsMax, idleOps: 0,
  */
 export const largeSessionTable: SessionLimits = { kept: 16_384, idleOps: 8_192, max: 66_560, batch: 1_024 };
 
-/** The clients that lose their sessions to a registration at `op`. */
+interface Candidate {
+  readonly client: ClientId;
+  readonly lastOp: number;
+}
+
+function leastRecent(candidates: Candidate[], count: number): ClientId[] {
+  candidates.sort((a, b) => a.lastOp - b.lastOp || (a.client < b.client ? -1 : 1));
+  return candidates.slice(0, count).map(({ client }) => client);
+}
+
+/**
+ * The clients that lose their sessions to a registration at `op`. With `knowsVisitors`, their sessions do not count towards `kept`
+ * for the others. They are cut down to half of that, and go first when the table is full.
+ */
 export function sessionsToEvict(
   sessions: ReadonlyMap<ClientId, { readonly lastOp: number }>,
   op: number,
   { kept, idleOps, max, batch }: SessionLimits,
+  knowsVisitors = false,
 ): readonly ClientId[] {
-  const { size } = sessions;
-  if (size < kept || size % batch !== 0) return [];
-  const isFull = size >= max;
-  const candidates: { readonly client: ClientId; readonly lastOp: number }[] = [];
+  if (sessions.size < kept || sessions.size % batch !== 0) return [];
+  const isFull = sessions.size >= max;
+  const visitors: Candidate[] = [];
+  const candidates: Candidate[] = [];
   sessions.forEach(({ lastOp }, client) => {
-    if (isFull || op - lastOp >= idleOps) candidates.push({ client, lastOp });
+    if (knowsVisitors && isVisitorClient(client)) visitors.push({ client, lastOp });
+    else if (isFull || op - lastOp >= idleOps) candidates.push({ client, lastOp });
   });
-  candidates.sort((a, b) => a.lastOp - b.lastOp || (a.client < b.client ? -1 : 1));
+  const excess = visitors.length - Math.floor(kept / 2);
+  if (excess >= batch || (isFull && visitors.length >= batch)) return leastRecent(visitors, Math.max(batch, excess));
+  const size = sessions.size - visitors.length;
+  if (size < kept && !isFull) return [];
   const idle = candidates.filter(({ lastOp }) => op - lastOp >= idleOps).length;
-  return candidates.slice(0, Math.max(batch, Math.min(idle, size - kept + batch))).map(({ client }) => client);
+  return leastRecent(candidates, Math.max(batch, Math.min(idle, size - kept + batch)));
 }

@@ -1,4 +1,11 @@
-import { assert, type ClientId, isInForce, type SessionNumber, sessionTableBytesMax } from '@kimberlite/base';
+import {
+  assert,
+  type ClientId,
+  isInForce,
+  isVisitorClient,
+  type SessionNumber,
+  sessionTableBytesMax,
+} from '@kimberlite/base';
 import { noteMemoryDamage } from '../divergence/state.ts';
 import type { SessionInfo } from '../protocol/state-machine.ts';
 import type { Replica } from '../replica.ts';
@@ -67,10 +74,17 @@ export function rewriteOutcomes<S>(r: Replica<S>, lastOp: number, rewrite: (body
   evictLargest(r);
 }
 
+/** A visitor's session that stores more is evicted before any other. The smaller ones fill at most a quarter of the table. */
+const visitorBytesMax = 4_096;
+
+const knowsVisitors = <S>(r: Replica<S>): boolean => isInForce('callers', r.versions.inForce);
+
 function evictLargest<S>(r: Replica<S>): void {
   while (r.clientTable.outcomeBytes > sessionTableBytesMax) {
     let largest: { client: ClientId; bytes: number } | null = null;
-    for (const [client, { outcomeBytes: bytes }] of r.clientTable.sessions) {
+    for (const [client, { outcomeBytes }] of r.clientTable.sessions) {
+      const goesFirst = outcomeBytes > visitorBytesMax && knowsVisitors(r) && isVisitorClient(client);
+      const bytes = outcomeBytes + (goesFirst ? sessionTableBytesMax : 0);
       const more = largest === null || bytes > largest.bytes || (bytes === largest.bytes && client < largest.client);
       if (more) largest = { client, bytes };
     }
@@ -82,7 +96,7 @@ function evictLargest<S>(r: Replica<S>): void {
 /** Inserts a session, after evicting others if the table is full. */
 export function insertSession<S>(r: Replica<S>, client: ClientId, session: SessionNumber): void {
   const limits = isInForce('large-session-table', r.versions.inForce) ? r.clientTable.limits : smallSessionTable;
-  for (const victim of sessionsToEvict(r.clientTable.sessions, session, limits)) evict(r, victim);
+  for (const victim of sessionsToEvict(r.clientTable.sessions, session, limits, knowsVisitors(r))) evict(r, victim);
   const outcomes = new Map<number, Outcome>();
   const entry: SessionEntry = { session, floor: 1, outcomes, lastOp: session, executed: 0, outcomeBytes: 0, seal: 0 };
   seal(entry);

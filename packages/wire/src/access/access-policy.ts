@@ -1,9 +1,10 @@
 import { type Caller, commandsPerRequestMax, type Grant, protocolVersion, unreachable } from '@kimberlite/base';
-import { type ClientCommand, isRevoked, type KernelState } from '@kimberlite/kernel';
+import { type ClientCommand, type Invoke, isRevoked, type KernelState } from '@kimberlite/kernel';
 import type { ClientMessage } from '../client/client-message.ts';
 import { decodeBody, decodeQuery, readCommands } from '../client/commands.ts';
-import { readQueryCall } from '../client/query-call.ts';
+import { hasCallToken, type QueryCall, readQueryCall } from '../client/query-call.ts';
 import type { AdmittedCommands } from '../state-machine/admitted-commands.ts';
+import { isInvoke, tenantOf } from '../state-machine/request-load.ts';
 import { relatedCommandDenial, relatedQueryDenial } from './related-tables.ts';
 import { callDenial, commandDenial, needsAdmin, queryDenial, watchDenial } from './rules.ts';
 
@@ -19,12 +20,25 @@ export type AuditEntry = Readonly<Record<string, unknown>>;
 
 export type Verdict = Denial | { readonly allowed: true; readonly audit: readonly AuditEntry[] };
 
+export type FunctionCall = Invoke | QueryCall;
+
+/** Finds the calls to functions in a message. A request must have passed `admit`. */
+export interface CallPolicy {
+  /** Whether a call has a token of its own. Of such a call, `authorize` checks only the tenant. */
+  readonly hasTokens: (message: ClientMessage) => boolean;
+  /** An item for each command, query or watch; null if it is no call. */
+  readonly of: (message: ClientMessage) => readonly (FunctionCall | null)[];
+  readonly denial: (grant: Grant, call: FunctionCall) => string | null;
+}
+
 /** The part of access control that must understand a state machine's commands and state. */
 export interface AccessPolicy<State> {
   /** Why the grant rules out a request body that has not been validated, or null. It is cheap whatever the body holds. */
   readonly screen?: (grant: Grant, body: Uint8Array) => string | null;
   /** A request must have passed `admit`, with its checksum verified. A replica without a state serves nothing. */
   readonly authorize: (grant: Grant, message: ClientMessage, state?: State) => Verdict;
+  /** Without it, visitors can do nothing. */
+  readonly calls?: CallPolicy;
   readonly isRevoked: (state: State, caller: Caller) => boolean;
   /** Changes whenever `isRevoked` may have become true for a caller. */
   readonly revocationsVersion: (state: State) => number;
@@ -38,9 +52,13 @@ const auditedFields =
 const auditEntry = (command: ClientCommand): AuditEntry =>
   Object.fromEntries(Object.entries(command).filter(([name]) => auditedFields.test(name)));
 
+const hasToken = (command: ClientCommand): boolean => isInvoke(command) && command.token !== undefined;
+
 function authorizeCommands(grant: Grant, commands: readonly ClientCommand[], state: KernelState | undefined): Verdict {
   const denialOf = (command: ClientCommand): string | null =>
-    commandDenial(grant, command) ?? (state === undefined ? null : relatedCommandDenial(grant, command, state));
+    hasToken(command)
+      ? callDenial(grant, tenantOf(command), null)
+      : (commandDenial(grant, command) ?? (state === undefined ? null : relatedCommandDenial(grant, command, state)));
   for (const command of commands) {
     const message = denialOf(command);
     if (message === null) continue;
@@ -72,8 +90,23 @@ function decoded({ role }: Grant, body: Uint8Array): unknown {
 
 function readDenial(grant: Grant, body: Uint8Array, otherwise: typeof queryDenial): string | null {
   const call = readQueryCall(body);
-  return call === null ? otherwise(grant, decoded(grant, body)) : callDenial(grant, call.tenantId, call.name);
+  if (call === null) return otherwise(grant, decoded(grant, body));
+  return callDenial(grant, call.tenantId, call.token === undefined ? call.name : null);
 }
+
+const callPolicy = (admitted: AdmittedCommands): CallPolicy => ({
+  hasTokens: (message) =>
+    message.type === 'request'
+      ? message.request.number > 0 && admitted.bodyOf(message.request).commands.some(hasToken)
+      : message.type === 'query' && hasCallToken(message.query.body),
+  of: (message) => {
+    if (message.type === 'query') return [readQueryCall(message.query.body)];
+    if (message.type === 'watch') return [readQueryCall(message.body)];
+    if (message.type !== 'request' || message.request.number === 0) return [];
+    return admitted.bodyOf(message.request).commands.map((command) => (command.type === 'Invoke' ? command : null));
+  },
+  denial: (grant, call) => ('type' in call ? commandDenial(grant, call) : callDenial(grant, call.tenantId, call.name)),
+});
 
 export function kernelAccessPolicy(admitted: AdmittedCommands): AccessPolicy<KernelState> {
   const authorize = (grant: Grant, message: ClientMessage, state?: KernelState): Verdict => {
@@ -106,5 +139,11 @@ export function kernelAccessPolicy(admitted: AdmittedCommands): AccessPolicy<Ker
         return unreachable(message);
     }
   };
-  return { screen, authorize, isRevoked, revocationsVersion: (state) => state.revocations.position };
+  return {
+    screen,
+    authorize,
+    calls: callPolicy(admitted),
+    isRevoked,
+    revocationsVersion: (state) => state.revocations.position,
+  };
 }

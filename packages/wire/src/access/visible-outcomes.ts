@@ -26,17 +26,24 @@ function mayQuoteHiddenRows({ role, tables }: Grant, error: KernelError): boolea
 /** Of a rejection in a table that it may not read, a token learns only the code. That also holds for a stored one. */
 export function visibleOutcomes(grant: Grant, body: Uint8Array): Uint8Array {
   if (grant.role !== 'call' && grant.tables === null) return body;
-  return rewriteReply(body, (outcomes) => withoutRows(grant, outcomes));
+  return outcomesVisibleTo(() => grant, body);
 }
 
-function withoutRows(grant: Grant, body: Uint8Array): Uint8Array {
+type GrantAt = (index: number) => Grant | undefined;
+
+/** The same with a grant for each command. One that has none sees everything. */
+export const outcomesVisibleTo = (grantAt: GrantAt, body: Uint8Array): Uint8Array =>
+  rewriteReply(body, (outcomes) => withoutRows(grantAt, outcomes));
+
+function withoutRows(grantAt: GrantAt, body: Uint8Array): Uint8Array {
   const outcomes = decodeOutcomes(body);
   if (!outcomes.ok || outcomes.value.every(({ ok }) => ok)) return body;
   return encodeOutcomes(
-    outcomes.value.map((outcome) =>
-      outcome.ok || !mayQuoteHiddenRows(grant, outcome.error)
+    outcomes.value.map((outcome, index) => {
+      const grant = grantAt(index);
+      return outcome.ok || grant === undefined || !mayQuoteHiddenRows(grant, outcome.error)
         ? outcome
-        : { ...outcome, error: withoutData(outcome.error) },
-    ),
+        : { ...outcome, error: withoutData(outcome.error) };
+    }),
   );
 }

@@ -1,5 +1,5 @@
 import type { ClientId, ClusterId, ReplicaId, View } from '@kimberlite/base';
-import type { ClientQuery, ClientReply, ClientRequest, DivergenceStatus } from '@kimberlite/vsr';
+import type { ClientQuery, ClientReply, ClientRequest, DivergenceStatus, Refusal } from '@kimberlite/vsr';
 
 // The messages of a client connection. A frame carries a list of them, so that each event-loop iteration needs one
 // write. A connection belongs to the client id in its hello.
@@ -20,7 +20,7 @@ export interface Hello {
 
 export type ClientMessage =
   | Hello
-  | { readonly type: 'request'; readonly request: Omit<ClientRequest, 'client' | 'caller' | 'sender'> }
+  | { readonly type: 'request'; readonly request: Omit<ClientRequest, 'client' | 'caller' | 'callers' | 'sender'> }
   | { readonly type: 'query'; readonly query: Omit<ClientQuery, 'client' | 'caller'> }
   /** The client no longer wants this query's answer. Since protocol version 2. */
   | { readonly type: 'cancel-query'; readonly query: number }
@@ -173,6 +173,8 @@ export interface WatchEnded {
    * - `invalid`: the request is invalid on every replica.
    */
   readonly reason: 'gone' | 'elsewhere' | 'invalid' | 'denied';
+  /** For `denied`, as in a refusal. */
+  readonly code?: NonNullable<Refusal['code']>;
   /** For `gone`, the oldest position to watch from. Null if the tenant or a filtered column does not exist. */
   readonly oldest: number | null;
   readonly message: string;

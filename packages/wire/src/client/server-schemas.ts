@@ -121,6 +121,8 @@ const refusalReasons = [
   'invalid',
 ] as const satisfies readonly RefusalReason[];
 
+const denialCode = optional(oneOf(['Unauthenticated', 'Overloaded']));
+
 const refusal = object({
   reason: oneOf(refusalReasons),
   retryAfterMs: finite(0),
@@ -129,6 +131,7 @@ const refusal = object({
   message: optional(messageText),
   command: optional(natural),
   denied: optional(commandIndexes),
+  code: denialCode,
   heap: optional(
     object({
       commands: commandIndexes,
@@ -208,6 +211,7 @@ const serverMessages = [
     type: literal('watch-ended'),
     watch: natural,
     reason: oneOf(['gone', 'elsewhere', 'invalid', 'denied']),
+    code: denialCode,
     oldest: nullable(natural),
     message: messageText,
   }),

@@ -6,6 +6,7 @@ import { closeReason } from '../close-codes.ts';
 import { cork } from '../cork-socket.ts';
 import { plainBytes } from '../peer/peer-link.ts';
 import { clientSilentTicksMax, closeGraceMs, controlFramesMax, unhandledBytesMax } from '../socket-limits.ts';
+import type { Source } from './source.ts';
 import { copiedBytesMax, webSocketFrame } from './websocket-frame.ts';
 
 export interface ClientLinkEvents {
@@ -29,7 +30,8 @@ export class ClientLink {
   hasSentFrame = false;
   /** Null until the token in its first frame, or the lack of one, is accepted. */
   login: Login | null = null;
-  private readonly socket: WebSocket;
+  readonly source: Source;
+  readonly socket: WebSocket;
   readonly raw: Duplex;
   private readonly queueBytesMax: number;
   private sentBytes = 0;
@@ -43,6 +45,7 @@ export class ClientLink {
     readonly id: ConnectionId;
     readonly socket: WebSocket;
     readonly raw: Duplex;
+    readonly source: Source;
     readonly queueBytesMax: number;
     readonly events: ClientLinkEvents;
   }) {
@@ -50,6 +53,7 @@ export class ClientLink {
     this.id = options.id;
     this.socket = socket;
     this.raw = options.raw;
+    this.source = options.source;
     this.queueBytesMax = options.queueBytesMax;
     socket.on('message', (data: Buffer, isBinary: boolean) => {
       if (this.closing) return;
@@ -72,6 +76,10 @@ export class ClientLink {
       events.read?.();
     });
     this.raw.on('drain', () => this.readAgain());
+  }
+
+  get isVisitor(): boolean {
+    return this.login?.credentials?.caller.isVisitor === true;
   }
 
   get isClosing(): boolean {

@@ -1,12 +1,18 @@
 import type { Socket } from 'node:net';
+import { ok } from '@kimberlite/base';
 import type { Codec, ConnectionErrorCode } from '@kimberlite/wire';
 import type { Authenticator, Login, LoginResult } from '../../security/authenticator.ts';
+import { relayCaller } from '../../security/relay.ts';
+import type { Visitors } from '../../security/visitors.ts';
 import { unauthenticatedBytesMax } from '../socket-limits.ts';
+import type { Source } from './source.ts';
 
 export interface ClientLoginOptions {
   readonly authenticator: Authenticator;
   readonly codec: Pick<Codec, 'decodeClientFrame'>;
   readonly socket: Socket;
+  readonly source: Source;
+  readonly visitors: Visitors;
   /** `frames` arrived up to now, the hello first. */
   readonly accepted: (login: Login, frames: readonly Uint8Array[]) => void;
   readonly refused: (code: ConnectionErrorCode, message: string) => void;
@@ -41,12 +47,18 @@ export class ClientLogin {
 
   receive(frame: Uint8Array): void {
     if (this.frames.push(frame) > 1) return;
-    const { authenticator, codec, socket } = this.options;
-    const messages = codec.decodeClientFrame(frame);
+    const messages = this.options.codec.decodeClientFrame(frame);
     const first = messages.ok ? messages.value[0] : undefined;
-    const result = authenticator.login(first?.type === 'hello' ? first.token : undefined, socket.remoteAddress);
+    const result = this.login(first?.type === 'hello' ? first.token : undefined);
     if (result instanceof Promise) void result.then((settled) => this.finish(settled));
     else this.finish(result);
+  }
+
+  private login(token: string | undefined): LoginResult | Promise<LoginResult> {
+    const { authenticator, socket, source, visitors } = this.options;
+    if (source.relayKey !== undefined) return ok({ credentials: { caller: relayCaller, isVerified: true } });
+    const credentials = token === undefined ? visitors.credentialsOf(source.address) : undefined;
+    return credentials === undefined ? authenticator.login(token, socket.remoteAddress) : ok({ credentials });
   }
 
   private finish(result: LoginResult): void {

@@ -2,7 +2,14 @@ import { createServer, type IncomingMessage, type RequestListener, type Server }
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { ReplicaId } from '@kimberlite/base';
-import { type Clients, type ConnectionId, type Credentials, WorkSlices, type Logger } from '@kimberlite/host';
+import {
+  type Clients,
+  type ConnectionId,
+  type Credentials,
+  WorkSlices,
+  type Logger,
+  type TokenCheck,
+} from '@kimberlite/host';
 import { type Codec, type ConnectionErrorCode, replicaOfUrl } from '@kimberlite/wire';
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { OriginCheck } from '../origin-check.ts';
@@ -13,9 +20,13 @@ import { ClientLink } from './client-link.ts';
 import type { AdminAccess } from '../../admin/admin-access.ts';
 import type { Authenticator, Login } from '../../security/authenticator.ts';
 import type { NodeTls } from '../../security/node-tls.ts';
+import { CallTokenChecker } from '../../security/call-token-checker.ts';
+import { ownRelayKey } from '../../security/relay.ts';
+import type { Visitors } from '../../security/visitors.ts';
 import { ClientLogin, limitUntilLogin } from './client-login.ts';
-import { accountOf, type InputScheduler, largeStepBytes, type Steps } from './input-scheduler.ts';
-import { createLocalPort, isLocal } from './local-socket.ts';
+import { accountOf, type InputScheduler, largeStepBytes, type Step } from './input-scheduler.ts';
+import { createLocalPort, isLocal, isLocalRelay } from './local-socket.ts';
+import { formatSource, forwardedSource, relaySource, type Source } from './source.ts';
 import { listenOn } from '../listen.ts';
 import { limitPipelining } from '../pipelining.ts';
 import type { NodeMetrics } from '../../admin/metrics.ts';
@@ -41,6 +52,7 @@ export interface ClientNetworkOptions {
   readonly codec: Pick<Codec, 'encodeServerFrame' | 'decodeClientFrame'>;
   readonly tls: NodeTls | undefined;
   readonly authenticator: Authenticator;
+  readonly visitors: Visitors;
   readonly authorize: AdminAccess;
   /** Connections that this node serves. It forwards at most as many again. */
   readonly connectionsMax: number;
@@ -61,7 +73,7 @@ export interface ClientNetworkOptions {
   /** Called before the first `receive` of a connection that has a token. */
   readonly authenticated: (connection: ConnectionId, credentials: Credentials) => void;
   /** Returns the steps that handle a frame. */
-  readonly receive: (connection: ConnectionId, frame: Uint8Array) => Iterable<number>;
+  readonly receive: (connection: ConnectionId, frame: Uint8Array) => Iterable<number | TokenCheck>;
   readonly inputs: InputScheduler;
   /** Called while sockets are being read, which alone can delay timers. */
   readonly congested?: () => void;
@@ -94,6 +106,7 @@ export class ClientNetwork implements Clients {
   /** All clients reconnect at once after a failover. Pacing them lets heartbeats and peer messages through. */
   private readonly pendingUpgrades = new WorkSlices((callback) => setImmediate(callback), upgradesPerIteration);
   private readonly refusalThrottle = new LogThrottle();
+  private readonly callTokens: CallTokenChecker;
   private lastId = 0;
   /** Bytes added to large queues since the total was last computed. */
   private uncountedBytes = 0;
@@ -103,6 +116,7 @@ export class ClientNetwork implements Clients {
 
   constructor(options: ClientNetworkOptions) {
     this.options = options;
+    this.callTokens = new CallTokenChecker(options.authenticator);
     const server = createServer({ IncomingMessage: WebSocketOrPlainRequest, ...clientServerOptions });
     options.tls?.protect(server, 'client', options.budget);
     options.budget.guard(server);
@@ -152,7 +166,7 @@ export class ClientNetwork implements Clients {
   /** Serves a connection that another node forwarded. It is never forwarded again, so there are no loops. */
   acceptForwarded(upgrade: Upgrade): void {
     this.options.budget.add(upgrade.socket);
-    this.enqueue(upgrade.socket, () => this.serve(upgrade));
+    this.enqueue(upgrade.socket, () => this.serve(upgrade, forwardedSource(upgrade.request)));
   }
 
   /** Refuses new connections, and keeps the existing ones. */
@@ -192,8 +206,9 @@ export class ClientNetwork implements Clients {
     if (untrusted !== null) return this.refuse(upgrade, 403, untrusted.header, untrusted.message);
     const wanted = replicaOfUrl(url);
     if (!wanted.ok) return this.refuse(upgrade, 400, 'bad-url', wanted.error);
-    if (wanted.value === null || wanted.value === replica) this.serve(upgrade);
-    else this.forward(wanted.value, upgrade);
+    const source = isLocalRelay(socket) ? relaySource(ownRelayKey) : { address: this.options.visitors.addressOf(upgrade.request) };
+    if (wanted.value === null || wanted.value === replica) this.serve(upgrade, source);
+    else this.forward(wanted.value, upgrade, source);
   }
 
   private refuse({ request, socket }: Upgrade, status: number, reason: string, why: string): void {
@@ -220,7 +235,7 @@ export class ClientNetwork implements Clients {
 
   /** Why there is no capacity for one more connection, or null. */
   capacityProblem(purpose: 'serve' | 'forward'): string | null {
-    const { connectionsMax, descriptorsMax, isPrimary } = this.options;
+    const { connectionsMax, descriptorsMax, isPrimary, visitors } = this.options;
     const served = this.served.size + (purpose === 'serve' ? 1 : 0);
     const forwarded = this.tunnels.size + (purpose === 'forward' ? 1 : 0);
     // Each client of a backup may go on to need a tunnel, which it opens before it closes its first connection.
@@ -230,7 +245,7 @@ export class ClientNetwork implements Clients {
     if (Math.max(served, this.options.authenticator.isRequired ? 0 : forwarded) > connectionsMax) {
       return `the limit of ${connectionsMax} connections is reached; close unused clients or raise clientsMax on this node`;
     }
-    if (served + 2 * forwarded + reserve <= descriptorsMax) return null;
+    if (served + visitors.connections + 2 * forwarded + reserve <= descriptorsMax) return null;
     return `the ${descriptorsMax} file descriptors for clients are taken; raise this node's open file limit (ulimit -n)`;
   }
 
@@ -241,11 +256,11 @@ export class ClientNetwork implements Clients {
     socket.once('close', () => this.served.delete(socket));
   }
 
-  private forward(to: ReplicaId, upgrade: Upgrade): void {
+  private forward(to: ReplicaId, upgrade: Upgrade, source: Source): void {
     if (!this.admit(upgrade, 'forward')) return;
     const { budget, forwarding, metrics } = this.options;
     const { socket } = upgrade;
-    const target = forwarding.open(to, upgrade);
+    const target = forwarding.open(to, upgrade, formatSource(source));
     if (!target.ok) {
       // Not logged: clients try this whenever a replica is down, which the peer network already reports.
       metrics.countReason('client_refusals_total', 'no-route');
@@ -262,7 +277,7 @@ export class ClientNetwork implements Clients {
     });
   }
 
-  private serve(upgrade: Upgrade): void {
+  private serve(upgrade: Upgrade, source: Source): void {
     const { request, socket, head } = upgrade;
     const isAction = isActionUpgrade(upgrade);
     const cluster = request.headers[actionHeader];
@@ -273,7 +288,7 @@ export class ClientNetwork implements Clients {
     this.sockets.handleUpgrade(request, socket, head, (webSocket) => {
       if (!this.options.authenticator.isRequired) this.takeSlot(socket);
       if (isAction) this.addAction(webSocket, request);
-      else this.addLink(webSocket, request.socket);
+      else this.addLink(webSocket, request.socket, source);
     });
   }
 
@@ -289,13 +304,15 @@ export class ClientNetwork implements Clients {
     });
   }
 
-  private addLink(webSocket: WebSocket, socket: Socket): void {
-    const { metrics, authenticator, codec } = this.options;
+  private addLink(webSocket: WebSocket, socket: Socket, source: Source): void {
+    const { metrics, authenticator, codec, visitors } = this.options;
     const login = new ClientLogin({
       authenticator,
       codec,
       socket,
-      accepted: (result, frames) => this.onLogin(link, socket, result, frames),
+      source,
+      visitors,
+      accepted: (result, frames) => this.onLogin(link, result, frames),
       refused: (code, message) => this.disconnect(link, code, message),
     });
     this.lastId += 1;
@@ -303,6 +320,7 @@ export class ClientNetwork implements Clients {
       id: this.lastId,
       socket: webSocket,
       raw: socket,
+      source,
       queueBytesMax: this.options.queueBytesMax,
       events: {
         frame: (from, frame) => {
@@ -322,14 +340,26 @@ export class ClientNetwork implements Clients {
     this.options.opened(link.id);
   }
 
-  private onLogin(link: ClientLink, socket: Duplex, login: Login, frames: readonly Uint8Array[]): void {
+  private onLogin(link: ClientLink, login: Login, frames: readonly Uint8Array[]): void {
     if (!this.links.has(link.id)) return;
-    const full = this.served.has(socket) ? null : this.capacityProblem('serve');
+    const full = this.takeCapacity(link, login);
     if (full !== null) return this.disconnect(link, 'too-many', full);
-    this.takeSlot(socket);
     link.login = login;
     if (login.credentials !== undefined) this.options.authenticated(link.id, login.credentials);
     for (const frame of frames) this.schedule(link, frame);
+  }
+
+  /** Returns why there is none, or null. A visitor takes no slot of `connectionsMax`. */
+  private takeCapacity({ raw, socket, source }: ClientLink, { credentials }: Login): string | null {
+    const { visitors, budget } = this.options;
+    if (this.served.has(raw)) return null;
+    const isVisitor = credentials?.caller.isVisitor === true;
+    const full = this.capacityProblem('serve') ?? (isVisitor ? visitors.connect(source.address, raw) : null);
+    if (full !== null) return full;
+    budget.established(raw);
+    if (isVisitor) visitors.limitPartialFrames(socket, raw);
+    else this.takeSlot(raw);
+    return null;
   }
 
   private schedule(link: ClientLink, frame: Uint8Array): void {
@@ -340,8 +370,13 @@ export class ClientNetwork implements Clients {
     link.holdIfBehind();
   }
 
-  private *handle(link: ClientLink, frame: Uint8Array): Steps {
-    if (this.links.has(link.id) && this.keepsLogin(link)) yield* this.options.receive(link.id, frame);
+  private *handle(link: ClientLink, frame: Uint8Array): Generator<Step, void> {
+    if (this.links.has(link.id) && this.keepsLogin(link)) {
+      for (const step of this.options.receive(link.id, frame)) {
+        if (typeof step === 'number') yield step;
+        else yield* this.callTokens.check(step, link.source);
+      }
+    }
     link.handled(frame);
   }
 
@@ -373,7 +408,7 @@ export class ClientNetwork implements Clients {
     metrics.countReason('client_refusals_total', code);
     // The authenticator logs failed logins. Callers that have not logged in must not be able to fill the log.
     const isRoutine = code === 'stopping' || code === 'unauthenticated' || code === 'auth-unavailable';
-    if (!isRoutine && (link.login !== null || this.refusalThrottle.shouldLog(code)))
+    if (!isRoutine && ((link.login !== null && !link.isVisitor) || this.refusalThrottle.shouldLog(code)))
       logger.write('warn', 'disconnected a client', { connection: link.id, code, message });
     link.send(codec.encodeServerFrame([{ type: 'error', code, message }]));
     link.close(`${code}: ${message}`);
@@ -398,7 +433,15 @@ export class ClientNetwork implements Clients {
       total += link.waitingBytes;
       if (worst === undefined || link.waitingBytes > worst.waitingBytes) worst = link;
     }
-    if (total > this.options.queueBytesTotalMax && worst !== undefined) this.dropSlow(worst);
+    if (total <= this.options.queueBytesTotalMax) return;
+    // Visitors give up their queues first, the largest ones before the others.
+    const visitors = [...this.links.values()].filter((link) => link.isVisitor && link.waitingBytes > 0);
+    for (const link of visitors.sort((a, b) => b.waitingBytes - a.waitingBytes)) {
+      total -= link.waitingBytes;
+      this.dropSlow(link);
+      if (total <= this.options.queueBytesTotalMax) return;
+    }
+    if (worst?.isVisitor === false) this.dropSlow(worst);
   }
 
   private tick(): void {

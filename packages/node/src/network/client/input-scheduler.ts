@@ -25,16 +25,22 @@ export interface Account {
   readonly isRelayed?: boolean;
 }
 
-/** `source` is the connection. It stands for the caller unless the token names a subject in one tenant. */
+/** `source` is the connection. It stands for the caller unless the token names a subject in one tenant. All visitors count as one tenant. */
 export const accountOf = (caller: Caller | undefined, source: unknown, isRelayed = false): Account => ({
-  tenant: caller?.tenantId ?? 'all',
-  caller: caller === undefined || caller.subject === null || caller.tenantId === 'all' ? source : subjectKey(caller),
+  tenant: caller?.isVisitor === true ? 'visitors' : (caller?.tenantId ?? 'all'),
+  caller:
+    caller === undefined || caller.subject === null || (caller.tenantId === 'all' && caller.isVisitor !== true)
+      ? source
+      : subjectKey(caller),
   holder: caller,
   isRelayed,
 });
 
 /** The handling of one input. Each step yields the number of bytes that the next one handles at once. */
 export type Steps<T = void> = Generator<number, T>;
+
+/** In place of bytes, a step may yield a promise that never rejects. Its caller's inputs then wait for it. */
+export type Step = number | Promise<unknown>;
 
 export interface InputSchedulerOptions {
   /** Called whenever inputs may keep timers from firing. */
@@ -48,7 +54,7 @@ export interface InputSchedulerOptions {
 }
 
 interface Job {
-  readonly steps: Iterator<number, unknown>;
+  readonly steps: Iterator<Step, unknown>;
   /** The size of the next step. */
   bytes: number;
   next: Job | null;
@@ -98,7 +104,7 @@ export class InputScheduler {
   }
 
   /** Starts at once if no earlier input waits and this iteration has time left. `bytes` is the size of the first step. */
-  add(account: Account, steps: Iterator<number, unknown>, bytes = 0): void {
+  add(account: Account, steps: Iterator<Step, unknown>, bytes = 0): void {
     const job: Job = { steps, bytes, next: null };
     const lane = this.laneOf(account);
     if (lane.last === null) lane.first = job;
@@ -165,8 +171,9 @@ export class InputScheduler {
         this.ready.delete(tenant);
         const lane = tenant.ready.values().next().value as Lane;
         tenant.ready.delete(lane);
-        const restMs = this.runSlot(lane, used);
-        if (restMs > 0) this.rest(lane, restMs);
+        const pause = this.runSlot(lane, used);
+        if (typeof pause !== 'number') void pause.then(() => this.wake(lane));
+        else if (pause > 0) this.rest(lane, pause);
         else this.requeue(lane);
         if (tenant.ready.size > 0) this.ready.add(tenant);
       }
@@ -181,11 +188,12 @@ export class InputScheduler {
     this.work();
   };
 
-  /** Returns how long the lane must rest. */
-  private runSlot(lane: Lane, used: { inputs: number; ms: number }): number {
+  /** Returns how long the lane must rest, in milliseconds, or what it waits for. */
+  private runSlot(lane: Lane, used: { inputs: number; ms: number }): number | Promise<unknown> {
     const startedMs = performance.now();
     let nowMs = startedMs;
     let restMs = 0;
+    let awaited: Promise<unknown> | undefined;
     while (lane.first !== null && restMs === 0 && nowMs - startedMs < slotMs && used.inputs < inputsPerIteration) {
       const job = lane.first;
       const isLarge = job.bytes >= largeStepBytes;
@@ -199,16 +207,18 @@ export class InputScheduler {
         used.inputs += 1;
         lane.first = job.next;
         if (job.next === null) lane.last = null;
-      } else job.bytes = step.value;
+      } else if (typeof step.value === 'number') job.bytes = step.value;
+      else [awaited, job.bytes] = [step.value, 0];
       const beforeMs = nowMs;
       nowMs = performance.now();
       if (isLarge) restMs = this.charge(lane.tenant, nowMs - beforeMs, nowMs);
+      if (awaited !== undefined) break;
     }
     const tookMs = nowMs - startedMs;
     used.ms += tookMs;
     this.totalMs += tookMs;
     if (tookMs >= slotMs && lane.holder !== undefined) this.options.used?.(lane.holder, tookMs);
-    return restMs;
+    return awaited ?? restMs;
   }
 
   /** The tenant rests too, though less: otherwise its callers could take turns at blocking the node. */
@@ -221,10 +231,11 @@ export class InputScheduler {
 
   private rest(lane: Lane, ms: number): void {
     this.options.rested?.(ms);
-    const wake = (): void => {
-      this.requeue(lane);
-      this.work();
-    };
-    setTimeout(wake, Math.ceil(ms)).unref();
+    setTimeout(() => this.wake(lane), Math.ceil(ms)).unref();
+  }
+
+  private wake(lane: Lane): void {
+    this.requeue(lane);
+    this.work();
   }
 }

@@ -2,11 +2,14 @@ import { createServer } from 'node:http';
 import { Duplex } from 'node:stream';
 import type { Upgrade } from '../websocket-upgrade.ts';
 
+export type OpenLocal = (isEncrypted: boolean, isRelay?: boolean) => Duplex;
+
 /** A port that only this process can reach. Returns a function that opens a connection to it. */
-export function createLocalPort(upgraded: (upgrade: Upgrade) => void): (isEncrypted: boolean) => Duplex {
+export function createLocalPort(upgraded: (upgrade: Upgrade) => void): OpenLocal {
   const server = createServer().on('upgrade', (request, socket, head) => upgraded({ request, socket, head }));
-  return (isEncrypted) => {
+  return (isEncrypted, isRelay = false) => {
     const [near, far] = LocalSocket.pair(isEncrypted);
+    far.isRelay = isRelay;
     server.emit('connection', far);
     return near;
   };
@@ -16,6 +19,7 @@ export function createLocalPort(upgraded: (upgrade: Upgrade) => void): (isEncryp
 class LocalSocket extends Duplex {
   /** As on a `TLSSocket`: the caller behind this connection came over TLS. */
   readonly encrypted: boolean;
+  isRelay = false;
   private other: LocalSocket = this;
   /** Completes the other end's write once this end wants more. */
   private resumeWriter: (() => void) | null = null;
@@ -61,3 +65,4 @@ class LocalSocket extends Duplex {
 }
 
 export const isLocal = (socket: Duplex): boolean => socket instanceof LocalSocket;
+export const isLocalRelay = (socket: Duplex): boolean => socket instanceof LocalSocket && socket.isRelay;

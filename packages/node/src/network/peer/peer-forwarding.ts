@@ -7,6 +7,7 @@ import { err, isInForce, ok, type ReplicaId, type Result } from '@kimberlite/bas
 import type { Logger } from '@kimberlite/host';
 import { type Address, formatAddress } from '../address.ts';
 import { actionHeader } from '../../admin/admin-actions.ts';
+import { sourceHeader } from '../client/source.ts';
 import type { NodeTls } from '../../security/node-tls.ts';
 import type { PeerNames } from './peer-names.ts';
 import { LogThrottle } from '../../logging/log-throttle.ts';
@@ -38,9 +39,21 @@ const copiedHeaders = ['upgrade', 'sec-websocket-key', 'sec-websocket-version', 
 
 export const isForwarded = (request: IncomingMessage): boolean => request.headers[fromHeader] !== undefined;
 
-const proofOf = (key: Uint8Array, from: number, { url, headers }: IncomingMessage): string =>
+const proofOf = (
+  key: Uint8Array,
+  from: number,
+  { url, headers }: IncomingMessage,
+  source: string | undefined,
+): string =>
   createHmac('sha256', key)
-    .update(JSON.stringify([from, url, ...copiedHeaders.map((name) => headers[name])]))
+    .update(
+      JSON.stringify([
+        from,
+        url,
+        ...copiedHeaders.map((name) => headers[name]),
+        ...(source === undefined ? [] : [source]),
+      ]),
+    )
     .digest('hex');
 
 /**
@@ -76,7 +89,7 @@ export class PeerForwarding {
   }
 
   /** Forwards a client's upgrade and all that follows it. Returns the socket to the target, or why there is no route. */
-  open(to: ReplicaId, upgrade: Upgrade): Result<Duplex, string> {
+  open(to: ReplicaId, upgrade: Upgrade, source?: string): Result<Duplex, string> {
     const problem = (cause: string): string => `replica ${this.replica} cannot forward to replica ${to}: ${cause}`;
     const route = this.routes.get(to);
     if (route === undefined) return err(problem('they have no peer connection'));
@@ -87,7 +100,10 @@ export class PeerForwarding {
     if (address === undefined) return err(problem('its peer address is not known yet'));
     if (this.names.isStalled(address.host)) return err(problem(`waiting for the DNS lookup of ${address.host}`));
     const target = this.dial(address, upgrade.socket, () => {
-      target.write(this.requestHead(peer, address, upgrade.request), 'latin1');
+      target.write(
+        this.requestHead(peer, address, upgrade.request, isInForce('callers', peer.version) ? source : undefined),
+        'latin1',
+      );
       target.write(upgrade.head);
       joinSockets(upgrade.socket, target);
     });
@@ -109,7 +125,7 @@ export class PeerForwarding {
     const from = Number(request.headers[fromHeader]);
     const route = this.routes.get(from);
     if (route === undefined) return false;
-    const expected = Buffer.from(proofOf(route.peer.key, from, request));
+    const expected = Buffer.from(proofOf(route.peer.key, from, request, request.headers[sourceHeader]?.toString()));
     const given = Buffer.from(String(request.headers[proofHeader]));
     if (given.length !== expected.length || !timingSafeEqual(given, expected)) return false;
     track(route, socket);
@@ -140,14 +156,20 @@ export class PeerForwarding {
   }
 
   /** The HTTP parser has already rejected line breaks in the URL and in header values. */
-  private requestHead({ key }: ConnectedPeer, address: Address, request: IncomingMessage): string {
+  private requestHead(
+    { key }: ConnectedPeer,
+    address: Address,
+    request: IncomingMessage,
+    source: string | undefined,
+  ): string {
     const copied = copiedHeaders.filter((name) => request.headers[name] !== undefined);
     const lines = [
       `${request.method} ${request.url} HTTP/1.1`,
       `host: ${formatAddress(address)}`,
       'connection: upgrade',
       `${fromHeader}: ${this.replica}`,
-      `${proofHeader}: ${proofOf(key, this.replica, request)}`,
+      `${proofHeader}: ${proofOf(key, this.replica, request, source)}`,
+      ...(source === undefined ? [] : [`${sourceHeader}: ${source}`]),
       ...copied.map((name) => `${name}: ${request.headers[name]}`),
     ];
     return `${lines.join('\r\n')}\r\n\r\n`;

@@ -1,0 +1,55 @@
+import { isRejection, type Rejection } from './definition.ts';
+
+/** The members that a middleware adds. They are optional if it can also return nothing. */
+export type Added<Returned> = [Exclude<Returned, Rejection | void>] extends [never]
+  ? unknown
+  : undefined extends Returned
+    ? Partial<Exclude<Returned, Rejection | void>>
+    : Exclude<Returned, Rejection>;
+
+/** The context after a middleware has run. */
+export type Extended<Context, Returned> = Omit<Context, keyof Added<Returned>> & Added<Returned>;
+
+type Handler = (context: object, input: unknown) => unknown;
+/** Makes one handler of a middleware and the handler after it. */
+type Compose = (middleware: Handler, handler: Handler) => Handler;
+
+/** The stack frame that called a function such as `mutation`. */
+export const callSite = (): string => new Error().stack?.split('\n')[3]?.trim() ?? '';
+
+export const isAsync = (handler: object): boolean => Reflect.get(handler, Symbol.toStringTag) === 'AsyncFunction';
+
+/** A middleware that returns false or null probably means to refuse, so the handler must not run. */
+function proceed(returned: unknown, handler: Handler, context: object, input: unknown): unknown {
+  if (returned === undefined) return handler(context, input);
+  if (typeof returned !== 'object' || returned === null)
+    throw new TypeError(`a middleware returned ${String(returned)}; return an object, reject(…) or nothing`);
+  // The runner fails a call that returns a promise.
+  if (isRejection(returned) || 'then' in returned) return returned;
+  return handler(Object.assign({}, context, returned), input);
+}
+
+/** The runner refuses to start an async function, so the composition must not hide one. */
+export const composeSync: Compose = (middleware, handler) =>
+  [middleware, handler].find(isAsync) ??
+  ((context, input) => proceed(middleware(context, input), handler, context, input));
+
+export const composeAsync: Compose = (middleware, handler) => async (context, input) =>
+  proceed(await middleware(context, input), handler, context, input);
+
+/** Implements `use` for a function such as `mutation`. The definitions are ordinary ones, whose handlers run the middleware first. */
+export function middlewareFor<Use>(
+  define: (input: never, handler: never, options: never) => object,
+  compose: Compose,
+): Use {
+  const use = (middleware: Handler): unknown => {
+    if (typeof middleware !== 'function') throw new TypeError('use: the middleware must be a function.');
+    const extended = (input: never, handler: Handler, options: never): object => {
+      // `defineFunctions` reports a missing handler, with the function's name.
+      const composed = typeof handler === 'function' ? compose(middleware, handler) : handler;
+      return { ...define(input, composed as never, options), site: callSite() };
+    };
+    return Object.assign(extended, { use: middlewareFor(extended, compose) });
+  };
+  return use as Use;
+}

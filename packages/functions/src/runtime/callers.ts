@@ -1,0 +1,61 @@
+import { type Caller, roles } from '@kimberlite/base';
+import { isRevoked, type KernelState } from '@kimberlite/kernel';
+import type { FunctionCaller } from '../context.ts';
+
+// Who a call is from, and whether its function is open to that caller. Admission has checked the tenant and the token's list.
+
+/** The part of a definition that says who may call it. */
+export interface Guarded {
+  readonly role: Caller['role'] | 'timer' | 'internal';
+  readonly public?: boolean;
+}
+
+export const timerCaller: FunctionCaller = Object.freeze({ id: 'timer', role: 'timer', issuer: null });
+const visitor: FunctionCaller = Object.freeze({ id: 'anonymous', role: 'visitor', issuer: null });
+
+export function callerOf(holder: Caller | undefined): FunctionCaller {
+  if (holder?.isVisitor === true) return visitor;
+  const role = holder?.internalRole ?? holder?.role ?? 'admin';
+  return Object.freeze({ id: holder?.subject ?? 'anonymous', role, issuer: holder?.issuer ?? null });
+}
+
+export const readsAllTables = (holder: Caller | undefined): boolean =>
+  holder === undefined || (holder.role !== 'call' && holder.tables === null);
+
+/** Whether an action or a route makes the call. */
+export const isInternal = (holder: Caller | undefined): boolean => holder?.internalRole !== undefined;
+
+/** A call may wait after its admission, and its token must not see a state that holds its revocation. */
+export const isRevokedIn = (state: KernelState, holder: Caller | undefined): boolean =>
+  holder?.isPerCall === true && isRevoked(state, holder);
+
+export function mayCall({ role }: FunctionCaller, definition: Guarded): boolean {
+  const needed = definition.role;
+  if (role === 'timer' || needed === 'timer' || needed === 'internal') return role === 'timer';
+  return role === 'visitor' ? definition.public === true : roles.indexOf(role) >= roles.indexOf(needed);
+}
+
+const reservations: Readonly<Partial<Record<Guarded['role'], string>>> = {
+  timer: 'is only for timers',
+  internal: 'is only for actions, routes and timers',
+};
+
+/** Why the caller may not call the function, or null. */
+export function denialOf(name: string, caller: FunctionCaller, definition: Guarded): string | null {
+  if (mayCall(caller, definition)) return null;
+  const needed = reservations[definition.role] ?? `needs a token with the ${definition.role} role`;
+  const found = caller.role === 'visitor' ? 'this call has no token' : `this token has the ${caller.role} role`;
+  return `the function "${name}" ${needed}, but ${found}`;
+}
+
+/**
+ * What a caller's idempotency keys are hashed with, or null to use them as they are. Users have keys of their own, so that one can
+ * neither read nor block another's outcome. Tokens without a subject share by role. Visitors share too, because a retry may come
+ * from another address.
+ */
+export function keyOwnerOf(holder: Caller | undefined): readonly unknown[] | null {
+  if (holder?.isVisitor === true) return ['visitor'];
+  const { issuer = null, subject = null, role = 'admin' } = holder ?? {};
+  if (isInternal(holder)) return ['internal', issuer, subject];
+  return subject === null && role === 'admin' ? null : [issuer, subject ?? { role }];
+}

@@ -1,0 +1,27 @@
+import { queryQueueBytesMax, queryQueueMax, requestQueueBytesMax, requestQueueMax } from '@kimberlite/base';
+import type { Replica } from '@kimberlite/vsr';
+
+// Anyone can be a visitor, from any number of addresses. Visitors therefore get only the first part of each queue.
+
+export const notPublicMessage =
+  "this call needs a token; without one, only public functions can be called, in the tenants of the nodes' publicTenants";
+
+export const crowdedMessage = 'this node is too busy for calls without a token; try again shortly';
+
+const queueShare = 1 / 4;
+/** The nth waiting query may have 1/n of this. Those of visitors then sum to about half of the queue's bytes. */
+const queryBytesMax = queryQueueBytesMax / 16;
+
+/** A visitor's input counts as a further call for each this many bytes. */
+export const visitorCallBytes = 4_096;
+
+/** `arriving` have been admitted, but have not reached the replica yet. */
+export const admitsVisitorRequest = <State>({ intake }: Replica<State>, arriving: number): boolean =>
+  intake.queuedCount + arriving < queueShare * requestQueueMax &&
+  intake.queuedBytes < queueShare * requestQueueBytesMax;
+
+export function admitsVisitorQuery<State>({ reading }: Replica<State>, arriving: number, bytes: number): boolean {
+  const { queries, positionQueries, answering } = reading;
+  const waiting = arriving + queries.size + positionQueries.size + answering.count + answering.running.size;
+  return waiting < queueShare * queryQueueMax && waiting * bytes <= queryBytesMax;
+}

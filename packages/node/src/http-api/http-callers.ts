@@ -1,0 +1,52 @@
+import { type Caller, err, ok, type Result } from '@kimberlite/base';
+import { type Credentials, notPublicMessage, revokedMessage } from '@kimberlite/host';
+import type { Authenticator } from '../security/authenticator.ts';
+import { type Answer, refusal } from './answers.ts';
+import { type Share, SubjectQuotas, type SubjectQuotasOptions } from './subject-quotas.ts';
+
+export interface HttpCallersOptions extends SubjectQuotasOptions {
+  readonly authenticator: Authenticator;
+  readonly isRevoked: (caller: Caller) => boolean;
+}
+
+/** The function or route that a request is for. */
+export interface Reached {
+  readonly tenantId: number;
+  readonly isPublic: boolean;
+}
+
+/** Finds out who makes a request, and keeps each caller within its limits. */
+export class HttpCallers {
+  private readonly options: HttpCallersOptions;
+  private readonly quotas: SubjectQuotas;
+
+  constructor(options: HttpCallersOptions) {
+    this.options = options;
+    this.quotas = new SubjectQuotas(options);
+  }
+
+  /** Undefined stands for an unrestricted caller. A bad token is refused, and never counts as a visitor. */
+  async identify(token: string | undefined, address: string): Promise<Result<Credentials | undefined, Answer>> {
+    const visitor = token === undefined ? this.options.visitors.credentialsOf(address) : undefined;
+    if (visitor !== undefined) return ok(visitor);
+    const login = await this.options.authenticator.login(token, address);
+    if (!login.ok) {
+      const { code, message } = login.error;
+      return err(
+        code === 'unauthenticated' ? refusal(401, 'Unauthenticated', message) : refusal(503, 'Unavailable', message),
+      );
+    }
+    const { credentials } = login.value;
+    const isRevoked = credentials?.isVerified === true && this.options.isRevoked(credentials.caller);
+    return isRevoked ? err(refusal(401, 'Unauthenticated', revokedMessage)) : ok(credentials);
+  }
+
+  /** Counts a request until its share ends. It checks the rights of a visitor, but not those of a token. */
+  admit(credentials: Credentials | undefined, reached: Reached | null): Result<Share, Answer> {
+    const caller = credentials?.isVerified === true ? credentials.caller : undefined;
+    if (caller?.isVisitor === true && !(reached?.isPublic === true && this.options.visitors.admits(reached.tenantId)))
+      return err(refusal(401, 'Unauthenticated', notPublicMessage));
+    const problem = this.quotas.admit(caller);
+    return problem === null ? ok(this.quotas.begin(caller)) : err(problem);
+  }
+}

@@ -1,0 +1,73 @@
+import type { IncomingMessage } from 'node:http';
+import { BlockList, isIP, isIPv4 } from 'node:net';
+
+/** Where a client connection comes from, as the node that accepted it has found. */
+export interface Source {
+  /** The key of a visitor's limits. */
+  readonly address: string;
+  /** Set for a node's relay: the start of the tokens that the node vouches for. */
+  readonly relayKey?: string;
+}
+
+/** Carries a `Source` to the target of a forwarded connection, under the forwarding proof. */
+export const sourceHeader = 'x-kimberlite-source';
+const relayMark = 'relay ';
+
+export const relaySource = (relayKey: string): Source => ({ address: 'relay', relayKey });
+
+export const formatSource = ({ address, relayKey }: Source): string => (relayKey === undefined ? address : relayMark + relayKey);
+
+/** Stands for a caller whose address is unknown. Such callers would otherwise all share the limits of one. */
+const connectionOf = ({ socket }: IncomingMessage): string => `${socket.remoteAddress}#${socket.remotePort}`;
+
+/** The request's proof must have been checked. A node of protocol version 3 sends no source. */
+export function forwardedSource(request: IncomingMessage): Source {
+  const address = request.headers[sourceHeader]?.toString() ?? connectionOf(request);
+  return address.startsWith(relayMark) ? relaySource(address.slice(relayMark.length)) : { address };
+}
+
+const familyOf = (address: string): 'ipv4' | 'ipv6' => (isIPv4(address) ? 'ipv4' : 'ipv6');
+
+/** Each is an address or a subnet. */
+export function proxyList(proxies: readonly string[]): BlockList {
+  const list = new BlockList();
+  for (const [address = '', prefix] of proxies.map((proxy) => proxy.split('/'))) {
+    if (prefix === undefined) list.addAddress(address, familyOf(address));
+    else list.addSubnet(address, Number(prefix), familyOf(address));
+  }
+  return list;
+}
+
+/** Null unless it is an IP address. Some proxies add the port. */
+function plainAddress(text: string): string | null {
+  const [, bracketed, dotted] = /^(?:\[([^\]]*)\]|([\d.]+))(?::\d+)?$/.exec(text) ?? [];
+  const [address = ''] = (bracketed ?? dotted ?? text).replace(/^::ffff:(?=\d+\.)/i, '').split('%', 1);
+  return isIP(address) === 0 ? null : address;
+}
+
+/** One subscriber has a whole /64 of IPv6. */
+function networkOf(address: string): string {
+  if (isIPv4(address)) return address;
+  const [head = [], tail = []] = address
+    .replace(/\d+\.[\d.]+$/, '0:0')
+    .split('::')
+    .map((half) => half.split(':').filter(Boolean));
+  const groups = [...head, ...Array<string>(8 - head.length - tail.length).fill('0'), ...tail].slice(0, 4);
+  return `${groups.map((group) => Number.parseInt(group, 16).toString(16)).join(':')}::/64`;
+}
+
+/** More proxies than a request passes. */
+const hopsMax = 16;
+
+/** Each proxy appends its own peer to `X-Forwarded-For`, so the last entry that is no trusted proxy cannot be forged. */
+export function addressOf(request: IncomingMessage, proxies: BlockList): string {
+  const hops = (request.headers['x-forwarded-for']?.toString().split(',') ?? []).slice(-hopsMax);
+  let forwarded: string | null = null;
+  let address = plainAddress(request.socket.remoteAddress ?? '');
+  while (address !== null && proxies.check(address, familyOf(address))) {
+    address = plainAddress(hops.pop()?.trim() ?? '');
+    forwarded = address ?? forwarded;
+  }
+  address ??= forwarded;
+  return address === null ? connectionOf(request) : networkOf(address);
+}

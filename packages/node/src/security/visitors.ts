@@ -1,0 +1,133 @@
+import type { IncomingMessage } from 'node:http';
+import type { BlockList } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { visitorAt } from '@kimberlite/base';
+import type { Credentials, Metrics } from '@kimberlite/host';
+import type { WebSocket } from 'ws';
+import type { NodeConfig } from '../config/config.ts';
+import type { AuthMode } from '../config/security-config.ts';
+import { addressOf, proxyList } from '../network/client/source.ts';
+
+export type VisitorConfig = Pick<NodeConfig, 'publicTenants' | 'trustedProxies' | 'visitorConnections' | 'clientsMax'>;
+
+export interface VisitorsOptions {
+  /** Null without authentication. */
+  readonly authMode: AuthMode | null;
+  /** The file descriptors for all clients. */
+  readonly descriptorsMax: number;
+  readonly metrics: Pick<Metrics, 'gauge'>;
+}
+
+/** A page has two connections, and an office or a mobile network puts many users behind one address. */
+const visitorConnectionsDefault = 128;
+/** Visitors have this many connections for each of `clientsMax`, in addition to those. */
+const connectionShare = 1 / 2;
+/** Another node that forwards as many needs two descriptors for each, so visitors take about half at most. */
+const descriptorShare = 1 / 6;
+/** Bytes of the unfinished frames of all visitors, beyond which a connection may hold only a small one. */
+export const partialBytesMax = { total: 67_108_864, small: 16_384 } as const;
+/** The headers of a client's WebSocket frames: exactly for a control frame, and at most for a message. */
+const headerBytes = { control: 6, message: 14 } as const;
+
+/** Decides where callers without a token are admitted, and bounds their connections. */
+export class Visitors {
+  private readonly options: VisitorsOptions;
+  private config: VisitorConfig;
+  private tenants: ReadonlySet<number | 'all'>;
+  private proxies: BlockList;
+  private readonly sockets = new Set<Duplex>();
+  private readonly countByAddress = new Map<string, number>();
+  private partialBytes = 0;
+
+  constructor(config: VisitorConfig, options: VisitorsOptions) {
+    this.options = options;
+    this.config = config;
+    this.tenants = new Set(config.publicTenants);
+    this.proxies = proxyList(config.trustedProxies ?? []);
+  }
+
+  configure(config: VisitorConfig): void {
+    const before = this.tenants;
+    this.config = config;
+    this.tenants = new Set(config.publicTenants);
+    this.proxies = proxyList(config.trustedProxies ?? []);
+    // This ends the live queries of a tenant that is no longer public. The other visitors reconnect.
+    if (![...before].every((tenant) => this.admits(tenant))) for (const socket of this.sockets) socket.destroy();
+  }
+
+  get connections(): number {
+    return this.sockets.size;
+  }
+
+  /** The most connections, and running HTTP requests, of one address. */
+  get connectionsPerAddress(): number {
+    return this.config.visitorConnections ?? visitorConnectionsDefault;
+  }
+
+  /** The tenant of a request that names none. */
+  get defaultTenant(): number | undefined {
+    return this.config.publicTenants?.find((tenant) => tenant !== 'all');
+  }
+
+  /** Whether visitors may call the tenant's public functions. */
+  admits(tenantId: number | 'all'): boolean {
+    return this.options.authMode === null || this.tenants.has(tenantId) || this.tenants.has('all');
+  }
+
+  addressOf(request: IncomingMessage): string {
+    return addressOf(request, this.proxies);
+  }
+
+  /** For a caller without a token. Undefined where it is refused, or has full access. */
+  credentialsOf(address: string): Credentials | undefined {
+    if (this.options.authMode !== 'require' || this.tenants.size === 0) return undefined;
+    return { caller: visitorAt(address), isVerified: true };
+  }
+
+  /** Counts a connection until it closes, or returns why there is no capacity for it. */
+  connect(address: string, socket: Duplex): string | null {
+    const { connectionsPerAddress } = this;
+    if ((this.countByAddress.get(address) ?? 0) >= connectionsPerAddress) {
+      return `${address} has ${connectionsPerAddress} connections without a token; raise visitorConnections, or list a proxy in trustedProxies`;
+    }
+    if (
+      this.connections >=
+      Math.min(connectionShare * this.config.clientsMax, descriptorShare * this.options.descriptorsMax)
+    )
+      return `this node has ${this.connections} connections without a token; raise clientsMax and the open file limit`;
+    if (socket.destroyed) return null;
+    this.sockets.add(socket);
+    this.count(address, 1);
+    socket.once('close', () => {
+      this.sockets.delete(socket);
+      this.count(address, -1);
+    });
+    return null;
+  }
+
+  /** ws buffers a frame until it is complete, so thousands of unfinished ones could exhaust the memory. */
+  limitPartialFrames(webSocket: WebSocket, socket: Duplex): void {
+    let heldBytes = 0;
+    const add = (bytes: number): void => {
+      const change = Math.max(bytes, -heldBytes);
+      heldBytes += change;
+      this.partialBytes += change;
+    };
+    socket.prependListener('data', (chunk: Buffer) => {
+      if (socket.destroyed) return;
+      add(chunk.length);
+      if (this.partialBytes > partialBytesMax.total && heldBytes > partialBytesMax.small) socket.destroy();
+    });
+    const control = (data: Buffer): void => add(-data.length - headerBytes.control);
+    webSocket.on('ping', control).on('pong', control);
+    webSocket.on('message', (data: Buffer) => add(-data.length - headerBytes.message));
+    socket.once('close', () => add(-heldBytes));
+  }
+
+  private count(address: string, by: number): void {
+    const count = (this.countByAddress.get(address) ?? 0) + by;
+    if (count === 0) this.countByAddress.delete(address);
+    else this.countByAddress.set(address, count);
+    this.options.metrics.gauge('visitor_connections', this.connections);
+  }
+}
