@@ -18,6 +18,11 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
     title: 'Run a cluster:',
     entries: [
       {
+        name: 'new',
+        summary: 'create a React application with functions and a test',
+        load: async () => (await import('./commands/new.ts')).addNew,
+      },
+      {
         name: 'dev',
         summary: 'run a local cluster in this terminal',
         load: async () => (await import('./commands/dev.ts')).addDev,
@@ -112,6 +117,11 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
         name: 'cancel',
         summary: 'remove a timer',
         load: async () => (await import('./commands/timers.ts')).addCancel,
+      },
+      {
+        name: 'migrate',
+        summary: "create or update the tenant and tables of an application's module",
+        load: async () => (await import('./commands/migrate.ts')).addMigrate,
       },
       {
         name: 'tables',
@@ -234,6 +244,7 @@ export async function buildProgram(context: Context, argv: readonly string[]): P
 
 const startHere = `
 Start here:
+  $ kimberlite new my-app              create an application
   $ kimberlite dev                     run three nodes in this terminal
   $ kimberlite status                  check them from another terminal
   $ kimberlite exec --help             learn how to write data

@@ -2,6 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { run } from './harness.ts';
 
 const commands = [
+  'new',
+  'migrate',
   'dev',
   'init',
   'token',
@@ -81,6 +83,7 @@ describe('usage', () => {
     [['bench', '--warm-up', 'long'], /--warm-up must be a whole number from 0/],
     [['bench', '--clients', '1', '--connections', '2'], /--connections 2 exceeds --clients 1/],
     [['dev', '--nodes', '4'], /--nodes must be 3 or 5/],
+    [['dev', '--tenant', '1'], /--tenant needs --functions/],
     [['drill'], /Missing scenario\. Choose kill-primary, .*or --all/],
     [['drill', 'kill-primry'], /Unknown scenario "kill-primry"\. Choose kill-primary/],
     [['drill', 'kill-two', '--nodes', '3'], /kill-two needs --nodes 5/],

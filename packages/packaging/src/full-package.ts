@@ -14,17 +14,17 @@ const besideBundle: Readonly<Record<string, RegExp>> = {
 /** Every bundled library keeps its licence, and its manifest for tools that list versions. */
 const notices = /^package\.json$|(^|\/)(licen[cs]e|copying|(copyright)?notice)[^/]*$/i;
 
-/** Fills the root's `dist/node_modules`. Only the packages that a browser can import keep their modules beside the bundle. */
-export function vendorFullPackage(repository: string): void {
+/** Fills `dist/node_modules` in `root`. Only the packages that a browser can import keep their modules beside the bundle. */
+export function vendorFullPackage(repository: string, root: string = repository): void {
   const packages = (...names: string[]): string[] => names.map((name) => join(repository, 'packages', name));
   const forBrowsers = withDependencies(packages('client', 'functions', 'machine'));
   vendor(
     packages('cli', 'testing'),
-    join(repository, 'dist'),
+    join(root, 'dist'),
     ({ name, source, path }) => forBrowsers.has(source) || (besideBundle[name] ?? notices).test(path),
   );
   // The simulator finds its worker by the name of its package.
-  const worker = join(repository, 'dist/node_modules/@kimberlite/sim/dist/front-end/worker.js');
+  const worker = join(root, 'dist/node_modules/@kimberlite/sim/dist/front-end/worker.js');
   mkdirSync(dirname(worker), { recursive: true });
   writeFileSync(worker, "import '@kimberlite/cli/bundle/sim-worker.js';\n");
 }

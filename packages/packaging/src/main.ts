@@ -34,9 +34,12 @@ switch (step) {
     vendorFullPackage(repository);
     undoGlobalLink(repository, process.env);
     break;
+  case 'vendor':
+    vendorFullPackage(repository, process.cwd());
+    break;
   case 'pack-client':
     process.exitCode = packClient(flags);
     break;
   default:
-    throw new Error(`unknown packaging step "${step}"; use entry-points, prepare or pack-client`);
+    throw new Error(`unknown packaging step "${step}"; use entry-points, prepare, vendor or pack-client`);
 }

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { UsageFailure } from '@kimberlite/tooling';
 import { type Command, Option } from 'commander';
 import { besideModule } from '../beside-module.ts';
 import { type Context, examples, wholeNumber } from '../context.ts';
@@ -11,6 +12,7 @@ interface Flags {
   readonly basePort: number;
   readonly machine?: string;
   readonly functions?: string;
+  readonly tenant?: number;
   readonly fresh?: boolean;
   readonly secure?: boolean;
   readonly restart: boolean;
@@ -35,6 +37,11 @@ export function addDev(program: Command, context: Context): void {
         'serve these functions, and reload them on save; pass it on every start',
       ).conflicts('machine'),
     )
+    .option(
+      '--tenant <n>',
+      "create this tenant and the module's tables, update them on save, and allow public functions there",
+      wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER),
+    )
     .option('--machine <module>', 'run this state machine instead of tables; pass it on every start')
     .option('--fresh', "delete the dev cluster's data first; fails if the directory holds other files")
     .option(
@@ -45,6 +52,8 @@ export function addDev(program: Command, context: Context): void {
     .option('--no-restart', 'do not restart nodes that exit')
     .option('--verbose', 'show all node log lines, not only warnings and errors')
     .action(async (flags: Flags) => {
+      if (flags.tenant !== undefined && flags.functions === undefined)
+        throw new UsageFailure('--tenant needs --functions. Example: kimberlite dev --functions app.ts --tenant 1');
       const run = (): Promise<0 | 1> =>
         runDev(context, {
           nodes: flags.nodes,
@@ -52,6 +61,7 @@ export function addDev(program: Command, context: Context): void {
           basePort: flags.basePort,
           machine: flags.machine === undefined ? undefined : resolve(context.directory, flags.machine),
           functions: flags.functions === undefined ? undefined : resolve(context.directory, flags.functions),
+          tenantId: flags.tenant,
           fresh: flags.fresh === true,
           secure: flags.secure,
           restart: flags.restart,
@@ -64,7 +74,7 @@ export function addDev(program: Command, context: Context): void {
   examples(command, [
     ['run three nodes on ports 7001 to 7003', 'kimberlite dev'],
     ['run one node, without replication', 'kimberlite dev --nodes 1'],
-    ['serve your functions', 'kimberlite dev --functions ./app.ts'],
+    ['serve your functions, and create their tables', 'kimberlite dev --functions ./app.ts --tenant 1'],
     ['run your own state machine', 'kimberlite dev --machine ./auction.js'],
     ['require TLS and tokens, as in production', 'kimberlite dev --secure'],
     ['run a separate cluster of five nodes', 'kimberlite dev --nodes 5 --data-dir /tmp/five --base-port 8001'],

@@ -235,10 +235,12 @@ function requireEveryNode(directory: string, cluster: DevCluster): void {
   }
 }
 
-/** The absolute paths of the application's modules. At most one is set. */
+/** The absolute paths of the application's modules, of which at most one is set. */
 export interface DevModules {
   readonly machine?: string | undefined;
   readonly functions?: string | undefined;
+  /** The tenant that gets the tables of `functions`. Without it, the application creates its own tenants. */
+  readonly tenantId?: number | undefined;
 }
 
 /** The same keys an operator would write. */

@@ -8,9 +8,11 @@ import { configOfFile, exportLines, fileNames } from '@kimberlite/operations';
 import type { Context } from '../context.ts';
 import { chooseEndpoints } from '../endpoints.ts';
 import { machineFrom, requireFunctions } from '../machine-option.ts';
+import { schemaOf } from '../migrate-module.ts';
 import { formatNode } from '../node-process.ts';
 import { line } from '../terminal.ts';
 import { type DevCredentials, prepareCredentials } from './credentials.ts';
+import { updateTables } from './dev-tables.ts';
 import {
   type DevCluster,
   type DevModules,
@@ -25,7 +27,7 @@ import {
 } from './layout.ts';
 import { takeLock } from './lock.ts';
 import { type DevNodeCount, nodesText } from './node-count.ts';
-import { showLine } from './node-lines.ts';
+import { showLine, showOutput } from './node-lines.ts';
 import { requireFreePorts } from './ports.ts';
 import { reloadOnSave } from './reload-on-save.ts';
 import { onSignals } from './stop-signals.ts';
@@ -65,6 +67,7 @@ export async function runDev(context: Context, options: DevOptions): Promise<0 |
   const machine = await machineFrom(context, options.machine);
   const readMs = Date.now();
   const functions = options.functions === undefined ? null : await requireFunctions(context, options.functions);
+  if (functions !== null && options.tenantId !== undefined) schemaOf(functions);
   const lock = takeLock(directory);
   try {
     if (options.fresh) {
@@ -142,9 +145,11 @@ async function supervise(
     restart: options.restart,
     warn,
     onLine: (node, text, stream) => {
-      // A node only announces its start on stdout, and `printWelcome` does that for all nodes.
-      if (stream === 'stdout' && !options.verbose) return;
-      const shown = showLine(node.replica, text, { levelMin, colors: terminal.colors });
+      const { colors } = terminal;
+      const isOutput = stream === 'stdout' && !options.verbose;
+      const shown = isOutput
+        ? showOutput(node.replica, text, colors)
+        : showLine(node.replica, text, { levelMin, colors });
       if (shown !== null && !ended) line(terminal.err, shown);
     },
     onAllDown: () => {
@@ -180,19 +185,25 @@ async function supervise(
   );
   try {
     supervisor.start();
-    if (application.functions !== null) {
+    const { functions, readMs } = application;
+    const needsNewest = options.tenantId !== undefined;
+    const giveUp = (): boolean => ended;
+    const answers = await clusterAnswers(nodes, { timeoutMs: answerTimeoutMs, giveUp, credentials, needsNewest });
+    if (!options.verbose) levelMin = 40;
+    if (!ended) await Promise.race([updateTables(terminal, options, nodes, credentials, functions), end]);
+    if (ended) return await end;
+    if (answers) printWelcome(context, options, nodes, credentials !== null, application);
+    else warn('The cluster is not ready yet. Run `kimberlite status` to check each node.');
+    if (functions !== null) {
       void reloadOnSave({
-        files: application.functions.files,
-        readMs: application.readMs,
-        reload: () => supervisor.reloadFunctions(),
+        files: functions.files,
+        readMs,
+        // The tables come first, because a reload runs the live queries again.
+        reload: () => updateTables(terminal, options, nodes, credentials).then(() => supervisor.reloadFunctions()),
         report: (results) => printReload(context, results),
-        hasEnded: () => ended,
+        hasEnded: giveUp,
       });
     }
-    const answers = await clusterAnswers(nodes, { timeoutMs: answerTimeoutMs, giveUp: () => ended, credentials });
-    if (!options.verbose) levelMin = 40;
-    if (answers) printWelcome(context, options, nodes, credentials !== null, application);
-    else if (!ended) warn('The cluster is not ready yet. Run `kimberlite status` to check each node.');
     return await end;
   } finally {
     release();
@@ -232,11 +243,16 @@ function printWelcome(
   line(out);
   if (functions !== null) {
     line(out, `Functions (reloaded on save): ${Object.keys(functions.functions).join(', ') || 'none'}`);
+    if (options.tenantId === undefined && 'tables' in functions.exports)
+      line(out, "Add --tenant 1 to create that tenant and the module's tables.");
     line(out);
   }
   line(out, 'Connect from another terminal:');
   if (isSecure && !found) for (const text of exportLines(options.directory, endpoints)) line(out, text);
-  if (machineName === undefined) {
+  if (options.tenantId !== undefined) {
+    line(out, `  npx kimberlite tables --tenant ${options.tenantId}${flag}`);
+    line(out, `  npx kimberlite call NAME '{}' --tenant ${options.tenantId}${flag}`);
+  } else if (machineName === undefined) {
     line(out, `  npx kimberlite exec '{"type":"CreateTenant","tenantId":1,"name":"clinic"}'${flag}`);
     line(out, `  npx kimberlite query '{"tenantId":0,"table":"$tenants"}'${flag}`);
     line(out, `  npx kimberlite repl${flag}      ${colors.dim('(type help)')}`);

@@ -164,6 +164,8 @@ function childEnvironment(): NodeJS.ProcessEnv {
   for (const [name, value] of Object.entries(process.env)) {
     if (!name.startsWith('KIMBERLITE_') || forEveryNode.has(name)) env[name] = value;
   }
+  // `dev` would show the colours of a handler's log as escapes.
+  delete env['FORCE_COLOR'];
   return env;
 }
 

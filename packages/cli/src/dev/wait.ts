@@ -1,6 +1,7 @@
 import { get as getPlain, type IncomingMessage } from 'node:http';
 import { get as getSecure } from 'node:https';
 import { json } from 'node:stream/consumers';
+import { protocolVersion } from '@kimberlite/base';
 import type { DevCredentials } from './credentials.ts';
 import type { DevNode } from './layout.ts';
 
@@ -10,7 +11,7 @@ const answerTimeoutMs = 1000;
 interface Seen {
   readonly role: unknown;
   readonly status: unknown;
-  readonly view: unknown;
+  readonly versionInForce: unknown;
 }
 
 async function look(node: DevNode, credentials: DevCredentials | null): Promise<Seen | null> {
@@ -33,12 +34,20 @@ async function look(node: DevNode, credentials: DevCredentials | null): Promise<
 /** Resolves to true once every node is in normal status and one is primary, or to false on `giveUp` or a timeout. */
 export async function clusterAnswers(
   nodes: readonly DevNode[],
-  options: { readonly timeoutMs: number; readonly giveUp: () => boolean; readonly credentials: DevCredentials | null },
+  options: {
+    readonly timeoutMs: number;
+    readonly giveUp: () => boolean;
+    readonly credentials: DevCredentials | null;
+    /** Also waits for the newest protocol version, which a table's definition may need. */
+    readonly needsNewest: boolean;
+  },
 ): Promise<boolean> {
   const deadline = performance.now() + options.timeoutMs;
   while (!options.giveUp() && performance.now() < deadline) {
     const seen = await Promise.all(nodes.map((node) => look(node, options.credentials)));
-    const normal = seen.filter((row) => row?.status === 'normal');
+    const normal = seen.filter(
+      (row) => row?.status === 'normal' && (!options.needsNewest || row.versionInForce === protocolVersion),
+    );
     if (normal.length === nodes.length && normal.some((row) => row?.role === 'primary')) return true;
     await new Promise((resolve) => setTimeout(resolve, pollMs));
   }

@@ -1,0 +1,35 @@
+import { escapeControls } from '@kimberlite/base';
+import { type LoadedFunctions, loadFunctions } from '@kimberlite/node';
+import { type Endpoints, printableMessage, withClient } from '@kimberlite/tooling';
+import { devEndpoints } from '../endpoints.ts';
+import { migrateModule, schemaOf } from '../migrate-module.ts';
+import { line, type Terminal } from '../terminal.ts';
+import type { DevCredentials } from './credentials.ts';
+import type { DevModules, DevNode } from './layout.ts';
+
+/** Migrates the tenant of `dev` and prints the result. A failure leaves the cluster running, so that the next save can fix it. */
+export async function updateTables(
+  { err, colors }: Terminal,
+  { functions: path, tenantId, basePort }: DevModules & { readonly basePort: number },
+  nodes: readonly DevNode[],
+  credentials: DevCredentials | null,
+  loaded: LoadedFunctions | null = null,
+): Promise<void> {
+  if (path === undefined || tenantId === undefined) return;
+  // The nodes report a broken module when they reload it.
+  const module = loaded ?? (await loadFunctions(path).catch(() => null));
+  if (module === null) return;
+  const endpoints: Endpoints = {
+    urls: devEndpoints(basePort, nodes.length, credentials === null ? 'ws' : 'wss'),
+    token: credentials === null ? undefined : () => credentials.token,
+    tls: credentials === null ? undefined : { ca: () => credentials.ca },
+  };
+  try {
+    const { changes } = await withClient(endpoints, (client) => migrateModule(client, tenantId, schemaOf(module)));
+    for (const change of changes) line(err, `${colors.cyan('migrate')} ${escapeControls(change)}`);
+  } catch (error) {
+    line(err, colors.red(`The tables of tenant ${tenantId} are not up to date: ${printableMessage(error)}`));
+    line(err, 'Correct the module and save it; steps go in `export const migration = { steps: [ … ] }`.');
+    line(err, 'To delete the data instead, start again with --fresh.');
+  }
+}

@@ -1,0 +1,44 @@
+import { type Database, KimberliteError, type MigrateOptions, type Migration, type Schema } from '@kimberlite/client';
+import type { LoadedFunctions } from '@kimberlite/node';
+import { fail } from '@kimberlite/tooling';
+
+/** The arguments of `Tenant.migrate`, which checks their contents. */
+export interface ModuleSchema {
+  readonly tables: Schema;
+  readonly options: MigrateOptions;
+}
+
+const optionNames: readonly string[] = ['steps', 'version', 'extraColumns'];
+
+/** Reads the exports `tables` and `migration`. */
+export function schemaOf({ exports: { tables, migration = {} } }: LoadedFunctions): ModuleSchema {
+  if (typeof tables !== 'object' || tables === null) {
+    throw fail('FunctionsInvalid', 'The module does not export its tables.', 'Add `export const tables = [ … ]`.');
+  }
+  const isObject = typeof migration === 'object' && migration !== null;
+  if (!isObject || Object.keys(migration).some((name) => !optionNames.includes(name))) {
+    const fix = `Export an object with any of ${optionNames.join(', ')}.`;
+    throw fail('FunctionsInvalid', "The module's export `migration` is invalid.", fix);
+  }
+  return { tables: tables as Schema, options: migration };
+}
+
+/** Creates the tenant if it is missing, and brings its tables to their definitions. */
+export async function migrateModule(
+  client: Database,
+  tenantId: number,
+  { tables, options }: ModuleSchema,
+  dryRun = false,
+): Promise<Migration> {
+  const migrate = (): Promise<Migration> => client.tenant(tenantId).migrate(tables, { dryRun, ...options });
+  // The tenant is created only if that proves necessary, because a token for one tenant may not even try.
+  try {
+    return await migrate();
+  } catch (error) {
+    if (!(error instanceof KimberliteError) || error.code !== 'TenantNotFound') throw error;
+  }
+  if (dryRun) return { changes: [`create tenant ${tenantId} and all its tables`], refused: [] };
+  await client.createTenant({ tenantId, name: `tenant-${tenantId}` }, { ifNotExists: true });
+  const migration = await migrate();
+  return { ...migration, changes: [`create tenant ${tenantId}`, ...migration.changes] };
+}
