@@ -89,6 +89,7 @@ const pureLibraries: Record<string, readonly string[]> = {
 
 interface Manifest {
   readonly dependencies?: Record<string, string>;
+  readonly peerDependencies?: Record<string, string>;
   readonly engines?: { readonly node?: string };
   readonly packageManager?: string;
 }
@@ -142,7 +143,8 @@ describe.each(Object.entries(packages))('%s', (name, pkg) => {
   });
 
   it('imports only what it declares, and siblings inside its own src', () => {
-    const declared = Object.keys(manifest(pkg.path).dependencies ?? {});
+    const { dependencies, peerDependencies } = manifest(pkg.path);
+    const declared = Object.keys({ ...dependencies, ...peerDependencies });
     const strays: string[] = [];
     for (const file of files) {
       for (const specifier of imports(file)) {

@@ -14,4 +14,5 @@ export {
 } from './define-functions.ts';
 export type * from './definition.ts';
 export type { Added, Extended } from './middleware.ts';
+export { type ListPage, pageInput, type PageInput, paginate } from './paginate.ts';
 export type * from './table-types.ts';

@@ -45,8 +45,8 @@ export async function bundle(repository: string): Promise<void> {
     splitting: true,
     format: 'esm',
     platform: 'node',
-    // Optional native add-ons, which ws does without.
-    external: ['bufferutil', 'utf-8-validate'],
+    // Optional native add-ons, which ws does without, and the application's own React.
+    external: ['bufferutil', 'utf-8-validate', 'react'],
     banner: { js: requireBuiltin },
     plugins: [originalUrls(repository, outdir)],
     metafile: true,

@@ -8,7 +8,8 @@ import { vendor } from './vendor.ts';
 export function writeClientPackage(repository: string, destination: string): void {
   const source = join(repository, 'packages/client');
   const dist = join(destination, 'dist');
-  for (const entry of ['client', 'functions-client'] as const) writeEntryPoint(dist, entry, entryPoints[entry]);
+  for (const entry of ['client', 'functions-client', 'react'] as const)
+    writeEntryPoint(dist, entry, entryPoints[entry]);
   // Without a manifest here, an import would resolve to the enclosing package of the same name.
   writeFileSync(join(dist, 'package.json'), '{ "type": "module" }\n');
   vendor([source], dist);
@@ -16,7 +17,7 @@ export function writeClientPackage(repository: string, destination: string): voi
   cpSync(join(repository, 'docs'), join(destination, 'docs'), { recursive: true });
   const readme = readFileSync(join(source, 'README.md'), 'utf8');
   writeFileSync(join(destination, 'README.md'), readme.replaceAll('](../../docs/', '](docs/'));
-  const { name, version, description, license } = readManifest(source);
+  const { name, version, description, license, peerDependencies, peerDependenciesMeta } = readManifest(source);
   writeManifest(destination, {
     name,
     version,
@@ -24,13 +25,16 @@ export function writeClientPackage(repository: string, destination: string): voi
     license,
     type: 'module',
     engines: readManifest(repository).engines,
+    peerDependencies,
+    peerDependenciesMeta,
     files: ['dist', 'docs'],
     main: './dist/client.cjs',
     types: './dist/client.d.ts',
-    typesVersions: { '*': { 'functions-client': ['./dist/functions-client.d.ts'] } },
+    typesVersions: { '*': { 'functions-client': ['./dist/functions-client.d.ts'], react: ['./dist/react.d.ts'] } },
     exports: {
       '.': { require: './dist/client.cjs', default: './dist/client.js' },
       './functions-client': { require: './dist/functions-client.cjs', default: './dist/functions-client.js' },
+      './react': { require: './dist/react.cjs', default: './dist/react.js' },
       './package.json': './package.json',
     },
   });

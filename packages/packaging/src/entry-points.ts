@@ -9,6 +9,7 @@ export const entryPoints = {
   'functions-client': '@kimberlite/client/functions',
   machine: '@kimberlite/machine',
   'machine-client': '@kimberlite/client/machine',
+  react: '@kimberlite/client/react',
   testing: '@kimberlite/testing',
 } as const;
 

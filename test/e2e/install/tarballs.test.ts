@@ -1,11 +1,11 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, symlinkSync, unlinkSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { checkPackage, createPackageFromTarballData } from '@arethetypeswrong/core';
 import { build } from 'esbuild';
 import { publint } from 'publint';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { upLine } from '../../support/dev.ts';
 import { repository, temporaryDirectory } from '../../support/files.ts';
 import { freeBasePort } from '../../support/ports.ts';
@@ -16,7 +16,7 @@ import { Project } from './project.ts';
 
 const packTimeoutMs = 600_000;
 /** Gzipped bytes of a minified browser bundle that only calls functions and follows queries. */
-const bundleBytesMax = 43_500;
+const bundleBytesMax = 45_000;
 const directory = temporaryDirectory({ onDisk: true });
 const full = new Project(join(directory.path, 'full'));
 const sdkOnly = new Project(join(directory.path, 'sdk only'));
@@ -127,6 +127,28 @@ describe.each(packages)('$specifier', ({ project, file, specifier, name: package
     expect(
       inputs.filter((path) => /\/(zod|msgpackr|kernel\/dist\/(pages|state|commands|rejections\/reject))\b/.test(path)),
     ).toEqual([]);
+  });
+
+  test('installs no React, and renders with that of the application', async () => {
+    expect(readdirSync(join(project.path, 'node_modules'))).not.toContain('react');
+    const links = ['react', 'react-dom'].map((name) => [
+      join(repository, 'test/node_modules', name),
+      join(project.path, 'node_modules', name),
+    ]);
+    for (const [target, link] of links) {
+      symlinkSync(target, link);
+      onTestFinished(() => unlinkSync(link));
+    }
+    project.write(
+      'render.cjs',
+      `const { createElement } = require('react');
+       const { Provider, useQuery } = require('${packageName}/react').createHooks();
+       const page = createElement(Provider, {}, createElement(() => useQuery('me').status));
+       console.log(require('react-dom/server').renderToString(page));`,
+    );
+    expect(await project.run(process.execPath, 'render.cjs')).toBe('loading\n');
+    const { inputs } = await bundle(`export * from '${packageName}/react';`);
+    expect(inputs.filter((path) => path.endsWith('/react/index.js') && !path.includes('/dist/'))).toHaveLength(1);
   });
 
   test('keeps a browser bundle for functions within its budget', async () => {

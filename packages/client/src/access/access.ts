@@ -36,7 +36,27 @@ export interface Access {
   readonly authorities?: ChangingAuthorities | undefined;
 }
 
+const invalidFor =
+  (caller: string) =>
+  (problem: string): TypeError =>
+    new TypeError(`${caller}: ${redactTokens(problem)}.`);
+
 const hasTls = (endpoint: string): boolean => /^wss:/i.test(endpoint);
+
+/** Throws a `TypeError` if the token is invalid, or could travel unencrypted by mistake. Returns whether TLS is required. */
+export function checkToken(caller: string, endpoints: readonly string[], { token, tls }: AccessOptions): boolean {
+  const invalid = invalidFor(caller);
+  if (!['undefined', 'string', 'function'].includes(typeof token)) {
+    throw invalid("token must be a string or a function that returns one; await a promise, and read a file as 'utf8'");
+  }
+  const requiresTls = tls !== undefined || (token !== undefined && endpoints.some(hasTls));
+  const plain = endpoints.find((endpoint) => !hasTls(endpoint));
+  if (requiresTls && plain !== undefined) {
+    const conflict = tls === undefined ? 'the token is also used over TLS' : 'the tls option is set';
+    throw invalid(`${plain} is a plain-text endpoint, but ${conflict}; use wss:// for every endpoint`);
+  }
+  return requiresTls;
+}
 
 /** Throws a `TypeError` that names `caller` for an invalid option. Close `tokens` after use. */
 export async function openAccess(
@@ -45,17 +65,9 @@ export async function openAccess(
   options: AccessOptions,
 ): Promise<Access> {
   const { token, tls } = options;
-  const invalid = (problem: string): TypeError => new TypeError(`${caller}: ${redactTokens(problem)}.`);
-  if (!['undefined', 'string', 'function'].includes(typeof token)) {
-    throw invalid("token must be a string or a function that returns one; await a promise, and read a file as 'utf8'");
-  }
+  const invalid = invalidFor(caller);
   const ca = tls === undefined ? undefined : readAuthorities(tls, invalid);
-  const requiresTls = tls !== undefined || (token !== undefined && endpoints.some(hasTls));
-  const plain = endpoints.find((endpoint) => !hasTls(endpoint));
-  if (requiresTls && plain !== undefined) {
-    const conflict = tls === undefined ? 'the token is also used over TLS' : 'the tls option is set';
-    throw invalid(`${plain} is a plain-text endpoint, but ${conflict}; use wss:// for every endpoint`);
-  }
+  const requiresTls = checkToken(caller, endpoints, options);
   const here = await platform();
   // A browser never calls the function, so one that reads a file does not keep it from connecting.
   const [authorities, fixed] = typeof ca === 'function' ? [here.followAuthorities?.(ca), undefined] : [undefined, ca];

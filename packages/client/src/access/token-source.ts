@@ -25,7 +25,7 @@ interface Held extends Credential, TokenHints {
 /** The token that all connections of one client share. Decides when to call the token function, and when to give up. */
 export class TokenSource implements Credentials {
   /** It must stay a `#` member, which `console.log` does not show. */
-  readonly #token: Token | undefined;
+  #token: Token | undefined;
   readonly #listeners = new Set<() => void>();
   #held: Held | null = null;
   #isUsable = false;
@@ -38,6 +38,7 @@ export class TokenSource implements Credentials {
   /** For the next fetch, or the timeout of the running one. */
   #timer: Timer | undefined;
   #isClosed = false;
+  isPatient = false;
 
   constructor(token: Token | undefined) {
     this.#token = token;
@@ -106,6 +107,12 @@ export class TokenSource implements Credentials {
     else this.#fail(reason, false);
   }
 
+  /** Takes later tokens from another source. */
+  replace(token: Token | undefined): void {
+    this.#token = token;
+    this.#renew();
+  }
+
   close(): void {
     this.#isClosed = true;
     clearTimeout(this.#timer);
@@ -133,7 +140,8 @@ export class TokenSource implements Credentials {
     clearTimeout(this.#timer);
     this.#isFetching = false;
     if (this.#isClosed) return;
-    if (result.ok) this.#receive(result.value, 'the result of the token function');
+    if (token !== this.#token) this.#renew();
+    else if (result.ok) this.#receive(result.value, 'the result of the token function');
     else this.#fail(`the token function failed: ${describeError(result.error)}`);
   }
 

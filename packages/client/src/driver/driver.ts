@@ -7,15 +7,7 @@ import type { FeatureFinder } from '../session/missing-feature.ts';
 import { NumberMap } from '../session/number-map.ts';
 import { StallDetector } from '../session/process-stall.ts';
 import type { ReturnedSizes } from '../session/returned-sizes.ts';
-import type {
-  CallResult,
-  ClientSession,
-  Level,
-  Notice,
-  SessionInput,
-  SessionOutput,
-  SessionView,
-} from '../session/session-types.ts';
+import type { CallResult, Level, Notice, SessionInput, SessionOutput, SessionView } from '../session/session-types.ts';
 import { Session } from '../session/session.ts';
 import { randomClientId } from '../transport/random-client-id.ts';
 import type { Platform } from '../transport/socket.ts';
@@ -62,7 +54,7 @@ const checkMs = 100;
 export class Driver {
   readonly access: Access;
   readonly #platform: Platform;
-  protected readonly session: ClientSession;
+  protected readonly session: Session;
   readonly #sockets: Sockets;
   readonly #waiters = new NumberMap<Waiter>();
   readonly #aborts = new AbortWatch((call) => {
@@ -78,6 +70,7 @@ export class Driver {
   readonly #timing: Partial<ClientTiming>;
   readonly #finder: FeatureFinder;
   #watching: WatchDriver | null = null;
+  onRound: WatchDriver['onRound'];
   readonly #startQueries = new Map<string, Promise<CallResult>>();
 
   readonly #onNotice: (notice: Notice) => void;
@@ -130,6 +123,11 @@ export class Driver {
     return this.session.look();
   }
 
+  /** Whether calls and watches both reach the cluster. */
+  get isConnected(): boolean {
+    return this.session.isConnected(performance.now()) && !this.#watching?.isCutOff;
+  }
+
   /** The client's watches. They have their own connection, so that a slow consumer does not delay calls. */
   watches(): WatchDriver {
     if (this.#closed !== null) throw new KimberliteError(failure('Closed', 'not-applied', 'The client was closed.'));
@@ -140,6 +138,7 @@ export class Driver {
     const members = (): SessionView['members'] => this.look().members;
     const released = (call: number): void => this.#settle(call);
     this.#watching ??= new WatchDriver({ access, endpoints, reached, cluster, members, timing, finder, released });
+    this.#watching.onRound = this.onRound;
     return this.#watching;
   }
 

@@ -64,6 +64,7 @@ export async function openDriver<D extends Driver>(
   caller: string,
   options: ConnectionOptions,
   create: (access: Access, timing: Partial<ClientTiming>) => D,
+  waits = true,
 ): Promise<D> {
   const { endpoints, timeoutMs, connectTimeoutMs = connectTimeoutMsDefault, signal } = options;
   const timing = { ...options.timing, ...(timeoutMs === undefined ? {} : { callTimeoutMs: timeoutMs }) };
@@ -71,10 +72,11 @@ export async function openDriver<D extends Driver>(
     new KimberliteError(failure('Aborted', 'not-applied', 'The signal was aborted while connecting.'));
   const isAborted = (): boolean => signal?.aborted === true;
   const access = await openAccess(caller, endpoints, options);
-  const { platform: here, tokens } = access;
   // The signal may have fired during that await, and it does not fire again.
   if (isAborted()) throw abortedFailure();
   const driver = create(access, timing);
+  if (!waits) return driver;
+  const { platform: here, tokens } = driver.access;
   const lookupMs = options.connectTimeoutMs === undefined ? lookupWaitMaxMs : 0;
   const welcomed = await driver.open(connectTimeoutMs, lookupMs, signal);
   if (welcomed) return driver;

@@ -5,10 +5,15 @@ import { liveCall } from './live-call.ts';
 import { encodeInput, finishCall } from './results.ts';
 
 /** Promises, `JSON.stringify` and UI frameworks probe objects for members that no function may be named after. */
-const isFunctionName = (name: string): boolean => /^[A-Za-z]/.test(name) && name !== 'then' && name !== 'toJSON';
+const isFunctionName = (name: string): boolean =>
+  /^([A-Za-z]|_batch$)/.test(name) && name !== 'then' && name !== 'toJSON';
+
+/** Creates a live call from an encoded input. */
+type Live = (name: string, input: string, options?: LiveOptions) => unknown;
+type Calls = Pick<FunctionCalls, 'call'>;
 
 /** The member of the API for one function. */
-function memberOf(calls: FunctionCalls, name: string): unknown {
+function memberOf(calls: Calls, live: Live, name: string): unknown {
   const call = (input?: unknown, options?: FunctionOptions): Promise<unknown> => {
     try {
       return calls.call(name, encodeInput(input), options, finishCall);
@@ -16,15 +21,18 @@ function memberOf(calls: FunctionCalls, name: string): unknown {
       return Promise.reject(error);
     }
   };
-  call.live = (input?: unknown, options?: LiveOptions): unknown => liveCall(calls, name, encodeInput(input), options);
+  call.live = (input?: unknown, options?: LiveOptions): unknown => live(name, encodeInput(input), options);
   return call;
 }
 
 /** Returns an object with a member for any function name, because the client has only the module's type. */
-export function createApi<App>(calls: FunctionCalls): FunctionsApi<App> {
+export function apiOf<App>(calls: Calls, live: Live): FunctionsApi<App> {
   const members: Record<string | symbol, unknown> = {};
   const get = (_: object, name: string | symbol): unknown =>
     members[name] ??
-    (typeof name === 'string' && isFunctionName(name) ? (members[name] = memberOf(calls, name)) : undefined);
+    (typeof name === 'string' && isFunctionName(name) ? (members[name] = memberOf(calls, live, name)) : undefined);
   return new Proxy(members, { get }) as FunctionsApi<App>;
 }
+
+export const createApi = <App>(calls: FunctionCalls): FunctionsApi<App> =>
+  apiOf(calls, (name, input, options) => liveCall(calls, name, input, options));

@@ -51,7 +51,10 @@ export class FunctionCalls {
   readonly driver: Driver;
   readonly tenantId: number;
   /** Whether each known function is a query. */
-  readonly #kinds = new Map<string, boolean>([['_schedule', false]]);
+  readonly #kinds = new Map<string, boolean>([
+    ['_schedule', false],
+    ['_batch', true],
+  ]);
   #learning: Promise<void> | null = null;
   readonly #encoderOf = cachedEncoders((name) => {
     this.#check(name);
@@ -74,7 +77,7 @@ export class FunctionCalls {
     let isQuery = (given.consistency ?? 'linearizable') !== 'linearizable' || this.#kinds.get(name);
     const end = (result: CallResult): T => {
       if (result.type !== 'failure') return finish(result, isQuery === true);
-      if (result.failure.code === 'FunctionNotFound' && name !== '_schedule') this.#kinds.delete(name);
+      if (result.failure.code === 'FunctionNotFound' && name[0] !== '_') this.#kinds.delete(name);
       return finish(given.idempotencyKey === undefined ? result : retryableWithKey(result), isQuery === true);
     };
     if (isQuery !== undefined) return this.#send(name, input, isQuery, given).then(end);

@@ -25,7 +25,7 @@ interface EncodedResult {
   readonly position: number;
 }
 
-const loading = { status: 'loading' } as const;
+export const loading = { status: 'loading' } as const;
 
 /**
  * The current result of a query function and each later one, across reconnects and failovers. Iterate with `for await`, or pass
@@ -35,22 +35,11 @@ const loading = { status: 'loading' } as const;
  * iterators and subscribers share one watch. Without any, a live call holds nothing open.
  */
 export class LiveCall<T> implements AsyncIterable<T> {
-  private readonly store: LiveStore<EncodedResult, LiveCallSnapshot<T>>;
+  private readonly store: Pick<LiveStore<never, LiveCallSnapshot<T>>, 'subscribe' | 'read' | 'iterate'>;
 
-  constructor(follow: Follow<EncodedResult>, signal: AbortSignal | undefined) {
-    let lastJson: string | undefined;
-    this.store = new LiveStore<EncodedResult, LiveCallSnapshot<T>>({
-      follow,
-      signal,
-      loading,
-      ready: ({ json, position }, last) => {
-        // After a reconnect, the replica does not know the last result.
-        if (last.status === 'ready' && json === lastJson) return last;
-        lastJson = json;
-        return { status: 'ready', value: decodeValue(json) as T, position };
-      },
-      failed: (error, { value }) => ({ status: 'failed', value, error }),
-    });
+  /** @internal */
+  constructor(store: Pick<LiveStore<never, LiveCallSnapshot<T>>, 'subscribe' | 'read' | 'iterate'>) {
+    this.store = store;
   }
 
   /**
@@ -62,7 +51,7 @@ export class LiveCall<T> implements AsyncIterable<T> {
   readonly subscribe = (listener: () => void): (() => void) => this.store.subscribe(listener);
 
   /** Returns the latest state, which is the same object until it changes. It does not start the call. */
-  readonly getSnapshot = (): LiveCallSnapshot<T> => this.store.snapshot;
+  readonly getSnapshot = (): LiveCallSnapshot<T> => this.store.read();
 
   /**
    * Yields the current result, then the latest one whenever it differs. A slow loop skips results. The loop ends when the
@@ -73,7 +62,7 @@ export class LiveCall<T> implements AsyncIterable<T> {
   }
 }
 
-const errorOf = (error: KernelError): KimberliteError => new KimberliteError(decodeFailure(rejection(error)));
+export const errorOf = (error: KernelError): KimberliteError => new KimberliteError(decodeFailure(rejection(error)));
 
 function resultOf({ position, after }: WatchedChange): EncodedResult {
   const error = after?.['error'];
@@ -81,13 +70,19 @@ function resultOf({ position, after }: WatchedChange): EncodedResult {
   return { json: String(after?.['json']), position };
 }
 
+/** @throws `InvalidCommand` for an unknown option */
+export function signalOf(options: LiveOptions = {}): AbortSignal | undefined {
+  const problem = liveOptionsProblem(options);
+  if (problem !== null) throw new KimberliteError(invalidOption(problem));
+  return options.signal;
+}
+
 /**
  * Creates the live call behind a query function's `live`.
  * @throws `InvalidCommand` for an unknown option
  */
-export function liveCall<T>(calls: FunctionCalls, name: string, input: string, options: LiveOptions = {}): LiveCall<T> {
-  const problem = liveOptionsProblem(options);
-  if (problem !== null) throw new KimberliteError(invalidOption(problem));
+export function liveCall<T>(calls: FunctionCalls, name: string, input: string, options?: LiveOptions): LiveCall<T> {
+  const signal = signalOf(options);
   const { driver, tenantId } = calls;
   const body = calls.queryBody(name, input);
   // This query runs no handler.
@@ -107,8 +102,18 @@ export function liveCall<T>(calls: FunctionCalls, name: string, input: string, o
     for await (const change of new Watch(start, (change) => change, signal))
       if (!signal.aborted) sink.ready(resultOf(change))();
   };
-  return new LiveCall<T>(
-    inRounds(() => source, asWatch),
-    options.signal,
-  );
+  let lastJson: string | undefined;
+  const store = new LiveStore<EncodedResult, LiveCallSnapshot<T>>({
+    follow: inRounds(() => source, asWatch),
+    signal,
+    loading,
+    ready: ({ json, position }, last) => {
+      // After a reconnect, the replica does not know the last result.
+      if (last.status === 'ready' && json === lastJson) return last;
+      lastJson = json;
+      return { status: 'ready', value: decodeValue(json) as T, position };
+    },
+    failed: (error, { value }) => ({ status: 'failed', value, error }),
+  });
+  return new LiveCall(store);
 }

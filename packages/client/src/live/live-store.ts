@@ -41,6 +41,8 @@ export interface LiveStoreOptions<Result, Snapshot> {
   /** The snapshot that shows a result. It must be `last` if the result is equal. */
   readonly ready: (result: Result, last: Snapshot) => Snapshot;
   readonly failed: (error: KimberliteError, last: Snapshot) => Snapshot;
+  /** The snapshot while there are no subscribers, if it is not the last one. */
+  readonly idle?: (last: Snapshot) => Snapshot;
 }
 
 interface Subscriber {
@@ -64,6 +66,11 @@ export class LiveStore<Result, Snapshot extends Status> {
   constructor(options: LiveStoreOptions<Result, Snapshot>) {
     this.options = options;
     this.snapshot = options.loading;
+  }
+
+  read(): Snapshot {
+    if (this.subscribers.size === 0 && this.options.idle) this.snapshot = this.options.idle(this.snapshot);
+    return this.snapshot;
   }
 
   subscribe(listener: () => void): () => void {
@@ -107,6 +114,7 @@ export class LiveStore<Result, Snapshot extends Status> {
   }
 
   private add(subscriber: Subscriber): () => void {
+    this.read();
     this.subscribers.add(subscriber);
     if (this.subscribers.size === 1) this.start();
     return () => {
@@ -180,14 +188,17 @@ export class LiveStore<Result, Snapshot extends Status> {
       try {
         if ((isChanged || isIterator) && this.subscribers.has(subscriber)) notify();
       } catch (error) {
-        // Reported as uncaught, like the error of an event listener, so that the other subscribers still run.
-        queueMicrotask(() => {
-          throw error;
-        });
+        reportUncaught(error);
       }
     }
   }
 }
+
+/** Reports the error of an application's callback like that of an event listener, so that the other callbacks still run. */
+export const reportUncaught = (error: unknown): void =>
+  queueMicrotask(() => {
+    throw error;
+  });
 
 const textOf = ({ code, message, details }: KimberliteError): string => fingerprint([code, message, details]);
 const isSameError = (a: KimberliteError, b: KimberliteError): boolean => textOf(a) === textOf(b);

@@ -57,5 +57,10 @@ export function requireToken(state: SessionState): void {
   const problem = state.calls.size === 0 ? null : state.options.credentials?.request();
   if (typeof problem !== 'string' || state.links.toPrimary() !== null) return;
   const details = state.options.credentials?.isProblemTemporary?.() === true ? { temporary: true } : undefined;
-  for (const id of state.calls.ids()) giveUp(state, id, 'Unauthenticated', `${problem}.`, details);
+  const isPatient = details !== undefined && state.options.credentials?.isPatient === true;
+  if (isPatient && state.calls.nextDeadlineMs === Infinity) return;
+  for (const id of state.calls.ids()) {
+    if (!isPatient || state.calls.find(id)?.deadlineMs !== Infinity)
+      giveUp(state, id, 'Unauthenticated', `${problem}.`, details);
+  }
 }

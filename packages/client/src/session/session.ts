@@ -65,6 +65,13 @@ export class Session implements ClientSession {
     return this.#state.version.acceptsShapes;
   }
 
+  /** Whether the primary is connected, and has not fallen silent since a call. */
+  isConnected(nowMs: number): boolean {
+    const { links, timing } = this.#state;
+    const link = links.toPrimary();
+    return link !== null && nowMs - Math.max(link.unansweredMs, link.receivedMs) < 2 * timing.deadLinkMs;
+  }
+
   look(): SessionView {
     const { policy, links, sender, calls } = this.#state;
     const { known, active } = links;

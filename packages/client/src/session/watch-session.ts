@@ -117,6 +117,11 @@ export class Watches {
     return this.#held.hasAny || (tenantId !== undefined && this.#live.has(tenantId));
   }
 
+  /** Whether there are watches, but no connection for them. */
+  get isCutOff(): boolean {
+    return this.#count > 0 && !this.#link?.welcome;
+  }
+
   get #count(): number {
     return this.#watches.size + this.#live.size;
   }

@@ -63,6 +63,8 @@ export class WatchDriver {
   #nextWatch = 1;
   readonly #ticker: Ticker;
   #isClosed = false;
+  /** Learns the position of every round, also of one that changes no result. */
+  onRound: ((position: number) => void) | undefined;
 
   constructor({ access, endpoints, reached, cluster, members, timing, finder, released }: WatchDriverOptions) {
     this.#released = released;
@@ -98,6 +100,10 @@ export class WatchDriver {
   /** Keeps Vue from proxying it, as for `Driver`. */
   get [Symbol.toStringTag](): string {
     return 'WatchDriver';
+  }
+
+  get isCutOff(): boolean {
+    return this.#session.isCutOff;
   }
 
   /** Opens a watch after a position, with a `body` from `encodeChangeFilter`. */
@@ -211,6 +217,7 @@ export class WatchDriver {
     for (const [watch, tenant] of this.#joining) {
       if (tenant === tenantId && this.#joining.delete(watch)) shown.push({ watch, result: null });
     }
+    this.onRound?.(position);
     for (const notify of shown.map(({ watch, result }) => this.#live.get(watch)?.show(result, position))) notify?.();
   }
 }

@@ -22,6 +22,8 @@ import {
   validateQuery,
 } from '@kimberlite/kernel';
 import { keyQuery } from '@kimberlite/wire';
+import { reject } from '../define-functions.ts';
+import { ofPage } from '../paginate.ts';
 import type { Page } from '../table-types.ts';
 import type { PreparedTable } from './prepared-table.ts';
 import { type Session, unknownVersion } from './session.ts';
@@ -48,7 +50,15 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
   query(given: object = {}): Page<Row> {
     const { tenantId } = this.#session.reader;
     const { name: table, mapping } = this.#table;
-    return this.#session.step(() => this.#read(mapping.input(Object.assign({}, given, { tenantId, table }))));
+    const session = this.#session;
+    try {
+      return session.step(() => this.#read(mapping.input(Object.assign({}, given, { tenantId, table }))));
+    } catch (error) {
+      if (!(ofPage in Object(given) && error instanceof KimberliteError && error.details['path'] === 'cursor'))
+        throw error;
+      session.problem = null;
+      throw reject('PageOutdated');
+    }
   }
 
   [performWrite](draft: Draft, options: Options): object {

@@ -53,10 +53,16 @@ It also exports the SDK's [\`defineTable\`](client.md#definetable), [\`defineSch
   },
   {
     name: 'functions-client',
-    source: 'packages/client/src/functions/index.ts',
+    source: 'packages/client/src/app/index.ts',
     introduction:
       'A small client for browsers, which only calls functions and follows queries. See [Functions](../../guides/functions.md).',
-    first: ['connectFunctions', 'FunctionsClient'],
+    first: ['connectFunctions', 'FunctionsClient', 'preload'],
+  },
+  {
+    name: 'react',
+    source: 'packages/client/src/react/index.ts',
+    introduction: 'Hooks for React 18 and 19. See [React](../../guides/react.md).',
+    first: ['createHooks', 'Hooks'],
   },
   {
     name: 'testing',

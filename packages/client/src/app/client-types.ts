@@ -1,0 +1,164 @@
+import type { Token } from '../access/token-source.ts';
+import type { ConnectionOptions } from '../driver/open-driver.ts';
+import type { AnyFunctions, FunctionsApi, FunctionTypes, MutationCall } from '../functions/function-types.ts';
+import type { LiveCallSnapshot } from '../functions/live-call.ts';
+import type { KimberliteError } from '../session/failure.ts';
+
+/** The names of a module's functions of one kind that a client may call. */
+export type FunctionName<App, Kind> = string extends keyof App
+  ? string
+  : { [Name in keyof App]: App[Name] extends { readonly kind: Kind } ? Name : never }[keyof App] &
+      keyof FunctionsApi<App> &
+      string;
+
+/** The `input`, `result` and `rejection` of a function. */
+export type TypesOf<App, Name> = App[Name & keyof App] extends { readonly types?: infer T extends FunctionTypes }
+  ? T
+  : FunctionTypes;
+
+/** The names of the queries that return the result of `paginate`. */
+export type ListName<App> = string extends keyof App
+  ? string
+  : {
+      [Name in FunctionName<App, 'query'>]: TypesOf<App, Name>['result'] extends { readonly end: string | null }
+        ? Name
+        : never;
+    }[FunctionName<App, 'query'>];
+
+/** The input of a list, without the `page` that the client adds. */
+export type ListInput<App, Name> = Omit<TypesOf<App, Name>['input'], 'page'>;
+
+/** A row of a list. */
+export type ListRow<App, Name> = TypesOf<App, Name>['result'] extends { readonly rows: readonly (infer Row)[] }
+  ? Row
+  : unknown;
+
+/** A value that changes. Its members fit React's `useSyncExternalStore`. */
+export interface Store<Snapshot> {
+  /** Calls `listener` whenever the snapshot changes, and returns a function that unsubscribes. */
+  readonly subscribe: (listener: () => void) => () => void;
+  /** Returns the latest state, which is the same object until it changes. */
+  readonly getSnapshot: () => Snapshot;
+}
+
+/** Options for a growing list. */
+export interface ListOptions {
+  /**
+   * The rows to load at first, and with each `loadMore`: 1 to 5,000.
+   * @default 20
+   */
+  readonly pageSize?: number | undefined;
+}
+
+/** The state of a growing list. */
+export interface ListSnapshot<Row> {
+  /** `loading` until the first page has arrived. */
+  readonly status: 'loading' | 'ready' | 'failed';
+  /** Every row from the start of the list to the last one loaded. Empty unless the list is ready. */
+  readonly rows: readonly Row[];
+  /** Why the list has failed. */
+  readonly error: KimberliteError | undefined;
+  /** Whether further rows follow. */
+  readonly hasMore: boolean;
+  /** Whether a `loadMore` is under way. */
+  readonly isLoadingMore: boolean;
+  /** Adds a page. It does nothing while one is loading, or at the end of the list. */
+  readonly loadMore: () => void;
+}
+
+/** The results that an optimistic update can change. Each `change` receives a copy, and returns what to show instead. */
+export interface LocalResults<App = AnyFunctions> {
+  /** Changes each ready live query of this function. `input` tells them apart. */
+  update<Name extends FunctionName<App, 'query'>>(
+    name: Name,
+    change: (value: TypesOf<App, Name>['result'], input: TypesOf<App, Name>['input']) => TypesOf<App, Name>['result'],
+  ): void;
+  /** Changes the rows of each ready list of this function. */
+  updateList<Name extends ListName<App>>(
+    name: Name,
+    change: (rows: ListRow<App, Name>[], input: ListInput<App, Name>) => readonly ListRow<App, Name>[],
+  ): void;
+}
+
+/** Options for {@link FunctionsClient.mutate}: those of any mutation, and an optimistic update. */
+export type MutateOptions<App, Name> = NonNullable<Parameters<MutationCall<FunctionTypes>>[1]> & {
+  /**
+   * Describes the expected effect, which shows until the results include the mutation, or it fails. It runs once, synchronously.
+   * The changes that it passes to `local` run again on each new result, so they must be pure.
+   */
+  readonly optimistic?: ((local: LocalResults<App>, input: TypesOf<App, Name>['input']) => void) | undefined;
+};
+
+/** The state of a client's connection. */
+export interface ConnectionState {
+  /** `offline` after two seconds without a connection. `unauthenticated` while the cluster refuses the token. */
+  readonly status: 'connecting' | 'connected' | 'offline' | 'unauthenticated' | 'closed';
+  /** Calls that have not ended. Closing the page may lose them. */
+  readonly pending: number;
+}
+
+/** A query to preload, as `[name, input]`, or the first page of a list, as `[name, input, { pageSize }]`. */
+export type PreloadQuery<App> =
+  | { [Name in FunctionName<App, 'query'>]: readonly [Name, TypesOf<App, Name>['input']?] }[FunctionName<App, 'query'>]
+  | { [Name in ListName<App>]: readonly [Name, ListInput<App, Name>, ListOptions] }[ListName<App>];
+
+/** The results of `preload`, for rendering on a server. Anything that was not preloaded is `loading`. */
+export interface PreloadedResults {
+  /** The state of a live query. */
+  query(name: string, input?: unknown): LiveCallSnapshot<unknown>;
+  /** The state of a list. */
+  list(name: string, input: unknown, options?: ListOptions): ListSnapshot<unknown>;
+}
+
+/** Options for {@link connectFunctions}. */
+export interface ConnectFunctionsOptions extends ConnectionOptions {
+  /** The tenant whose tables the functions use. */
+  readonly tenantId: number;
+  /**
+   * Milliseconds allowed for each call that does not set its own `timeoutMs`.
+   * @default no limit in a browser and for `mutate`, so that calls outlast a time offline; otherwise 30000
+   */
+  readonly timeoutMs?: number;
+  /**
+   * If false, the client is returned at once and connects in the background, so that a page also starts offline.
+   * @default true
+   */
+  readonly waitForConnection?: boolean | undefined;
+}
+
+/** A client that only calls functions, returned by {@link connectFunctions}. It reconnects and follows failovers automatically. */
+export interface FunctionsClient<App = AnyFunctions> extends AsyncDisposable {
+  /** The functions by name, as `Tenant.functions` returns them. Live queries with equal inputs share one watch. */
+  readonly api: FunctionsApi<App>;
+  /** The state of the connection. */
+  readonly connection: Store<ConnectionState>;
+  /**
+   * Calls a mutation with an optimistic update.
+   * @example
+   * await client.mutate('like', {}, { optimistic: (local) => local.update('likes', (count) => count + 1) });
+   */
+  mutate<Name extends FunctionName<App, 'mutation'>>(
+    name: Name,
+    input: TypesOf<App, Name>['input'],
+    options?: MutateOptions<App, Name>,
+  ): ReturnType<MutationCall<TypesOf<App, Name>>>;
+  /** Follows a query that uses `paginate` as a growing list. The first subscriber starts it, and the last one stops it. */
+  list<Name extends ListName<App>>(
+    name: Name,
+    input: ListInput<App, Name>,
+    options?: ListOptions,
+  ): Store<ListSnapshot<ListRow<App, Name>>>;
+  /**
+   * Signs in, or out with `null`. Later calls use the new token, and earlier ones keep their user. Resolves once the live queries
+   * have switched, or after five seconds. A refused token shows in them and in {@link connection}.
+   * @throws `TypeError` if the token is not a string, a function or `null`.
+   */
+  setToken(token: Token | null): Promise<void>;
+  /**
+   * Shows the results of `preload` until live ones replace them all at once. It does nothing if the client has had live
+   * queries, or if the results are another user's.
+   */
+  hydrate(preloaded: string): void;
+  /** Closes the connections and ends all live queries. Pending calls fail with `Closed`. */
+  close(): Promise<void>;
+}

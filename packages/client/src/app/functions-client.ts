@@ -1,0 +1,181 @@
+import { type Access, checkToken } from '../access/access.ts';
+import type { Token, TokenSource } from '../access/token-source.ts';
+import { Driver } from '../driver/driver.ts';
+import { apiOf } from '../functions/api.ts';
+import { type Finish, FunctionCalls, type FunctionOptions } from '../functions/function-calls.ts';
+import type { AnyFunctions } from '../functions/function-types.ts';
+import { liveCall, signalOf } from '../functions/live-call.ts';
+import { encodeInput, finishCall } from '../functions/results.ts';
+import { decodeValue } from '../functions/values.ts';
+import type { ClientTiming } from '../session/limits.ts';
+import { functionsFeature } from '../session/missing-feature.ts';
+import { inBackground } from '../transport/timers.ts';
+import type {
+  ConnectFunctionsOptions,
+  FunctionsClient,
+  ListOptions,
+  ListSnapshot,
+  LocalResults,
+  MutateOptions,
+  Store,
+} from './client-types.ts';
+import { connectionState } from './connection-state.ts';
+import { growingList, listSnapshot, type ListValue, type Snapshot, type Source, sourceOf } from './growing-list.ts';
+import { type Login, Logins } from './logins.ts';
+import { parsePreloaded } from './preload.ts';
+import { type Asked, pageSizeOf } from './query-key.ts';
+import { type Change, copyOf, ShownResults } from './shown-results.ts';
+
+/** The longest that an ended call, or `setToken`, waits for a frame. */
+const frameWaitMsMax = 5_000;
+/** How long preloaded queries run without a subscriber. Parts of a page may hydrate late. */
+const preloadedMs = 30_000;
+
+/** Joins the logins to the shown results. Also returns the first login's driver, which has yet to connect. */
+export function functionsClient(
+  options: ConnectFunctionsOptions,
+  access: Access,
+  timing: Partial<ClientTiming>,
+): [FunctionsClient, Driver] {
+  const { endpoints, tenantId, tls } = options;
+  const patientMs = timing.callTimeoutMs ?? Infinity;
+  let closed: Promise<void> | undefined;
+  /** The user of the preloaded results, until a token function has named its own. */
+  let preloadedFor: string | undefined;
+  /** Ended calls that wait for a frame. Later ones must not overtake them. */
+  let waiting = 0;
+  let reached: Driver | undefined;
+  const results = new ShownResults(open);
+  const logins = new Logins(options.token, connect, loginChanged);
+
+  function connect(tokens: TokenSource, token: Token | undefined): FunctionCalls {
+    const requiresTls = checkToken('setToken', endpoints, { token, tls }) || access.requiresTls;
+    // The given nodes may have gone since the client discovered the others.
+    const known = reached?.look().endpoints.filter((endpoint) => !requiresTls || endpoint.startsWith('wss:'));
+    const ownTiming = access.platform.origin === null ? timing : { ...timing, callTimeoutMs: patientMs };
+    const driver = new Driver(
+      { ...access, tokens, requiresTls },
+      known ?? endpoints,
+      ownTiming,
+      () => {},
+      functionsFeature,
+    );
+    driver.onRound = (position) => results.onRound(position);
+    reached = driver;
+    return new FunctionCalls(driver, tenantId);
+  }
+
+  /** A visitor's results are public, so they may stay until the user's arrive. */
+  function loginChanged(before?: Login): void {
+    const { current } = logins;
+    if (before) results.restart(before !== current, before !== current && before.identity !== null);
+    else if (preloadedFor !== undefined && preloadedFor !== current.subject) results.restart(true);
+    preloadedFor = undefined;
+  }
+
+  function open([name, input, size]: Asked, changed: () => void, shown: unknown): Source {
+    const { calls } = logins.current;
+    const follow = (input: unknown): Source => sourceOf(liveCall(calls, name, encodeInput(input)), changed);
+    if (size === undefined) return follow(input);
+    return growingList(
+      (range) => follow({ ...(input as object), page: { size, ...range } }),
+      shown as ListValue | undefined,
+    );
+  }
+
+  const shown = (waitMs = Infinity): Promise<void> =>
+    new Promise((resolve) => {
+      const timer = setTimeout(resolve, Math.min(waitMs, frameWaitMsMax));
+      results.whenShown(() => resolve(clearTimeout(timer)));
+    });
+
+  function call<T>(
+    name: string,
+    input: string,
+    given: FunctionOptions | undefined,
+    finish: Finish<T>,
+    changes?: Change[],
+  ): Promise<T> {
+    const login = logins.current;
+    const ended = login.calls.call(name, input, given, (result, isQuery) => {
+      login.pending -= 1;
+      settle?.(result.type === 'outcome' ? result.outcome.position : 0);
+      const isGivenUp = result.type === 'failure' && ['Timeout', 'Aborted'].includes(result.failure.code);
+      if (isGivenUp || (waiting === 0 && (results.isEmpty || isQuery))) return finish(result, isQuery);
+      waiting += 1;
+      return shown(given?.timeoutMs).then(() => {
+        waiting -= 1;
+        return finish(result, isQuery);
+      });
+    });
+    login.pending += 1;
+    const settle = changes?.length ? results.update(changes) : undefined;
+    return ended as Promise<T>;
+  }
+
+  async function mutate(
+    name: string,
+    input: unknown,
+    { optimistic, ...given }: MutateOptions<AnyFunctions, string> = {},
+  ): Promise<never> {
+    const text = encodeInput(input);
+    const changes: Change[] = [];
+    const local: LocalResults = {
+      update: (name, change) => changes.push([name, false, change]),
+      updateList: (name, change) =>
+        changes.push([name, true, (list: ListValue, input) => ({ ...list, rows: change(list.rows as never, input) })]),
+    };
+    optimistic?.(local, decodeValue(text));
+    return call(
+      name,
+      text,
+      { ...given, timeoutMs: given.timeoutMs ?? patientMs },
+      finishCall,
+      changes,
+    ) as Promise<never>;
+  }
+
+  function list(name: string, input: unknown, given?: ListOptions): Store<ListSnapshot<never>> {
+    const asked: Asked = [name, copyOf(input), pageSizeOf(given)];
+    const live = results.live(asked);
+    let last: [Snapshot, ListSnapshot<never>] | undefined;
+    const getSnapshot = (): ListSnapshot<never> => {
+      const snapshot = live.getSnapshot();
+      if (last?.[0] !== snapshot) last = [snapshot, listSnapshot(snapshot, loadMore)];
+      return last[1];
+    };
+    const loadMore = (): void => {
+      if (getSnapshot().hasMore && !getSnapshot().isLoadingMore) results.loadMore(asked);
+    };
+    return { subscribe: live.subscribe, getSnapshot };
+  }
+
+  function setToken(token: Token | null): Promise<void> {
+    if (!closed) logins.set(token ?? undefined);
+    return shown();
+  }
+
+  function hydrate(preloaded: string): void {
+    const [caller, seeds] = parsePreloaded(preloaded);
+    const { subject = caller } = logins.current;
+    const isPublic = caller === 'anonymous';
+    if (!results.isUnused || (!isPublic && subject !== caller)) return;
+    if (!isPublic) preloadedFor = caller;
+    for (const [asked, seed] of seeds)
+      inBackground(
+        results.live(asked, undefined, seed).subscribe(() => {}),
+        preloadedMs,
+      );
+  }
+
+  const close = (): Promise<void> =>
+    (closed ??= Promise.all(logins.all().map(({ calls }) => calls.driver.close())).then(() => {}));
+  const api = apiOf<AnyFunctions>({ call }, (name, input, given) =>
+    results.live([name, decodeValue(input)], signalOf(given)),
+  );
+  const connection = connectionState(logins, () => closed !== undefined);
+  return [
+    { api, connection, mutate, list, setToken, hydrate, close, [Symbol.asyncDispose]: close },
+    logins.current.calls.driver,
+  ];
+}

@@ -1,0 +1,107 @@
+import { parseToken } from '@kimberlite/base';
+import { readHints, subjectOf } from '../access/token-hints.ts';
+import { type Token, TokenSource } from '../access/token-source.ts';
+import type { FunctionCalls } from '../functions/function-calls.ts';
+import { sleep } from '../transport/timers.ts';
+
+/** One user's connections and calls. Users share none, so that a call can only be sent as the user who made it. */
+export interface Login {
+  readonly calls: FunctionCalls;
+  readonly tokens: TokenSource;
+  /** Null for a visitor, and undefined until the token function has returned. */
+  identity?: string | null;
+  subject?: string | null;
+  /** A login of the same user, whose calls go first. */
+  earlier?: Login | undefined;
+  /** Calls that have not ended. */
+  pending: number;
+}
+
+/** Between checks of whether an earlier login's calls have ended. */
+const drainMs = 50;
+
+/** A client's current login, and the earlier ones that still have calls to finish. */
+export class Logins {
+  current: Login;
+  /** Each login's latest token. It must stay a `#` member, which `console.log` does not show. */
+  readonly #tokens = new Map<Login, string | undefined>();
+  readonly #connect: (tokens: TokenSource, token: Token | undefined) => FunctionCalls;
+  readonly #changed: (before?: Login) => void;
+
+  /** `changed` is called after `set`, and without an argument when a token function has named the user. */
+  constructor(
+    token: Token | undefined,
+    connect: (tokens: TokenSource, token: Token | undefined) => FunctionCalls,
+    changed: (before?: Login) => void,
+  ) {
+    this.#connect = connect;
+    this.#changed = changed;
+    this.current = this.#open(token);
+  }
+
+  all(): Login[] {
+    return [...this.#tokens.keys()];
+  }
+
+  set(token: Token | undefined): void {
+    const before = this.current;
+    const known = typeof token === 'function' ? undefined : this.#renew(token);
+    this.current = known ?? this.#open(token);
+    if (before !== this.current) void this.#retire(before);
+    this.#changed(before);
+  }
+
+  #open(token: Token | undefined): Login {
+    const tokens = new TokenSource(typeof token === 'function' ? () => this.#fetch(login, token) : token);
+    tokens.isPatient = true;
+    const login: Login = { calls: this.#connect(tokens, token), tokens, pending: 0 };
+    this.#tokens.set(login, undefined);
+    if (typeof token !== 'function') this.#note(login, token);
+    tokens.request();
+    return login;
+  }
+
+  #note(login: Login, token: string | undefined): void {
+    login.identity = identityOf(token);
+    login.subject = subjectOf(token);
+    this.#tokens.set(login, token);
+  }
+
+  /** Gives the token to the login of its user, if there is one. */
+  #renew(token: string | undefined): Login | undefined {
+    const login = this.all().findLast(({ identity }) => identity === identityOf(token));
+    if (login) this.#note(login, token);
+    login?.tokens.replace(token);
+    return login;
+  }
+
+  /** The `TokenSource` rejects a result that is no token, and ignores any once the login is retired. */
+  async #fetch(login: Login, source: Exclude<Token, string>): Promise<string> {
+    const token = await source();
+    if (login !== this.current || !login.tokens.canRefresh || !parseToken(token).ok) return token;
+    if (login.identity === undefined) {
+      login.earlier = this.#renew(token);
+      this.#note(login, token);
+      this.#changed();
+    }
+    if (login.identity === identityOf(token)) this.#note(login, token);
+    else this.set(source);
+    while (login.earlier?.calls.driver.look().pending && login.tokens.canRefresh) await sleep(drainMs);
+    return token;
+  }
+
+  async #retire(login: Login): Promise<void> {
+    if (login.identity !== undefined) {
+      // From now on, its token function would return the next user's token.
+      login.tokens.replace(this.#tokens.get(login));
+      do await sleep(drainMs);
+      while (login.pending > 0 && login !== this.current);
+    }
+    if (login === this.current) return;
+    this.#tokens.delete(login);
+    await login.calls.driver.close();
+  }
+}
+
+const identityOf = (token: string | undefined): string | null =>
+  token === undefined ? null : readHints(token).identity;

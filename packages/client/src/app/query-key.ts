@@ -1,0 +1,17 @@
+import { isRecord } from '@kimberlite/kernel';
+import { encodeValue } from '../functions/values.ts';
+import type { ListOptions } from './client-types.ts';
+
+/** A function, its input, and the page size if it is followed as a list. */
+export type Asked = readonly [name: string, input: unknown, pageSize?: number | undefined];
+
+const pageSizeDefault = 20;
+
+export const pageSizeOf = (options?: ListOptions): number => options?.pageSize ?? pageSizeDefault;
+
+const sorted = (_name: string, value: unknown): unknown =>
+  isRecord(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1))) : value;
+
+/** Equal for equal queries, whatever the order of their inputs' members. An omitted input equals `{}`. */
+export const keyOf = ([name, input = {}, pageSize]: Asked): string =>
+  JSON.stringify(JSON.parse(encodeValue([name, input, pageSize])), sorted);

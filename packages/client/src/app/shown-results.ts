@@ -1,0 +1,245 @@
+import { LiveCall, loading } from '../functions/live-call.ts';
+import { decodeValue, encodeValue } from '../functions/values.ts';
+import { LiveStore, reportUncaught, type Sink } from '../live/live-store.ts';
+import type { Snapshot, Source } from './growing-list.ts';
+import { type Asked, keyOf } from './query-key.ts';
+
+/** One query or list, shared by its subscribers. */
+interface Entry {
+  readonly asked: Asked;
+  readonly sinks: Set<Sink<Snapshot>>;
+  source?: Source;
+  /** Its result in the latest frame that is shown, and the same with the optimistic updates. */
+  base: Snapshot;
+  shown: Snapshot;
+  /** Whether frames wait while its source is loading. */
+  isAwaited?: boolean;
+}
+
+/** The results that have changed up to one round. */
+interface Frame {
+  readonly results: Map<Entry, Snapshot>;
+  readonly position: number;
+  /** The number of optimistic updates that were made before it arrived. It cannot include the mutations of later ones. */
+  readonly updates: number;
+  readonly waiters: (() => void)[];
+}
+
+export type Change = readonly [name: string, isOfList: boolean, change: (value: never, input: never) => unknown];
+
+interface Update {
+  readonly number: number;
+  readonly changes: readonly Change[];
+  /** Where its mutation has committed, or 0 if it has failed. */
+  position?: number;
+}
+
+export const copyOf = <T>(value: T): T => decodeValue(encodeValue(value)) as T;
+
+/**
+ * What a client's subscribers see. Results advance in frames, each of one position and one user, with the optimistic updates on top.
+ *
+ * Rounds and outcomes arrive on different connections, so a round may include a mutation whose outcome is still unknown. Its frame
+ * waits for that outcome. Otherwise the mutation would show twice.
+ */
+export class ShownResults {
+  readonly #entries = new Map<string, Entry>();
+  readonly #open: (asked: Asked, changed: () => void, shown: unknown) => Source;
+  /** The entries whose sources have changed since the last frame. */
+  readonly #changed = new Set<Entry>();
+  /** The entries that show an optimistic update. */
+  readonly #updated = new Set<Entry>();
+  #waiters: (() => void)[] = [];
+  #frame: Frame | undefined;
+  #updates: Update[] = [];
+  #updateCount = 0;
+  /** The position of the latest round. An older node has none, so its updates end with their mutations. */
+  #position = Infinity;
+  /** Counts the changes of what is shown. */
+  #version = 0;
+  #isScheduled = false;
+
+  constructor(open: (asked: Asked, changed: () => void, shown: unknown) => Source) {
+    this.#open = open;
+  }
+
+  get isEmpty(): boolean {
+    return this.#entries.size === 0;
+  }
+
+  get isUnused(): boolean {
+    return this.isEmpty && this.#version === 0;
+  }
+
+  /** `preloaded` shows until the first frame. */
+  live(asked: Asked, signal?: AbortSignal, preloaded: Snapshot = loading): LiveCall<unknown> {
+    const key = keyOf(asked);
+    let leftAt = -1;
+    const follow = async (sink: Sink<Snapshot>, stopped: AbortSignal): Promise<void> => {
+      const entry: Entry = this.#entries.get(key) ?? { asked, sinks: new Set(), base: preloaded, shown: preloaded };
+      this.#entries.set(key, entry);
+      if (entry.sinks.size === 0 && (!entry.source || entry.base.error)) {
+        // After an error, the next subscriber tries again.
+        entry.base = entry.shown = preloaded;
+        this.#start(entry, preloaded !== loading);
+      }
+      entry.sinks.add(sink);
+      queueMicrotask(sink.ready(entry.shown));
+      stopped.addEventListener('abort', () => {
+        leftAt = this.#version;
+        entry.sinks.delete(sink);
+        // React unsubscribes and subscribes again in one step, which must not restart the query.
+        queueMicrotask(() => {
+          if (entry.sinks.size > 0 || this.#entries.get(key) !== entry) return;
+          this.#entries.delete(key);
+          entry.source?.stop();
+          this.#changed.delete(entry);
+          this.#schedule();
+        });
+      });
+    };
+    return new LiveCall(
+      new LiveStore<Snapshot, Snapshot>({
+        follow,
+        signal,
+        loading,
+        ready: (snapshot) => snapshot,
+        failed: (error, { value }) => ({ status: 'failed', value, error }),
+        idle: (last) => this.#entries.get(key)?.shown ?? (leftAt === this.#version ? last : loading),
+      }),
+    );
+  }
+
+  loadMore(asked: Asked): void {
+    const entry = this.#entries.get(keyOf(asked));
+    entry?.source?.loadMore?.();
+    this.#schedule(entry);
+  }
+
+  onRound(position: number): void {
+    this.#position = position;
+    this.#schedule();
+  }
+
+  /** Starts every query again, with a new token. Their next results show together. With `forgets`, nothing shows until then. */
+  restart(isOtherUser: boolean, forgets = isOtherUser): void {
+    this.#waiters = (this.#frame?.waiters ?? []).concat(this.#waiters);
+    this.#frame = undefined;
+    if (isOtherUser) this.#updates = [];
+    for (const entry of this.#entries.values()) {
+      if (forgets) entry.base = loading;
+      this.#start(entry, true);
+    }
+    this.#version += Number(this.#version > 0);
+    if (forgets) this.#show(this.#entries.values(), []);
+  }
+
+  /** Shows an optimistic update. Returns a function that takes the position of its mutation, or 0 for a failure. */
+  update(changes: readonly Change[]): (position: number) => void {
+    const update: Update = { number: this.#updateCount++, changes };
+    this.#updates.push(update);
+    this.#show([], [update]);
+    return (position) => {
+      update.position = position;
+      this.#schedule();
+    };
+  }
+
+  /** Calls `done` once the rounds that have arrived so far are shown. */
+  whenShown(done: () => void): void {
+    this.#waiters.push(done);
+    this.#schedule();
+  }
+
+  #start(entry: Entry, isAwaited: boolean): void {
+    const { source, asked, base } = entry;
+    entry.isAwaited = isAwaited;
+    entry.source = this.#open(asked, () => this.#schedule(entry), base.value);
+    source?.stop();
+    if (isAwaited) this.#schedule(entry);
+  }
+
+  #schedule(changed?: Entry): void {
+    if (changed) this.#changed.add(changed);
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    queueMicrotask(() => {
+      this.#isScheduled = false;
+      this.#advance();
+    });
+  }
+
+  /** A frame that waits is not replaced by later ones, so that a stream of mutations cannot hold back all results. */
+  #advance(): void {
+    const hasWaited = this.#frame !== undefined;
+    let frame = (this.#frame ??= this.#capture());
+    const before = this.#updates;
+    if (frame && frame.updates > (before.find(({ position }) => position === undefined)?.number ?? Infinity))
+      frame = undefined;
+    else this.#frame = undefined;
+    const reached = this.isEmpty ? Infinity : (frame?.position ?? 0);
+    this.#updates = before.filter(({ position }) => position === undefined || position > reached);
+    const results = frame?.results ?? new Map<Entry, Snapshot>();
+    for (const [entry, result] of results) entry.base = result;
+    if (results.size > 0 || this.#updates.length < before.length)
+      this.#show([...results.keys(), ...this.#updated], this.#updates);
+    for (const done of frame?.waiters ?? []) done();
+    if (frame && hasWaited) this.#schedule();
+  }
+
+  #capture(): Frame | undefined {
+    const results = new Map([...this.#changed].map((entry) => [entry, entry.source?.read() ?? loading]));
+    for (const [entry, result] of results) if (result === loading && entry.isAwaited) return undefined;
+    for (const [entry, result] of results) {
+      // A list keeps its rows while it replaces pages.
+      entry.isAwaited = entry.asked[2] !== undefined && result.status === 'ready';
+      if (!entry.source?.isIncomplete?.()) this.#changed.delete(entry);
+    }
+    const updates = results.size > 0 ? this.#updateCount : 0;
+    return { results, position: this.#position, updates, waiters: this.#waiters.splice(0) };
+  }
+
+  /** Returns `reset` to their results, and applies `updates`. Every snapshot changes before any listener runs. */
+  #show(reset: Iterable<Entry>, updates: readonly Update[]): void {
+    const next = new Map<Entry, Snapshot>();
+    for (const entry of reset) {
+      next.set(entry, entry.base);
+      this.#updated.delete(entry);
+    }
+    if (updates.length > 0) this.#apply(updates, next);
+    const notifications = [...next].flatMap(([entry, snapshot]) => {
+      const { shown } = entry;
+      if (
+        shown === snapshot ||
+        (shown.status === 'ready' && snapshot.status === 'ready' && isEqual(shown.value, snapshot.value))
+      )
+        return [];
+      entry.shown = snapshot;
+      this.#version += 1;
+      return [...entry.sinks].map((sink) => sink.ready(snapshot));
+    });
+    for (const notify of notifications) notify();
+  }
+
+  #apply(updates: readonly Update[], next: Map<Entry, Snapshot>): void {
+    const changes = updates.flatMap((update) => update.changes);
+    const names = new Set(changes.map(([name]) => name));
+    for (const entry of this.#entries.values()) {
+      const [name, input = {}, pageSize] = entry.asked;
+      const snapshot = next.get(entry) ?? entry.shown;
+      if (snapshot.status !== 'ready' || !names.has(name)) continue;
+      try {
+        let value = copyOf(snapshot.value);
+        for (const [of, isOfList, change] of changes)
+          if (of === name && isOfList === (pageSize !== undefined)) value = change(value as never, input as never);
+        // This copy throws for a value that no query could return.
+        next.set(entry, { ...snapshot, value: copyOf(value) });
+      } catch (error) {
+        reportUncaught(error);
+      }
+      this.#updated.add(entry);
+    }
+  }
+}
+
+const isEqual = (a: unknown, b: unknown): boolean => encodeValue(a) === encodeValue(b);

@@ -1,0 +1,60 @@
+import type { ReactElement, ReactNode } from 'react';
+import type {
+  ConnectionState,
+  FunctionName,
+  FunctionsClient,
+  ListInput,
+  ListName,
+  ListOptions,
+  ListRow,
+  ListSnapshot,
+  MutateOptions,
+  TypesOf,
+} from '../app/client-types.ts';
+import type { CallArguments, FunctionsApi, MutationCall } from '../functions/function-types.ts';
+import type { LiveCallSnapshot } from '../functions/live-call.ts';
+
+/** In place of an input, keeps a query or a list `loading` without running it. */
+export const skip: unique symbol = Symbol('skip');
+
+/** The properties of {@link Hooks.Provider}. */
+export interface ProviderProps<App> {
+  /** The client from `connectFunctions`. Omit it on a server. */
+  readonly client?: FunctionsClient<App> | undefined;
+  /** The text from `preload`. Pass the same on the server and in the browser. */
+  readonly preloaded?: string | undefined;
+  /** The components that use the hooks. */
+  readonly children?: ReactNode;
+}
+
+/** The hooks for one module of functions. In every render, all queries and lists show one position and one user. */
+export interface Hooks<App> {
+  /** Gives the hooks below it their client. */
+  readonly Provider: (props: ProviderProps<App>) => ReactElement;
+  /** Follows a query. Inputs are compared by value, and equal ones share a watch. */
+  readonly useQuery: <Name extends FunctionName<App, 'query'>>(
+    name: Name,
+    ...input: [] extends CallArguments<TypesOf<App, Name>['input'], never>
+      ? [input?: TypesOf<App, Name>['input'] | typeof skip]
+      : [input: TypesOf<App, Name>['input'] | typeof skip]
+  ) => LiveCallSnapshot<TypesOf<App, Name>['result']>;
+  /** Follows a query that uses `paginate` as a growing list. */
+  readonly useList: <Name extends ListName<App>>(
+    name: Name,
+    input: ListInput<App, Name> | typeof skip,
+    options?: ListOptions,
+  ) => ListSnapshot<ListRow<App, Name>>;
+  /** Returns a function that calls a mutation, with the latest render's `optimistic`. It is the same in every render. */
+  readonly useMutation: <Name extends FunctionName<App, 'mutation'>>(
+    name: Name,
+    options?: Pick<MutateOptions<App, Name>, 'optimistic'>,
+  ) => MutationCall<TypesOf<App, Name>>;
+  /** Returns a function that calls an action. It is the same in every render. */
+  readonly useAction: <Name extends FunctionName<App, 'action'>>(
+    name: Name,
+  ) => FunctionsApi<App>[Name & keyof FunctionsApi<App>];
+  /** Follows the state of the connection. On a server it is `connecting`. */
+  readonly useConnection: () => ConnectionState;
+  /** Returns the client, for `setToken` and single reads. Without one, as on a server, using its members throws. */
+  readonly useClient: () => FunctionsClient<App>;
+}

@@ -1,0 +1,333 @@
+import { randomInt, seedRandom } from '@kimberlite/base';
+import { connectFunctions, preload, readPreloaded } from '@kimberlite/client/functions';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { platform } from '../../../packages/client/src/transport/platform.ts';
+import { range, startBoard } from './board.ts';
+
+const eventually = (read) => expect.poll(read, { timeout: 20_000, interval: 10 });
+let board;
+/** The sockets of the test's clients. One with `held` keeps its incoming frames there. */
+let sockets = [];
+let isOffline = false;
+
+beforeAll(async () => {
+  board = await startBoard();
+  const here = await platform();
+  const { dial } = here;
+  vi.spyOn(here, 'dial').mockImplementation((endpoint, listener, ca) => {
+    if (isOffline) throw new Error('offline');
+    const link = { listener, held: null, frames: 0 };
+    const onFrame = (frame) => {
+      link.frames += 1;
+      if (link.held) link.held.push(Uint8Array.from(frame));
+      else listener.onFrame(frame);
+    };
+    link.socket = dial(endpoint, { ...listener, onFrame }, ca);
+    sockets.push(link);
+    return link.socket;
+  });
+});
+afterAll(() => board?.cluster.close());
+
+function goOffline() {
+  isOffline = true;
+  for (const { socket, listener } of sockets.splice(0)) {
+    void socket.close();
+    listener.onClose('offline');
+  }
+}
+
+async function start(ids, user, more) {
+  isOffline = false;
+  sockets = [];
+  const tenant = await board.tenant(ids);
+  const connect = async (options) => {
+    const client = await connectFunctions({ ...tenant.options, ...options });
+    onTestFinished(client.close);
+    return client;
+  };
+  const client = await connect({ token: user && (await tenant.token(user)), ...more });
+  return { ...tenant, connect, client, api: client.api };
+}
+
+/** Once all stores have loaded, records what `show` makes of them at each notification, without repeats. */
+async function record(stores, show) {
+  const seen = [];
+  const note = () => {
+    const now = show(...stores.map((store) => store.getSnapshot()));
+    if (seen.length === 0 || JSON.stringify(now) !== JSON.stringify(seen.at(-1))) seen.push(now);
+  };
+  for (const store of stores) store.subscribe(note);
+  if (stores.some((store) => store.getSnapshot().status === 'loading'))
+    await eventually(() => stores.map((store) => store.getSnapshot().status)).not.toContain('loading');
+  seen.length = 0;
+  note();
+  return seen;
+}
+
+const plusOne = { optimistic: (local) => local.update('count', (count) => count + 1) };
+const valueOf = ({ value }) => value;
+const idsOf = ({ rows }) => rows.map(({ id }) => id);
+
+async function loadMore(list) {
+  const { rows, loadMore } = list.getSnapshot();
+  loadMore();
+  loadMore();
+  await eventually(() => list.getSnapshot().rows.length).toBeGreaterThan(rows.length);
+}
+
+describe('an optimistic update', () => {
+  test('shows once when the round overtakes the outcome', async () => {
+    const { client, api } = await start([], 'ada', { timing: { deadLinkMs: 60_000, silenceMs: 30_000 } });
+    await api.nothing();
+    const seen = await record([api.count.live()], valueOf);
+    const [calls, watches] = [sockets[0], sockets.at(-1)];
+    const { frames } = watches;
+    const held = (calls.held = []);
+    const added = client.mutate('add', 1, plusOne);
+    expect(seen).toEqual([0, 1]);
+    await eventually(() => watches.frames > frames && held.length > 0).toBe(true);
+    calls.held = null;
+    for (const frame of held) calls.listener.onFrame(frame);
+    await added;
+    await api.add(2);
+    expect(seen).toEqual([0, 1, 2]);
+  });
+
+  test('never steps back in a stream of mutations', async () => {
+    const { client, api } = await start([], 'ada');
+    const seen = await record([api.count.live()], valueOf);
+    const calls = [];
+    for (const id of range(0, 60)) {
+      calls.push(client.mutate('add', id, plusOne));
+      await calls.at(-3);
+      await new Promise(setImmediate);
+    }
+    await Promise.all(calls);
+    expect(seen).toEqual(range(0, 61));
+  });
+
+  test('is undone after a rejection, an error, and a commit that changes nothing', async () => {
+    const { client, api } = await start([1], 'ada');
+    const seen = await record([api.count.live()], valueOf);
+    expect(await client.mutate('add', -1, plusOne)).toMatchObject({ error: 'Negative' });
+    await expect(client.mutate('add', 1, plusOne)).rejects.toMatchObject({ code: 'DuplicateKey' });
+    await client.mutate('nothing', {}, plusOne);
+    await expect(client.mutate('add', 2, { ...plusOne, unknown: 1 })).rejects.toThrow('not an option');
+    expect(seen).toEqual([1, 2, 1, 2, 1, 2, 1]);
+    expect(client.connection.getSnapshot().pending).toBe(0);
+  });
+});
+
+describe('a list', () => {
+  test('keeps its last row, also when its pages split', async () => {
+    const { client, api, insert } = await start(range(1, 10));
+    const list = client.list('feed', {}, { pageSize: 3 });
+    const seen = await record([list, api.count.live()], (feed, count) => [idsOf(feed), count.value]);
+    await loadMore(list);
+    await insert([11]);
+    await eventually(() => seen.length).toBe(3);
+    await insert(range(12, 300));
+    await eventually(() => seen).toEqual([
+      [[10, 9, 8], 10],
+      [range(10, 6, -1), 10],
+      [range(11, 7, -1), 11],
+      [range(311, 307, -1), 311],
+    ]);
+  });
+
+  test('ends early, without a gap, after a flood', async () => {
+    const { client, insert } = await start([1]);
+    const seen = await record([client.list('feed', {})], (feed) => [idsOf(feed), feed.hasMore]);
+    await insert(range(2, 1_999));
+    await eventually(() => seen).toEqual([
+      [[1], false],
+      [range(2_000, 1_050, -1), true],
+    ]);
+  });
+
+  test('is always the start of a committed state, under random writes and reconnects', async () => {
+    const ids = new Set(range(0, 30, 2));
+    const { client, table, insert } = await start([...ids], 'ada');
+    const text = (list) => list.map((id) => `${id},`).join('');
+    const states = [text([...ids].reverse())];
+    const list = client.list('feed', {}, { pageSize: 2 });
+    const seen = await record([list], (feed) => (feed.status === 'ready' ? text(idsOf(feed)) : feed.status));
+    const random = seedRandom(7);
+    for (const step of range(1, 80)) {
+      const id = randomInt(random, 20, 70);
+      if (ids.delete(id)) await table.delete({ id });
+      else await insert([id]).then(() => ids.add(id));
+      states.push(text([...ids].sort((a, b) => b - a)));
+      if (step % 4 === 0) list.getSnapshot().loadMore();
+      if (step % 25 === 0) goOffline();
+      isOffline = false;
+      if (step % 3 === 0) await client.api.nothing();
+    }
+    while (list.getSnapshot().hasMore) await loadMore(list);
+    await eventually(() => seen.at(-1)).toBe(states.at(-1));
+    expect(seen.filter((shown) => !states.some((state) => state.startsWith(shown)))).toEqual([]);
+  });
+
+  test('tells equal rows apart', async () => {
+    const { client, insert } = await start(range(1, 7));
+    const list = client.list('authors', {}, { pageSize: 3 });
+    const seen = await record([list], ({ rows }) => rows.length);
+    await loadMore(list);
+    await insert([8]);
+    await eventually(() => seen).toEqual([3, 6, 7]);
+  });
+
+  test('keeps its length when signing in changes its condition', async () => {
+    const { client, table, token } = await start(range(1, 8));
+    await table.insert({ id: 9, by: 'ada' });
+    const list = client.list('others', {}, { pageSize: 2 });
+    const seen = await record([list], idsOf);
+    await loadMore(list);
+    await client.setToken(await token('ada'));
+    await eventually(() => seen).toEqual([
+      [9, 8],
+      [9, 8, 7, 6],
+      [8, 7, 6, 5],
+    ]);
+    expect(board.cluster.log.filter((line) => JSON.stringify(line).includes('cursor'))).toEqual([]);
+  });
+
+  test.each([
+    ['count', 2, 'paginate'],
+    ['feed', 0, 'page.size'],
+    ['restless', 2, 'PageOutdated'],
+  ])('of %s with pages of %i fails', async (name, pageSize, text) => {
+    const { client } = await start(range(1, 5));
+    const seen = await record([client.list(name, {}, { pageSize })], ({ error }) => error?.message ?? '');
+    await eventually(() => seen.at(-1)).toContain(text);
+  });
+});
+
+describe('a new token', () => {
+  test('switches all queries at once, and hides a user’s results immediately', async () => {
+    const { client, api, token } = await start();
+    const stores = [api.me.live(1), api.me.live(2), api.members.live()];
+    const seen = await record(stores, (...all) => all.map(({ value, status }) => value?.id ?? value ?? status).join());
+    const blank = 'loading,loading,loading';
+    await client.setToken(await token('ada'));
+    await client.setToken(await token('ada', { ttlMs: 99_000 }));
+    const switched = client.setToken(() => token('bob'));
+    expect(seen.at(-1)).toBe(blank);
+    expect((await api.me()).id).toBe('bob');
+    await switched;
+    await client.setToken(null);
+    const visitor = 'anonymous,anonymous,failed';
+    await eventually(() => seen).toEqual([visitor, 'ada,ada,members', blank, 'bob,bob,members', blank, visitor]);
+  });
+
+  test('leaves queued calls with their user, and in order', async () => {
+    const { client, api, token, table } = await start();
+    let user = 'ada';
+    const current = vi.fn(() => token(user));
+    await client.setToken(current);
+    await api.nothing();
+    goOffline();
+    const calls = [api.add(1)];
+    void client.setToken(await token('ada'));
+    calls.push(api.add(2));
+    user = 'bob';
+    void client.setToken(current);
+    calls.push(api.add(3));
+    isOffline = false;
+    const [first, second] = await Promise.all(calls);
+    expect(first.position).toBeLessThan(second.position);
+    expect((await table.query()).rows.map(({ by }) => by)).toEqual(['ada', 'ada', 'bob']);
+  });
+
+  test('from a function that changes its user switches too', async () => {
+    const { connect, token } = await start();
+    let user = 'ada';
+    const { api } = await connect({ token: () => token(user, { ttlMs: 3_000 }) });
+    const seen = await record([api.me.live()], ({ value, status }) => value?.id ?? status);
+    user = 'bob';
+    await eventually(() => seen).toEqual(['ada', 'loading', 'bob']);
+  });
+
+  test('that is invalid shows, and the next one recovers', async () => {
+    const { client, api, token } = await start([], 'ada');
+    const seen = await record([api.me.live()], ({ value, error }) => value?.id ?? error?.code);
+    expect(() => client.setToken(7)).toThrow(TypeError);
+    await client.setToken('nonsense');
+    expect(client.connection.getSnapshot().status).toBe('unauthenticated');
+    await client.setToken(await token('ada'));
+    await eventually(() => seen).toEqual(['ada', undefined, 'Unauthenticated', undefined, 'ada']);
+  });
+});
+
+test('mutations outlast ten minutes offline and a failing token function, in order', async () => {
+  const { connect, token } = await start();
+  goOffline();
+  const fetchToken = vi.fn(() => (isOffline ? Promise.reject(new Error('offline')) : token('ada')));
+  const client = await connect({ token: fetchToken, waitForConnection: false });
+  const seen = await record([client.connection], ({ status }) => status);
+  const calls = range(1, 50).map((id) => client.mutate('add', id));
+  const now = performance.now.bind(performance);
+  // The clock must not go back, so it stays ahead.
+  performance.now = () => now() + 600_000;
+  await eventually(() => fetchToken.mock.calls.length).toBeGreaterThan(2);
+  expect(client.connection.getSnapshot()).toEqual({ status: 'offline', pending: 50 });
+  isOffline = false;
+  const positions = (await Promise.all(calls)).map(({ position }) => position);
+  expect(positions).toEqual(positions.toSorted((a, b) => a - b));
+  await eventually(() => seen.at(-1)).toBe('connected');
+  await client.close();
+  await eventually(() => seen).toEqual(['connecting', 'offline', 'connected', 'closed']);
+});
+
+describe('preload', () => {
+  test('reads one state while others write', async () => {
+    const { client, insert } = await start();
+    for (const id of range(1, 10)) {
+      const [, text] = await Promise.all([insert([id]), preload(client, [['count'], ['me'], ['feed', {}, {}]])]);
+      const { query, list } = readPreloaded(text);
+      expect([query('me').value.count, list('feed', {}).rows.length]).toEqual([
+        query('count').value,
+        query('count').value,
+      ]);
+    }
+  });
+
+  test('keeps values, and is safe in a script element', async () => {
+    const { client } = await start();
+    const input = { text: '</script><!--', at: new Date(5), big: 1n };
+    const text = await preload(client, [['echo', input]]);
+    expect(text).not.toContain('<');
+    expect(readPreloaded(text).query('echo', { big: 1n, ...input }).value).toEqual(input);
+  });
+
+  test('authorizes each query', async () => {
+    const { client, token } = await start();
+    const codes = async (token, ...names) => {
+      const { query } = readPreloaded(
+        await preload(
+          client,
+          names.map((name) => [name]),
+          { token },
+        ),
+      );
+      return names.map((name) => query(name).error?.code ?? 'ok').join();
+    };
+    expect(await codes(undefined, 'count', 'members', 'echo')).toBe('ok,Unauthenticated,FunctionRejected');
+    expect(await codes(await token('ada'), 'members', 'hidden', 'nothing', '_batch')).toBe(
+      'ok,PermissionDenied,FunctionNotFound,FunctionNotFound',
+    );
+    expect(await codes(await token('ada', { tables: ['count'] }), 'count', 'members')).toBe('ok,PermissionDenied');
+    await expect(codes(undefined, ...Array(65).fill('count'))).rejects.toThrow('at most 64');
+  });
+
+  test('is not shown to another user', async () => {
+    const { client, connect, token } = await start([], 'ada');
+    const text = await preload(client, [['me']]);
+    for (const [user, shown] of [['ada', 'ada'], ['bob'], []]) {
+      const other = await connect({ token: user && (await token(user)) });
+      other.hydrate(text);
+      expect(other.api.me.live().getSnapshot().value?.id).toBe(shown);
+    }
+  });
+});
