@@ -92,6 +92,8 @@ export const features = {
   callers: 4,
   /** A uuid column can be searched with any text. */
   'uuid-search': 4,
+  /** Text indexes, and queries with `search`. */
+  'text-search': 4,
   /** A connection's live queries advance together in rounds. */
   'live-rounds': 4,
   /** A refusal gives the index of its invalid command, and a premature command's rejection gives `neededRelease`. */

@@ -58,3 +58,17 @@ test('a json default that is a string stays one, even if it reads as an array or
   await exec({ type: 'Insert', table: 't', row: { id: 1 } });
   expect(await rows()).toEqual([{ id: 1, ...defaults }]);
 });
+
+test('a text index survives an export and its import', async () => {
+  await createTable({ id: 'int', title: 'text' });
+  await exec(
+    { type: 'CreateIndex', table: 't', index: 'words', search: ['title'] },
+    ...['Green tea', 'Coffee'].map((title, id) => ({ type: 'Insert', table: 't', row: { id, title } })),
+  );
+  const { out } = await cli(['export']);
+  await exec({ type: 'DeleteTenant' });
+  expect((await cli(['import', '-'], { stdin: out })).code).toBe(0);
+  const tenantId = Number(/"tenantId":(\d+)/.exec(out)?.[1]);
+  const query = JSON.stringify({ tenantId, table: 't', search: { index: 'words', text: 'TEA' } });
+  expect(JSON.parse((await cli(['query', query, '--json'])).out).rows).toEqual([{ id: 0, title: 'Green tea' }]);
+});

@@ -28,6 +28,7 @@ export {
   type ColumnDefinition,
   defineTable,
   type IndexDefinition,
+  type TextIndexDefinition,
   type ReferenceDefinition,
   type TableDefinition,
 } from './schema/define-table.ts';
@@ -82,6 +83,7 @@ export type {
   QueryInput,
   Quotas,
   Row,
+  TextSearch,
   Value,
   Where,
 } from '@kimberlite/kernel';

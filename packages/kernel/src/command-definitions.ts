@@ -96,7 +96,7 @@ export const commandDefinitions = {
   // Index names belong to the tenant, and a drop does not say which table it affects.
   CreateIndex: {
     ...tenantAdmin,
-    members: { 1: [...ofTable, 'index', 'columns', 'unique'], 2: ['ifNotExists'], 3: ['ignoreCase'] },
+    members: { 1: [...ofTable, 'index', 'columns', 'unique'], 2: ['ifNotExists'], 3: ['ignoreCase'], 4: ['search'] },
     addsData: true,
   },
   CreateProjection: {
@@ -134,7 +134,7 @@ export const commandDefinitions = {
   // A read is limited by the rows that it may examine instead of by a rate.
   Query: {
     ...unremembered,
-    members: { 1: ['type', 'query', ...version1QueryMembers], 2: ['nulls'], 3: ['having', 'with'] },
+    members: { 1: ['type', 'query', ...version1QueryMembers], 2: ['nulls'], 3: ['having', 'with'], 4: ['search'] },
     access: 'custom',
   },
   Checkpoint: { ...clusterAdmin, members: { 1: ofCluster }, addsData: false },

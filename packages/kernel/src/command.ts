@@ -149,6 +149,8 @@ export interface CreateIndex extends Creating {
   readonly unique: boolean;
   /** Treats text that differs only in case as equal, as `ignoreCase` in a condition does. Needs protocol version 3. */
   readonly ignoreCase?: boolean;
+  /** Indexes the words of the columns, for a query's `search`. Needs protocol version 4. */
+  readonly search?: boolean;
 }
 
 export interface DropIndex extends Dropping {

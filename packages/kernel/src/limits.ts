@@ -38,6 +38,14 @@ export const workRowsPerOp = 16_384;
  * milliseconds.
  */
 export const workRowsPerCommand = 4;
+/** UTF-8 bytes of a word that a text index distinguishes. */
+export const wordBytesMax = 128;
+/** Characters of a search's text. */
+export const searchLengthMax = 4_096;
+/** In the build of a text index: the work (see `bulkWorkMax`) that counts as one row, and the rows of one op's background slices. */
+export const textBuild = { workPerRow: 8, opRowsMax: 1_024 } as const;
+/** Work after which a command, or an op, writes no further row of a table with a text index. It is enough to index a full request. */
+export const textWorkMax = 1_600_000;
 /** Projections of one table; each is updated by every write. */
 export const projectionsPerTableMax = 16;
 /** Aggregates of one projection or query. */

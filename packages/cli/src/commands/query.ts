@@ -31,7 +31,7 @@ export function addQuery(program: Command, context: Context): void {
     )
     .argument(
       '<json>',
-      'run { tenantId, table, where?, groupBy?, aggregates?, having?, with?, select?, orderBy?, limit?, cursor?, at?, explain? }; - reads stdin',
+      'run { tenantId, table, where?, search?, groupBy?, aggregates?, having?, with?, select?, orderBy?, limit?, cursor?, at?, explain? }; - reads stdin',
     )
     .addOption(
       new Option(
@@ -58,6 +58,10 @@ export function addQuery(program: Command, context: Context): void {
     [
       'filter rows (operators: eq ne lt lte gt gte in prefix contains, and/or/not)',
       `kimberlite query '{"tenantId":1,"table":"patients","where":{"name":{"gte":"A"}},"orderBy":["name"],"limit":10}'`,
+    ],
+    [
+      'search a text index',
+      `kimberlite query '{"tenantId":1,"table":"articles","search":{"index":"words","text":"green tea"}}'`,
     ],
     ["include each row's version", `kimberlite query '{"tenantId":1,"table":"patients","select":["id","$version"]}'`],
     [

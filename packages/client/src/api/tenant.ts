@@ -27,7 +27,12 @@ import { createApi } from '../functions/api.ts';
 import { type FunctionCalls, functionCalls } from '../functions/function-calls.ts';
 import type { AnyFunctions, FunctionsApi } from '../functions/function-types.ts';
 import { scheduleCall } from '../functions/schedule-call.ts';
-import type { ColumnDefinition, TableDefinition } from '../schema/define-table.ts';
+import type {
+  ColumnDefinition,
+  IndexDefinition,
+  TableDefinition,
+  TextIndexDefinition,
+} from '../schema/define-table.ts';
 import type { TypedTable } from '../schema/typed-table.ts';
 import type { Subscription, Watch, WatchOptions } from '../watch/watch.ts';
 import { alterTable } from './alter-table.ts';
@@ -145,11 +150,12 @@ export class Tenant {
    * Drop a failed index before you create it again.
    * @example
    * await clinic.createIndex('patients', 'by_ward', { columns: ['ward'] });
+   * await clinic.createIndex('patients', 'words', { search: ['name', 'notes'] });
    */
   createIndex(
     table: string,
     index: string,
-    of: { readonly columns: readonly string[]; readonly unique?: boolean; readonly ignoreCase?: boolean },
+    of: IndexDefinition | TextIndexDefinition,
     options?: CreateOptions,
   ): Promise<SchemaResult> {
     const { tenantId } = this;

@@ -7,6 +7,7 @@ import type {
   MomentInput,
   Nulls,
   Row,
+  TextSearch,
   TimeGroup,
   Where,
   With,
@@ -135,6 +136,11 @@ export interface TableQuery {
    * @default the client's `nulls`
    */
   readonly nulls?: Nulls;
+  /**
+   * Finds rows by the words in a text index. Without `orderBy`, the best matches come first.
+   * @example { index: 'words', text: 'green tea' }
+   */
+  readonly search?: TextSearch;
   /** Returns one row for each combination of these columns' values. */
   readonly groupBy?: readonly string[];
   /**

@@ -58,6 +58,8 @@ export interface LinkedTable<Key extends keyof S, S extends Tables>
   readonly columns: S[Key]['columns'];
   /** The columns that identify a row, in sort order. */
   readonly primaryKey: S[Key]['primaryKey'];
+  /** The names of the text indexes. It exists only as a type. */
+  readonly textIndexName?: NonNullable<S[Key]['textIndexName']>;
   /** Maps the names of references to their definitions. */
   readonly references?: NonNullable<S[Key]['references']>;
   /** Returns the table's relations by name. It is a function so that a schema with cycles can be written as JSON. */

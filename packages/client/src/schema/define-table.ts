@@ -1,5 +1,12 @@
 import { mapRecord, type Reference, visitWhere, type Where } from '@kimberlite/kernel';
-import { type Checked, type ColumnDefinitions, type OrderedNames, typeOf, type Written } from './columns.ts';
+import {
+  type Checked,
+  type ColumnDefinitions,
+  type NamesOfType,
+  type OrderedNames,
+  typeOf,
+  type Written,
+} from './columns.ts';
 import type { ConditionsOn } from './conditions.ts';
 import { timeConditions } from './time-conditions.ts';
 
@@ -19,7 +26,27 @@ export interface IndexDefinition<Name extends string = string> {
    * @default false
    */
   readonly ignoreCase?: boolean;
+  /** Whether it is a text index. `defineTable` sets it for a {@link TextIndexDefinition}. */
+  readonly search?: boolean;
 }
+
+/** An index of the words in some columns, for a query's `search`. */
+export interface TextIndexDefinition<Name extends string = string> {
+  /** Up to eight text columns. */
+  readonly search: readonly Name[];
+}
+
+type TextNames<C> = string extends keyof C ? string : NamesOfType<C, 'text'> & string;
+
+type TextIndexNames<I> = string extends keyof I
+  ? string
+  : { [N in keyof I & string]: 'search' extends keyof I[N] ? N : never }[keyof I & string];
+
+/** A definition without a text index accepts any name, because `createIndex` may have added one. */
+type OrAny<Names extends string> = [Names] extends [never] ? string : Names;
+
+/** The indexes that a `search` of this table may name. */
+export type TextIndexOf<D extends TableDefinition> = NonNullable<D['textIndexName']>;
 
 /** A reference of a {@link TableDefinition}: its columns hold the primary key of a row in `table`, unless one is null. */
 export interface ReferenceDefinition<Name extends string = string> extends Reference {
@@ -40,6 +67,7 @@ export interface TableDefinition<
   // oxlint-disable-next-line no-unused-vars -- Only inference reads it.
   _Name extends string = string,
   R extends ReferenceDefinitions = ReferenceDefinitions,
+  TextIndex extends string = string,
 > {
   /** The name of the table. */
   readonly name: string;
@@ -49,6 +77,8 @@ export interface TableDefinition<
   readonly primaryKey: readonly K[];
   /** Maps index names to their definitions. */
   readonly indexes: Readonly<Record<string, IndexDefinition>>;
+  /** The names of the text indexes. It exists only as a type. */
+  readonly textIndexName?: TextIndex;
   /** Maps the names of references to their definitions. */
   readonly references?: R;
   /** Maps names to the conditions that every row must satisfy. Times in them are in microseconds since 1970. */
@@ -90,16 +120,20 @@ export function defineTable<
   const K extends OrderedNames<C> & string = never,
   const Name extends string = string,
   const R extends ReferenceDefinitions = Record<never, never>,
+  const I = Record<string, unknown>,
 >(
   name: Name,
   schema: {
     readonly columns: C & KnownSettings<C>;
     readonly primaryKey: readonly K[];
-    readonly indexes?: Readonly<Record<string, IndexDefinition<OrderedNames<C> & string>>>;
+    readonly indexes?: Checked<
+      I,
+      Readonly<Record<string, IndexDefinition<OrderedNames<C> & string> | TextIndexDefinition<TextNames<C>>>>
+    >;
     readonly references?: Checked<R, ReferenceDefinitions<OrderedNames<C> & string>>;
     readonly checks?: Readonly<Record<string, NoInfer<ConditionsOn<C>>>>;
   },
-): TableDefinition<C, K, Name, R> {
+): TableDefinition<C, K, Name, R, OrAny<TextIndexNames<I>>> {
   const { columns, primaryKey, indexes = {}, references, checks, ...others } = schema;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined) {
@@ -110,11 +144,17 @@ export function defineTable<
     name,
     columns,
     primaryKey,
-    indexes,
+    indexes: mapRecord(indexes, withColumns),
     ...(references === undefined ? {} : { references }),
     ...(checks === undefined ? {} : { checks: convertChecks(checks, columns) }),
   };
-  return checkDefinition(definition as TableDefinition<C, K, Name, R>, 'defineTable');
+  return checkDefinition(definition as TableDefinition<C, K, Name, R, never>, 'defineTable');
+}
+
+/** Gives a text index the form that all indexes of a definition have. */
+function withColumns(index: unknown): unknown {
+  const isShort = isObject(index) && 'search' in index && Array.isArray(index.search) && !('columns' in index);
+  return isShort ? { ...index, columns: index.search, search: true } : index;
 }
 
 function convertChecks(checks: unknown, columns: ColumnDefinitions | undefined): unknown {

@@ -1,4 +1,4 @@
-import type { Nulls, TimeGroup } from '@kimberlite/kernel';
+import type { Nulls, TextSearch, TimeGroup } from '@kimberlite/kernel';
 import type { WhereInput } from '../calls/typed-rows.ts';
 import type {
   Checked,
@@ -13,7 +13,7 @@ import type {
   TypeOf,
 } from './columns.ts';
 import type { ConditionOf, ConditionsOn, JsonPath, JsonPathCondition } from './conditions.ts';
-import type { TableDefinition } from './define-table.ts';
+import type { TableDefinition, TextIndexOf } from './define-table.ts';
 import type { ColumnAt, KindOf, Paths, RelationNames, RelationPaths, TableAt } from './path-types.ts';
 import type { Names, Picked, RowOf, Selectable } from './row-types.ts';
 
@@ -209,6 +209,11 @@ export type ResultOf<D extends TableDefinition, G, A, S, W, Int> = [G | keyof A]
 export interface TypedQuery<D extends TableDefinition, G = never, A = never, S = never, O = never, W = None> {
   /** Conditions that must all hold. */
   readonly where?: WhereOf<D>;
+  /**
+   * Finds rows by the words in a text index. Without `orderBy`, the best matches come first.
+   * @example { index: 'words', text: 'green tea' }
+   */
+  readonly search?: TextSearch<TextIndexOf<D>> | undefined;
   /** Returns one row for each combination of these columns' values, or of their hours, days, months or years. */
   readonly groupBy?: Checked<G, readonly Grouping<D>[], readonly G[]>;
   /** Values to compute for each group, by result column; see {@link AggregatesOf}. */

@@ -102,8 +102,9 @@ export function describeColumn({ type, nullable, default: fallback, generated, v
 }
 
 export function describeIndex(index: Row | CreateIndex): string {
-  const { table, columns, unique, ignoreCase } = index as Row;
+  const { table, columns, unique, ignoreCase, search } = index as Row;
   const text = `${unique === true ? 'unique ' : ''}on ${String(table)} ${describeNames(columns)}`;
+  if (search === true) return `${text} for search`;
   return ignoreCase === true ? `${text} ignoring case` : text;
 }
 

@@ -8,12 +8,18 @@ const known = new WeakMap<KernelState, Map<string, Definition>>();
 
 /**
  * Changes when reads of `name` may give other results although the change log has nothing for them. A system table has no
- * change log, so any command counts. An index can decide whether a full page has a cursor.
+ * change log, so any command counts. An index can decide whether a full page has a cursor, and a text index whether a search fails.
  */
 function definitionOf(state: KernelState, tenantId: number, name: string, key: string): Definition {
   if (name.startsWith('$')) return [state.position];
   const table = state.tables.get(key);
-  if (table !== undefined) return [table.columns, table.references, table.referrers.join(), table.indexes.join()];
+  if (table !== undefined) {
+    const indexes = table.indexes.map((each) => {
+      const index = state.indexes.get(each);
+      return index?.search ? [index.created, index.filled === null, index.problem] : each;
+    });
+    return [table.columns, table.references, table.referrers.join(), indexes.join()];
+  }
   return [state.projections.get(key)?.created, findTenant(state, tenantId)?.created];
 }
 

@@ -46,6 +46,8 @@ export class PageRanges {
     const isColumn = (name: string): boolean => places?.has(name) === true;
     const where = followsRelations ? ownConditions(given, isColumn) : given;
     const isGrouped = query.groupBy !== undefined || query.aggregates !== undefined;
+    // No condition can express a row's rank in a search.
+    if (query.search !== undefined && query.orderBy === undefined) return where;
     if (isGrouped || limit >= limitMax || this.slices >= slicesMax) return where;
     const order = this.orderOf(query);
     if (!order.every(({ column }) => isColumn(column))) return where;

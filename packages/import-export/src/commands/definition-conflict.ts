@@ -26,9 +26,14 @@ function definitionOf(command: Command): Definition | null {
     return { tenantId, kind: 'table', name: table, fields: { primaryKey } };
   }
   if (command.type === 'CreateIndex') {
-    const { tenantId, index, table, columns, unique, ignoreCase = false } = command;
+    const { tenantId, index, table, columns, unique, ignoreCase = false, search = false } = command;
     // An existing unique index also serves as a plain one.
-    return { tenantId, kind: 'index', name: index, fields: { table, columns, ignoreCase, ...(unique && { unique }) } };
+    return {
+      tenantId,
+      kind: 'index',
+      name: index,
+      fields: { table, columns, ignoreCase, search, ...(unique && { unique }) },
+    };
   }
   if (command.type !== 'CreateProjection') return null;
   const { tenantId, projection, table, groupBy, aggregates } = command;
@@ -123,7 +128,7 @@ export async function definitionConflict(client: Reader, command: unknown): Prom
   const fix = 'drop it or use another name';
   if (existing === undefined) return `the name of the ${kind} "${name}" is taken by another kind of object; ${fix}`;
   for (const [field, wanted] of Object.entries(fields)) {
-    // A node of an earlier release does not list `ignoreCase`.
+    // A node of an earlier release does not list `ignoreCase` or `search`.
     const found = existing[field] ?? false;
     if (isDeepStrictEqual(found, toJson(wanted))) continue;
     return `the existing ${kind} "${name}" has ${field} ${show(found)}, not ${show(wanted)}; ${fix}`;

@@ -181,7 +181,7 @@ async function readDerived(client: Reader, tenantId: number): Promise<Derived> {
   const projections = await askWhole(client, { tenantId, table: '$projections' });
   const kept = indexes.rows.filter((index) => !isFailedUnique(index));
   const commands = [
-    ...kept.map(({ index, table, columns, unique, ignoreCase }) => ({
+    ...kept.map(({ index, table, columns, unique, ignoreCase, search }) => ({
       type: 'CreateIndex',
       tenantId,
       table,
@@ -189,6 +189,7 @@ async function readDerived(client: Reader, tenantId: number): Promise<Derived> {
       columns,
       unique,
       ...(ignoreCase === true && { ignoreCase }),
+      ...(search === true && { search }),
     })),
     ...projections.rows.map(({ projection, table, where, groupBy, aggregates }) => ({
       type: 'CreateProjection',

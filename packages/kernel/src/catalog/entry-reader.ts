@@ -20,6 +20,7 @@ import { findTenant, type TableState, type TenantState } from '../state/state.ts
 import { intOfKey, namedKey, tenantKey } from '../values/key.ts';
 import { type EntryKind, hasCopies } from './catalog-entries.ts';
 import type { Linked } from './catalog-tree.ts';
+import { fitsRowCount } from '../derived/index-entry.ts';
 
 // The inverse of entry-writer.ts. It checks everything that it reads, and reads no segment.
 
@@ -107,9 +108,7 @@ const readIndex: ReadEntry = (into, key, reader) => {
   index.entryBytes = reader.natural();
   index.entries = reader.map(index.entries);
   count(into, index.tenantId, index.entryBytes);
-  return (
-    index.filled !== null || index.entries.size === into.tables.get(namedKey(index.tenantId, index.table))?.rows.size
-  );
+  return fitsRowCount(index, into.tables.get(namedKey(index.tenantId, index.table))?.rows.size);
 };
 
 const readAlteration: ReadEntry = (into, key, reader) => {

@@ -4,7 +4,7 @@ import { checkChangeLog } from '../changes/check-log.ts';
 import { scratch } from '../codec/packed.ts';
 import { includes } from '../derived/background-build.ts';
 import { GroupBalance } from '../derived/group-balance.ts';
-import { indexEntryKey, rowKey } from '../derived/index-entry.ts';
+import { rowEntries, rowKey } from '../derived/index-entry.ts';
 import { projectionMaps, type ProjectionState } from '../derived/projection.ts';
 import { auditSliceBytes, overheads } from '../limits.ts';
 import type { ByteMap } from '../pages/byte-map.ts';
@@ -100,7 +100,9 @@ function* checkTable(state: KernelState, table: TableState): Check {
     for (const balance of balances) if (includes(balance.projection, key, row.version)) balance.addRow(table, row);
     if (row.expiresAt !== undefined) expiries.add(expiryKey(row.expiresAt, key), key);
     for (const [index, expected] of indexes) {
-      if (includes(index, key, row.version)) expected.add(indexEntryKey(table, index, key, row), key);
+      if (!includes(index, key, row.version)) continue;
+      const { keys, value } = rowEntries(table, index, key, row);
+      for (const entry of keys) expected.add(entry, value);
     }
   });
   if (!isIntact || !(yield* expiries.check(table.expiries))) return false;

@@ -16,6 +16,7 @@ import type { IndexState, TableState } from '../state/state.ts';
 import { type PartialState, type CurrentTable, malformed } from './partial-state.ts';
 import { keyBytesMax } from '../limits.ts';
 import { RowRecord } from '../state/row-record.ts';
+import { addWords } from '../text-search/text-index.ts';
 
 const record = new RowRecord();
 
@@ -108,7 +109,8 @@ export function readRow(into: PartialState, reader: PackedReader): string | unde
     const index = indexes[i] as IndexState;
     if (!includes(index, own, version)) continue;
     const before = index.entryBytes;
-    const failure = addToIndex(into, table, index, own, row);
+    if (index.search) into.entries += addWords(into, table, index, own, row);
+    const failure = index.search ? undefined : addToIndex(into, table, index, own, row);
     if (failure !== undefined) return `conflicts with index "${index.name}": ${failure.message}`;
     bytes += index.entryBytes - before;
   }

@@ -190,6 +190,8 @@ function readIndex(into: PartialState, key: string, value: Plain): boolean {
   const ignoreCase = isRecord(value) && value['ignoreCase'] === true;
   const folding = ignoreCase ? readFolding(value) : undefined;
   const given = [...Object.keys(progress), ...(ignoreCase ? ['ignoreCase'] : []), ...(folding ? ['folding'] : [])];
+  const search = isRecord(value) && value['search'] === true;
+  if (search) given.push('search');
   const index = members(value, ['tenantId', 'name', 'table', 'places', 'unique', 'created', ...given]);
   if (index === undefined) return false;
   const { tenantId, name, table: tableName, unique, created } = index;
@@ -199,7 +201,7 @@ function readIndex(into: PartialState, key: string, value: Plain): boolean {
   const places = table === undefined ? undefined : readPlaces(index['places'], table.columns.length);
   const isOrdered = (place: number): boolean => {
     const column = table?.columns[place];
-    return column !== undefined && column.type !== 'json' && !isDropped(column);
+    return column !== undefined && (search ? column.type === 'text' : column.type !== 'json') && !isDropped(column);
   };
   if (table === undefined || places?.every(isOrdered) !== true) return false;
   if (!isName(name) && name !== referenceIndexName(table, places)) return false;
@@ -214,6 +216,7 @@ function readIndex(into: PartialState, key: string, value: Plain): boolean {
     unique,
     ignoreCase,
     folding,
+    search,
     created,
     filled: progress.filled ?? null,
     problem: progress.problem ?? null,

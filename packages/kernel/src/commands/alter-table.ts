@@ -55,6 +55,13 @@ function projectionOf(draft: Draft, table: TableState, place: number): DerivedNa
   return projection === undefined ? undefined : { kind: 'projection', name: projection.name };
 }
 
+function textIndexOf(draft: Draft, table: TableState, place: number): DerivedName | undefined {
+  const index = table.indexes
+    .map((key) => draft.indexOf(key))
+    .find(({ search, places }) => search && places.includes(place));
+  return index && { kind: 'index', name: index.name };
+}
+
 function dropColumns(
   draft: Draft,
   table: TableState,
@@ -104,7 +111,7 @@ function columnsProblem(table: TableState, columns: readonly Column[]): Failure 
   return tooManyDroppedColumns(table.name, columnPlacesMax);
 }
 
-/** A projection's groups and a reference's keys depend on the form of their columns. */
+/** A projection's groups, a reference's keys and a text index depend on the form of their columns. */
 function changeColumns(
   draft: Draft,
   table: TableState,
@@ -122,7 +129,9 @@ function changeColumns(
       (before.type !== after.type || before.nullable !== after.nullable
         ? projectionOf(draft, table, place)
         : undefined) ??
-      (before.type === after.type ? undefined : referenceOf([...table.references, ...kept.references], place));
+      (before.type === after.type
+        ? undefined
+        : (referenceOf([...table.references, ...kept.references], place) ?? textIndexOf(draft, table, place)));
     if (user !== undefined) return columnInUse(table, name, user);
     columns[place] = after;
   }

@@ -3,7 +3,7 @@ import type { BulkCommand, DeleteWhere, InsertMany, UpdateWhere } from '../comma
 import { Cascade } from '../constraints/cascade.ts';
 import { hasCostlyChecks } from '../constraints/enforce.ts';
 import type { KernelError } from '../error.ts';
-import { bulkBytesMax, bulkRowsMax, bulkWork } from '../limits.ts';
+import { bulkBytesMax, bulkRowsMax, bulkWork, bulkWorkMax } from '../limits.ts';
 import { insertTooLarge } from '../rejections/reject-write.ts';
 import { within } from '../rejections/stored-rejection.ts';
 import type { Draft } from '../state/draft.ts';
@@ -16,8 +16,9 @@ import { assignments, deleteRow, insertRow, updateRow } from './apply-row.ts';
 import { lacksId } from './generated-columns.ts';
 import { type ReturnedRows, returnedRows } from './returning.ts';
 import { searchNow } from './search-ahead.ts';
-import { isCommandSpent, rowsWork, spend, surcharge, workProblem } from './write-limits.ts';
+import { isCommandSpent, rowsWork, spend, spentNow, surcharge, workProblem } from './write-limits.ts';
 import { isError } from './write-row.ts';
+import { hasTextIndex } from '../text-search/text-index.ts';
 
 // InsertMany, UpdateWhere and DeleteWhere. They can be rejected after they have written rows, so they run under a savepoint.
 
@@ -78,8 +79,10 @@ function changeMatches(draft: Draft, found: TableState, command: UpdateWhere<Pac
   let count = 0;
   let bytes = 0;
   let next = 0;
+  const surchargeEnd = hasTextIndex(draft, table) ? spentNow(draft).commandSurcharge + 2 * bulkWorkMax : null;
   for (; next < countMax && bytes <= bulkBytesMax && cascade?.isFull !== true; next++) {
     if (count > 0 && hasCostlyChecks(table) && isCommandSpent(draft)) break;
+    if (surchargeEnd !== null && spentNow(draft).commandSurcharge > surchargeEnd) break;
     const key = foundKey(table, keys[next] as Row);
     const old = table.rows.get(key);
     // The cascade from an earlier row has deleted it.

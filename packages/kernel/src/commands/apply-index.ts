@@ -16,9 +16,9 @@ import { Digest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { digestEntity, indexPlain, part } from '../state/entry-digest.ts';
 import type { KernelError } from '../error.ts';
-import { entryParts, entryProblem } from '../derived/index-entry.ts';
+import { entryParts, entryProblem, fitsRowCount } from '../derived/index-entry.ts';
 import { namedKey } from '../values/key.ts';
-import { indexesPerTableMax, overheads } from '../limits.ts';
+import { indexesPerTableMax, overheads, textBuild, workRowsMax, workRowsPerOp } from '../limits.ts';
 import { noTextToFold } from '../rejections/reject-constraint.ts';
 import { tooManyIndexes } from '../rejections/reject-quota.ts';
 import {
@@ -29,20 +29,24 @@ import {
   tenantNotFound,
 } from '../rejections/reject-schema.ts';
 import type { IndexState, TableState } from '../state/state.ts';
-import type { StoredRow } from '../values/value.ts';
+import type { Column, StoredRow } from '../values/value.ts';
 import { addEntry, emptyEntries } from '../pages/entry-map.ts';
+import { notSearchable } from '../rejections/reject-search.ts';
+import { textSlice } from '../text-search/text-index.ts';
 
 type Failure = KernelError | undefined;
 
 const entity = new Digest();
 
 /** The places of the indexed columns, or why they cannot be indexed. */
-function indexPlaces(table: TableState, columns: readonly string[]): readonly number[] | KernelError {
+function indexPlaces(table: TableState, { columns, search }: CreateIndex): readonly number[] | KernelError {
   const places: number[] = [];
   for (const name of columns) {
     const place = table.places.get(name);
     if (place === undefined) return columnNotFound(table, name, columnNames(table));
-    if (table.columns[place]?.type === 'json') {
+    const { type } = table.columns[place] as Column;
+    if (search && type !== 'text') return notSearchable(table, name, type);
+    if (type === 'json') {
       return jsonHasNoOrder(table, name, 'index');
     }
     places.push(place);
@@ -72,19 +76,19 @@ export function addToIndex(
 }
 
 export function applyCreateIndex(draft: Draft, command: CreateIndex): Failure {
-  const { tenantId, index: name, unique, ignoreCase = false } = command;
+  const { tenantId, index: name, unique, ignoreCase = false, search = false } = command;
   const table = draft.table(tenantId, command.table);
   if (table === undefined) return draft.missingTable(tenantId, command.table);
   if (draft.indexes.has(namedKey(tenantId, name))) return indexAlreadyExists(tenantId, name);
   if (table.indexes.filter((key) => !isReferenceIndex(draft.indexOf(key))).length >= indexesPerTableMax) {
     return tooManyIndexes(table.name, indexesPerTableMax);
   }
-  const places = indexPlaces(table, command.columns);
+  const places = indexPlaces(table, command);
   if (!isPlaces(places)) return places;
   if (ignoreCase && !places.some((place) => table.columns[place]?.type === 'text')) return noTextToFold(table, name);
-  const index = rekeyingProblem(table) ?? addIndex(draft, table, { name, places, unique, ignoreCase });
-  if ('code' in index) return index;
-  draft.result = { indexedRows: index.entries.size, state: index.filled === null ? 'ready' : 'building' };
+  const added = rekeyingProblem(table) ?? addIndex(draft, table, { name, places, unique, ignoreCase, search });
+  if ('code' in added) return added;
+  draft.result = added;
   return undefined;
 }
 
@@ -92,8 +96,14 @@ export function applyCreateIndex(draft: Draft, command: CreateIndex): Failure {
 export function addIndex(
   draft: Draft,
   table: TableState,
-  { name, places, unique, ignoreCase }: Pick<IndexState, 'name' | 'places' | 'unique' | 'ignoreCase'>,
-): IndexState | KernelError {
+  {
+    name,
+    places,
+    unique,
+    ignoreCase,
+    search,
+  }: Pick<IndexState, 'name' | 'places' | 'unique' | 'ignoreCase' | 'search'>,
+): { readonly indexedRows: number; readonly state: 'ready' | 'building' } | KernelError {
   const { tenantId } = table;
   const key = namedKey(tenantId, name);
   const index: IndexState = {
@@ -107,13 +117,20 @@ export function addIndex(
     unique,
     ignoreCase,
     folding: foldingToStore({ ignoreCase }, draft.version),
+    search,
     created: draft.position,
     ...newlyDerived,
     entries: emptyEntries(),
     entryBytes: 0,
   };
-  const take = (rowKey: string, row: StoredRow): Failure => addToIndex(draft, table, index, rowKey, row);
-  const failure = fill(table, index, rowsAtOnce(draft, table), take);
+  const rowsMax = search ? workRowsMax : rowsAtOnce(draft, table);
+  const slice = sliceOf(draft, table, index, rowsMax, workRowsPerOp);
+  let indexedRows = 0;
+  const take = (rowKey: string, row: StoredRow): Failure => {
+    indexedRows += 1;
+    return slice.take(rowKey, row);
+  };
+  const failure = fill(table, index, rowsMax, take, slice.isSliceFull);
   if (failure !== undefined) return failure;
   const bytes = usedBytes(entity, index);
   const full = draft.growthProblem(tenantId, bytes);
@@ -124,8 +141,13 @@ export function addIndex(
   draft.changedBytes += bytes;
   draft.ownTable(table).indexes = [...table.indexes, key].sort();
   noteProgress(draft, index);
-  return index;
+  return { indexedRows, state: index.filled === null ? 'ready' : 'building' };
 }
+
+const sliceOf: typeof textSlice = (draft, table, index, rowsMax, opRowsMax) =>
+  index.search
+    ? textSlice(draft, table, index, rowsMax, opRowsMax)
+    : { take: (key, row) => addToIndex(draft, table, index, key, row) };
 
 const usedBytes = (out: Digest, index: IndexState): number =>
   digestEntity(out, part.index, index.key, indexPlain(index)) + index.entryBytes;
@@ -137,13 +159,13 @@ export function continueIndex(draft: Draft, found: IndexState, rowsMax: number):
   assert(table !== undefined, 'an index has a table');
   continueBuild(draft, index, rowsMax, {
     digest: (out) => usedBytes(out, index),
-    take: (key, row) => addToIndex(draft, table, index, key, row),
+    ...sliceOf(draft, table, index, rowsMax, textBuild.opRowsMax),
     empty: () => {
       index.entries = emptyEntries();
       index.entryBytes = 0;
     },
   });
-  assert(index.filled !== null || index.entries.size === table.rows.size, 'a finished index has every row');
+  assert(fitsRowCount(index, table.rows.size), 'a finished index has every row');
 }
 
 export function removeIndex(draft: Draft, index: IndexState): void {

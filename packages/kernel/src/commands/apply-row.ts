@@ -20,6 +20,8 @@ import { type ReturnedRows, returnedRows } from './returning.ts';
 import { RowCells } from './row-cells.ts';
 import { workProblem } from './write-limits.ts';
 import { type Existing, isError, record, removeRow, writeRow } from './write-row.ts';
+import { hasTextIndex, textWorkProblem } from '../text-search/text-index.ts';
+import { surcharge } from './write-limits.ts';
 
 // The commands for one row. Each finds its table and builds the new row, which write-row.ts checks and stores.
 
@@ -139,10 +141,12 @@ export function deleteRow(
   returned: Returned,
   cascade: Cascade | null,
 ): Failure {
-  const failure = returned?.add(draft, table, old);
+  const failure =
+    (hasTextIndex(draft, table) ? textWorkProblem(draft, table) : undefined) ?? returned?.add(draft, table, old);
   if (failure !== undefined) return failure;
   if (cascade !== null) return cascade.remove(table, key, old);
-  removeRow(draft, table, key, old);
+  const work = removeRow(draft, table, key, old);
+  if (work > 0) surcharge(draft, work);
   return undefined;
 }
 

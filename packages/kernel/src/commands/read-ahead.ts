@@ -11,6 +11,7 @@ import { namedKey, tenantKey, utf8Key } from '../values/key.ts';
 import type { PackedFields } from '../values/packed-fields.ts';
 import type { Cell, Column, Value } from '../values/value.ts';
 import { FieldReader, RowCells } from './row-cells.ts';
+import { wordEntries } from '../text-search/word-entries.ts';
 
 const keyCells = new RowCells();
 const fields = new FieldReader();
@@ -32,7 +33,10 @@ function announceEntries(
   };
   for (const name of table.indexes) {
     const index = state.indexes.get(name) as IndexState;
-    if (index.places.every(take)) index.entries.readAhead(entryParts(table, index, { version: 0, cells }) + key);
+    if (index.search) {
+      const texts = index.places.map(valueAt).filter((value) => typeof value === 'string');
+      for (const entry of wordEntries(texts, key)) index.entries.readAhead(entry);
+    } else if (index.places.every(take)) index.entries.readAhead(entryParts(table, index, { version: 0, cells }) + key);
   }
 }
 

@@ -13,10 +13,11 @@ import { namedKey } from '../values/key.ts';
 import type { Fields } from '../values/packed-fields.ts';
 import { needsSearchAhead } from './search-ahead.ts';
 import { rowsWork } from './write-limits.ts';
+import { textIndexKeys } from '../text-search/text-index.ts';
 
 // What commands will cost, for the primary's batching. No outcome or hash depends on it.
 
-type Search = Pick<Query, 'where' | 'limit'>;
+type Search = Pick<Query, 'where' | 'limit' | 'search'>;
 
 /** Keys that are counted in one range: some microseconds. */
 const countedKeysMax = 256;
@@ -105,6 +106,11 @@ export class WorkEstimate {
 
   private addRows(table: TableState | undefined, rows: number): void {
     this.work += table === undefined ? rows * bulkWork.row : writeWork(table, rows);
+    if (table === undefined) return;
+    for (const key of textIndexKeys(this.state, table)) {
+      const entriesPerRow = (this.state.indexes.get(key)?.entries.size ?? 0) / (table.rows.size || 1);
+      this.work += Math.ceil(rows * entriesPerRow * bulkWork.derived);
+    }
   }
 
   private addMatches(command: UpdateWhere<Fields> | DeleteWhere): void {
@@ -124,7 +130,8 @@ export class WorkEstimate {
     return rows;
   }
 
-  private examinedRows(table: TableState, { where = {}, limit }: Search): number {
+  private examinedRows(table: TableState, { where = {}, limit, search }: Search): number {
+    if (search !== undefined) return rowsExaminedMax;
     // Counting takes time, and a higher sum would change nothing.
     if (this.work > bulkWorkMax) return 0;
     const candidates = countCandidates(this.state, table, where);

@@ -94,7 +94,7 @@ export const rowsWork = (table: TableState, rows: number, bytes: number): number
     (bulkWork.row + bulkWork.derived * (table.indexes.length + table.projections.length) + constraintsWork(table)) +
   Math.ceil(bytes * bulkWork.byte);
 
-/** Counts work that only the op has a limit for, so that it never decides whether a transaction can succeed. */
+/** Counts the work of searches and text indexes. It is outside `bulkWorkMax`, so it leaves a transaction's allowance alone. */
 export function surcharge(draft: Draft, work: number): void {
   const before = spentNow(draft);
   const writes = {

@@ -19,6 +19,8 @@ import type { RowView } from '../values/row-view.ts';
 import type { Row } from '../values/value.ts';
 import { RowCells } from './row-cells.ts';
 import { parseFields } from '../shapes/parse-command.ts';
+import { hasTextIndex, moveWords, textWorkProblem, wordChanges } from '../text-search/text-index.ts';
+import { surcharge } from './write-limits.ts';
 
 // Stores or removes one row, with all that follows from it. Everything is checked before anything changes. The table's rows change
 // last, because that invalidates the old row's view.
@@ -38,7 +40,7 @@ export interface Existing {
   readonly old: RowView;
 }
 
-/** A row's entry in each index of its table; null where a build has not reached the row. Empty if there is no row. */
+/** A row's entry in each index of its table; null for a text index and where a build has not reached the row. Empty if there is no row. */
 type Entries = readonly (string | null)[];
 
 const noEntries: Entries = [];
@@ -53,7 +55,7 @@ function newEntries(
   const entries: (string | null)[] = [];
   for (const indexKey of table.indexes) {
     const index = draft.indexOf(indexKey);
-    if (!includes(index, key, draft.position)) {
+    if (index.search || !includes(index, key, draft.position)) {
       entries.push(null);
       continue;
     }
@@ -71,7 +73,7 @@ function entriesOf(draft: Draft, table: TableState, key: string, row: RowView | 
   if (row === null || table.indexes.length === 0) return noEntries;
   return table.indexes.map((indexKey) => {
     const index = draft.indexOf(indexKey);
-    return includes(index, key, row.version) ? indexEntryKey(table, index, key, row) : null;
+    return !index.search && includes(index, key, row.version) ? indexEntryKey(table, index, key, row) : null;
   });
 }
 
@@ -131,10 +133,17 @@ export function writeRow(draft: Draft, table: TableState, key: string, old: RowV
   if (typeof groupsGrowth !== 'number') return groupsGrowth;
   const former = entriesOf(draft, table, key, old);
   const growth = growthOf(draft, row, old) + entriesBytes(draft, entries) - entriesBytes(draft, former);
-  const full = isExempt ? undefined : draft.growthProblem(table.tenantId, growth + groupsGrowth);
+  const hasText = hasTextIndex(draft, table);
+  const tooCostly = hasText && !isExempt ? textWorkProblem(draft, table) : undefined;
+  if (tooCostly !== undefined) return tooCostly;
+  const words = hasText ? wordChanges(draft, table, key, old, row) : null;
+  if (words !== null) surcharge(draft, words.work);
+  const full = isExempt
+    ? undefined
+    : draft.growthProblem(table.tenantId, growth + groupsGrowth + (words?.growthBytes ?? 0));
   if (full !== undefined) return full;
   draft.changeWriter?.put(table.name, key, row, old);
-  storeRow(draft, table, key, row, old, entries, former);
+  storeRow(draft, table, key, row, old, entries, former, words);
   return undefined;
 }
 
@@ -147,6 +156,7 @@ export function storeRow(
   old: RowView | null,
   entries = entriesOf(draft, table, key, row),
   former = entriesOf(draft, table, key, old),
+  words = wordChanges(draft, table, key, old, row),
 ): void {
   const rowGrowth = growthOf(draft, row, old);
   const growth = rowGrowth + entriesBytes(draft, entries) - entriesBytes(draft, former);
@@ -157,6 +167,7 @@ export function storeRow(
   own.digest.add(record.hash);
   draft.digest.add(record.hash);
   moveEntries(draft, own, former, entries, key);
+  if (words !== null) moveWords(draft, own, words);
   if (moveExpiry(draft, own, key, old?.expiresAt, row.expiresAt)) draft.timerMoved = true;
   draft.count(own.tenantId, growth, old === null ? 1 : 0);
   if (own.projections.length > 0) moveInProjections(draft, own, key, old, row);
@@ -165,7 +176,8 @@ export function storeRow(
   own.rows = own.rows.put(key, record.writer.data, record.at, draft.edit);
 }
 
-export function removeRow(draft: Draft, table: TableState, key: string, old: RowView): void {
+/** Returns the work in text indexes, which the caller must count. */
+export function removeRow(draft: Draft, table: TableState, key: string, old: RowView): number {
   draft.changeWriter?.remove(table.name, key, old);
   const own = draft.ownTable(table);
   const entries = entriesOf(draft, own, key, old);
@@ -174,6 +186,8 @@ export function removeRow(draft: Draft, table: TableState, key: string, old: Row
   draft.changedBytes += entryBytes(draft, key) + own.projections.length * groupOverheadBytes;
   const beforeHash = subtractHash(draft, own, old);
   moveEntries(draft, own, entries, noEntries, key);
+  const words = wordChanges(draft, own, key, old, null);
+  if (words !== null) moveWords(draft, own, words);
   if (moveExpiry(draft, own, key, old.expiresAt, undefined)) draft.timerMoved = true;
   draft.count(own.tenantId, -rowBytes - entriesBytes(draft, entries), -1);
   if (own.projections.length > 0) moveInProjections(draft, own, key, old, null);
@@ -182,6 +196,7 @@ export function removeRow(draft: Draft, table: TableState, key: string, old: Row
   own.rows = own.rows.delete(key, draft.edit);
   assert(own.rowBytes >= 0, 'a table never has negative bytes');
   assert(own.rows.size > 0 || own.rowBytes === 0, 'an empty table has no bytes');
+  return words?.work ?? 0;
 }
 
 /** Updates a row for the kernel itself, even if the tenant or the cluster is full. */

@@ -1,5 +1,5 @@
 import { assert } from '@kimberlite/base';
-import { spend, rowsWork } from '../commands/write-limits.ts';
+import { spend, rowsWork, surcharge } from '../commands/write-limits.ts';
 import { postponeExpiry, removeRow, setColumns } from '../commands/write-row.ts';
 import type { KernelError } from '../error.ts';
 import { blockedExpiryDelayUs, bulkWork, bulkWorkMax, cascadeRowsMax } from '../limits.ts';
@@ -45,6 +45,9 @@ export class Cascade {
     this.work = 0;
     const queue: Removed[] = [];
     this.removeOne(queue, table, key, old);
+    // The row's own words must not keep it from being deleted.
+    if (this.work > 0) surcharge(this.draft, this.work);
+    this.work = 0;
     let failure: Failure;
     for (let i = 0; i < queue.length && failure === undefined; i++) failure = this.follow(queue, queue[i] as Removed);
     spend(this.draft, this.work);
@@ -55,7 +58,7 @@ export class Cascade {
 
   private removeOne(queue: Removed[], table: TableState, key: string, old: RowView): void {
     if (table.referrers.length > 0) queue.push({ table, parts: keyPartsOf(table, old), shown: shownKeyOf(table, old) });
-    removeRow(this.draft, table, key, old);
+    this.work += removeRow(this.draft, table, key, old);
   }
 
   private follow(queue: Removed[], parent: Removed): Failure {
@@ -120,7 +123,11 @@ function tooLarge([first]: readonly Removed[]): KernelError {
 
 /** Deletes an expired row. If its references forbid that, the row stays and is due again later. */
 export function expireRow(draft: Draft, table: TableState, key: string, row: RowView): void {
-  if (table.referrers.length === 0) return removeRow(draft, table, key, row);
+  if (table.referrers.length === 0) {
+    const work = removeRow(draft, table, key, row);
+    if (work > 0) spend(draft, work);
+    return;
+  }
   const { timerMoved } = draft;
   const failure = draft.atomically(() => new Cascade(draft).remove(table, key, row), null);
   draft.timerMoved ||= timerMoved;

@@ -48,7 +48,13 @@ export function relink(draft: Draft, before: TableState): KernelError | undefine
   }
   for (const [name, places] of wanted) {
     if (draft.indexes.has(namedKey(before.tenantId, name))) continue;
-    const added = addIndex(draft, linkedTable(draft, key), { name, places, unique: false, ignoreCase: false });
+    const added = addIndex(draft, linkedTable(draft, key), {
+      name,
+      places,
+      unique: false,
+      ignoreCase: false,
+      search: false,
+    });
     if ('code' in added) return added;
   }
   return undefined;

@@ -54,7 +54,7 @@ export function ownAlteration({ edit }: Editing, own: TableState): Alteration {
   return own.alteration;
 }
 
-/** The indexes whose entries the alteration changes. A failed one has none. */
+/** The indexes whose entries the alteration changes. A failed one has none, and those of a text index have no key parts of its columns. */
 export const rekeyedIndexes = (
   state: Pick<Editing, 'indexes'>,
   table: TableState,
@@ -62,7 +62,9 @@ export const rekeyedIndexes = (
 ): readonly IndexState[] =>
   table.indexes
     .flatMap((key) => state.indexes.get(key) ?? [])
-    .filter(({ places, problem }) => problem === null && places.some((place) => rekeyed.includes(place)));
+    .filter(
+      ({ places, problem, search }) => problem === null && !search && places.some((place) => rekeyed.includes(place)),
+    );
 
 /** Gives an alteration the empty copies of its indexes. Call it before its first row, when those indexes are complete. */
 export function beginCopies(into: Editing, own: TableState): void {

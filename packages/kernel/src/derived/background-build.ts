@@ -108,6 +108,7 @@ export interface BuildSteps {
   /** Hashes its record into `out`. Returns the bytes that it counts for, including its content. */
   readonly digest: (out: Digest) => number;
   readonly take: (key: string, row: StoredRow) => KernelError | undefined;
+  readonly isSliceFull?: () => boolean;
   readonly empty: () => void;
 }
 
@@ -118,13 +119,14 @@ export function continueBuild(
   draft: Draft,
   derived: Derived & { readonly name: string },
   rowsMax: number,
-  { digest, take, empty }: BuildSteps,
+  { digest, take, isSliceFull, empty }: BuildSteps,
 ): void {
   const table = draft.table(derived.tenantId, derived.table);
   assert(table !== undefined, 'the source table of a build exists');
   const before = digest(entity);
   draft.digest.subtract(entity);
-  const failure = fill(table, derived, rowsMax, take) ?? draft.growthProblem(derived.tenantId, digest(entity) - before);
+  const failure =
+    fill(table, derived, rowsMax, take, isSliceFull) ?? draft.growthProblem(derived.tenantId, digest(entity) - before);
   if (failure !== undefined) {
     derived.filled = '';
     derived.problem = buildProblem(derived, failure);

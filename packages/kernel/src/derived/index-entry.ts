@@ -11,6 +11,7 @@ import type { Column, StoredRow, Value } from '../values/value.ts';
 import { packedKeyPart, RowView } from '../values/row-view.ts';
 import { SpellingSearch } from './spellings.ts';
 import { KeyBuilder } from '../values/key-builder.ts';
+import { textsOf, wordEntries } from '../text-search/word-entries.ts';
 
 /** The key of a row: the key parts of its primary key columns. */
 export function rowKey(table: Layout & Pick<TableState, 'keyPlaces'>, row: StoredRow): string {
@@ -64,6 +65,16 @@ export function indexEntryKey(table: TableState, index: IndexState, key: string,
   assert(index.table === table.name && index.tenantId === table.tenantId, 'an index belongs to its table');
   return entryParts(table, index, row) + key;
 }
+
+/** The keys of all of a stored row's entries in an index, and the value that each has. */
+export const rowEntries = (table: TableState, index: IndexState, key: string, row: StoredRow) =>
+  index.search
+    ? { keys: wordEntries(textsOf(table, index.places, row), key), value: '' }
+    : { keys: [indexEntryKey(table, index, key, row)], value: key };
+
+/** Whether an index can have its number of entries in a table with this many rows. */
+export const fitsRowCount = ({ search, filled, entries }: IndexState, rows: number | undefined): boolean =>
+  search || filled !== null || entries.size === rows;
 
 /** Why a row whose indexed columns encode to `parts` cannot be indexed: the key is too long, or violates uniqueness. */
 export function entryProblem(

@@ -6,8 +6,9 @@ import { bulkBytesMax, keyBytesMax, overheads, returnedBytesMax, rowBytesMax, sc
 import type { KernelState } from '../state/state.ts';
 import { namedKey } from '../values/key.ts';
 import type { Fields } from '../values/packed-fields.ts';
-import { indexEstimate, projectionEstimate } from './build-estimate.ts';
+import { indexEstimate, projectionEstimate, textIndexEstimate } from './build-estimate.ts';
 import { heapGrowthBytes, matchesMax } from './heap-growth.ts';
+import { textIndexKeys } from '../text-search/text-index.ts';
 
 // How much of the budget a command may take, for admission control. No outcome or hash depends on it. What the state keeps
 // on the heap counts against the budget too.
@@ -22,6 +23,8 @@ const timerBytes = 256;
 const actionBytes = 768;
 /** A write stores its row in the table, and the old and new row in the change log. */
 const rowCopies = 3;
+/** Bytes of a text index for each byte of text, if no word repeats. */
+const wordBytesPerByte = 24;
 
 /**
  * A high estimate of the budget that the command takes; 0 for deletes, drops, settings and queries. `sentBytes` is its share
@@ -53,9 +56,11 @@ export function budgetGrowthBytes(state: KernelState, command: ClientCommand, se
     case 'CreateIndex': {
       const table = state.tables.get(namedKey(command.tenantId, command.table));
       const places = command.columns.flatMap((name) => table?.places.get(name) ?? []);
-      const isValid = table !== undefined && places.length === command.columns.length;
+      const fits = (place: number): boolean => !command.search || table?.columns[place]?.type === 'text';
+      const isValid = table !== undefined && places.length === command.columns.length && places.every(fits);
+      const estimate = command.search ? textIndexEstimate : indexEstimate;
       const isNew = !state.indexes.has(namedKey(command.tenantId, command.index));
-      return heapGrowthBytes(state, command) + (isValid && isNew ? indexEstimate(state, table, places) : 0);
+      return heapGrowthBytes(state, command) + (isValid && isNew ? estimate(state, table, places) : 0);
     }
     case 'CreateProjection': {
       const table = state.tables.get(namedKey(command.tenantId, command.table));
@@ -92,5 +97,6 @@ function writeBytes(state: KernelState, write: WriteCommand<Fields>, sentBytes: 
   // An idempotency window keeps the returned rows, whose other columns may be far larger than the command.
   const storedBytes = (rows * table.rowBytes) / (table.rows.size || 1);
   const resultBytes = write.returning === undefined ? 0 : Math.min(returnedBytesMax, allRowsBytes + storedBytes);
-  return Math.ceil(rowCopies * allRowsBytes + rows * derivedBytes + resultBytes);
+  const wordBytes = textIndexKeys(state, table).length * wordBytesPerByte * Math.min(allRowsBytes, rows * sentBytes);
+  return Math.ceil(rowCopies * allRowsBytes + wordBytes + rows * derivedBytes + resultBytes);
 }

@@ -7,6 +7,8 @@ import { distinctValueOverheadBytes, keyBytesMax, overheads } from '../limits.ts
 import { estimateDistinct, sampleRows } from './row-sample.ts';
 import type { KernelState, TableState } from '../state/state.ts';
 import type { Cell, StoredRow } from '../values/value.ts';
+import { countedBytes } from '../text-search/text-index.ts';
+import { lengthOf, textsOf, wordEntries } from '../text-search/word-entries.ts';
 
 // Estimates of what indexes and projections will take, for admission control. No outcome or hash depends on them.
 
@@ -45,6 +47,22 @@ export function indexEstimate(state: KernelState, table: TableState, places: rea
   return Math.ceil(table.rows.size * (meanLength(keys) + overheads[state.accounting].entryBytes));
 }
 
+/** Characters after which the sample for a text index ends. */
+const sampledTextMax = 65_536;
+
+/** The same for a text index. */
+export function textIndexEstimate(state: KernelState, table: TableState, places: readonly number[]): number {
+  const sizes: number[] = [];
+  let length = 0;
+  for (const [key, row] of sampleRows(table, sizeSamples)) {
+    const texts = textsOf(table, places, row);
+    sizes.push(countedBytes(state, wordEntries(texts, key)));
+    length += lengthOf(texts);
+    if (length > sampledTextMax) break;
+  }
+  return Math.ceil((table.rows.size * sum(sizes)) / (sizes.length || 1));
+}
+
 /** Bytes of a projection of all the table's rows. */
 export function projectionEstimate(table: TableState, grouping: Grouping): number {
   const affordable = Math.floor((sampledBytesMax * table.rows.size) / Math.max(1, table.rowBytes));
@@ -72,6 +90,8 @@ function pendingIndexBytes(state: KernelState, key: string): number {
   const index = state.indexes.get(key);
   const table = index && state.tables.get(namedKey(index.tenantId, index.table));
   if (index === undefined || table === undefined) return 0;
+  if (index.search)
+    return Math.max(0, once(index.places, () => textIndexEstimate(state, table, index.places)) - index.entryBytes);
   const builtShare = index.entries.size / (table.rows.size || 1);
   return Math.max(0, 1 - builtShare) * once(index.places, () => indexEstimate(state, table, index.places));
 }

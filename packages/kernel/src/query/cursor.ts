@@ -7,17 +7,22 @@ import { type Plain, scratch, tags, unpack } from '../codec/packed.ts';
 import type { Query } from './query-types.ts';
 import type { Restored } from '../restore/restore.ts';
 import { parseBase64, toBase64 } from '../values/text-forms.ts';
+import { intKey } from '../values/key.ts';
 
 // A cursor identifies the last row of a page by its sort values, not by a position in an index, so it stays valid if
 // indexes are created or dropped between pages. It includes a hash of the query, so that other queries reject it.
 
 /** The sort values and key of a page's last row. */
 export interface Place {
-  /** Comparable forms of the `orderBy` columns. */
+  /** Comparable forms of the `orderBy` columns, or of the score in a ranked search. */
   readonly order: readonly string[];
   /** Key parts of the primary key columns. */
   readonly key: readonly string[];
 }
+
+/** Whether the query's rows are sorted by how well they match its `search`. */
+export const isRanked = ({ search, orderBy, groupBy, aggregates }: Query): boolean =>
+  search !== undefined && (orderBy ?? groupBy ?? aggregates) === undefined;
 
 /** A cursor is valid for one query, and not across a restore: its earlier pages may have shown rows that were lost. */
 interface Scope extends Paged {
@@ -31,6 +36,7 @@ function shapeOf({ query, restored, table: { columns, keyPlaces }, order }: Scop
   scratch.reset();
   // A query is plain data, although its interfaces do not declare it.
   scratch.plain({ tenantId, table, where, groupBy, aggregates, having, orderBy, at } as unknown as Plain);
+  if (query.search !== undefined) scratch.plain([query.search.index, query.search.text, query.search.prefix === true]);
   if (restored !== null) scratch.plain(restored.cluster);
   // Sort values mean nothing once their column has another form.
   const forms = [...order.map(({ place }) => place), ...keyPlaces].map((place) => columns[place]?.rekeyed ?? 0);
@@ -46,19 +52,26 @@ interface Paged {
 }
 
 /** The cursor of a page that ends with this row. */
-export function cursorAfter({ query, table, order }: Paged, restored: Restored | null, last: StoredRow): string {
+export function cursorAfter(
+  { query, table, order }: Paged,
+  restored: Restored | null,
+  last: StoredRow,
+  score?: number,
+): string {
   assert(table.keyPlaces.length > 0, 'a cursor includes the primary key');
   const shape = shapeOf({ query, table, order, restored });
   // The packed form of `[shape, order, key]`, written without a buffer for each part.
   scratch.reset().u8(tags.list);
   scratch.u32(3);
   scratch.cell(shape);
-  for (const places of [order.map(({ place }) => place), table.keyPlaces]) {
+  const partAt = (place: number): string => keyPartAt(table, last, place);
+  const sortParts = score === undefined ? order.map(({ place }) => partAt(place)) : [intKey(score)];
+  for (const parts of [sortParts, table.keyPlaces.map(partAt)]) {
     scratch.u8(tags.list);
-    scratch.u32(places.length);
-    for (const place of places) {
+    scratch.u32(parts.length);
+    for (const part of parts) {
       scratch.u8(tags.bytes);
-      scratch.byteString(keyPartAt(table, last, place));
+      scratch.byteString(part);
     }
   }
   return toBase64(scratch.bytes.subarray(0, scratch.length));
@@ -82,7 +95,7 @@ export function decodeCursor(scope: Scope, text: string): Place | undefined {
   const plain = bytes === undefined ? undefined : unpack(bytes);
   if (plain?.ok !== true || !Array.isArray(plain.value)) return undefined;
   const [shape, givenOrder, givenKey] = plain.value as readonly Plain[];
-  const order = byteStrings(givenOrder, scope.order.length);
+  const order = byteStrings(givenOrder, isRanked(scope.query) ? 1 : scope.order.length);
   const key = byteStrings(givenKey, scope.table.keyPlaces.length);
   return shape === shapeOf(scope) && order !== undefined && key !== undefined ? { order, key } : undefined;
 }

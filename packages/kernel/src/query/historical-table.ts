@@ -31,6 +31,7 @@ import { readRow, type RowMap } from '../state/row-record.ts';
 import { RowView } from '../values/row-view.ts';
 import { scratch } from '../codec/packed.ts';
 import { isAbsentAt, isHashedAt, valueAt } from '../pages/record.ts';
+import { SoughtWords } from '../text-search/sought-words.ts';
 
 // A table's past is its current rows with the newest changes undone, using the tenant's change log. It reaches back as
 // far as the log is retained, adds no cost to writes, and is the same on every replica.
@@ -40,6 +41,8 @@ export interface HistoricalTable {
   readonly table: QueryTable;
   /** The primary key and the current indexes. If rows have changed since, only those that `usefulIndexes` lists. */
   readonly accesses: readonly Access[];
+  /** The query's `search`, with the entries of that time. */
+  readonly words?: SoughtWords | undefined;
   /** The position that the table reflects, and the time of the last change up to it (0 if none is retained). */
   readonly position: number;
   readonly timestamp: number;
@@ -184,6 +187,8 @@ function* undoChanges(
   }
   const notFound = err(tableCreatedLater(table.tenantId, table.name, table.created));
   if ('position' in at && at.position < table.created) return notFound;
+  const words = asked.search && SoughtWords.open(state, table, asked.search, effort);
+  if (words?.ok === false) return words;
   const rows = new PastRows(table);
   const accesses = accessesOf(state, table);
   // Rows up to this key stay as they are now.
@@ -215,6 +220,7 @@ function* undoChanges(
         undone === change && block !== null ? { block, offset: change.offset } : null,
       );
       indexes.undo(undone);
+      words?.value.undo(undone);
     }
     if (effort.isOverMemory) return err(queryTooLarge(table, queryMemoryBytesMax));
     effort.work += change.table === table.name ? 2 * lookupWork : 2;
@@ -228,6 +234,7 @@ function* undoChanges(
   return ok({
     table: rows.isChanged ? { ...table, edit: null, rows, indexes: [] } : table,
     accesses: rows.isChanged ? [accesses[0] as Access, ...indexes.accesses()] : accesses,
+    words: words?.value,
     // Never below the table's creation, because a client continues from the position of an answer.
     position: 'position' in at ? at.position : Math.max(newest?.position ?? 0, table.created),
     timestamp: newest?.timestamp ?? 0,

@@ -55,7 +55,7 @@ function neededIn(
 
 /** The key up to which the query shows no row, or null. A query in the log has none: its work is replicated behaviour. */
 export function cursorKey(state: QueryState, table: TableState, asked: Query, effort: Effort): string | null {
-  if (effort.isInLog || asked.cursor === undefined || isGrouped(asked)) return null;
+  if (effort.isInLog || asked.cursor === undefined || isGrouped(asked) || asked.search !== undefined) return null;
   const prepared = prepare(state, table, asked, undefined);
   if (!prepared.ok) return null;
   const { order, after } = prepared.value;

@@ -14,9 +14,9 @@ import type { Access } from './routes.ts';
 // An index's past is its current entries, overlaid with those of the undone rows.
 
 /** Memory of an overlaid entry, apart from its key. */
-const undoneEntryBytes = 32;
+export const undoneEntryBytes = 32;
 
-class PastEntries extends RecordMap<string> {
+export class PastEntries extends RecordMap<string> {
   readonly changes = new PageTree();
   private readonly present: RecordMap<string>;
 

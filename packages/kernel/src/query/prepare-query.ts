@@ -148,7 +148,7 @@ const resolveNames = oncePerForm(['orderBy', 'select'], (table, query) => {
 export const referenceAccessName = ({ name, columns }: QueryTable, places: readonly number[]): string =>
   `${name}(${places.map((place) => columns[place]?.name).join(', ')})`;
 
-/** The primary key, then the indexes that are ready. */
+/** The primary key, then the indexes that are ready, without text indexes. */
 export function accessesOf(state: QueryState, table: QueryTable): readonly Access[] {
   const { keyPlaces } = table;
   const accesses: Access[] = [
@@ -157,7 +157,7 @@ export function accessesOf(state: QueryState, table: QueryTable): readonly Acces
   for (const key of table.indexes) {
     const index = state.indexes.get(key);
     assert(index !== undefined, 'an index named by its table exists');
-    if (index.filled !== null) continue;
+    if (index.filled !== null || index.search) continue;
     if (index.ignoreCase) {
       const folding = index.folding ?? state.folding ?? foldingOf(state.version);
       const partialEntries = folding === 'full' && index.folding === undefined ? index.entries : undefined;

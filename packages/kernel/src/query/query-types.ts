@@ -116,6 +116,16 @@ export interface FollowedRelation {
   readonly links: ReadonlyMap<string, Row>;
 }
 
+/** Finds the rows that have all words of a text, ignoring case and accents. */
+export interface TextSearch<Index extends string = string> {
+  /** The name of a text index of the table. */
+  readonly index: Index;
+  /** Up to 4,096 characters, which have no special syntax. Without any word, no row matches. */
+  readonly text: string;
+  /** Whether the last word also matches the words that start with it. @default false */
+  readonly prefix?: boolean;
+}
+
 /** A point in history: after a position, or after the last op at or before a time in microseconds since 1970. */
 export type Moment = { readonly position: number } | { readonly timestamp: number };
 
@@ -127,6 +137,8 @@ export interface Query {
   /** Rejects the query if a column has another type. Typed tables set it. Needs protocol version 4. */
   readonly types?: ExpectedTypes;
   readonly where?: Where;
+  /** Without `orderBy`, the best matches come first. Needs protocol version 4. */
+  readonly search?: TextSearch;
   /** How conditions treat null, also those of `having` and `with`. @default 'lowest' */
   readonly nulls?: Nulls;
   /**

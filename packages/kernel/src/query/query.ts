@@ -21,7 +21,7 @@ import { searchRelated } from './related-search.ts';
 import { RelatedTables } from './related-tables.ts';
 import { compileRelated } from './related-where.ts';
 import type { Route } from './routes.ts';
-import { describeRoute, fetchRow, type Source } from './search.ts';
+import { describeRoute, fetchRow, type Found, type Source } from './search.ts';
 import { afterOf, heapWork, Selection } from './selection.ts';
 import { groupingOf, groupsFor, type QueryGrouping } from './time-groups.ts';
 import { version1Query } from '../version-1/query/query.ts';
@@ -29,6 +29,8 @@ import type { Predicate } from './predicate.ts';
 import { WithRows } from './with-rows.ts';
 import { typesProblem } from '../constraints/expected-types.ts';
 import { oncePerForm } from './query-forms.ts';
+import { searchText, selectText } from '../text-search/search-text.ts';
+import { SoughtWords } from '../text-search/sought-words.ts';
 
 export type Answered = Result<QueryAnswer, KernelError>;
 
@@ -39,7 +41,7 @@ function answerFrom(
   prepared: Prepared,
   selection: Selection,
   fetch: (key: string) => StoredRow,
-  route: Route,
+  { route, score }: Omit<Found<unknown>, 'sink'>,
   { sorted, examined }: Pick<Plan, 'sorted' | 'examined'>,
 ): Answered {
   const { position, timestamp } = state;
@@ -48,14 +50,20 @@ function answerFrom(
   const answer: QueryAnswer & { plan?: Plan } =
     lastKey === undefined
       ? { rows, position, timestamp }
-      : { rows, cursor: cursorAfter(prepared, state.restored, fetch(lastKey)), position, timestamp };
+      : { rows, cursor: cursorAfter(prepared, state.restored, fetch(lastKey), score), position, timestamp };
   if (prepared.query.explain !== true) return ok(answer);
   const { names } = related;
   answer.plan = Object.assign(describeRoute(route), { sorted, examined }, names.length > 0 && { related: names });
   return ok(answer);
 }
 
-function* answerRows(state: QueryState, related: RelatedTables, own: Source, asked: Query): Steps<Answered> {
+function* answerRows(
+  state: QueryState,
+  related: RelatedTables,
+  own: Source,
+  asked: Query,
+  words: SoughtWords | undefined,
+): Steps<Answered> {
   const { effort } = own;
   const resolved = prepareRows(related, own, asked);
   if (!resolved.ok) return resolved;
@@ -63,14 +71,16 @@ function* answerRows(state: QueryState, related: RelatedTables, own: Source, ask
   const withRows = asked.with && WithRows.prepare(related, own.table, asked.with);
   if (withRows?.ok === false) return withRows;
   const order = prepared.totalOrder;
-  const found = yield* searchRelated(source, {
-    predicate: prepared.predicate,
-    order,
-    askedOrder: prepared.order,
-    after: afterOf(prepared),
-    sortWork: prepared.limit * (2 * heapWork + lookupWork),
-    sinkFor: ({ orderedColumns }) => new Selection(prepared, orderedColumns, effort),
-  });
+  const found = words
+    ? yield* selectText(source, words, prepared)
+    : yield* searchRelated(source, {
+        predicate: prepared.predicate,
+        order,
+        askedOrder: prepared.order,
+        after: afterOf(prepared),
+        sortWork: prepared.limit * (2 * heapWork + lookupWork),
+        sinkFor: ({ orderedColumns }) => new Selection(prepared, orderedColumns, effort),
+      });
   if (!found.ok) return found;
   const { sink, route } = found.value;
   const fetch = (key: string): StoredRow => fetchRow(source, key);
@@ -78,7 +88,7 @@ function* answerRows(state: QueryState, related: RelatedTables, own: Source, ask
   const problem = withRows && (yield* withRows.value.addTo(sink));
   if (problem !== undefined) return err(problem);
   const plan = { sorted: route.orderedColumns < order.length, examined: effort.examined };
-  return answerFrom(state, related, prepared, sink, fetch, route, plan);
+  return answerFrom(state, related, prepared, sink, fetch, found.value, plan);
 }
 
 interface Aggregated {
@@ -92,11 +102,14 @@ function* aggregate(
   predicate: Predicate,
   grouping: QueryGrouping,
   version: number,
+  words: SoughtWords | undefined,
 ): Steps<Result<Aggregated, KernelError>> {
-  const direct = yield* aggregateDirectly(source, predicate, grouping);
+  const direct = words ? null : yield* aggregateDirectly(source, predicate, grouping);
   if (direct !== null) return ok({ size: 1, row: () => ({ version, cells: direct.cells }), route: direct.route });
   const sinkFor = (): Groups => groupsFor(grouping, source.effort);
-  const found = yield* searchRelated(source, { predicate, order: [], askedOrder: [], sortWork: 0, sinkFor });
+  const found = words
+    ? yield* searchText(source, words, predicate, sinkFor())
+    : yield* searchRelated(source, { predicate, order: [], askedOrder: [], sortWork: 0, sinkFor });
   if (!found.ok) return found;
   const { sink, route } = found.value;
   return ok({ size: sink.size, row: (group) => sink.row(group, version), route });
@@ -107,7 +120,13 @@ const resolveGroups = oncePerForm(['groupBy', 'aggregates'], (table, asked) => {
   return grouping.ok ? ok({ grouping: grouping.value, groups: groupTable(grouping.value, table) }) : grouping;
 });
 
-function* answerGroups(state: QueryState, related: RelatedTables, own: Source, asked: Query): Steps<Answered> {
+function* answerGroups(
+  state: QueryState,
+  related: RelatedTables,
+  own: Source,
+  asked: Query,
+  words: SoughtWords | undefined,
+): Steps<Answered> {
   const joined = withJoins(related, own, asked);
   if (!joined.ok) return joined;
   const source = joined.value;
@@ -119,7 +138,7 @@ function* answerGroups(state: QueryState, related: RelatedTables, own: Source, a
   if (!predicate.ok) return predicate;
   const prepared = prepare(state, groups, asked, asked.having);
   if (!prepared.ok) return prepared;
-  const aggregated = yield* aggregate(source, predicate.value, grouping, state.position);
+  const aggregated = yield* aggregate(source, predicate.value, grouping, state.position, words);
   if (!aggregated.ok) return aggregated;
   const { size, row, route } = aggregated.value;
   const selection = new Selection(prepared.value, 0, effort);
@@ -146,7 +165,7 @@ function* answerGroups(state: QueryState, related: RelatedTables, own: Source, a
   const plan = { sorted: asked.orderBy !== undefined, examined: effort.examined + size };
   const fetch = (key: string): StoredRow => row(Number(key));
   yield* selection.finish(fetch);
-  return answerFrom(state, related, prepared.value, selection, fetch, route, plan);
+  return answerFrom(state, related, prepared.value, selection, fetch, { route }, plan);
 }
 
 /** With `latestUs` null, the query's `at` is ignored. */
@@ -169,7 +188,11 @@ function* steps(state: QueryState, asked: Query, latestUs: number | null, effort
   const source = { table, accesses: past?.value.accesses ?? accessesOf(state, table), effort };
   const related = yield* RelatedTables.open(state, table, asked, latestUs, effort);
   if (!related.ok) return related;
-  return yield* (isGrouped(asked) ? answerGroups : answerRows)(then, related.value, source, asked);
+  const words = past?.value.words
+    ? ok(past.value.words)
+    : asked.search && SoughtWords.open(state, table, asked.search, effort);
+  if (words?.ok === false) return words;
+  return yield* (isGrouped(asked) ? answerGroups : answerRows)(then, related.value, source, asked, words?.value);
 }
 
 /** A query that is answered in slices. Its state must be one that later commands leave valid, not a draft. */

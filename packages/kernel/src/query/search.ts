@@ -53,6 +53,8 @@ export interface Search<S extends Sink> extends Wanted {
 export interface Found<S> {
   readonly sink: S;
   readonly route: Route;
+  /** In a ranked text search, the score of the page's last row. */
+  readonly score?: number | undefined;
 }
 
 /** Work to derive one range or one column's values from a condition. */
@@ -148,7 +150,7 @@ function* choose<S extends Sink>(candidates: readonly Candidate<S>[], effort: Ef
 }
 
 /** Text that counts as one row against the limits of an op's queries. */
-const bytesPerRow = charactersExaminedMax / rowsExaminedMax;
+export const bytesPerRow = charactersExaminedMax / rowsExaminedMax;
 
 function tooExpensive(
   { table, accesses, joins }: Source,

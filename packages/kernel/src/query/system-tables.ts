@@ -251,6 +251,7 @@ function indexCells(table: TableState, index: IndexState): Cell[] {
     index.entryBytes,
     index.created,
     index.ignoreCase,
+    index.search,
   ];
 }
 
@@ -340,6 +341,7 @@ export function systemTable(state: Catalogue, name: Catalogued, tenantId: number
   const { version = protocolVersion } = state;
   const [since, newer] = newerColumns[name];
   const columns = [...schemas[name], ...(version >= since ? newer : [])];
+  if (name === '$indexes' && version >= features['text-search']) columns.push(column('search', 'bool'));
   return fill({ tenantId, name, columns, keyPlaces: [0], created: 0 }, rowsOf(state, name, tenantId));
 }
 

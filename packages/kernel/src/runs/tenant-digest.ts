@@ -44,7 +44,7 @@ function addTable(draft: Draft, table: TableState): void {
     const index = draft.indexOf(key);
     addDerived(index);
     addPart(index.places);
-    input.cell(index.unique);
+    input.cell(index.search ? 'search' : index.unique);
     input.cell(index.ignoreCase && (index.folding ?? true));
   }
   for (const key of table.projections) {

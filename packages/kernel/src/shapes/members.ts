@@ -6,6 +6,7 @@ import {
   bulkRowsMax,
   everyMsMin,
   queryLimitMax,
+  searchLengthMax,
   transactionPartsMax,
   transactionReadsMax,
   ttlMsMax,
@@ -68,6 +69,7 @@ const whole = (low: number, high = Number.MAX_SAFE_INTEGER): Member =>
   value(low, (given) => isNatural(given) && given >= low && given <= high);
 const label = value('x', (given) => checkLabel(given, '').ok);
 const text = value('x', isText);
+const searchText = value('x', (given) => isText(given) && given.length <= searchLengthMax);
 const where: Member = { kind: 'where' };
 const record = (members: Members): Member => ({ kind: 'record', members });
 
@@ -121,6 +123,7 @@ const queryMembers: Members = membersOf(['Query'], {
   types: constant,
   where,
   having: where,
+  search: record(membersOf([], { index: constant, text: searchText, prefix: constant })),
   with: record({ get: () => record(queryMembers) }),
   at: record(membersOf([], { position: whole(0), timestamp: whole(0) })),
   limit: whole(1, queryLimitMax),

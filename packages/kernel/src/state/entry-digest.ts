@@ -111,6 +111,7 @@ export const indexPlain = (index: IndexState): Plain => ({
   unique: index.unique,
   ignoreCase: index.ignoreCase || undefined,
   folding: index.folding,
+  search: index.search || undefined,
   created: index.created,
   ...progressPlain(index),
 });

@@ -23,7 +23,7 @@ import { firstResidentKey, lacksEntry, visitResident } from './resident-records.
 import { readRow } from './row-record.ts';
 import { guaranteedBytes } from './idempotency-window.ts';
 import { copiedBytes } from '../constraints/rewrite.ts';
-import { indexEntryKey } from '../derived/index-entry.ts';
+import { fitsRowCount, rowEntries } from '../derived/index-entry.ts';
 import { auditSliceBytes, auditSliceEntries, entityOverheadBytes } from '../limits.ts';
 import type { Plain } from '../codec/packed.ts';
 import { revocationPlain } from './revocations.ts';
@@ -213,6 +213,9 @@ function* inSlices(check: (from: string) => Progress): Audit {
   return progress.problem;
 }
 
+/** Looking up a row's words counts as reading the row this many times. */
+const textIndexPasses = 16;
+
 /** A table's rows and their index entries, as they are now. */
 function checkRows(state: KernelState, key: string, from: string, slice: Slice): Progress {
   const table = state.tables.get(key);
@@ -221,14 +224,15 @@ function checkRows(state: KernelState, key: string, from: string, slice: Slice):
   if (schemaProblem !== null) return { problem: schemaProblem };
   const indexes = table.indexes.map((name) => state.indexes.get(name));
   for (const index of indexes) {
-    const isComplete = index?.filled !== null || index.entries.size === table.rows.size;
-    if (index === undefined || !isComplete) return { problem: `index ${index?.name ?? '?'} of table ${table.name}` };
+    if (index === undefined || !fitsRowCount(index, table.rows.size))
+      return { problem: `index ${index?.name ?? '?'} of table ${table.name}` };
   }
+  const passes = indexes.reduce((sum, index) => sum + (index?.search ? textIndexPasses : 1), 1);
   const progress = visitResident(table.rows, from, (rowKey, page, slot): Progress | undefined => {
     const row = readRow(page.block, page.offset(slot));
     const problem = rowProblem(table, page, slot, rowKey, row) ?? entryProblem(table, indexes, rowKey, row);
     if (problem !== null) return { problem: `${problem} of table ${table.name} of tenant ${table.tenantId}` };
-    return slice.count(row.countedBytes(1) * (1 + indexes.length)) ? { from: `${rowKey}\u0000` } : undefined;
+    return slice.count(row.countedBytes(1) * passes) ? { from: `${rowKey}\u0000` } : undefined;
   });
   return progress ?? { problem: null };
 }
@@ -252,7 +256,8 @@ function entryProblem(
   }
   for (const index of indexes) {
     if (index === undefined || !includes(index, key, version)) continue;
-    if (lacksEntry(index.entries, indexEntryKey(table, index, key, row), key)) return `an entry of index ${index.name}`;
+    const { keys, value } = rowEntries(table, index, key, row);
+    if (keys.some((entry) => lacksEntry(index.entries, entry, value))) return `an entry of index ${index.name}`;
   }
   return null;
 }

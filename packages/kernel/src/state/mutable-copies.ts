@@ -63,6 +63,7 @@ export const copyIndex = (index: IndexState, edit: Edit): IndexState => ({
   unique: index.unique,
   ignoreCase: index.ignoreCase,
   folding: index.folding,
+  search: index.search,
   created: index.created,
   filled: index.filled,
   problem: index.problem,

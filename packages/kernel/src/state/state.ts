@@ -135,6 +135,8 @@ export interface IndexState extends Derived {
   /** Whether its text is folded by `foldCase`. Its order is then of no use to a query. */
   readonly ignoreCase: boolean;
   readonly folding: StoredFolding['folding'];
+  /** Whether it is a text index. Its entries are then those of word-entries.ts, with empty values. */
+  readonly search: boolean;
   /** Key parts of the indexed columns followed by the primary key, to the primary key. Derived from the rows. */
   entries: EntryMap;
   /** Derived: bytes of its entries. */

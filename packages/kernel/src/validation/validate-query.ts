@@ -10,6 +10,7 @@ import { checkColumnPath } from './validate-column-path.ts';
 import { checkMembers, checkName, checkTenantId, checkWhole, invalid, type Unknowns } from './validate-value.ts';
 import { checkWhere } from './validate-where.ts';
 import { checkWithTypes } from './validate-types.ts';
+import { checkSearch } from './validate-search.ts';
 
 export const systemTables = [
   '$tenants',
@@ -188,13 +189,13 @@ export const version1QueryMembers = [
 ] as const;
 const version2QueryMembers: readonly string[] = [...version1QueryMembers, 'nulls'];
 const queryMembers: readonly string[] = [...version2QueryMembers, 'having', 'with'];
+const version4QueryMembers: readonly string[] = [...queryMembers, 'search'];
 
-const membersIn = (version: number): readonly string[] =>
-  isInForce('relations', version)
-    ? queryMembers
-    : isInForce('rich-queries', version)
-      ? version2QueryMembers
-      : version1QueryMembers;
+function membersIn(version: number): readonly string[] {
+  if (isInForce('text-search', version)) return version4QueryMembers;
+  if (isInForce('relations', version)) return queryMembers;
+  return isInForce('rich-queries', version) ? version2QueryMembers : version1QueryMembers;
+}
 
 /** Checks `groupBy`, `aggregates` and `having`, and copies them to `into`. */
 function groupingProblem(value: Unknowns, version: number, into: Mutable<Query>): KernelError | undefined {
@@ -239,6 +240,11 @@ export function checkQuery(value: unknown, version: number): Result<Query, Kerne
   if (!conditions.ok) return conditions;
   const query: Mutable<Query> = { tenantId: tenantId.value, table: name.value };
   if (where !== undefined) query.where = conditions.value;
+  if (value['search'] !== undefined) {
+    const search = checkSearch(value['search']);
+    if (!search.ok) return search;
+    query.search = search.value;
+  }
   const scope = { version, nulls: value['nulls'], relationsLeft: withRelationsMax };
   const problem = groupingProblem(value, version, query) ?? rowChoiceProblem(value, '', scope, 0, query);
   if (problem !== undefined) return err(problem);

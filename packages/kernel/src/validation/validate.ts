@@ -77,13 +77,19 @@ function checkCreateIndex(value: Unknowns, base: Base): Checked {
   if (!at.ok) return at;
   const index = checkName(value['index'], 'index');
   if (!index.ok) return index;
-  const columns = checkNames(value['columns'], 'columns', keyColumnsMax);
+  // `search: [...]` is short for these columns with `search: true`.
+  const list = Array.isArray(value['search']) && value['columns'] === undefined ? 'search' : 'columns';
+  const search = list === 'search' || (value['search'] ?? false);
+  if (typeof search !== 'boolean') return invalid('search', ['rule', 'must be a list in place of columns, or true']);
+  const columns = checkNames(value[list], list, keyColumnsMax);
   if (!columns.ok) return columns;
   const unique = value['unique'] ?? false;
   if (typeof unique !== 'boolean') return invalid('unique', ['unique', unique]);
   const { ignoreCase = false } = value;
   if (typeof ignoreCase !== 'boolean') return invalid('ignoreCase', ['flag', ignoreCase]);
-  const settings = { unique, ...(ignoreCase && { ignoreCase }) };
+  if (search && (unique || ignoreCase))
+    return invalid(unique ? 'unique' : 'ignoreCase', ['rule', 'does not apply to a text index; remove it']);
+  const settings = { unique, ...(ignoreCase && { ignoreCase }), ...(search && { search }) };
   return ok({ type: 'CreateIndex', ...at.value, index: index.value, columns: columns.value, ...settings, ...base });
 }
 

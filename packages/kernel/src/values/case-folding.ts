@@ -28,7 +28,8 @@ export const foldingToStore = (definition: unknown, version: number): StoredFold
 export const readFolding = (stored: Readonly<Record<string, unknown>>): StoredFolding['folding'] =>
   stored['folding'] === 'full' ? 'full' : undefined;
 
-const rowsOf = (text: string): number[][] =>
+/** Parses a frozen table. */
+export const hexRows = (text: string): number[][] =>
   text
     .trim()
     .split(/\s/)
@@ -40,10 +41,10 @@ let table: ReadonlyMap<number, string> | undefined;
 export function foldingTable(): ReadonlyMap<number, string> {
   if (table !== undefined) return table;
   const built = new Map<number, string>();
-  for (const [first = 0, last = 0, step = 1, to = 0] of rowsOf(foldedRuns)) {
+  for (const [first = 0, last = 0, step = 1, to = 0] of hexRows(foldedRuns)) {
     for (let code = first; code <= last; code += step) built.set(code, String.fromCodePoint(to + code - first));
   }
-  for (const [code = 0, ...to] of rowsOf(foldedExpansions)) built.set(code, String.fromCodePoint(...to));
+  for (const [code = 0, ...to] of hexRows(foldedExpansions)) built.set(code, String.fromCodePoint(...to));
   table = built;
   return built;
 }

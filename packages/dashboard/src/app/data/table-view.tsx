@@ -87,6 +87,7 @@ const Indexes = ({ indexes }: { readonly indexes: readonly Row[] }): VNode => (
             <th scope="row" class="wraps">
               {String(index['index'])} {index['unique'] === true && <span class="quiet">unique</span>}{' '}
               {index['ignoreCase'] === true && <span class="quiet">ignores case</span>}
+              {index['search'] === true && <span class="quiet">text search</span>}
             </th>
             <td class="wraps">{names(index['columns'])}</td>
             <td>{formatCount(Number(index['entries']))}</td>
