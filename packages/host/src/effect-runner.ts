@@ -19,6 +19,7 @@ import {
 import { WorkSlices } from './clients/work-slices.ts';
 import type { HostOptions, MembersChanged, Replaced } from './host-options.ts';
 import type { ScrubSchedule } from './monitors/scrub-schedule.ts';
+import type { SyncProgress } from './monitors/sync-progress.ts';
 import { readForPeer } from './segments/read-for-peer.ts';
 
 export interface EffectRunnerOptions<State> {
@@ -26,6 +27,7 @@ export interface EffectRunnerOptions<State> {
   /** Undefined until it is open. */
   readonly log: () => Log | undefined;
   readonly scrub: ScrubSchedule;
+  readonly sync: SyncProgress;
   /** This replica's incarnation, which every peer message carries. */
   readonly incarnation: () => number;
   readonly post: (event: Event) => void;
@@ -82,7 +84,7 @@ export class EffectRunner<State> {
   }
 
   private execute(effect: Effect): void {
-    const { host, scrub, post } = this.options;
+    const { host, scrub, sync, post } = this.options;
     const { timers } = host.ports;
     const log = this.options.log();
     assert(log !== undefined, 'a replica that steps has a log');
@@ -130,6 +132,7 @@ export class EffectRunner<State> {
         return log.segments.store(effect.segments, (stored) => {
           if (stored) host.ports.metrics.count('segments_fetched_total', names.length);
           if (stored) scrub.segmentsStored(names);
+          if (stored) for (const { bytes } of effect.segments) sync.stored(bytes.length);
           post({ type: 'segments-stored', names, stored });
         });
       }
@@ -152,9 +155,10 @@ export class EffectRunner<State> {
       }
       case 'store-checkpoint-part': {
         const { ref, part, bytes } = effect;
-        return log.storeCheckpointPart(ref, part, bytes, (stored) =>
-          post({ type: 'checkpoint-part-stored', checksum: ref.checksum, part, stored }),
-        );
+        return log.storeCheckpointPart(ref, part, bytes, (stored) => {
+          if (stored) sync.stored(bytes.length);
+          post({ type: 'checkpoint-part-stored', checksum: ref.checksum, part, stored });
+        });
       }
       case 'trim-log':
         return log.trim(effect.op, effect.keep);

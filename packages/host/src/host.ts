@@ -35,6 +35,7 @@ import { type Loading, loadingOf, ProgressLog, operatorProblem } from './monitor
 import { DiskSpaceMonitor } from './monitors/disk-space.ts';
 import { scrubSecondsDefault, ScrubSchedule, unusedAbove } from './monitors/scrub-schedule.ts';
 import { statusRow } from './monitors/status-row.ts';
+import { SyncProgress } from './monitors/sync-progress.ts';
 import { WarningLog } from './monitors/warning-log.ts';
 import { HostSegments } from './segments/host-segments.ts';
 
@@ -54,6 +55,7 @@ export class Host<State> {
   readonly actions: HostActions<State>;
   readonly segments: HostSegments<State>;
   readonly spareSpace: SpareSpace;
+  readonly sync: SyncProgress;
   private readonly options: HostOptions<State>;
   private readonly ports: Ports;
   private readonly clients: ClientIntake<State>;
@@ -88,6 +90,7 @@ export class Host<State> {
     this.divergence = new DivergenceLog(options.ports);
     this.erasure = new ErasureMonitor(options.ports);
     this.quorumHealth = new QuorumHealth(options);
+    this.sync = new SyncProgress(options.ports.journal);
     this.warningLog = new WarningLog(options.ports.journal);
     const { heap, clock, disk } = options.ports;
     this.spareSpace = new SpareSpace({ disk, log: () => this.log });
@@ -142,6 +145,7 @@ export class Host<State> {
       host: options,
       log,
       scrub: this.scrub,
+      sync: this.sync,
       incarnation: () => this.replica?.members.incarnation ?? 0,
       post,
       reply: (client, reply) => this.clients.reply(client, reply),
@@ -351,7 +355,8 @@ export class Host<State> {
   statusRow(): StatusRow {
     const row = statusRow(this.replica, this.diskStatus(), this.group(), this.options);
     const health = this.health();
-    return { ...row, ...(health && { health }), warnings: this.warnings() };
+    const stateSync = this.sync.current;
+    return { ...row, ...(health && { health }), ...(stateSync && { stateSync }), warnings: this.warnings() };
   }
 
   /** Undefined until the replica has booted. */
@@ -482,6 +487,7 @@ export class Host<State> {
     }
     this.queue.length = 0;
     this.options.afterEvents?.(replica);
+    this.sync.check(replica);
     this.progress.check(replica);
     this.clock.check(replica);
     if (this.phase !== 'failed') this.actions.check(replica);

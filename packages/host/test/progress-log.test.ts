@@ -10,6 +10,7 @@ import {
 } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
 import { ProgressLog, operatorProblem } from '../src/monitors/progress-log.ts';
+import { SyncProgress } from '../src/monitors/sync-progress.ts';
 
 const cluster = clusterId('ab'.repeat(16));
 
@@ -108,4 +109,15 @@ test('a sole voter with a damaged op that no standby supplies reports an operato
   expect(operatorProblem(replica)).toMatch(/op 1 of its log is damaged.*start the standbys/);
   // As after a long pause of the process, when no op is waiting.
   expect(operatorProblem({ ...replica, applied: replica.head })).toBe(null);
+});
+
+test('a state sync logs its own bytes every ten seconds, and at its end', () => {
+  const logged: number[] = [];
+  const sync = new SyncProgress({ write: (_level, _message, { fetchedBytes }) => void logged.push(fetchedBytes) });
+  for (let second = 0; second < 60; second++) {
+    const syncing = second >= 20 && second < 45 ? { target: { header: { op: 7 } } } : null;
+    sync.stored(1);
+    sync.check({ stateSync: { syncing, loading: null }, now: second * 1_000_000 });
+  }
+  expect(logged).toEqual([11, 21, 26]);
 });

@@ -129,6 +129,28 @@ describe('hosts with segments on disk', () => {
     expect(new Set(hosts.all.map((host) => host.status()?.stateHash)).size).toBe(1);
   });
 
+  test('a state sync reports the bytes that it has fetched, to clients that know the field', () => {
+    const hosts = stored(3, { checkpointInterval: 16 });
+    const [late] = hosts.backups;
+    hosts.drops = (from, to) => from === late || to === late;
+    for (let id = 0; id < 75; id++) {
+      hosts.send([{ type: 'Upsert', ...table, row: { id, text: 'x'.repeat(4_000) } }]);
+      hosts.run(50);
+    }
+    hosts.drops = () => false;
+    hosts.delayMs = (type) => (type === 'segments' ? 100 : 1);
+    const seen: number[] = [];
+    for (let round = 0; round < 60; round++, hosts.run(40)) {
+      if (hosts.host(late).inspect().stateSync.loading?.segments !== 'fetching') continue;
+      expect(hosts.host(late).loading()).toBeNull();
+      seen.push(hosts.rows()[late].stateSync.fetchedBytes);
+      for (const version of [1, 2, 3]) expect(hosts.rows(version)[late]).not.toHaveProperty('stateSync');
+    }
+    expect(new Set(seen).size).toBeGreaterThan(2);
+    expect(seen).toEqual(seen.toSorted((a, b) => a - b));
+    expect(hosts.rows()[late]).not.toHaveProperty('stateSync');
+  });
+
   test('a sole voter keeps every row if it loses power at any disk call of its conversion', () => {
     const stride = process.env['TEST_ALL_CASES'] === '1' ? 1 : 19;
     let calls = 0;

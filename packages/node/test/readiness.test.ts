@@ -37,6 +37,11 @@ describe('readiness', () => {
       { loading: { op: 32_768, done: 12, parts: 400 } },
       /\[-\]state is being read from the checkpoint at op 32768: 12 of 400 parts\n/,
     ],
+    [
+      'a state sync',
+      { status: 'recovering', stateSync: { op: 64, fetchedBytes: 3_670_016 } },
+      /state ok\n\[-\]replica is in recovering, fetching the checkpoint at op 64: 3.5 MiB so far\n/,
+    ],
     ['a view change', { status: 'view-change' }, /\[-\]replica is in view-change\n/],
     [
       'a quarantine',

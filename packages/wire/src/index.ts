@@ -14,6 +14,7 @@ export type { ActionCaller, ActionEnd, ActionQueue, ActionStep, StartedAction } 
 export { needsVersion } from './client/missing-feature.ts';
 export type { HeapModel, RequestGrowth } from './state-machine/heap-model.ts';
 export { describeDivergence } from './client/divergence-text.ts';
+export { describeStateSync } from './client/sync-text.ts';
 export { frameHeaderBytes, isProfileFrame } from './frame.ts';
 export * from './limits.ts';
 export type * from './overview.ts';

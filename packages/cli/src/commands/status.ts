@@ -1,6 +1,6 @@
 import { epochOf, escapeControls, formatView, viewInEpoch } from '@kimberlite/base';
 import { type ReplicaRow, type StatusDocument, statusOf } from '@kimberlite/tooling';
-import { describeAgreement, describeDivergence, type StateAgreement } from '@kimberlite/wire';
+import { describeAgreement, describeDivergence, describeStateSync, type StateAgreement } from '@kimberlite/wire';
 import type { Command } from 'commander';
 import { type ClusterOptions, type Context, endpointsOf, examples, printJson, withCluster } from '../context.ts';
 import { table } from '../rows-table.ts';
@@ -177,9 +177,11 @@ export function printStatus(terminal: Terminal, document: StatusDocument): void 
     line(terminal.out, colors.red(`Replica ${row.replica} is quarantined: ${describeDivergence(row.divergence)}.`));
   }
   for (const row of document.replicas) {
-    if (!row.reachable || row.status !== 'recovering') continue;
-    const where = `${row.adminUrl}/readyz`;
-    line(terminal.out, colors.yellow(`Replica ${row.replica} is recovering: see ${where} for its progress.`));
+    if (!row.reachable || (row.status !== 'recovering' && row.stateSync === undefined)) continue;
+    const doing = row.stateSync
+      ? describeStateSync(row.stateSync)
+      : `recovering: see ${row.adminUrl}/readyz for its progress`;
+    line(terminal.out, colors.yellow(`Replica ${row.replica} is ${doing}.`));
   }
   for (const row of document.replicas) {
     for (const { code, message } of row.reachable ? (row.warnings ?? []) : []) {

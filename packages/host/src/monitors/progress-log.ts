@@ -11,7 +11,8 @@ export interface Loading {
 
 export function loadingOf<State>(replica: Replica<State> | undefined): Loading | null {
   const loading = replica?.stateSync.loading ?? null;
-  if (loading === null) return null;
+  // Fetching can take hours, and a startup probe must not end it.
+  if (loading === null || loading.segments === 'fetching') return null;
   const { header, contentBytes } = loading.ref;
   return { op: header.op, done: loading.next, parts: checkpointParts(contentBytes) };
 }
@@ -124,6 +125,7 @@ export class ProgressLog {
 
   /** Loading a large state takes seconds, so log its start, each tenth, and its end. */
   private announceLoading<State>(replica: Replica<State>): void {
+    if (replica.stateSync.loading?.segments === 'fetching') return;
     const loading = loadingOf(replica);
     const before = this.loading;
     if (loading === null) {

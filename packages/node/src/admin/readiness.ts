@@ -1,6 +1,6 @@
 import { unreachable } from '@kimberlite/base';
 import type { HostPhase } from '@kimberlite/host';
-import type { ReplicaHealth } from '@kimberlite/wire';
+import { describeStateSync, type ReplicaHealth, type StatusRow } from '@kimberlite/wire';
 import type { HealthCheck } from './health.ts';
 
 /** The inputs of the health checks, gathered for each request. */
@@ -12,6 +12,7 @@ export interface NodeCondition {
   readonly health: ReplicaHealth | undefined;
   /** The checkpoint being loaded, or null. */
   readonly loading: { readonly op: number; readonly done: number; readonly parts: number } | null;
+  readonly stateSync?: StatusRow['stateSync'];
   /** Why the replica is quarantined, or null. */
   readonly divergence: string | null;
   /** A problem that needs an operator, or null. */
@@ -65,10 +66,11 @@ function stateProblem({ loading }: NodeCondition): string | null {
   return `is being read from the checkpoint at op ${op}: ${done} of ${parts} parts`;
 }
 
-function replicaProblem({ status, divergence, operatorProblem, health }: NodeCondition): string | null {
+function replicaProblem({ status, divergence, operatorProblem, health, stateSync }: NodeCondition): string | null {
   if (status === undefined) return 'has not booted yet';
   if (divergence !== null) return `is in ${status}: ${oneLine(divergence)}`;
   if (operatorProblem !== null) return `is in ${status}: ${oneLine(operatorProblem)}`;
+  if (stateSync !== undefined) return `is in ${status}, ${describeStateSync(stateSync)}`;
   if (status !== 'normal') return `is in ${status}`;
   if (health === undefined || health.isCaughtUp) return null;
   return health.lag > 0

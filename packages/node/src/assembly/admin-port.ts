@@ -67,6 +67,7 @@ function conditionOf(node: NodeAssembly): NodeCondition {
   return {
     phase: node.host.phase,
     loading: node.host.loading(),
+    stateSync: node.host.sync.current,
     status: status?.status,
     divergence: status === undefined || status.divergence === null ? null : describeDivergence(status.divergence),
     health: node.host.health(),

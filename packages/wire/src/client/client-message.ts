@@ -126,6 +126,8 @@ export interface StatusRow {
   readonly diskUsedBytes: number;
   /** Why the replica is quarantined, and its repair progress. Null if it is not quarantined. */
   readonly divergence: DivergenceStatus | null;
+  /** The checkpoint that the replica is fetching, and the bytes stored so far. Absent otherwise, and before protocol version 4. */
+  readonly stateSync?: { readonly op: number; readonly fetchedBytes: number };
   /** Whether there is disk space for the next log file. With `none`, writes are blocked. */
   readonly diskRoom: 'enough' | 'little' | 'none';
   /** Damaged items found in the data directory since the node started. `damageRepaired` counts the repairs. */

@@ -83,6 +83,7 @@ const statusRow = object({
       untilOp: natural,
     }),
   ),
+  stateSync: optional(object({ op: natural, fetchedBytes: natural })),
   diskRoom: oneOf(['enough', 'little', 'none']),
   damageFound: natural,
   damageRepaired: natural,

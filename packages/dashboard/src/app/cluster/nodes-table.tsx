@@ -2,6 +2,7 @@ import { epochOf, escapeControls, viewInEpoch } from '@kimberlite/base';
 import {
   describeAgreement,
   describeDivergence,
+  describeStateSync,
   type StateAgreement,
   type StateComparison,
   type StatusRow,
@@ -126,6 +127,10 @@ export function NodesTable({ survey: { cluster, nodes }, states }: NodesTablePro
         <p id="states" class={states.verdict === 'differ' ? 'bad' : 'quiet'}>
           {describeAgreement(states)}
         </p>
+      )}
+      {rows.map(
+        ({ replica, stateSync }) =>
+          stateSync && <p class="wait">{`Replica ${replica} is ${describeStateSync(stateSync)}.`}</p>,
       )}
       <ul id="warnings" aria-label="Warnings">
         {rows.flatMap((row) => warningsOf(row).map((text) => <li>{`Warning from replica ${row.replica} ${text}`}</li>))}

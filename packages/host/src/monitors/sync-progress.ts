@@ -1,0 +1,35 @@
+import type { Replica } from '@kimberlite/vsr';
+import type { StatusRow } from '@kimberlite/wire';
+import type { Ports } from '../ports.ts';
+
+const logIntervalUs = 10_000_000;
+
+/** Counts and logs what a replica fetches of a checkpoint. There is no total: a missing branch hides the segments below it. */
+export class SyncProgress {
+  /** Undefined unless a checkpoint is being fetched or installed. */
+  current: StatusRow['stateSync'];
+  private readonly logger: Ports['journal'];
+  private fetchedBytes = 0;
+  private loggedUs = 0;
+
+  constructor(logger: Ports['journal']) {
+    this.logger = logger;
+  }
+
+  stored(bytes: number): void {
+    this.fetchedBytes += bytes;
+  }
+
+  /** Call it after the replica has handled events. */
+  check<State>({ stateSync: { syncing, loading }, now }: Replica<State>): void {
+    // A boot fetches the segments that its own checkpoint has lost.
+    const target = syncing?.target ?? (loading?.segments === 'fetching' ? loading.ref : null);
+    const { current: before, fetchedBytes } = this;
+    this.current = target === null ? undefined : { op: target.header.op, fetchedBytes };
+    // What was fetched for one checkpoint counts towards the next choice.
+    if (target === null && syncing === null) this.fetchedBytes = 0;
+    if (before !== undefined && target !== null && now - this.loggedUs < logIntervalUs) return;
+    this.loggedUs = now;
+    if (before !== undefined) this.logger.write('info', 'state sync: progress', { op: before.op, fetchedBytes });
+  }
+}
