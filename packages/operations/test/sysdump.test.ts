@@ -1,6 +1,7 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { describeInstallation } from '@kimberlite/node';
 import type { ReplicaRow } from '@kimberlite/tooling';
 import { expect, onTestFinished, test } from 'vitest';
 import { logEventOf } from '../src/sysdump/log-event.ts';
@@ -32,6 +33,28 @@ test.each([
 ])('a log event omits %s', (_, text) => {
   expect(logEventOf(text)).toMatchObject({ level: 'warn', time });
   expect(JSON.stringify(logEventOf(text))).not.toMatch(/PLANTED|424242/);
+});
+
+test.each(['scrub-schedule', 'progress-log', 'sync-progress'])('the messages of %s are kept', (name) => {
+  const source = readFileSync(new URL(`../../host/src/monitors/${name}.ts`, import.meta.url), 'utf8');
+  const messages = [...source.matchAll(/(?:\('(?:info|warn|error)',|message =) '([^']+)'/g)].map(([, text]) => text);
+  expect(messages).not.toEqual([]);
+  expect(messages.filter((text) => logEventOf(line(text)).msg === '(omitted)')).toEqual([]);
+});
+
+test('a log event keeps its pack, its segment and the bytes fetched', () => {
+  const fields = { file: 'pack-000000000007.pack', segment: 'ab'.repeat(16), fetchedBytes: 5 };
+  expect(logEventOf(line('damage found and repaired', fields))).toMatchObject(fields);
+  expect(logEventOf(line('stopped', { segment: 'PLANTED' }))).not.toHaveProperty('segment');
+});
+
+test('packs are listed after the other files of a node', async () => {
+  const dataDir = mkdtempSync(join(tmpdir(), 'kimberlite-sysdump-'));
+  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  const own = ['superblock', 'unfinished-pack-000000000002.pack', 'pack-000000000001.pack'];
+  for (const name of [...own, 'PLANTED.pack']) writeFileSync(join(dataDir, name), '');
+  const { dataDirectory } = await describeInstallation({ dataDir });
+  expect(dataDirectory).toMatchObject({ files: own.map((name) => ({ name })), otherFiles: 1 });
 });
 
 test('a fatal error keeps its system error and its frames', () => {

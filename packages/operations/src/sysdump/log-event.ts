@@ -11,14 +11,15 @@ const isIdentifier = matches(/^[A-Za-z][A-Za-z-]{0,39}$/);
 const numericFields =
   `replica view viewInEpoch op commit primary peer from epoch voters standbys applied checkpoint head headCertain
   faulty missing offset part untilOp done parts contentBytes usedBytes waitingBytes connection stepSeconds gapSeconds pid
-  omitted`.split(/\s+/);
+  omitted fetchedBytes`.split(/\s+/);
 
 /** The fields that a dump keeps, if their value has the expected form. None of them is chosen by a client. */
 const keptFields: ReadonlyMap<string, (value: unknown) => boolean> = new Map([
   ['time', matches(/^\d{4}-\d\d-\d\dT[\d:.]+Z$/)],
   ['level', matches(/^(debug|info|warn|error)$/)],
   ['version', (value) => typeof value === 'number' || matches(/^\d+\.\d+\.\d+$/)(value)],
-  ['file', matches(/^[a-z]+-\d+\.(wal|ckp)$/)],
+  ['file', matches(/^[a-z]+-\d+\.(wal|ckp|pack)$/)],
+  ['segment', matches(/^[0-9a-f]{32}$/)],
   ...['code', 'alert', 'cause', 'progress'].map((name) => [name, isIdentifier] as const),
   ...numericFields.map((name) => [name, isNumeric] as const),
 ]);

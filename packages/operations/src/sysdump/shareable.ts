@@ -13,7 +13,7 @@ const statusFields = [
   ...['cluster', 'replica', 'endpoint', 'adminUrl', 'dataDir', 'pid', 'reachable', 'role', 'status', 'view', 'primary'],
   ...['epoch', 'voters', 'standbys', 'op', 'commit', 'checkpoint', 'position', 'stateHash', 'stateHashOp', 'version'],
   ...['versionInForce', 'versionNewest', 'clockOffsetUs', 'diskUsedBytes', 'diskRoom', 'damageFound', 'damageRepaired'],
-  ...['health', 'lag', 'functionsHash'],
+  ...['health', 'lag', 'functionsHash', 'stateSync'],
 ] as const satisfies readonly (keyof AnsweredRow | 'lag')[];
 
 const hashOnly = (text: string): string => (/^[0-9a-f]*$/.test(text) ? text : '(omitted)');

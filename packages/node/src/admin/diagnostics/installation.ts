@@ -3,12 +3,14 @@ import { join } from 'node:path';
 import type { NodeConfig } from '../../config/config.ts';
 import { shareableConfig } from './shareable-config.ts';
 
-/** Files that are listed, far more than the log of the largest state has. The rest are counted. */
+/** Files that are listed. The rest are counted. */
 const filesMax = 10_000;
 
 /** The names that a node creates. Other files are only counted, because their names may say anything. */
 const ownFile =
-  /^(unfinished-)?(superblock|lock|machine-name|crashed-functions|state-marks|(addresses|peers|provider-keys)\.json|[a-z]+-\d+\.(wal|ckp))$/;
+  /^(unfinished-)?(superblock|lock|machine-name|crashed-functions|state-marks|(addresses|peers|provider-keys)\.json|[a-z]+-\d+\.(wal|ckp|pack))$/;
+
+const isPack = (name: string): boolean => name.startsWith('pack-');
 
 async function describeFile(path: string, name: string): Promise<object[]> {
   // A running node removes files at any time.
@@ -21,7 +23,9 @@ async function describeFile(path: string, name: string): Promise<object[]> {
 async function describeDirectory(path: string): Promise<object> {
   try {
     const names = (await readdir(path)).sort();
-    const listed = names.filter((name) => ownFile.test(name)).slice(0, filesMax);
+    const own = names.filter((name) => ownFile.test(name));
+    // Only packs can exceed the limit, and they must not displace the log.
+    const listed = [...own.filter((name) => !isPack(name)), ...own.filter(isPack)].slice(0, filesMax);
     const files: object[] = [];
     // One at a time, so that the log's writes do not wait behind them for a thread.
     for (const name of listed) files.push(...(await describeFile(path, name)));
