@@ -56,7 +56,16 @@ functions:
   # The path of a module in the image.
   path: ""
 
-# More variables for the nodes' containers, as in a pod specification. Functions can read them.
+# For a module with actions or routes. They need an image of release 0.4.0 or later.
+actions:
+  # The memory of their process, which is part of `resources`: the node takes it from its cache. 0 for the default of 512.
+  memoryMiB: 0
+  # A secret whose keys become variables, such as the key of a mail provider.
+  envSecret: ""
+  # A secret with `signing-key.pem`, with which `signToken` signs users' tokens.
+  signingKeySecret: ""
+
+# More variables for the nodes' containers, as in a pod specification. Functions and actions can read them.
 env: []
 
 archiver:

@@ -10,7 +10,7 @@ import { internals } from './calls/internals.ts';
 import { replyShare, rowShare } from './calls/reply-share.ts';
 import { retryableWithKey } from './calls/retryable.ts';
 import { TableDriver } from './driver/table-driver.ts';
-import { functionCalls, type FunctionOptions } from './functions/function-calls.ts';
+import { type FunctionCalls, functionCalls, type FunctionOptions } from './functions/function-calls.ts';
 import { callWithJson, type JsonCallReport } from './functions/json-call.ts';
 import type { CallFailure } from './session/failure.ts';
 import { rejection } from './session/rejection.ts';
@@ -35,7 +35,14 @@ export function embeddedClient(token: string | undefined, openStream: () => Dupl
   return new Database(new TableDriver(access, [ownEndpoint], {}, () => {}), 'auto');
 }
 
-export type { JsonCallReport };
+export { callWithJson, type JsonCallReport };
+
+/** Calls a tenant's functions with inputs and results as encoded text. */
+export function callsOf(client: Database, tenantId: number): FunctionCalls {
+  const driver = internals.get(client)?.driver;
+  assert(driver !== undefined, 'every client has internals');
+  return functionCalls(driver, tenantId);
+}
 
 /** Calls a function with an input that was parsed from JSON. */
 export function callFunction(
@@ -43,9 +50,7 @@ export function callFunction(
   { tenantId, name, input }: { readonly tenantId: number; readonly name: string; readonly input: unknown },
   options: FunctionOptions,
 ): Promise<JsonCallReport> {
-  const driver = internals.get(client)?.driver;
-  assert(driver !== undefined, 'every client has internals');
-  return callWithJson(functionCalls(driver, tenantId), name, input, options);
+  return callWithJson(input, (text, finish) => callsOf(client, tenantId).call(name, text, options, finish));
 }
 
 export interface EncodedCommand {

@@ -8,6 +8,9 @@ export { type RowMapping, returnedShape } from './calls/row-mapping.ts';
 export type { CallTiming } from './calls/timer-types.ts';
 export type { Default, Fields, Found, Known, Only, RowInput } from './calls/typed-rows.ts';
 export { commandOptions, type Draft, finishCommand, moveOptions, returnGeneratedKey } from './calls/write-commands.ts';
+export { actionsPath } from './driver/action-link.ts';
+export type { CallArguments, FunctionTypes, MutationOutcome } from './functions/function-types.ts';
+export { encodeInput, finishCall } from './functions/results.ts';
 export { bytesOfBase64, decodeValue, encodeValue } from './functions/values.ts';
 export type { None } from './schema/columns.ts';
 export { defineSchema, type LinkedSchema, type LinkedTable } from './schema/define-schema.ts';
@@ -22,4 +25,5 @@ export { type Defined, performWrite, TableWrites, type Untyped } from './schema/
 export { timestampOf } from './schema/time-conditions.ts';
 export { KimberliteError } from './session/failure.ts';
 export { rejection } from './session/rejection.ts';
+export type { CallResult } from './session/session-types.ts';
 export { type ChangeWithTypes, type InternalWatchOptions, withTypes } from './watch/watch.ts';

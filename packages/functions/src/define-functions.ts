@@ -2,6 +2,7 @@ import { isName } from '@kimberlite/kernel';
 import type { z } from 'zod';
 import type { MutationContext, QueryContext } from './context.ts';
 import {
+  type Calls,
   type FunctionOptions,
   type Functions,
   type Mutation,
@@ -12,6 +13,7 @@ import {
   rejectionMark,
 } from './definition.ts';
 import { callSite, composeSync, type Extended, middlewareFor } from './middleware.ts';
+import { problemOfPattern, shapeOfPattern } from './route-pattern.ts';
 
 /** Makes the compiler refuse an async handler. */
 type Synchronous<Returned> = 0 extends 1 & Returned
@@ -131,9 +133,11 @@ export function reject<const Code extends string, Details = undefined>(
 const rolesByKind: Readonly<Record<string, readonly unknown[]>> = {
   mutation: ['call', 'write', 'admin', 'timer', 'internal'],
   query: ['call', 'read', 'write', 'admin', 'internal'],
+  action: ['call', 'write', 'admin', 'internal'],
+  route: ['call', 'read', 'write', 'admin'],
 };
 
-function problemOfFunction(name: string, definition: Partial<Mutation | Query> | null | undefined): string | null {
+function problemOfFunction(name: string, definition: Functions[string] | null | undefined): string | null {
   if (name === 'toJSON' || name in Object.prototype) return 'its name is that of a method that every object may have';
   // A client with a member named `then` would be taken for a promise.
   if (!isName(name) || name.startsWith('_') || name === 'then') {
@@ -142,8 +146,12 @@ function problemOfFunction(name: string, definition: Partial<Mutation | Query> |
   const roles = Object.hasOwn(rolesByKind, String(definition?.kind))
     ? rolesByKind[String(definition?.kind)]
     : undefined;
-  if (definition == null || roles === undefined) return 'it must be the result of mutation(…) or query(…)';
-  if (typeof definition.input?.safeParse !== 'function') return 'its first argument must be a zod schema';
+  if (definition == null || roles === undefined)
+    return 'it must be the result of mutation(…), query(…), action(…) or route(…)';
+  if (definition.kind === 'route') {
+    const problem = problemOfPattern(definition.pattern);
+    if (problem !== null) return problem;
+  } else if (typeof definition.input?.safeParse !== 'function') return 'its first argument must be a zod schema';
   if (typeof definition.handler !== 'function') return 'its second argument must be a function';
   return roles.includes(definition.role) ? null : `its role must be one of ${roles.join(', ')}`;
 }
@@ -152,9 +160,14 @@ function problemOfFunction(name: string, definition: Partial<Mutation | Query> |
 export function problemOfFunctions(functions: unknown): string | null {
   if (typeof functions !== 'object' || functions === null || Array.isArray(functions))
     return 'expected an object of functions';
+  const routes = new Map<string, string>();
   for (const [name, definition] of Object.entries(functions)) {
     const problem = problemOfFunction(name, definition);
     if (problem !== null) return `function ${JSON.stringify(name)} is invalid: ${problem}`;
+    if (definition.kind !== 'route') continue;
+    const shape = shapeOfPattern(definition.pattern);
+    if (routes.has(shape)) return `the routes "${routes.get(shape)}" and "${name}" match the same requests; change one`;
+    routes.set(shape, name);
   }
   return null;
 }
@@ -165,7 +178,9 @@ export function problemOfFunctions(functions: unknown): string | null {
  * @example
  * export default defineFunctions({ rename, me });
  */
-export function defineFunctions<const F extends Functions>(functions: F): F {
+export function defineFunctions<const F extends Functions, App = unknown>(
+  functions: F & { [Name in keyof App]: App[Name] } & Record<string, Calls<NoInfer<App>>>,
+): F {
   const problem = problemOfFunctions(functions);
   if (problem !== null) throw new TypeError(`defineFunctions: ${problem}.`);
   return functions;

@@ -1,4 +1,5 @@
 import type { z } from 'zod';
+import type { ActionContext, RouteContext } from './action-types.ts';
 import type { MutationContext, QueryContext } from './context.ts';
 
 // Definitions are plain data, because the module may import another copy of this package than the node runs.
@@ -39,7 +40,12 @@ export type MutationRole = 'call' | 'write' | 'admin' | 'timer' | 'internal';
 /** The roles that a query can require. */
 export type QueryRole = 'call' | 'read' | 'write' | 'admin' | 'internal';
 
-/** What mutations and queries have in common. */
+/** The roles that an action can require. With `'internal'`, only a mutation can start it. */
+export type ActionRole = 'call' | 'write' | 'admin' | 'internal';
+/** The roles that a route can require. */
+export type RouteRole = 'call' | 'read' | 'write' | 'admin';
+
+/** What mutations, queries and actions have in common. */
 export interface Definition<Context, Input, Returned> {
   /** Checks the input of each call. */
   readonly input: z.ZodType<unknown, Input>;
@@ -73,6 +79,51 @@ export interface Query<Input = unknown, Returned = unknown, Role = QueryRole>
   readonly types?: Types<Input, Returned>;
 }
 
+/** An asynchronous function that may use the network, returned by `action`. */
+export interface Action<Input = unknown, Returned = unknown, Role = ActionRole>
+  extends Definition<ActionContext, Input, unknown> {
+  /** Tells an action from the other functions. */
+  readonly kind: 'action';
+  /** The lowest role that may await it. */
+  readonly role: Role;
+  /** Milliseconds after which an attempt fails. */
+  readonly timeoutMs: number;
+  /** Exists only as a type, from which clients derive theirs. */
+  readonly types?: Types<Input, Returned>;
+}
+
+/** A handler of HTTP requests, returned by `route`. */
+export interface Route extends Pick<Action, 'site' | 'public' | 'timeoutMs'> {
+  /** Tells a route from the other functions. */
+  readonly kind: 'route';
+  /** The method and the path that it serves. */
+  readonly pattern: string;
+  /** Answers a request. */
+  readonly handler: (context: RouteContext, request: Request) => Response | Promise<Response>;
+  /** The lowest role that may use it. */
+  readonly role: RouteRole;
+}
+
+/** A definition whose handler may call the functions of `App`. */
+export interface Calls<App> {
+  /** Where the function was defined, for the log. */
+  readonly site: string;
+  /** Exists only as a type, through which `defineFunctions` gives `call` its types. */
+  readonly calls?: (app: App) => void;
+}
+
+/** Makes the compiler infer a module's mutations and queries before it checks a handler that calls them. */
+export interface Calling<App> extends Calls<App> {
+  /** Exists only as a type. The compiler postpones a generic call whose result has a signature. */
+  (unused: never): never;
+}
+
+/** What `action` returns. */
+export interface DefinedAction<Input, Returned, Role, App> extends Action<Input, Returned, Role>, Calling<App> {}
+
+/** What `route` returns. */
+export interface DefinedRoute<App> extends Route, Calling<App> {}
+
 /** A function's input, result and rejections. */
 export interface Types<Input, Returned> {
   /** What a caller passes. */
@@ -84,4 +135,4 @@ export interface Types<Input, Returned> {
 }
 
 /** The default export of a module of functions, by name. */
-export type Functions = Readonly<Record<string, Mutation | Query>>;
+export type Functions = Readonly<Record<string, Mutation | Query | Action | Route>>;

@@ -3,7 +3,9 @@ export { defineSchema, defineTable, json } from '@kimberlite/client/internal';
 export type { JsonColumn, LinkedSchema, LinkedTable, TableDefinition } from '@kimberlite/client/internal';
 /** [zod](https://zod.dev), for the schemas of inputs. */
 export { z } from 'zod';
+export type * from './action-types.ts';
 export type * from './context.ts';
+export { action, type ActionDefiner, type ActionOptions, route } from './define-actions.ts';
 export {
   defineFunctions,
   mutation,

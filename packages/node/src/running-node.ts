@@ -44,8 +44,8 @@ export interface StartOptions {
    * @default the system's
    */
   readonly clock?: Clock;
-  /** Tokens that the calling process has issued, and their holders. A node without authentication enforces their grants. */
-  readonly issuedTokens?: ReadonlyMap<string, Caller>;
+  /** Tokens that the calling process has issued, and their holders. A node without authentication enforces their grants, and adds those that actions sign. */
+  readonly issuedTokens?: Map<string, Caller>;
 }
 
 /** The result of reloading the module of functions. */
@@ -77,6 +77,8 @@ export interface RunningNode {
    * applied, in microseconds since 1970. Call it only after `opened`.
    */
   readonly checkDue: () => { readonly nowUs: number; readonly dueUs: number | null };
+  /** Whether attempts of started actions are running, or about to. */
+  readonly hasDueActions: () => boolean;
   /** Resolves when the replica has been removed from the cluster. The process should then exit. */
   readonly left: Promise<void>;
   /** Resolves with the error if the replica cannot continue. The process should then exit. */
@@ -90,7 +92,7 @@ export interface RunningNode {
   /** Like `reportLate`, for an error whose owner is unknown. */
   readonly reportUncaught: (error: unknown) => void;
   /**
-   * Hands over the primary role (waiting up to `stopGraceMs`), finishes HTTP requests (up to 1 s), closes the ports (up to 2 s) and releases the data
+   * Hands over the primary role (waiting up to `stopGraceMs`), finishes actions (as long again) and HTTP requests (up to 1 s), closes the ports (up to 2 s) and releases the data
    * directory.
    */
   readonly stop: () => Promise<void>;

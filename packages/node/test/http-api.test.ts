@@ -30,6 +30,7 @@ async function start(changes: Partial<HttpApiOptions> = {}) {
     authenticator: new Authenticator({ verifier: null, isRequired: false, logger, metrics }),
     visitors: new Visitors({ clientsMax: 10 }, { authMode: null, descriptorsMax: Infinity, metrics }),
     isPublic: () => false,
+    actionCallers: { actions: { router: { isEmpty: true }, find: () => undefined } },
     isRevoked: () => false,
     inputs: new InputScheduler(),
     subjectLimits: () => subjectLimitsDefault,

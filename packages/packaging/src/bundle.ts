@@ -38,6 +38,7 @@ export async function bundle(repository: string): Promise<void> {
     entryPoints: {
       index: 'packages/cli/dist/index.js',
       'sim-worker': 'sim/dist/front-end/worker.js',
+      'action-process': 'packages/node/dist/actions/child/main.js',
       ...entryPoints,
     },
     outdir,

@@ -22,14 +22,18 @@ import { TestTokens, type TestUser } from './test-tokens.ts';
 export interface TestControls<Client> {
   /** The node's `ws://` URL, for further clients and the CLI. */
   readonly endpoint: string;
+  /** The same port's `http://` URL, for routes and the HTTP API. */
+  readonly url: string;
   /**
    * Connects another client with a token for this user, whose role and limits the node enforces. It closes with the database.
    * @example
    * const ada = await db.connectAs({ subject: 'ada', role: 'call' });
    */
   connectAs(user: TestUser): Promise<Client>;
-  /** Moves the node's clock forward. Resolves when the timers and expiries of that time have committed, each at its deadline. */
+  /** Moves the node's clock forward. Resolves when the timers, expiries and started actions of that time have run, each at its deadline. */
   advanceTime(ms: number): Promise<void>;
+  /** Resolves when no started action is running or due. One that waits for its retry needs `advanceTime`. */
+  settleActions(): Promise<void>;
 }
 
 /** A client whose `close` also stops its node. */
@@ -176,6 +180,8 @@ export async function startDatabase(options: AnyOptions = {}): Promise<TestContr
     });
     return Object.assign(client, {
       endpoint,
+      url: endpoint.replace(/^ws/, 'http'),
+      settleActions: () => clock.advance(node, 0, signal),
       close,
       connectAs: async (user: TestUser) => open({ token: await tokens.issue(user) }),
       advanceTime: (ms: number) => clock.advance(node, ms, signal),

@@ -1,10 +1,19 @@
-import { setImmediate as nextIteration } from 'node:timers/promises';
+import { setImmediate as nextIteration, setTimeout as sleep } from 'node:timers/promises';
 import { createClock, type RunningNode } from '@kimberlite/node';
 
 /** A century, which keeps timestamps well within the safe integers. */
 const advanceMsMax = 100 * 365 * 86_400_000;
 /** Real time for the timers and expiries of one deadline to commit. */
 const stuckMs = 30_000;
+
+/** Skipping time during an attempt would expire its lease. */
+async function settleActions(node: RunningNode, signal: AbortSignal): Promise<void> {
+  for (const untilMs = performance.now() + stuckMs; node.hasDueActions(); await sleep(1)) {
+    signal.throwIfAborted();
+    if (performance.now() > untilMs)
+      throw new Error(`A started action is still running after ${stuckMs} ms; query $actions to see which.`);
+  }
+}
 
 /** The system's clock, plus the time that a test has skipped. */
 export class TestClock {
@@ -34,6 +43,7 @@ export class TestClock {
     const targetUs = node.checkDue().nowUs + Math.ceil(ms * 1000);
     let waiting = { dueUs: -1, sinceMs: 0 };
     for (;;) {
+      await settleActions(node, signal);
       const { nowUs, dueUs } = node.checkDue();
       const stopUs = Math.min(dueUs ?? targetUs, targetUs);
       if (stopUs > nowUs) this.skippedUs += stopUs - nowUs;

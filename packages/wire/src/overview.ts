@@ -79,7 +79,7 @@ export interface ClusterEndpoints {
 /** The runs of one function on one node since the node started, by outcome. */
 export interface FunctionTotals {
   readonly name: string;
-  readonly kind: 'mutation' | 'query';
+  readonly kind: 'mutation' | 'query' | 'action' | 'route';
   readonly ok: number;
   /** The handler returned `reject(…)`. */
   readonly rejected: number;

@@ -157,7 +157,8 @@ class FunctionsApplication implements Application {
 
   private pickFunction(role: Role): string | undefined {
     const open = Object.entries(this.options.functions).filter(
-      ([, { role: needed }]) => needed !== 'timer' && roles.indexOf(needed) <= roles.indexOf(role),
+      ([, { role: needed }]) =>
+        needed !== 'timer' && needed !== 'internal' && roles.indexOf(needed) <= roles.indexOf(role),
     );
     const kind = randomChance(this.random, queryRate) ? 'query' : 'mutation';
     const names = open.filter(([, definition]) => definition.kind === kind).map(([name]) => name);

@@ -84,7 +84,7 @@ function simulationOf({ functions, exports }: FunctionsModule, fc: typeof FastCh
 
   const misses = new Map<string, number>();
   const inputFor = (name: string, sources: InputSources): { value: unknown } | null => {
-    const { input } = functions[name] as Functions[string];
+    const { input } = functions[name] as Extract<Functions[string], { kind: 'mutation' | 'query' }>;
     const arbitrary = Object.hasOwn(inputs, name) ? inputs[name] : undefined;
     const generator = new InputGenerator(fc, definitions, sources);
     let problem = '';
@@ -154,7 +154,11 @@ export async function simulateFunctions(
     const { names, result } = await withSeededGlobals(async () => {
       Object.assign(seeded, { random: seedRandom(seed), nowMs: () => epochUs / 1000 });
       const simulation = simulationOf(await load(path), fc);
-      return { names: Object.keys(simulation.functions), result: runSeed(seed, simulation, flags) };
+      // Actions and routes use the real network, so they are not simulated.
+      const names = Object.entries(simulation.functions).flatMap(([name, { kind }]) =>
+        kind === 'mutation' || kind === 'query' ? name : [],
+      );
+      return { names, result: runSeed(seed, simulation, flags) };
     });
     for (const name of names) {
       const { succeeded, rejected, ...before } = totals.get(name) ?? { succeeded: 0, rejected: 0 };

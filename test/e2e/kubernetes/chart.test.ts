@@ -62,6 +62,18 @@ describe('the chart', () => {
     expect(containers.flatMap(({ envFrom = [] }) => envFrom)).toEqual([]);
   });
 
+  it('gives actions their memory, variables and signing key', async (test) => {
+    const actions = { memoryMiB: 2048, envSecret: 'mail', signingKeySecret: 'signing' };
+    const { containers, volumes } = podOf(await rendered(test, { actions }));
+    const [{ env, envFrom, volumeMounts }] = containers;
+    const { mountPath } = volumeMounts.find(({ name }) => name === 'signing-key');
+    expect(envFrom).toEqual([{ secretRef: { name: 'mail' } }]);
+    expect(env).toContainEqual({ name: 'KIMBERLITE_ACTION_MEMORY_BYTES', value: '2147483648' });
+    expect(env).toContainEqual({ name: 'KIMBERLITE_AUTH_SIGNING_KEY', value: `${mountPath}/signing-key.pem` });
+    expect(volumes.find(({ name }) => name === 'signing-key').secret.secretName).toBe('signing');
+    await expect(rendered(test, { actions: { memoryMiB: 64 } })).rejects.toThrow(/memoryMiB/);
+  });
+
   it('grows without changing the pods', async (test) => {
     const [three, five] = await Promise.all([3, 5].map((nodes) => rendered(test, { ...everything, nodes })));
     expect(podOf(five ?? [])).toEqual(podOf(three ?? []));

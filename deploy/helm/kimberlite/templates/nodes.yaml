@@ -1,6 +1,7 @@
 {{- $name := .Release.Name }}
 {{- $v := .Values }}
 {{- $waitSeconds := include "kimberlite.waitSeconds" . | int64 }}
+{{- $actions := $v.actions | default dict }}
 {{- $restore := $v.restore }}
 {{- $restoreKey := and $restore.from $restore.encrypted -}}
 apiVersion: apps/v1
@@ -86,6 +87,10 @@ spec:
         - { name: permits, emptyDir: { medium: Memory } }
         {{- if $v.functions.source }}
         - { name: functions, configMap: { name: {{ include "kimberlite.functionsName" . }} } }
+        {{- end }}
+        {{- with $actions.signingKeySecret }}
+        - name: signing-key
+          secret: { secretName: {{ toJson . }}, defaultMode: 288, items: [{ key: signing-key.pem, path: signing-key.pem }] }
         {{- end }}
         {{- if $restoreKey }}
         # Optional, so that a restored cluster still starts after the secret is deleted.
@@ -184,12 +189,21 @@ spec:
         - name: kimberlite
           {{- include "kimberlite.containerSettings" . | nindent 10 }}
           args: [start]
+          {{- with $actions.envSecret }}
+          envFrom: [{ secretRef: { name: {{ toJson . }} } }]
+          {{- end }}
           env:
             {{- include "kimberlite.nodeEnv" . | nindent 12 }}
             {{- if $v.functions.source }}
             - { name: KIMBERLITE_FUNCTIONS, value: /srv/functions/functions.ts }
             {{- else if $v.functions.path }}
             - { name: KIMBERLITE_FUNCTIONS, value: {{ include "kimberlite.word" $v.functions.path }} }
+            {{- end }}
+            {{- with $actions.memoryMiB }}
+            - { name: KIMBERLITE_ACTION_MEMORY_BYTES, value: {{ mul . 1048576 | quote }} }
+            {{- end }}
+            {{- if $actions.signingKeySecret }}
+            - { name: KIMBERLITE_AUTH_SIGNING_KEY, value: /run/kimberlite/signing-key/signing-key.pem }
             {{- end }}
             {{- range $v.env }}
             - {{ toJson . }}
@@ -201,6 +215,9 @@ spec:
             - { name: own, mountPath: /etc/kimberlite, readOnly: true }
             {{- if $v.functions.source }}
             - { name: functions, mountPath: /srv/functions, readOnly: true }
+            {{- end }}
+            {{- if $actions.signingKeySecret }}
+            - { name: signing-key, mountPath: /run/kimberlite/signing-key, readOnly: true }
             {{- end }}
           ports:
             - { name: client, containerPort: 7001 }

@@ -13,8 +13,10 @@ import { randomClientId } from '../transport/random-client-id.ts';
 import type { Platform } from '../transport/socket.ts';
 import { Sockets } from '../transport/sockets.ts';
 import { Ticker } from '../transport/ticker.ts';
+import { timerMsMax } from '../transport/timers.ts';
 import { WatchDriver } from '../watch/watch-driver.ts';
 import { type AbortLink, AbortWatch } from './abort-watch.ts';
+import { ActionLink, type ActionRequest } from './action-link.ts';
 import {
   type CallOptions,
   durationRule,
@@ -59,9 +61,12 @@ export class Driver {
   readonly #waiters = new NumberMap<Waiter>();
   readonly #aborts = new AbortWatch((call) => {
     if (this.#waiters.get(call)?.held) return this.#watching?.release(call);
+    for (const link of this.#actionLinks.values()) link.giveUp(call, 'Aborted', 'The caller aborted the call.');
     this.#input({ type: 'abort', call });
     this.#scheduleFlush();
   });
+  /** By endpoint and token. */
+  readonly #actionLinks = new Map<string, ActionLink>();
   #nextCall = 1;
   readonly #ticker: Ticker;
   #flushPending = false;
@@ -220,6 +225,42 @@ export class Driver {
     return this.#call({ type: 'command', call, packed, timeoutMs, isUndecided, isMutation: true }, signal, tenantId);
   }
 
+  /** Sends an action to the node that has just answered a read. Its timeout counts from `startedMs`. */
+  action(
+    request: ActionRequest,
+    { signal, timeoutMs = this.callTimeoutMs }: CallOptions,
+    startedMs: number,
+  ): Promise<CallResult> {
+    const { connectedTo } = this.look();
+    const credential = this.access.tokens.current();
+    if (connectedTo === null || credential === null || signal?.aborted) {
+      const code = signal?.aborted ? 'Aborted' : this.#closed ? 'Closed' : 'ConnectFailed';
+      return Promise.resolve({ type: 'failure', failure: failure(code, 'not-applied', 'The action was not sent.') });
+    }
+    const link = this.#actionLink(connectedTo, credential.reveal().token);
+    const call = this.#nextCall++;
+    const untilMs = startedMs + timeoutMs;
+    const timer = setTimeout(
+      () => link.giveUp(call, 'Timeout', 'The call timed out.'),
+      Math.min(Math.max(0, untilMs - performance.now()), timerMsMax),
+    );
+    return new Promise<CallResult>((settle) => {
+      const abortLink = signal === undefined ? null : this.#aborts.watch(signal, call);
+      this.#waiters.add(call, new Waiter(settle, abortLink, request.tenantId, untilMs));
+      link.call(call, request);
+    }).finally(() => clearTimeout(timer));
+  }
+
+  #actionLink(endpoint: string, token: string | undefined): ActionLink {
+    const key = `${endpoint} ${token}`;
+    const settle = (call: number, result: CallResult): void => this.#execute({ type: 'settled', call, result });
+    const link =
+      this.#actionLinks.get(key) ??
+      new ActionLink(this.#platform, endpoint, token, settle, () => this.#actionLinks.delete(key));
+    this.#actionLinks.set(key, link);
+    return link;
+  }
+
   /** With `isBarrier`, later commands wait for the answer. */
   query(packed: Uint8Array, level: Level, { signal, timeoutMs }: CallOptions, isBarrier = false): Promise<CallResult> {
     const order = level.type === 'linearizable' ? undefined : null;
@@ -264,7 +305,8 @@ export class Driver {
     this.#input({ type: 'close' });
     this.#ticker.stop();
     this.access.tokens.close();
-    await Promise.all([this.#sockets.closed(), this.#watching?.close()]);
+    const actions = [...this.#actionLinks.values()].map((link) => link.close());
+    await Promise.all([this.#sockets.closed(), this.#watching?.close(), ...actions]);
   }
 
   #call(input: CallInput, signal: AbortSignal | undefined, tenantId: Waiter['tenantId']): Promise<CallResult> {

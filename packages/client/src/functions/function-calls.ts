@@ -55,6 +55,7 @@ export class FunctionCalls {
     ['_schedule', false],
     ['_batch', true],
   ]);
+  readonly #actions = new Set<string>();
   #learning: Promise<void> | null = null;
   readonly #encoderOf = cachedEncoders((name) => {
     this.#check(name);
@@ -77,18 +78,31 @@ export class FunctionCalls {
     let isQuery = (given.consistency ?? 'linearizable') !== 'linearizable' || this.#kinds.get(name);
     const end = (result: CallResult): T => {
       if (result.type !== 'failure') return finish(result, isQuery === true);
-      if (result.failure.code === 'FunctionNotFound' && name[0] !== '_') this.#kinds.delete(name);
+      if (result.failure.code === 'FunctionNotFound' && name[0] !== '_') {
+        this.#kinds.delete(name);
+        this.#actions.delete(name);
+      }
       return finish(given.idempotencyKey === undefined ? result : retryableWithKey(result), isQuery === true);
     };
     if (isQuery !== undefined) return this.#send(name, input, isQuery, given).then(end);
     const packed = this.#commandBody(name, input, given);
     const token = tokenOf(given);
-    const decision = this.#learnKinds().then(() => {
+    const { driver, tenantId } = this;
+    const startedMs = performance.now();
+    let isAction = this.#actions.has(name);
+    const decision = (isAction ? Promise.resolve() : this.#learnKinds()).then(() => {
+      // A read takes an action's place in the queue. It waits for the earlier calls, a connection and a token.
+      if ((isAction ||= this.#actions.has(name))) return this.queryBody(null, '');
       // A name that is still unknown is sent as a mutation, and the primary says what is wrong with it.
       isQuery = this.#kinds.get(name) === true;
       return isQuery ? this.queryBody(name, input, token) : undefined;
     });
-    return this.driver.mutation(packed, given, this.tenantId, decision).then(end);
+    return driver.mutation(packed, given, tenantId, decision).then((result) => {
+      if (!isAction || result.type === 'failure') return end(result);
+      return driver
+        .action({ tenantId, name, input, token, idempotencyKey: given.idempotencyKey }, given, startedMs)
+        .then(end);
+    });
   }
 
   /** The body of a query, or of a watch that follows it. */
@@ -132,7 +146,10 @@ export class FunctionCalls {
       .then((result) => {
         if (result.type !== 'answer') return;
         const kinds = Object.entries(JSON.parse(answerText(result.answer) ?? '{}'));
-        for (const [name, kind] of kinds) this.#kinds.set(name, kind === 'query');
+        for (const [name, kind] of kinds) {
+          if (kind === 'action') this.#actions.add(name);
+          else this.#kinds.set(name, kind === 'query');
+        }
       })
       .catch(() => undefined)
       .then(() => {

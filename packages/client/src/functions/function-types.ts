@@ -73,6 +73,13 @@ export type MutationCall<T extends FunctionTypes> = (
   ...args: CallArguments<T['input'], WriteOptions & CallerOptions>
 ) => Promise<MutationOutcome<T['result'], T['rejection']>>;
 
+/**
+ * Awaits an action, which runs at most once. Resolves with its result or its rejection, and with the position of its last call.
+ * @throws {@link KimberliteError} with `FunctionFailed` if it threw, timed out or was lost with its node. It may then have done part
+ * of its work.
+ */
+export type ActionCall<T extends FunctionTypes> = MutationCall<T>;
+
 /** A query function. */
 export interface QueryCall<T extends FunctionTypes> {
   /**
@@ -95,7 +102,7 @@ export type UntypedCall = QueryCall<FunctionTypes> &
 
 /** The functions of a module by name, without those that no client may call. */
 export type FunctionsApi<App> = {
-  readonly [Name in keyof App as App[Name] extends { readonly role: 'timer' | 'internal' }
+  readonly [Name in keyof App as App[Name] extends { readonly role: 'timer' | 'internal' } | { readonly kind: 'route' }
     ? never
     : Name]: App[Name] extends {
     readonly kind: infer Kind;
@@ -103,6 +110,8 @@ export type FunctionsApi<App> = {
   }
     ? Kind extends 'query'
       ? QueryCall<T>
-      : MutationCall<T>
+      : Kind extends 'action'
+        ? ActionCall<T>
+        : MutationCall<T>
     : UntypedCall;
 };

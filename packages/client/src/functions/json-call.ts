@@ -2,7 +2,6 @@ import { isRecord, type JsonValue, toBase64 } from '@kimberlite/kernel';
 import { formatIsoTime } from '../calls/dates.ts';
 import { KimberliteError } from '../session/failure.ts';
 import type { CallResult } from '../session/session-types.ts';
-import type { FunctionCalls, FunctionOptions } from './function-calls.ts';
 import { encodeInput, returnedValue } from './results.ts';
 
 // Calls for the HTTP API and the CLI, whose callers have only JSON. Nodes convert the input where its schema asks for more.
@@ -46,7 +45,7 @@ function succeeded(ended: CallResult): JsonCallReport {
   if (ended.type === 'answer')
     return { ok: true, result, position: ended.answer.position, timestamp: ended.answer.timestamp };
   const { position, timestamp, isReplay } = (ended as Extract<CallResult, { type: 'outcome' }>).outcome;
-  return { ok: true, result, position, timestamp, isReplay };
+  return { ok: true, result, position, timestamp, ...(isReplay !== undefined && { isReplay }) };
 }
 
 function failed({ code, message, outcome, retryable, details, position }: KimberliteError): JsonCallReport {
@@ -57,13 +56,11 @@ function failed({ code, message, outcome, retryable, details, position }: Kimber
 
 /** Resolves for a failure too. The fields of a table's error may still hold bigints and bytes. */
 export async function callWithJson(
-  calls: FunctionCalls,
-  name: string,
   input: unknown,
-  options: FunctionOptions,
+  send: (input: string, finish: (result: CallResult) => JsonCallReport) => Promise<JsonCallReport>,
 ): Promise<JsonCallReport> {
   try {
-    return await calls.call(name, encodeInput(input), options, succeeded);
+    return await send(encodeInput(input), succeeded);
   } catch (error) {
     if (!(error instanceof KimberliteError)) throw error;
     return failed(error);

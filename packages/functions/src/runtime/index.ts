@@ -1,9 +1,11 @@
 // `@kimberlite/functions/runtime`: what a node and the simulator need to run functions.
 export { problemOfFunctions } from '../define-functions.ts';
-export type { Functions } from '../definition.ts';
+export { type Functions, isRejection } from '../definition.ts';
+export { Router } from '../route-pattern.ts';
 export { callerOf, denialOf, mayCall, readsAllTables } from './callers.ts';
 export * from './limits.ts';
+export { parseInput } from './parse-input.ts';
 export type * from './ports.ts';
-export { FunctionRunner, type FunctionRunnerOptions } from './runner.ts';
+export { encodeReturned, FunctionRunner, type FunctionRunnerOptions } from './runner.ts';
 export { vmSandbox } from './vm-sandbox.ts';
 export { withFunctions } from './with-functions.ts';

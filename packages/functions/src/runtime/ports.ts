@@ -23,7 +23,7 @@ export interface SegmentReads {
 /** One run of a handler. A call that meets a conflict or a failover has several. */
 export interface FunctionRun {
   readonly name: string;
-  readonly kind: 'mutation' | 'query';
+  readonly kind: 'mutation' | 'query' | 'action' | 'route';
   readonly tenantId: number;
   /** `refused` means that the input or the caller's role kept the handler from running, or that the disks had no space for its writes. */
   readonly outcome: 'ok' | 'rejected' | 'refused' | 'failed';

@@ -110,7 +110,7 @@ function checkSize(result: string, isOfQuery: boolean): void {
     throw new RangeError(`the result has ${size} ${unit} as JSON, over the limit of ${limit}; return less`);
 }
 
-function encodeReturned(returned: unknown, kind: Call['kind']): Ending {
+export function encodeReturned(returned: unknown, kind: Call['kind']): Ending {
   if (typeof (returned as Partial<PromiseLike<unknown>> | null)?.then === 'function') {
     // Its next use of `tx` throws, which must not end the process.
     Promise.resolve(returned).catch(() => undefined);
@@ -144,7 +144,7 @@ export class FunctionRunner {
   private readonly observe: FunctionRunnerOptions['observe'];
   private readonly beforeRun: FunctionRunnerOptions['beforeRun'];
   private readonly mayBlock: FunctionRunnerOptions['mayBlock'];
-  private functions: ReadonlyMap<string, Mutation | Query> | null = null;
+  private functions: ReadonlyMap<string, Functions[string]> | null = null;
   /** The runs that `observe` has yet to receive. */
   private finished: FunctionRun[] = [];
   /** The call whose handler is running, or was when it was terminated. */
@@ -175,9 +175,9 @@ export class FunctionRunner {
     this.loads += 1;
   }
 
-  private readonly find = (name: string): Mutation | Query | undefined => this.functions?.get(name);
+  private readonly find = (name: string): Functions[string] | undefined => this.functions?.get(name);
 
-  private definitionOf(name: string): Mutation | Query | undefined {
+  private definitionOf(name: string): Functions[string] | undefined {
     return name === '_schedule' ? scheduleCall : this.find(name);
   }
 
@@ -196,7 +196,7 @@ export class FunctionRunner {
   /** The kind of each function that a client can call, or else of all, as JSON. */
   describe(showsAll = false): string {
     const open = [...(this.functions ?? [])].filter(
-      ([, { role }]) => showsAll || (role !== 'timer' && role !== 'internal'),
+      ([, { kind, role }]) => kind !== 'route' && (showsAll || (role !== 'timer' && role !== 'internal')),
     );
     return JSON.stringify(Object.fromEntries(open.map(([name, { kind }]) => [name, kind])));
   }

@@ -2,14 +2,14 @@ import { features, isInForce } from '@kimberlite/base';
 import { convertInput, encodeValue, type TableDefinition, untyped } from '@kimberlite/client/internal';
 import { needsVersion } from '@kimberlite/wire';
 import type { CallTiming, FunctionCaller, StartOptions } from '../context.ts';
-import type { Mutation, Query } from '../definition.ts';
+import type { Functions } from '../definition.ts';
 import { nextCronTime } from './cron.ts';
 import { parseInput } from './parse-input.ts';
 import { preparedTable } from './prepared-table.ts';
 import type { Session } from './session.ts';
 import { TableHandle } from './table-handle.ts';
 
-export type FindFunction = (name: string) => Mutation | Query | undefined;
+export type FindFunction = (name: string) => Functions[string] | undefined;
 
 const startOptions: readonly string[] = ['attempts', 'backoffMs', 'afterMs', 'at'] satisfies (keyof StartOptions)[];
 
@@ -61,8 +61,7 @@ export class Transaction {
   start(name: string, given?: unknown, options: StartOptions = {}): unknown {
     return this.#session.step(() => {
       const target = this.#find(name);
-      if (target === undefined || String(target.kind) !== 'action')
-        throw new TypeError(`start: the module has no action named "${name}"`);
+      if (target?.kind !== 'action') throw new TypeError(`start: the module has no action named "${name}"`);
       const unknown = Object.keys(options).find((option) => !startOptions.includes(option));
       if (unknown !== undefined)
         throw new TypeError(`start: ${unknown} is not an option; the options are ${startOptions.join(', ')}`);

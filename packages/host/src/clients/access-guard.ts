@@ -59,7 +59,7 @@ export class AccessGuard<State> {
   private readonly identities = new Map<ConnectionId, string>();
   /** The `callers` of the unanswered requests that have any, by request number. */
   private readonly awaiting = new Map<ConnectionId, Map<number, ReadonlyMap<number, Caller>>>();
-  private readonly audit: AuditLog;
+  readonly audit: AuditLog;
   /** The version of the revocations that all connections were checked against; null if some were not. */
   private checkedVersion: number | null = null;
 

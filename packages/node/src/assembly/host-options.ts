@@ -45,7 +45,8 @@ export function hostOptionsOf(
     scrubSeconds,
     cacheBytes:
       node.config.cacheBytes ??
-      ((tableBytes) => defaultCacheBytes(node.heap.memoryLimitBytes - tableBytes, node.heap.limitBytes)),
+      ((tableBytes) =>
+        defaultCacheBytes(node.heap.memoryLimitBytes - tableBytes - node.appActions.memoryBytes, node.heap.limitBytes)),
     timing: failureTiming(failureTimeoutMs),
     // Refuse a client's queries as overloaded well before its unread replies would disconnect it.
     answerBytesMax: clientQueueBytes / 4,
@@ -58,6 +59,7 @@ export function hostOptionsOf(
     ports: {
       network: node.peers,
       clients: node.clients,
+      actions: node.appActions.port,
       disk: node.directory.disk,
       clock,
       timers: node.timers,
@@ -80,6 +82,7 @@ export function hostOptionsOf(
       ...versionHoldWarnings(node.settings.current.protocolVersionMax, node.host.status()?.versionInForce ?? 0),
       ...node.security.warnings(),
       ...node.functions.warnings(),
+      ...node.appActions.runs.supervisor.warnings(),
       ...node.refusals.warnings(),
       ...timerWarnings({ host: node.host, machineName: program?.machine.name }),
     ],

@@ -26,6 +26,7 @@ export async function abandon(node: NodeAssembly): Promise<void> {
 
 export function run(node: NodeAssembly): RunningNode {
   node.heap.start();
+  node.appActions.start();
   watchStorage(node);
   const opened = new Promise<void>((resolve) =>
     node.host.start(() => {
@@ -51,6 +52,7 @@ export function run(node: NodeAssembly): RunningNode {
     journal: node.logger,
     opened,
     checkDue: () => node.host.checkDue(),
+    hasDueActions: () => node.host.actions.isBusy,
     left: node.left,
     failed: node.failed,
     reload: async () => {
@@ -83,6 +85,8 @@ async function stop(node: NodeAssembly): Promise<void> {
   const handedOver = new Promise<'done'>((resolve) => node.host.stop(() => resolve('done')));
   const late = await Promise.race([handedOver, node.failed, expire(node.settings.current.stopGraceMs)]);
   if (late === 'late') node.logger.write('warn', 'the handover did not finish within stopGraceMs; stopping anyway', {});
+  // The calls of running actions need a next primary.
+  await node.appActions.stop(node.members().length > 1 ? node.settings.current.stopGraceMs : 0);
   await node.api.stop();
   node.timers.close();
   node.heap.close();

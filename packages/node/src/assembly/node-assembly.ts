@@ -2,6 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { seedRandom } from '@kimberlite/base';
 import { Host, type Logger } from '@kimberlite/host';
 import { createCodec, type MemberAddress } from '@kimberlite/wire';
+import type { ActionCallers } from '../actions/action-callers.ts';
+import type { NodeActions } from '../actions/node-actions.ts';
 import { type AdminGuard, adminGuard } from '../admin/admin-access.ts';
 import type { AdminActions } from '../admin/admin-actions.ts';
 import type { AdminHttp } from '../admin/admin-http.ts';
@@ -42,6 +44,7 @@ import { NodeSecurity, type SecurityFiles } from '../security/node-security.ts';
 import { Visitors } from '../security/visitors.ts';
 import type { DataDirectory } from '../storage/data-directory.ts';
 import { ZoneKeeper } from '../zones/zone-keeper.ts';
+import { createActionCallers, createAppActions } from './action-parts.ts';
 import { createActions, createAdminHttp } from './admin-port.ts';
 import { createClientNetwork, createHttpApi, createInputScheduler } from './client-port.ts';
 import { hostOptionsOf } from './host-options.ts';
@@ -64,6 +67,9 @@ export class NodeAssembly {
   readonly heap = new ProcessHeap();
   readonly codec = createCodec({ crc32: nodeCrc32, hasher: nodeHasher });
   readonly functions: NodeFunctions;
+  /** The application's actions and routes. `actions` are the operator's. */
+  readonly appActions: NodeActions;
+  readonly actionCallers: ActionCallers;
   readonly refusals: Refusals;
   /** The name of the application's machine. Undefined for tables. */
   readonly machineName: string | undefined;
@@ -116,6 +122,8 @@ export class NodeAssembly {
       (ms) => this.pauses.announce(ms),
       () => this.host.segments,
     );
+    this.appActions = createAppActions(this, options);
+    this.actionCallers = createActionCallers(this);
     const random = seedRandom(randomBytes(4).readUInt32LE());
     let fail: (error: Error) => void = () => {};
     this.failed = new Promise((resolve) => {
@@ -148,7 +156,11 @@ export class NodeAssembly {
       primary: () => this.host.status()?.primary,
     });
     this.inputs = createInputScheduler(this);
-    const access = originCheckOf(this.settings, () => this.members());
+    const access = originCheckOf(
+      this.settings,
+      () => this.members(),
+      () => !this.appActions.router.isEmpty,
+    );
     const handshakingMax = this.security.authenticator.isRequired ? unauthenticatedMax : undefined;
     const budget = new SocketBudget('client', this.descriptors.sockets.client, this.logger, handshakingMax);
     this.api = createHttpApi(this, access, budget);
@@ -159,6 +171,7 @@ export class NodeAssembly {
       this.fatal = error;
       this.timers.close();
       this.logger.write('error', `the replica cannot continue: ${error.message}`, { stack: error.stack });
+      void this.appActions.stop(0);
       fail(error);
     };
     const watched = program && withWatchedQueries(program, this.refusals);

@@ -1,5 +1,6 @@
 import { frameBytesMax, roles } from '@kimberlite/base';
 import { scrubSecondsDefault, subjectLimitsDefault } from '@kimberlite/host';
+import { actionMemoryBytesMin } from '../actions/limits.ts';
 import { type Address, formatAddress } from '../network/address.ts';
 import { failureTimeoutMsDefault } from './failure-timing.ts';
 import { defaulted, type KeyDefinition, nullable, optional, required } from './key-definition.ts';
@@ -66,6 +67,18 @@ const definitions = {
     help: "TypeScript or JavaScript module of the application's functions, on all nodes; SIGHUP reloads it",
     details: 'excludes `machine`; see [Deploying functions](../operations/deployment.md#deploying-functions)',
     defaultText: 'None',
+    report: asIs,
+  }),
+  actionsMax: optional(type.integer('runs', 1, 16_384), {
+    help: 'actions and routes that run at once on this node (default 2048)',
+    details: 'see [Actions and routes](limits.md#actions-and-routes)',
+    defaultText: '2,048',
+    report: asIs,
+  }),
+  actionMemoryBytes: optional(type.integer('bytes', actionMemoryBytesMin, 1024 * gibibyte), {
+    help: 'bytes of memory for the process that runs actions and routes (default 536870912, 512 MiB)',
+    details: 'at least 192 MiB; see [The process of actions](../operations/deployment.md#the-process-of-actions)',
+    defaultText: '512 MiB',
     report: asIs,
   }),
   client: defaulted(type.address, {
@@ -162,6 +175,11 @@ const definitions = {
   }),
   authKeys: optional(type.pemFile, {
     help: 'PEM file with the public keys that verify tokens; turns authentication on',
+    report: presence,
+  }),
+  authSigningKey: optional(type.pemFile, {
+    help: "PEM file with the private key with which actions sign users' tokens",
+    details: '`authKeys` must hold its public key; see [Signing users in](../guides/actions.md#signing-users-in)',
     report: presence,
   }),
   authJwksUrl: optional(type.url(['https:', 'http:'], '"https://id.example.com/.well-known/jwks.json"', 'keep'), {
@@ -345,6 +363,7 @@ const definitions = {
   }),
   stopGraceMs: defaulted(type.integer('milliseconds', 0, 60_000), {
     help: 'milliseconds that a stopping primary has to hand over (default 5000)',
+    details: 'running actions and routes then have as long to end',
     default: 5000,
     reloads: true,
     report: asIs,

@@ -26,6 +26,7 @@ const neededBy: readonly (readonly [Key, readonly Key[]])[] = [
   ['tlsPeerCert', ['tlsPeerKey']],
   ['tlsPeerKey', ['tlsPeerCert']],
   ['authJwksUrl', ['authIssuer', 'authJwksKeepSeconds', 'authAudienceClaim', 'authGrantClaim', 'authRoleClaim']],
+  ['authKeys', ['authSigningKey']],
   ['authIssuer', ['authJwksUrl']],
   ['authAudience', ['authJwksUrl']],
   // No part of a grant has a default: a provider's own role "admin" or a missing tenant must grant nothing.

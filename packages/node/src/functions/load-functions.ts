@@ -1,5 +1,5 @@
 import { type Functions, problemOfFunctions } from '@kimberlite/functions/runtime';
-import { type LoadedModule, loadModule, ModuleError } from '../modules/load-module.ts';
+import { type LoadedModule, loadModule, ModuleError, type ModuleTexts } from '../modules/load-module.ts';
 
 /** A module of functions, loaded and checked. */
 export interface LoadedFunctions extends LoadedModule {
@@ -8,8 +8,8 @@ export interface LoadedFunctions extends LoadedModule {
 }
 
 /** Loads a module of functions with {@link loadModule}. Rejects with a `ModuleError` if it is unusable. */
-export async function loadFunctions(path: string): Promise<LoadedFunctions> {
-  const module = await loadModule(path, 'the functions module');
+export async function loadFunctions(path: string, texts?: ModuleTexts): Promise<LoadedFunctions> {
+  const module = await loadModule(path, 'the functions module', texts);
   const functions = module.exports['default'];
   const problem = problemOfFunctions(functions);
   if (problem === null) return { functions: functions as Functions, ...module };

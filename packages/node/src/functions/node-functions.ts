@@ -1,4 +1,4 @@
-import { FunctionRunner, type Functions, type SegmentReads } from '@kimberlite/functions/runtime';
+import { type FunctionRun, FunctionRunner, type Functions, type SegmentReads } from '@kimberlite/functions/runtime';
 import type { Logger } from '@kimberlite/host';
 import type { StatusWarning } from '@kimberlite/wire';
 import type { NodeMetrics } from '../admin/metrics.ts';
@@ -38,6 +38,8 @@ export class NodeFunctions {
   /** Owns the functions that the runner defines itself. */
   private readonly builtIn = new Owner('the functions module');
   private module: { readonly path: string; readonly hash: string } | null = null;
+  private source: FunctionSource;
+  private follower: (source: FunctionSource) => void = () => {};
   private warning: StatusWarning | null = null;
   private reloading: Promise<Reloaded | null> = Promise.resolve(null);
 
@@ -50,6 +52,7 @@ export class NodeFunctions {
     mayBlock?: (ms: number) => void,
     reads?: () => SegmentReads,
   ) {
+    this.source = source;
     this.refusals = refusals;
     this.logger = logger;
     this.metrics = new FunctionMetrics(metrics);
@@ -64,10 +67,7 @@ export class NodeFunctions {
         enter(owner);
         return refusals.reason(owner);
       },
-      observe: (run) => {
-        this.metrics.add(run);
-        if (run.error !== undefined) this.failures.failed(run, run.error);
-      },
+      observe: (run) => this.observe(run),
     });
     if (source.functions !== undefined) this.use(source.functions);
     if ('path' in source) {
@@ -75,6 +75,18 @@ export class NodeFunctions {
       refusals.start(source.hash, [...this.owners.values()]);
     }
     metrics.watchLabelled('functions_module', 'hash', () => (this.module === null ? [] : [[this.module.hash, 1]]));
+  }
+
+  /** Counts a run, and logs its failure. */
+  observe(run: FunctionRun): void {
+    this.metrics.add(run);
+    if (run.error !== undefined) this.failures.failed(run, run.error);
+  }
+
+  /** Passes on the module now, and after each reload. */
+  follow(follower: (source: FunctionSource) => void): void {
+    this.follower = follower;
+    follower(this.source);
   }
 
   /** The part of the status row. */
@@ -94,8 +106,11 @@ export class NodeFunctions {
 
   private async replace(path: string, previous: string): Promise<Reloaded> {
     try {
-      const { functions, hash, files } = await loadFunctions(path);
+      const loaded = await loadFunctions(path);
+      const { functions, hash, files } = loaded;
       this.use(functions);
+      this.source = { path, ...loaded };
+      this.follower(this.source);
       this.refusals.clear();
       this.refusals.watch(hash, [...this.owners.values()]);
       this.module = { path, hash };

@@ -16,6 +16,8 @@ export interface Answer {
   /** The JSON text of the body. */
   readonly chunks: readonly Buffer[];
   readonly headers?: Readonly<Record<string, string>>;
+  /** What the body reports, if it is only an error. */
+  readonly error?: ErrorReport;
 }
 
 /** Any other code is a rejection of a well-formed command or query: 422. */
@@ -54,7 +56,7 @@ const statuses: Readonly<Partial<Record<string, number>>> = {
 
 /** An unknown outcome has a status of its own, because HTTP clients and proxies repeat a request after 503. */
 export function statusOf({ code, outcome, retryable, scope }: ErrorReport): number {
-  if (outcome === 'unknown') return 504;
+  if (outcome === 'unknown' && code !== 'FunctionFailed') return 504;
   if (code === 'QuotaExceeded' && scope === 'rate') return 429;
   // A storage quota is retryable too, but waiting does not free it.
   const isTransient =
@@ -100,7 +102,7 @@ export const lengthOf = ({ chunks }: Answer): number => chunks.reduce((bytes, ch
 
 export function errorAnswer(error: ErrorReport, status = statusOf(error)): Answer {
   const headers = retryHeaders(error);
-  return { ...jsonAnswer(status, { ok: false, error }), ...(headers && { headers }) };
+  return { ...jsonAnswer(status, { ok: false, error }), error, ...(headers && { headers }) };
 }
 
 /** The answer to a request that was not run. */

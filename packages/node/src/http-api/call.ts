@@ -32,13 +32,13 @@ export interface CallTarget {
 }
 
 export interface CallOptions {
-  readonly client: Database;
-  /** Names the caller if the client is a relay. */
-  readonly token?: string | undefined;
+  /** Calls the function with the parsed input and the idempotency key. */
+  readonly invoke: (input: unknown, key: string | undefined) => Promise<JsonCallReport>;
+  /** An action has had its effects, so its result is never dropped. */
+  readonly isAction?: true;
   readonly budget: ResponseBudget;
   /** Sets the size with which the budget counts this response. */
   readonly resize: (bytes: number) => void;
-  readonly timeoutMs: number;
 }
 
 const parameterNames = ['tenantId', 'consistency', 'atLeast', 'timeoutMs'];
@@ -80,14 +80,21 @@ export function callTargetOf(
   return consistency.ok ? ok({ name, tenantId, consistency: consistency.value }) : consistency;
 }
 
-/** A call goes on without its caller, as a command does. */
-export function* call(
-  body: Buffer,
+/** Calls a mutation or a query. `token` is set if the client is a relay. */
+export function invokeWith(
+  client: Database,
   target: CallTarget,
-  header: string | undefined,
-  options: CallOptions,
-): Steps<Answer | Promise<Answer>> {
-  const { client, token, budget, timeoutMs } = options;
+  timeoutMs: number,
+  token: string | undefined,
+): CallOptions['invoke'] {
+  const { name, tenantId, consistency } = target;
+  const settings = { timeoutMs, ...(consistency && { consistency }), ...(token !== undefined && { token }) };
+  return (input, idempotencyKey) => callFunction(client, { tenantId, name, input }, { idempotencyKey, ...settings });
+}
+
+/** A call goes on without its caller, as a command does. */
+export function* call(body: Buffer, header: string | undefined, options: CallOptions): Steps<Answer | Promise<Answer>> {
+  const { invoke, budget } = options;
   const input = yield* parseInput(body);
   if (!input.ok) return input.error;
   yield largeLengthOf(input.value);
@@ -95,20 +102,13 @@ export function* call(
   if (!key.ok) return key.error;
   // The result of a mutation that has committed is never dropped, so the budget must be checked first.
   if (!budget.allowsGrowth(smallResponseBytes)) return errorAnswer(tooManyResponses);
-  const { name, tenantId, consistency } = target;
-  const settings = {
-    timeoutMs,
-    idempotencyKey: key.value,
-    ...(consistency && { consistency }),
-    ...(token !== undefined && { token }),
-  };
-  return callFunction(client, { tenantId, name, input: input.value }, settings).then(answering(options));
+  return invoke(input.value, key.value).then(answering(options));
 }
 
 /** Made outside `call`, whose variables would keep the parsed input alive. */
 const answering = (options: CallOptions) => (report: JsonCallReport) => answerOf(report, options);
 
-function answerOf(report: JsonCallReport, { budget, resize }: CallOptions): Answer {
+function answerOf(report: JsonCallReport, { budget, resize, isAction }: CallOptions): Answer {
   if (!report.ok) {
     const { code, message, outcome, retryable, ...details } = report.error;
     const error = reportOf({ code, message, outcome, retryable, details });
@@ -116,7 +116,8 @@ function answerOf(report: JsonCallReport, { budget, resize }: CallOptions): Answ
     return { ...jsonAnswer(statusOf(error), { ...report, error }), ...(headers && { headers }) };
   }
   const answer = jsonAnswer(200, report);
-  if (report.isReplay === undefined && !budget.admits(lengthOf(answer))) return errorAnswer(tooManyResponses);
+  if ((report.isReplay ?? isAction) === undefined && !budget.admits(lengthOf(answer)))
+    return errorAnswer(tooManyResponses);
   resize(lengthOf(answer));
   return answer;
 }

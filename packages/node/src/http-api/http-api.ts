@@ -2,7 +2,8 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Caller, err, ok, type Result } from '@kimberlite/base';
 import { defaultTiming } from '@kimberlite/client';
-import type { Logger } from '@kimberlite/host';
+import type { Credentials, Logger } from '@kimberlite/host';
+import type { ActionCallers } from '../actions/action-callers.ts';
 import type { NodeMetrics } from '../admin/metrics.ts';
 import { type Account, accountOf, type InputScheduler, type Steps } from '../network/client/input-scheduler.ts';
 import type { OriginCheck } from '../network/origin-check.ts';
@@ -13,7 +14,8 @@ import { bearerToken } from '../security/authenticator.ts';
 import { isEncrypted } from '../security/node-tls.ts';
 import { vouchFor } from '../security/relay.ts';
 import { type Answer, errorAnswer, lengthOf, refusal, stoppingMessage } from './answers.ts';
-import { call, callPath, type CallTarget, callTargetOf } from './call.ts';
+import { call, callPath, type CallTarget, callTargetOf, invokeWith } from './call.ts';
+import { callAction } from './call-action.ts';
 import { ClaimSupport } from './claim-support.ts';
 import { type ClientKey, ClientPool, type ClientPoolOptions, type Lease } from './client-pool.ts';
 import { exec } from './exec.ts';
@@ -22,10 +24,12 @@ import { bodyBytesTotalMax, requestsMax, timeoutMsMax } from './limits.ts';
 import { query } from './query.ts';
 import { bodyProblem, readBody } from './read-body.ts';
 import { ResponseBudget } from './response-budget.ts';
+import { serveRoute } from './routes.ts';
 import { type Share, shareMax } from './subject-quotas.ts';
 
 export interface HttpApiOptions extends ClientPoolOptions, HttpCallersOptions {
   readonly inputs: InputScheduler;
+  readonly actionCallers: ActionCallers;
   readonly access: OriginCheck;
   readonly isPublic: (name: string) => boolean;
   readonly budget: SocketBudget;
@@ -109,7 +113,7 @@ function workOf(purpose: Purpose, path: string, search: string, ownTenant: Calle
   return timeoutMs.ok ? ok({ purpose, target: target.value, timeoutMs: timeoutMs.value }) : timeoutMs;
 }
 
-/** The client port's plain HTTP requests: `POST /v1/exec`, `POST /v1/query` and `POST /v1/call/NAME`. */
+/** The client port's plain HTTP requests: `POST /v1/exec`, `POST /v1/query`, `POST /v1/call/NAME` and the application's routes. */
 export class HttpApi {
   readonly callers: HttpCallers;
   private readonly options: HttpApiOptions;
@@ -136,12 +140,16 @@ export class HttpApi {
 
   serve(request: IncomingMessage, response: ServerResponse): void {
     if (request.socket.destroyed) return;
-    if (!request.url?.startsWith('/v1/')) {
+    const isApi = request.url?.startsWith('/v1/') === true;
+    if (!isApi && this.options.actionCallers.actions.router.isEmpty) {
       response.writeHead(426, { 'content-type': 'text/plain', connection: 'close' }).end(portAdvice);
       return;
     }
     const exchange = this.begin(request, response);
-    this.route(exchange).catch((error: unknown) => {
+    const served = isApi
+      ? this.route(exchange)
+      : serveRoute(exchange, this.options).then((answer) => answer && this.send(exchange, answer));
+    served.catch((error: unknown) => {
       this.options.logger.write('error', 'an HTTP request failed unexpectedly', { error: String(error) });
       if (response.headersSent) return void response.destroy();
       const message = 'internal error; see the log of this node';
@@ -222,6 +230,8 @@ export class HttpApi {
     );
     if (!work.ok) return refuse(work.error);
     const target = work.value.purpose === 'call' ? work.value.target : null;
+    if (target !== null && this.options.actionCallers.actions.find(target.name)?.kind === 'action')
+      return this.send(exchange, await this.serveAction(exchange, target, work.value.timeoutMs, login.value));
     const share = this.callers.admit(
       login.value,
       target && { tenantId: target.tenantId, isPublic: isPublic(target.name) },
@@ -239,6 +249,31 @@ export class HttpApi {
       account: accountOf(holder, socket),
       caller,
       share: share.value,
+    });
+  }
+
+  private async serveAction(
+    { request, budget, resize }: Exchange,
+    { name, tenantId }: CallTarget,
+    timeoutMs: number,
+    credentials: Credentials | undefined,
+  ): Promise<Answer> {
+    const { actionCallers, visitors, inputs } = this.options;
+    const admitted = actionCallers.admit({
+      kind: 'action',
+      name,
+      tenantId,
+      credentials,
+      address: visitors.addressOf(request),
+    });
+    if (!admitted.ok) return admitted.error;
+    this.options.budget.established(request.socket);
+    const account = accountOf(credentials?.caller, request.socket);
+    return callAction(request, admitted.value, {
+      budget,
+      resize,
+      timeoutMs,
+      schedule: (steps) => inputs.run(account, steps),
     });
   }
 
@@ -299,7 +334,8 @@ export class HttpApi {
     const { timeoutMs } = work;
     if (work.purpose === 'query') return query(body, { client, role, budget, resize, signal, timeoutMs });
     const key = request.headers['idempotency-key']?.toString();
-    if (work.purpose === 'call') return call(body, work.target, key, { client, token, budget, resize, timeoutMs });
+    if (work.purpose === 'call')
+      return call(body, key, { invoke: invokeWith(client, work.target, timeoutMs, token), budget, resize });
     const deadlineMs = performance.now() + timeoutMs;
     const supportsClaims = (): Promise<boolean | null> => this.claims.ask(client, deadlineMs, () => this.isStopping);
     return exec(body, key, { sender, queue, role, budget, resize, deadlineMs, supportsClaims, counted: share.counted });

@@ -4,6 +4,9 @@ import { nodeHasher } from '../platform/checksums.ts';
 import { StartError } from '../start-error.ts';
 import { isFile } from './resolve-import.ts';
 
+/** The real path and the text of each of a module's own files, by the path under which it was found. */
+export type ModuleTexts = ReadonlyMap<string, { readonly file: string; readonly source: string }>;
+
 /** An application's module after it has run. */
 export interface LoadedModule {
   /** All exports of the module. */
@@ -12,6 +15,8 @@ export interface LoadedModule {
   readonly hash: string;
   /** The paths to watch for a change of the module. Some may not exist. */
   readonly files: readonly string[];
+  /** Lets another process load the same version. */
+  readonly texts: ModuleTexts;
 }
 
 /** A module cannot be used. The message gives the file and line, if they are known. */
@@ -57,22 +62,23 @@ export function loadAs<T>(module: Owner['module'], load: () => Promise<T>): Prom
  * Runs a TypeScript or JavaScript module with all rights of this process. Each call reads and runs the module and its own imports
  * again, and writes nothing. Packages resolve from the importing file, and load once per process.
  * @param subject What to call the module in an error, such as `the machine`.
+ * @param texts Those of an earlier load, which take the place of the files.
  * @throws `ModuleError`
  */
-export async function loadModule(path: string, subject = 'the module'): Promise<LoadedModule> {
+export async function loadModule(path: string, subject = 'the module', texts?: ModuleTexts): Promise<LoadedModule> {
   const entry = resolve(path);
-  if (!isFile(entry))
+  if (texts === undefined && !isFile(entry))
     throw new ModuleError(`${subject} ${path} is not a file; give the path of a TypeScript or JavaScript module`, [
       entry,
     ]);
   // Most processes never need the compiler.
   const [{ ModuleGraph }, { ready }] = await Promise.all([import('./module-graph.ts'), import('./compile.ts')]);
   await ready;
-  const graph = new ModuleGraph(runMsMax);
+  const graph = new ModuleGraph(runMsMax, texts);
   try {
     const exports = await loadAs(subject === 'the machine' ? subject : 'the functions module', () => graph.load(entry));
     const hash = nodeHasher(Buffer.from(JSON.stringify(graph.sources))).slice(0, 12);
-    return { exports, hash, files: [...graph.files] };
+    return { exports, hash, files: [...graph.files], texts: graph.texts };
   } catch (error) {
     const files = [...graph.files];
     throw new ModuleError(`${subject} ${path} cannot be imported: ${explain(error, files)}`, files);

@@ -11,6 +11,7 @@ import { decodeTextFile } from '../platform/text-file.ts';
 import { FileBindings, type Namespace, PackageBindings } from './bindings.ts';
 import { type Compiled, compile } from './compile.ts';
 import { hooks } from './es-module.ts';
+import type { ModuleTexts } from './load-module.ts';
 import { candidatesOf, isFile, isPath, resolveImport } from './resolve-import.ts';
 
 interface Package {
@@ -45,27 +46,29 @@ export class ModuleGraph {
   readonly files = new Set<string>();
   /** The text of each file, before that of its imports, in the order of running. */
   readonly sources: string[] = [];
+  readonly texts: Map<string, { readonly file: string; readonly source: string }>;
   private readonly instances = new Map<string, Instance>();
   private readonly packages = new Map<string, Package>();
   private readonly sandbox = applicationSandbox();
   private readonly runMsMax: number;
   private directory = '';
 
-  constructor(runMsMax: number) {
+  constructor(runMsMax: number, texts: ModuleTexts = new Map()) {
+    this.texts = new Map(texts);
     this.runMsMax = runMsMax;
   }
 
   async load(path: string): Promise<Namespace> {
     this.files.add(path);
-    const file = realpathSync(path);
-    this.directory = dirname(file);
-    return this.import(this.read(file), undefined);
+    const entry = this.read(path);
+    this.directory = dirname(entry.file);
+    return this.import(entry, undefined);
   }
 
   private choose(candidates: readonly string[], specifier: string, importer: string, code: string): Instance {
     for (const path of candidates) {
       this.files.add(path);
-      if (isFile(path)) return this.read(realpathSync(path));
+      if (this.texts.has(path) || isFile(path)) return this.read(path);
     }
     throw Object.assign(new Error(`${importer} imports ${JSON.stringify(specifier)}, which does not exist`), { code });
   }
@@ -78,11 +81,14 @@ export class ModuleGraph {
     return found;
   }
 
-  private read(file: string): Instance {
+  private read(path: string): Instance {
+    const text = this.texts.get(path);
+    const file = text?.file ?? realpathSync(path);
     const known = this.instances.get(file);
-    if (known !== undefined) return known;
     // Git may check out the same file with other line ends.
-    const source = decodeTextFile(readFileSync(file)).replaceAll('\r\n', '\n');
+    const source = (known ?? text)?.source ?? decodeTextFile(readFileSync(file)).replaceAll('\r\n', '\n');
+    this.texts.set(path, { file, source });
+    if (known !== undefined) return known;
     this.files.add(file);
     noteApplicationFile(file);
     const compiled = compile(source, file);

@@ -12,6 +12,7 @@ export type Target =
 const ownPackages: ReadonlyMap<string, () => Promise<object>> = new Map<string, () => Promise<object>>([
   ['kimberlite/functions', () => import('@kimberlite/functions')],
   ['kimberlite/machine', () => import('@kimberlite/machine')],
+  ['kimberlite/auth', () => import('@kimberlite/auth')],
   ['kimberlite/client', () => import('@kimberlite/client')],
 ]);
 

@@ -56,9 +56,15 @@ function hostNamesOf(config: NodeConfig): readonly string[] {
 }
 
 /** The host names and web origins that the client and admin ports accept. */
-export function originCheckOf(settings: LiveSettings, members: () => readonly MemberAddress[]): OriginCheck {
+export function originCheckOf(
+  settings: LiveSettings,
+  members: () => readonly MemberAddress[],
+  hasRoutes: () => boolean,
+): OriginCheck {
   const check = new OriginCheck({
     hosts: hostNamesOf(settings.current),
+    routeOrigins: () =>
+      hasRoutes() ? members().flatMap(({ endpoint }) => endpoint?.replace(/^ws/, 'http') ?? []) : null,
     // A member that is migrating to TLS advertises http://, but also serves its dashboard over https://.
     origins: () =>
       settings.current.allowedOrigins ??

@@ -10,6 +10,8 @@ export interface OriginCheckOptions {
   readonly hosts: readonly string[];
   /** Origins of pages that may connect. Read for each request, because members' URLs become known as they connect. */
   readonly origins: () => readonly string[];
+  /** The members' client ports if the module has routes, which may serve pages there; otherwise null. */
+  readonly routeOrigins?: () => readonly string[] | null;
 }
 
 export interface OriginProblem {
@@ -39,10 +41,12 @@ function canonicalOrigin(origin: string): string {
 export class OriginCheck {
   private hosts: ReadonlySet<string> = new Set();
   private readonly origins: () => readonly string[];
+  private readonly routeOrigins: OriginCheckOptions['routeOrigins'];
 
   constructor(options: OriginCheckOptions) {
     this.setHosts(options.hosts);
     this.origins = options.origins;
+    this.routeOrigins = options.routeOrigins;
   }
 
   setHosts(hosts: readonly string[]): void {
@@ -57,8 +61,15 @@ export class OriginCheck {
         message: `host "${host ?? ''}" is not allowed; add it to allowedHosts if it names this node`,
       };
     }
-    if (this.originAllowed(origin)) return null;
+    if (this.originAllowed(origin) || this.isFromRoute(String(origin), host)) return null;
     return { header: 'origin', message: `origin ${origin} is not allowed; add it to allowedOrigins if you trust it` };
+  }
+
+  /** Whether a route has served the page, under this request's host name or on any member. */
+  private isFromRoute(origin: string, host: string | undefined): boolean {
+    const members = this.routeOrigins?.() ?? null;
+    if (members === null) return false;
+    return [`http://${host}`, `https://${host}`, ...members].map(canonicalOrigin).includes(canonicalOrigin(origin));
   }
 
   /** `localAddress`: where the connection arrived; it counts as a name of this node. */

@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream';
 import type { ConnectionId } from '@kimberlite/host';
 import { WebSocket } from 'ws';
+import type { ActionConnection } from '../../actions/action-connection.ts';
 import type { Login } from '../../security/authenticator.ts';
 import { closeReason } from '../close-codes.ts';
 import { cork } from '../cork-socket.ts';
@@ -30,6 +31,8 @@ export class ClientLink {
   hasSentFrame = false;
   /** Null until the token in its first frame, or the lack of one, is accepted. */
   login: Login | null = null;
+  /** Set if the connection carries calls to the application's actions. The host then sees none of its frames. */
+  actions: ActionConnection | null = null;
   readonly source: Source;
   readonly socket: WebSocket;
   readonly raw: Duplex;

@@ -9,13 +9,20 @@ import type { Source } from './source.ts';
 
 export interface ClientLoginOptions {
   readonly authenticator: Authenticator;
-  readonly codec: Pick<Codec, 'decodeClientFrame'>;
+  /** Reads the token in the first frame. */
+  readonly tokenOf: (frame: Uint8Array) => string | undefined;
   readonly socket: Socket;
   readonly source: Source;
   readonly visitors: Visitors;
   /** `frames` arrived up to now, the hello first. */
   readonly accepted: (login: Login, frames: readonly Uint8Array[]) => void;
   readonly refused: (code: ConnectionErrorCode, message: string) => void;
+}
+
+export function helloToken(codec: Pick<Codec, 'decodeClientFrame'>, frame: Uint8Array): string | undefined {
+  const messages = codec.decodeClientFrame(frame);
+  const first = messages.ok ? messages.value[0] : undefined;
+  return first?.type === 'hello' ? first.token : undefined;
 }
 
 /** Destroys the socket if it sends more than a login needs. Returns a function that lifts the limit. */
@@ -47,9 +54,7 @@ export class ClientLogin {
 
   receive(frame: Uint8Array): void {
     if (this.frames.push(frame) > 1) return;
-    const messages = this.options.codec.decodeClientFrame(frame);
-    const first = messages.ok ? messages.value[0] : undefined;
-    const result = this.login(first?.type === 'hello' ? first.token : undefined);
+    const result = this.login(this.options.tokenOf(frame));
     if (result instanceof Promise) void result.then((settled) => this.finish(settled));
     else this.finish(result);
   }

@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http';
-import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { ReplicaId } from '@kimberlite/base';
+import { actionsPath } from '@kimberlite/client/internal';
 import {
   type Clients,
   type ConnectionId,
@@ -12,6 +12,8 @@ import {
 } from '@kimberlite/host';
 import { type Codec, type ConnectionErrorCode, replicaOfUrl } from '@kimberlite/wire';
 import { type WebSocket, WebSocketServer } from 'ws';
+import type { ActionCallers } from '../../actions/action-callers.ts';
+import { ActionConnection, readActionLogin } from '../../actions/action-connection.ts';
 import type { OriginCheck } from '../origin-check.ts';
 import { type Act, actionPath, serveAction } from '../../admin/action-socket.ts';
 import type { Address } from '../address.ts';
@@ -23,7 +25,7 @@ import type { NodeTls } from '../../security/node-tls.ts';
 import { CallTokenChecker } from '../../security/call-token-checker.ts';
 import { ownRelayKey } from '../../security/relay.ts';
 import type { Visitors } from '../../security/visitors.ts';
-import { ClientLogin, limitUntilLogin } from './client-login.ts';
+import { ClientLogin, helloToken, limitUntilLogin } from './client-login.ts';
 import { accountOf, type InputScheduler, largeStepBytes, type Step } from './input-scheduler.ts';
 import { createLocalPort, isLocal, isLocalRelay } from './local-socket.ts';
 import { formatSource, forwardedSource, relaySource, type Source } from './source.ts';
@@ -63,6 +65,7 @@ export interface ClientNetworkOptions {
   readonly isPrimary: () => boolean;
   readonly allowsActions: () => boolean;
   readonly act: Act;
+  readonly actionCallers: ActionCallers;
   /** Answers the HTTP requests that are not WebSocket upgrades. */
   readonly request: RequestListener;
   /** For one connection. */
@@ -206,7 +209,9 @@ export class ClientNetwork implements Clients {
     if (untrusted !== null) return this.refuse(upgrade, 403, untrusted.header, untrusted.message);
     const wanted = replicaOfUrl(url);
     if (!wanted.ok) return this.refuse(upgrade, 400, 'bad-url', wanted.error);
-    const source = isLocalRelay(socket) ? relaySource(ownRelayKey) : { address: this.options.visitors.addressOf(upgrade.request) };
+    const source = isLocalRelay(socket)
+      ? relaySource(ownRelayKey)
+      : { address: this.options.visitors.addressOf(upgrade.request) };
     if (wanted.value === null || wanted.value === replica) this.serve(upgrade, source);
     else this.forward(wanted.value, upgrade, source);
   }
@@ -288,7 +293,7 @@ export class ClientNetwork implements Clients {
     this.sockets.handleUpgrade(request, socket, head, (webSocket) => {
       if (!this.options.authenticator.isRequired) this.takeSlot(socket);
       if (isAction) this.addAction(webSocket, request);
-      else this.addLink(webSocket, request.socket, source);
+      else this.addLink(webSocket, request, source);
     });
   }
 
@@ -304,11 +309,11 @@ export class ClientNetwork implements Clients {
     });
   }
 
-  private addLink(webSocket: WebSocket, socket: Socket, source: Source): void {
+  private addLink(webSocket: WebSocket, { socket, url }: IncomingMessage, source: Source): void {
     const { metrics, authenticator, codec, visitors } = this.options;
     const login = new ClientLogin({
       authenticator,
-      codec,
+      tokenOf: (frame) => (link.actions === null ? helloToken(codec, frame) : readActionLogin(frame)),
       socket,
       source,
       visitors,
@@ -333,11 +338,22 @@ export class ClientNetwork implements Clients {
         ended: (from) => this.onEnded(from),
       },
     });
+    // A proxy may leave its prefix in the path.
+    if (url?.endsWith(actionsPath) === true) link.actions = this.actionsOf(link);
     this.links.set(link.id, link);
     metrics.gauge('client_connections', this.links.size);
     // Read the sockets first, so that a hello that arrived while this process was stalled still counts.
     setTimeout(() => setImmediate(() => this.expectHello(link)), handshakeTimeoutMs).unref();
     this.options.opened(link.id);
+  }
+
+  private actionsOf(link: ClientLink): ActionConnection {
+    return new ActionConnection({
+      callers: this.options.actionCallers,
+      address: link.source.address,
+      send: (frame) => this.send(link.id, frame),
+      badFrame: (what) => this.onBadFrame(link, what),
+    });
   }
 
   private onLogin(link: ClientLink, login: Login, frames: readonly Uint8Array[]): void {
@@ -372,9 +388,12 @@ export class ClientNetwork implements Clients {
 
   private *handle(link: ClientLink, frame: Uint8Array): Generator<Step, void> {
     if (this.links.has(link.id) && this.keepsLogin(link)) {
-      for (const step of this.options.receive(link.id, frame)) {
-        if (typeof step === 'number') yield step;
-        else yield* this.callTokens.check(step, link.source);
+      if (link.actions !== null) yield* link.actions.receive(frame);
+      else {
+        for (const step of this.options.receive(link.id, frame)) {
+          if (typeof step === 'number') yield step;
+          else yield* this.callTokens.check(step, link.source);
+        }
       }
     }
     link.handled(frame);
@@ -382,6 +401,8 @@ export class ClientNetwork implements Clients {
 
   /** Closes the connection and returns false if its token has expired or its signing key was removed. */
   private keepsLogin(link: ClientLink): boolean {
+    // A running action still delivers its result.
+    if (link.actions?.isIdle === false) return true;
     const reason = link.login?.lapsed?.() ?? null;
     if (reason !== null && !link.isClosing) this.disconnect(link, 'unauthenticated', reason);
     return reason === null;
@@ -400,6 +421,7 @@ export class ClientNetwork implements Clients {
   private onEnded(link: ClientLink): void {
     if (!this.links.delete(link.id)) return;
     this.options.metrics.gauge('client_connections', this.links.size);
+    link.actions?.close();
     this.options.closed(link.id);
   }
 

@@ -1,0 +1,90 @@
+import type { CallArguments, FunctionTypes, MutationOutcome } from '@kimberlite/client/internal';
+import type { FunctionCaller } from './context.ts';
+
+/** Options for an action's `call`. */
+export interface ActionCallOptions {
+  /**
+   * A later call of this mutation with the same key and caller changes nothing, and gets the first outcome, whatever its input.
+   * @default in a started action, a key made of `runId`, the name and the input
+   */
+  readonly idempotencyKey?: string | undefined;
+  /**
+   * Calls as the holder of this token, such as one from a cookie, with only that user's rights. If the member is present but null,
+   * undefined or empty, the call is a visitor's.
+   */
+  readonly token?: string | null | undefined;
+}
+
+/** The names of a module's mutations and queries. */
+export type CallableName<App> = {
+  [Name in keyof App]: App[Name] extends { readonly kind: 'mutation' | 'query' } ? Name : never;
+}[keyof App];
+
+/** The types of a definition. */
+export type TypesOf<Defined> = Defined extends { readonly types?: infer T extends FunctionTypes } ? T : never;
+
+/** Calls a mutation or a query. As for a client, a mutation resolves with its outcome, and a query with its value. */
+export type CallFunction<App> = unknown extends App
+  ? (name: string, input?: unknown, options?: ActionCallOptions) => Promise<unknown>
+  : <Name extends CallableName<App>>(
+      name: Name,
+      ...args: CallArguments<TypesOf<App[Name]>['input'], ActionCallOptions>
+    ) => Promise<
+      App[Name] extends { readonly kind: 'query' }
+        ? TypesOf<App[Name]>['result']
+        : MutationOutcome<TypesOf<App[Name]>['result'], TypesOf<App[Name]>['rejection']>
+    >;
+
+/** What a user's token says. */
+export interface SignTokenOptions {
+  /** The user's id, which functions see as `caller.id`. */
+  readonly subject: string;
+  /**
+   * What the user may do in the tenant.
+   * @default 'call'
+   */
+  readonly role?: 'call' | 'read' | 'write' | 'admin';
+  /**
+   * The tables and functions that the token is limited to.
+   * @default all of them
+   */
+  readonly tables?: readonly string[];
+  /**
+   * Milliseconds until the token expires.
+   * @default one hour
+   */
+  readonly ttlMs?: number;
+}
+
+/** The first argument of an action's handler. `App` is the type of an object with the functions that it calls. */
+export interface ActionContext<App = unknown> {
+  /** Calls a mutation or a query of the tenant, whatever its role. That function sees this action's `caller`. */
+  readonly call: CallFunction<App>;
+  /** Signs a token for a user of the tenant. A node with authentication needs `authSigningKey` for that. */
+  readonly signToken: (options: SignTokenOptions) => Promise<string>;
+  /** Who called the action, or the mutation that started it. */
+  readonly caller: FunctionCaller;
+  /** The tenant that the run is for. */
+  readonly tenantId: number;
+  /** Identifies the run, and is the same for all its attempts. Give it to other services as an idempotency key. */
+  readonly runId: string;
+  /** Counts the attempts of a started action, from 1. */
+  readonly attempt: number;
+  /** Fires when the node ends the attempt, as after its `timeoutMs`. Pass it to `fetch`. */
+  readonly signal: AbortSignal;
+}
+
+/** The names of the parameters in a route's pattern. */
+export type ParameterName<Pattern extends string> = string extends Pattern
+  ? string
+  : Pattern extends `${infer Head}/${infer Rest}`
+    ? ParameterName<Head> | ParameterName<Rest>
+    : Pattern extends `:${infer Name}`
+      ? Name
+      : Extract<Pattern, '*'>;
+
+/** The first argument of a route's handler. */
+export interface RouteContext<App = unknown, Pattern extends string = string> extends ActionContext<App> {
+  /** The decoded segments that the pattern names, and as `*` the rest of the path. */
+  readonly params: { readonly [Name in ParameterName<Pattern>]: string };
+}

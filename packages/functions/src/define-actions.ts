@@ -1,0 +1,73 @@
+import type { z } from 'zod';
+import type { ActionContext, RouteContext } from './action-types.ts';
+import { accessOf } from './define-functions.ts';
+import type { ActionRole, DefinedAction, DefinedRoute, FunctionOptions, Rejection, RouteRole } from './definition.ts';
+import { callSite, composeAsync, type Extended, middlewareFor } from './middleware.ts';
+
+/** Who may call an action or a route, and how long it may run. */
+export interface ActionOptions<Role> extends FunctionOptions<Role> {
+  /**
+   * Milliseconds after which an attempt fails, up to a day.
+   * @default ten minutes
+   */
+  readonly timeoutMs?: number;
+}
+
+/** Defines actions whose handlers run after some middleware, which has added `More` to their context. */
+export interface ActionDefiner<More, Rejected> {
+  <Schema extends z.ZodType, Returned, Role extends ActionRole = 'call', App = unknown>(
+    input: Schema,
+    handler: (context: ActionContext<App> & More, input: z.output<Schema>) => Returned,
+    options?: ActionOptions<Role>,
+  ): DefinedAction<z.input<Schema>, Awaited<Returned> | Rejected, NoInfer<Role>, App>;
+  /**
+   * Adds a middleware, which runs before the handler. It resolves with members to add to the context, `reject(…)`, or nothing.
+   * @example
+   * const userAction = action.use(async ({ call }: ActionContext<typeof data>) => ({ user: await call('me') }));
+   */
+  use<Returned extends object | void, App = unknown>(
+    middleware: (context: ActionContext<App> & More, input: unknown) => Returned,
+  ): ActionDefiner<Extended<More, Awaited<Returned>>, Rejected | Extract<Awaited<Returned>, Rejection>>;
+}
+
+const timeoutMsDefault = 600_000;
+const timeoutMsMax = 86_400_000;
+
+function settingsOf<Role>(kind: string, options: ActionOptions<Role>): Required<ActionOptions<Role>> {
+  const { timeoutMs = timeoutMsDefault } = options;
+  if (!Number.isInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > timeoutMsMax)
+    throw new TypeError(`${kind}: timeoutMs is ${String(timeoutMs)}; pass an integer from 1 to ${timeoutMsMax}.`);
+  return { timeoutMs, ...accessOf(kind, options, ['timeoutMs']) };
+}
+
+/**
+ * Defines an asynchronous function that may use the network, and reaches data through `call`. A client can await it, and a mutation
+ * can start it with `tx.start`.
+ * @example
+ * const charge = action(z.object({ id: z.int() }), async ({ call, runId, signal }, { id }) => {
+ *   await fetch(provider, { method: 'POST', headers: { 'Idempotency-Key': runId }, signal });
+ *   await call('markPaid', { id });
+ * });
+ */
+export function action<Schema extends z.ZodType, Returned, Role extends ActionRole = 'call', App = unknown>(
+  input: Schema,
+  handler: (context: ActionContext<App>, input: z.output<Schema>) => Returned,
+  options: ActionOptions<Role> = {},
+): DefinedAction<z.input<Schema>, Awaited<Returned>, NoInfer<Role>, App> {
+  return { kind: 'action', input, handler, site: callSite(), ...settingsOf('action', options) } as never;
+}
+action.use = middlewareFor<ActionDefiner<unknown, never>['use']>(action, composeAsync);
+
+/**
+ * Defines a handler for HTTP requests to the nodes' client port. The pattern is a method or `ALL`, and a path in which `:name` matches
+ * one segment and a final `*` the rest.
+ * @example
+ * const hello = route('GET /hello/:name', ({ params }) => new Response(`Hello, ${params.name}`), { public: true });
+ */
+export function route<const Pattern extends string, App = unknown>(
+  pattern: Pattern,
+  handler: (context: RouteContext<App, NoInfer<Pattern>>, request: Request) => Response | Promise<Response>,
+  options: ActionOptions<RouteRole> = {},
+): DefinedRoute<App> {
+  return { kind: 'route', pattern, handler, site: callSite(), ...settingsOf('route', options) } as never;
+}

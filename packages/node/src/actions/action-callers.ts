@@ -1,0 +1,182 @@
+import { createHash, randomUUID } from 'node:crypto';
+import { type Caller, err, ok, type Result, unreachable } from '@kimberlite/base';
+import type { CallFailure } from '@kimberlite/client';
+import type { CallResult } from '@kimberlite/client/internal';
+import type { Action, Route } from '@kimberlite/functions';
+import { callerOf, denialOf, readsAllTables } from '@kimberlite/functions/runtime';
+import { type Credentials, subjectKey } from '@kimberlite/host';
+import { type Answer, refusal } from '../http-api/answers.ts';
+import type { HttpCallers } from '../http-api/http-callers.ts';
+import type { Share } from '../http-api/subject-quotas.ts';
+import { type RunHandle, tooManyRuns } from './action-runs.ts';
+import type { Job, ResponsePart, RunEnd } from './messages.ts';
+import type { NodeActions } from './node-actions.ts';
+import type { Account } from './shares.ts';
+
+export interface ActionCallersOptions {
+  readonly actions: NodeActions;
+  readonly callers: () => HttpCallers;
+  /** Whether the replica cannot tell yet if a token was revoked. */
+  readonly mayMissRevocations: () => boolean;
+  /** Why the token's tenant or list rules out the name, or null. */
+  readonly grantDenial: (caller: Caller, tenantId: number, name: string) => string | null;
+  /** Logs and counts a denial. */
+  readonly denied: (caller: Caller, reason: string) => void;
+}
+
+/** A client's call to an action or a route. */
+export interface Arrival {
+  readonly kind: 'action' | 'route';
+  readonly name: string;
+  readonly tenantId: number;
+  readonly credentials: Credentials | undefined;
+  readonly address: string;
+  /** Set for a route's `GET` and `HEAD`, which a `read` token may send. */
+  readonly onlyReads?: boolean;
+}
+
+function denialFor(
+  { kind, name, onlyReads }: Arrival,
+  holder: Caller | undefined,
+  definition: Action | Route,
+): string | null {
+  if (holder?.role === 'read' && onlyReads !== true)
+    return `the ${kind} "${name}" needs a token with the call or write role, but this one has the read role`;
+  return denialOf(name, callerOf(holder), definition);
+}
+
+/** As for a mutation, a node without authentication believes a token's subject and allows everything. */
+const holderOf = (credentials: Credentials | undefined): Caller | undefined =>
+  credentials?.isVerified === false
+    ? { ...credentials.caller, role: 'admin', tenantId: 'all', tables: null }
+    : credentials?.caller;
+
+/** The authorization point of actions and routes. No replica checks their callers again. */
+export class ActionCallers {
+  readonly actions: NodeActions;
+  private readonly options: ActionCallersOptions;
+
+  constructor(options: ActionCallersOptions) {
+    this.options = options;
+    this.actions = options.actions;
+  }
+
+  readonly identify: HttpCallers['identify'] = (token, address) => this.options.callers().identify(token, address);
+
+  admit(arrival: Arrival): Result<AdmittedCall, Answer> {
+    const { kind, name, tenantId, credentials } = arrival;
+    const definition = this.actions.find(name);
+    const share = this.options.callers().admit(credentials, { tenantId, isPublic: definition?.public === true });
+    if (!share.ok) return share;
+    const refuse = (...why: Parameters<typeof refusal>): Result<never, Answer> => {
+      share.value.end();
+      return err(refusal(...why));
+    };
+    if (definition?.kind !== kind)
+      return refuse(404, 'FunctionNotFound', `the node's module has no ${kind} named "${name}"`);
+    const holder = holderOf(credentials);
+    const outside = holder === undefined ? null : this.options.grantDenial(holder, tenantId, name);
+    if (outside !== null) return refuse(403, 'PermissionDenied', outside);
+    const denial = denialFor(arrival, holder, definition);
+    if (denial !== null) {
+      if (holder !== undefined) this.options.denied(holder, denial);
+      return refuse(403, 'PermissionDenied', denial);
+    }
+    if (holder !== undefined && holder.isVisitor !== true && this.options.mayMissRevocations())
+      return refuse(503, 'Overloaded', 'this node is catching up; try again shortly');
+    return ok(new AdmittedCall(this.actions, arrival, definition, share.value));
+  }
+}
+
+/** A call that may run. Call `release` once it has been run or refused. */
+export class AdmittedCall {
+  private readonly actions: NodeActions;
+  private readonly arrival: Arrival;
+  private readonly definition: Action | Route;
+  private readonly share: Share;
+  private readonly holder: Caller | undefined;
+  private readonly account: Account;
+  private reservedBytes = 0;
+  private hasRun = false;
+
+  constructor(actions: NodeActions, arrival: Arrival, definition: Action | Route, share: Share) {
+    this.actions = actions;
+    this.arrival = arrival;
+    this.definition = definition;
+    this.share = share;
+    const holder = (this.holder = holderOf(arrival.credentials));
+    // Visitors choose their tenant, and must not crowd out its users.
+    const tenant = holder?.isVisitor === true ? 'visitors' : arrival.tenantId;
+    this.account = { tenant, caller: holder?.subject == null ? arrival.address : subjectKey(holder) };
+  }
+
+  /** Counts bytes of the input as they arrive. Returns a refusal if they are too many, or null. */
+  readonly reserve = (bytes: number): Answer | null => {
+    const held = this.actions.runs.bytes;
+    if (bytes > held.available(this.account)) return refusal(503, 'Overloaded', tooManyRuns);
+    held.add(this.account, bytes);
+    this.reservedBytes += bytes;
+    return this.share.reserve(bytes);
+  };
+
+  /** The run keeps the caller's share until it ends. */
+  run(input: Job['input'], key?: string, respond?: (part: ResponsePart) => void): RunHandle {
+    const { name, tenantId, address } = this.arrival;
+    const { definition, account } = this;
+    const caller = callerOf(this.holder);
+    const mayRepeat = key !== undefined;
+    const runId = mayRepeat
+      ? createHash('sha256')
+          .update(JSON.stringify([tenantId, caller, name, key, input]))
+          .digest('hex')
+          .slice(0, 32)
+      : randomUUID();
+    this.hasRun = true;
+    this.release();
+    const job = { name, tenantId, caller, address, runId, attempt: 1, mayRepeat, input };
+    const handle = this.actions.runs.submit({ job, definition, account, ...(respond && { respond }) });
+    void handle.ended.then(this.share.end);
+    return handle;
+  }
+
+  release(): void {
+    this.actions.runs.bytes.add(this.account, -this.reservedBytes);
+    this.reservedBytes = 0;
+    if (!this.hasRun) this.share.end();
+  }
+
+  /** Has the form of a mutation's, so that the SDK and the HTTP API convert both alike. */
+  resultOf(end: RunEnd): CallResult {
+    if (end.type !== 'ok') return { type: 'failure', failure: this.failureOf(end) };
+    const outcome = { ok: true, result: { row: { json: end.json } }, ...end.seen };
+    return { type: 'outcome', outcome } as unknown as CallResult;
+  }
+
+  failureOf(end: Exclude<RunEnd, { type: 'ok' }>): CallFailure {
+    const refused = { outcome: 'not-applied', retryable: false } as const;
+    switch (end.type) {
+      case 'rejected':
+        return {
+          code: 'FunctionRejected',
+          message: '',
+          details: { json: end.json },
+          position: end.seen.position,
+          ...refused,
+        };
+      case 'refused':
+        return { code: 'InvalidCommand', message: end.message, details: { fields: end.fields }, ...refused };
+      case 'notRun':
+        return { code: 'Overloaded', message: end.message, outcome: 'not-applied', retryable: true };
+      case 'interrupted':
+      case 'failed': {
+        // A handler's error can quote any row of the tenant.
+        const reason =
+          end.type === 'interrupted' || readsAllTables(this.holder) ? `: ${end.message}` : "; see the node's log";
+        const message = `the ${this.arrival.kind} "${this.arrival.name}" failed${reason}`;
+        return { code: 'FunctionFailed', message, outcome: 'unknown', retryable: false };
+      }
+      default:
+        return unreachable(end);
+    }
+  }
+}

@@ -1,0 +1,127 @@
+import { err, ok, requestBodyBytesMax, type Result, tokenLengthMax, visitorAt } from '@kimberlite/base';
+import type { CallFailure } from '@kimberlite/client';
+import type { CallResult } from '@kimberlite/client/internal';
+import type { Credentials } from '@kimberlite/host';
+import { idempotencyIdBytesMax, isName } from '@kimberlite/kernel';
+import { z } from 'zod';
+import { type Answer, type ErrorReport, refusal } from '../http-api/answers.ts';
+import type { Step } from '../network/client/input-scheduler.ts';
+import type { ActionCallers } from './action-callers.ts';
+import type { RunHandle } from './action-runs.ts';
+
+// The node's end of the SDK's `ActionLink`, which describes the frames.
+
+const headSchema = z.object({
+  id: z.int(),
+  tenantId: z.int().positive(),
+  name: z.string().refine(isName),
+  idempotencyKey: z.string().max(idempotencyIdBytesMax).optional(),
+  token: z.string().max(tokenLengthMax).optional(),
+});
+
+type Request = z.output<typeof headSchema> & { readonly input: string };
+
+/** Bounds the JSON that the node itself parses. It holds any token, even if every character is escaped. */
+const headBytesMax = 7 * tokenLengthMax;
+const keepAliveMs = 3000;
+
+/** Null if the frame is malformed. */
+export function readActionRequest(frame: Uint8Array): Request | null {
+  const end = frame.subarray(0, headBytesMax).indexOf(0x0a);
+  if (end < 0 || frame.length - end > requestBodyBytesMax) return null;
+  const decoder = new TextDecoder();
+  try {
+    const head = headSchema.parse(JSON.parse(decoder.decode(frame.subarray(0, end))));
+    return { input: decoder.decode(frame.subarray(end + 1)), ...head };
+  } catch {
+    return null;
+  }
+}
+
+/** The token in a connection's first frame. */
+export const readActionLogin = (frame: Uint8Array): string | undefined => new TextDecoder().decode(frame) || undefined;
+
+function resultOf(answer: Answer): CallResult {
+  const { code, message, outcome, retryable, ...details } = answer.error as ErrorReport;
+  const known = (code === 'Unavailable' ? 'Overloaded' : code) as CallFailure['code'];
+  return { type: 'failure', failure: { code: known, message, outcome, retryable, details } };
+}
+
+export interface ActionConnectionOptions {
+  readonly callers: ActionCallers;
+  readonly address: string;
+  readonly send: (frame: Uint8Array) => void;
+  readonly badFrame: (what: string) => void;
+}
+
+/** Serves the calls of one connection that has logged in. */
+export class ActionConnection {
+  private readonly options: ActionConnectionOptions;
+  private readonly running = new Set<RunHandle>();
+  /** Null until the first frame. */
+  private login: { readonly token: string | undefined } | null = null;
+  private keepAlive: NodeJS.Timeout | undefined;
+
+  constructor(options: ActionConnectionOptions) {
+    this.options = options;
+  }
+
+  get isIdle(): boolean {
+    return this.running.size === 0;
+  }
+
+  *receive(frame: Uint8Array): Generator<Step, void> {
+    if (this.login === null) {
+      this.login = { token: readActionLogin(frame) };
+      this.keepAlive = setInterval(() => this.isIdle || this.send({}), keepAliveMs).unref();
+      return this.send({});
+    }
+    const request = readActionRequest(frame);
+    if (request === null) return this.options.badFrame('the frame is not a call to an action; use the SDK');
+    yield this.identify(request.token).then((login) => {
+      const refused = login.ok ? this.run(request, login.value) : login.error;
+      if (refused !== null) this.send({ id: request.id, result: resultOf(refused) });
+    });
+  }
+
+  close(): void {
+    clearInterval(this.keepAlive);
+    for (const run of this.running) run.left();
+  }
+
+  /** The connection's token is checked for each call too, because the connection may outlast it. */
+  private async identify(own: string | undefined): Promise<Result<Credentials | undefined, Answer>> {
+    const { callers, address } = this.options;
+    if (own === '') return ok({ caller: visitorAt(address), isVerified: true });
+    const login = await callers.identify(own ?? this.login?.token, address);
+    const isUnreadable = own !== undefined && login.ok && login.value === undefined;
+    return isUnreadable ? err(refusal(401, 'Unauthenticated', 'the token is not a JWT')) : login;
+  }
+
+  /** Returns a refusal, or null. */
+  private run(
+    { id, name, tenantId, input, idempotencyKey }: Request,
+    credentials: Credentials | undefined,
+  ): Answer | null {
+    const { callers, address } = this.options;
+    const admitted = callers.admit({ kind: 'action', name, tenantId, credentials, address });
+    if (!admitted.ok) return admitted.error;
+    const call = admitted.value;
+    const refused = call.reserve(input.length);
+    if (refused === null) {
+      const run = call.run(input, idempotencyKey);
+      this.running.add(run);
+      void run.ended.then((end) => {
+        this.send({ id, result: call.resultOf(end) }, 'json' in end ? end.json : '');
+        this.running.delete(run);
+      });
+    }
+    call.release();
+    return refused;
+  }
+
+  /** Inside the head, escapes could double the size of a result. */
+  private send(head: object, json = ''): void {
+    this.options.send(Buffer.from(`${JSON.stringify(head, (name, value) => (name === 'json' ? '' : value))}\n${json}`));
+  }
+}

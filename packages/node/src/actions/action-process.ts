@@ -1,0 +1,119 @@
+import { type ChildProcess, fork } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import type { Functions } from '@kimberlite/functions';
+import { Executor } from './child/executor.ts';
+import { blockedMsMax, busyMs, heartbeatMs, loadingMsMax } from './limits.ts';
+import type { FromChild, FromExecutor, Load, Thrown, ToExecutor } from './messages.ts';
+
+/** Where the handlers of one module run. */
+export interface ActionProcess {
+  /** Whether it has loaded the module and is responding. */
+  readonly isReady: boolean;
+  send(message: ToExecutor): void;
+  /** Ends it at once, without an event. */
+  kill(): void;
+}
+
+export interface ProcessEvents {
+  readonly ready: () => void;
+  readonly message: (message: FromExecutor) => void;
+  readonly uncaught: (error: Thrown) => void;
+  /** `why` completes "the process of the actions …". */
+  readonly ended: (why: string) => void;
+}
+
+/** Functions that were passed as values cannot move to another process. They run in this one, where a test's mocks apply. */
+export function runInThisProcess(functions: Functions, events: ProcessEvents): ActionProcess {
+  const executor = new Executor(functions, (message) => void setImmediate(events.message, message));
+  return { isReady: true, send: (message) => executor.receive(message), kill: () => {} };
+}
+
+/** The tarball has only the bundle. The packages are siblings there and in a checkout. */
+function mainPath(): string {
+  const bundled = new URL('../../../cli/dist/bundle/action-process.js', import.meta.url);
+  return fileURLToPath(existsSync(bundled) ? bundled : new URL('./child/main.js', import.meta.url));
+}
+
+const hasGroups = process.platform !== 'win32';
+
+function describeExit(code: number | null, signal: string | null, memoryBytes: number): string {
+  if (signal === null) return `exited with code ${code}`;
+  if (signal !== 'SIGKILL' && signal !== 'SIGABRT') return `was ended by ${signal}`;
+  return `was ended by ${signal}, probably for lack of memory; use less, or raise actionMemoryBytes from ${memoryBytes}`;
+}
+
+/** One child process, from its start until it ends or stops responding. */
+export class ActionChild implements ActionProcess {
+  private readonly events: ProcessEvents;
+  private readonly checks = setInterval(() => this.check(), heartbeatMs);
+  private child: ChildProcess | undefined;
+  private phase: 'loading' | 'running' | 'ended' = 'loading';
+  private silentMs = 0;
+
+  constructor(load: Load, memoryBytes: number, events: ProcessEvents) {
+    this.events = events;
+    const failed = (error: unknown): void => this.end(`could not start: ${(error as Error).message}`);
+    try {
+      this.child = fork(mainPath(), [String(process.pid), String(memoryBytes)], {
+        // With a larger heap, garbage alone could pass the limit of the process.
+        execArgv: [`--max-old-space-size=${Math.floor(memoryBytes / 2 / 1_048_576)}`, '--max-semi-space-size=8'],
+        serialization: 'advanced',
+        stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+        // In a group of its own, it is spared a terminal's signals, and the programs that it starts end with it.
+        detached: hasGroups,
+      })
+        .on('error', failed)
+        .on('message', (message: FromChild) => this.receive(message))
+        .on('exit', (code, signal) => this.end(describeExit(code, signal, memoryBytes)));
+      this.send(load);
+    } catch (error) {
+      setImmediate(failed, error);
+    }
+  }
+
+  get isReady(): boolean {
+    return this.phase === 'running' && this.silentMs < busyMs;
+  }
+
+  /** A failure to send is followed by the exit, or by silence. */
+  send(message: ToExecutor | Load): void {
+    if (this.phase !== 'ended') this.child?.send(message, () => {});
+  }
+
+  kill(): void {
+    if (this.phase === 'ended') return;
+    this.phase = 'ended';
+    clearInterval(this.checks);
+    const pid = this.child?.pid;
+    try {
+      if (pid !== undefined) process.kill(hasGroups ? -pid : pid, 'SIGKILL');
+    } catch {
+      // The whole group has already exited.
+    }
+  }
+
+  private end(why: string): void {
+    if (this.phase === 'ended') return;
+    this.kill();
+    this.events.ended(why);
+  }
+
+  private receive(message: FromChild): void {
+    if (this.phase === 'ended') return;
+    if (message.type === 'unloadable') return this.end(`could not start: ${message.message}`);
+    if (message.type === 'uncaught') return this.events.uncaught(message.error);
+    if (message.type !== 'heartbeat') return this.events.message(message);
+    const wasReady = this.isReady;
+    this.phase = 'running';
+    this.silentMs = 0;
+    if (!wasReady) this.events.ready();
+  }
+
+  private check(): void {
+    this.silentMs += heartbeatMs;
+    const msMax = this.phase === 'loading' ? loadingMsMax : blockedMsMax;
+    if (this.silentMs > msMax)
+      this.end(`was blocked for ${msMax} ms and was killed; move long computations to a worker thread`);
+  }
+}

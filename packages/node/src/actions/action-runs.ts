@@ -1,0 +1,178 @@
+import type { Action, Route } from '@kimberlite/functions';
+import { stoppingMessage } from '../http-api/answers.ts';
+import { expire } from '../platform/expire.ts';
+import type { ActionProcess, ProcessEvents } from './action-process.ts';
+import { heldBytesMax, runBytes, waitMsMax } from './limits.ts';
+import type { FromExecutor, Job, Question, Reply, ResponsePart, RunEnd } from './messages.ts';
+import { type Account, FairQueue, Shares } from './shares.ts';
+import { Supervisor } from './supervisor.ts';
+
+export interface RunRequest {
+  readonly job: Job;
+  readonly definition: Action | Route;
+  readonly account: Account;
+  /** Receives a route's response. */
+  readonly respond?: (part: ResponsePart) => void;
+}
+
+export interface RunHandle {
+  readonly ended: Promise<RunEnd>;
+  /** Ends the run, and fires its signal. */
+  readonly abort: (message: string) => void;
+  /** Asks a route for the next chunk of its response. */
+  readonly more: () => void;
+  /** The caller has gone. A run that has begun goes on, because stopping it could leave its work half done. */
+  readonly left: () => void;
+}
+
+export interface ActionRunsOptions extends Pick<ProcessEvents, 'uncaught' | 'ended'> {
+  readonly runsMax: number;
+  /** Never rejects. */
+  readonly answer: (job: Job, question: Question) => Promise<Reply>;
+  readonly observe: (request: RunRequest, end: RunEnd, tookMs: number) => void;
+}
+
+interface Run extends RunRequest {
+  readonly id: number;
+  readonly resolve: (end: RunEnd) => void;
+  /** Limits the wait, and then the run. */
+  timer: NodeJS.Timeout;
+  begun: { readonly process: ActionProcess; readonly atMs: number } | null;
+}
+
+export const tooManyRuns = 'this node has too many waiting actions and routes; try again shortly';
+
+/** Runs that begin in one event-loop iteration. Each is a write to the child. */
+const beginsPerIteration = 64;
+
+const bytesOf = ({ input }: Job): number => runBytes + (typeof input === 'string' ? input : input.body).length;
+
+/** Admits, queues and times the runs of a node's actions and routes. */
+export class ActionRuns {
+  readonly supervisor: Supervisor;
+  readonly slots: Shares;
+  readonly bytes = new Shares(heldBytesMax);
+  private readonly options: ActionRunsOptions;
+  private readonly runs = new Map<number, Run>();
+  private readonly queue = new FairQueue<Run>();
+  private lastId = 0;
+  private isScheduled = false;
+  private isStopping = false;
+  private drained: () => void = () => {};
+
+  constructor(options: ActionRunsOptions) {
+    this.options = options;
+    this.slots = new Shares(options.runsMax);
+    this.supervisor = new Supervisor({
+      ready: () => this.schedule(),
+      message: (message) => this.receive(message),
+      lost: (id, end) => this.end(id, end),
+      uncaught: options.uncaught,
+      ended: options.ended,
+    });
+  }
+
+  get waiting(): number {
+    return this.queue.size;
+  }
+
+  submit(request: RunRequest): RunHandle {
+    const id = ++this.lastId;
+    const { account, job } = request;
+    const ended = new Promise<RunEnd>((resolve) => {
+      const fits = bytesOf(job) <= this.bytes.available(account);
+      const late = `"${job.name}" could not start within ${waitMsMax} ms; try again shortly`;
+      const run: Run = {
+        id,
+        resolve,
+        begun: null,
+        timer: setTimeout(() => this.abort(id, late), waitMsMax),
+        ...request,
+      };
+      this.runs.set(id, run);
+      this.bytes.add(account, bytesOf(job));
+      if (this.isStopping || !fits) return this.abort(id, this.isStopping ? stoppingMessage : tooManyRuns);
+      this.queue.add(run);
+      this.schedule();
+    });
+    const process = (): ActionProcess | undefined => this.runs.get(id)?.begun?.process;
+    return {
+      ended,
+      abort: (message) => this.abort(id, message),
+      more: () => process()?.send({ type: 'more', run: id }),
+      left: () => (process() ? process()?.send({ type: 'left', run: id }) : this.abort(id, 'its caller has gone')),
+    };
+  }
+
+  /** Gives the runs that have begun this long to end, and then ends every process. */
+  async stop(graceMs: number): Promise<void> {
+    this.isStopping = true;
+    for (const { id, begun } of this.runs.values()) if (begun === null) this.abort(id, stoppingMessage);
+    if (this.runs.size > 0 && graceMs > 0)
+      await Promise.race([new Promise<void>((resolve) => (this.drained = resolve)), expire(graceMs)]);
+    for (const id of this.runs.keys()) this.abort(id, 'its node has stopped');
+    this.supervisor.replace(null);
+  }
+
+  private schedule(): void {
+    if (this.isScheduled || this.queue.size === 0) return;
+    this.isScheduled = true;
+    setImmediate(() => {
+      this.isScheduled = false;
+      for (let i = 0; i < beginsPerIteration; i++) {
+        const run = this.supervisor.isReady ? this.queue.take(this.slots) : undefined;
+        if (run === undefined) return;
+        this.begin(run);
+      }
+      this.schedule();
+    });
+  }
+
+  private begin(run: Run): void {
+    const { id, job, account } = run;
+    const { timeoutMs } = run.definition;
+    clearTimeout(run.timer);
+    run.timer = setTimeout(
+      () => this.abort(id, `it ran for more than its timeoutMs of ${timeoutMs}`, 'failed'),
+      timeoutMs,
+    );
+    run.begun = { process: this.supervisor.assign(id), atMs: performance.now() };
+    this.slots.add(account, 1);
+    run.begun.process.send({ type: 'run', run: id, job });
+  }
+
+  private receive(message: FromExecutor): void {
+    const run = this.runs.get(message.run);
+    if (run === undefined) return;
+    if (message.type === 'ended') return this.end(run.id, message.end);
+    if (message.type !== 'ask') return run.respond?.(message);
+    const { question, asked } = message;
+    void this.options
+      .answer(run.job, asked)
+      .then((reply) => run.begun?.process.send({ type: 'reply', run: run.id, question, reply }));
+  }
+
+  private abort(id: number, message: string, type: 'interrupted' | 'failed' = 'interrupted'): void {
+    const begun = this.runs.get(id)?.begun;
+    begun?.process.send({ type: 'abort', run: id, message });
+    this.end(id, { type: begun ? type : 'notRun', message });
+  }
+
+  private end(id: number, end: RunEnd): void {
+    const run = this.runs.get(id);
+    if (run === undefined) return;
+    const { account, begun } = run;
+    this.runs.delete(id);
+    clearTimeout(run.timer);
+    this.bytes.add(account, -bytesOf(run.job));
+    if (begun === null) this.queue.delete(run);
+    else {
+      this.slots.add(account, -1);
+      this.supervisor.release(begun.process, id);
+      this.schedule();
+    }
+    this.options.observe(run, end, begun === null ? 0 : performance.now() - begun.atMs);
+    run.resolve(end);
+    if (this.runs.size === 0) this.drained();
+  }
+}

@@ -1,0 +1,35 @@
+const mebibyte = 1_048_576;
+
+/** Runs at once on a node. One caller gets half, which is enough for a thousand. */
+export const actionsMaxDefault = 2048;
+/** The resident memory of the child process. */
+export const actionMemoryBytesDefault = 512 * mebibyte;
+/** Node itself and a small module take about half of this. */
+export const actionMemoryBytesMin = 192 * mebibyte;
+
+/** Bytes of the inputs and request bodies of all waiting and running runs. */
+export const heldBytesMax = 128 * mebibyte;
+/** What a run counts towards `heldBytesMax` beside its input, which bounds the number of waiting runs. */
+export const runBytes = 8192;
+/** How long a run may wait for its start. It is below a client's default timeout, so the client learns that nothing ran. */
+export const waitMsMax = 20_000;
+
+/** The interval of the child's heartbeats, and of the node's checks. Counting checks excludes a stall of the node. */
+export const heartbeatMs = 250;
+/** A child that is silent for this long gets no new runs, which would share its end. */
+export const busyMs = 1000;
+/** A child that is silent for this long is killed. */
+export const blockedMsMax = 10_000;
+/** The same while it loads the module, for which the loader allows a minute. */
+export const loadingMsMax = 70_000;
+/** The pause before a new child. It doubles while each one ends before it has begun a run. */
+export const restartMs = { min: 100, max: 10_000 } as const;
+/** Children of earlier modules that may finish their runs after a reload. Each has its own memory. */
+export const retiredMax = 2;
+
+/** Calls that one run has in flight. Further ones wait in the child, so that a loop cannot flood the node. */
+export const callsPerRunMax = 128;
+/** Bytes of a response's body that the node holds at a time. */
+export const chunkBytesMax = 65_536;
+/** Bytes of a response's headers. */
+export const responseHeaderBytesMax = 65_536;

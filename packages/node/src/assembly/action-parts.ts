@@ -1,0 +1,33 @@
+import { ActionCallers } from '../actions/action-callers.ts';
+import { NodeActions } from '../actions/node-actions.ts';
+import { Relays } from '../actions/relays.ts';
+import { TokenSigner } from '../actions/token-signer.ts';
+import type { StartOptions } from '../running-node.ts';
+import type { NodeAssembly } from './node-assembly.ts';
+
+export function createAppActions(node: NodeAssembly, { issuedTokens }: StartOptions): NodeActions {
+  const { config, functions, logger, metrics } = node;
+  const signer = new TokenSigner({
+    config,
+    issuedTokens,
+    problemOf: async (token) => {
+      const login = await node.security.authenticator.login(token, undefined);
+      return login.ok ? null : login.error.message;
+    },
+  });
+  const relays = new Relays({
+    signer,
+    openLocal: (isEncrypted, isRelay) => node.clients.openLocal(isEncrypted, isRelay),
+  });
+  return new NodeActions({ config, functions, relays, logger, metrics });
+}
+
+export const createActionCallers = (node: NodeAssembly): ActionCallers =>
+  new ActionCallers({
+    actions: node.appActions,
+    callers: () => node.api.callers,
+    mayMissRevocations: () => node.host.access.mayMissRevocations,
+    grantDenial: (caller, tenantId, name) =>
+      node.host.access.authorizeCall(caller, { tenantId, name, input: '' })?.message ?? null,
+    denied: (caller, reason) => node.host.access.audit.denial(caller, reason),
+  });

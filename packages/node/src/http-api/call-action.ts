@@ -1,0 +1,56 @@
+import type { IncomingMessage } from 'node:http';
+import { callWithJson } from '@kimberlite/client/embedded';
+import type { CallResult } from '@kimberlite/client/internal';
+import type { AdmittedCall } from '../actions/action-callers.ts';
+import type { Steps } from '../network/client/input-scheduler.ts';
+import type { Answer } from './answers.ts';
+import { call, type CallOptions } from './call.ts';
+import { bodyProblem, readBody } from './read-body.ts';
+
+// `POST /v1/call/NAME` for an action. It may run for minutes, so it has the limits of actions in place of those of HTTP requests.
+
+export interface CallActionOptions extends Pick<CallOptions, 'budget' | 'resize'> {
+  readonly timeoutMs: number;
+  readonly schedule: <T>(steps: Steps<T>) => Promise<T>;
+}
+
+function awaitAction(
+  admitted: AdmittedCall,
+  input: string,
+  key: string | undefined,
+  timeoutMs: number,
+): Promise<CallResult> {
+  const run = admitted.run(input, key);
+  return new Promise((resolve) => {
+    const message = `the action has not ended within ${timeoutMs} ms, and may still take effect; raise timeoutMs`;
+    const timer = setTimeout(() => {
+      resolve({ type: 'failure', failure: { code: 'Timeout', message, outcome: 'unknown', retryable: false } });
+      run.left();
+    }, timeoutMs);
+    void run.ended.then((end) => {
+      clearTimeout(timer);
+      resolve(admitted.resultOf(end));
+    });
+  });
+}
+
+export async function callAction(
+  request: IncomingMessage,
+  admitted: AdmittedCall,
+  options: CallActionOptions,
+): Promise<Answer> {
+  const { budget, resize, timeoutMs, schedule } = options;
+  const invoke: CallOptions['invoke'] = (value, key) =>
+    callWithJson(value, (input, finish) => awaitAction(admitted, input, key, timeoutMs).then(finish));
+  try {
+    const problem = bodyProblem(request);
+    if (problem !== null) return problem;
+    const body = await readBody(request, admitted.reserve);
+    if (!body.ok) return body.error;
+    return await schedule(
+      call(body.value, request.headers['idempotency-key']?.toString(), { invoke, budget, resize, isAction: true }),
+    );
+  } finally {
+    admitted.release();
+  }
+}
