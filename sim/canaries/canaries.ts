@@ -1,3 +1,4 @@
+import { actions } from './actions.ts';
 import { availability } from './availability.ts';
 import { calls } from './calls.ts';
 import type { Canary } from './canary.ts';
@@ -32,6 +33,7 @@ export const canaries: readonly Canary[] = [
   ...inFunctions,
   ...relations,
   ...calls,
+  ...actions,
   ...liveQueries,
   ...availability,
   ...model,

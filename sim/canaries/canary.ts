@@ -13,7 +13,7 @@ export type World =
       /** Scripted faults, for a bug that random faults would take too many seeds to trigger. */
       readonly scenario?: Scenario;
     }
-  /** The seed chooses everything, as in a campaign. */
+  /** The seed chooses everything, as in a campaign, but starts no actions. */
   | { readonly type: 'ordinary' }
   /** Compares the cost of a command with and without one backup. */
   | { readonly type: 'degraded'; readonly nodes: number; readonly fault: 'dead' | 'stopped' };

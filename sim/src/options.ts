@@ -53,6 +53,11 @@ export interface RunOptions {
    * @default []
    */
   readonly upgradesVia?: readonly number[];
+  /**
+   * Whether the seed may add the workload of started actions. A seed that is pinned to a run without them turns it off.
+   * @default true
+   */
+  readonly actions?: boolean;
   /** Overrides choices that the seed would make. The plan of an earlier run fixes all of them. */
   readonly plan?: Partial<RunPlan>;
   /** Faults to inject instead of random ones. */

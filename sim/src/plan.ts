@@ -89,6 +89,8 @@ const programRunsRate = 0.3;
 const orderRunsRate = 0.25;
 /** The share of runs in which clients also write, query and follow four levels of related tables. */
 const projectRunsRate = 0.4;
+/** The share of runs in which mutations also start actions. */
+const actionRunsRate = 0.2;
 /** The share of runs with clients that watch all changes. */
 const watchersRate = 0.3;
 /** The share of runs with projections. */
@@ -140,8 +142,10 @@ export function planRun(random: RandomState, options: RunOptions): RunPlan {
   const programs = isFree && randomChance(random, programRunsRate) ? { programRate: 0.4 } : {};
   const orders = isFree && randomChance(random, orderRunsRate) ? { orderRate: 0.4 } : {};
   const projects = isFree && randomChance(random, projectRunsRate) ? { projectRate: 0.4 } : {};
+  const mayStartActions = isFree && options.actions !== false && options.startVersion === undefined;
+  const actions = mayStartActions && randomChance(random, actionRunsRate) ? { actionRate: 0.2 } : {};
   const extras = { ...transfers, ...leases, ...projections, ...chores, ...jobs, ...deliveries, ...stock, ...programs };
-  const workload = { ...drawn.workload, ...extras, ...orders, ...projects };
+  const workload = { ...drawn.workload, ...extras, ...orders, ...projects, ...actions };
   // If the plan was shrunk to fewer nodes, the weak replicas must still be a minority.
   const inside = drawn.weak.filter((replica) => replica < nodes).slice(0, weak.length);
   return {

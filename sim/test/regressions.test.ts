@@ -48,5 +48,5 @@ test('the regressions folder exists', () => {
 });
 
 test('a repeated key that is chained to a call which did not fit its op does not count as executed', () => {
-  expect(runSeed(1_200_000_186, {}, platformHasher).failure).toBeNull();
+  expect(runSeed(1_200_000_186, { actions: false }, platformHasher).failure).toBeNull();
 });

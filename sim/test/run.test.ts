@@ -19,7 +19,7 @@ describe('determinism', () => {
 
   test('its plan and the list of its faults give the same run, without drawing any', () => {
     for (const seed of sample([14, 15, 16], 1)) {
-      const drawn = runSeed(seed, {}, platformHasher);
+      const drawn = runSeed(seed, { actions: false }, platformHasher);
       const pinned = JSON.parse(JSON.stringify({ plan: drawn.plan, script: drawn.script }));
       const replayed = runSeed(seed, pinned, platformHasher);
       expect(drawn.script.length).toBeGreaterThan(1);

@@ -27,7 +27,7 @@ describe('a failed run', () => {
   const base = join(directory, 'left/seed-7-persistence');
 
   beforeAll(async () => {
-    const failing = { seed: 7, options: { nodes: 5 }, execute: sick, replay };
+    const failing = { seed: 7, options: { nodes: 5, actions: false }, execute: sick, replay };
     await reportFailure(reporter, failing, { directory, out: 'left', shrinkSeconds: 20 });
   });
 

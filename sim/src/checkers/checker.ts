@@ -74,6 +74,7 @@ const checkerNames = [
   'live-queries',
   'segments',
   'cache',
+  'actions',
 ] as const;
 export type CheckerName = (typeof checkerNames)[number];
 

@@ -1,4 +1,5 @@
 import { trackReceivedRequests } from './received-requests.ts';
+import { actions } from './actions.ts';
 import { callOrder } from './call-order.ts';
 import { calls, trackPositions } from './calls.ts';
 import type { Checker, Fail, World } from './checker.ts';
@@ -106,5 +107,6 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
     liveQueries(relations, fail),
     topics(ledger, fail),
     timers(ledger, fail),
+    actions(world, ledger, fail),
   ];
 }

@@ -33,6 +33,7 @@ import {
 import type { Awaited, Checker, Ending, Fail, Failure, FailureKind, World } from '../checkers/checker.ts';
 import { Observer } from '../checkers/observer.ts';
 import { ClientLinks } from '../clients/client-links.ts';
+import { simulatedActions } from './action-port.ts';
 import { SimClock } from './clock.ts';
 import { SimDisk } from './disk.ts';
 import { DownReports } from './down-reports.ts';
@@ -76,6 +77,8 @@ export interface ClusterSetup {
   readonly hasher?: Hasher;
   /** Called for each boot. @default the table kernel */
   readonly createStateMachine?: ((reads: () => SegmentReads) => SimulatedStateMachine) | undefined;
+  /** Whether the nodes have a port for the workload's actions. */
+  readonly runsActions?: boolean;
   /** The token that a client presents. Without one, it is unrestricted. */
   readonly credentialsOf?: ((client: number) => Credentials | undefined) | undefined;
   readonly createCheckers: (world: World, fail: Fail) => readonly Checker[];
@@ -298,6 +301,14 @@ export class Cluster {
           sessionLimits: smallSessionTable,
           ports: {
             ...ports,
+            ...(this.setup.runsActions === true && {
+              actions: simulatedActions(
+                machine,
+                this.scheduler,
+                this.scheduler.random(`actions ${nonce}`),
+                ports.journal,
+              ),
+            }),
             network: { versionTo: (to) => this.releases.versionBetween(index, to), ...ports.network },
           },
           scrubSeconds: this.setup.scrubSeconds ?? scrubSecondsDefault,

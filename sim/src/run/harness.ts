@@ -57,7 +57,8 @@ export class Harness {
     );
     const { plan } = this;
     const random = new Scheduler(seed).random('functions');
-    const hasFunctions = (plan.workload.programRate ?? plan.workload.projectRate) !== undefined;
+    const hasFunctions =
+      (plan.workload.programRate ?? plan.workload.projectRate ?? plan.workload.actionRate) !== undefined;
     const createStateMachine = (reads: () => SegmentReads) => {
       const { scheduler } = this.cluster;
       return machineWithPrograms({
@@ -71,6 +72,7 @@ export class Harness {
     this.cluster = new Cluster({
       ...setup,
       createStateMachine: hasFunctions ? createStateMachine : undefined,
+      runsActions: plan.workload.actionRate !== undefined,
       nodes: plan.nodes,
       checkpointInterval: plan.checkpointInterval,
       scrubSeconds: plan.scrubSeconds ?? busyScrubSeconds,

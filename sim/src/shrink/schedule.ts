@@ -62,6 +62,7 @@ const workloadShape: Shape<WorkloadOptions> = objectOf<WorkloadOptions>({
   orderRate: optional(number),
   programRate: optional(number),
   projectRate: optional(number),
+  actionRate: optional(number),
   transferRate: optional(number),
   choresRate: optional(number),
   erasures: optional(flag),

@@ -30,6 +30,7 @@ import {
   valueToWrite,
   type WriteStep,
 } from './programs.ts';
+import { actionFunctions } from './actions.ts';
 import { projectFunctions } from './project-functions.ts';
 import { type ProposedOp, systemClient } from '@kimberlite/vsr';
 import type { KernelState } from '@kimberlite/kernel';
@@ -156,7 +157,7 @@ export function machineWithPrograms(options: ProgramMachineOptions): KernelState
     reads,
     ...(randomChance(random, 0.5) && { inlineWorkMax: oneQueryWork }),
   });
-  const functions = { ...functionsOf(random, sandbox), ...projectFunctions(sandbox) };
+  const functions = { ...functionsOf(random, sandbox), ...projectFunctions(sandbox), ...actionFunctions(sandbox) };
   runner.load(functions);
   planBadRelease(runner, functions, options);
   const kernel = createKernelStateMachine();

@@ -2,6 +2,7 @@ import { type RandomState, randomChance, randomInt, randomPick } from '@kimberli
 import type { CommandInput } from '@kimberlite/kernel';
 import type { ClusterClient, CommandEnd, QueryEnd } from '../clients/cluster-client.ts';
 import { type Call, type CallEnd, History } from '../clients/history.ts';
+import { ActionCalls } from './actions.ts';
 import { Deliveries } from './deliveries.ts';
 import { type DocumentRead, Documents } from './documents.ts';
 import { createAndErase } from './erasures.ts';
@@ -46,6 +47,8 @@ export interface WorkloadOptions {
   readonly orderRate?: number;
   /** The share of steps that write or query four levels of related tables. If set, the nodes have functions. */
   readonly projectRate?: number;
+  /** The share of a writing client's steps that start actions. If set, the nodes have functions. */
+  readonly actionRate?: number;
   /** The number of rows in a table that takes many segments. If omitted, there is no such table. */
   readonly documents?: number;
   /** The number of leases that the clients also compete for. @default 0 */
@@ -124,6 +127,7 @@ export class Workload {
   private readonly returned: (call: Call) => void;
   private readonly epochs: number[];
   private readonly transfers: Transfers;
+  private readonly actions: ActionCalls;
   private readonly jobs: Jobs;
   private readonly deliveries: Deliveries;
   private readonly orders: Orders;
@@ -159,6 +163,7 @@ export class Workload {
     this.epochs = options.clients.map(() => 0);
     const { scheduler, fail } = options;
     this.transfers = new Transfers({ tenantId: simTenant, random: scheduler.random('transfers'), fail });
+    this.actions = new ActionCalls(scheduler.random('actions'), fail, () => this.history.countAnswer('command'));
     this.jobs = new Jobs({ tenantId: simTenant, random: scheduler.random('jobs') });
     this.deliveries = new Deliveries({ tenantId: simTenant, random: scheduler.random('deliveries') });
     this.orders = new Orders(simTenant, scheduler.random('orders'));
@@ -311,7 +316,15 @@ export class Workload {
     if (this.documents !== null && randomChance(random, documentRate)) {
       return this.documents.step(client, onlyReads(index), () => this.continueLane(index, epoch));
     }
-    const { projectRate } = this.options;
+    const { projectRate, actionRate } = this.options;
+    if (
+      actionRate !== undefined &&
+      !onlyReads(index) &&
+      randomChance(random, actionRate) &&
+      this.actions.setup.takesStep()
+    ) {
+      return this.actions.step(client, () => this.continueLane(index, epoch));
+    }
     if (projectRate !== undefined && randomChance(random, projectRate) && this.projects?.setup.takesStep() === true) {
       return this.projects.step(client, onlyReads(index), () => this.continueLane(index, epoch));
     }

@@ -1,0 +1,65 @@
+import { decodeValue, encodeValue } from '@kimberlite/client/internal';
+import { type KernelState, returnedBy } from '@kimberlite/kernel';
+import { attemptBegan, attemptEnded } from '../environment/action-port.ts';
+import { actionsIn, actionTenants, type Started } from '../workloads/actions.ts';
+import type { Checker, Fail, LogLine, World } from './checker.ts';
+import type { Ledger } from './ledger.ts';
+
+/**
+ * An attempt runs only for an action whose mutation has committed, with that action's input. In the end, every such action has
+ * succeeded, or has failed as often as it may and is listed as failed. The checker knows only the mutations' results and what the
+ * ports saw.
+ */
+export function actions({ flips }: Pick<World, 'flips'>, ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
+  const committed = new Map<unknown, Started & { readonly tenantId: number }>();
+  const ends = new Map<unknown, unknown[]>();
+
+  ledger.onEntry(({ commands, outcomes }) => {
+    for (const [i, outcome] of outcomes.entries()) {
+      const { tenantId = 0 }: { readonly tenantId?: number } = commands[i] ?? {};
+      if (!outcome.ok || !actionTenants.includes(tenantId)) continue;
+      for (const { json } of returnedBy(outcome.result ?? null)) {
+        for (const started of decodeValue(String(json)) as Started[]) {
+          if (committed.has(started.runId)) fail('actions', `two actions have the id ${started.runId}`);
+          committed.set(started.runId, { tenantId, ...started });
+        }
+      }
+    }
+  });
+
+  const checkAttempt = (replica: number, { runId, tenantId, name, input }: LogLine['fields']): void => {
+    const started = committed.get(runId);
+    if (
+      started !== undefined &&
+      started.tenantId === tenantId &&
+      started.name === name &&
+      encodeValue(started.id) === input
+    )
+      return;
+    fail('actions', `replica ${replica} runs ${name}(${input}) as ${runId}, which no committed mutation has started`);
+  };
+
+  const checkEnds = (state: KernelState): void => {
+    const listed = new Set(actionTenants.flatMap((tenantId) => actionsIn(state, tenantId)).map(({ runId }) => runId));
+    for (const { runId, name, id, attempts } of committed.values()) {
+      const seen = ends.get(runId) ?? [];
+      const isOver = listed.has(runId)
+        ? seen.filter((end) => end === 'failed').length >= attempts
+        : seen.includes('ok');
+      if (!isOver)
+        fail('actions', `${name}(${id}) is lost: it may fail ${attempts} times, and has ended as [${seen.join()}]`);
+    }
+  };
+
+  return {
+    name: 'actions',
+    journaled: (replica, { message, fields }) => {
+      if (message === attemptEnded) ends.set(fields['runId'], [...(ends.get(fields['runId']) ?? []), fields['end']]);
+      // The ledger may not have what a corrupted replica has executed.
+      else if (message === attemptBegan && !flips.has(replica)) checkAttempt(replica, fields);
+    },
+    ended: ({ replicas: [replica] }) => {
+      if (replica !== undefined && committed.size > 0) checkEnds(replica.state);
+    },
+  };
+}

@@ -1,0 +1,50 @@
+import { type RandomState, randomChance, randomInt, randomPick } from '@kimberlite/base';
+import type { ActionEnd, ActionPort, Logger } from '@kimberlite/host';
+import { actionNames } from '../workloads/actions.ts';
+import type { Machine } from './machine.ts';
+import type { Scheduler } from './scheduler.ts';
+
+/** The lines that the port logs, which the trace and the `actions` checker receive. */
+export const attemptBegan = 'an attempt began';
+export const attemptEnded = 'an attempt ended';
+
+const ends: readonly ActionEnd[] = [
+  ...Array<ActionEnd>(6).fill({ type: 'ok' }),
+  ...Array<ActionEnd>(3).fill({ type: 'failed', message: 'simulated' }),
+  { type: 'notRun' },
+];
+const usualUsMax = 100_000;
+/** A few attempts are long enough to need an extension of their lease. */
+const long = { rate: 0.01, us: 3_500_000 } as const;
+/** In some boots the module lacks an action at first, as during a rollout. */
+const rollout = { rate: 0.3, usMax: 2_000_000 } as const;
+
+/** Stands in for the child process of one boot. */
+export function simulatedActions(
+  machine: Machine,
+  scheduler: Scheduler,
+  random: RandomState,
+  logger: Logger,
+): ActionPort {
+  const { incarnation } = machine;
+  const completeAtUs = randomChance(random, rollout.rate) ? scheduler.nowUs + randomInt(random, 1, rollout.usMax) : 0;
+  const slots = randomPick(random, [4, 8]);
+  const running = new Set<object>();
+  return {
+    names: () => (scheduler.nowUs < completeAtUs ? actionNames.slice(1) : actionNames),
+    free: () => slots - running.size,
+    run: (attempt, done) => {
+      running.add(attempt);
+      logger.write('debug', attemptBegan, { ...attempt });
+      const end = randomPick(random, ends);
+      const finish = (): void => {
+        if (machine.incarnation !== incarnation || !running.delete(attempt)) return;
+        logger.write('debug', attemptEnded, { runId: attempt.runId, end: end.type });
+        done(end);
+      };
+      const takesUs = randomChance(random, long.rate) ? long.us : randomInt(random, 0, usualUsMax);
+      scheduler.after(takesUs, () => machine.input(finish));
+      return () => void running.delete(attempt);
+    },
+  };
+}

@@ -1,0 +1,80 @@
+import { type RandomState, randomChance, randomInt, randomPick } from '@kimberlite/base';
+import { encodeValue } from '@kimberlite/client/internal';
+import { action, defineFunctions, type Functions, mutation, reject, z } from '@kimberlite/functions';
+import { type KernelState, query, type Row } from '@kimberlite/kernel';
+import type { Fail } from '../checkers/checker.ts';
+import type { ClusterClient } from '../clients/cluster-client.ts';
+import type { SimSandbox } from '../environment/sandbox.ts';
+import { submitMutation } from './function-calls.ts';
+import { Setup } from './setup.ts';
+
+export const actionTenants: readonly number[] = [100_005, 100_006];
+export const actionNames = ['mail', 'charge'] as const;
+
+const start = z.object({ name: z.enum(actionNames), id: z.number(), attempts: z.number(), afterMs: z.number() });
+const endings = ['commit', 'commit', 'commit', 'reject', 'throw', 'bad-write'] as const;
+
+/** What the mutation returns for each action that it has started. */
+export type Started = z.infer<typeof start> & { readonly runId: string };
+
+/** The simulated port stands in for the actions' handlers. */
+export function actionFunctions(sandbox: SimSandbox): Functions {
+  const stoodIn = action(z.number(), () => undefined);
+  return defineFunctions({
+    mail: stoodIn,
+    charge: stoodIn,
+    begin: mutation(z.object({ starts: z.array(start), ending: z.enum(endings) }), ({ tx }, { starts, ending }) => {
+      const started = starts.map((each): Started => {
+        const { name, id, attempts, afterMs } = each;
+        return { ...each, ...tx.start(name, id, { attempts, afterMs, backoffMs: 20 }) };
+      });
+      sandbox.mayTerminate();
+      if (ending === 'throw') throw new Error('the mutation fails after its starts');
+      if (ending === 'bad-write') tx.table('missing').insert({ id: 1 });
+      return ending === 'reject' ? reject('Refused') : started;
+    }),
+  });
+}
+
+export function actionsIn(state: KernelState, tenantId: number): readonly Row[] {
+  const answer = query(state, { tenantId, table: '$actions' });
+  return answer.ok ? answer.value.rows : [];
+}
+
+/** Calls a mutation that starts actions and then commits or fails, for the `actions` checker. */
+export class ActionCalls {
+  readonly setup: Setup;
+  private readonly random: RandomState;
+  private readonly fail: Fail;
+  private readonly answered: () => void;
+  private serial = 0;
+
+  constructor(random: RandomState, fail: Fail, answered: () => void) {
+    this.random = random;
+    this.fail = fail;
+    this.answered = answered;
+    const commands = actionTenants.flatMap((tenantId) => [
+      { type: 'CreateTenant', tenantId, name: `actions${tenantId}` } as const,
+      // It is rejected until the protocol version in force has actions.
+      { type: 'CancelAction', tenantId, runId: 'none' } as const,
+    ]);
+    this.setup = new Setup(commands, random);
+  }
+
+  step(client: ClusterClient, done: () => void): void {
+    if (!this.setup.isDone) return this.setup.step(client, done);
+    const { random } = this;
+    const starts = Array.from({ length: randomInt(random, 1, 2) }, () => ({
+      name: randomPick(random, actionNames),
+      id: ++this.serial,
+      attempts: randomInt(random, 1, 3),
+      afterMs: randomChance(random, 0.2) ? randomInt(random, 1, 200) : 0,
+    }));
+    const input = encodeValue({ starts, ending: randomPick(random, endings) });
+    const command = { type: 'Invoke', tenantId: randomPick(random, actionTenants), name: 'begin', input } as const;
+    submitMutation(client, command, this.fail, (end) => {
+      if (end.type === 'outcome') this.answered();
+      done();
+    });
+  }
+}
