@@ -68,6 +68,27 @@ function beforeQueries(work: (query: Query) => Promise<unknown> | undefined): vo
   });
 }
 
+it('moves started actions with their ids, as of the snapshot, and only once', async () => {
+  const start = { type: 'StartAction', name: 'mail', input: '{"to":"é"}' };
+  await Promise.all(range(1_100).map((i) => exec(from, { ...start, caller: { id: `user ${i}`, role: 'call' } })));
+  await exec(from, { ...start, runId: 'later', afterMs: hourMs, attempts: 3, backoffMs: 5 });
+  await exec(from, { ...start, runId: 'failed', error: 'refused' });
+  const select = ['runId', 'action', 'input', 'caller', 'state', 'attempts', 'backoffMs', 'lastError'];
+  const actionsOf = async (db: Database) => [
+    await rowsOf(db, '$actions', { select }),
+    await rowsOf(db, '$actions', { select: ['dueAt'], where: { runId: 'later' } }),
+  ];
+  const before = await actionsOf(from);
+  const cancel = { type: 'CancelAction', runId: 'later' };
+  beforeQueries(({ table }) => (table === '$actions' ? exec(from, cancel) : undefined));
+  expect(await exportTenant()).toMatch(/1,?102 started actions/);
+  expect(await succeeds(to, 'import t.jsonl')).toMatch(/1,?102 started actions stored/);
+  expect(await actionsOf(to)).toEqual(before);
+  await exec(to, cancel);
+  await succeeds(to, 'import t.jsonl');
+  expect(await rowsOf(to, '$actions')).toHaveLength(1_101);
+});
+
 beforeEach(async () => {
   directory = mkdtempSync(join(tmpdir(), 'kimberlite-timers-'));
   [from, to] = await Promise.all([startDatabase({ functions }), startDatabase({ functions })]);

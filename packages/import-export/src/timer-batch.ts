@@ -1,7 +1,8 @@
 import { isRecord } from '@kimberlite/kernel';
 
 // How an export holds timers: as transactions of Schedule commands, in the order of their due times. A batch is atomic, so its
-// timers can cancel each other from the start, and its idempotency key lets the cluster set them only once.
+// timers can cancel each other from the start, and its idempotency key lets the cluster set them only once. Started actions
+// have batches of the same form.
 
 type Row = Readonly<Record<string, unknown>>;
 

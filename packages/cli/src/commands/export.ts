@@ -117,13 +117,22 @@ async function withSource<T>(
 }
 
 function printResult(context: Context, flags: Flags, done: ExportProgress): void {
-  const { rows, tables, from, to, expiring = 0, timers: { count: timers = 0, leftOut = 0 } = {} } = done;
+  const { rows, tables, from, to, expiring = 0, timers: { count: timers = 0, leftOut = 0, actions = 0 } = {} } = done;
   if (expiring > 0) line(context.terminal.err, `CSV leaves out the expiry time of ${counted(expiring, 'row')}.`);
   if (flags.json === true) {
     const ofTimers = timers + leftOut > 0 && { timers, timersLeftOut: leftOut };
-    return printJson(context, { ok: true, rows, tables: tables.length, from, to, ...ofTimers });
+    return printJson(context, {
+      ok: true,
+      rows,
+      tables: tables.length,
+      from,
+      to,
+      ...ofTimers,
+      ...(actions > 0 && { actions }),
+    });
   }
+  const andActions = actions === 0 ? '' : ` and ${counted(actions, 'started action')}`;
   const andTimers = timers === 0 ? '' : ` and ${counted(timers, 'timer')}`;
   const when = from === to ? `as of position ${to}` : `read from position ${from} to ${to}`;
-  line(context.terminal.err, `${rows} rows of ${counted(tables.length, 'table')}${andTimers}, ${when}`);
+  line(context.terminal.err, `${rows} rows of ${counted(tables.length, 'table')}${andTimers}${andActions}, ${when}`);
 }

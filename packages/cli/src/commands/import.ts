@@ -58,7 +58,8 @@ async function runCommands(context: Context, file: ImportFile, flags: Flags): Pr
   const source = openCommandFile(file, flags);
   const options = { endpoints: endpointsOf(context, flags), flags, reporter: terminalReporter(terminal) };
   const done = await importCommands(source, options);
-  const { lines, commands, alreadyThere, referencesLeftOut, timers, timersSetBefore } = done;
+  const { lines, commands, alreadyThere, referencesLeftOut, timers, timersSetBefore, actions } = done;
+  const andActions = actions === 0 ? '' : `; ${counted(actions, 'started action')} stored`;
   if (timersSetBefore > 0 && flags.resume !== true) {
     line(
       terminal.err,
@@ -72,10 +73,11 @@ async function runCommands(context: Context, file: ImportFile, flags: Flags): Pr
       alreadyThere,
       ...(referencesLeftOut.length > 0 && { referencesLeftOut }),
       ...(timers + timersSetBefore > 0 && { timers, timersSetBefore }),
+      ...(actions > 0 && { actions }),
     });
   line(
     terminal.err,
-    `${counted(commands, 'command')} imported${existing(alreadyThere)}${timers === 0 ? '' : `; ${counted(timers, 'timer')} set`}`,
+    `${counted(commands, 'command')} imported${existing(alreadyThere)}${timers === 0 ? '' : `; ${counted(timers, 'timer')} set`}${andActions}`,
   );
 }
 

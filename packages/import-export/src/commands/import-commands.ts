@@ -72,6 +72,8 @@ export interface CommandsResult {
   /** Timers that this run set, and those that it skipped because an earlier run had set them. */
   readonly timers: number;
   readonly timersSetBefore: number;
+  /** Started actions that this run stored. */
+  readonly actions: number;
 }
 
 /** Submits the commands of a file in order. */
@@ -105,6 +107,7 @@ export async function importCommands(
     referencesLeftOut: running.referencesLeftOut,
     timers: running.timers?.set ?? 0,
     timersSetBefore: running.timers?.setBefore ?? 0,
+    actions: running.timers?.actions ?? 0,
   };
 }
 

@@ -20,6 +20,8 @@ export class TimerImport {
   /** Timers that this import has set, and those that an earlier one had. */
   set = 0;
   setBefore = 0;
+  /** Started actions that this import has stored. */
+  actions = 0;
   private readonly client: Database;
   private readonly options: { readonly signal: AbortSignal };
   private readonly spool = new Spool();
@@ -110,7 +112,9 @@ export class TimerImport {
     const row = await this.sendWithKeys(batch).catch(
       (error: unknown): ExecRow => ({ ok: false, error: reportOf(error) }),
     );
-    if (row.ok && row.isReplay) this.setBefore += batch.commands.length;
+    if (batch.commands[0]?.['type'] === 'StartAction')
+      this.actions += row.ok && !row.isReplay ? batch.commands.length : 0;
+    else if (row.ok && row.isReplay) this.setBefore += batch.commands.length;
     else if (row.ok) this.set += batch.commands.length;
     return row;
   }

@@ -139,8 +139,8 @@ async function begin(
   const start = { tables, table: 0, cursor: null, bytes, rows: 0, from: 0, to: 0, isCsv, timers, held };
   const begun = flags.snapshot === false ? start : { ...start, at: position, mayLeaveSnapshot };
   // Without tables nothing else would mark the file as unfinished.
-  if (tables.length === 0 && timers.count > 0) sink.keep(begun);
-  return tables.length === 0 && timers.count > 0 ? { ...begun, from: position, to: position } : begun;
+  if (tables.length === 0 && timers.bytes > 0) sink.keep(begun);
+  return tables.length === 0 && timers.bytes > 0 ? { ...begun, from: position, to: position } : begun;
 }
 
 async function exportRows(
@@ -154,7 +154,7 @@ async function exportRows(
     now = await untilInterrupted(exportPage(client, source, now, sink), now.rows).catch((error: unknown) => {
       if (mayLeaveSnapshot !== true || reportOf(error).code !== 'SnapshotLost') throw error;
       reporter.note(`Warning: the snapshot at position ${at} has left the retained history. ${snapshotLeft}`);
-      if ((now.timers?.count ?? 0) > 0) reporter.note(timersOlder);
+      if ((now.timers?.bytes ?? 0) > 0) reporter.note(timersOlder);
       // The cursor belongs to the snapshot. Rows are written as upserts, so the table can start over.
       return { ...rest, cursor: null, ...(rest.held && { held: { ...rest.held, to: rest.held.table } }) };
     });

@@ -4,12 +4,13 @@ import { ask, counted, fail, type QueryDocument, type Reader, reportOf, schemaOf
 import { toJson } from '@kimberlite/wire';
 import type { Spool } from '../spool.ts';
 import { mapVersions, noVersion, timerKeyPrefix } from '../timer-batch.ts';
+import { startedActions } from './export-actions.ts';
 import { jsonLines } from './json-lines.ts';
 import type { Schema } from './schema-commands.ts';
 import type { SpooledTimers } from './sink.ts';
 import { snapshotPage } from './snapshot.ts';
 
-// Timers end an export's file, but are read first: a node holds their snapshot only while it is being read.
+// Timers and started actions end an export's file, but are read first: a node holds their snapshot only while it is being read.
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -144,6 +145,7 @@ class TimerExport {
   private readonly withoutFunction = new Names();
   private bytes = 0;
   private count = 0;
+  private actions = 0;
 
   constructor(reader: Reader, schema: Schema, spool: Spool, at: number | undefined) {
     this.reader = reader;
@@ -157,7 +159,15 @@ class TimerExport {
 
   async run(position: number): Promise<ExportedTimers> {
     const { schema, notes, withTimers, withoutTable, withoutFunction } = this;
-    for (const tenantId of tenantIdsOf(schema)) await this.writeTenant(tenantId, position);
+    for (const tenantId of tenantIdsOf(schema)) {
+      // A timer that is due may cancel or retry an action.
+      this.actions += await this.writeBatches(
+        tenantId,
+        position,
+        startedActions((query) => this.read(query), tenantId),
+      );
+      this.count += await this.writeBatches(tenantId, position, this.schedules(tenantId));
+    }
     const settings = [...schema.tenants, ...schema.tables.flatMap(({ closing = [] }) => closing)];
     this.write(settings.filter(({ type, tenantId }) => type === 'SetQuota' && withTimers.has(Number(tenantId))));
     if (withoutTable.count > 0) {
@@ -170,7 +180,7 @@ class TimerExport {
     }
     return {
       position,
-      timers: { bytes: this.bytes, count: this.count, leftOut: withoutTable.count },
+      timers: { bytes: this.bytes, count: this.count, actions: this.actions, leftOut: withoutTable.count },
       withTimers,
       notes,
     };
@@ -230,7 +240,13 @@ class TimerExport {
     }
   }
 
-  private async writeTenant(tenantId: number, position: number): Promise<void> {
+  /** Returns the number of commands. */
+  private async writeBatches(
+    tenantId: number,
+    position: number,
+    pages: AsyncIterable<readonly Row[]>,
+  ): Promise<number> {
+    let count = 0;
     let commands: Row[] = [];
     let length = 0;
     const endBatch = (): void => {
@@ -240,11 +256,11 @@ class TimerExport {
         .digest('hex')
         .slice(0, 32);
       this.write([{ type: 'Transaction', tenantId, idempotencyId: timerKeyPrefix + hash, commands }]);
-      this.count += commands.length;
+      count += commands.length;
       this.withTimers.add(tenantId);
       [commands, length] = [[], 0];
     };
-    for await (const page of this.schedules(tenantId)) {
+    for await (const page of pages) {
       for (const schedule of page) {
         commands.push(schedule);
         length += JSON.stringify(schedule).length;
@@ -252,5 +268,6 @@ class TimerExport {
       }
     }
     endBatch();
+    return count;
   }
 }

@@ -14,6 +14,8 @@ export interface Held {
 export interface SpooledTimers {
   readonly bytes: number;
   readonly count: number;
+  /** The started actions among those lines. */
+  readonly actions?: number;
   /** Pending timers that the export could not include. */
   readonly leftOut: number;
 }

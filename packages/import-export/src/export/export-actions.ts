@@ -1,0 +1,29 @@
+import { type QueryDocument, reportOf } from '@kimberlite/tooling';
+
+type Row = Readonly<Record<string, unknown>>;
+
+const pageActions = 1_000;
+
+/** The action as a part of a transaction. It keeps its id, so that a provider recognises an attempt that both clusters make. */
+function startOf({ runId, action, input, caller, state, attempts, failures, backoffMs, dueAt, lastError }: Row): Row {
+  const rest =
+    state === 'failed' ? { attempts, error: lastError } : { attempts: Number(attempts) - Number(failures), at: dueAt };
+  return { type: 'StartAction', runId, name: action, input, caller, backoffMs, ...rest };
+}
+
+/** The pages of a tenant's started actions, as the commands that store them again. */
+export async function* startedActions(
+  read: (query: object) => Promise<QueryDocument>,
+  tenantId: number,
+): AsyncGenerator<readonly Row[]> {
+  let cursor: string | undefined;
+  do {
+    const page = await read({ tenantId, table: '$actions', limit: pageActions, cursor }).catch((error: unknown) => {
+      // Releases before protocol version 4 have no actions.
+      if (cursor === undefined && reportOf(error).code === 'InvalidCommand') return null;
+      throw error;
+    });
+    cursor = page?.cursor;
+    yield page?.rows.map(startOf) ?? [];
+  } while (cursor !== undefined);
+}
