@@ -100,6 +100,20 @@ groups:
         annotations:
           summary: "{{ $value }} timers wait for a mutation that is missing or was terminated, and fail after 24 hours"
           runbook_url: deploy/runbook.md#timers-are-retried
+      - alert: KimberliteActionsFailed
+        expr: max(kimberlite_actions_failed) > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $value }} started actions have failed, and are removed after 30 days"
+          runbook_url: deploy/runbook.md#started-actions-fail-or-wait
+      - alert: KimberliteActionsOverdue
+        expr: max(kimberlite_actions_overdue_seconds) > 300
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "A started action has been due for {{ $value | humanizeDuration }} without an attempt"
+          runbook_url: deploy/runbook.md#started-actions-fail-or-wait
       - alert: KimberliteProviderKeysStale
         expr: kimberlite_warning{code="provider-keys-stale"} == 1
         for: 5m
