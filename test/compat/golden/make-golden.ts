@@ -167,7 +167,9 @@ export function sayContent({ state, sessions, opened: _opened, ...rest }: Checkp
   return show({ ...rest, sessions: bare, stateHash: machine.stateHash(state) });
 }
 
-/** A state with an index, a projection, an expiry and a revocation, whose rows take several leaves. */
+const startAction = { type: 'StartAction', tenantId: 1, name: 'mail', input: '{}' } as const;
+
+/** A state with an index, a projection, an expiry, started actions and a revocation, whose rows take several leaves. */
 function storedState(): StoredReplica {
   const at = { tenantId: 1, table: 't' };
   const rows = Array.from({ length: 24 }, (_, i) => ({ id: 3 + i, text: `${i % 3}`, note: 'x'.repeat(1_400) }));
@@ -177,9 +179,11 @@ function storedState(): StoredReplica {
       protocolVersion,
       { type: 'AlterTable', ...at, add: { note: 'text?' } },
       { type: 'CreateIndex', ...at, index: 'by_text', columns: ['text'] },
+      { type: 'CreateIndex', ...at, index: 'words', search: ['text', 'note'] },
       { type: 'CreateProjection', ...at, projection: 'p', groupBy: ['text'], aggregates },
       { type: 'InsertMany', ...at, rows, ttlMs: 1_000 },
       { type: 'RevokeTokens', subject: 'ada' },
+      ...[{}, { afterMs: 1_000 }, { error: 'refused' }].map((more) => ({ ...startAction, ...more })),
     ),
   );
 }
@@ -231,10 +235,20 @@ function contents(stored: StoredReplica): readonly Entry[] {
   ];
 }
 
+/** An action that fails once, so that the log has a lease, a failure, a backoff and a success. */
+const app = `import { action, defineFunctions, z } from 'kimberlite/functions';
+export default defineFunctions({
+  mail: action(z.object({}), ({ attempt }) => {
+    if (attempt === 1) throw new Error('refused');
+  }),
+});`;
+
 /** Records the directory of a single node that has a checkpoint and some ops after it. */
 async function directory(): Promise<{ readonly files: string; readonly says: string }> {
   const temporary = temporaryDirectory();
-  const settings = { checkpointInterval: 16, logLevel: 'warn' };
+  const functions = join(temporary.path, 'app.mjs');
+  writeFileSync(functions, app);
+  const settings = { checkpointInterval: 16, logLevel: 'warn', functions };
   const cluster = await createCluster({ nodes: 1, directory: temporary.path, settings });
   try {
     cluster.startAll();
@@ -258,6 +272,12 @@ async function directory(): Promise<{ readonly files: string; readonly says: str
       tx.table('t').increment({ id: 0 }, {}, { max: { text: 'a' }, where: { text: { prefix: 'row' } } });
       tx.publish('news', { ids: [0, 0.5], by: null });
     });
+    await db.exec({ ...startAction, runId: 'a', backoffMs: 1, error: 'refused' });
+    await db.exec({ type: 'RetryAction', tenantId: 1, runId: 'a' });
+    await until(
+      'the action has run',
+      async () => (await db.query({ tenantId: 1, table: '$actions' })).rows.length === 0,
+    );
     await db.close();
     await cluster.signal(0, 'SIGTERM');
     const data = join(temporary.path, 'node-0');
