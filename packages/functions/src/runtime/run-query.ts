@@ -47,6 +47,7 @@ function callOf({ state, call: { tenantId, name, input }, caller }: AskedQuery):
     isInternal: isInternal(caller),
     isRevoked: isRevokedIn(state, caller),
     listsFields: true,
+    listed: caller?.tables,
   };
 }
 

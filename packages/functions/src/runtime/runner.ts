@@ -7,6 +7,7 @@ import { mutation } from '../define-functions.ts';
 import { type Functions, isRejection, type Mutation, type Query } from '../definition.ts';
 import { isAsync } from '../middleware.ts';
 import { Attempts, timeoutMsMax } from './attempts.ts';
+import { batchCall, runBatch } from './batch.ts';
 import { denialOf, mayCall } from './callers.ts';
 import { ColdReads, diskWaitMsMax } from './cold-reads.ts';
 import {
@@ -51,6 +52,8 @@ export interface Call {
   readonly isRevoked?: boolean;
   /** Whether an input error can list its fields. */
   readonly listsFields?: boolean;
+  /** The functions that the token is limited to. Admission checks this, except for the parts of a batch. */
+  readonly listed?: readonly string[] | null | undefined;
 }
 
 /** How a call ended, as a Transaction's `result` and `failure`. */
@@ -178,7 +181,7 @@ export class FunctionRunner {
   private readonly find = (name: string): Functions[string] | undefined => this.functions?.get(name);
 
   private definitionOf(name: string): Functions[string] | undefined {
-    return name === '_schedule' ? scheduleCall : this.find(name);
+    return name === '_schedule' ? scheduleCall : name === '_batch' ? batchCall : this.find(name);
   }
 
   /** Whether the function needs a higher role than the caller has. */
@@ -281,7 +284,7 @@ export class FunctionRunner {
     ending = session.problem ?? ending;
     const tookMs = this.sandbox.nowMs() - startedMs;
     this.lastRunMs = this.withoutStall(name, startedMs, tookMs);
-    if ('error' in ending) ending = this.endWith(ending, call, definition, tookMs);
+    if ('error' in ending) ending = this.endWith(ending, call, this.running, tookMs);
     else {
       const outcome =
         ending.failure === undefined ? 'ok' : ending.failure === 'FunctionRejected' ? 'rejected' : 'refused';
@@ -320,10 +323,30 @@ export class FunctionRunner {
         ? { result: JSON.stringify(input.error), failure: 'InvalidInput' }
         : { result: input.error.message, failure: 'InvalidCommand' };
     }
+    if (definition === batchCall)
+      return encodeReturned(
+        runBatch(call, input.value as never, (part) => this.attemptPart(part, session, timestamp)),
+        'query',
+      );
     const tx = new Transaction(session, this.find, timestamp, caller);
     const context =
       definition.kind === 'query' ? { tx, caller, tenantId } : { tx, caller, tenantId, now: this.dateOf(timestamp) };
     return encodeReturned(definition.handler(context as unknown as MutationContext, input.value as never), call.kind);
+  }
+
+  private attemptPart(call: Call, session: Session, timestamp: number): Ending {
+    const definition = this.find(call.name);
+    if (definition?.kind !== 'query') return { result: this.whyMissing(call), failure: 'FunctionNotFound' };
+    const refusal = this.beforeRun?.(call.name) ?? null;
+    if (refusal !== null) throw new Error(refusal);
+    try {
+      return this.attempt(definition, call, session, timestamp);
+    } catch (error) {
+      if (isRejection(error)) return encodeReturned(error, 'query');
+      // The log then names the handler's line.
+      if (this.running !== null) this.running = { ...this.running, site: definition.site };
+      throw error;
+    }
   }
 
   /** The calls of an op share one Date, unless a handler changes it. One that keeps its microseconds is costly to make. */
@@ -333,7 +356,7 @@ export class FunctionRunner {
     return this.now.date;
   }
 
-  private endWith({ error, rejected }: Problem, call: Call, { site }: Mutation | Query, tookMs: number): Ending {
+  private endWith({ error, rejected }: Problem, call: Call, { site }: Running, tookMs: number): Ending {
     if (error === leaving) return notRun;
     if (rejected !== undefined && isCrowdedOut(rejected.error)) return notRun;
     const described = describeError(error, site);

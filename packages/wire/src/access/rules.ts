@@ -40,9 +40,12 @@ export const tableDenial = (grant: Grant, what: string, role: Role, table: strin
 export const clusterDenial = (grant: Grant, what: string, role: Role): string | null =>
   need(grant, what, role, all, all);
 
-/** A token's list of tables also names its functions. Any token of the tenant may ask for their names, with a null `name`. */
+/**
+ * A token's list of tables also names its functions. Any token of the tenant may ask for their names, with a null `name`.
+ * The runner checks the parts of a `_batch`.
+ */
 export const callDenial = (grant: Grant, tenantId: unknown, name: unknown): string | null =>
-  need(name === null ? { ...grant, tables: null } : grant, 'the function', 'call', tenantId, name);
+  need(name === null || name === '_batch' ? { ...grant, tables: null } : grant, 'the function', 'call', tenantId, name);
 
 type Rule<C> = (grant: Grant, command: C) => string | null;
 
