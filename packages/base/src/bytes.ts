@@ -12,7 +12,7 @@ export function toHex(bytes: Uint8Array): string {
   return text;
 }
 
-const codeOfDigit: Uint8Array = Uint8Array.from(hexDigits, (digit) => digit.charCodeAt(0));
+const codeOfDigit: Uint8Array = /* @__PURE__ */ Uint8Array.from(hexDigits, (digit) => digit.charCodeAt(0));
 const hi = (byte: number | undefined): number => codeOfDigit[(byte as number) >> 4] as number;
 const lo = (byte: number | undefined): number => codeOfDigit[(byte as number) & 15] as number;
 

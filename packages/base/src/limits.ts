@@ -99,13 +99,12 @@ export const checkpointIntervalBytes = 67_108_864;
 export const nestingMax = 32;
 
 // Bundlers leave these checks out of browser bundles.
-/* @__PURE__ */ assert(requestBodyBytesMax + 1024 <= prepareBodyBytesMax, 'the largest request fits into a prepare');
-/* @__PURE__ */ assert(prepareBodyBytesMax + 4096 <= frameBytesMax, 'the largest prepare fits into a frame');
-/* @__PURE__ */ assert(replyBytesMax + 4096 <= frameBytesMax, 'the largest reply fits into a frame');
-/* @__PURE__ */ assert(
-  replyBytesMax * 64 <= sessionTableBytesMax,
-  'the session table fits a full pipeline of the largest replies',
-);
-/* @__PURE__ */ assert(requestsPerPrepareMax >= sessionWindowMax, 'one prepare can take a whole session window');
-/* @__PURE__ */ assert(checkpointPartBytes + 4096 <= frameBytesMax, 'a part of a checkpoint fits into a frame');
-/* @__PURE__ */ assert(checkpointPartsMax * 16 + 4096 <= frameBytesMax, 'the largest manifest fits into a frame');
+/* @__PURE__ */ (() => {
+  assert(requestBodyBytesMax + 1024 <= prepareBodyBytesMax, 'the largest request fits into a prepare');
+  assert(prepareBodyBytesMax + 4096 <= frameBytesMax, 'the largest prepare fits into a frame');
+  assert(replyBytesMax + 4096 <= frameBytesMax, 'the largest reply fits into a frame');
+  assert(replyBytesMax * 64 <= sessionTableBytesMax, 'the session table fits a full pipeline of the largest replies');
+  assert(requestsPerPrepareMax >= sessionWindowMax, 'one prepare can take a whole session window');
+  assert(checkpointPartBytes + 4096 <= frameBytesMax, 'a part of a checkpoint fits into a frame');
+  assert(checkpointPartsMax * 16 + 4096 <= frameBytesMax, 'the largest manifest fits into a frame');
+})();

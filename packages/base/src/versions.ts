@@ -9,7 +9,10 @@ export interface VersionRange {
 
 /** The protocol versions that this release supports. */
 export const ownVersions: VersionRange = { oldest: protocolVersionOldest, newest: protocolVersion };
-assert(ownVersions.oldest >= 1 && ownVersions.oldest <= ownVersions.newest, 'a release supports at least one version');
+/* @__PURE__ */ assert(
+  ownVersions.oldest >= 1 && ownVersions.oldest <= ownVersions.newest,
+  'a release supports at least one version',
+);
 
 export const speaks = ({ oldest, newest }: VersionRange, version: number): boolean =>
   version >= oldest && version <= newest;

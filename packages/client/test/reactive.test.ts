@@ -15,6 +15,8 @@ it('a client and a watch work inside reactive state', async () => {
   await table.insert({ id: 1 });
   expect(await table.get({ id: 1 })).toEqual({ id: 1 });
   expect(await state.db.tenant(1).transact((tx) => tx.table('t').get({ id: 1 }))).toBeDefined();
+  const results = reactive(table.live({}))[Symbol.asyncIterator]();
+  expect((await results.next()).value.rows).toEqual([{ id: 1 }]);
   state.watch.close();
   expect(await state.watch.batches().next()).toMatchObject({ done: true });
   await state.db.close();

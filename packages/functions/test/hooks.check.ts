@@ -1,7 +1,18 @@
 // Only compiled: the types of the hooks follow from the module.
 import { preload } from '@kimberlite/client/functions';
 import { createHooks, skip } from '@kimberlite/client/react';
-import { defineFunctions, defineTable, mutation, pageInput, paginate, query, reject, z } from '../src/index.ts';
+import {
+  action,
+  route,
+  defineFunctions,
+  defineTable,
+  mutation,
+  pageInput,
+  paginate,
+  query,
+  reject,
+  z,
+} from '../src/index.ts';
 
 const posts = defineTable('posts', { columns: { id: 'int', tag: 'text' }, primaryKey: ['id'] });
 const app = defineFunctions({
@@ -10,9 +21,10 @@ const app = defineFunctions({
   feed: query(z.object({ tag: z.string(), page: pageInput }), ({ tx }, { tag, page }) =>
     paginate(page, (range) => tx.table(posts).query({ where: { tag }, ...range })),
   ),
+  signIn: action(z.string(), async (_, name) => name.length),
   add: mutation(z.object({ id: z.int() }), (_, { id }) => (id < 0 ? reject('Negative') : id)),
 });
-const { useQuery, useList, useMutation, useClient } = createHooks<typeof app>();
+const { useQuery, useList, useMutation, useAction, useClient } = createHooks<typeof app>();
 
 useQuery('count').value satisfies number | undefined;
 useQuery('post', skip).value?.tag satisfies string | undefined;
@@ -34,6 +46,10 @@ const added = await useMutation('add', {
 })({ id: 1 });
 if (!added.ok) added.error satisfies 'Negative';
 
+const signedIn = await useAction('signIn')('ada');
+if (signedIn.ok) signedIn.result satisfies number;
+
+route('GET /', async ({ call }) => new Response(await preload<typeof app>(call, [['count']], { token: null })));
 await preload(useClient(), [['count'], ['post', { id: 1 }], ['feed', { tag: 'a' }, { pageSize: 5 }]]);
 // @ts-expect-error The input has another type.
 await preload(useClient(), [['post', { id: 'a' }]]);

@@ -65,6 +65,7 @@ export { checkId, columnId, columnTypeId, referenceId, renamedId } from './const
 export { conversions } from './values/conversions.ts';
 export { namedKey } from './values/key.ts';
 export * from './limits.ts';
+export { idempotencyIdBytesMax } from './name-limits.ts';
 export * from './outcome.ts';
 export type { QueryState } from './query/prepare-query.ts';
 export { findPackedRow, type PackedRowRead } from './query/point-read.ts';

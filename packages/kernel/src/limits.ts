@@ -2,10 +2,8 @@ import { assert, features, nestingMax, replyBytesMax, requestBodyBytesMax } from
 
 // Bounds that can change an outcome are constants of the protocol version (see base's limits.ts).
 
-/** Characters of a tenant's, table's, column's or index's name. */
-export const nameLengthMax = 64;
-/** UTF-8 bytes of an idempotency key. */
-export const idempotencyIdBytesMax = 128;
+export * from './name-limits.ts';
+
 /** Tenants in the cluster; bounds what `$tenants` builds for one answer. */
 export const tenantsMax = 10_000;
 /** Tables of one tenant; bounds DeleteTenant and `$tables`. */

@@ -36,7 +36,7 @@ export const messageTextLengthMax = 4096;
 /** Committed ops that a replica may have left to apply and still count as caught up: far more than are ever in flight. */
 export const lagOpsMax = 1000;
 
-assert(
+/* @__PURE__ */ assert(
   headersPerMessageMax * (prepareHeaderBytes + 32) <= frameBytesMax,
   'the longest list of headers fits into a frame',
 );

@@ -1,7 +1,9 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { decodeCommands, encodeCommands } from '../src/index.ts';
+import { decodeCommands, decodeQueryAnswer, encodeCommands, encodeQueryAnswer } from '../src/index.ts';
 import * as browserEngine from '../src/encoding/browser-msgpack-engine.ts';
+import { decodeFunctionAnswer } from '../src/client/function-bodies.ts';
+import { unpack as unpackInBrowser } from '../src/encoding/browser-unpack-message.ts';
 import { pack, unpack } from '../src/encoding/msgpack.ts';
 
 const mark = '\ufeff';
@@ -58,4 +60,36 @@ it('the browser engine and msgpackr read what the other writes', () => {
     }),
     { numRuns: 300 },
   );
+});
+
+it('a browser accepts exactly the bytes that Node does', () => {
+  const expectSame = (bytes: Uint8Array, valuesMax?: number): void => {
+    const expected = unpack(bytes, valuesMax);
+    expect(unpackInBrowser(bytes, valuesMax)).toEqual(expected.ok ? expected : { ok: false, error: expect.anything() });
+  };
+  for (let depth = 60; depth < 70; depth++) expectSame(Uint8Array.of(...Array(depth).fill(0x91), 0x90));
+  for (let token = 0; token < 256; token++)
+    for (let length = 0; length < 10; length++) expectSame(Uint8Array.of(token, ...Array(length).fill(0)));
+  expectSame(pack(JSON.parse('{"__proto__":1}')));
+  fc.assert(
+    fc.property(value, fc.nat(), fc.nat(255), fc.integer({ min: 1, max: 40 }), (sent, at, byte, valuesMax) => {
+      const bytes = pack(sent).slice();
+      expectSame(bytes, valuesMax);
+      expectSame(bytes.subarray(0, at % bytes.length));
+      expectSame(bytes.with(at % bytes.length, byte));
+    }),
+    { numRuns: 300 },
+  );
+});
+
+it('the answer of a function decodes as any other, and no value makes its decoder throw', () => {
+  const error = { code: 'FunctionFailed', message: 'no', retryable: false };
+  for (const answer of [
+    { ok: true, value: { rows: [{ json: '' }], position: 3, timestamp: 4 } },
+    { ok: false, error },
+  ]) {
+    const body = encodeQueryAnswer(answer);
+    expect(decodeFunctionAnswer(body)).toEqual(decodeQueryAnswer(body));
+  }
+  fc.assert(fc.property(value, (sent) => !decodeFunctionAnswer(pack([0, 0, sent, 0, -1, 0, 0])).ok));
 });

@@ -1,5 +1,6 @@
 import { randomInt, seedRandom } from '@kimberlite/base';
 import { connectFunctions, preload, readPreloaded } from '@kimberlite/client/functions';
+import { createCodec } from '@kimberlite/wire';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { platform } from '../../../packages/client/src/transport/platform.ts';
 import { range, startBoard } from './board.ts';
@@ -9,6 +10,14 @@ let board;
 /** The sockets of the test's clients. One with `held` keeps its incoming frames there. */
 let sockets = [];
 let isOffline = false;
+/** Makes new connections negotiate protocol version 3, which has no rounds. */
+let isOlder = false;
+const codec = createCodec();
+
+function withOlderHello(frame) {
+  const [first] = codec.decodeClientFrame(frame).value;
+  return first.type === 'hello' ? codec.encodeClientFrame([{ ...first, protocolVersion: 3 }]) : frame;
+}
 
 beforeAll(async () => {
   board = await startBoard();
@@ -24,7 +33,7 @@ beforeAll(async () => {
     };
     link.socket = dial(endpoint, { ...listener, onFrame }, ca);
     sockets.push(link);
-    return link.socket;
+    return isOlder ? { ...link.socket, send: (frame) => link.socket.send(withOlderHello(frame)) } : link.socket;
   });
 });
 afterAll(() => board?.cluster.close());
@@ -38,7 +47,7 @@ function goOffline() {
 }
 
 async function start(ids, user, more) {
-  isOffline = false;
+  isOffline = isOlder = false;
   sockets = [];
   const tenant = await board.tenant(ids);
   const connect = async (options) => {
@@ -278,6 +287,22 @@ test('mutations outlast ten minutes offline and a failing token function, in ord
   await eventually(() => seen.at(-1)).toBe('connected');
   await client.close();
   await eventually(() => seen).toEqual(['connecting', 'offline', 'connected', 'closed']);
+});
+
+test('a node without rounds still delivers results and errors, until the client closes', async () => {
+  const { client, api, insert } = await start([], 'ada');
+  isOlder = true;
+  const seen = await record([api.count.live(), api.echo.live(null)], (count, echo) => [
+    count.error?.code ?? count.value,
+    echo.error?.code,
+  ]);
+  // More results than a watch has credit for.
+  for (const id of range(1, 18)) {
+    await insert([id]);
+    await eventually(() => seen.at(-1)).toEqual([id, 'FunctionRejected']);
+  }
+  await client.close();
+  await eventually(() => seen.at(-1)[0]).toBe('Closed');
 });
 
 describe('preload', () => {

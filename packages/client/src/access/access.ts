@@ -1,5 +1,5 @@
 import { redactTokens } from '@kimberlite/base';
-import { type Authorities, parseAuthorities } from '../transport/authority-source.ts';
+import type { Authorities } from '../transport/authority-source.ts';
 import { platform } from '../transport/platform.ts';
 import { type ChangingAuthorities, type Platform, safely } from '../transport/socket.ts';
 import { type Token, TokenSource } from './token-source.ts';
@@ -66,9 +66,9 @@ export async function openAccess(
 ): Promise<Access> {
   const { token, tls } = options;
   const invalid = invalidFor(caller);
-  const ca = tls === undefined ? undefined : readAuthorities(tls, invalid);
-  const requiresTls = checkToken(caller, endpoints, options);
   const here = await platform();
+  const ca = tls === undefined ? undefined : readAuthorities(tls, here, invalid);
+  const requiresTls = checkToken(caller, endpoints, options);
   // A browser never calls the function, so one that reads a file does not keep it from connecting.
   const [authorities, fixed] = typeof ca === 'function' ? [here.followAuthorities?.(ca), undefined] : [undefined, ca];
   const trusting = authorities?.dialling(here.dial) ?? here.dial;
@@ -81,13 +81,14 @@ export async function openAccess(
 
 function readAuthorities(
   tls: TlsOptions,
+  { parseAuthorities }: Platform,
   invalid: (problem: string) => TypeError,
 ): string | (() => unknown) | undefined {
   if (typeof tls !== 'object' || tls === null || Object.keys(tls).some((name) => name !== 'ca')) {
     throw invalid("tls must be an object whose only option is ca, such as { ca: readFileSync('ca.pem') }");
   }
   if (tls.ca === undefined || typeof tls.ca === 'function') return tls.ca;
-  const parsed = parseAuthorities(tls.ca);
-  if (parsed.ok) return parsed.value;
+  const parsed = parseAuthorities?.(tls.ca);
+  if (parsed?.ok !== false) return parsed?.value;
   throw invalid(`tls.ca is ${parsed.error}`);
 }

@@ -8,7 +8,7 @@ import { liveCall, signalOf } from '../functions/live-call.ts';
 import { encodeInput, finishCall } from '../functions/results.ts';
 import { decodeValue } from '../functions/values.ts';
 import type { ClientTiming } from '../session/limits.ts';
-import { functionsFeature } from '../session/missing-feature.ts';
+import { functionsDialect } from '../session/dialect.ts';
 import { inBackground } from '../transport/timers.ts';
 import type {
   ConnectFunctionsOptions,
@@ -58,7 +58,7 @@ export function functionsClient(
       known ?? endpoints,
       ownTiming,
       () => {},
-      functionsFeature,
+      functionsDialect,
     );
     driver.onRound = (position) => results.onRound(position);
     reached = driver;

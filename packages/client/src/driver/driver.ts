@@ -1,9 +1,9 @@
 import { assert, seedRandom } from '@kimberlite/base';
-import { createClientCodec } from '@kimberlite/wire/client';
+import { createSessionCodec } from '@kimberlite/wire/client';
 import type { Access } from '../access/access.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
 import { type ClientTiming, defaultTiming } from '../session/limits.ts';
-import type { FeatureFinder } from '../session/missing-feature.ts';
+import type { Dialect } from '../session/dialect.ts';
 import { NumberMap } from '../session/number-map.ts';
 import { StallDetector } from '../session/process-stall.ts';
 import type { ReturnedSizes } from '../session/returned-sizes.ts';
@@ -73,7 +73,7 @@ export class Driver {
   #closed: Promise<void> | null = null;
   #onWelcome: (() => void) | null = null;
   readonly #timing: Partial<ClientTiming>;
-  readonly #finder: FeatureFinder;
+  readonly #dialect: Dialect;
   #watching: WatchDriver | null = null;
   onRound: WatchDriver['onRound'];
   readonly #startQueries = new Map<string, Promise<CallResult>>();
@@ -85,7 +85,7 @@ export class Driver {
     endpoints: readonly string[],
     timing: Partial<ClientTiming>,
     onNotice: (notice: Notice) => void,
-    finder: FeatureFinder,
+    dialect: Dialect,
     sizes?: ReturnedSizes,
   ) {
     const { platform, tokens, requiresTls } = access;
@@ -93,7 +93,7 @@ export class Driver {
     this.#platform = platform;
     this.#onNotice = onNotice;
     this.#timing = timing;
-    this.#finder = finder;
+    this.#dialect = dialect;
     this.#sockets = new Sockets(platform, (input) => this.#input(input));
     this.#ticker = new Ticker(platform.defer, () => this.#input({ type: 'tick' }));
     const { hasher, crc32 } = platform;
@@ -103,7 +103,7 @@ export class Driver {
       {
         endpoints,
         client: randomClientId(),
-        codec: createClientCodec({ crc32 }),
+        codec: createSessionCodec({ crc32 }),
         hasher,
         random: seedRandom(seed),
         timing,
@@ -113,7 +113,7 @@ export class Driver {
         credentials: tokens,
         requiresTls,
       },
-      finder,
+      dialect,
       sizes,
     );
     tokens.subscribe(() => this.#input({ type: 'flush' }));
@@ -138,11 +138,11 @@ export class Driver {
     if (this.#closed !== null) throw new KimberliteError(failure('Closed', 'not-applied', 'The client was closed.'));
     const { access } = this;
     const timing = this.#timing;
-    const finder = this.#finder;
+    const dialect = this.#dialect;
     const { endpoints, cluster, connectedTo: reached } = this.look();
     const members = (): SessionView['members'] => this.look().members;
     const released = (call: number): void => this.#settle(call);
-    this.#watching ??= new WatchDriver({ access, endpoints, reached, cluster, members, timing, finder, released });
+    this.#watching ??= new WatchDriver({ access, endpoints, reached, cluster, members, timing, dialect, released });
     this.#watching.onRound = this.onRound;
     return this.#watching;
   }

@@ -2,7 +2,7 @@ import { features } from '@kimberlite/base';
 import { encodeShapedCommand, encodeShapedGet, encodeShapedQuery } from '@kimberlite/wire/client';
 import type { Access } from '../access/access.ts';
 import type { ClientTiming } from '../session/limits.ts';
-import { anyFeature } from '../session/missing-feature.ts';
+import { tableDialect } from '../session/dialect.ts';
 import { ReturnedSizes } from '../session/returned-sizes.ts';
 import type { Notice } from '../session/session-types.ts';
 import { Driver } from './driver.ts';
@@ -15,7 +15,7 @@ export class TableDriver extends Driver {
     timing: Partial<ClientTiming>,
     onNotice: (notice: Notice) => void,
   ) {
-    super(access, endpoints, timing, onNotice, anyFeature, new ReturnedSizes());
+    super(access, endpoints, timing, onNotice, tableDialect, new ReturnedSizes());
   }
 
   /** Whether the cluster checks the `types` of a call. */

@@ -9,7 +9,7 @@ import type { LiveOptions, RoundSource } from '../live/live-types.ts';
 import { inRounds } from '../live/rounds.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';
-import { Watch } from '../watch/watch.ts';
+import { closedFailure } from '../watch/watch-driver.ts';
 import type { FunctionCalls } from './function-calls.ts';
 import { decodeFailure } from './results.ts';
 import { decodeValue } from './values.ts';
@@ -98,9 +98,21 @@ export function liveCall<T>(calls: FunctionCalls, name: string, input: string, o
   // A node without rounds sends each result as a change.
   const asWatch: Follow<EncodedResult> = async (sink, signal) => {
     const { answer } = answerOf(await driver.startQuery(startBody));
-    const start = Promise.resolve({ driver: driver.watches(), body, after: answer.position });
-    for await (const change of new Watch(start, (change) => change, signal))
-      if (!signal.aborted) sink.ready(resultOf(change))();
+    if (signal.aborted) return;
+    const watches = driver.watches();
+    await new Promise((resolve, reject) => {
+      const failed = (why = closedFailure()): void => reject(new KimberliteError(why));
+      const changes = (changes: readonly WatchedChange[]): void => {
+        try {
+          for (const change of changes) if (!signal.aborted) sink.ready(resultOf(change))();
+          watches.taken(watch);
+        } catch (error) {
+          reject(error);
+        }
+      };
+      const watch = watches.open(body, answer.position, { changes, altered: () => {}, failed, closed: failed });
+      signal.addEventListener('abort', () => resolve(watches.end(watch)));
+    });
   };
   let lastJson: string | undefined;
   const store = new LiveStore<EncodedResult, LiveCallSnapshot<T>>({

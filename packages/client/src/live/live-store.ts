@@ -54,51 +54,53 @@ interface Subscriber {
 /** Holds the latest snapshot of a live query or a live call, and follows it while it has subscribers or iterators. */
 export class LiveStore<Result, Snapshot extends Status> {
   snapshot: Snapshot;
-  private readonly options: LiveStoreOptions<Result, Snapshot>;
-  private readonly subscribers = new Set<Subscriber>();
+  readonly #options: LiveStoreOptions<Result, Snapshot>;
+  readonly #subscribers = new Set<Subscriber>();
   /** Stops following. Null while there are no subscribers, and after a final error. */
-  private running: AbortController | null = null;
+  #running: AbortController | null = null;
   /** False while the snapshot is left over from earlier subscribers. */
-  private isCurrent = false;
+  #isCurrent = false;
   /** Times that following has ended with an error since the last result. */
-  private failures = 0;
+  #failures = 0;
 
   constructor(options: LiveStoreOptions<Result, Snapshot>) {
-    this.options = options;
+    this.#options = options;
     this.snapshot = options.loading;
   }
 
+  /** Keeps Vue from proxying it, as for `Driver`. */
+  get [Symbol.toStringTag](): string {
+    return 'LiveStore';
+  }
+
   read(): Snapshot {
-    if (this.subscribers.size === 0 && this.options.idle) this.snapshot = this.options.idle(this.snapshot);
+    if (this.#subscribers.size === 0 && this.#options.idle) this.snapshot = this.#options.idle(this.snapshot);
     return this.snapshot;
   }
 
   subscribe(listener: () => void): () => void {
     if (typeof listener !== 'function') throw new TypeError('subscribe: the listener must be a function.');
-    return this.add({ notify: listener, isIterator: false });
+    return this.#add({ notify: listener, isIterator: false });
   }
 
   /** Yields what `show` makes of the latest snapshot, whenever that is a new result. */
   iterate<Item>(show: (snapshot: Ready<Snapshot>) => Item): AsyncGenerator<Item, undefined> {
     const left = new AbortController();
-    return onLeave(this.results(show, left.signal), () => left.abort());
+    return onLeave(this.#results(show, left.signal), () => left.abort());
   }
 
-  private async *results<Item>(
-    show: (snapshot: Ready<Snapshot>) => Item,
-    left: AbortSignal,
-  ): AsyncGenerator<Item, undefined> {
+  async *#results<Item>(show: (snapshot: Ready<Snapshot>) => Item, left: AbortSignal): AsyncGenerator<Item, undefined> {
     let wake = (): void => {};
     const notify = (): void => wake();
     left.addEventListener('abort', notify);
-    const unsubscribe = this.add({ notify, isIterator: true });
+    const unsubscribe = this.#add({ notify, isIterator: true });
     try {
       let yielded: Snapshot | null = null;
       while (!left.aborted) {
         const { snapshot } = this;
         if (snapshot.error?.code === 'Closed') break;
         if (snapshot.error !== undefined) throw snapshot.error;
-        if (snapshot.status === 'ready' && this.isCurrent && snapshot !== yielded) {
+        if (snapshot.status === 'ready' && this.#isCurrent && snapshot !== yielded) {
           yielded = snapshot;
           yield show(snapshot as Ready<Snapshot>);
         } else {
@@ -113,35 +115,35 @@ export class LiveStore<Result, Snapshot extends Status> {
     }
   }
 
-  private add(subscriber: Subscriber): () => void {
+  #add(subscriber: Subscriber): () => void {
     this.read();
-    this.subscribers.add(subscriber);
-    if (this.subscribers.size === 1) this.start();
+    this.#subscribers.add(subscriber);
+    if (this.#subscribers.size === 1) this.#start();
     return () => {
-      if (!this.subscribers.delete(subscriber) || this.subscribers.size > 0) return;
-      this.stop();
-      this.failures = 0;
+      if (!this.#subscribers.delete(subscriber) || this.#subscribers.size > 0) return;
+      this.#stop();
+      this.#failures = 0;
       // The next subscriber tries again, as after an error boundary resets.
-      if (this.snapshot.status === 'failed') this.snapshot = this.options.loading;
+      if (this.snapshot.status === 'failed') this.snapshot = this.#options.loading;
     };
   }
 
-  private start(): void {
+  #start(): void {
     const running = new AbortController();
     const { signal } = running;
-    const { options } = this;
+    const options = this.#options;
     let retry: Timer | undefined;
     const fail = (error: unknown): void => {
       if (signal.aborted) return;
-      const notify = this.sink.failed(error);
-      if (finalCodes.includes(this.snapshot.error?.code as ErrorCode)) this.stop();
-      else retry = inBackground(follow, backoffMs(retryMs, this.failures++, { maxMs: retryMsMax }));
+      const notify = this.#sink.failed(error);
+      if (finalCodes.includes(this.snapshot.error?.code as ErrorCode)) this.#stop();
+      else retry = inBackground(follow, backoffMs(retryMs, this.#failures++, { maxMs: retryMsMax }));
       notify();
     };
-    const follow = (): void => void options.follow(this.sink, signal).catch(fail);
+    const follow = (): void => void options.follow(this.#sink, signal).catch(fail);
     const aborted = (): void =>
       fail(new KimberliteError(failure('Aborted', 'not-applied', 'The caller aborted the live query.')));
-    this.running = running;
+    this.#running = running;
     // Deferred, so that a listener never runs before `subscribe` has returned.
     if (options.signal?.aborted === true) return queueMicrotask(aborted);
     options.signal?.addEventListener('abort', aborted);
@@ -152,18 +154,18 @@ export class LiveStore<Result, Snapshot extends Status> {
     follow();
   }
 
-  private stop(): void {
-    this.running?.abort();
-    this.running = null;
-    this.isCurrent = false;
+  #stop(): void {
+    this.#running?.abort();
+    this.#running = null;
+    this.#isCurrent = false;
   }
 
-  private readonly sink: Sink<Result> = {
+  readonly #sink: Sink<Result> = {
     ready: (result) => {
-      const snapshot = this.options.ready(result, this.snapshot);
-      this.isCurrent = true;
-      this.failures = 0;
-      return this.show(snapshot);
+      const snapshot = this.#options.ready(result, this.snapshot);
+      this.#isCurrent = true;
+      this.#failures = 0;
+      return this.#show(snapshot);
     },
     failed: (cause) => {
       const error =
@@ -171,22 +173,22 @@ export class LiveStore<Result, Snapshot extends Status> {
           ? cause
           : new KimberliteError(failure('ProtocolError', 'not-applied', String(cause)));
       const last = this.snapshot;
-      return this.show(last.error && isSameError(last.error, error) ? last : this.options.failed(error, last));
+      return this.#show(last.error && isSameError(last.error, error) ? last : this.#options.failed(error, last));
     },
-    loading: () => this.show(this.snapshot.status === 'ready' ? this.options.loading : this.snapshot),
+    loading: () => this.#show(this.snapshot.status === 'ready' ? this.#options.loading : this.snapshot),
   };
 
-  private show(snapshot: Snapshot): () => void {
+  #show(snapshot: Snapshot): () => void {
     const isChanged = snapshot !== this.snapshot;
     this.snapshot = snapshot;
-    return () => this.notify(isChanged);
+    return () => this.#notify(isChanged);
   }
 
-  private notify(isChanged: boolean): void {
-    for (const subscriber of [...this.subscribers]) {
+  #notify(isChanged: boolean): void {
+    for (const subscriber of [...this.#subscribers]) {
       const { notify, isIterator } = subscriber;
       try {
-        if ((isChanged || isIterator) && this.subscribers.has(subscriber)) notify();
+        if ((isChanged || isIterator) && this.#subscribers.has(subscriber)) notify();
       } catch (error) {
         reportUncaught(error);
       }

@@ -5,7 +5,7 @@ import { answerOf } from '../calls/read-results.ts';
 import { Driver } from '../driver/driver.ts';
 import { checkConnectionOptions, type ConnectionOptions, openDriver } from '../driver/open-driver.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
-import { machineFeature } from '../session/missing-feature.ts';
+import { machineDialect } from '../session/dialect.ts';
 import { randomClientId } from '../transport/random-client-id.ts';
 import { describeQuery, MachineClient } from './machine-client.ts';
 
@@ -44,7 +44,7 @@ export async function connectMachine<M extends AnyMachine>(
   const driver = await openDriver(
     'connectMachine',
     options,
-    (access, timing) => new Driver(access, endpoints, timing, () => {}, machineFeature),
+    (access, timing) => new Driver(access, endpoints, timing, () => {}, machineDialect),
   );
   try {
     const subject = subjectOf(driver.access.tokens.current()?.reveal().token);

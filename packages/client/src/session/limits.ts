@@ -41,8 +41,8 @@ export const watchMessagesMax = 16;
 /** Endpoints known, given and learned. */
 export const endpointsMax = 64;
 
-assert(requestsGatheringMax <= requestsInFlightMax, 'gathering starts below the window');
-assert(commandsPerRequestMax <= pendingCallsMax, 'a full batch fits in the pending calls');
+/* @__PURE__ */ assert(requestsGatheringMax <= requestsInFlightMax, 'gathering starts below the window');
+/* @__PURE__ */ assert(commandsPerRequestMax <= pendingCallsMax, 'a full batch fits in the pending calls');
 
 /** Retry and failure-detection intervals, in milliseconds. */
 export interface ClientTiming {

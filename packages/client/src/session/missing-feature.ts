@@ -8,7 +8,7 @@ import { awaitsUpgrade, isVersion1ColumnProblem } from './released-wording.ts';
 // An older release rejects a newer feature as if it were a mistake, and its wording cannot change. The SDK recognizes
 // these rejections and names the release that is needed. The error's code stays.
 
-const lacking = (name: string, feature: Feature, nodeVersion: number): MissingFeature | null =>
+export const lacking = (name: string, feature: Feature, nodeVersion: number): MissingFeature | null =>
   isInForce(feature, nodeVersion) ? null : needsVersion(name, features[feature]);
 
 /** Whether any member of `value`, at any depth, passes the test. */
@@ -37,7 +37,7 @@ function schemaFeature(sent: unknown, { code, details }: CallFailure): string | 
   return column.includes('.') && hasCondition(() => true) && 'a JSON path';
 }
 
-function findFeature(call: Call, problem: CallFailure, nodeVersion: number): MissingFeature | null {
+export function findFeature(call: Call, problem: CallFailure, nodeVersion: number): MissingFeature | null {
   const isOfSchema = isVersion1ColumnProblem(problem.message);
   // Version 1 rejects tenant 0, which `$revocations` belongs to, as an invalid id.
   if (!isOfSchema && problem.code !== 'InvalidCommand' && problem.code !== 'InvalidTenantId') return null;
@@ -55,7 +55,7 @@ function findFeature(call: Call, problem: CallFailure, nodeVersion: number): Mis
 }
 
 /** The feature of an encoded watch filter that a node of this version lacks, if any. */
-function missingWatchFeature(body: Uint8Array, nodeVersion: number): MissingFeature | null {
+export function missingWatchFeature(body: Uint8Array, nodeVersion: number): MissingFeature | null {
   const unpacked = unpack(body);
   if (!unpacked.ok) return null;
   if (Array.isArray(unpacked.value)) return lacking('a live call', 'functions', nodeVersion);
@@ -72,28 +72,3 @@ export const withMissingFeature = (problem: CallFailure, { version, message }: M
   message,
   details: { ...problem.details, neededRelease: releaseOfVersion[version] },
 });
-
-/**
- * Finds the feature whose absence caused a rejection. `nodeVersion` is that of the connection. Sessions take it as a parameter,
- * because `anyFeature` needs the kernel's whole validation, which a client without tables leaves out of its bundle.
- */
-export interface FeatureFinder {
-  readonly ofCall: (call: Call, problem: CallFailure, nodeVersion: number) => MissingFeature | null;
-  readonly ofWatch: (body: Uint8Array, nodeVersion: number) => MissingFeature | null;
-}
-
-export const anyFeature: FeatureFinder = { ofCall: findFeature, ofWatch: missingWatchFeature };
-
-/** For a client that sends nothing but calls to functions. */
-export const functionsFeature: FeatureFinder = {
-  ofCall: (_, { code }, nodeVersion) =>
-    code === 'InvalidCommand' ? lacking('a function', 'functions', nodeVersion) : null,
-  ofWatch: (_, nodeVersion) => lacking('a function', 'functions', nodeVersion),
-};
-
-/** For the client of a machine. Its first query fails on a node of version 1, so it never opens a watch there. */
-export const machineFeature: FeatureFinder = {
-  ofCall: (_, { code }, nodeVersion) =>
-    code === 'InvalidCommand' ? lacking('a state machine', 'machines', nodeVersion) : null,
-  ofWatch: () => null,
-};

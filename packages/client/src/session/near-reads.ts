@@ -1,4 +1,4 @@
-import { decodeQueryAnswer, type ServerMessage } from '@kimberlite/wire/client';
+import type { ServerMessage } from '@kimberlite/wire/client';
 import type { Link } from './connections.ts';
 import type { ClientTiming } from './limits.ts';
 import { check, isNoNearer, type LinkInput, Nearest, strikesMax } from './nearest.ts';
@@ -66,7 +66,7 @@ export class NearReads {
     const query = flight.queries.get(reply.query);
     if (query === undefined) return;
     const isUsable = query.call.level.type !== 'local' || (link.strikes === 0 && reply.op >= query.seenOp);
-    const answer = decodeQueryAnswer(reply.body);
+    const answer = this.#state.dialect.decodeAnswer(reply.body);
     if (isUsable && answer.ok && answer.value.ok) {
       flight.queries.take(reply.query);
       flight.noteOp(reply.op);

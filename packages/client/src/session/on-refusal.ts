@@ -13,7 +13,7 @@ import { restartSending, type SessionState } from './session-state.ts';
 
 /** Fails a call as invalid, and names the release that it needs if the node lacks a feature. */
 export function reject(state: SessionState, link: Link, call: Call, problem: CallFailure): void {
-  const missing = state.finder.ofCall(call, problem, link.version);
+  const missing = state.dialect.missingOfCall(call, problem, link.version);
   state.calls.fail(call, missing === null ? problem : withMissingFeature(problem, missing));
 }
 

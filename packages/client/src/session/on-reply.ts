@@ -1,6 +1,6 @@
 import { type RequestNumber, type SessionNumber, unreachable } from '@kimberlite/base';
 import type { Outcome } from '@kimberlite/kernel';
-import { decodeOutcomes, decodeQueryAnswer, isHaltedReply } from '@kimberlite/wire/client';
+import { decodeOutcomes, isHaltedReply } from '@kimberlite/wire/client';
 import type { Call, Request } from './call-records.ts';
 import type { Link } from './connections.ts';
 import { isCrowdedOut, mayRepeat } from './crowded-out.ts';
@@ -108,7 +108,7 @@ function onAnswer(state: SessionState, link: Link, reply: Extract<Reply, { type:
   state.flight.noteReply(query, nowMs);
   state.flight.noteOp(reply.op);
   state.refusals.succeeded();
-  const answer = decodeQueryAnswer(reply.body);
+  const answer = state.dialect.decodeAnswer(reply.body);
   if (!answer.ok) {
     return state.calls.fail(
       query.call,

@@ -1,18 +1,24 @@
 import { assert, type Hasher, type RequestNumber } from '@kimberlite/base';
-import { chainCommand, joinCommands } from '@kimberlite/wire/client';
+import { chainCommand } from '@kimberlite/wire/client';
 import type { Call, Request } from './call-records.ts';
 
-const bodyOf = (calls: readonly Call[]): Uint8Array =>
-  joinCommands(calls.map(({ packed, isMutation }) => (isMutation ? chainCommand(packed) : packed)));
+/** Makes a request's body and its checksum. */
+export interface Sealer {
+  readonly join: (packed: readonly Uint8Array[]) => Uint8Array;
+  readonly hasher: Hasher;
+}
 
-export function makeRequest(number: RequestNumber, calls: readonly Call[], hasher: Hasher): Request {
-  const body = bodyOf(calls);
+const bodyOf = (calls: readonly Call[], { join }: Sealer): Uint8Array =>
+  join(calls.map(({ packed, isMutation }) => (isMutation ? chainCommand(packed) : packed)));
+
+export function makeRequest(number: RequestNumber, calls: readonly Call[], sealer: Sealer): Request {
+  const body = bodyOf(calls, sealer);
   return {
     number,
     calls,
     replyShare: calls.reduce((sum, call) => sum + call.replyShare, 0),
     body,
-    checksum: hasher(body),
+    checksum: sealer.hasher(body),
     onWire: 0,
     lost: 0,
     attempts: 0,
@@ -31,24 +37,24 @@ export const certainlyNotAdmitted = (request: Request): boolean => request.onWir
  * Drops settled calls from a request that certainly was not admitted. Its number must still be used up, so a
  * request without calls left goes on as an empty batch.
  */
-export function rebuild(request: Request, hasher: Hasher): void {
+export function rebuild(request: Request, sealer: Sealer): void {
   assert(certainlyNotAdmitted(request), 'a number that may have been admitted keeps its body');
   const calls = request.calls.filter((call) => !call.settled);
   if (calls.length === request.calls.length) return;
-  setCalls(request, calls, hasher);
+  setCalls(request, calls, sealer);
 }
 
 /**
  * Drops denied calls, even if an earlier transmission may have been admitted. The cluster runs at most one body per
  * number, and the number of outcomes shows which one.
  */
-export function dropDenied(request: Request, denied: ReadonlySet<Call>, hasher: Hasher): void {
+export function dropDenied(request: Request, denied: ReadonlySet<Call>, sealer: Sealer): void {
   if (!certainlyNotAdmitted(request)) request.earlierBodies = [...(request.earlierBodies ?? []), request.calls];
   request.fillsGap = denied.size > 0;
   setCalls(
     request,
     request.calls.filter((call) => !denied.has(call)),
-    hasher,
+    sealer,
   );
 }
 
@@ -56,10 +62,10 @@ export function dropDenied(request: Request, denied: ReadonlySet<Call>, hasher: 
 export const answeredCalls = (request: Request, outcomes: number): readonly Call[] =>
   request.earlierBodies?.find(({ length }) => length === outcomes) ?? request.calls;
 
-function setCalls(request: Request, calls: readonly Call[], hasher: Hasher): void {
+function setCalls(request: Request, calls: readonly Call[], sealer: Sealer): void {
   request.calls = calls;
-  request.body = bodyOf(calls);
-  request.checksum = hasher(request.body);
+  request.body = bodyOf(calls, sealer);
+  request.checksum = sealer.hasher(request.body);
 }
 
 /** Stops awaiting the request's transmissions. Any of them may still have been admitted. */

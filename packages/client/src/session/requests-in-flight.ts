@@ -1,9 +1,9 @@
-import { backoffMs, assert, type Hasher, type RequestNumber, requestNumber, sessionWindowMax } from '@kimberlite/base';
+import { backoffMs, assert, type RequestNumber, requestNumber, sessionWindowMax } from '@kimberlite/base';
 import { type Call, QueryInFlight, type Request } from './call-records.ts';
 import { isLarge } from './crowded-out.ts';
 import { bytesInFlightMax, type ClientTiming, queriesInFlightMax, replySharesInFlightMax } from './limits.ts';
 import { NumberMap } from './number-map.ts';
-import { certainlyNotAdmitted, dropDenied, loseTransmissions, makeRequest, rebuild } from './request.ts';
+import { certainlyNotAdmitted, dropDenied, loseTransmissions, makeRequest, rebuild, type Sealer } from './request.ts';
 
 export const noRequest = requestNumber(0);
 
@@ -18,7 +18,7 @@ export class RequestsInFlight {
   /** Whether a request has had a mutation, so that replies may be halted. */
   mayHalt = false;
   readonly #timing: ClientTiming;
-  readonly #hasher: Hasher;
+  readonly #sealer: Sealer;
   #seenOp = 0;
   #nextNumber = 1;
   #nextQuery = 1;
@@ -38,9 +38,9 @@ export class RequestsInFlight {
   #usualMs = 0;
   #repliedMs = 0;
 
-  constructor(timing: ClientTiming, hasher: Hasher) {
+  constructor(timing: ClientTiming, sealer: Sealer) {
     this.#timing = timing;
-    this.#hasher = hasher;
+    this.#sealer = sealer;
   }
 
   /** The lowest request number whose outcome is still wanted. */
@@ -80,7 +80,7 @@ export class RequestsInFlight {
   }
 
   addRequest(calls: readonly Call[]): Request {
-    const request = makeRequest(requestNumber(this.#nextNumber++), calls, this.#hasher);
+    const request = makeRequest(requestNumber(this.#nextNumber++), calls, this.#sealer);
     this.requests.add(request.number, request);
     this.#replyShares += request.replyShare;
     this.#lastIssued = request.number;
@@ -114,14 +114,14 @@ export class RequestsInFlight {
   refresh(request: Request): void {
     if (!certainlyNotAdmitted(request)) return;
     this.#bytes -= request.body.length;
-    rebuild(request, this.#hasher);
+    rebuild(request, this.#sealer);
     this.#bytes += request.body.length;
   }
 
   /** Sends the request again without these calls. */
   resendWithout(request: Request, denied: readonly Call[]): void {
     this.#bytes -= request.body.length;
-    dropDenied(request, new Set(denied), this.#hasher);
+    dropDenied(request, new Set(denied), this.#sealer);
     this.#bytes += request.body.length;
     this.resendWanted = true;
   }

@@ -1,6 +1,6 @@
 import { Connections } from './connections.ts';
 import { type ClientTiming, defaultTiming } from './limits.ts';
-import type { FeatureFinder } from './missing-feature.ts';
+import type { Dialect } from './dialect.ts';
 import { PendingCalls } from './pending-calls.ts';
 import { ReconnectPolicy } from './reconnect-policy.ts';
 import { Refusals } from './refusals.ts';
@@ -13,7 +13,7 @@ import { VersionInForce } from './version-in-force.ts';
 /** What the handlers of a session's inputs share. */
 export interface SessionState {
   readonly options: SessionOptions;
-  readonly finder: FeatureFinder;
+  readonly dialect: Dialect;
   readonly timing: ClientTiming;
   readonly emit: (output: SessionOutput) => void;
   readonly policy: ReconnectPolicy;
@@ -35,19 +35,19 @@ export interface SessionState {
 
 export function createSessionState(
   options: SessionOptions,
-  finder: FeatureFinder,
+  dialect: Dialect,
   sizes: ReturnedSizes | undefined,
   emit: SessionState['emit'],
 ): SessionState {
   const timing = { ...defaultTiming, ...options.timing };
   const { endpoints, random, forwarding, requiresTls } = options;
   const policy = new ReconnectPolicy(endpoints, timing, random, forwarding, requiresTls);
-  const flight = new RequestsInFlight(timing, options.hasher);
+  const flight = new RequestsInFlight(timing, { hasher: options.hasher, join: dialect.join });
   const links = new Connections(options, policy, timing, flight, emit);
   const calls = new PendingCalls(emit, sizes);
   return {
     options,
-    finder,
+    dialect,
     timing,
     emit,
     policy,

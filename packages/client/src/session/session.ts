@@ -2,7 +2,7 @@ import { isInForce, unreachable } from '@kimberlite/base';
 import { failure } from './failure.ts';
 import { expire, giveUp, requireToken } from './give-up.ts';
 import { idleTickMs, restTickMs, stallMs, tickMs, waitTickMs } from './limits.ts';
-import { anyFeature, type FeatureFinder } from './missing-feature.ts';
+import { tableDialect, type Dialect } from './dialect.ts';
 import { NearReads } from './near-reads.ts';
 import { onFrame } from './on-frame.ts';
 import { ReturnedSizes } from './returned-sizes.ts';
@@ -28,8 +28,8 @@ export class Session implements ClientSession {
   #advancedMs = 0;
   #closed = false;
 
-  constructor(options: SessionOptions, finder: FeatureFinder, sizes?: ReturnedSizes) {
-    this.#state = createSessionState(options, finder, sizes, (output) => this.#outputs.push(output));
+  constructor(options: SessionOptions, dialect: Dialect, sizes?: ReturnedSizes) {
+    this.#state = createSessionState(options, dialect, sizes, (output) => this.#outputs.push(output));
     this.#near = new NearReads(this.#state);
   }
 
@@ -194,4 +194,4 @@ function refuseClosed(input: SessionInput): readonly SessionOutput[] {
 
 /** Creates a session without sockets or timers, for simulators and custom transports. Applications use `connect`. */
 export const createClientSession = (options: SessionOptions): ClientSession =>
-  new Session(options, anyFeature, new ReturnedSizes());
+  new Session(options, tableDialect, new ReturnedSizes());

@@ -1,16 +1,11 @@
 import { backoffMs, type ClusterId, isInForce, randomInt, speaks, watchesPerConnectionMax } from '@kimberlite/base';
-import {
-  type ClientMessage,
-  decodeChanges,
-  decodeQueryAnswer,
-  type ServerMessage,
-  type WatchedChange,
-} from '@kimberlite/wire/client';
+import { type ClientMessage, decodeChanges, type ServerMessage, type WatchedChange } from '@kimberlite/wire/client';
 import { permissionDenied } from './denial.ts';
+import { type Dialect, tableDialect } from './dialect.ts';
 import { type CallFailure, failure } from './failure.ts';
 import { type ClientTiming, defaultTiming, idleTickMs, watchMessagesMax } from './limits.ts';
 import { MeasuredLink } from './measured-link.ts';
-import { anyFeature, type FeatureFinder, withMissingFeature } from './missing-feature.ts';
+import { withMissingFeature } from './missing-feature.ts';
 import { check, Nearest } from './nearest.ts';
 import { complete, lastComplete, none, type Watch } from './open-watch.ts';
 import { StallDetector } from './process-stall.ts';
@@ -74,10 +69,10 @@ export class Watches {
   /** Consecutive dials whose handshake timed out. The network may be slow. */
   #unwelcomed = 0;
 
-  readonly #finder: FeatureFinder;
+  readonly #dialect: Dialect;
 
-  constructor(options: WatchSessionOptions, finder: FeatureFinder) {
-    this.#finder = finder;
+  constructor(options: WatchSessionOptions, dialect: Dialect) {
+    this.#dialect = dialect;
     this.#options = options;
     this.#timing = { ...defaultTiming, ...options.timing };
     this.#cluster = options.cluster;
@@ -328,7 +323,7 @@ export class Watches {
       case 'progress':
         return this.#onProgress(message);
       case 'live-result': {
-        const answer = decodeQueryAnswer(message.body);
+        const answer = this.#dialect.decodeAnswer(message.body);
         if (!answer.ok) return this.#drop(link, answer.error.message, nowMs);
         return this.#live.onResult(message.watch, answer.value);
       }
@@ -421,7 +416,7 @@ export class Watches {
     // others.
     const isEarly = ended.reason === 'gone' && ended.oldest === null;
     // During an upgrade, another node may already have the feature.
-    const missing = ended.reason === 'invalid' ? this.#finder.ofWatch(watch.body, link.version) : null;
+    const missing = ended.reason === 'invalid' ? this.#dialect.missingOfWatch(watch.body, link.version) : null;
     if ((isEarly || missing) && ++watch.misses < this.#policy.routeCount(nowMs)) {
       link.leaveFor = ended.message;
       return;
@@ -467,6 +462,6 @@ export const resync = (why: string, oldest: number | null): CallFailure => ({
 /** The watches of one client, for simulators and custom transports. */
 export class WatchSession extends Watches {
   constructor(options: WatchSessionOptions) {
-    super(options, anyFeature);
+    super(options, tableDialect);
   }
 }

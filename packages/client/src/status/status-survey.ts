@@ -32,8 +32,8 @@ export async function survey(
   endpoints: readonly string[],
   timeoutMs: number,
 ): Promise<Survey> {
-  const finder = new RowFinder(access, credential, timeoutMs);
-  const given = await finder.askGiven([...new Set(endpoints)]);
+  const dialect = new RowFinder(access, credential, timeoutMs);
+  const given = await dialect.askGiven([...new Set(endpoints)]);
   const answered = [...given.values()].filter((found) => typeof found !== 'string');
   const unanswered = [...given].flatMap(([endpoint, trouble]) =>
     typeof trouble === 'string' ? [{ endpoint, trouble }] : [],
@@ -52,7 +52,7 @@ export async function survey(
     await Promise.all(
       missing.map(async (replica) => {
         const wanted = { cluster, replica };
-        const found = await firstRow([...finder.direct(rows, wanted), ...finder.forwarded(gateways, wanted)]);
+        const found = await firstRow([...dialect.direct(rows, wanted), ...dialect.forwarded(gateways, wanted)]);
         if (typeof found === 'string') troubles.set(replica, found);
         else rows.push(found);
       }),

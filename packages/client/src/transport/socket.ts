@@ -1,4 +1,4 @@
-import type { Crc32, Hasher } from '@kimberlite/base';
+import type { Crc32, Hasher, Result } from '@kimberlite/base';
 
 /** A WebSocket on Node or in a browser. */
 export interface Socket {
@@ -32,6 +32,8 @@ export interface Platform {
   readonly origin: string | null;
   /** Follows a `tls.ca` function. Absent in a browser, which uses its own trust store. */
   readonly followAuthorities?: (read: () => unknown) => ChangingAuthorities;
+  /** Reads a fixed `tls.ca`. Also absent in a browser. */
+  readonly parseAuthorities?: (value: unknown) => Result<string, string>;
 }
 
 /** The authorities that a `tls.ca` function supplies. */

@@ -1,9 +1,9 @@
 import { assert, type ClusterId, seedRandom } from '@kimberlite/base';
-import { createClientCodec, type MemberAddress, type WatchedChange } from '@kimberlite/wire/client';
+import { createSessionCodec, type MemberAddress, type WatchedChange } from '@kimberlite/wire/client';
 import type { Access } from '../access/access.ts';
 import { type CallFailure, failure } from '../session/failure.ts';
 import type { ClientTiming } from '../session/limits.ts';
-import type { FeatureFinder } from '../session/missing-feature.ts';
+import type { Dialect } from '../session/dialect.ts';
 import { Watches } from '../session/watch-session.ts';
 import type { LiveAnswer, WatchId, WatchInput, WatchOutput, Written } from '../session/watch-types.ts';
 import { randomClientId } from '../transport/random-client-id.ts';
@@ -41,12 +41,12 @@ export interface WatchDriverOptions {
   /** The current members, as the call session knows them. */
   readonly members: () => readonly MemberAddress[];
   readonly timing: Partial<ClientTiming>;
-  readonly finder: FeatureFinder;
+  readonly dialect: Dialect;
   /** Ends a `hold`. */
   readonly released: (call: number) => void;
 }
 
-const closedFailure = (): CallFailure => failure('Closed', 'not-applied', 'The client was closed.');
+export const closedFailure = (): CallFailure => failure('Closed', 'not-applied', 'The client was closed.');
 
 /** Runs a watch session with a socket and a timer. The session makes all protocol decisions. */
 export class WatchDriver {
@@ -66,14 +66,14 @@ export class WatchDriver {
   /** Learns the position of every round, also of one that changes no result. */
   onRound: ((position: number) => void) | undefined;
 
-  constructor({ access, endpoints, reached, cluster, members, timing, finder, released }: WatchDriverOptions) {
+  constructor({ access, endpoints, reached, cluster, members, timing, dialect, released }: WatchDriverOptions) {
     this.#released = released;
     this.#members = members;
     const { platform, tokens, requiresTls } = access;
     const { crc32 } = platform;
     const [seed] = crypto.getRandomValues(new Uint32Array(1));
     assert(seed !== undefined, 'getRandomValues returns a seed');
-    const codec = createClientCodec({ crc32 });
+    const codec = createSessionCodec({ crc32 });
     const random = seedRandom(seed);
     this.#session = new Watches(
       {
@@ -90,7 +90,7 @@ export class WatchDriver {
         credentials: tokens,
         requiresTls,
       },
-      finder,
+      dialect,
     );
     tokens.subscribe(() => this.#input({ type: 'tick' }));
     this.#sockets = new Sockets(platform, (input) => this.#input(input));

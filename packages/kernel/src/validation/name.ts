@@ -1,4 +1,4 @@
-import { nameLengthMax } from '../limits.ts';
+import { nameLengthMax } from '../name-limits.ts';
 
 // Apart from the other checks, so that a browser bundle can have it without their error texts.
 

@@ -10,7 +10,8 @@ import {
 } from '@kimberlite/kernel';
 import { decodeRowAnswer } from '../compact/row-answer.ts';
 import { isCompact } from '../compact/marker.ts';
-import { pack, unpack } from '../encoding/msgpack.ts';
+import { pack } from '../encoding/msgpack.ts';
+import { unpack } from '../encoding/unpack-message.ts';
 import { isKernelError } from './outcomes.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 

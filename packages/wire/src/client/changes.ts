@@ -9,7 +9,8 @@ import {
 } from '@kimberlite/kernel';
 import { isList, isTextList } from './answers.ts';
 import { sentType } from './sent-type.ts';
-import { pack, unpack } from '../encoding/msgpack.ts';
+import { pack } from '../encoding/msgpack.ts';
+import { unpack } from '../encoding/unpack-message.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 
 // Changes are sent to watchers as [shapes, changes]. Each message describes a table's columns once, and its rows are lists

@@ -15,7 +15,7 @@ import type { WireError } from '../wire-error.ts';
 import type { ClientMessage, ServerMessage } from './client-message.ts';
 import { fieldsBytesMax, groupByWeight, parseWith, spread } from './message-lists.ts';
 import { gatherQueries, spreadAnswers } from './query-batches.ts';
-import { serverHandshakeSchema, serverMessageSchema } from './server-schemas.ts';
+import { serverHandshakeSchema, serverMessageSchema, sessionMessageSchema } from './server-schemas.ts';
 
 /**
  * The client's end of a connection. Decoders never throw or retain the frame. `version` is the
@@ -60,7 +60,13 @@ function clientWeight(message: ClientMessage): number {
 /** A handshake message can be read in every version (see `frame.ts`). `status` counts as one, because it has no fields. */
 const isClientHandshake = ({ type }: ClientMessage): boolean => type === 'hello' || type === 'status';
 
-export function createClientCodec(options: ClientCodecOptions = {}): ClientCodec {
+export const createClientCodec = (options: ClientCodecOptions = {}): ClientCodec =>
+  codecOf(serverMessageSchema, options);
+
+/** For the SDK's sessions. Its status rows have only the fields that those read, which keeps a browser bundle small. */
+export const createSessionCodec = (options: ClientCodecOptions): ClientCodec => codecOf(sessionMessageSchema, options);
+
+function codecOf(schema: typeof serverMessageSchema, options: ClientCodecOptions): ClientCodec {
   const { crc32: checksum = crc32, versions = ownVersions } = options;
   const { newest } = versions;
   const clientFrame = (messages: readonly ClientMessage[], version = newest): Uint8Array => {
@@ -79,7 +85,7 @@ export function createClientCodec(options: ClientCodecOptions = {}): ClientCodec
       const { version, body } = opened.value;
       if (version === handshakeVersion) return parseWith(serverHandshakeSchema, body);
       if (isInForce('call-frames', version) && isCompact(body)) return unpackCallReplies(body);
-      return spread(parseWith(serverMessageSchema, body), spreadAnswers);
+      return spread(parseWith(schema, body), spreadAnswers);
     },
   };
 }

@@ -29,6 +29,7 @@ import { isCompact } from '../compact/marker.ts';
 import { pack, unpack, unpackViews } from '../encoding/msgpack.ts';
 import { readCompactGet } from '../version-2/read-calls.ts';
 import { type WireError, wireError } from '../wire-error.ts';
+import { joinPacked } from './function-bodies.ts';
 import { cutExpandedBody, describeCall, isExpandedBody, readExpandedBody } from '../compact/expanded-body.ts';
 
 // A request's body is a msgpack array of commands, or compact (see compact/request-body.ts). Each command can be packed
@@ -73,9 +74,7 @@ export const unchained = (command: Unvalidated): unknown =>
 export function joinCommands(packed: readonly Uint8Array[]): Uint8Array {
   const count = packed.length;
   assert(count <= commandsPerRequestMax, 'a request carries no more commands than its bound');
-  if (packed.some(isCompact)) return joinCompactBody(packed);
-  const header = count < 16 ? Uint8Array.of(0x90 | count) : Uint8Array.of(0xdc, count >> 8, count & 0xff);
-  return concatBytes([header, ...packed]);
+  return packed.some(isCompact) ? joinCompactBody(packed) : joinPacked(packed);
 }
 
 export function encodeCommands(commands: readonly (LoggedCommand | CommandInput)[]): Uint8Array {

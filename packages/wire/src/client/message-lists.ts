@@ -1,5 +1,5 @@
 import { frameBytesMax, ok, type Result } from '@kimberlite/base';
-import { unpack } from '../encoding/msgpack.ts';
+import { unpack } from '../encoding/unpack-message.ts';
 import { parse, type Schema } from '../encoding/schema.ts';
 import { frameHeaderBytes } from '../frame.ts';
 import { messagesPerFrameMax, valuesPerFrameMax } from '../limits.ts';

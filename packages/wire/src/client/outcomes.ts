@@ -8,7 +8,8 @@ import {
   type StoredOutcome,
 } from '@kimberlite/kernel';
 import { outcomesOfRun } from '../compact/outcome-run.ts';
-import { pack, unpack } from '../encoding/msgpack.ts';
+import { pack } from '../encoding/msgpack.ts';
+import { unpack } from '../encoding/unpack-message.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 
 // A reply's body holds the outcome of each command of the request, in order. Protocol version 1 keeps these bytes in

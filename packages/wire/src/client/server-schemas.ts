@@ -46,65 +46,66 @@ const commandIndexes = list(natural, commandsPerRequestMax, 1);
 const warningsMax = 64;
 const recentHashesMax = 32;
 
-const statusRow = object({
-  cluster: hex128<StatusRow['cluster']>(),
-  replica: replica<StatusRow['replica']>(),
-  endpoint: address,
-  adminUrl: address,
-  dataDir: messageText,
-  pid: natural,
-  reachable: boolean,
-  role: nullable(oneOf(['primary', 'backup', 'standby'])),
-  status: oneOf(['normal', 'view-change', 'recovering', 'recovering-head', 'quarantined']),
-  view: natural,
-  primary: replica<StatusRow['primary']>(),
-  epoch: natural,
-  voters: replicas,
-  standbys: replicas,
-  op: natural,
-  commit: natural,
-  checkpoint: natural,
-  position: natural,
-  stateHash: messageText,
-  stateHashOp: natural,
-  recentHashes: optional(list(object({ op: natural, hash: messageText }), recentHashesMax)),
-  version: messageText,
-  versionInForce: natural,
-  versionNewest: natural,
-  clockOffsetUs: nullable(finite()),
-  diskUsedBytes: natural,
-  divergence: nullable(
-    object({
-      cause: oneOf(['state', 'sessions', 'checkpoint', 'memory', 'restart', 'no-majority']),
-      op: natural,
-      own: messageText,
-      majority: messageText,
-      progress: oneOf(['standing-still', 'diverged-again', 'fetching-checkpoint', 'reading-checkpoint', 'replaying']),
-      untilOp: natural,
-    }),
-  ),
-  stateSync: optional(object({ op: natural, fetchedBytes: natural })),
-  diskRoom: oneOf(['enough', 'little', 'none']),
-  damageFound: natural,
-  damageRepaired: natural,
-  members,
-  functionsHash: optional(messageText),
-  zone: optional(zone),
-  primaryZones: optional(list(zone, zonesMax)),
-  primaryHoldSeconds: optional(natural),
-  memberZones: optional(list(object({ replica: replica<number>(), zone }), replicasMax)),
-  memberPeers: optional(list(object({ replica: replica<number>(), address: text(addressLengthMax) }), replicasMax)),
-  health: optional(
-    object({
-      contacts: replicas,
-      hasQuorum: boolean,
-      lag: natural,
-      isCaughtUp: boolean,
-      writes: nullable(object({ problem: nullable(messageText), canLose: natural })),
-    }),
-  ),
-  warnings: optional(list(object({ code: messageText, message: messageText }), warningsMax)),
-});
+const statusRow = () =>
+  object({
+    cluster: hex128<StatusRow['cluster']>(),
+    replica: replica<StatusRow['replica']>(),
+    endpoint: address,
+    adminUrl: address,
+    dataDir: messageText,
+    pid: natural,
+    reachable: boolean,
+    role: nullable(oneOf(['primary', 'backup', 'standby'])),
+    status: oneOf(['normal', 'view-change', 'recovering', 'recovering-head', 'quarantined']),
+    view: natural,
+    primary: replica<StatusRow['primary']>(),
+    epoch: natural,
+    voters: replicas,
+    standbys: replicas,
+    op: natural,
+    commit: natural,
+    checkpoint: natural,
+    position: natural,
+    stateHash: messageText,
+    stateHashOp: natural,
+    recentHashes: optional(list(object({ op: natural, hash: messageText }), recentHashesMax)),
+    version: messageText,
+    versionInForce: natural,
+    versionNewest: natural,
+    clockOffsetUs: nullable(finite()),
+    diskUsedBytes: natural,
+    divergence: nullable(
+      object({
+        cause: oneOf(['state', 'sessions', 'checkpoint', 'memory', 'restart', 'no-majority']),
+        op: natural,
+        own: messageText,
+        majority: messageText,
+        progress: oneOf(['standing-still', 'diverged-again', 'fetching-checkpoint', 'reading-checkpoint', 'replaying']),
+        untilOp: natural,
+      }),
+    ),
+    stateSync: optional(object({ op: natural, fetchedBytes: natural })),
+    diskRoom: oneOf(['enough', 'little', 'none']),
+    damageFound: natural,
+    damageRepaired: natural,
+    members,
+    functionsHash: optional(messageText),
+    zone: optional(zone),
+    primaryZones: optional(list(zone, zonesMax)),
+    primaryHoldSeconds: optional(natural),
+    memberZones: optional(list(object({ replica: replica<number>(), zone }), replicasMax)),
+    memberPeers: optional(list(object({ replica: replica<number>(), address: text(addressLengthMax) }), replicasMax)),
+    health: optional(
+      object({
+        contacts: replicas,
+        hasQuorum: boolean,
+        lag: natural,
+        isCaughtUp: boolean,
+        writes: nullable(object({ problem: nullable(messageText), canLose: natural })),
+      }),
+    ),
+    warnings: optional(list(object({ code: messageText, message: messageText }), warningsMax)),
+  });
 
 const refusalReasons = [
   'not-primary',
@@ -197,31 +198,32 @@ const welcome = object({
 
 const error = object({ type: literal('error'), code: oneOf(connectionErrorCodes), message: messageText });
 
-const serverMessages = [
-  welcome,
-  object({ type: literal('view'), view: integer<Welcome['view']>(), primary: replica<Welcome['primary']>() }),
-  object({ type: literal('reply'), reply }),
-  object({ type: literal('status'), row: statusRow, isLeading: optional(boolean) }),
-  object({
-    type: literal('changes'),
-    watch: natural,
-    through: nullable(natural),
-    body: bytes,
-  }),
-  object({
-    type: literal('watch-ended'),
-    watch: natural,
-    reason: oneOf(['gone', 'elsewhere', 'invalid', 'denied']),
-    code: denialCode,
-    oldest: nullable(natural),
-    message: messageText,
-  }),
-  object({ type: literal('progress'), through: natural, watches: watchNumbers, altered: watchNumbers }),
-  object({ type: literal('live-result'), watch: natural, body: bytes }),
-  object({ type: literal('live-round'), set: natural, position: natural }),
-  error,
-  object({ type: literal('notice'), position: natural, notice: messageText, message: messageText }),
-] as const;
+const serverMessages = <Row>(row: Schema<Row>) =>
+  [
+    welcome,
+    object({ type: literal('view'), view: integer<Welcome['view']>(), primary: replica<Welcome['primary']>() }),
+    object({ type: literal('reply'), reply }),
+    object({ type: literal('status'), row, isLeading: optional(boolean) }),
+    object({
+      type: literal('changes'),
+      watch: natural,
+      through: nullable(natural),
+      body: bytes,
+    }),
+    object({
+      type: literal('watch-ended'),
+      watch: natural,
+      reason: oneOf(['gone', 'elsewhere', 'invalid', 'denied']),
+      code: denialCode,
+      oldest: nullable(natural),
+      message: messageText,
+    }),
+    object({ type: literal('progress'), through: natural, watches: watchNumbers, altered: watchNumbers }),
+    object({ type: literal('live-result'), watch: natural, body: bytes }),
+    object({ type: literal('live-round'), set: natural, position: natural }),
+    error,
+    object({ type: literal('notice'), position: natural, notice: messageText, message: messageText }),
+  ] as const;
 
 /** Handshake messages are the same in every version, so fields and codes that a later version adds are tolerated. */
 export const serverHandshakeSchema: Schema<ServerMessage> = union([
@@ -229,7 +231,21 @@ export const serverHandshakeSchema: Schema<ServerMessage> = union([
   object({ ...error.fields, code: oneOf(connectionErrorCodes, 'bad-frame') }, 'drop'),
 ]);
 
-const framed = union([...serverMessages, answerBatch]);
+const framed = /* @__PURE__ */ (() => union([...serverMessages(statusRow()), answerBatch]))();
 export const serverMessageSchema: Schema<ServerMessage | AnswerBatch> = framed;
+
+/** The fields of a status row that the SDK's sessions read. */
+const sessionRow = object(
+  {
+    cluster: welcome.fields.cluster,
+    status: messageText,
+    epoch: natural,
+    versionInForce: natural,
+    members,
+    health: optional(object({ hasQuorum: boolean, isCaughtUp: boolean }, 'drop')),
+  },
+  'drop',
+);
+export const sessionMessageSchema = union([...serverMessages(sessionRow), answerBatch]) as typeof serverMessageSchema;
 
 prove<Describes<typeof framed, ServerMessage | AnswerBatch>>(true);

@@ -129,7 +129,7 @@ function itemOf(token: number): Item {
   }
 }
 
-const items: readonly Item[] = Array.from({ length: 256 }, (_, token) => itemOf(token));
+const items: readonly Item[] = /* @__PURE__ */ Array.from({ length: 256 }, (_, token) => itemOf(token));
 
 /** Heap bytes that a value takes beyond its encoded size. A map, list or byte string takes more. */
 const valueHeapBytes = 16;

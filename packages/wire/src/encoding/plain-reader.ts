@@ -1,114 +1,76 @@
 import { assert, decodeUtf8 } from '@kimberlite/base';
+import { msgpackDepthMax } from '../limits.ts';
 
-/** Reads bytes that are known to be plain MessagePack. The result is msgpackr's, but texts keep a leading U+FEFF. */
-export const readPlain = (bytes: Uint8Array, copiesBytes: boolean): unknown =>
-  new PlainReader(bytes, copiesBytes).value();
-
-class PlainReader {
-  private readonly bytes: Uint8Array;
-  private readonly copiesBytes: boolean;
-  private readonly data: DataView;
-  private at = 0;
-
-  constructor(bytes: Uint8Array, copiesBytes: boolean) {
-    this.bytes = bytes;
-    this.copiesBytes = copiesBytes;
-    this.data = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  }
-
-  /** Recursion is bounded, because the scan has checked the nesting. */
-  value(): unknown {
-    const token = this.data.getUint8(this.skip(1));
-    if (token < 0x80) return token;
-    if (token < 0x90) return this.map(token & 0x0f);
-    if (token < 0xa0) return this.list(token & 0x0f);
-    if (token < 0xc0) return this.text(token & 0x1f);
-    if (token >= 0xe0) return token - 0x100;
-    return this.afterToken(token);
-  }
-
-  /** Reads the value that follows its token. */
-  private afterToken(token: number): unknown {
-    const { data } = this;
-    switch (token) {
-      case 0xc0:
-        return null;
-      case 0xc2:
-      case 0xc3:
-        return token === 0xc3;
-      case 0xc4:
-      case 0xc5:
-      case 0xc6:
-        return this.byteString(this.length(1 << (token - 0xc4)));
-      case 0xca:
-        return data.getFloat32(this.skip(4));
-      case 0xcb:
-        return data.getFloat64(this.skip(8));
-      case 0xcc:
-      case 0xcd:
-      case 0xce:
-        return this.length(1 << (token - 0xcc));
-      case 0xcf:
-        return data.getBigUint64(this.skip(8));
-      case 0xd0:
-        return data.getInt8(this.skip(1));
-      case 0xd1:
-        return data.getInt16(this.skip(2));
-      case 0xd2:
-        return data.getInt32(this.skip(4));
-      case 0xd3:
-        return data.getBigInt64(this.skip(8));
-      case 0xd9:
-      case 0xda:
-      case 0xdb:
-        return this.text(this.length(1 << (token - 0xd9)));
-      case 0xdc:
-      case 0xdd:
-        return this.list(this.length(2 << (token - 0xdc)));
-      default:
-        assert(token === 0xde || token === 0xdf, 'plain msgpack has no other tokens');
-        return this.map(this.length(2 << (token - 0xde)));
-    }
-  }
+/** Reads one value, and throws unless it is plain MessagePack. The result is msgpackr's, but texts keep a leading U+FEFF. */
+export function readPlain(bytes: Uint8Array, copiesBytes: boolean, valuesMax = Infinity): unknown {
+  const data = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  let at = 0;
+  let values = 0;
 
   /** Consumes `count` bytes and returns their offset. */
-  private skip(count: number): number {
-    this.at += count;
-    return this.at - count;
+  function skip(count: number): number {
+    at += count;
+    assert(at <= bytes.length, 'it ends early');
+    return at - count;
   }
 
-  private length(lengthBytes: number): number {
-    let length = 0;
-    for (let i = 0; i < lengthBytes; i++) length = length * 256 + this.data.getUint8(this.skip(1));
-    return length;
+  function unsigned(sizeBytes: number): number {
+    let integer = 0;
+    for (let i = 0; i < sizeBytes; i++) integer = integer * 256 + data.getUint8(skip(1));
+    return integer;
   }
 
-  private raw(length: number): Uint8Array {
-    const from = this.skip(length);
-    return this.bytes.subarray(from, from + length);
+  function text(length: number): string {
+    const decoded = decodeUtf8(bytes, skip(length), at);
+    assert(decoded !== undefined, 'text is not well-formed');
+    return decoded;
   }
 
-  private byteString(length: number): Uint8Array {
-    const view = this.raw(length);
-    return this.copiesBytes ? view.slice() : view;
+  function list(count: number, depth: number): unknown[] {
+    assert(depth < msgpackDepthMax, 'it nests too deeply');
+    const items = [];
+    for (let i = 0; i < count; i++) items.push(value(depth + 1));
+    return items;
   }
 
-  private text(length: number): string {
-    const text = decodeUtf8(this.raw(length));
-    assert(text !== undefined, 'the text was found to be UTF-8');
-    return text;
-  }
-
-  private list(count: number): unknown[] {
-    return Array.from({ length: count }, () => this.value());
-  }
-
-  private map(count: number): Record<string, unknown> {
+  function map(count: number, depth: number): Record<string, unknown> {
+    const items = list(2 * count, depth);
     const object: Record<string, unknown> = {};
-    for (let i = 0; i < count; i++) {
-      const key = String(this.value());
-      object[key] = this.value();
+    for (let i = 0; i < items.length; i += 2) {
+      const key = items[i];
+      assert(typeof key === 'string' && key !== '__proto__', 'it has an invalid key');
+      object[key] = items[i + 1];
     }
     return object;
   }
+
+  function value(depth: number): unknown {
+    assert(++values <= valuesMax, 'it has too many values');
+    const token = unsigned(1);
+    if (token < 0x80) return token;
+    if (token < 0x90) return map(token & 0x0f, depth);
+    if (token < 0xa0) return list(token & 0x0f, depth);
+    if (token < 0xc0) return text(token & 0x1f);
+    if (token >= 0xe0) return token - 0x100;
+    if (token >= 0xde) return map(unsigned(2 << (token - 0xde)), depth);
+    if (token >= 0xdc) return list(unsigned(2 << (token - 0xdc)), depth);
+    if (token >= 0xd9) return text(unsigned(1 << (token - 0xd9)));
+    if (token >= 0xcc && token <= 0xce) return unsigned(1 << (token - 0xcc));
+    if (token === 0xc0) return null;
+    if (token === 0xc2 || token === 0xc3) return token === 0xc3;
+    if (token === 0xca) return data.getFloat32(skip(4));
+    if (token === 0xcb) return data.getFloat64(skip(8));
+    if (token === 0xcf) return data.getBigUint64(skip(8));
+    if (token === 0xd0) return data.getInt8(skip(1));
+    if (token === 0xd1) return data.getInt16(skip(2));
+    if (token === 0xd2) return data.getInt32(skip(4));
+    if (token === 0xd3) return data.getBigInt64(skip(8));
+    assert(token >= 0xc4 && token <= 0xc6, 'it has an extension');
+    const view = bytes.subarray(skip(unsigned(1 << (token - 0xc4))), at);
+    return copiesBytes ? new Uint8Array(view) : view;
+  }
+
+  const read = value(0);
+  assert(at === bytes.length, 'bytes follow the value');
+  return read;
 }
