@@ -30,6 +30,7 @@ export default defineFunctions({
   about: action(z.any(), ({ caller }) => ({ pid: process.pid, label, caller: caller.id })),
   fault: action(z.string(), (_, name) => faults[name]()),
   wait: action(z.any(), () => new Promise(() => {}), { timeoutMs: 200 }),
+  idle: action(z.any(), () => new Promise(() => {}), { timeoutMs: 20_000 }),
   mail: action(z.string(), async ({ call, runId, signal }, to) => {
     await call('note', `sending ${to}`);
     await fetch(`${process.env.MAIL_URL}/${to}`, { headers: { 'idempotency-key': runId }, signal });

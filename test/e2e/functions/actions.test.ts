@@ -110,6 +110,8 @@ test('the CLI awaits an action, whose token opens a route until it is revoked', 
   const { out } = await cli(['call', 'signIn', '"bob"', '--token-file', pathOf('token'), ...cluster.flags]);
   const get = (path: string, bearer?: string) =>
     fetch(urlOf(2) + path, { headers: bearer && { authorization: `Bearer ${bearer}` } });
+  const late = await cli(['call', 'idle', '--timeout-ms', '100', '--token-file', pathOf('token'), ...cluster.flags]);
+  expect(late.err).toContain('Timeout');
   const bob = JSON.parse(out);
   expect(await (await get('/me', bob)).json()).toBe('bob');
   const others = await Promise.all([get('/me'), get('/me?tenantId=2', bob), get('/?tenantId=2'), get('/', 'a.b.c')]);
@@ -134,7 +136,6 @@ test.each([
   ['exit', 'exited with code 3'],
   ['heap', 'lack of memory'],
   ['buffers', 'lack of memory'],
-  ['spin', 'was blocked'],
 ])('the fault "%s" costs only the attempts in its process', async (fault, reason) => {
   const { primary, view } = (await db.status()).replicas[0];
   const { pid } = await about(primary);
@@ -159,8 +160,8 @@ test('the metrics count runs and ended processes', async () => {
   const text = await (
     await fetch(`${cluster.adminUrl(primary)}/metrics`, { headers: { authorization: `Bearer ${token}` } })
   ).text();
-  expect(text).toContain('kimberlite_action_process_failures_total 4');
-  expect(text).toContain('kimberlite_function_runs_total{function="fault",outcome="failed"} 4');
+  expect(text).toContain('kimberlite_action_process_failures_total 3');
+  expect(text).toContain('kimberlite_function_runs_total{function="fault",outcome="failed"} 3');
   expect(text).toContain('kimberlite_action_runs_active 0');
 });
 
@@ -176,19 +177,48 @@ test('a reload lets running actions finish on the old module', async () => {
   await until('the old process has ended', () => !isRunning(pid));
 });
 
-test('a killed primary takes its busy child along, and the next one finishes its started actions', async () => {
+test('a child that cannot load the module is reported, and calls wait for one that can', async () => {
+  const warnings = async () => JSON.stringify((await db.status()).replicas[1].warnings);
+  writeFileSync(
+    pathOf('label.mjs'),
+    `export const label = ''; if (process.pid !== ${cluster.pid(1)}) throw new Error('IN USE');`,
+  );
+  await reload(1);
+  const waiting = about(1);
+  await until('the node warns', async () => /actions-unavailable.*IN USE/.test(await warnings()));
+  saveLabel('three');
+  await reload(1);
+  expect(await waiting).toMatchObject({ label: 'three' });
+  expect(await warnings()).not.toContain('actions-unavailable');
+});
+
+async function expectBusyChildReplaced(): Promise<void> {
+  await rowsOf('notes');
+  const { replica } = (await db.status()).replicas.find(({ role }) => role === 'backup');
+  const { pid } = await about(replica);
+  const failed = callOn(replica, 'fault', 'spin');
+  await until('the child is busy', () => cluster.log(replica).includes('spinning'));
+  // With one node down, this write needs the busy child's node.
+  await db.tenant(1).table('notes').insert({ text: 'meanwhile' });
+  expect((await failed).error.message).toContain('was blocked');
+  expect((await about(replica)).pid).not.toBe(pid);
+  expect(isRunning(pid)).toBe(false);
+}
+
+test('started actions outlast a killed primary, and a busy child ends with its node or by it', async () => {
   const { primary } = (await db.status()).replicas[0];
   const names = Array.from({ length: 20 }, (_, i) => `user${i}`);
   const begun = await Promise.all(names.map((name) => api.begin(['mail', name])));
   for (const name of names) await mailTo(name);
   const pids = [(await about(primary)).pid, (await api.fault('program')).result];
-  const logged = cluster.log(primary).length;
   const awaited = api.fault('spin').catch((error) => error);
-  await until('the child is busy', () => cluster.log(primary).includes('spinning', logged));
+  await until('the child is busy', () => cluster.log(primary).includes('spinning'));
   expect(pids.map(isRunning)).toEqual([true, true]);
   await cluster.signal(primary, 'SIGKILL');
   expect(await awaited).toMatchObject({ code: 'FunctionFailed', outcome: 'unknown' });
   await until('the child and its program have ended', () => !pids.some(isRunning));
+  // It takes about as long as the leases need to expire.
+  await expectBusyChildReplaced();
   for (const [i, name] of names.entries()) {
     const { key, response } = await mailTo(name, 2);
     expect(key).toBe(begun[i].result);

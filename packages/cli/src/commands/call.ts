@@ -22,12 +22,13 @@ interface Flags extends ClusterOptions {
   readonly idempotencyKey?: string;
   readonly consistency?: 'linearizable' | 'local';
   readonly atLeast?: number;
+  readonly timeoutMs?: number;
 }
 
 export function addCall(program: Command, context: Context): void {
   const whole = (flag: string, min: number) => wholeNumber(flag, min, Number.MAX_SAFE_INTEGER);
   const command = withCluster(program.command('call'))
-    .summary('call a mutation or a query function')
+    .summary('call a mutation, a query function or an action')
     .description(
       "Call a function of the nodes' module, and print its result as JSON. A Date is ISO 8601 text, a bigint is a string of\n" +
         'digits, and bytes are base64. The exit code is 1 if the function rejects the call or fails.',
@@ -36,6 +37,7 @@ export function addCall(program: Command, context: Context): void {
     .argument('[json]', 'pass this input; - reads stdin')
     .option('--tenant <n>', "select the tenant (default: the token's, or 1)", whole('--tenant', 1))
     .option('--idempotency-key <key>', 'commit a mutation once, even if it is called again with this key')
+    .option('--timeout-ms <n>', 'wait this long, as for a slow action (default: 30000)', whole('--timeout-ms', 1))
     .addOption(
       new Option('--consistency <level>', 'set how current a query must be (default: linearizable)')
         .choices(['linearizable', 'local'])
@@ -57,13 +59,13 @@ async function call(context: Context, name: string, json: string | undefined, fl
   const input = json === undefined ? undefined : await readArgument(context, json);
   const endpoints = endpointsOf(context, flags);
   const tenantId = tenantOf(flags, endpoints);
-  const { idempotencyKey, atLeast } = flags;
+  const { idempotencyKey, atLeast, timeoutMs } = flags;
   const consistency: ReadOptions['consistency'] = atLeast === undefined ? flags.consistency : { atLeast };
   const report = await withClient(endpoints, (client) => {
     // Ctrl-C aborts the call, whose error then tells whether it may still take effect.
     const interrupted = new AbortController();
     const release = onInterrupt(() => interrupted.abort());
-    const options = { signal: interrupted.signal, idempotencyKey, ...(consistency && { consistency }) };
+    const options = { signal: interrupted.signal, idempotencyKey, timeoutMs, ...(consistency && { consistency }) };
     return callFunction(client, { tenantId, name, input }, options).finally(release);
   });
   if (flags.json === true) printJson(context, toJson(report));

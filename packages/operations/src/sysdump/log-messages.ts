@@ -78,6 +78,8 @@ const knownMessages: readonly (string | RegExp)[] = [
   'still using the previous settings',
   'these changed settings take effect only after a restart',
   'a function failed',
+  'the process of the actions has ended',
+  'actions and routes are waiting',
   /^a timer or promise of the (functions module|machine) failed/,
   'the node died in a function, and refuses it until a reload',
   'still using the previous functions',
