@@ -30,21 +30,39 @@ function weightOf(share: number): string {
   return String.fromCharCode(31 - zeros, (scaled << (zeros + 1)) >>> 24);
 }
 
-/** The entries of a row. In each column, a word's share grows ever more slowly with its count, and falls with the length. */
-export function wordEntries(texts: readonly string[], key: string): readonly string[] {
-  const shares = new Map<string, number>();
+type Shares = ReadonlyMap<string, number>;
+
+const noShares: Shares = /* @__PURE__ */ new Map();
+
+/** In each column, a word's share grows ever more slowly with its count, and falls with the length. The columns add up. */
+function sharesOf(texts: readonly string[]): Shares {
+  let shares = noShares;
   for (const text of texts) {
     if (text === '') continue;
     const words = wordsOf(text, 'index');
-    const counts = new Map<string, number>();
-    for (const word of words) counts.set(word, (counts.get(word) ?? 0) + 1);
+    const own = new Map<string, number>();
+    for (const word of words) own.set(word, (own.get(word) ?? 0) + 1);
     const damping = Math.sqrt(roundedLength(words.length));
-    for (const [word, count] of counts) shares.set(word, (shares.get(word) ?? 0) + count / (count + damping));
+    own.forEach((count, word) => own.set(word, count / (count + damping)));
+    shares.forEach((share, word) => own.set(word, share + (own.get(word) ?? 0)));
+    shares = own;
   }
+  return shares;
+}
+
+/** The entries for `shares`, without those that `others` gives too. */
+function entriesOf(key: string, shares: Shares, others: Shares): readonly string[] {
   const entries: string[] = [];
-  for (const [word, share] of shares) entries.push(word + wordEnd + key + weightOf(share));
+  const middle = wordEnd + key;
+  shares.forEach((share, word) => {
+    const [weight, other] = [weightOf(share), others.get(word)];
+    // `join` gives a flat string, which is faster to compare.
+    if (other === undefined || weightOf(other) !== weight) entries.push([word, middle, weight].join(''));
+  });
   return entries;
 }
+
+export const wordEntries = (texts: readonly string[], key: string): readonly string[] => entriesOf(key, sharesOf(texts), noShares);
 
 export const lengthOf = (texts: readonly string[]): number => texts.reduce((sum, { length }) => sum + length, 0);
 
@@ -55,17 +73,11 @@ export interface EntryDifference {
   readonly work: number;
 }
 
-function without(entries: readonly string[], others: readonly string[]): readonly string[] {
-  if (entries.length === 0 || others.length === 0) return entries;
-  const excluded = new Set(others);
-  return entries.filter((entry) => !excluded.has(entry));
-}
-
 /** How a row's entries change with its texts. Null if those are equal. */
 export function entryDifference(key: string, from: readonly string[], to: readonly string[]): EntryDifference | null {
   if (from.every((text, i) => text === to[i])) return null;
-  const [before, after] = [wordEntries(from, key), wordEntries(to, key)];
-  const [removed, added] = [without(before, after), without(after, before)];
+  const [before, after] = [sharesOf(from), sharesOf(to)];
+  const [removed, added] = [entriesOf(key, before, after), entriesOf(key, after, before)];
   const splitWork = Math.ceil((lengthOf(from) + lengthOf(to)) * bulkWork.decodedByte);
   return { removed, added, work: splitWork + (removed.length + added.length) * bulkWork.derived };
 }

@@ -1,6 +1,5 @@
 import { wordBytesMax } from '../limits.ts';
 import { foldCase, hexRows } from '../values/case-folding.ts';
-import { utf8Key } from '../values/key.ts';
 import { kindRuns, plainRuns } from './word-tables.ts';
 
 // Splits text into words, without case and accents. Index entries depend on every rule here, so a change needs a protocol version.
@@ -31,7 +30,7 @@ function buildTables(): Tables {
 
 /** Appends a code point. Korean letters join into syllables, as in Unicode's composed form. */
 function append(codes: number[], code: number): void {
-  const last = codes.at(-1) ?? 0;
+  const last = code >= 0x1161 && code <= 0x11c2 ? (codes.at(-1) ?? 0) : 0;
   if (code >= 0x1161 && code <= 0x1175 && last >= 0x1100 && last <= 0x1112) {
     codes[codes.length - 1] = 0xac00 + ((last - 0x1100) * 21 + code - 0x1161) * 28;
   } else if (code >= 0x11a8 && code <= 0x11c2 && last >= 0xac00 && last <= 0xd7a3 && (last - 0xac00) % 28 === 0) {
@@ -52,8 +51,22 @@ function plainCodes(text: string, { kindOf, plainForms }: Tables): readonly numb
 
 const beyondAscii = /[\u0080-\uffff]/;
 const asciiWords = /[a-z0-9]+/g;
+/** The first byte of a UTF-8 character, by the number that follow it. */
+const leadBits = [0, 0xc0, 0xe0, 0xf0];
 
 const clip = (word: string): string => (word.length > wordBytesMax ? word.slice(0, wordBytesMax) : word);
+
+/** Encodes code points as a word. `utf8Key` would allocate a buffer for each. */
+function wordAt(codes: readonly number[], from: number, to: number): string {
+  const bytes: number[] = [];
+  for (let at = from; at < to && bytes.length < wordBytesMax; at++) {
+    const code = codes[at] as number;
+    const following = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
+    bytes.push((leadBits[following] as number) | (code >> (6 * following)));
+    for (let i = following - 1; i >= 0; i--) bytes.push(0x80 | ((code >> (6 * i)) & 0x3f));
+  }
+  return clip(String.fromCharCode(...bytes));
+}
 
 /**
  * The words of a text in order, as UTF-8 byte strings. In a script without spaces, each pair of adjacent letters is a word. An
@@ -72,7 +85,7 @@ export function wordsOf(text: string, use: 'index' | 'search'): readonly string[
     if (kind !== kinds.unspaced) previous = '';
     if (kind === kinds.separator) continue;
     while (kindAt(to) === kinds.mark || (kind !== kinds.unspaced && kindAt(to) === kinds.letter)) to++;
-    const word = clip(utf8Key(String.fromCodePoint(...codes.slice(from, Math.min(to, from + wordBytesMax)))));
+    const word = wordAt(codes, from, to);
     const isPaired = kind === kinds.unspaced && (previous !== '' || kindAt(to) === kinds.unspaced);
     if (previous !== '') words.push(clip(previous + word));
     if (use === 'index' || !isPaired) words.push(word);
