@@ -144,8 +144,10 @@ export function planRun(random: RandomState, options: RunOptions): RunPlan {
   const projects = isFree && randomChance(random, projectRunsRate) ? { projectRate: 0.4 } : {};
   const mayStartActions = isFree && options.actions !== false && options.startVersion === undefined;
   const actions = mayStartActions && randomChance(random, actionRunsRate) ? { actionRate: 0.2 } : {};
+  // Only in those runs, so that a seed that is pinned without actions stays the same.
+  const searches = 'actionRate' in actions && 'stockRate' in stock ? { searchRate: 0.2 } : {};
   const extras = { ...transfers, ...leases, ...projections, ...chores, ...jobs, ...deliveries, ...stock, ...programs };
-  const workload = { ...drawn.workload, ...extras, ...orders, ...projects, ...actions };
+  const workload = { ...drawn.workload, ...extras, ...orders, ...projects, ...actions, ...searches };
   // If the plan was shrunk to fewer nodes, the weak replicas must still be a minority.
   const inside = drawn.weak.filter((replica) => replica < nodes).slice(0, weak.length);
   return {

@@ -71,9 +71,21 @@ test('the checker notices an answer that is too old, has wrong rows or comes fro
   expect(read(2, [])).toEqual(['queries']);
 });
 
-test('the stock table matches its model through crashes and checkpoints', () => {
-  const workload = { keys: 4, window: 2, thinkUs: 30_000, plenty: 200, readRate: 0.1, sharedRate: 0, stockRate: 0.7 };
-  const plan = { clients: ['sdk', 'plain', 'sdk'] as const, workload, checkpointInterval: 16, watchers: 1 };
-  const { failure } = runSeed(1, { nodes: 3, seconds: 2, faults: ['crash'], plan }, platformHasher);
-  expect(failure).toBeNull();
-});
+test.each([{}, { searchRate: 0.4 }])(
+  'the stock table matches its model through crashes and checkpoints: %j',
+  (more) => {
+    const workload = {
+      keys: 4,
+      window: 2,
+      thinkUs: 30_000,
+      plenty: 200,
+      readRate: 0.1,
+      sharedRate: 0,
+      stockRate: 0.7,
+      ...more,
+    };
+    const plan = { clients: ['sdk', 'plain', 'sdk'] as const, workload, checkpointInterval: 16, watchers: 1 };
+    const { failure } = runSeed(1, { nodes: 3, seconds: 2, faults: ['crash'], plan }, platformHasher);
+    expect(failure).toBeNull();
+  },
+);

@@ -30,6 +30,7 @@ export interface StockCommand {
 }
 
 export interface StockQuery {
+  readonly search?: { readonly text: string; readonly prefix?: boolean };
   readonly where?: Fields;
   readonly orderBy?: readonly { readonly column: string; readonly direction: 'asc' | 'desc' }[];
   readonly limit?: number;
@@ -73,8 +74,17 @@ function matches(row: StockRow, where: Fields = {}): boolean {
   });
 }
 
-export function predictAnswer(rows: Rows, { where, orderBy = [], limit, aggregates }: StockQuery): readonly Fields[] {
-  const found = rows.filter((row) => matches(row, where));
+export function predictAnswer(
+  rows: Rows,
+  { search, where, orderBy = [], limit, aggregates }: StockQuery,
+): readonly Fields[] {
+  const plain = (text: unknown): string =>
+    String(text ?? '')
+      .toLowerCase()
+      .replace('é', 'e');
+  const hasWord = (row: Fields): boolean =>
+    search === undefined || passes(plain(row['shelf']), search.prefix ? 'prefix' : 'eq', plain(search.text));
+  const found = rows.filter((row) => hasWord(row) && matches(row, where));
   if (aggregates !== undefined) return [{ n: found.length }];
   for (const { column, direction } of [...orderBy].reverse()) {
     found.sort((a, b) => compare(a[column] as Cell, b[column] as Cell) * (direction === 'asc' ? 1 : -1));

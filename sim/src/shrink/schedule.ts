@@ -59,6 +59,7 @@ const workloadShape: Shape<WorkloadOptions> = objectOf<WorkloadOptions>({
   jobRate: optional(number),
   deliveryRate: optional(number),
   stockRate: optional(number),
+  searchRate: optional(number),
   orderRate: optional(number),
   programRate: optional(number),
   projectRate: optional(number),

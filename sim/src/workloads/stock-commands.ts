@@ -23,6 +23,7 @@ const shelves = [null, '', 'a1', 'a2', 'b1', 'é1'] as const;
 /** A run uses only this many forms of guard, so that each form meets many operands. */
 const guardsPerRun = 4;
 
+const textIndex = 'stock_words';
 const shelfIndex = { table, index: 'stock_by_shelf', columns: ['shelf', 'count'], ifNotExists: true } as const;
 
 /** Each of these may be repeated. Protocol version 1 rejects them, so the workload starts under a later version. */
@@ -90,6 +91,19 @@ export class StockCommands {
       () => ({ ...target, select: shown, where: { code: { gte: this.code() } }, orderBy: orderBy('code', 'id') }),
       () => ({ ...target, where: { shelf: { lte: this.shelf() } }, aggregates: { n: 'count' } }),
     );
+  }
+
+  textIndex(): CommandInput {
+    const target = { tenantId: this.tenantId, index: textIndex };
+    return { type: 'CreateIndex', ...target, table, columns: ['shelf'], search: true, ifNotExists: true };
+  }
+
+  /** A shelf is one word, so all matches rank equally and come in key order. */
+  search(): Query {
+    const text = randomPick(this.random, ['A', 'a1', 'A2', 'b1', 'E1', 'é']);
+    const search = { index: textIndex, text, prefix: randomChance(this.random, 0.5) };
+    const where = randomChance(this.random, 0.5) ? this.guard() : {};
+    return { tenantId: this.tenantId, table, select: shown, search, where, limit: this.int(1, idMax) };
   }
 
   /** The same command with one number changed, which may be part of a text. */

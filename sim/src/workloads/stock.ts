@@ -13,6 +13,7 @@ export type StockCall =
 export interface StockOptions {
   readonly tenantId: number;
   readonly random: RandomState;
+  readonly searchRate?: number | undefined;
   readonly readAnywhere: ReadAnywhere;
   readonly answered: (call: StockCall) => void;
 }
@@ -45,6 +46,8 @@ export class Stock {
   /** Whether the latest of them was rejected, as it is under protocol version 1. */
   private isPremature = false;
   private isFilled = false;
+  /** A position from which the text index exists. */
+  private searchableFrom: number | null = null;
   private keys = 0;
   private queries = 0;
   /** The highest position of an acknowledged command. */
@@ -63,10 +66,11 @@ export class Stock {
   }
 
   step(client: ClusterClient, onlyReads: boolean, done: () => void): void {
-    const { random } = this.options;
+    const { random, searchRate } = this.options;
     const { created } = this;
     const missing = this.schema[created];
     if (missing === undefined) {
+      if (searchRate !== undefined && randomChance(random, searchRate)) return this.search(client, onlyReads, done);
       if (onlyReads || randomChance(random, queryRate)) return this.ask(client, done);
       if (randomChance(random, schemaChangeRate)) return client.submit(this.commands.schemaChange(), done);
       return this.submit(client, this.next(), done);
@@ -77,6 +81,16 @@ export class Stock {
         this.isPremature = !end.outcome.ok;
         if (end.outcome.ok) this.created += 1;
       }
+      done();
+    });
+  }
+
+  private search(client: ClusterClient, onlyReads: boolean, done: () => void): void {
+    const position = this.searchableFrom;
+    if (position !== null) return this.ask(client, done, this.commands.search(), { type: 'at-least', position });
+    if (onlyReads) return done();
+    client.submit(this.commands.textIndex(), (end) => {
+      if (end.type === 'outcome' && end.outcome.ok) this.searchableFrom = end.outcome.position;
       done();
     });
   }
@@ -110,9 +124,7 @@ export class Stock {
     });
   }
 
-  private ask(client: ClusterClient, done: () => void): void {
-    const query = this.commands.query();
-    const level = this.nextLevel();
+  private ask(client: ClusterClient, done: () => void, query = this.commands.query(), level = this.nextLevel()): void {
     const onEnd = (end: QueryEnd): void => {
       if (end.type === 'answer') this.options.answered({ type: 'query', query, level, answer: end.answer });
       done();

@@ -41,6 +41,8 @@ export interface WorkloadOptions {
   readonly deliveryRate?: number;
   /** The share of steps that write or query the indexed stock table. If set, the run also has a subscriber. */
   readonly stockRate?: number;
+  /** The share of those steps that search a text index of that table. */
+  readonly searchRate?: number;
   /** The share of steps that call a function or run a transaction that reads. If set, the nodes have functions. */
   readonly programRate?: number;
   /** The share of a writing client's steps that write or alter tables with references and checks. @default 0 */
@@ -185,6 +187,7 @@ export class Workload {
     return new Stock({
       tenantId: simTenant,
       random: this.scheduler.random('stock'),
+      searchRate: this.options.searchRate,
       readAnywhere,
       answered: (call) => {
         // A read at any replica does not show that the cluster serves.

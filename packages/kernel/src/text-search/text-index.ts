@@ -64,9 +64,9 @@ export function wordChanges(
   let changes: WordChanges | null = null;
   for (const indexKey of textIndexKeys(draft, table)) {
     const index = draft.indexOf(indexKey);
-    const from = textsOf(table, index.places, old !== null && includes(index, key, old.version) ? old : null);
-    const to = textsOf(table, index.places, row !== null && includes(index, key, row.version) ? row : null);
-    const difference = entryDifference(key, from, to);
+    const indexed = (each: StoredRow | null): readonly string[] =>
+      textsOf(table, index.places, each && includes(index, key, each.version) ? each : null);
+    const difference = entryDifference(key, indexed(old), indexed(row));
     if (difference === null) continue;
     changes ??= { byIndex: [], growthBytes: 0, work: 0 };
     changes.byIndex.push([indexKey, difference]);

@@ -62,7 +62,8 @@ function entriesOf(key: string, shares: Shares, others: Shares): readonly string
   return entries;
 }
 
-export const wordEntries = (texts: readonly string[], key: string): readonly string[] => entriesOf(key, sharesOf(texts), noShares);
+export const wordEntries = (texts: readonly string[], key: string): readonly string[] =>
+  entriesOf(key, sharesOf(texts), noShares);
 
 export const lengthOf = (texts: readonly string[]): number => texts.reduce((sum, { length }) => sum + length, 0);
 
