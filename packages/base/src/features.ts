@@ -94,6 +94,8 @@ export const features = {
   'uuid-search': 4,
   /** Text indexes, and queries with `search`. */
   'text-search': 4,
+  /** Queries have computed columns, counts, `offset` and changing UTC offsets, and an UpdateWhere has `assign`. */
+  'computed-columns': 4,
   /** A connection's live queries advance together in rounds. */
   'live-rounds': 4,
   /** A refusal gives the index of its invalid command, and a premature command's rejection gives `neededRelease`. */

@@ -25,6 +25,9 @@ it('query prints related rows as JSON, and the timestamps of paths and periods a
     expect.stringMatching(/^1969-07-20T20:17:00.*Z,\[\]$/),
     '',
   ]);
+  const computed = { next: { add: ['parent.at', 60e6] }, hour: { datePart: ['at', 'hour'], timeZone: 'Asia/Tokyo' } };
+  const computing = { computed, select: ['next', 'hour'], with: { t: { count: true } }, offset: 1 };
+  expect(await print(computing, '--format', 'csv')).toMatch(/^next,hour,t\s+1969-07-20T20:18:00.*Z,9,0\s+$/);
   const grouped = {
     groupBy: [{ column: 'at', unit: 'year', as: 'year' }],
     aggregates: { first: { min: 'parent.at' } },

@@ -36,7 +36,7 @@ export { defineSchema, type LinkedSchema, type LinkedTable } from './schema/defi
 export { json, type JsonColumn } from './schema/json-column.ts';
 export type { MigrateOptions, Migration, Schema } from './api/migrate.ts';
 export type { BackfillValue, MigrationStep } from './schema/migration-steps.ts';
-export type { WhereOf, WithOf } from './schema/query-types.ts';
+export type { ExpressionOf, WhereOf, WithOf } from './schema/query-types.ts';
 export type { InsertOf, KeyOf, RowOf, UpdateOf } from './schema/row-types.ts';
 export type { TableWrites } from './schema/table-writes.ts';
 export type { TypedReadingTable, TypedTable, TypedTransactionTable } from './schema/typed-table.ts';
@@ -66,7 +66,7 @@ export type { Notice } from './session/session-types.ts';
 export { type ClusterStatus, clusterStatus, type ReplicaStatus } from './status/status.ts';
 export type { ReadingTable, ReadingTransaction } from './api/reading-transaction.ts';
 export type { PreconditionInput, TransactionBuilder, TransactionTable } from './api/transaction.ts';
-export type { Columns, Found, RowInput, WhereInput, WithInput } from './calls/typed-rows.ts';
+export type { Columns, ComputedInput, Found, RowInput, WhereInput, WithInput } from './calls/typed-rows.ts';
 /** Argument and result types, re-exported so that applications need not depend on the kernel. */
 export type {
   Aggregates,

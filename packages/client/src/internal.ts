@@ -5,6 +5,7 @@ export { checkCommand } from './calls/command-guards.ts';
 export { copyInput } from './calls/copy-input.ts';
 export { parseIsoTime, toDate } from './calls/dates.ts';
 export { type RowMapping, returnedShape } from './calls/row-mapping.ts';
+export { dayMs, secondMs, TimeZone } from './calls/time-zone.ts';
 export type { CallTiming } from './calls/timer-types.ts';
 export type { Default, Fields, Found, Known, Only, RowInput } from './calls/typed-rows.ts';
 export { commandOptions, type Draft, finishCommand, moveOptions, returnGeneratedKey } from './calls/write-commands.ts';
@@ -13,6 +14,7 @@ export type { CallArguments, FunctionTypes, MutationOutcome } from './functions/
 export { encodeInput, finishCall } from './functions/results.ts';
 export { bytesOfBase64, decodeValue, encodeValue } from './functions/values.ts';
 export type { None } from './schema/columns.ts';
+export type { Computing } from './schema/computed-types.ts';
 export { defineSchema, type LinkedSchema, type LinkedTable } from './schema/define-schema.ts';
 export { checkDefinition, defineTable, type TableDefinition } from './schema/define-table.ts';
 export { json, type JsonColumn } from './schema/json-column.ts';

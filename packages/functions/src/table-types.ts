@@ -1,5 +1,6 @@
 import type {
   AggregatesOf,
+  Computing,
   Default,
   Defined,
   Fields,
@@ -40,14 +41,15 @@ export interface QueryTable<D extends TableDefinition> {
 
   /** Returns one page of matching rows, up to 1,000 by default. */
   query<
-    const G extends Grouping<D> = never,
-    const A extends AggregatesOf<D> = None,
-    S extends SelectNames<D, G, A> | '*' = '*',
-    O extends OrderNames<D, G, A> = never,
+    const G extends Grouping<Computing<D, C>> = never,
+    const A extends AggregatesOf<Computing<D, C>> = None,
+    const S extends SelectNames<Computing<D, C, W>, G, A> | '*' = '*',
+    const O extends OrderNames<Computing<D, C, W>, G, A> = never,
     const W = None,
+    const C = None,
   >(
-    query?: TypedQuery<D, G, A, S, O, W> & { readonly cursor?: string | undefined },
-  ): Page<ResultOf<D, G, A, S, W, number>>;
+    query?: TypedQuery<D, G, A, S, O, W, C> & { readonly cursor?: string | undefined },
+  ): Page<ResultOf<Computing<D, C, W>, G, A, S, W, number>>;
 }
 
 /** Reads and writes a defined table. */

@@ -134,7 +134,12 @@ export const commandDefinitions = {
   // A read is limited by the rows that it may examine instead of by a rate.
   Query: {
     ...unremembered,
-    members: { 1: ['type', 'query', ...version1QueryMembers], 2: ['nulls'], 3: ['having', 'with'], 4: ['search'] },
+    members: {
+      1: ['type', 'query', ...version1QueryMembers],
+      2: ['nulls'],
+      3: ['having', 'with'],
+      4: ['search', 'computed', 'offset'],
+    },
     access: 'custom',
   },
   Checkpoint: { ...clusterAdmin, members: { 1: ofCluster }, addsData: false },
@@ -154,10 +159,14 @@ export const commandDefinitions = {
   InsertMany: { ...bulkWrite, members: { 2: [...ofTable, 'returning', 'rows', ...expiring] }, addsData: true },
   UpdateWhere: {
     ...bulkWrite,
-    members: { 2: [...ofTable, 'returning', ...matching, ...assigning, ...expiring] },
+    members: { 2: [...ofTable, 'returning', ...matching, ...assigning, ...expiring], 4: ['computed', 'assign'] },
     addsData: true,
   },
-  DeleteWhere: { ...bulkWrite, members: { 2: [...ofTable, 'returning', ...matching] }, addsData: false },
+  DeleteWhere: {
+    ...bulkWrite,
+    members: { 2: [...ofTable, 'returning', ...matching], 4: ['computed'] },
+    addsData: false,
+  },
   // A token's list of tables also names its topics.
   Publish: {
     ...delivery,

@@ -1,5 +1,5 @@
 import type { ActionCommand, AdvanceActions } from './actions/action-commands.ts';
-import type { Aggregates, JsonValue, Nulls, OrderBy, Query, Where } from './query/query-types.ts';
+import type { Aggregates, Computed, JsonValue, Nulls, OrderBy, Query, Where } from './query/query-types.ts';
 import type { Fields, PackedFields } from './values/packed-fields.ts';
 import type { PackedJson } from './values/packed-json.ts';
 import type { PackedWhere } from './values/packed-where.ts';
@@ -278,6 +278,8 @@ export interface InsertMany<F = Row> extends Idempotent, Expiring, Returning {
 
 /** Selects rows as a query does. */
 interface Matching extends Idempotent, Returning {
+  /** Columns that `where`, `orderBy` and `assign` can name. Needs protocol version 4. */
+  readonly computed?: Computed;
   readonly tenantId: number;
   readonly table: string;
   /** `{}` matches every row. */
@@ -291,6 +293,8 @@ interface Matching extends Idempotent, Returning {
 /** Atomically updates the first rows that match. Needs protocol version 2. */
 export interface UpdateWhere<F = Row> extends Matching, Expiring, Assignments<F> {
   readonly type: 'UpdateWhere';
+  /** Stores values that are computed from the rows as they were before the command. Needs protocol version 4. */
+  readonly assign?: Computed;
 }
 
 /** Atomically deletes the first rows that match. Needs protocol version 2. */

@@ -105,7 +105,9 @@ export type KernelError =
           | 'charactersExaminedMax'
           | 'queryMemoryBytesMax'
           | 'queryReplyBytesMax'
-          | 'queryRunMsMax';
+          | 'queryRunMsMax'
+          | 'rowBytesMax'
+          | 'computedRowWorkMax';
         readonly limit: number;
         /** Columns of an index that would help; empty when none would. */
         readonly suggestedIndex: readonly string[];

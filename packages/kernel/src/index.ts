@@ -80,6 +80,9 @@ export { invalidInLog, opQueryLimitReached, replyTooLarge, tableNotListed } from
 export type * from './query/query-types.ts';
 export { above, below, equal, mapOperands, operatorRules, operatorsOf } from './query/operators.ts';
 export * from './query/where-tree.ts';
+export { computedTypes, operationOf, splitAggregates, termsIn } from './computed/expression-tree.ts';
+export type * from './computed/expression-types.ts';
+export { withCountsComputed } from './computed/with-counts.ts';
 export * from './values/map-members.ts';
 export { withSqlNulls } from './query/sql-nulls.ts';
 export { openState } from './catalog/open-state.ts';

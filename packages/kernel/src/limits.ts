@@ -77,6 +77,15 @@ export const queryLimitMax = 10_000;
 /** Levels of `with` in one query, and its relations at all levels. */
 export const withDepthMax = 8;
 export const withRelationsMax = 32;
+/** Computed columns of one level of a query, and the operators and operands in all its expressions. */
+export const computedColumnsMax = columnsMax;
+export const expressionTermsMax = 1_024;
+/** Work on the expressions of one row, which cannot pause. It allows reading 2 MiB of text. */
+export const computedRowWorkMax = 131_072;
+/** The range of ISO 8601 offsets that time libraries accept: 18 hours. */
+export const offsetMinutesMax = 1_080;
+/** Changes of a time zone's offset. No zone has half as many in two centuries. */
+export const offsetChangesMax = 1_024;
 /** Maximum rows that a query examines. Bounds how long it blocks the event loop. */
 export const rowsExaminedMax = 50_000;
 /** Characters and bytes of text that one query may compare or sort by: rows are up to 256 KiB each. */

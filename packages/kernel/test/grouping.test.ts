@@ -36,11 +36,13 @@ test('the start of a period agrees with Date', () => {
       if (unit === 'month') local.setUTCDate(1);
       if (unit === 'year') local.setUTCMonth(0, 1);
       const cell = Number.isSafeInteger(Number(timeUs)) ? Number(timeUs) : timeUs;
-      expect(BigInt(periodStart(cell, unit, offset))).toBe(BigInt(local.getTime() - offset * 60_000) * 1_000n);
+      expect(BigInt(periodStart(cell, unit, { utcOffsetMinutes: offset }))).toBe(
+        BigInt(local.getTime() - offset * 60_000) * 1_000n,
+      );
     },
   );
   fc.assert(property, { seed: 38, numRuns: 2_000 });
-  expect(periodStart(-(2n ** 63n) + 1n, 'year', 0)).toBe(-(2n ** 63n));
+  expect(periodStart(-(2n ** 63n) + 1n, 'year', {})).toBe(-(2n ** 63n));
 });
 
 test('groups by a period, while aggregates see the timestamps themselves', () => {

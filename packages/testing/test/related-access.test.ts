@@ -29,6 +29,9 @@ const path = 'parent.parent.id';
 const queries = [
   { ...lines, where: { [path]: 1 } },
   { ...lines, select: [path] },
+  { ...lines, computed: { c: { not: { eq: [path, 1] } } } },
+  { ...users, computed: { c: { count: 'orders', where: { lines: { some: {} } } } } },
+  { ...users, with: { orders: { with: { lines: { count: true } } } } },
   { ...lines, orderBy: [path] },
   { ...lines, groupBy: [path] },
   { ...lines, aggregates: { n: { max: path } } },
@@ -41,6 +44,8 @@ const commands = [
   { type: 'DeleteWhere', ...users, where: {} },
   { type: 'Upsert', ...users, row: { id: 1 }, ttlMs: 60_000 },
   { type: 'UpdateWhere', ...lines, where: { [path]: 1 }, set: { parentId: null } },
+  { type: 'UpdateWhere', ...lines, where: {}, assign: { parentId: path } },
+  { type: 'DeleteWhere', ...lines, where: { c: 1 }, computed: { c: path } },
   { type: 'DeleteWhere', ...lines, where: {}, orderBy: [path] },
   { type: 'Transaction', tenantId: 1, commands: [{ type: 'Delete', table: 'users', key: { id: 9 } }] },
   { type: 'Transaction', tenantId: 1, commands: [], result: '', reads: [{ query: queries[0], digest: 1 }] },

@@ -31,7 +31,7 @@ export function addQuery(program: Command, context: Context): void {
     )
     .argument(
       '<json>',
-      'run { tenantId, table, where?, search?, groupBy?, aggregates?, having?, with?, select?, orderBy?, limit?, cursor?, at?, explain? }; - reads stdin',
+      'run { tenantId, table, computed?, where?, search?, groupBy?, aggregates?, having?, with?, select?, orderBy?, limit?, offset?, cursor?, at?, explain? }; - reads stdin',
     )
     .addOption(
       new Option(

@@ -1,5 +1,6 @@
 import type {
   Aggregates,
+  QueryAggregates,
   CommandResult,
   Expiring,
   OrderBy,
@@ -14,7 +15,7 @@ import type {
 } from '@kimberlite/kernel';
 import type { CallOptions } from '../driver/call-options.ts';
 import type { KimberliteError } from '../session/failure.ts';
-import type { WhereInput, WithInput } from './typed-rows.ts';
+import type { ComputedInput, WhereInput, WithInput } from './typed-rows.ts';
 
 /** Options for any write. Unknown options are rejected. */
 export interface WriteOptions extends CallOptions {
@@ -174,6 +175,11 @@ export interface TableQuery {
    * @default 1000
    */
   readonly limit?: number;
+  /**
+   * The number of rows to skip before the first page. A `cursor` is already past them.
+   * @default 0
+   */
+  readonly offset?: number;
   /** The `cursor` of the previous page. Omit it for the first page. */
   readonly cursor?: string | undefined;
   /**
@@ -189,7 +195,15 @@ export interface TableQuery {
 }
 
 /** The argument of `Table.query`: every field of a {@link TableQuery}, with Dates and time groups allowed. */
-export interface TableQueryInput extends Omit<TableQuery, 'where' | 'groupBy' | 'having' | 'with' | 'at'> {
+export interface TableQueryInput
+  extends Omit<TableQuery, 'where' | 'groupBy' | 'aggregates' | 'having' | 'with' | 'at'> {
+  /**
+   * Adds columns to each row, which the other members can name.
+   * @example { total: { multiply: ['quantity', 'product.price'] } }
+   */
+  readonly computed?: ComputedInput;
+  /** Values to compute for each group: from its rows as in {@link TableQuery}, or by an operation on the group's other columns. */
+  readonly aggregates?: QueryAggregates<Date>;
   /** Conditions that must all hold. {@link TableQuery} lists the operators. */
   readonly where?: WhereInput;
   /**

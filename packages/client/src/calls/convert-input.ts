@@ -15,6 +15,7 @@ import { validateQuery } from '@kimberlite/wire/client';
 import { KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';
 import { toIsoTime, toMicros } from './dates.ts';
+import { withOffsets } from './zone-offsets.ts';
 
 // Rewrites what callers may pass into what the cluster accepts. The input is not yet validated: anything malformed
 // passes through unchanged, so that validation words the error. The caller's objects are never modified.
@@ -25,6 +26,8 @@ export interface Conditions extends WhereVisitor {
   readonly related: (path: string) => Conditions;
   /** The conversion for the `having` of this query. */
   readonly grouped: (query: object) => Conditions;
+  /** The conversion for the `where` of this query, if its computed columns need another. */
+  readonly computing?: (query: object) => Conditions;
 }
 
 /** How the values and conditions of one table are converted. */
@@ -40,12 +43,37 @@ export interface Conversion {
   readonly plainColumns?: ReadonlySet<string>;
 }
 
-/** Converts the conditions at every level of a `with`. */
+/** The time zones of the call that is being converted. */
+const zones = new Set<string>();
+
+/** Converts the Dates, the time zones and the conditions of counts in a record of expressions. */
+function mapExpressions(expressions: unknown, conditions: Conditions, limit = new VisitLimit()): unknown {
+  const convert = (given: unknown, column: string, depth: number): unknown => {
+    if (!limit.admits(depth)) return given;
+    const constant = isRecord(given) ? given['value'] : given;
+    if (constant instanceof Date) return { cast: [toMicros(constant, column), 'timestamp'] };
+    if (!isRecord(given)) return mapList(given, (item) => convert(item, column, depth + 1));
+    if (given['datePart'] !== undefined)
+      return withOffsets({ ...given, datePart: convert(given['datePart'], column, depth + 1) }, zones);
+    return mapRecord(given, (member, name) =>
+      name === 'where'
+        ? visitWhere(member, conditions.related(String(given['count'])), limit)
+        : convert(member, column, depth + 1),
+    );
+  };
+  return mapRecord(expressions, (given, column) => convert(given, column, 0));
+}
+
+const conditionsFor = (conditions: Conditions, query: unknown): Conditions =>
+  (isRecord(query) && query['computed'] !== undefined && conditions.computing?.(query)) || conditions;
+
+/** Converts the conditions and expressions at every level of a `with`. */
 const mapWith = (wanted: unknown, conditions: Conditions, limit = new VisitLimit(), depth = 0): unknown =>
   mapRecord(wanted, (query, relation) =>
     mapRecord(query, (member, name) => {
       if (!limit.admits(depth)) return member;
-      if (name === 'where') return visitWhere(member, conditions.related(relation), limit);
+      if (name === 'where') return visitWhere(member, conditionsFor(conditions.related(relation), query), limit);
+      if (name === 'computed') return mapExpressions(member, conditions.related(relation), limit);
       return name === 'with' ? mapWith(member, conditions.related(relation), limit, depth + 1) : member;
     }),
   );
@@ -114,7 +142,7 @@ function convertMembers<T>(input: T, conversion: Conversion, depth: number): T {
   const { value, conditions, omitsUndefined } = conversion;
   const isSql = conversion.isSql && input['nulls'] === undefined;
   // Validation applies the null rule of a query to all of its conditions.
-  const hasLevels = input['with'] !== undefined || input['having'] !== undefined;
+  const hasLevels = (input['with'] ?? input['having'] ?? input['computed'] ?? input['assign']) !== undefined;
   const row = (fields: unknown): unknown =>
     mapRecord(fields, (field, column) => (field === undefined && omitsUndefined ? omitted : value(field, column)));
   // The deepest valid part is a write in a Schedule in a Transaction.
@@ -134,13 +162,19 @@ function convertMembers<T>(input: T, conversion: Conversion, depth: number): T {
       case 'key':
         return mapRecord(member, value);
       case 'where': {
-        const where = visitWhere(member, conditions);
+        const where = visitWhere(member, conditionsFor(conditions, input));
         return isSql && !hasLevels && !ignoresNullRule(where) ? applyNulls(where, 'sql') : where;
       }
       case 'with':
         return mapWith(member, conditions);
       case 'having':
-        return visitWhere(member, conditions.grouped(input));
+        return visitWhere(member, conditionsFor(conditions, input).grouped(input));
+      case 'computed':
+      case 'assign':
+      case 'aggregates':
+        return mapExpressions(member, conditions);
+      case 'groupBy':
+        return mapList(member, (group) => withOffsets(group, zones));
       // A check always follows SQL's null rules, and must not be rewritten.
       case 'checks':
       case 'addChecks':
@@ -170,6 +204,7 @@ function convertMembers<T>(input: T, conversion: Conversion, depth: number): T {
 export function convertInput<T>(input: T, conversion: Conversion): T {
   try {
     const { plainColumns } = conversion;
+    if (zones.size > 0) zones.clear();
     return plainColumns && isPlainWrite(input, plainColumns) ? input : convertMembers(input, conversion, 0);
   } catch (error) {
     if (error instanceof KimberliteError) throw error;

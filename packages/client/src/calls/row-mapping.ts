@@ -1,11 +1,12 @@
-import type { Aggregates, Row, TimeGroup, With } from '@kimberlite/kernel';
+import type { Row, TimeGroup, With } from '@kimberlite/kernel';
 import type { WatchedChange } from '@kimberlite/wire/client';
 
 /** The members of a query that determine the columns of its result. */
 export interface ResultShape {
   readonly select?: readonly string[] | undefined;
   readonly groupBy?: readonly (string | TimeGroup)[] | undefined;
-  readonly aggregates?: Aggregates | undefined;
+  readonly aggregates?: object | undefined;
+  readonly computed?: object | undefined;
   readonly with?: With | undefined;
 }
 

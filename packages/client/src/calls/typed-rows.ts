@@ -1,4 +1,4 @@
-import type { Condition, RelatedQuery, Row, Value } from '@kimberlite/kernel';
+import type { Condition, Expression, RelatedQuery, Row, Value } from '@kimberlite/kernel';
 
 // The row types of `tenant.table<Patient>('patients')`. The cluster validates writes, but nothing checks that the table
 // has the columns that the type names. Without a type, a row maps column names to values.
@@ -34,8 +34,13 @@ export type WhereInput = {
   readonly [columnOrKeyword: string]: DatedCondition | Value | Date | readonly WhereInput[] | WhereInput;
 };
 
+/** Maps the names of computed columns to expressions, which may hold Dates. */
+export type ComputedInput = Readonly<Record<string, Expression<WhereInput, Date>>>;
+
 /** A {@link RelatedQuery} that may hold Dates. */
-export interface RelatedQueryInput extends Omit<RelatedQuery, 'where' | 'with'> {
+export interface RelatedQueryInput extends Omit<RelatedQuery, 'where' | 'with' | 'computed'> {
+  /** Adds columns to the related rows. */
+  readonly computed?: ComputedInput;
   /** Conditions on the related rows. They do not filter the rows that these are added to. */
   readonly where?: WhereInput;
   /** Adds related rows to these in turn. */
@@ -81,14 +86,20 @@ type Choosing<Query> = {
  * aggregates, or if the columns are not known at compile time.
  */
 export type Found<R, Query> = [Query] extends [{ readonly with: infer Wanted }]
-  ? OwnColumns<R, Query> & { readonly [Name in keyof Wanted]: Row | readonly Row[] | null }
+  ? OwnColumns<R, Query> & {
+      readonly [Name in keyof Wanted]: Wanted[Name] extends { readonly count: true }
+        ? number
+        : Row | readonly Row[] | null;
+    }
   : OwnColumns<R, Query>;
 
 type OwnColumns<R, Query> =
   IsOpen<R> extends true
     ? Row
     : [Choosing<Query>] extends [never]
-      ? R
+      ? [Query] extends [{ readonly computed: infer Added }]
+        ? R & { readonly [Name in keyof Added]: Value }
+        : R
       : [Choosing<Query>, Query] extends ['select', { readonly select: readonly (infer Name)[] }]
         ? Selected<R, Name>
         : Row;

@@ -15,7 +15,7 @@ export interface Draft {
 
 /** The options that belong in a row write's command. Validation rejects those that its type does not have. */
 export const commandOptions: readonly string[] =
-  'returning ifVersion ttlMs expiresAt where orderBy limit set add min max merge'.split(' ');
+  'returning ifVersion ttlMs expiresAt where orderBy limit set add min max merge computed assign'.split(' ');
 
 const { hasOwnProperty } = Object.prototype;
 const noOptions: Members = {};

@@ -130,7 +130,7 @@ class Attempt<R, Query extends LiveQueryInput> {
     const whole = (base === null ? related : [base]).map((table) => database.watch({ tenantId, table }, options));
     if (base !== null || related.includes(name)) return whole;
     const given = this.query.where ?? undefined;
-    const isOwn = given === undefined || related.length === 0;
+    const isOwn = given === undefined || (related.length === 0 && !('computed' in this.query));
     const where = isOwn ? given : ownConditions(given as Where, (column) => columns.includes(column));
     return [watch(where === undefined ? options : { where, ...options }), ...whole];
   }

@@ -83,7 +83,9 @@ export type Written<Column> = Column extends { readonly values: readonly (infer 
 
 /** A column's value as it is read. */
 export type Read<Column, Int> = Listed<
-  (TypeOf<Column> extends 'int' ? Int : TypeOf<Column> extends 'decimal' ? string : Written<Column>) | NullOf<Column>
+  | (TypeOf<Column> extends 'int' ? Int : TypeOf<Column> extends 'decimal' ? string : Written<Column>)
+  | (Column extends { readonly mayBeInt: true } ? Int : never)
+  | NullOf<Column>
 >;
 
 /** The names of the columns that have one of these types. */

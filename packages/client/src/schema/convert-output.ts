@@ -1,4 +1,4 @@
-import type { Row, Value } from '@kimberlite/kernel';
+import { type Row, type Value, withCountsComputed } from '@kimberlite/kernel';
 import type { ConvertRow, ResultShape } from '../calls/row-mapping.ts';
 import { KimberliteError } from '../session/failure.ts';
 import type { TableLayout } from './table-layout.ts';
@@ -60,8 +60,11 @@ export class Output {
   }
 
   /** Returns the conversion for the rows of one result. They all have the same columns, so it checks only the first. */
-  of(shape: ResultShape): ConvertRow {
+  of(given: ResultShape): ConvertRow {
     const { layout } = this;
+    const shape = withCountsComputed(given);
+    if (shape.computed !== undefined)
+      return new Output(layout.computing(shape), this.isBigint).of({ ...shape, computed: undefined });
     const { select, groupBy = [], aggregates } = shape;
     const isGrouped = groupBy.length > 0 || aggregates !== undefined;
     const steps = isGrouped ? this.stepsOf(layout.groupTypes(shape)) : this.rowSteps(shape);

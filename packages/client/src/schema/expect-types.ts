@@ -1,4 +1,12 @@
-import { isRecord, mapOperands, operatorRules, typeSet, visitWhere, type WhereVisitor } from '@kimberlite/kernel';
+import {
+  isRecord,
+  mapOperands,
+  operatorRules,
+  termsIn,
+  typeSet,
+  visitWhere,
+  type WhereVisitor,
+} from '@kimberlite/kernel';
 import type { Expected } from '../calls/row-mapping.ts';
 import { anyType, type Compatible, typesForValue } from './compatible-types.ts';
 import type { TableLayout } from './table-layout.ts';
@@ -85,9 +93,21 @@ function expectSearch(into: Expected, layout: TableLayout, where: unknown, order
   if (orderBy !== undefined) for (const by of listOf(orderBy)) expectColumn(into, layout, columnOf(by), 'order');
 }
 
+function expectOperands(into: Expected, layout: TableLayout, expressions: unknown): void {
+  if (expressions === undefined) return;
+  for (const term of termsIn(expressions)) {
+    if (!isRecord(term)) expectColumn(into, layout, term, 'avg');
+    else if (typeof term['count'] === 'string')
+      expectSearch(into, layout, { [term['count']]: { some: term['where'] } }, undefined);
+  }
+}
+
 /** Adds what a write, a precondition or a watch filter expects. */
 export function expectOfWrite(into: Expected, layout: TableLayout, call: object): Expected {
-  const { key, row, rows, set, add, min, max, where, orderBy, returning } = call as Members;
+  const { key, row, rows, set, add, min, max, where, orderBy, returning, computed, assign } = call as Members;
+  expectOperands(into, layout, computed);
+  expectOperands(into, layout, assign);
+  expectFields(into, layout, assign, 'sum');
   expectFields(into, layout, key, 'value');
   expectFields(into, layout, row ?? set, 'value');
   if (rows !== undefined) for (const each of listOf(rows)) expectFields(into, layout, each, 'value');
@@ -115,9 +135,10 @@ export function expectOfQuery(outermost: TableLayout, query: object): Expected {
   const into: Expected = {};
   let left = visitedLevelsMax;
   const visit = (layout: TableLayout, level: Members): void => {
+    expectOperands(into, layout, level['computed']);
     if (listOf(level['groupBy']).length > 0 || level['aggregates'] !== undefined)
       return expectGroups(into, layout, level);
-    expectShown(into, layout, level['select']);
+    if (level['count'] !== true) expectShown(into, layout, level['select']);
     expectSearch(into, layout, level['where'], level['orderBy']);
     for (const [name, member] of entriesOf(level['with'])) {
       const related = member === undefined || --left < 0 ? undefined : layout.related(name);

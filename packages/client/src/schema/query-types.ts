@@ -1,4 +1,4 @@
-import type { Nulls, TextSearch, TimeGroup } from '@kimberlite/kernel';
+import type { Constant, Nulls, Operation, RelatedCount, TextSearch, TimeGroup } from '@kimberlite/kernel';
 import type { WhereInput } from '../calls/typed-rows.ts';
 import type {
   Checked,
@@ -16,6 +16,7 @@ import type { ConditionOf, ConditionsOn, JsonPath, JsonPathCondition } from './c
 import type { TableDefinition, TextIndexOf } from './define-table.ts';
 import type { ColumnAt, KindOf, Paths, RelationNames, RelationPaths, TableAt } from './path-types.ts';
 import type { Names, Picked, RowOf, Selectable } from './row-types.ts';
+import type { ComputedColumns, Computing, CountedNames } from './computed-types.ts';
 
 // The queries that follow from a definition, and their results.
 
@@ -72,6 +73,34 @@ export type GuardOf<D extends TableDefinition> = {
         : PathCondition<D, N>;
 };
 
+type CountOf<D, N = RelationPaths<D>> = N extends string ? RelatedCount<N, WhereOf<TableAt<D, N>>> : never;
+type Operand<D extends TableDefinition> =
+  | Exclude<OwnNames<D>, 'and' | 'or' | 'not'>
+  | Paths<D, TypeName>
+  | RelatedJsonPath<D>;
+
+/**
+ * A value that is computed from a row of a typed table. A string names a column or a path. {@link Operands} lists the operators.
+ * @typeParam Other The names of other computed columns.
+ */
+export type ExpressionOf<D extends TableDefinition, Other = never> =
+  | Operand<D>
+  | Other
+  | Constant
+  | Date
+  | CountOf<D>
+  | Operation<Operand<D> | Other, CountOf<D>, Date>;
+
+/** The name of a counted relation takes a condition on the count, or one on the rows. */
+type WhereWith<D extends TableDefinition, C, W> = WhereOf<Computing<D, C, W>> | WhereOf<Computing<D, C>>;
+
+/** Checks the computed columns `C`, beside the `with` `W`. */
+export type ComputedOf<D extends TableDefinition, C, W = None> = {
+  readonly [N in keyof C]: N extends (string extends Names<D> ? never : Names<D>)
+    ? 'the table has a column with this name'
+    : ExpressionOf<D, Exclude<keyof C, N> | CountedNames<W>>;
+};
+
 /** A column in ascending order, or with a direction. */
 export type Ordering<Name> = Name | { readonly column: Name; readonly direction?: 'asc' | 'desc' };
 
@@ -102,6 +131,7 @@ export type AggregatesOf<D extends TableDefinition> = Readonly<
     | { readonly avg: Numeric<D> }
     | { readonly min: Sortable<D> }
     | { readonly max: Sortable<D> }
+    | Operation<string, never, Date>
   >
 >;
 
@@ -117,10 +147,18 @@ type AggregateColumn<D, A> = A extends { readonly avg: infer N }
 type GroupedColumn<G> = G extends { readonly column: infer Name } ? Name : G;
 type GroupName<G> = (G extends { readonly as: infer Name } ? Name : GroupedColumn<G>) & string;
 
-/** The definitions of a grouped result's columns. */
-type GroupColumns<D, G, A> = { [Each in G as GroupName<Each>]: ColumnAt<D, GroupedColumn<Each>> } & {
+type Folding = 'count' | Partial<Record<'count' | 'countDistinct' | 'sum' | 'avg' | 'min' | 'max', unknown>>;
+type OperationNames<A> = { [N in keyof A]: A[N] extends Folding ? never : N }[keyof A];
+
+type FoldedColumns<D, G, A> = { [Each in G as GroupName<Each>]: ColumnAt<D, GroupedColumn<Each>> } & {
   -readonly [N in keyof A]: AggregateColumn<D, A[N]>;
 };
+type WithOperations<Folded, C> = Folded & { -readonly [N in keyof C]: ComputedColumns<{ columns: Folded }, C>[N] };
+
+/** The definitions of a grouped result's columns. */
+type GroupColumns<D, G, A> = [OperationNames<A>] extends [never]
+  ? FoldedColumns<D, G, A>
+  : WithOperations<FoldedColumns<D, G, Omit<A, OperationNames<A>>>, Pick<A, OperationNames<A>>>;
 
 /** The first test also keeps the compiler from expanding every possible aggregate while it infers `A`. */
 type HavingOf<D, G, A> = A extends unknown
@@ -143,23 +181,34 @@ export type SelectNames<D extends TableDefinition, G = never, A = None> = [G | k
   ? Selectable<D> | Paths<D, TypeName>
   : GroupName<G> | (keyof A & string);
 
+type ComputedIn<Q> = 'computed' extends keyof Q ? NonNullable<Q['computed']> : None;
+
+/** The table of the level `Q` of a `with`, with that level's computed columns. */
+type LevelOf<D extends TableDefinition, Q> = Computing<D, ComputedIn<Q>, NestedOf<Q>>;
+
 /** What to return of the row that a reference leads to. */
-export interface RelatedRowQuery<D extends TableDefinition> {
+export interface RelatedRowQuery<D extends TableDefinition, Q = None> {
+  /** Adds columns to the related rows. */
+  readonly computed?: ComputedOf<D, ComputedIn<Q>, NestedOf<Q>>;
   /** Conditions on the related rows. They do not filter the rows that these are added to. */
-  readonly where?: WhereOf<D>;
+  readonly where?: WhereWith<D, ComputedIn<Q>, NestedOf<Q>>;
   /**
    * The columns to return.
    * @default all columns of the table
    */
-  readonly select?: readonly (SelectNames<D> | '*')[];
+  readonly select?: readonly (SelectNames<LevelOf<D, Q>> | '*')[];
   /** Adds related rows to these in turn. */
-  readonly with?: WithOf<D>;
+  readonly with?: WithOf<D, NestedOf<Q>>;
 }
 
 /** What to return of the rows that refer to a row. */
-export interface RelatedRowsQuery<D extends TableDefinition> extends RelatedRowQuery<D> {
+export interface RelatedRowsQuery<D extends TableDefinition, Q = None> extends RelatedRowQuery<D, Q> {
+  /** Returns the number of matching rows instead of a list. Only `where` may stand beside it. */
+  readonly count?: true;
+  /** The number of related rows to skip for each row. */
+  readonly offset?: number;
   /** The sort order. The primary key breaks ties. */
-  readonly orderBy?: readonly Ordering<Sortable<D>>[];
+  readonly orderBy?: readonly Ordering<Sortable<LevelOf<D, Q>>>[];
   /**
    * The maximum number of related rows for each row.
    * @default all of them
@@ -167,13 +216,17 @@ export interface RelatedRowsQuery<D extends TableDefinition> extends RelatedRowQ
   readonly limit?: number;
 }
 
+type Member<W, N> = N extends keyof W ? W[N] : None;
+
 /** Maps the relations of a table from `defineSchema` to `true`, or to what is wanted of their rows. */
-export type WithOf<D extends TableDefinition> = [RelationNames<D>] extends [never]
+export type WithOf<D extends TableDefinition, W = None> = [RelationNames<D>] extends [never]
   ? 'this table has no relations; declare references, and use the tables that defineSchema returns'
   : {
       readonly [N in RelationNames<D>]?:
         | true
-        | (KindOf<D, N> extends 'many' ? RelatedRowsQuery<TableAt<D, N>> : RelatedRowQuery<TableAt<D, N>>);
+        | (KindOf<D, N> extends 'many'
+            ? RelatedRowsQuery<TableAt<D, N>, Member<W, N>>
+            : RelatedRowQuery<TableAt<D, N>, Member<W, N>>);
     };
 
 /** The columns and paths that `S` names. */
@@ -187,11 +240,13 @@ type NestedOf<Q> = 'with' extends keyof Q ? NonNullable<Q['with']> : None;
 /** A reference leads to no row if one of its columns is null, or if `where` excludes the row. */
 type Related<D extends TableDefinition, Kind, Q, Int> = Q extends undefined
   ? undefined
-  : Kind extends 'many'
-    ? readonly Extended<D, SelectOf<Q>, NestedOf<Q>, Int>[]
-    :
-        | Extended<D, SelectOf<Q>, NestedOf<Q>, Int>
-        | (Kind extends 'optional' ? null : 'where' extends keyof Q ? null : never);
+  : Q extends { readonly count: true }
+    ? Int
+    : Kind extends 'many'
+      ? readonly Extended<LevelOf<D, Q>, SelectOf<Q>, NestedOf<Q>, Int>[]
+      :
+          | Extended<LevelOf<D, Q>, SelectOf<Q>, NestedOf<Q>, Int>
+          | (Kind extends 'optional' ? null : 'where' extends keyof Q ? null : never);
 
 /** The selected columns, and a member for each relation of `W`. */
 type Extended<D extends TableDefinition, S, W, Int> = [keyof W] extends [never]
@@ -206,22 +261,27 @@ export type ResultOf<D extends TableDefinition, G, A, S, W, Int> = [G | keyof A]
   : Picked<Values<GroupColumns<D, G, A>, Int>, S>;
 
 /** The part of a typed query that `query`, `scan` and `live` share. */
-export interface TypedQuery<D extends TableDefinition, G = never, A = never, S = never, O = never, W = None> {
+export interface TypedQuery<D extends TableDefinition, G = never, A = never, S = never, O = never, W = None, C = None> {
+  /**
+   * Adds columns to each row, which the other members can name; see {@link ExpressionOf}.
+   * @example { total: { multiply: ['quantity', 'product.price'] } }
+   */
+  readonly computed?: Checked<C, NoInfer<ComputedOf<D, C, W>>>;
   /** Conditions that must all hold. */
-  readonly where?: WhereOf<D>;
+  readonly where?: NoInfer<WhereWith<D, C, W>>;
   /**
    * Finds rows by the words in a text index. Without `orderBy`, the best matches come first.
    * @example { index: 'words', text: 'green tea' }
    */
   readonly search?: TextSearch<TextIndexOf<D>> | undefined;
   /** Returns one row for each combination of these columns' values, or of their hours, days, months or years. */
-  readonly groupBy?: Checked<G, readonly Grouping<D>[], readonly G[]>;
+  readonly groupBy?: Checked<G, NoInfer<readonly Grouping<Computing<D, C>>[]>, readonly G[]>;
   /** Values to compute for each group, by result column; see {@link AggregatesOf}. */
   readonly aggregates?: A;
   /** Conditions on the groups. They name the result's columns. */
-  readonly having?: NoInfer<HavingOf<D, G, A>>;
+  readonly having?: NoInfer<HavingOf<Computing<D, C>, G, A>>;
   /** Adds related rows to each row; see {@link WithOf}. A grouped query cannot have it. */
-  readonly with?: Checked<W, NoInfer<[G | keyof A] extends [never] ? WithOf<D> : never>>;
+  readonly with?: Checked<W, NoInfer<[G | keyof A] extends [never] ? WithOf<D, W> : never>>;
   /**
    * The columns to return. May include `*`, `$version`, `$expiresAt` and paths through references.
    * @default all columns of the table
@@ -234,6 +294,11 @@ export interface TypedQuery<D extends TableDefinition, G = never, A = never, S =
    * @default 1000, but unlimited for `scan`
    */
   readonly limit?: number;
+  /**
+   * The number of rows to skip before the first page. A `cursor` is already past them.
+   * @default 0
+   */
+  readonly offset?: number;
   /**
    * How conditions treat null.
    * @default 'sql'

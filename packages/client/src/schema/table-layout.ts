@@ -1,4 +1,4 @@
-import { isRecord } from '@kimberlite/kernel';
+import { computedTypes, isRecord, type Query, splitAggregates, withCountsComputed } from '@kimberlite/kernel';
 import type { Conditions } from '../calls/convert-input.ts';
 import type { ResultShape, StoredTypes } from '../calls/row-mapping.ts';
 import { isNullable, typeOf } from './columns.ts';
@@ -28,7 +28,9 @@ export class TableLayout {
   readonly columns = new Map<string, { readonly type: string; readonly sets: Compatible }>();
   readonly conditions: Conditions;
 
-  constructor(definition: TableDefinition) {
+  /** `computed` has the types of a query's computed columns. */
+  constructor(definition: TableDefinition, computed: Iterable<readonly [string, string]> = []) {
+    for (const [name, type] of computed) this.types.set(name, type);
     this.definition = definition;
     this.names = Object.keys(definition.columns);
     this.required = new Set(this.names.filter((name) => !isNullable(definition.columns[name])));
@@ -42,11 +44,20 @@ export class TableLayout {
     this.conditions = {
       ...own,
       related: (path) => this.related(path)?.conditions ?? own.related(path),
+      computing: (query) => this.computing(query).conditions,
       grouped: (query) => {
         const types = this.groupTypes(query);
         return timeConditions((name) => types.get(name));
       },
     };
+  }
+
+  /** The layout with a query's computed columns and counts. */
+  computing(query: ResultShape): TableLayout {
+    const types = computedTypes(withCountsComputed(query).computed, (term) =>
+      term instanceof Date ? 'timestamp' : (this.typeAt(term) ?? (/[.[]/.test(String(term)) ? 'json' : undefined)),
+    );
+    return new TableLayout(this.definition, types);
   }
 
   /** The table that a relation, or a path to one, leads to. */
@@ -83,12 +94,16 @@ export class TableLayout {
       if (isRecord(group)) types.set(String(group['as'] ?? group['column']), 'timestamp');
       else types.set(String(group), this.typeAt(group));
     }
-    for (const [name, aggregate] of Object.entries(aggregates ?? {})) {
+    const { folded, computed } = splitAggregates((aggregates ?? {}) as Query['aggregates']);
+    for (const [name, aggregate] of Object.entries(folded)) {
       const [kind = '', column] = (isRecord(aggregate) ? Object.entries(aggregate)[0] : undefined) ?? ['count'];
       const type = kind.startsWith('count') ? 'int' : this.typeAt(column);
       const isRounded = type === 'float' ? kind === 'avg' || kind === 'sum' : type === 'int' && kind === 'avg';
       types.set(name, isRounded ? 'rounded' : type);
     }
-    return types;
+    if (computed === undefined) return types;
+    const typeOfTerm = (term: unknown): string | undefined =>
+      term instanceof Date ? 'timestamp' : types.get(String(term))?.replace('rounded', 'float');
+    return new Map([...types, ...computedTypes(computed, typeOfTerm)]);
   }
 }

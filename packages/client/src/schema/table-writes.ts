@@ -1,6 +1,6 @@
 import type { OrderBy } from '@kimberlite/kernel';
 import type { WriteOptions, WriteResult } from '../calls/call-types.ts';
-import type { Fields, Returned, WhereInput } from '../calls/typed-rows.ts';
+import type { ComputedInput, Fields, Returned, WhereInput } from '../calls/typed-rows.ts';
 import type { Draft } from '../calls/write-commands.ts';
 import type {
   Assignments,
@@ -20,8 +20,10 @@ import type {
 } from '../calls/write-types.ts';
 import type { TableDefinition } from './define-table.ts';
 import type { Writing, WritingAll } from './json-column.ts';
-import type { GuardOf, Ordering, Sortable, WhereOf } from './query-types.ts';
+import type { ComputedOf, ExpressionOf, GuardOf, Ordering, Sortable, WhereOf } from './query-types.ts';
 import type * as Rows from './row-types.ts';
+import type { Checked, None } from './columns.ts';
+import type { Computing } from './computed-types.ts';
 
 /** What the writes of a defined table take. */
 export type Defined<D extends TableDefinition, Int> = {
@@ -72,6 +74,29 @@ type Inserted<T extends Types, Names> = IfDefined<
 type Options<P, Names> = P extends 'client' ? WriteOptions & Returning<Names> : Returning<Names>;
 type Further<T extends Types, Own extends string> = Expiry<T['time']> &
   Omit<Assignments<T['update'], T['amounts'], T['bounds']>, Own>;
+
+type Searched<T extends Types, C> = [keyof C] extends [never]
+  ? T
+  : IfDefined<T, Defined<Computing<T['definition'], C>, number>, T>;
+
+/** The options that choose the rows of `updateWhere` and `deleteWhere`. */
+interface Choosing<T extends Types, C> extends FirstRows<NoInfer<Searched<T, C>['order']>> {
+  /** Columns that `where`, `orderBy` and `assign` can name. They are not stored. */
+  readonly computed?: Checked<C, NoInfer<IfDefined<T, ComputedOf<T['definition'], C>, ComputedInput>>>;
+}
+
+/** The option of `updateWhere` that stores computed values. */
+interface Assigning<T extends Types, C> {
+  /**
+   * Maps columns to expressions for their new values. All read the rows as they were before the write.
+   * @example { price: { round: [{ multiply: ['price', 1.1] }, 2] } }
+   */
+  readonly assign?: IfDefined<
+    T,
+    { readonly [N in keyof T['update']]?: ExpressionOf<T['definition'], keyof C> },
+    ComputedInput
+  >;
+}
 
 type One<P, Handle, Row, Next> = P extends 'client'
   ? Promise<WriteResult & WithRow<Row>>
@@ -178,10 +203,10 @@ export interface TableWrites<T extends Types, P extends Place, H = never> {
    * @example
    * const { rows } = await jobs.updateWhere({ worker: null }, { worker: 'a' }, { limit: 1, returning: true });
    */
-  updateWhere<const Names extends T['returning'] = never, Given = unknown>(
-    where: T['where'],
+  updateWhere<const Names extends T['returning'] = never, Given = unknown, const C = None>(
+    where: NoInfer<Searched<T, C>['where']>,
     set: Input<T, 'update', Given>,
-    options?: Options<P, Names> & FirstRows<T['order']> & Further<T, 'set'>,
+    options?: Options<P, Names> & Choosing<T, C> & NoInfer<Assigning<T, C>> & Further<T, 'set'>,
   ): Many<P, H, Matched, Changed<T, Names>>;
 
   /**
@@ -197,9 +222,9 @@ export interface TableWrites<T extends Types, P extends Place, H = never> {
    * Atomically deletes up to `limit` matching rows, 10,000 by default. `{}` matches every row. The result's `more` is
    * true if further rows matched.
    */
-  deleteWhere<const Names extends T['returning'] = never>(
-    where: T['where'],
-    options?: Options<P, Names> & FirstRows<T['order']>,
+  deleteWhere<const Names extends T['returning'] = never, const C = None>(
+    where: NoInfer<Searched<T, C>['where']>,
+    options?: Options<P, Names> & Choosing<T, C>,
   ): Many<P, H, Matched, Changed<T, Names>>;
 }
 

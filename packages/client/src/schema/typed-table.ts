@@ -20,6 +20,7 @@ import type {
 } from './query-types.ts';
 import type { InsertOf, KeyOf, RowOf } from './row-types.ts';
 import type { Defined, TableWrites } from './table-writes.ts';
+import type { Computing } from './computed-types.ts';
 
 // The handles of defined tables. At run time they are a `Table` and a `TransactionTable` with a schema mapping. Each
 // method has one signature, because the compiler's errors for overloads are hard to read.
@@ -79,36 +80,42 @@ export interface TypedTable<D extends TableDefinition, Int = number> extends Tab
    * const { rows } = await patients.query({ groupBy: ['ward'], aggregates: { n: 'count' }, orderBy: ['n'] });
    */
   query<
-    const G extends Grouping<D> = never,
-    const A extends AggregatesOf<D> = None,
-    S extends SelectNames<D, G, A> | '*' = '*',
-    O extends OrderNames<D, G, A> = never,
+    const G extends Grouping<Computing<D, C>> = never,
+    const A extends AggregatesOf<Computing<D, C>> = None,
+    const S extends SelectNames<Computing<D, C, W>, G, A> | '*' = '*',
+    const O extends OrderNames<Computing<D, C, W>, G, A> = never,
     const W = None,
+    const C = None,
   >(
-    query?: TypedQuery<D, G, A, S, O, W> & Page,
+    query?: TypedQuery<D, G, A, S, O, W, C> & Page,
     options?: ReadOptions,
-  ): Promise<QueryResult<ResultOf<D, G, A, S, W, Int>>>;
+  ): Promise<QueryResult<ResultOf<Computing<D, C, W>, G, A, S, W, Int>>>;
 
   /** Yields every matching row from one snapshot, reading a page at a time. `limit` caps the total. */
   scan<
-    const G extends Grouping<D> = never,
-    const A extends AggregatesOf<D> = None,
-    S extends SelectNames<D, G, A> | '*' = '*',
-    O extends OrderNames<D, G, A> = never,
+    const G extends Grouping<Computing<D, C>> = never,
+    const A extends AggregatesOf<Computing<D, C>> = None,
+    const S extends SelectNames<Computing<D, C, W>, G, A> | '*' = '*',
+    const O extends OrderNames<Computing<D, C, W>, G, A> = never,
     const W = None,
+    const C = None,
   >(
-    query?: TypedQuery<D, G, A, S, O, W> & Past,
+    query?: TypedQuery<D, G, A, S, O, W, C> & Past,
     options?: ScanOptions,
-  ): AsyncGenerator<ResultOf<D, G, A, S, W, Int>, undefined>;
+  ): AsyncGenerator<ResultOf<Computing<D, C, W>, G, A, S, W, Int>, undefined>;
 
   /** Returns the current result of a query and each later one. See {@link LiveQuery}. */
   live<
-    const G extends Grouping<D> = never,
-    const A extends AggregatesOf<D> = None,
-    S extends SelectNames<D, G, A> | '*' = '*',
-    O extends OrderNames<D, G, A> = never,
+    const G extends Grouping<Computing<D, C>> = never,
+    const A extends AggregatesOf<Computing<D, C>> = None,
+    const S extends SelectNames<Computing<D, C, W>, G, A> | '*' = '*',
+    const O extends OrderNames<Computing<D, C, W>, G, A> = never,
     const W = None,
-  >(query?: TypedQuery<D, G, A, S, O, W>, options?: LiveOptions): LiveQuery<ResultOf<D, G, A, S, W, Int>>;
+    const C = None,
+  >(
+    query?: TypedQuery<D, G, A, S, O, W, C>,
+    options?: LiveOptions,
+  ): LiveQuery<ResultOf<Computing<D, C, W>, G, A, S, W, Int>>;
 
   /** Watches the committed changes of rows that match `where` before or after the change. See {@link Watch}. */
   watch(options?: WatchOptions & WatchFilter<D>): Watch<RowOf<D, Int>>;
@@ -137,22 +144,26 @@ export interface TypedReadingTable<D extends TableDefinition, Int = number> exte
 
   /** Returns one page of matching rows, up to 1,000 by default. */
   query<
-    const G extends Grouping<D> = never,
-    const A extends AggregatesOf<D> = None,
-    S extends SelectNames<D, G, A> | '*' = '*',
-    O extends OrderNames<D, G, A> = never,
+    const G extends Grouping<Computing<D, C>> = never,
+    const A extends AggregatesOf<Computing<D, C>> = None,
+    const S extends SelectNames<Computing<D, C, W>, G, A> | '*' = '*',
+    const O extends OrderNames<Computing<D, C, W>, G, A> = never,
     const W = None,
-  >(query?: TypedQuery<D, G, A, S, O, W> & Omit<Page, 'at'>): Promise<QueryResult<ResultOf<D, G, A, S, W, Int>>>;
+    const C = None,
+  >(
+    query?: TypedQuery<D, G, A, S, O, W, C> & Omit<Page, 'at'>,
+  ): Promise<QueryResult<ResultOf<Computing<D, C, W>, G, A, S, W, Int>>>;
 
   /** Yields every matching row, reading a page at a time. The loop may write to the table; the scan does not see that. */
   scan<
-    const G extends Grouping<D> = never,
-    const A extends AggregatesOf<D> = None,
-    S extends SelectNames<D, G, A> | '*' = '*',
-    O extends OrderNames<D, G, A> = never,
+    const G extends Grouping<Computing<D, C>> = never,
+    const A extends AggregatesOf<Computing<D, C>> = None,
+    const S extends SelectNames<Computing<D, C, W>, G, A> | '*' = '*',
+    const O extends OrderNames<Computing<D, C, W>, G, A> = never,
     const W = None,
+    const C = None,
   >(
-    query?: TypedQuery<D, G, A, S, O, W>,
+    query?: TypedQuery<D, G, A, S, O, W, C>,
     options?: Pick<ScanOptions, 'pageSize'>,
-  ): AsyncGenerator<ResultOf<D, G, A, S, W, Int>, undefined>;
+  ): AsyncGenerator<ResultOf<Computing<D, C, W>, G, A, S, W, Int>, undefined>;
 }

@@ -1,5 +1,5 @@
 import { Cron, CronPattern } from 'croner';
-import { dayMs, secondMs, TimeZone } from './time-zone.ts';
+import { dayMs, secondMs, TimeZone } from '@kimberlite/client/internal';
 
 // The library only matches local times, because its rule for clock changes depends on the pattern. A local time is due when the
 // clocks first reach it, so a skipped time is due at the change and a repeated time once. A pattern for every hour sets a pace

@@ -44,7 +44,7 @@ export class PageRanges {
     const { where: given = {}, limit = limitMax } = query;
     const places = this.state.tables.get(namedKey(query.tenantId, query.table))?.places;
     const isColumn = (name: string): boolean => places?.has(name) === true;
-    const where = followsRelations ? ownConditions(given, isColumn) : given;
+    const where = followsRelations || query.computed !== undefined ? ownConditions(given, isColumn) : given;
     const isGrouped = query.groupBy !== undefined || query.aggregates !== undefined;
     // No condition can express a row's rank in a search.
     if (query.search !== undefined && query.orderBy === undefined) return where;

@@ -98,7 +98,7 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     const isAsDefined = this.#isAsDefined(true);
     if (!isAsDefined) this.#expect(mapping.queryTypes(query));
     if (session.showsOwnVersion(found, query)) throw unknownVersion();
-    const areWhole = (query.select ?? query.groupBy ?? query.aggregates) === undefined;
+    const areWhole = (query.select ?? query.groupBy ?? query.aggregates ?? query.computed) === undefined;
     const rows = found.map(isAsDefined && areWhole ? withDates : mapping.output(query));
     return cursor === undefined ? { rows } : { rows, cursor };
   }

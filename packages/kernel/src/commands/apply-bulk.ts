@@ -18,6 +18,7 @@ import { type ReturnedRows, returnedRows } from './returning.ts';
 import { searchNow } from './search-ahead.ts';
 import { isCommandSpent, rowsWork, spend, spentNow, surcharge, workProblem } from './write-limits.ts';
 import { isError } from './write-row.ts';
+import { assignCells, assignedColumns } from '../computed/assigned-columns.ts';
 import { hasTextIndex } from '../text-search/text-index.ts';
 
 // InsertMany, UpdateWhere and DeleteWhere. They can be rejected after they have written rows, so they run under a savepoint.
@@ -69,6 +70,9 @@ function changeMatches(draft: Draft, found: TableState, command: UpdateWhere<Pac
   if (invalid !== undefined) return invalid;
   const returned = returnedRows(table, command.returning);
   if (returned !== null && isError(returned)) return returned;
+  const assigned =
+    command.type === 'UpdateWhere' ? command.assign && assignedColumns(draft, table, command) : undefined;
+  if (assigned?.ok === false) return assigned.error;
   const { matches, costs } = searchNow(draft, found, command);
   for (const { examined, work } of costs) spendOnSearch(draft, examined, work);
   if (!matches.ok) return matches.error;
@@ -90,7 +94,8 @@ function changeMatches(draft: Draft, found: TableState, command: UpdateWhere<Pac
     assert(old !== undefined, 'a row that the query found exists');
     const oldBytes = old.countedBytes(draft.accounting);
     const otherBytes = table.rowBytes - oldBytes;
-    if (command.type === 'UpdateWhere') failure = updateRow(draft, table, { key, old }, command, returned);
+    failure = assigned && assignCells(table, assigned.value, keys[next] as Row, assignments.cells);
+    if (command.type === 'UpdateWhere') failure ??= updateRow(draft, table, { key, old }, command, returned);
     else failure = deleteRow(draft, table, { key, old }, returned, cascade);
     if (failure !== undefined) break;
     count++;

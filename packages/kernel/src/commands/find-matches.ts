@@ -1,7 +1,8 @@
 import { assert, err, ok, type Result } from '@kimberlite/base';
-import type { DeleteWhere } from '../command.ts';
+import type { UpdateWhere } from '../command.ts';
+import { newValues } from '../computed/assigned-columns.ts';
 import type { KernelError } from '../error.ts';
-import { bulkRowsMax, bulkWork, rowsExaminedMax, searchSurcharge } from '../limits.ts';
+import { bulkBytesMax, bulkRowsMax, bulkWork, rowsExaminedMax, searchSurcharge } from '../limits.ts';
 import type { Effort, Steps } from '../query/effort.ts';
 import type { QueryState } from '../query/prepare-query.ts';
 import type { Query } from '../query/query-types.ts';
@@ -10,11 +11,11 @@ import type { TableState } from '../state/state.ts';
 import { keyNames } from '../values/columns.ts';
 import type { Row } from '../values/value.ts';
 
-/** The members of an UpdateWhere or a DeleteWhere that choose its rows. */
-export type Choice = Pick<DeleteWhere, 'where' | 'orderBy' | 'limit'>;
+/** The members of an UpdateWhere or a DeleteWhere that its search needs. */
+export type Choice = Pick<UpdateWhere, 'where' | 'orderBy' | 'limit' | 'computed' | 'assign'>;
 
 export interface Matches {
-  /** The primary keys of the first rows that match: one more than the limit, if there are as many. */
+  /** The primary keys and assigned values of the first rows that match: one more than the limit, if there are as many. */
   readonly keys: readonly Row[];
   /** Whether the query left out further rows. */
   readonly isCut: boolean;
@@ -26,10 +27,14 @@ export interface Searched {
   readonly costs: readonly { readonly examined: number; readonly work: number }[];
 }
 
-export function queryFor(table: TableState, { where, orderBy, limit = bulkRowsMax }: Choice, extraRows = 1): Query {
+export function queryFor(table: TableState, choice: Choice, extraRows = 1): Query {
+  const { where, orderBy, limit = bulkRowsMax, computed, assign } = choice;
   const { tenantId, name } = table;
   const asked = { tenantId, table: name, where, select: keyNames(table), limit: limit + extraRows, explain: true };
-  return orderBy === undefined ? asked : { orderBy, ...asked };
+  const ordered = orderBy === undefined ? asked : { orderBy, ...asked };
+  if (computed === undefined && assign === undefined) return ordered;
+  const values = newValues(assign);
+  return { ...ordered, computed: { ...computed, ...values }, select: [...asked.select, ...Object.keys(values)] };
 }
 
 /** Finds the rows of a write. Neither they nor the costs depend on where it pauses. */
@@ -42,6 +47,7 @@ export function* findMatches(
   const costs = [];
   for (let extraRows = 1; ; extraRows = 0) {
     const effort = newEffort();
+    if (choice.assign !== undefined) effort.pageBytesMax = bulkBytesMax;
     const steps = presentSteps(effort, state, queryFor(table, choice, extraRows));
     let answer;
     while ((answer = effort.startSlice() ? steps.next().value : undefined) === undefined) yield;
@@ -54,6 +60,9 @@ export function* findMatches(
     }
     const isTooExpensive = answer.error.code === 'QueryTooExpensive';
     if (isTooExpensive) costs.push({ examined: rowsExaminedMax, work: effort.work });
+    // An overflow can end a search at its last row.
+    else if ((choice.computed ?? choice.assign) !== undefined)
+      costs.push({ examined: effort.examined, work: effort.work });
     // The extra row only decides `more`, so the search for it must not fail the command.
     if (!isTooExpensive || extraRows === 0 || choice.limit === undefined) return { matches: err(answer.error), costs };
   }

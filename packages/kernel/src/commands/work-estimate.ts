@@ -13,11 +13,12 @@ import { namedKey } from '../values/key.ts';
 import type { Fields } from '../values/packed-fields.ts';
 import { needsSearchAhead } from './search-ahead.ts';
 import { rowsWork } from './write-limits.ts';
+import { ownConditions } from '../query/own-conditions.ts';
 import { textIndexKeys } from '../text-search/text-index.ts';
 
 // What commands will cost, for the primary's batching. No outcome or hash depends on it.
 
-type Search = Pick<Query, 'where' | 'limit' | 'search'>;
+type Search = Pick<Query, 'where' | 'limit' | 'search' | 'offset' | 'computed'>;
 
 /** Keys that are counted in one range: some microseconds. */
 const countedKeysMax = 256;
@@ -130,13 +131,16 @@ export class WorkEstimate {
     return rows;
   }
 
-  private examinedRows(table: TableState, { where = {}, limit, search }: Search): number {
+  private examinedRows(table: TableState, { where = {}, limit, search, offset = 0, computed }: Search): number {
     if (search !== undefined) return rowsExaminedMax;
     // Counting takes time, and a higher sum would change nothing.
     if (this.work > bulkWorkMax) return 0;
-    const candidates = countCandidates(this.state, table, where);
+    const stored = computed === undefined ? where : ownConditions(where, (name) => !Object.hasOwn(computed, name));
+    const candidates = countCandidates(this.state, table, stored);
     if (typeof candidates === 'number') return candidates;
     const endsEarly = candidates === 'wide' || Object.keys(where).length === 0;
-    return endsEarly ? (limit ?? rowsExaminedMax) : rowsExaminedMax;
+    return endsEarly && computed === undefined
+      ? Math.min(offset + (limit ?? rowsExaminedMax), rowsExaminedMax)
+      : rowsExaminedMax;
   }
 }

@@ -83,6 +83,8 @@ function writeBytes(state: KernelState, write: WriteCommand<Fields>, sentBytes: 
   if (table === undefined) return 0;
   const { rowBytes: rowOverheadBytes, entryBytes } = overheads[state.accounting];
   let rowBytes = sentBytes;
+  // An assigned value can copy the row's other columns.
+  if (write.type === 'UpdateWhere' && write.assign !== undefined) rowBytes += table.rowBytes / (table.rows.size || 1);
   for (const cell of table.omitted) {
     rowBytes += cellBytes + (typeof cell === 'string' || cell instanceof Uint8Array ? cell.length : 0);
   }

@@ -1,4 +1,6 @@
 import type { TimeGroup } from './query-types.ts';
+import type { DatePart, LocalTime } from '../computed/expression-types.ts';
+import { offsetMinutesMax } from '../limits.ts';
 
 // The proleptic Gregorian calendar in integer arithmetic. Days are counted in eras of 400 years that begin on 1 March, so that a
 // leap day ends its year.
@@ -36,11 +38,56 @@ function minuteOf(timeUs: number | bigint): number {
   return (timeUs - restUs) / minuteUs - (restUs < 0 ? 1 : 0);
 }
 
-/** When the local hour, day, month or year around a time begins. The first period begins at the earliest timestamp. */
-export function periodStart(timeUs: number | bigint, unit: TimeGroup['unit'], offsetMinutes: number): number | bigint {
-  const local = minuteOf(timeUs) + offsetMinutes;
+/** The number of a zone's changes up to a minute. */
+function changesUpTo({ offsetChanges: changes }: LocalTime, minute: number): number {
+  if (changes === undefined) return 0;
+  let low = 0;
+  for (let high = changes.length / 2; low < high; ) {
+    const middle = (low + high) >> 1;
+    if ((changes[2 * middle] as number) <= minute) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+const offsetAfter = (zone: LocalTime, changes: number): number =>
+  (changes === 0 ? zone.utcOffsetMinutes : zone.offsetChanges?.[2 * changes - 1]) ?? 0;
+
+/** The first minute after this many changes at which the clocks show a local minute or a later one. */
+function whenReached(zone: LocalTime, local: number, changes: number): number {
+  for (let i = changes; ; i++) {
+    const from = i === 0 ? -Infinity : (zone.offsetChanges?.[2 * i - 2] as number);
+    const minute = Math.max(from, local - offsetAfter(zone, i));
+    if (minute < (zone.offsetChanges?.[2 * i] ?? Infinity)) return minute;
+  }
+}
+
+export function datePart(timeUs: number | bigint, part: DatePart, zone: LocalTime): number {
+  const utc = minuteOf(timeUs);
+  const local = utc + offsetAfter(zone, changesUpTo(zone, utc));
+  const day = Math.floor(local / dayMinutes);
+  if (part === 'minute') return modulo(local, 60);
+  if (part === 'hour') return Math.floor(modulo(local, dayMinutes) / 60);
+  // 1970 began on a Thursday.
+  if (part === 'weekday') return modulo(day + 3, 7) + 1;
+  if (part === 'day') return daysInto(day, 'month') + 1;
+  // Each month and year starts within a few days of a multiple of the mean length.
+  const yearDays = eraDays / 400;
+  if (part === 'year') return 1970 + Math.round((day - daysInto(day, 'year')) / yearDays);
+  return 1 + Math.round((12 * (daysInto(day, 'year') - daysInto(day, 'month'))) / yearDays);
+}
+
+/**
+ * When the local hour, day, month or year around a time begins. An hour that the clocks repeat is a period of its own. The first
+ * period begins at the earliest timestamp.
+ */
+export function periodStart(timeUs: number | bigint, unit: TimeGroup['unit'], zone: LocalTime): number | bigint {
+  const utc = minuteOf(timeUs);
+  const changes = changesUpTo(zone, utc);
+  const local = utc + offsetAfter(zone, changes);
   const days = unit === 'hour' || unit === 'day' ? 0 : daysInto(Math.floor(local / dayMinutes), unit);
-  const minute = local - modulo(local, unit === 'hour' ? 60 : dayMinutes) - days * dayMinutes - offsetMinutes;
+  const start = local - modulo(local, unit === 'hour' ? 60 : dayMinutes) - days * dayMinutes;
+  const minute = whenReached(zone, start, unit === 'hour' ? changes : changesUpTo(zone, start - offsetMinutesMax));
   if (Number.isSafeInteger(minute * minuteUs)) return minute * minuteUs;
   const startUs = BigInt(minute) * 60_000_000n;
   return startUs < timeUsMin ? timeUsMin : startUs;

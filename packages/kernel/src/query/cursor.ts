@@ -29,13 +29,13 @@ interface Scope extends Paged {
   readonly restored: Restored | null;
 }
 
-/** Hashes the query that a cursor belongs to, without `limit`, `select`, `with` and `explain`. */
+/** Hashes the query that a cursor belongs to, without `limit`, `offset`, `select`, `with` and `explain`. */
 function shapeOf({ query, restored, table: { columns, keyPlaces }, order }: Scope): string {
-  const { tenantId, table, where, groupBy, aggregates, having, orderBy, at } = query;
+  const { tenantId, table, where, groupBy, aggregates, having, orderBy, computed, at } = query;
   const out = new Digest();
   scratch.reset();
   // A query is plain data, although its interfaces do not declare it.
-  scratch.plain({ tenantId, table, where, groupBy, aggregates, having, orderBy, at } as unknown as Plain);
+  scratch.plain({ tenantId, table, where, groupBy, aggregates, having, orderBy, computed, at } as unknown as Plain);
   if (query.search !== undefined) scratch.plain([query.search.index, query.search.text, query.search.prefix === true]);
   if (restored !== null) scratch.plain(restored.cluster);
   // Sort values mean nothing once their column has another form.

@@ -1,6 +1,6 @@
 import { SearchDeferred } from '@kimberlite/base';
 import { GroupRows } from '../derived/group-rows.ts';
-import { charactersExaminedMax, rowsExaminedMax } from '../limits.ts';
+import { charactersExaminedMax, queryReplyBytesMax, rowsExaminedMax } from '../limits.ts';
 import { RecordMap } from '../pages/record-map.ts';
 import { segmentReads } from '../segments/page-cache.ts';
 import type { FollowedRelation } from './query-types.ts';
@@ -16,6 +16,8 @@ export type Steps<T> = Generator<undefined, T, undefined>;
 
 /** Work per slice: about a millisecond. */
 export const sliceWork = 8_192;
+/** The least work of a scan that continues after a pause. */
+const progressWork = 1_024;
 /** Work to find a row by its key. */
 export const lookupWork = 12;
 /** Bytes of text that count as one unit of work. */
@@ -56,6 +58,10 @@ export class Effort {
   relatedRows = 0;
   /** Set if the current row's test has paused among its related rows. Its scan must offer that row again. */
   isWaiting = false;
+  /** The work on computed columns, as a number of rows that `rowsMax` limits. */
+  computedRows = 0;
+  /** The size at which a page ends. A caller that does not send the rows may raise it. */
+  pageBytesMax = queryReplyBytesMax;
   /** If the caller sets it, it receives the levels of the query's `with`. */
   followed: FollowedRelation[] | undefined;
   /** Limits on each attempt to find the rows. Only a query in the log has them, because it cannot pause. */
@@ -97,6 +103,11 @@ export class Effort {
     if (this.afterMisses === 'defer') throw new SearchDeferred();
     this.wasInterrupted = true;
     return true;
+  }
+
+  /** Lets a paused scan of related rows advance, even if computing its row's columns again has used up the slice. */
+  allowProgress(): void {
+    if (this.computedRows > 0) this.sliceEnd = Math.max(this.sliceEnd, this.work + progressWork);
   }
 
   get isOverMemory(): boolean {

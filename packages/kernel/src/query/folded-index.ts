@@ -34,7 +34,7 @@ function listOf(place: number, { nullable }: Column, texts: readonly (string | n
 
 /** A condition on the index's keys that every matching row satisfies. It is only for deriving ranges. */
 function impliedByFolding(predicate: Predicate, folded: Folded): Predicate {
-  if (!('place' in predicate)) return anyRow;
+  if (!('place' in predicate) || predicate.kind === 'computed') return anyRow;
   const { place } = predicate;
   const column = folded.columns[place] as Column;
   if (column.type !== 'text') return predicate;

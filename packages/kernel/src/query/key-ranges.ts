@@ -113,7 +113,8 @@ function valuesOf(predicate: Predicate, place: number): Values {
   const { kind } = predicate;
   if (kind === 'test')
     return predicate.place === place ? intervalsOf(predicate.accepts, clip(predicate.operand)) : anything;
-  if (kind === 'decoded' || kind === 'related' || (kind === 'in' && predicate.place !== place)) return anything;
+  if (kind === 'decoded' || kind === 'related' || kind === 'computed') return anything;
+  if (kind === 'in' && predicate.place !== place) return anything;
   const known = longValues.get(predicate)?.get(place);
   if (known !== undefined) return known;
   if (kind !== 'in') return groupValues(predicate, place);

@@ -11,7 +11,7 @@ import type { Comparable } from './comparable.ts';
 import { type DecodedTest, passesDecoded } from './decoded-test.ts';
 import { valueAtPath } from './json-path.ts';
 import type { Probe, RelatedTest } from './related-test.ts';
-import { type OneOf, placesIn, type Predicate, type Test } from './predicate.ts';
+import { type ComputedTest, type OneOf, placesIn, type Predicate, type Test } from './predicate.ts';
 import { columnRules } from '../values/column-rules.ts';
 import { equal, operators, resultOf } from './operators.ts';
 
@@ -24,7 +24,7 @@ const decodeBytes = 64;
 const hashedComparisons = 4;
 
 export function comparisonsIn(predicate: Predicate): number {
-  if (predicate.kind === 'related') return hashedComparisons;
+  if (predicate.kind === 'related' || predicate.kind === 'computed') return hashedComparisons;
   if (predicate.kind === 'in') {
     const { length } = predicate.values;
     return predicate.isSorted ? 32 - Math.clz32(length) : length;
@@ -48,7 +48,7 @@ export class Matcher {
   private unfolded = '';
   private folded = '';
   private folding: Folding = 'full';
-  private probes: Map<RelatedTest, Probe> | null = null;
+  private probes: Map<RelatedTest | ComputedTest, Probe> | null = null;
 
   /** `otherPlaces` are located in `cells` as well. */
   constructor(predicate: Predicate, table: Layout, otherPlaces: readonly number[] = []) {
@@ -95,6 +95,7 @@ export class Matcher {
       case 'decoded':
         return this.passesDecoded(predicate);
       case 'related':
+      case 'computed':
         return this.probeFor(predicate).holds(this.cells);
       default:
         return unreachable(predicate);
@@ -112,7 +113,7 @@ export class Matcher {
     return false;
   }
 
-  private probeFor(test: RelatedTest): Probe {
+  private probeFor(test: RelatedTest | ComputedTest): Probe {
     this.probes ??= new Map();
     const known = this.probes.get(test);
     if (known !== undefined) return known;

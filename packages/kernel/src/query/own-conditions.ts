@@ -1,5 +1,6 @@
 import type { Query, Where } from './query-types.ts';
 import { conditionsIn, isRelationCondition } from './where-tree.ts';
+import { splitAggregates } from '../computed/expression-tree.ts';
 
 // Separates what a query asks of its own table from what it asks of related ones.
 
@@ -26,8 +27,10 @@ export function mayFollowRelations(query: Query): boolean {
   const names = [
     ...select,
     ...[...orderBy, ...groupBy].map((by) => (typeof by === 'string' ? by : by.column)),
-    ...Object.values(aggregates).flatMap((aggregate) => (aggregate === 'count' ? [] : Object.values(aggregate))),
+    ...Object.values(splitAggregates(aggregates).folded).flatMap((aggregate) =>
+      aggregate === 'count' ? [] : Object.values(aggregate),
+    ),
   ];
-  if (query.with !== undefined || names.some((name) => name.includes('.'))) return true;
+  if ((query.with ?? query.computed) !== undefined || names.some((name) => name.includes('.'))) return true;
   return !isOwn(where, (name) => !name.includes('.'));
 }

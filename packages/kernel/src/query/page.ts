@@ -15,14 +15,16 @@ export class Page {
   /** For each row, the bytes up to its end. */
   ends: number[] = [];
   private readonly prepared: Pick<Prepared, 'table' | 'shown' | 'limit'>;
+  private readonly bytesMax: number;
 
-  constructor(prepared: Pick<Prepared, 'table' | 'shown' | 'limit'>) {
+  constructor(prepared: Pick<Prepared, 'table' | 'shown' | 'limit'>, bytesMax = queryReplyBytesMax) {
+    this.bytesMax = bytesMax;
     this.prepared = prepared;
   }
 
   get isFull(): boolean {
     const { length } = this.rows;
-    return length >= this.prepared.limit || (length > 0 && this.bytes > queryReplyBytesMax);
+    return length >= this.prepared.limit || (length > 0 && this.bytes > this.bytesMax);
   }
 
   /** Returns false, and adds nothing, if the row does not fit. */

@@ -1,7 +1,7 @@
 import type { Comparable } from './comparable.ts';
 import type { DecodedTest } from './decoded-test.ts';
 import { type Operator, operators } from './operators.ts';
-import type { RelatedTest } from './related-test.ts';
+import type { Probe, RelatedTest } from './related-test.ts';
 
 // A `where` as it is compiled against a table.
 
@@ -27,12 +27,20 @@ export interface OneOf {
   readonly isSorted?: boolean;
 }
 
+/** The conditions that need computed columns. It reads the stored cells at `places`, and has no `place` to narrow by. */
+export interface ComputedTest {
+  readonly kind: 'computed';
+  readonly place: -1;
+  readonly places: readonly number[];
+  probe(): Probe;
+}
+
 export interface Group {
   readonly kind: 'and' | 'or' | 'not';
   readonly parts: readonly Predicate[];
 }
 
-export type Leaf = Test | OneOf | DecodedTest | RelatedTest;
+export type Leaf = Test | OneOf | DecodedTest | RelatedTest | ComputedTest;
 export type Predicate = Leaf | Group;
 
 export const anyRow: Predicate = { kind: 'and', parts: [] };
@@ -67,7 +75,7 @@ export const mapTerms = (predicate: Predicate, replace: (term: Predicate) => Pre
 export function placesIn(predicate: Predicate): readonly number[] {
   const places: number[] = [];
   for (const leaf of leavesOf(predicate)) {
-    if (leaf.kind === 'related') places.push(...leaf.places);
+    if (leaf.kind === 'related' || leaf.kind === 'computed') places.push(...leaf.places);
     else places.push(leaf.place);
   }
   return places;

@@ -62,6 +62,8 @@ export interface Prepared {
   readonly totalOrder: readonly Order[];
   readonly after: Place | undefined;
   readonly limit: number;
+  /** Matching rows to skip. */
+  readonly offset: number;
   /** Places of the selected columns. Negative numbers stand for `$version` and `$expiresAt`. */
   readonly shown: readonly number[];
 }
@@ -211,6 +213,7 @@ export function prepare(
     totalOrder: total,
     after,
     limit: query.limit ?? queryLimitDefault,
+    offset: after === undefined ? (query.offset ?? 0) : 0,
     shown,
   });
 }

@@ -4,7 +4,7 @@ import { withJoins } from './joins.ts';
 import { type Prepared, prepare } from './prepare-query.ts';
 import type { Query } from './query-types.ts';
 import type { RelatedTables } from './related-tables.ts';
-import { compileRelated } from './related-where.ts';
+import { compileQueryWhere } from '../computed/computed-where.ts';
 import type { Source } from './search.ts';
 
 export interface PreparedRows {
@@ -19,7 +19,7 @@ export function prepareRows(related: RelatedTables, own: Source, asked: Query): 
   if (!source.ok) return source;
   const { table } = source.value;
   const prepared = prepare(related.state, table, asked, asked.where, (where) =>
-    compileRelated(related, own.table, where),
+    compileQueryWhere(related, own.table, source.value.joins, where),
   );
   return prepared.ok ? ok({ source: source.value, prepared: prepared.value }) : prepared;
 }

@@ -4,6 +4,7 @@ import { isRecord } from '../values/canonical-json.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
 import { followPath, type PathEnd, type ReferencePath, type Tables } from './reference-path.ts';
 import { VisitLimit, visitWhere, type WhereVisitor } from './where-tree.ts';
+import { termsIn } from '../computed/expression-tree.ts';
 
 const itemsOf = (list: unknown): readonly unknown[] => (Array.isArray(list) ? list : []);
 const membersOf = (record: unknown): readonly [string, unknown][] => (isRecord(record) ? Object.entries(record) : []);
@@ -24,6 +25,7 @@ class Collector {
   query(table: QueryTable, query: unknown, depth: number): void {
     if (!isRecord(query)) return;
     visitWhere(query['where'], this.visitor(table), this.limit, depth);
+    for (const each of [query['computed'], query['assign']]) if (each !== undefined) this.expressions(table, each);
     const aggregated = membersOf(query['aggregates']).flatMap(([, each]) => membersOf(each).map(([, name]) => name));
     for (const list of [query['select'], query['orderBy'], query['groupBy'], aggregated]) {
       for (const item of itemsOf(list)) {
@@ -36,6 +38,15 @@ class Collector {
       if (!this.limit.admits(depth)) return;
       const related = this.relation(table, name);
       if (related !== undefined) this.query(related, member, depth + 1);
+    }
+  }
+
+  private expressions(table: QueryTable, expressions: unknown): void {
+    for (const term of termsIn(expressions, this.limit)) {
+      if (typeof term === 'string') this.path(table, term, 'column');
+      if (!isRecord(term) || typeof term['count'] !== 'string') continue;
+      const counted = this.visitor(table).related?.(term['count']);
+      if (counted !== undefined) visitWhere(term['where'], counted, this.limit);
     }
   }
 

@@ -1,5 +1,6 @@
 import type { JsonValue, Row, Value } from '../values/value.ts';
 import type { ExpectedTypes } from '../values/column-types.ts';
+import type { Constant, LocalTime, Operation, RelatedCount } from '../computed/expression-types.ts';
 
 // Each operator is declared in one of the next three interfaces, and has a record in operators.ts.
 
@@ -76,23 +77,39 @@ export type Aggregate =
 /** Maps result column names to aggregates. */
 export type Aggregates = Readonly<Record<string, Aggregate>>;
 
+/** A value that is computed from a row. A string names a column, a path or another computed column. See {@link Operands}. */
+export type Expression<Conditions = Where, Time = never> =
+  | string
+  | Constant
+  | Time
+  | RelatedCount<string, Conditions>
+  | Operation<string, RelatedCount<string, Conditions>, Time>;
+
+/** Maps the names of computed columns to their expressions. Needs protocol version 4. */
+export type Computed = Readonly<Record<string, Expression>>;
+
+/** A query's {@link Aggregates}. An operation among them is computed from the other columns of each group. */
+export type QueryAggregates<Time = never> = Readonly<Record<string, Aggregate | Operation<string, never, Time>>>;
+
 /** `"name"` ascending, or with a direction. */
 export type OrderBy = string | { readonly column: string; readonly direction?: 'asc' | 'desc' };
 
 /** Groups a timestamp column by the start of its hour, day, month or year. Needs protocol version 3. */
-export interface TimeGroup {
+export interface TimeGroup extends LocalTime {
   /** A timestamp column, or a path to one. */
   readonly column: string;
   /** The length of the periods. The result holds the time at which each begins. */
   readonly unit: 'hour' | 'day' | 'month' | 'year';
   /** The name in the result. @default the column's name */
   readonly as?: string;
-  /** Minutes by which the local time is ahead of UTC. @default 0 */
-  readonly utcOffsetMinutes?: number;
 }
 
 /** Which rows of a relation to return with each row. */
 export interface RelatedQuery {
+  /** Returns the number of matching rows instead of a list. Only `where` may stand beside it. */
+  readonly count?: true;
+  /** Adds columns to the related rows. */
+  readonly computed?: Computed;
   /** Conditions on the related rows. A referenced row that fails them shows as null. */
   readonly where?: Where;
   /** The columns to return. @default all columns */
@@ -101,6 +118,8 @@ export interface RelatedQuery {
   readonly orderBy?: readonly OrderBy[];
   /** Maximum related rows for each row. Without it, all are returned. */
   readonly limit?: number;
+  /** Related rows to skip for each row. @default 0 */
+  readonly offset?: number;
   /** The relations of the related rows. */
   readonly with?: With;
 }
@@ -146,7 +165,9 @@ export interface Query {
    * result has these columns and one per aggregate, and `select` and `orderBy` refer to those.
    */
   readonly groupBy?: readonly (string | TimeGroup)[];
-  readonly aggregates?: Aggregates;
+  readonly aggregates?: QueryAggregates;
+  /** Adds columns to each row, which the other members can name. Needs protocol version 4. */
+  readonly computed?: Computed;
   /** Conditions on the columns of a grouped result. Needs protocol version 3. */
   readonly having?: Where;
   /**
@@ -160,6 +181,8 @@ export interface Query {
   readonly orderBy?: readonly OrderBy[];
   /** Maximum rows per page, from 1 to 10,000. @default 1000 */
   readonly limit?: number;
+  /** Rows to skip before the first page. A `cursor` is already past them. Needs protocol version 4. @default 0 */
+  readonly offset?: number;
   /** The cursor from an earlier page of the same query. The result continues after that page. */
   readonly cursor?: string;
   /** Whether to include the query plan in the result. @default false */

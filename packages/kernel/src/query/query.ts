@@ -19,16 +19,18 @@ import type { Plan, Query, QueryAnswer } from './query-types.ts';
 import type { Tables } from './reference-path.ts';
 import { searchRelated } from './related-search.ts';
 import { RelatedTables } from './related-tables.ts';
-import { compileRelated } from './related-where.ts';
+import { compileQueryWhere } from '../computed/computed-where.ts';
 import type { Route } from './routes.ts';
 import { describeRoute, fetchRow, type Found, type Source } from './search.ts';
-import { afterOf, heapWork, Selection } from './selection.ts';
+import { afterOf, awaitRow, heapWork, Selection } from './selection.ts';
 import { groupingOf, groupsFor, type QueryGrouping } from './time-groups.ts';
 import { version1Query } from '../version-1/query/query.ts';
 import type { Predicate } from './predicate.ts';
 import { WithRows } from './with-rows.ts';
 import { typesProblem } from '../constraints/expected-types.ts';
 import { oncePerForm } from './query-forms.ts';
+import { splitAggregates } from '../computed/expression-tree.ts';
+import { ComputationFailure } from '../computed/failure.ts';
 import { searchText, selectText } from '../text-search/search-text.ts';
 import { SoughtWords } from '../text-search/sought-words.ts';
 
@@ -78,7 +80,8 @@ function* answerRows(
         order,
         askedOrder: prepared.order,
         after: afterOf(prepared),
-        sortWork: prepared.limit * (2 * heapWork + lookupWork),
+        sortWork:
+          prepared.limit * (2 * heapWork + lookupWork) + Math.min(prepared.offset, own.table.rows.size) * heapWork,
         sinkFor: ({ orderedColumns }) => new Selection(prepared, orderedColumns, effort),
       });
   if (!found.ok) return found;
@@ -87,6 +90,9 @@ function* answerRows(
   yield* sink.finish(fetch);
   const problem = withRows && (yield* withRows.value.addTo(sink));
   if (problem !== undefined) return err(problem);
+  // The cursor is made from the last row without a pause, so that row's counts must be the latest.
+  const lastKey = asked.computed && sink.hasMore ? sink.keys.at(-1) : undefined;
+  if (lastKey !== undefined) yield* awaitRow(fetch, lastKey, effort);
   const plan = { sorted: route.orderedColumns < order.length, examined: effort.examined };
   return answerFrom(state, related, prepared, sink, fetch, found.value, plan);
 }
@@ -134,13 +140,17 @@ function* answerGroups(
   const resolved = resolveGroups(table, asked);
   if (!resolved.ok) return resolved;
   const { grouping, groups } = resolved.value;
-  const predicate = compileRelated(related, own.table, asked.where ?? {});
+  const predicate = compileQueryWhere(related, own.table, source.joins, asked.where ?? {});
   if (!predicate.ok) return predicate;
-  const prepared = prepare(state, groups, asked, asked.having);
+  const shown = withJoins(related, { table: groups, accesses: [], effort }, splitAggregates(asked.aggregates));
+  if (!shown.ok) return shown;
+  const prepared = prepare(state, shown.value.table, asked, asked.having);
   if (!prepared.ok) return prepared;
   const aggregated = yield* aggregate(source, predicate.value, grouping, state.position, words);
   if (!aggregated.ok) return aggregated;
-  const { size, row, route } = aggregated.value;
+  const { size, row: folded, route } = aggregated.value;
+  const { joins } = shown.value;
+  const row = joins === undefined ? folded : (index: number): StoredRow => joins.widen(folded(index));
   const selection = new Selection(prepared.value, 0, effort);
   const having = new Matcher(prepared.value.predicate, prepared.value.table, selection.places);
   const { cells } = having;
@@ -192,7 +202,12 @@ function* steps(state: QueryState, asked: Query, latestUs: number | null, effort
     ? ok(past.value.words)
     : asked.search && SoughtWords.open(state, table, asked.search, effort);
   if (words?.ok === false) return words;
-  return yield* (isGrouped(asked) ? answerGroups : answerRows)(then, related.value, source, asked, words?.value);
+  try {
+    return yield* (isGrouped(asked) ? answerGroups : answerRows)(then, related.value, source, asked, words?.value);
+  } catch (error) {
+    if (error instanceof ComputationFailure) return err(error.rejection);
+    throw error;
+  }
 }
 
 /** A query that is answered in slices. Its state must be one that later commands leave valid, not a draft. */
@@ -227,11 +242,13 @@ export const presentSteps = (effort: Effort, state: QueryState, asked: Query): S
 export const queryPresent = (effort: Effort, state: QueryState, asked: Query): Answered =>
   finish(presentSteps(effort, state, asked), effort);
 
-/** The columns of a query's result, before `select` is applied. Those of paths need the state. */
+/** The columns of a query's result, before `select` is applied. Those of paths and expressions need the state. */
 export function answerColumns(own: QueryTable, asked: Query, state?: Tables): readonly Column[] {
   const joined = state && joinedTable(state, own, asked);
   const table = joined?.ok ? joined.value : own;
   if (!isGrouped(asked)) return table.columns;
   const resolved = resolveGroups(table, asked);
-  return resolved.ok ? resolved.value.grouping.columns : [];
+  if (!resolved.ok) return [];
+  const shown = state && joinedTable(state, resolved.value.groups, splitAggregates(asked.aggregates));
+  return shown?.ok ? shown.value.columns : resolved.value.grouping.columns;
 }

@@ -92,12 +92,12 @@ function merged(predicate: Predicate): Predicate {
     : { kind, parts };
 }
 
-/** Compiles a validated `where` that may follow relations. */
-export function compileRelated(tables: RelatedTables, table: QueryTable, where: Where): Compiled {
+/** Compiles a validated `where` that may follow relations. `named` is the table with any computed columns. */
+export function compileRelated(tables: RelatedTables, table: QueryTable, where: Where, named = table): Compiled {
   let isRelated = false;
-  const predicate = compileWhere(table, where, tables.state.version, tables.state.folding, (name, given) => {
+  const predicate = compileWhere(named, where, tables.state.version, tables.state.folding, (name, given) => {
     const isRelation = isRelationCondition(given);
-    if (!isRelation && (table.places.has(name) || !hasRelations(table))) return undefined;
+    if (!isRelation && (named.places.has(name) || !hasRelations(table))) return undefined;
     isRelated = true;
     return isRelation ? compileRelation(tables, table, name, given) : compilePath(tables, table, name, given);
   });

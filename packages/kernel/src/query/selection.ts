@@ -29,7 +29,19 @@ export function afterOf({ table, order, after }: Prepared): After | undefined {
   return new Map([...after.key, ...after.order].map((part, i) => [places[i] as number, part]));
 }
 
-/** Collects one page. Rows that do not arrive in order go through a heap that keeps the first `limit` of them. */
+/** Fetches a row again after each pause, until its counts are complete. */
+export function* awaitRow(fetch: (key: string) => StoredRow, key: string, effort: Effort): Steps<StoredRow> {
+  for (;;) {
+    if (effort.isWaiting) {
+      effort.isWaiting = false;
+      yield;
+    }
+    const row = fetch(key);
+    if (!effort.isWaiting) return row;
+  }
+}
+
+/** Collects one page. Rows that do not arrive in order go through a heap that keeps the first `offset + limit` of them. */
 export class Selection implements Sink {
   readonly places: readonly number[];
   readonly isSatisfied: (() => boolean) | null;
@@ -48,6 +60,9 @@ export class Selection implements Sink {
   private sortedBytes = 0;
   /** The row that sorts last is first. Null if the rows arrive in order. */
   private readonly heap: Entry[] | null;
+  private readonly heapMax: number;
+  /** The rows of the offset that have arrived in order. */
+  private skipped = 0;
 
   /** The rows arrive sorted by the first `orderedColumns` of `totalOrder`. */
   constructor(prepared: Prepared, orderedColumns: number, effort: Effort) {
@@ -55,7 +70,8 @@ export class Selection implements Sink {
     this.order = prepared.totalOrder;
     this.effort = effort;
     this.after = afterOf(prepared);
-    this.page = new Page(prepared);
+    this.page = new Page(prepared, effort.pageBytesMax);
+    this.heapMax = prepared.offset + prepared.limit;
     this.heap = orderedColumns === this.order.length ? null : [];
     this.places = this.heap === null && this.after === undefined ? [] : this.order.map(({ place }) => place);
     this.orderedColumns = orderedColumns;
@@ -74,9 +90,11 @@ export class Selection implements Sink {
       this.hasPassedHeap = this.isBeyondHeap(cells, this.orderedColumns);
     } else if (this.after !== undefined && !this.follows(cells, this.after)) return;
     else if (this.heap !== null) this.push(this.heap, offer);
+    else if (this.skipped < this.prepared.offset) this.skipped += 1;
     else {
       this.after = undefined;
-      this.show(offer.key(), offer.row());
+      const row = offer.row();
+      if (!this.effort.isWaiting) this.show(offer.key(), row);
     }
   }
 
@@ -87,6 +105,11 @@ export class Selection implements Sink {
     const keys: string[] = [];
     for (let last = heap.pop(); last !== undefined; last = heap.pop()) {
       const { key, bytes } = heap[0] ?? last;
+      if (heap.length < this.prepared.offset) {
+        // The rest is skipped, so it needs no order.
+        this.sortedBytes += last.bytes;
+        continue;
+      }
       keys.push(key);
       this.sortedBytes += bytes;
       if (heap.length > 0) this.sink(heap, last);
@@ -94,7 +117,8 @@ export class Selection implements Sink {
       if (effort.isDue) yield;
     }
     for (const key of keys.reverse()) {
-      if (!this.show(key, fetch(key))) return;
+      const row = fetch(key);
+      if (!this.show(key, effort.isWaiting ? yield* awaitRow(fetch, key, effort) : row)) return;
       if (effort.isDue) yield;
     }
   }
@@ -103,6 +127,7 @@ export class Selection implements Sink {
   restart(): void {
     this.page.restart();
     this.keys = [];
+    this.skipped = 0;
     this.hasMore = false;
     this.hasPassedHeap = false;
     this.effort.memoryBytes -= this.sortedBytes;
@@ -122,7 +147,7 @@ export class Selection implements Sink {
   /** Whether the heap is full, and the row's first `columns` sort after those of all its entries. */
   private isBeyondHeap(cells: Cells, columns: number): boolean {
     const { heap, order } = this;
-    if (heap === null || heap.length < this.prepared.limit) return false;
+    if (heap === null || heap.length < this.heapMax) return false;
     const { values } = heap[0] as Entry;
     for (let i = 0; i < columns; i++) {
       const { place, descending } = order[i] as Order;
@@ -165,7 +190,7 @@ export class Selection implements Sink {
     };
     this.effort.work += heapWork;
     this.effort.memoryBytes += entry.bytes;
-    if (heap.length === this.prepared.limit) {
+    if (heap.length === this.heapMax) {
       this.hasMore = true;
       this.effort.memoryBytes -= (heap[0] as Entry).bytes;
       return this.sink(heap, entry);

@@ -15,6 +15,7 @@ import { Groups } from './groups.ts';
 import type { Query, TimeGroup } from './query-types.ts';
 import type { Offer } from './scan.ts';
 import type { Readable } from './compile-where.ts';
+import { splitAggregates } from '../computed/expression-tree.ts';
 
 // A period of time is grouped as a column after the table's last, whose cell is computed for each row.
 
@@ -22,8 +23,7 @@ interface Period {
   /** The places of the timestamp, and of the start of its period. */
   readonly from: number;
   readonly to: number;
-  readonly unit: TimeGroup['unit'];
-  readonly offsetMinutes: number;
+  readonly group: TimeGroup;
 }
 
 /** A query's grouping. Its places include those of its periods. */
@@ -46,13 +46,14 @@ export function groupingOf(
     const column = from === undefined ? undefined : table.columns[from];
     if (from === undefined || column === undefined) return err(columnNotFound(table, by.column, columnNames(table)));
     if (column.type !== 'timestamp') return err(notATimestamp(table, by.column, column.type));
-    periods.push({ from, to: columns.length, unit: by.unit, offsetMinutes: by.utcOffsetMinutes ?? 0 });
+    periods.push({ from, to: columns.length, group: by });
     // No column has such a name, so an aggregate still finds the timestamp itself.
     places?.set(`${groupName(by)} (${by.unit})`, columns.length);
     columns.push({ name: '', type: 'timestamp', nullable: column.nullable });
   }
   const names = groupBy.map((by) => (typeof by === 'string' ? by : `${groupName(by)} (${by.unit})`));
-  const grouping = compileGrouping(places === undefined ? table : { ...table, columns, places }, names, aggregates);
+  const { folded } = splitAggregates(aggregates);
+  const grouping = compileGrouping(places === undefined ? table : { ...table, columns, places }, names, folded);
   if (!grouping.ok) return grouping;
   const { by, folds, places: read, columns: found } = grouping.value;
   const shown = found.map((column, i) => {
@@ -95,10 +96,10 @@ class PeriodGroups extends Groups {
       packed.range(data, at, cellEnd(data, at));
     }
     const copiedBytes = packed.length;
-    for (const { from, to, unit, offsetMinutes } of this.periods) {
+    for (const { from, to, group } of this.periods) {
       const timeUs = readCell(cells.memory, offsets[from] as number) as number | bigint | null;
       copy.offsets[to] = packed.length;
-      packed.cell(timeUs === null ? null : periodStart(timeUs, unit, offsetMinutes));
+      packed.cell(timeUs === null ? null : periodStart(timeUs, group.unit, group));
     }
     copy.memory = packed;
     copy.data = packed.data;

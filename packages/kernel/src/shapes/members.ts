@@ -73,8 +73,11 @@ const searchText = value('x', (given) => isText(given) && given.length <= search
 const where: Member = { kind: 'where' };
 const record = (members: Members): Member => ({ kind: 'record', members });
 
-/** A call names its tenant once, and validation replaces `nulls` and `query` before a command gets a shape. */
-const unshaped = ['tenantId', 'nulls', 'query'];
+/**
+ * A call names its tenant once, and validation replaces `nulls` and `query` before a command gets a shape. Expressions hold
+ * constants that vary between calls, so a call with them has no shape.
+ */
+const unshaped = ['tenantId', 'nulls', 'query', 'computed', 'assign'];
 
 /** The given members, and all others of these commands as constants. */
 function membersOf(types: readonly CommandType[], given: Readonly<Record<string, Member>>): Members {
@@ -127,6 +130,7 @@ const queryMembers: Members = membersOf(['Query'], {
   with: record({ get: () => record(queryMembers) }),
   at: record(membersOf([], { position: whole(0), timestamp: whole(0) })),
   limit: whole(1, queryLimitMax),
+  offset: whole(0),
   cursor: value('x', (given) => typeof given === 'string' && given.length <= cursorLengthMax),
 });
 

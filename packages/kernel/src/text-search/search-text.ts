@@ -125,10 +125,10 @@ export function* selectText(
   prepared: Prepared,
 ): Steps<Result<Found<Selection>, KernelError>> {
   const { effort } = source;
-  const { query, predicate, totalOrder, limit, after } = prepared;
+  const { query, predicate, totalOrder, limit, offset, after } = prepared;
   if (!isRanked(query)) return yield* searchText(source, words, predicate, new Selection(prepared, 0, effort));
   // One more row shows whether another page follows.
-  const ranking = new Ranking(limit + 1, after, effort);
+  const ranking = new Ranking(offset + limit + 1, after, effort);
   yield* findMatches(source, words, predicate, ranking);
   const selection = new Selection({ ...prepared, after: undefined }, totalOrder.length, effort);
   const scan = rowScan(source, null, selection);

@@ -2,9 +2,10 @@ import { isInForce, ok, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import type { KernelError } from '../error.ts';
 import { aggregatesMax, keyColumnsMax } from '../limits.ts';
-import type { Aggregate, Aggregates, TimeGroup } from '../query/query-types.ts';
+import type { Aggregate, TimeGroup } from '../query/query-types.ts';
 import { checkColumnPath } from './validate-column-path.ts';
-import { checkMembers, checkName, checkNames, checkWhole, invalid, type Unknowns } from './validate-value.ts';
+import { checkMembers, checkName, checkNames, invalid, type Unknowns } from './validate-value.ts';
+import { checkLocalTime, localTimeMembers } from './validate-local-time.ts';
 
 const version1Kinds = ['sum', 'avg', 'min', 'max'] as const;
 export const aggregateKinds = [...version1Kinds, 'count', 'countDistinct'] as const;
@@ -22,21 +23,23 @@ function checkAggregate(value: unknown, path: string, version: number): Result<A
 }
 
 /** Sorts the aggregates by name, so that the result's columns have the same order in a command and after a checkpoint. */
-export function checkAggregates(
+export function checkAggregates<Other = never>(
   value: unknown,
   groupBy: readonly string[],
   version: number,
-): Result<Aggregates, KernelError> {
+  checkOther?: (value: unknown, path: string) => Result<Other, KernelError> | undefined,
+): Result<Readonly<Record<string, Aggregate | Other>>, KernelError> {
   const names = isRecord(value) ? Object.keys(value).sort() : [];
   if (!isRecord(value) || names.length === 0 || names.length > aggregatesMax) {
     return invalid('aggregates', ['aggregates', aggregatesMax, value]);
   }
-  const aggregates: Record<string, Aggregate> = {};
+  const aggregates: Record<string, Aggregate | Other> = {};
   for (const given of names) {
     const name = checkName(given, 'aggregates');
     if (!name.ok) return name;
     if (groupBy.includes(name.value)) return invalid(`aggregates.${name.value}`, ['aggregateName']);
-    const aggregate = checkAggregate(value[given], `aggregates.${name.value}`, version);
+    const path = `aggregates.${name.value}`;
+    const aggregate = checkOther?.(value[given], path) ?? checkAggregate(value[given], path, version);
     if (!aggregate.ok) return aggregate;
     aggregates[name.value] = aggregate.value;
   }
@@ -50,14 +53,13 @@ export function checkGroupBy(value: unknown): Result<readonly string[], KernelEr
 }
 
 const timeUnits: readonly TimeGroup['unit'][] = ['hour', 'day', 'month', 'year'];
-/** The range of ISO 8601 offsets that time libraries accept: 18 hours. */
-const offsetMinutesMax = 1_080;
 
 /** The name of a `groupBy` item in the result. */
 export const groupName = (by: string | TimeGroup): string => (typeof by === 'string' ? by : (by.as ?? by.column));
 
 function checkTimeGroup(value: Unknowns, path: string, version: number): Result<TimeGroup, KernelError> {
-  const members = checkMembers(value, path, ['column', 'unit', 'as', 'utcOffsetMinutes']);
+  const ofZone = isInForce('computed-columns', version) ? localTimeMembers : ['utcOffsetMinutes'];
+  const members = checkMembers(value, path, ['column', 'unit', 'as', ...ofZone]);
   if (!members.ok) return members;
   const column = checkColumnPath(value['column'], `${path}.column`, version);
   if (!column.ok) return column;
@@ -65,14 +67,13 @@ function checkTimeGroup(value: Unknowns, path: string, version: number): Result<
   if (unit === undefined) return invalid(`${path}.unit`, ['rule', 'must be "hour", "day", "month" or "year"']);
   const name = value['as'] === undefined ? ok(undefined) : checkName(value['as'], `${path}.as`);
   if (!name.ok) return name;
-  const { utcOffsetMinutes = 0 } = value;
-  const offset = checkWhole(utcOffsetMinutes, `${path}.utcOffsetMinutes`, -offsetMinutesMax, offsetMinutesMax);
-  if (!offset.ok) return offset;
+  const zone = checkLocalTime(value, path);
+  if (!zone.ok) return zone;
   return ok({
     column: column.value,
     unit,
     ...(name.value !== undefined && { as: name.value }),
-    ...(offset.value !== 0 && { utcOffsetMinutes: offset.value }),
+    ...zone.value,
   });
 }
 

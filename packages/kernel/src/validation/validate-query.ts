@@ -1,8 +1,8 @@
 import { err, isInForce, isNatural, ok, protocolVersion, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import type { KernelError } from '../error.ts';
-import { columnsMax, keyColumnsMax, queryLimitMax, withDepthMax, withRelationsMax } from '../limits.ts';
-import type { Moment, OrderBy, Query, RelatedQuery, With } from '../query/query-types.ts';
+import { columnsMax, keyColumnsMax, queryLimitMax, withDepthMax } from '../limits.ts';
+import type { Moment, OrderBy, Query, QueryAggregates, RelatedQuery, With } from '../query/query-types.ts';
 import { invalidField } from '../rejections/invalid-input.ts';
 import { parseIsoTimestamp } from '../values/text-forms.ts';
 import { checkAggregates, checkQueryGroupBy, groupName } from './validate-aggregates.ts';
@@ -10,6 +10,9 @@ import { checkColumnPath } from './validate-column-path.ts';
 import { checkMembers, checkName, checkTenantId, checkWhole, invalid, type Unknowns } from './validate-value.ts';
 import { checkWhere } from './validate-where.ts';
 import { checkWithTypes } from './validate-types.ts';
+import { operationOf } from '../computed/expression-tree.ts';
+import { withCountsComputed } from '../computed/with-counts.ts';
+import { checkComputed, checkExpression, type QueryScope, queryScope, tooManyRelations } from './validate-computed.ts';
 import { checkSearch } from './validate-search.ts';
 
 export const systemTables = [
@@ -89,24 +92,30 @@ function checkMoment(value: unknown): Result<Moment, KernelError> {
   return isNatural(timestamp) ? ok({ timestamp }) : invalid('at', ['moment', value]);
 }
 
-/** What the levels of one `with` share. */
-interface WithScope {
-  readonly version: number;
-  readonly nulls: unknown;
-  relationsLeft: number;
-}
-
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 /** Checks the members that a query has in common with a level of `with`, apart from `where`, and copies them to `into`. */
 function rowChoiceProblem(
   value: Unknowns,
   prefix: string,
-  scope: WithScope,
+  scope: QueryScope,
   level: number,
   into: Mutable<RelatedQuery>,
 ): KernelError | undefined {
-  const { select, orderBy, limit, with: related } = value;
+  const hasCounts = value['with'] !== undefined && isInForce('computed-columns', scope.version);
+  const { computed, select, orderBy, limit, offset, with: related } = hasCounts ? withCountsComputed(value) : value;
+  if (computed !== undefined) {
+    const checked = checkComputed(computed, `${prefix}computed`, scope, 2 * level);
+    if (!checked.ok) return checked.error;
+    const shared = Object.keys(checked.value).find((name) => isRecord(related) && Object.hasOwn(related, name));
+    if (shared !== undefined) return invalidField(`${prefix}with.${shared}`, ['duplicateName', shared]);
+    if (Object.keys(checked.value).length > 0) into.computed = checked.value;
+  }
+  if (offset !== undefined) {
+    const checked = checkWhole(offset, `${prefix}offset`, 0, Number.MAX_SAFE_INTEGER);
+    if (!checked.ok) return checked.error;
+    into.offset = checked.value;
+  }
   if (select !== undefined) {
     const checked = checkSelect(select, scope.version, `${prefix}select`);
     if (!checked.ok) return checked.error;
@@ -133,14 +142,22 @@ function rowChoiceProblem(
 function checkRelated(
   value: unknown,
   path: string,
-  scope: WithScope,
+  scope: QueryScope,
   level: number,
 ): Result<RelatedQuery, KernelError> {
   if (!isRecord(value)) {
     return invalid(path, ['rule', 'must be true, or an object with where, select, orderBy, limit or with']);
   }
-  const members = checkMembers(value, path, ['where', 'select', 'orderBy', 'limit', 'with']);
+  const newer = isInForce('computed-columns', scope.version) ? ['computed', 'offset', 'count'] : [];
+  const members = checkMembers(value, path, ['where', 'select', 'orderBy', 'limit', 'with', ...newer]);
   if (!members.ok) return members;
+  // A valid count has become a computed column.
+  if (value['count'] !== undefined) {
+    return invalid(`${path}.count`, [
+      'rule',
+      'must be true, with only where beside it; to get the rows too, count in computed',
+    ]);
+  }
   const related: Mutable<RelatedQuery> = {};
   if (value['where'] !== undefined) {
     // The levels above count towards its depth, because a command is hashed as a whole.
@@ -153,18 +170,13 @@ function checkRelated(
 }
 
 /** `level` is 1 for the query's own `with`. An undefined member is left out. */
-function checkWith(value: unknown, path: string, scope: WithScope, level: number): Result<With, KernelError> {
+function checkWith(value: unknown, path: string, scope: QueryScope, level: number): Result<With, KernelError> {
   if (!isRecord(value)) return invalid(path, ['rule', 'must be an object of relations, such as { "customer": true }']);
   const relations: Record<string, With[string]> = {};
   for (const [given, member] of Object.entries(value)) {
     if (member === undefined) continue;
     if (level > withDepthMax) return invalid(path, ['whereDepth', withDepthMax]);
-    if (--scope.relationsLeft < 0) {
-      return invalid(path, [
-        'rule',
-        `exceeds the limit of ${withRelationsMax} relations in total; use several queries`,
-      ]);
-    }
+    if (--scope.relationsLeft < 0) return tooManyRelations(path);
     const name = checkName(given, path);
     if (!name.ok) return name;
     const related = member === true ? ok(true as const) : checkRelated(member, `${path}.${name.value}`, scope, level);
@@ -189,7 +201,7 @@ export const version1QueryMembers = [
 ] as const;
 const version2QueryMembers: readonly string[] = [...version1QueryMembers, 'nulls'];
 const queryMembers: readonly string[] = [...version2QueryMembers, 'having', 'with'];
-const version4QueryMembers: readonly string[] = [...queryMembers, 'search'];
+const version4QueryMembers: readonly string[] = [...queryMembers, 'search', 'computed', 'offset'];
 
 function membersIn(version: number): readonly string[] {
   if (isInForce('text-search', version)) return version4QueryMembers;
@@ -198,14 +210,17 @@ function membersIn(version: number): readonly string[] {
 }
 
 /** Checks `groupBy`, `aggregates` and `having`, and copies them to `into`. */
-function groupingProblem(value: Unknowns, version: number, into: Mutable<Query>): KernelError | undefined {
+function groupingProblem(value: Unknowns, scope: QueryScope, into: Mutable<Query>): KernelError | undefined {
+  const { version } = scope;
   const groupBy = checkQueryGroupBy(value['groupBy'], version);
   if (!groupBy.ok) return groupBy.error;
   if (groupBy.value.length > 0) into.groupBy = groupBy.value;
   if (value['aggregates'] !== undefined) {
-    const aggregates = checkAggregates(value['aggregates'], groupBy.value.map(groupName), version);
+    const aggregates = checkAggregates(value['aggregates'], groupBy.value.map(groupName), version, (given, path) =>
+      isInForce('computed-columns', version) && operationOf(given) ? checkExpression(given, path, scope) : undefined,
+    );
     if (!aggregates.ok) return aggregates.error;
-    into.aggregates = aggregates.value;
+    into.aggregates = aggregates.value as QueryAggregates;
   }
   if (value['having'] === undefined) return undefined;
   if (into.groupBy === undefined && into.aggregates === undefined) {
@@ -245,10 +260,11 @@ export function checkQuery(value: unknown, version: number): Result<Query, Kerne
     if (!search.ok) return search;
     query.search = search.value;
   }
-  const scope = { version, nulls: value['nulls'], relationsLeft: withRelationsMax };
-  const problem = groupingProblem(value, version, query) ?? rowChoiceProblem(value, '', scope, 0, query);
+  const scope = queryScope(version, value['nulls']);
+  const problem = groupingProblem(value, scope, query) ?? rowChoiceProblem(value, '', scope, 0, query);
   if (problem !== undefined) return err(problem);
-  if (query.with !== undefined && (query.groupBy !== undefined || query.aggregates !== undefined)) {
+  const hasWith = isRecord(value['with']) && Object.values(value['with']).some((member) => member !== undefined);
+  if (hasWith && (query.groupBy !== undefined || query.aggregates !== undefined)) {
     return invalid('with', ['rule', 'cannot be combined with groupBy or aggregates; group by a path instead']);
   }
   if (cursor !== undefined && (typeof cursor !== 'string' || cursor.length > cursorLengthMax)) {

@@ -22,7 +22,7 @@ export interface Allowance {
 const pathLengthMax = 1_024;
 
 /** Whether the text may be a column name followed by steps. Where the name ends depends on the table. */
-const isPath = (text: string): boolean =>
+export const isPath = (text: string): boolean =>
   text.length <= pathLengthMax && isWellFormed(text) && /^[A-Za-z_][\w-]*[.[]/.test(text);
 
 const isKnown = (name: string, version: number): boolean =>

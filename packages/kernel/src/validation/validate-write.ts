@@ -2,12 +2,13 @@ import { ok, type Result } from '@kimberlite/base';
 import type { Assignments, BulkCommand, Increment, WriteCommand } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { bulkRowsMax } from '../limits.ts';
-import type { OrderBy, Where } from '../query/query-types.ts';
+import type { Computed, OrderBy, Where } from '../query/query-types.ts';
 import type { Row } from '../values/value.ts';
 import { checkOrderBy, checkSelect } from './validate-query.ts';
 import { addGiven, type Check, checkExpiry, checkIfVersion, checkTable, type Given } from './validate-row-command.ts';
 import { checkRow, checkWhole, invalid, type Unknowns } from './validate-value.ts';
 import { checkWhere } from './validate-where.ts';
+import { checkComputed, queryScope } from './validate-computed.ts';
 
 // What protocol version 2 adds to the row commands: `returning`, Increment and the commands for several rows.
 
@@ -24,12 +25,14 @@ interface Parts extends Writable<Assignments>, Writable<Given> {
   where?: Where;
   orderBy?: readonly OrderBy[];
   limit?: number;
+  computed?: Computed;
+  assign?: Computed;
 }
 
 const operators = ['set', 'add', 'min', 'max'] as const;
 
 function checkAssignments(command: Parts, value: Unknowns): Checked {
-  const assigned = new Set<string>();
+  const assigned = new Set<string>(command.assign && Object.keys(command.assign));
   for (const operator of operators) {
     if (value[operator] === undefined) continue;
     const row = checkRow(value[operator], operator);
@@ -56,6 +59,17 @@ function checkRows(command: Parts, { rows }: Unknowns): Checked {
   return ok(undefined);
 }
 
+function checkExpressions(command: Parts, value: Unknowns, version: number): Checked {
+  const scope = queryScope(version, value['nulls']);
+  for (const member of ['computed', 'assign'] as const) {
+    if (value[member] === undefined) continue;
+    const checked = checkComputed(value[member], member, scope);
+    if (!checked.ok) return checked;
+    if (Object.keys(checked.value).length > 0) command[member] = checked.value;
+  }
+  return ok(undefined);
+}
+
 /** Adds the fields that select the rows to change. Only an Increment may omit `where`. */
 function checkTarget(command: Parts, value: Unknowns, version: number): Checked {
   const { where, orderBy, limit } = value;
@@ -78,6 +92,8 @@ function checkTarget(command: Parts, value: Unknowns, version: number): Checked 
     if (!rows.ok) return rows;
     command.limit = rows.value;
   }
+  const expressions = isKeyed ? undefined : checkExpressions(command, value, version);
+  if (expressions?.ok === false) return expressions;
   return command.type === 'DeleteWhere' ? ok(undefined) : checkAssignments(command, value);
 }
 

@@ -17,6 +17,7 @@ import {
   relationsOf,
 } from './related-schema.ts';
 import type { TestRelated, TestRelatedQuery } from './related-sql.ts';
+import { constants, randomExpression, type TestExpression } from './random-expressions.ts';
 
 const isOrdered = ({ type }: TestColumn): boolean => type !== 'json';
 
@@ -25,8 +26,11 @@ export class RelatedQueries {
   readonly features = new Set<string>();
   private readonly random: Random;
   private readonly model: Model;
+  private readonly computes: boolean;
 
-  constructor(random: Random, model: Model) {
+  /** With `computes`, queries also have computed columns, counts and offsets. */
+  constructor(random: Random, model: Model, computes = false) {
+    this.computes = computes;
     this.random = random;
     this.model = model;
   }
@@ -34,8 +38,8 @@ export class RelatedQueries {
   query(table: ModelTable): TestRelatedQuery {
     const { random } = this;
     const query = random.oneIn(3)
-      ? this.grouped(table)
-      : this.rows(table, random.below(3), !random.oneIn(4), random.oneIn(2));
+      ? this.computing(table, (wider) => this.grouped(wider))
+      : this.computing(table, (wider) => this.rows(wider, random.below(3), !random.oneIn(4), random.oneIn(2)));
     return { ...query, nulls: random.pick(['sql', 'lowest']), limit: random.pick([1, 3, 20]) };
   }
 
@@ -46,6 +50,35 @@ export class RelatedQueries {
 
   orderBy(table: ModelTable) {
     return this.directed(this.columns(table, 'orderBy').filter(isOrdered));
+  }
+
+  expression(table: ModelTable, type?: TestColumn['type']): TestExpression {
+    const { random, features } = this;
+    const count = (): TestExpression | undefined => {
+      const { table: parent, prefix } = this.walk(table);
+      const relation = random.pick(relationsOf(this.model, parent).filter(({ isMany }) => isMany));
+      if (relation === undefined) return undefined;
+      const [path, where] = [prefix + relation.name, random.oneIn(2) ? {} : this.where(relation.table, 0)];
+      features.add(prefix === '' ? 'count' : 'count behind a path');
+      return { written: { count: path, where }, type: 'int', sql: (scope) => scope.related('count(*)', path, where) };
+    };
+    return randomExpression({ random, features, count, columns: () => this.columns(table, 'computed') }, type);
+  }
+
+  /** Builds a query of the table with further, computed columns. */
+  private computing(table: ModelTable, build: (wider: ModelTable) => TestRelatedQuery): TestRelatedQuery {
+    if (!this.computes) return build(table);
+    const wider = { ...table, columns: [...table.columns] };
+    const computed: Record<string, TestExpression> = {};
+    for (const name of ['e2', 'e0', 'e1']) {
+      const { type } = (computed[name] = this.expression(wider));
+      wider.columns.push({ name, type, nullable: true, pool: constants[type] });
+    }
+    const query = { ...build(wider), ...(this.random.oneIn(3) && { offset: 1 + this.random.below(4) }) };
+    for (const [member, value] of Object.entries(query))
+      if (/"e\d"/.test(JSON.stringify(value))) this.features.add(`computed in ${member}`);
+    if (query.offset) this.features.add('offset');
+    return { ...query, computed };
   }
 
   private directed(columns: readonly TestColumn[]) {
@@ -124,10 +157,16 @@ export class RelatedQueries {
     const { random, features } = this;
     const { table, isMany } = relation;
     features.add(`with ${isMany ? 'many' : 'one'}`);
+    if (this.computes && isMany && random.oneIn(4)) {
+      features.add('count in with');
+      return { count: true, where: random.oneIn(2) ? {} : this.where(table, 1) };
+    }
     const along = isMany && random.oneIn(2) ? this.alongIndex(relation) : undefined;
     if (along !== undefined) return along;
     if (random.oneIn(4)) return true;
-    const query = this.rows(table, withDepth, random.oneIn(3), isMany && random.oneIn(2));
+    const query = this.computing(table, (wider) =>
+      this.rows(wider, withDepth, random.oneIn(3), isMany && random.oneIn(2)),
+    );
     if (isMany && random.oneIn(2)) query.limit = 1 + random.below(3);
     for (const member of Object.keys(query)) features.add(`${member} in with`);
     return query;

@@ -63,7 +63,9 @@ export function relationsOf(model: Model, table: ModelTable): Relation[] {
       const pairs = columns.map((column, i) => [column, parent.primaryKey[i] as string] as const);
       const toOne = { name, table: parent, isMany: false, pairs };
       const toMany = { name: inverse, table: child, isMany: true, pairs: pairs.map(([a, b]) => [b, a] as const) };
-      return isActive ? [...(child === table ? [toOne] : []), ...(parent === table ? [toMany] : [])] : [];
+      return isActive
+        ? [...(child.name === table.name ? [toOne] : []), ...(parent.name === table.name ? [toMany] : [])]
+        : [];
     }),
   );
 }

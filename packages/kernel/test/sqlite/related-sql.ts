@@ -2,10 +2,14 @@ import type { TimeGroup } from '../../src/query/query-types.ts';
 import { columnOf, type Members, type Model, type ModelTable, type Relation, relationsOf } from './related-schema.ts';
 import { typedLiteral, type ValueType } from './sql-values.ts';
 import { condition, type Names, type Term } from './to-sql.ts';
+import type { TestExpression } from './random-expressions.ts';
 
 // Queries of related tables as SQL: a path is a left join, and `some` is `exists`.
 
 export interface TestRelated {
+  computed?: Record<string, TestExpression>;
+  count?: true;
+  offset?: number;
   where?: Members;
   select?: string[];
   orderBy?: { column: string; direction: string }[];
@@ -19,6 +23,19 @@ export interface TestRelatedQuery extends TestRelated {
   aggregates?: Record<string, string | Record<string, string>>;
   having?: Members;
 }
+
+const mapValues = (record: object | undefined, convert: (value: never) => unknown) =>
+  record && Object.fromEntries(Object.entries(record).map(([name, value]) => [name, convert(value as never)]));
+
+/** The query as the kernel takes it. */
+export const written = (query: true | TestRelated): true | object =>
+  query === true || query.count
+    ? query
+    : {
+        ...query,
+        computed: mapValues(query.computed, (each: TestExpression) => each.written),
+        with: mapValues(query.with, written),
+      };
 
 /** A column of a result. The mean of a decimal is `exact mean`: its sum and count, with a slash between them. */
 export interface Shown {
@@ -40,6 +57,9 @@ const equal = (own: string, related: string, { pairs }: Relation): string =>
 export class Scope implements Names {
   readonly table: ModelTable;
   readonly alias: string;
+  /** Those of the query that is being translated. */
+  computed: TestRelated['computed'];
+  isLowest = true;
   private readonly model: Model;
   private readonly joins = new Map<string, string>();
 
@@ -58,17 +78,24 @@ export class Scope implements Names {
   }
 
   term(path: string) {
+    const computed = this.computed?.[path];
+    // Adding 0 turns -0 into 0.
+    if (computed) return termOf(`(${computed.sql(this)}${computed.type === 'float' ? ' + 0' : ''})`, computed.type);
     const { table, alias, rest } = this.follow(path);
     const [name = ''] = rest.split(/[.[]/);
     return { jsonPath: rest.slice(name.length), ...termOf(`${alias}.${name}`, columnOf(table, name).type) };
   }
 
   exists(path: string, where: object, isLowest: boolean): string {
+    return `exists ${this.related('1', path, where, isLowest)}`;
+  }
+
+  related(shown: string, path: string, where: object, isLowest = this.isLowest): string {
     const { table, alias, rest } = this.follow(path);
     const relation = this.relation(rest, table) as Relation;
     const inner = new Scope(this.model, relation.table, `${alias}_x`);
     const test = condition(where, isLowest, inner);
-    return `exists (select 1 from ${inner.from} where ${equal(alias, inner.alias, relation)} and ${test})`;
+    return `(select ${shown} from ${inner.from} where ${equal(alias, inner.alias, relation)} and ${test})`;
   }
 
   private follow(path: string) {
@@ -119,6 +146,7 @@ function ordering({ orderBy = [] }: TestRelated, ties: readonly string[], names:
 export function groupsSql(scope: Scope, query: TestRelatedQuery, rowsMax: number) {
   const { where = {}, having = {}, groupBy = [], aggregates = {}, select } = query;
   const isLowest = query.nulls !== 'sql';
+  Object.assign(scope, { computed: query.computed, isLowest });
   const groups = groupBy.map((group) => groupColumn(scope, group));
   const all = [...groups, ...Object.entries(aggregates).map(([name, each]) => aggregateColumn(scope, name, each))];
   const test = condition(where, isLowest, scope);
@@ -132,18 +160,19 @@ export function groupsSql(scope: Scope, query: TestRelatedQuery, rowsMax: number
     result,
   );
   const sql = `select * from (select ${listed(all)} from ${scope.from} where ${test} ${grouping})
-    where ${condition(having, isLowest, result)} ${order} limit ${rowsMax}`;
+    where ${condition(having, isLowest, result)} ${order} limit ${rowsMax} offset ${query.offset ?? 0}`;
   return { sql, shown: all.filter(({ name }) => select?.includes(name) ?? true) };
 }
 
 /** The statement returns the table's own columns too, because the related rows are found by them. */
 export function rowsSql(scope: Scope, query: TestRelated, isLowest: boolean, rowsMax: number, link = 'true') {
-  const own = scope.table.columns.map(({ name }) => name);
+  Object.assign(scope, { computed: query.computed, isLowest });
+  const own = [...scope.table.columns.map(({ name }) => name), ...Object.keys(query.computed ?? {})];
   const columnsOf = (names: readonly string[]) => [...new Set(names)].map((name) => ({ name, ...scope.term(name) }));
   const selected = (query.select ?? own).flatMap((name) => (name === '*' ? own : [name]));
   const list = listed(columnsOf([...own, ...selected]));
   const test = condition(query.where ?? {}, isLowest, scope);
   const order = ordering(query, scope.table.primaryKey, scope);
-  const sql = `select ${list} from ${scope.from} where ${link} and ${test} ${order} limit ${rowsMax}`;
+  const sql = `select ${list} from ${scope.from} where ${link} and ${test} ${order} limit ${rowsMax} offset ${query.offset ?? 0}`;
   return { sql, shown: columnsOf(selected) };
 }

@@ -17,6 +17,8 @@ import { RelatedQueries } from './related-queries.ts';
 import { createCommands, type Members, type Model, type ModelTable, randomModel, tableOf } from './related-schema.ts';
 import { RelatedWrites, type TestWrite } from './related-writes.ts';
 import { type Problem, SqliteTables } from './sqlite-tables.ts';
+import { constants } from './random-expressions.ts';
+import { written } from './related-sql.ts';
 
 const pagesMax = 3;
 
@@ -45,7 +47,12 @@ export class RelatedTables {
   private step: unknown;
 
   /** `padding` is a number of similar rows that the last table has before its others. `seen` collects what was tested. */
-  constructor(seed: number, { size, padding = 0 }: { size: number; padding?: number }, seen: Set<string>) {
+  constructor(
+    seed: number,
+    { size, padding = 0, version = 3 }: { size: number; padding?: number; version?: number },
+    seen: Set<string>,
+  ) {
+    this.kernel.version = version;
     this.random = randomSource(seed);
     this.seen = seen;
     this.sqlite = new SqliteTables(randomModel(this.random, size, padding > 0));
@@ -156,16 +163,42 @@ export class RelatedTables {
     kernel.state = captured;
   }
 
+  /** Assigns a random expression to a column, expects the values that SQLite computes, and then returns to the present state. */
+  assign(): void {
+    const { kernel, random } = this;
+    const table = random.pick(this.model);
+    const column = random.pick(table.columns);
+    if (table.primaryKey.includes(column.name) || !(column.type in constants)) return;
+    const e = new RelatedQueries(random, this.model).expression(table, column.type);
+    const captured = kernel.state;
+    kernel.state = branchOf(captured);
+    const outcome = this.run({
+      type: 'UpdateWhere',
+      table: table.name,
+      where: {},
+      assign: { [column.name]: e.written },
+    });
+    if (outcome.ok) {
+      const expected = this.sqlite.query(table, { computed: { e } });
+      expectSame(
+        kernel.all(table.name),
+        expected.map(({ e: value, ...row }) => ({ ...row, [column.name]: value })),
+      );
+      this.seen.add(`assign ${column.type}`);
+    } else expect(outcome.error.code).toMatch(/Violation$/);
+    kernel.state = captured;
+  }
+
   private compareQuery(way: string, answerTo: (asked: Query) => ReturnType<typeof query>): void {
     const table = this.random.pick(this.model);
-    const generator = new RelatedQueries(this.random, this.model);
+    const generator = new RelatedQueries(this.random, this.model, this.kernel.version > 3);
     const asked = generator.query(table);
     this.step = { way, table: table.name, ...asked };
     const rows: Members[] = [];
     let cursor: string | undefined;
     let pages = 0;
     do {
-      const valid = validateQuery({ tenantId: 1, table: table.name, ...asked, cursor });
+      const valid = validateQuery({ tenantId: 1, table: table.name, ...written(asked), cursor });
       const answer = valid.ok ? answerTo(valid.value) : valid;
       if (!answer.ok) throw new Error(answer.error.message);
       rows.push(...answer.value.rows);

@@ -12,7 +12,11 @@ const schemasMax = 150;
 
 /** Runs the steps on `schemas` random schemas, and on further ones until they have tested every feature in `reaching`. */
 function onRandomTables(
-  { schemas, reaching, ...shape }: { schemas: number; reaching: readonly string[]; size: number; padding?: number },
+  {
+    schemas,
+    reaching,
+    ...shape
+  }: { schemas: number; reaching: readonly string[]; size: number; padding?: number; version?: number },
   steps: (tables: RelatedTables) => void,
 ): void {
   const seen = new Set<string>();
@@ -99,4 +103,20 @@ test('random queries of related tables give the answers of SQLite', () => {
 
 test('queries of large related tables give the answers of SQLite while writes continue', () => {
   onRandomTables({ schemas: 2, size: 1200, reaching: [...relational, 'paused'] }, (tables) => tables.ask(50));
+});
+
+test('computed columns, counts and offsets give the answers of SQLite', () => {
+  const uses = pairs(['computed in'], ' ', ['where', 'select', 'orderBy', 'groupBy', 'aggregates', 'with']);
+  const reaching = [
+    ...pairs([...uses, 'offset', 'count', 'count in with'], ', ', ['captured', 'past', 'inLog', 'paged']),
+    ...['offset in with', 'path in computed', 'count behind a path', 'concat to text', 'datePart to int'],
+    ...pairs(['add', 'subtract', 'multiply', 'if', 'coalesce'], ' to ', ['int', 'float', 'decimal']),
+    ...pairs(['eq', 'ne', 'lt', 'lte', 'gt', 'gte', 'and', 'or', 'not'], ' to ', ['bool']),
+    ...pairs(['assign'], ' ', ['int', 'float', 'decimal', 'text', 'bool', 'timestamp']),
+  ];
+  onRandomTables({ schemas: 16, size: 10, version: 4, reaching }, (tables) => {
+    for (let i = 0; i < 10; i++) tables.assign();
+    tables.ask(30);
+  });
+  onRandomTables({ schemas: 2, size: 80, version: 4, reaching: ['paused'] }, (tables) => tables.ask(20));
 });

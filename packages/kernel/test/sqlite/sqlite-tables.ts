@@ -176,7 +176,7 @@ export class SqliteTables {
         const asked = given === true ? {} : given;
         const linked = pairs.map(([own, related]) => `${other.name}.${related} = ${literal(found[own])}`).join(' and ');
         const rows = this.rows(other, asked, isLowest, asked.limit ?? -1, linked);
-        row[name] = isMany ? rows : (rows[0] ?? null);
+        row[name] = asked.count ? rows.length : isMany ? rows : (rows[0] ?? null);
       }
       return row;
     });

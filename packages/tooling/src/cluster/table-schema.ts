@@ -1,4 +1,11 @@
-import type { ColumnType, Query } from '@kimberlite/kernel';
+import {
+  type ColumnType,
+  computedTypes,
+  type Query,
+  splitAggregates,
+  termsIn,
+  withCountsComputed,
+} from '@kimberlite/kernel';
 import { isAccessCode, reportOf } from '../failure.ts';
 import { ask, type Reader } from './ask.ts';
 
@@ -89,13 +96,14 @@ function groupedTypes(types: ColumnTypes, { groupBy, aggregates }: Row): ColumnT
     if (typeof by === 'string') grouped.set(by, types.get(by) ?? 'text');
     else grouped.set(by.as ?? by.column, 'timestamp');
   }
-  for (const [name, aggregate] of Object.entries(aggregates ?? {})) {
+  const { folded, computed } = splitAggregates((aggregates ?? {}) as Query['aggregates']);
+  for (const [name, aggregate] of Object.entries(folded)) {
     const [fold, column] = Object.entries(aggregate as object)[0] ?? [];
     const source = types.get(String(column));
     const keepsType = fold === 'min' || fold === 'max' || ((fold === 'sum' || fold === 'avg') && source !== 'int');
     grouped.set(name, keepsType && source !== undefined ? source : fold === 'avg' ? 'float' : 'int');
   }
-  return grouped;
+  return new Map([...grouped, ...computedTypes(computed, (term) => grouped.get(String(term)))]);
 }
 
 /** The column types of a table or projection. Empty if there is none, or the token may not read its definition. */
@@ -128,13 +136,27 @@ async function pathType(
 
 /** The column types of the answer to a valid query. The SDK's answers do not carry them. A relation counts as json. */
 export async function answerTypes(reader: Reader, query: Row): Promise<ColumnTypes> {
-  const { tenantId, table, select = ['*'], groupBy, aggregates, with: related = {} } = query as unknown as Query;
-  const own = await tableTypes(reader, tenantId, table);
+  const {
+    tenantId,
+    table,
+    select = ['*'],
+    groupBy,
+    aggregates,
+    computed,
+    with: related = {},
+  } = withCountsComputed(query as unknown as Query);
+  const own = new Map(await tableTypes(reader, tenantId, table));
   const known = new Map(own);
   const folded = Object.values(aggregates ?? {}).flatMap((fold) => (fold === 'count' ? [] : Object.values(fold)));
-  for (const name of [...select, ...(groupBy ?? []), ...folded]) {
+  for (const name of [...select, ...(groupBy ?? []), ...folded, ...termsIn(computed)]) {
     if (typeof name !== 'string' || known.has(name) || !name.includes('.')) continue;
-    known.set(name, (await pathType(reader, tenantId, table, name)) ?? 'text');
+    const type = await pathType(reader, tenantId, table, name);
+    if (type !== undefined) known.set(name, type);
+  }
+  // Any other operand of a valid query is a path into JSON.
+  for (const [name, type] of computedTypes(computed, (term) => known.get(String(term)) ?? 'json')) {
+    own.set(name, type);
+    known.set(name, type);
   }
   const all = groupedTypes(known, query);
   const names = select.flatMap((name) => (name === '*' ? [...(all === known ? own : all).keys()] : [name]));

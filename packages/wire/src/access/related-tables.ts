@@ -43,8 +43,7 @@ export function unlistedInCommand(listed: readonly string[], command: ClientComm
     return firstUnlisted(listed, connectedTables(schema, tenantId, ends), 'the reference connects further tables');
   }
   if (type === 'UpdateWhere' || type === 'DeleteWhere') {
-    const { where, orderBy } = command;
-    const unlisted = unlistedInQuery(listed, { tenantId, table, where, orderBy }, schema);
+    const unlisted = unlistedInQuery(listed, command, schema);
     if (unlisted !== null) return unlisted;
   }
   const isDelete = type === 'Delete' || type === 'DeleteWhere';

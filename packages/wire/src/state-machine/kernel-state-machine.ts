@@ -290,7 +290,9 @@ function due(state: KernelState, isGrowthStopped = false): DueCommand | null {
 
 /** Whether a rejected query may have examined the maximum number of rows. */
 const isCostly = (error: KernelError, asked: Query): boolean =>
-  error.code === 'QueryTooExpensive' || asked.at !== undefined;
+  error.code === 'QueryTooExpensive' ||
+  (error.code === 'TypeMismatch' && error.got === 'overflow') ||
+  asked.at !== undefined;
 
 const continueWork = encodeCommands([{ type: 'ContinueWork' }]);
 

@@ -7,7 +7,7 @@ import { planOf } from './plan.ts';
 import { Matcher } from './matcher.ts';
 import { prepare, type QueryState } from '../../query/prepare-query.ts';
 import { groupTable, withGroupOfAll } from '../../derived/projection.ts';
-import type { Plan, Query } from '../../query/query-types.ts';
+import type { Aggregates, Plan, Query } from '../../query/query-types.ts';
 import type { QueryTable } from '../../state/state.ts';
 import { keyPart } from '../../values/key.ts';
 import type { Cell, StoredRow } from '../../values/value.ts';
@@ -72,7 +72,11 @@ interface Grouped {
 /** The groups that a query asks for, as a table of their own. */
 export function groupRows(state: QueryState, table: QueryTable, asked: Query): Result<Grouped, KernelError> {
   // This version's validation accepts only names.
-  const compiled = compileGrouping(table, (asked.groupBy ?? []) as readonly string[], asked.aggregates ?? {});
+  const compiled = compileGrouping(
+    table,
+    (asked.groupBy ?? []) as readonly string[],
+    (asked.aggregates ?? {}) as Aggregates,
+  );
   if (!compiled.ok) return compiled;
   const grouping = compiled.value;
   const prepared = prepare(state, table, { tenantId: asked.tenantId, table: asked.table }, asked.where);

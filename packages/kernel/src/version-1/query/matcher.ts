@@ -85,6 +85,7 @@ export class Matcher {
         return predicate.operands.includes(this.form(predicate.place, row));
       case 'decoded':
       case 'related':
+      case 'computed':
         assert(false, 'protocol version 1 has no condition on a decoded value');
         return false;
       case 'and':

@@ -1,0 +1,57 @@
+import { isRecord, type LocalTime } from '@kimberlite/kernel';
+import { invalidOption } from '../driver/call-options.ts';
+import { KimberliteError } from '../session/failure.ts';
+import { dayMs, TimeZone } from './time-zone.ts';
+
+// A query carries the offsets of its time zones, so that replicas agree on its result whatever zone rules they have.
+
+const minuteMs = 60_000;
+/** The starts of 1900 and 2100. Other times take the offset of the nearer one. */
+const [fromMs, untilMs] = [-2_208_988_800_000, 4_102_444_800_000];
+/** No offset in the IANA database lasts less long. */
+const stepMs = 6 * dayMs;
+/** Zones in one call. The first use of each blocks the process for some tens of milliseconds. */
+const zonesMax = 4;
+
+/** By name in lower case. The IANA database bounds its size. */
+const known = new Map<string, LocalTime>();
+
+const refusal = (problem: string): KimberliteError => new KimberliteError(invalidOption(`timeZone: ${problem}`));
+
+function zoneNamed(name: string): TimeZone {
+  try {
+    // Abbreviations are ambiguous: Intl takes BST for Bangladesh.
+    if (/^(utc|gmt)$|^[a-z][\w/+-]{3,63}$/i.test(name)) return new TimeZone(name);
+  } catch {
+    // Reported below.
+  }
+  throw refusal(`${JSON.stringify(name.slice(0, 64))} is unknown; use an IANA name such as "Europe/Berlin"`);
+}
+
+function offsetsOf(zone: TimeZone): LocalTime {
+  const inMinutes = (ms: number): number => Math.round(ms / minuteMs) + 0;
+  const offsetChanges: number[] = [];
+  let offsetMs = zone.offsetAt(fromMs);
+  const utcOffsetMinutes = inMinutes(offsetMs);
+  for (let atMs = fromMs + stepMs; atMs < untilMs; atMs += stepMs) {
+    if (zone.offsetAt(atMs) === offsetMs) continue;
+    atMs = zone.changeBetween(atMs - stepMs, atMs);
+    offsetMs = zone.offsetAt(atMs);
+    offsetChanges.push(inMinutes(atMs), inMinutes(offsetMs));
+  }
+  return { utcOffsetMinutes, offsetChanges };
+}
+
+/** Replaces the `timeZone` of a time group or an operation with its offsets. `used` collects the zones of one call. */
+export function withOffsets(item: unknown, used: Set<string>): unknown {
+  if (!isRecord(item) || item['timeZone'] === undefined) return item;
+  const { timeZone, ...rest } = item;
+  if (typeof timeZone !== 'string') throw refusal('is not text; use an IANA name such as "Europe/Berlin"');
+  if ((rest['utcOffsetMinutes'] ?? rest['offsetChanges']) !== undefined)
+    throw refusal('cannot be combined with utcOffsetMinutes or offsetChanges; give only one');
+  const key = timeZone.toLowerCase();
+  if (used.add(key).size > zonesMax) throw refusal(`a call can use up to ${zonesMax} zones; use several calls`);
+  const offsets = known.get(key) ?? offsetsOf(zoneNamed(timeZone));
+  known.set(key, offsets);
+  return { ...rest, ...offsets };
+}

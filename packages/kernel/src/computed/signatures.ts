@@ -1,0 +1,131 @@
+import type { ColumnType } from '../values/value.ts';
+import type { DatePart, Operands } from './expression-types.ts';
+
+// The operands and result types of the operators in expressions. The SDK loads this file too.
+
+export type OperatorName = keyof Operands<unknown>;
+
+/** The constant null fits every type. */
+export type TermType = ColumnType | 'null';
+
+export interface Signature {
+  /** The least and greatest number of operands, without the setting. */
+  readonly arity: readonly [number, number];
+  /** A last item of the list that is not an expression: one of these words, or a whole number in this range. */
+  readonly setting?: { readonly words: readonly string[] } | { readonly min: number; readonly max: number };
+  /** Completes "takes …" in errors. */
+  readonly takes: string;
+  /** Undefined if it does not take these types. */
+  readonly result: (types: readonly TermType[], setting: unknown) => TermType | undefined;
+}
+
+const allAmong = (types: readonly TermType[], ...allowed: readonly TermType[]): boolean =>
+  types.every((type) => type === 'null' || allowed.includes(type));
+
+/** A decimal wins over a float, so that a price times 1.1 is exact. A number in JSON is a float. */
+function numberType(types: readonly TermType[]): TermType | undefined {
+  if (!allAmong(types, 'int', 'float', 'decimal', 'json')) return undefined;
+  return types.includes('decimal') ? 'decimal' : allAmong(types, 'int') ? 'int' : 'float';
+}
+
+/** The type as which values are compared or chosen from. A JSON value is read as the type of the others. */
+export function commonType(types: readonly TermType[]): TermType | undefined {
+  const first = types.find((type) => type !== 'null' && type !== 'json');
+  if (first === undefined) return types.includes('json') ? 'json' : 'null';
+  if (numberType([first]) !== undefined) return numberType(types);
+  return allAmong(types, first, 'json') ? first : allAmong(types, 'text', 'uuid', 'json') ? 'text' : undefined;
+}
+
+/** Whether an operand of `if` is a condition. */
+export const isCondition = (index: number, count: number): boolean => index % 2 === 0 && index < count - 1;
+
+function choiceType(types: readonly TermType[]): TermType | undefined {
+  const conditions = types.filter((_, i) => isCondition(i, types.length));
+  const results = types.filter((_, i) => !isCondition(i, types.length));
+  return allAmong(conditions, 'bool', 'json') ? commonType(results) : undefined;
+}
+
+const sumType = (types: readonly TermType[]): TermType | undefined =>
+  types[0] === 'timestamp' && allAmong(types.slice(1), 'int') ? 'timestamp' : numberType(types);
+
+/** Whether any value of one type converts to the other. */
+function canCast(from: TermType, to: TermType): boolean {
+  if (from === to || allAmong([from], 'json', 'text')) return true;
+  if (to === 'text') return from !== 'bytes' && from !== 'timestamp';
+  return allAmong([from, to], 'int', 'float', 'decimal') || allAmong([from, to], 'int', 'timestamp');
+}
+
+const many = Number.POSITIVE_INFINITY;
+const placesMax = 38;
+const dateParts: readonly DatePart[] = ['year', 'month', 'day', 'weekday', 'hour', 'minute'];
+
+const division: Signature = { arity: [2, 2], takes: 'two numbers', result: numberType };
+const comparison: Signature = {
+  arity: [2, 2],
+  takes: 'two values of one type',
+  result: (types) => commonType(types) && 'bool',
+};
+const logic: Signature = {
+  arity: [1, many],
+  takes: 'one or more bools',
+  result: (types) => (allAmong(types, 'bool', 'json') ? 'bool' : undefined),
+};
+
+export const signatures: Readonly<Record<OperatorName, Signature>> = {
+  add: { arity: [2, many], takes: 'two or more numbers, or a timestamp and microseconds', result: sumType },
+  subtract: {
+    arity: [2, 2],
+    takes: 'two numbers, two timestamps, or a timestamp and microseconds',
+    result: (types) => (types.every((type) => type === 'timestamp') ? 'int' : sumType(types)),
+  },
+  multiply: { arity: [2, many], takes: 'two or more numbers', result: numberType },
+  divide: { arity: [2, 2], takes: 'two numbers', result: (types) => numberType([...types, 'float']) },
+  quotient: division,
+  remainder: division,
+  round: {
+    arity: [1, 1],
+    setting: { min: -placesMax, max: placesMax },
+    takes: 'a number and its decimal places',
+    result: numberType,
+  },
+  toFixed: {
+    arity: [1, 1],
+    setting: { min: 0, max: placesMax },
+    takes: 'a number and its decimal places',
+    result: (types) => numberType(types) && 'text',
+  },
+  concat: {
+    arity: [1, many],
+    takes: 'texts, numbers, bools or UUIDs',
+    result: (types) => (types.every((type) => canCast(type, 'text')) ? 'text' : undefined),
+  },
+  coalesce: { arity: [2, many], takes: 'two or more values of one type', result: commonType },
+  if: { arity: [3, many], takes: 'pairs of a bool and a result, then a default of the same type', result: choiceType },
+  eq: comparison,
+  ne: comparison,
+  lt: comparison,
+  lte: comparison,
+  gt: comparison,
+  gte: comparison,
+  and: logic,
+  or: logic,
+  not: { arity: [1, 1], takes: 'a bool', result: (types) => logic.result(types, undefined) },
+  cast: {
+    arity: [1, 1],
+    setting: { words: ['int', 'float', 'decimal', 'text', 'bool', 'timestamp', 'uuid'] },
+    takes: 'a value and a type that it converts to',
+    result: ([from = 'null'], to) => (canCast(from, to as TermType) ? (to as TermType) : undefined),
+  },
+  datePart: {
+    arity: [1, 1],
+    setting: { words: dateParts },
+    takes: 'a timestamp and the name of a part',
+    result: (types) => (allAmong(types, 'timestamp', 'json') ? 'int' : undefined),
+  },
+};
+
+export function constantType(value: unknown): TermType {
+  if (typeof value === 'number') return Number.isSafeInteger(value) ? 'int' : 'float';
+  if (typeof value === 'bigint') return 'int';
+  return typeof value === 'string' ? 'text' : typeof value === 'boolean' ? 'bool' : 'null';
+}
