@@ -68,6 +68,37 @@ test('a page reads, writes and watches, and a page of another origin learns why 
   expect(await roundTrip(stranger)).toContain(`allowedOrigins; this page's origin is ${addressOf(strange)}`);
 });
 
+test("a table's live query is a store for React, and keeps its unchanged rows", async ({ skip }) => {
+  requireBrowser({ skip });
+  const db = await cluster.connect();
+  await db.createTenant({ tenantId: 50, name: 'react' });
+  await db.tenant(50).createTable('notes', { columns: { id: 'int' }, primaryKey: ['id'] });
+  const contents = `
+    import { connect } from '@kimberlite/client';
+    import React from 'react';
+    import { createRoot } from 'react-dom/client';
+    const live = (await connect({ endpoints: ['${cluster.endpoints[0]}'] })).tenant(50).table('notes').live({});
+    window.rendered = new Set();
+    function Notes() {
+      const { rows, error } = React.useSyncExternalStore(live.subscribe, live.getSnapshot);
+      return error?.code ?? rows.map((row) => rendered.add(row) && row.id).join();
+    }
+    createRoot(document.querySelector('p')).render(<React.StrictMode><Notes /></React.StrictMode>);`;
+  const stdin = { contents, loader: 'jsx', resolveDir: here('.') } as const;
+  const { outputFiles } = await build({ stdin, bundle: true, format: 'esm', write: false });
+  const { page, complaints } = await browser.visit(`${addressOf(known)}/`, 'p');
+  await page.addScriptTag({ content: outputFiles[0].text, type: 'module' });
+  const shows = (text: string) => expect.poll(() => page.textContent('p'), { timeout: 30_000 }).toBe(text);
+  await db.tenant(50).table('notes').insert({ id: 1 });
+  await shows('1');
+  await db.tenant(50).table('notes').insert({ id: 2 });
+  await shows('1,2');
+  expect(await page.evaluate('rendered.size')).toBe(2);
+  await db.tenant(50).dropTable('notes');
+  await shows('TableNotFound');
+  expect(complaints).toEqual([]);
+});
+
 test("an application compiles with only the SDK's type declarations", () => {
   const compiler = join(repository, 'node_modules/typescript/bin/tsc');
   const { stdout, status } = spawnSync(process.execPath, [compiler, '-p', here('web-application')], {

@@ -9,7 +9,7 @@ import { freeBasePort } from '../../support/ports.ts';
 import { until } from '../../support/wait.ts';
 
 const moduleWith = (columns: string, more = ''): string => `
-  import { defineFunctions, defineTable, mutation, query, z } from 'kimberlite/functions';
+  import { action, defineFunctions, defineTable, mutation, query, z } from 'kimberlite/functions';
   const notes = defineTable('notes', { columns: { id: 'int', ${columns} }, primaryKey: ['id'] });
   export const tables = [notes];
   ${more}
@@ -18,6 +18,7 @@ const moduleWith = (columns: string, more = ''): string => `
       console.log('adding', row.text);
       tx.table(notes).insert(row);
     }),
+    signIn: action(z.any(), ({ signToken }) => signToken({ subject: 'ada' }), { public: true }),
     all: query(z.any(), ({ tx }) => tx.table(notes).query().rows),
   });`;
 
@@ -48,6 +49,9 @@ test('dev --tenant keeps the tables current, and shows what handlers log', async
   expect(await run('call', 'add', JSON.stringify({ id: 1, text }), '--tenant', '7')).toMatchObject({ code: 0 });
   await printed('node 0 adding tea\\u001b[2J\n');
   expect(dev.err).not.toContain('is up: clients');
+
+  const asVisitor = ['--endpoints', /wss:\S+/.exec(dev.out)[0], '--ca', '.kimberlite/ca.pem', '--tenant', '7'];
+  expect(await run('call', 'signIn', ...asVisitor)).toMatchObject({ code: 0, out: expect.stringMatching(/^"eyJ/) });
 
   expect(await reload('export const =')).not.toContain('not up to date');
   expect(await reload(moduleWith(`body: 'text'`))).toMatch(/not up to date.*notes\.text.*--fresh/s);

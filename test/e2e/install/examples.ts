@@ -1,16 +1,15 @@
-import { cpSync, readFileSync } from 'node:fs';
+import { cpSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import type { Database } from '@kimberlite/client';
 import { build } from 'esbuild';
-import type { Page } from 'playwright-core';
-import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { Browser, requireBrowser } from '../../support/browser.ts';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { startCluster, type TestCluster } from '../../support/cluster.ts';
 import { linkLibraries } from '../../support/example-libraries.ts';
 import { repository } from '../../support/files.ts';
 import { testAuction } from './auction.ts';
+import { testForum } from './forum.ts';
 import type { Project } from './project.ts';
 import { testShop } from './shop.ts';
 
@@ -28,12 +27,12 @@ export function testExamples(project: Project): void {
 
   beforeAll(async () => {
     cpSync(join(project.path, 'node_modules/kimberlite/docs/examples'), examples, { recursive: true });
-    linkLibraries(examples);
+    linkLibraries(project.path);
     await new Promise<void>((resolve) => site.listen(0, '127.0.0.1', resolve));
     origin = `http://127.0.0.1:${(site.address() as AddressInfo).port}`;
     cluster = await startCluster({
       bin: join(project.path, 'node_modules/.bin/kimberlite'),
-      settings: { allowedOrigins: [origin], logLevel: 'warn' },
+      settings: { logLevel: 'warn' },
     });
     db = await cluster.connect();
   }, 240_000);
@@ -99,56 +98,7 @@ export function testExamples(project: Project): void {
     expect((await bank.table('accounts').query()).rows).toEqual(balances);
   });
 
-  test('the todo list stays current in two tabs through a primary kill', async ({ skip }) => {
-    requireBrowser({ skip });
-    const primary = await cluster.primary();
-    // Not minified, so React's development build runs StrictMode's checks.
-    const entryPoints = [join(examples, 'todo-list/app.tsx')];
-    const { outputFiles } = await build({ entryPoints, bundle: true, format: 'esm', write: false });
-    const script = outputFiles.map(({ text }) => text).join('');
-    const endpoint = JSON.stringify(cluster.endpoints[primary]);
-    files.set('/app.js', { type: 'text/javascript', text: script.replace('["ws://127.0.0.1:7001"]', `[${endpoint}]`) });
-    expect(files.get('/app.js')?.text).toContain(endpoint);
-    files.set('/', { type: 'text/html', text: readFileSync(join(examples, 'todo-list/index.html'), 'utf8') });
-    const browser = new Browser();
-    onTestFinished(() => browser.stop());
-    await browser.start();
-    // Both tabs migrate at once.
-    const tabs = await Promise.all([browser.visit(`${origin}/`, 'form'), browser.visit(`${origin}/`, 'form')]);
-    const [{ page: first }, { page: second }] = tabs;
-    const bothShow = async (...expected: string[]): Promise<void> => {
-      for (const { page } of tabs) await expect.poll(() => todosOn(page), { timeout: 30_000 }).toEqual(expected);
-    };
-
-    const markup = '<img src=x onerror="alert(1)"> <b>bold</b>';
-    await addTodo(first, 'Buy milk');
-    await bothShow('[ ] Buy milk');
-    await addTodo(second, markup);
-    await bothShow(`[ ] ${markup}`, '[ ] Buy milk');
-
-    await cluster.signal(primary, 'SIGKILL');
-    await addTodo(first, 'Replace the node');
-    await second.getByRole('checkbox', { name: 'Buy milk' }).click();
-    await bothShow('[ ] Replace the node', `[ ] ${markup}`, '[x] Buy milk');
-    await first.getByRole('button', { name: 'Delete Replace the node' }).click();
-    await bothShow(`[ ] ${markup}`, '[x] Buy milk');
-
-    await db.tenant(103).dropTable('todos');
-    expect(await first.getByRole('alert').textContent()).toContain('no table "todos"');
-    const isExpected = (line: string): boolean => /WebSocket connection to .* failed|^request: .*\/app\.js$/.test(line);
-    expect(tabs.flatMap(({ complaints }) => complaints).filter((line) => !isExpected(line))).toEqual([]);
-  });
-
+  testForum(project);
   testShop(project, { origin: () => origin, files });
   testAuction(project, { origin: () => origin, files });
 }
-
-async function addTodo(page: Page, title: string): Promise<void> {
-  await page.getByLabel('New todo').fill(title);
-  await page.getByRole('button', { name: 'Add', exact: true }).click();
-}
-
-const todosOn = (page: Page): Promise<string[]> =>
-  page.$$eval('li label', (labels) =>
-    labels.map((label) => `[${label.querySelector('input')?.checked ? 'x' : ' '}] ${label.textContent}`),
-  );

@@ -1,11 +1,10 @@
-import { createHash, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '@kimberlite/client';
 import { build } from 'esbuild';
 import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
-import { Browser, requireBrowser } from '../../support/browser.ts';
+import { Browser, requireBrowser, trustFlag } from '../../support/browser.ts';
 import { createCluster } from '../../support/cluster.ts';
 import type { Site } from './auction.ts';
 import type { Project } from './project.ts';
@@ -57,15 +56,9 @@ export function testShop(project: Project, site: Site): void {
     expect(script).not.toContain('creditLimitCents');
     site.files.set('/shop/app.js', { type: 'text/javascript', text: script });
     site.files.set('/shop/', { type: 'text/html', text: readFileSync(join(source, 'index.html'), 'utf8') });
-    const key = new X509Certificate(readFileSync(credential('node-0.pem'))).publicKey.export({
-      type: 'spki',
-      format: 'der',
-    });
     const browser = new Browser();
     onTestFinished(() => browser.stop());
-    await browser.start('light', [
-      `--ignore-certificate-errors-spki-list=${createHash('sha256').update(key).digest('base64')}`,
-    ]);
+    await browser.start('light', [trustFlag(readFileSync(credential('node-0.pem'), 'utf8'))]);
     const tabs = await Promise.all(
       tokens.map((token) => browser.visit(`${site.origin()}/shop/#${token}`, '#catalog li')),
     );

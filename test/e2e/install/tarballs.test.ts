@@ -11,6 +11,7 @@ import { repository, temporaryDirectory } from '../../support/files.ts';
 import { freeBasePort } from '../../support/ports.ts';
 import { testExamples } from './examples.ts';
 import { Project } from './project.ts';
+import { testStarter } from './starter.ts';
 
 // Packs both tarballs, installs each offline in an empty project, and uses it there.
 
@@ -289,6 +290,8 @@ describe('kimberlite/functions', () => {
 });
 
 describe('the examples', () => testExamples(full));
+
+describe('kimberlite new', () => testStarter(full));
 
 describe('the installed CLI', () => {
   test('reports the version of its package', async () => {

@@ -248,7 +248,7 @@ export function nodeConfig(
   cluster: DevCluster,
   node: DevNode,
   all: readonly DevNode[],
-  { machine, functions }: DevModules = {},
+  { machine, functions, tenantId }: DevModules = {},
 ): Readonly<Record<string, unknown>> {
   return {
     clusterId: cluster.clusterId,
@@ -260,7 +260,9 @@ export function nodeConfig(
     replicas: all.map(({ peer }) => `127.0.0.1:${peer}`),
     ...(machine !== undefined && { machine }),
     ...(functions !== undefined && { functions }),
+    ...(tenantId !== undefined && { publicTenants: [tenantId] }),
     ...(cluster.secure === true && securityKeys(node.replica)),
+    ...(cluster.secure === true && functions !== undefined && { authSigningKey: fileNames.signingKey }),
   };
 }
 

@@ -1,0 +1,36 @@
+import { defineFunctions, defineTable, mutation, pageInput, paginate, query, reject, z } from 'kimberlite/functions';
+
+const ideas = defineTable('ideas', {
+  columns: { id: { type: 'int', generated: 'id' }, text: 'text', votes: { type: 'int', default: 0 } },
+  primaryKey: ['id'],
+});
+
+export const tables = [ideas];
+
+// A public function needs no token. Without that option, `caller.id` is the user who is signed in.
+export default defineFunctions({
+  ideas: query(
+    z.object({ page: pageInput }),
+    ({ tx }, { page }) =>
+      paginate(page, (range) => tx.table(ideas).query({ orderBy: [{ column: 'id', direction: 'desc' }], ...range })),
+    { public: true },
+  ),
+
+  suggest: mutation(
+    z.object({ text: z.string().trim().min(1).max(200) }),
+    ({ tx }, { text }) => {
+      console.log('new idea:', JSON.stringify(text));
+      return tx.table(ideas).insert({ text }).row;
+    },
+    { public: true },
+  ),
+
+  vote: mutation(
+    z.object({ id: z.int() }),
+    ({ tx }, { id }) => {
+      if (tx.table(ideas).get({ id }) === null) return reject('NoSuchIdea');
+      tx.table(ideas).increment({ id }, { votes: 1 });
+    },
+    { public: true },
+  ),
+});

@@ -1,0 +1,60 @@
+import { connectFunctions } from 'kimberlite/functions-client';
+import { createHooks } from 'kimberlite/react';
+import { StrictMode, useState } from 'react';
+import { createRoot } from 'react-dom/client';
+import type app from '../server/app.js';
+
+const { Provider, useConnection, useList, useMutation } = createHooks<typeof app>();
+
+function App() {
+  const [problem, setProblem] = useState('');
+  const { status } = useConnection();
+  const ideas = useList('ideas', {}, { pageSize: 20 });
+  const suggest = useMutation('suggest');
+  const vote = useMutation('vote', {
+    // Shows the vote at once, also while offline.
+    optimistic: (local, { id }) =>
+      local.updateList('ideas', (rows) => rows.map((row) => (row.id === id ? { ...row, votes: row.votes + 1 } : row))),
+  });
+  const report = (call: Promise<{ ok: true } | { ok: false; error: string }>) =>
+    void call.then(
+      (outcome) => setProblem(outcome.ok ? '' : outcome.error),
+      (error: Error) => setProblem(error.message),
+    );
+
+  return (
+    <>
+      <form action={(form) => report(suggest({ text: String(form.get('text')) }))}>
+        <input name="text" aria-label="Idea" placeholder="What should we build?" maxLength={200} required />
+        <button type="submit">Suggest</button>
+      </form>
+      <p role="status">{status === 'connected' ? (ideas.error?.message ?? problem) : `The page is ${status}.`}</p>
+      <ul>
+        {ideas.rows.map(({ id, text, votes }) => (
+          <li key={id}>
+            <span>{text}</span>
+            <button type="button" title="Vote" onClick={() => report(vote({ id }))}>
+              ▲ {votes}
+            </button>
+          </li>
+        ))}
+      </ul>
+      {ideas.hasMore && (
+        <button type="button" onClick={() => ideas.loadMore()}>
+          Show more
+        </button>
+      )}
+    </>
+  );
+}
+
+const endpoints = (import.meta.env.VITE_ENDPOINTS ?? 'ws://127.0.0.1:7001').split(',');
+const client = await connectFunctions<typeof app>({ endpoints, tenantId: 1, waitForConnection: false });
+
+createRoot(document.body.appendChild(document.createElement('main'))).render(
+  <StrictMode>
+    <Provider client={client}>
+      <App />
+    </Provider>
+  </StrictMode>,
+);

@@ -1,0 +1,107 @@
+import { existsSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { Browser, requireBrowser, screenshot } from '../../support/browser.ts';
+import { cli } from '../../support/cli.ts';
+import { upLine } from '../../support/dev.ts';
+import { repository } from '../../support/files.ts';
+import { freeBasePort, freePort } from '../../support/ports.ts';
+import { TestProcess } from '../../support/process.ts';
+import { until } from '../../support/wait.ts';
+import type { Project } from './project.ts';
+
+/** Stands in for `npm install`, which needs the registry: unpacks the project's tarball, and links what else it lists. */
+async function install(project: Project, app: string): Promise<void> {
+  const { dependencies, devDependencies } = JSON.parse(readFileSync(join(app, 'package.json'), 'utf8'));
+  const modules = join(app, 'node_modules');
+  for (const name of ['.bin', '@types', 'kimberlite']) mkdirSync(join(modules, name), { recursive: true });
+  const tarball = join(app, dependencies.kimberlite.replace('file:', ''));
+  await project.run('tar', '-xzf', tarball, '--strip-components=1', '-C', join(modules, 'kimberlite'));
+  const owners = ['test/node_modules', 'node_modules', 'node_modules/.pnpm/node_modules'];
+  for (const name of Object.keys({ ...dependencies, ...devDependencies })) {
+    const source = owners.map((owner) => join(repository, owner, name)).find(existsSync);
+    if (name !== 'kimberlite') symlinkSync(realpathSync(source), join(modules, name));
+    const { bin = {} } = JSON.parse(readFileSync(join(modules, name, 'package.json'), 'utf8'));
+    for (const [command, path] of Object.entries(bin))
+      symlinkSync(join(modules, name, path), join(modules, '.bin', command));
+  }
+}
+
+/** Makes the tutorial's changes. Each diff is one run of lines in the file that its first line names. */
+function followTutorial(app: string): void {
+  const diffs = [
+    ...readFileSync(join(repository, 'docs/tutorial.md'), 'utf8').matchAll(/```diff\n@@ (\S+)\n(.+?)```/gs),
+  ];
+  expect(diffs).not.toEqual([]);
+  for (const [, file, diff] of diffs) {
+    const [before, after] = [/^\+.*\n/gm, /^-.*\n/gm].map((others) => diff.replace(others, '').replace(/^./gm, ''));
+    const text = readFileSync(join(app, file), 'utf8');
+    expect(text).toContain(before);
+    writeFileSync(
+      join(app, file),
+      text.replace(before, () => after),
+    );
+  }
+}
+
+/** Defines the tests of `kimberlite new`, from the package installed in `project` and from this checkout. */
+export function testStarter(project: Project): void {
+  // Outside the project, whose own packages must not be found.
+  const app = join(project.path, '../My App');
+  const bin = join(project.path, 'node_modules/.bin/kimberlite');
+
+  test('writes the same project from a tarball and from a checkout', async () => {
+    const other = join(project.path, '../from-checkout');
+    const [out, fromCheckout] = await Promise.all([project.run(bin, 'new', '../My App'), cli(['new', other])]);
+    expect(out).toContain("cd '../My App'");
+    expect(fromCheckout).toMatchObject({ code: 0 });
+    const { name, dependencies } = JSON.parse(readFileSync(join(app, 'package.json'), 'utf8'));
+    expect(name).toBe('my-app');
+    const packed = async (directory: string) =>
+      (await project.run('tar', '-tzf', join(directory, dependencies.kimberlite.replace('file:', '')))).split('\n');
+    expect(await packed(other)).toEqual(await packed(app));
+    await install(project, app);
+  }, 300_000);
+
+  test.each(['.', 'package.json'])('leaves the existing %s alone', async (path) => {
+    await expect(project.run(bin, 'new', path)).rejects.toThrow('is not an empty directory');
+  });
+
+  test('its application runs, and takes the changes of the tutorial while it does', async ({ skip }) => {
+    requireBrowser({ skip });
+    const args = ['run', 'dev', '--', '--nodes', '1', '--base-port', String(await freeBasePort(1))];
+    const dev = new TestProcess('npm', args, { cwd: app, env: { PORT: String(await freePort()) } });
+    onTestFinished(async () => {
+      if (dev.child.exitCode === null) dev.signalGroup('SIGINT');
+      await dev.ended;
+    });
+    const browser = new Browser();
+    onTestFinished(() => browser.stop());
+    await Promise.all([browser.start(), dev.prints(upLine)]);
+    const { page, complaints } = await browser.visit(/Open (\S+)/.exec(dev.out)[1], 'form');
+    const shows = (selector: string, ...expected: string[]) =>
+      expect.poll(() => page.locator(selector).allTextContents(), { timeout: 30_000 }).toEqual(expected);
+    await page.getByLabel('Idea').fill('More tea');
+    await page.getByText('Suggest').click();
+    await page.getByTitle('Vote').click();
+    await shows('li', 'More tea▲ 1');
+    await until('dev shows the log of the mutation', () => dev.err.includes('node 0 new idea: "More tea"'));
+    await screenshot(page, 'starter');
+
+    followTutorial(app);
+    await until('dev reloads', () => dev.err.includes('Reloaded the functions'));
+    await page.getByPlaceholder('Search').fill('te');
+    await shows('output', 'More tea');
+    await page.getByTitle('Vote').dblclick();
+    await until('dev shows the log of the action', () => dev.err.includes('node 0 idea 1 is popular'));
+    expect(complaints.filter((line) => !line.startsWith('request: http://localhost:'))).toEqual([]);
+  });
+
+  test('its application passes its test, compiles and builds', async () => {
+    const [tested] = await Promise.all(
+      ['test', 'build'].map((script) => project.run('npm', '--prefix', app, 'run', script)),
+    );
+    expect(tested).toContain('1 passed');
+    expect(existsSync(join(app, 'web/dist/index.html'))).toBe(true);
+  });
+}
