@@ -23,10 +23,12 @@ const shows = (page: Page, selector: string, ...expected: unknown[]) =>
   eventually(() => page.locator(selector).allTextContents()).toEqual(expected);
 const click = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click();
 
-async function submit(page: Page, button: string, fields: Record<string, string>): Promise<void> {
+async function fill(page: Page, fields: Record<string, string>): Promise<void> {
   for (const [label, text] of Object.entries(fields)) await page.getByLabel(new RegExp(`^${label}`)).fill(text);
-  await click(page, button);
 }
+
+const submit = (page: Page, button: string, fields: Record<string, string>) =>
+  fill(page, fields).then(() => click(page, button));
 
 /** Starts the mail provider behind a link that can be cut, and deploys the forum on three secure nodes. */
 async function deploy(project: Project) {
@@ -104,12 +106,14 @@ export function testForum(project: Project): void {
       const [ada, bob] = tabs.map(({ page }) => page);
       const mails = ['ada@example.com Welcome, ada', 'bob@example.com Welcome, bob'];
       const titles: string[] = [];
-      const post = async (page: Page, Title: string, Text: string) => {
-        await submit(page, 'Post', { Title, Text });
+      const draft = async (page: Page, Title: string, Text: string) => {
+        await fill(page, { Title, Text });
         titles.unshift(Title);
         const [from, to] = page === ada ? ['ada', 'bob'] : ['bob', 'ada'];
         if (Text.includes(`@${to}`)) mails.push(`${to}@example.com ${from} mentioned you: ${Title}`);
       };
+      const post = (page: Page, title: string, text: string) =>
+        draft(page, title, text).then(() => click(page, 'Post'));
       const sent = '#feed [aria-busy=false] h3';
       const bothShowAll = async () => {
         await eventually(() => rowsOf('posts')).toHaveLength(titles.length);
@@ -154,12 +158,14 @@ export function testForum(project: Project): void {
       await eventually(() => rowsOf('$actions')).toEqual([]);
       mailLink.cut();
       await post(ada, 'Teapots', 'Clay or glass, @bob?');
+      await Promise.all([draft(ada, 'Kettles', 'Still there, @bob?'), draft(bob, 'Clay', 'For black tea, @ada.')]);
+      const buttons = await Promise.all([ada.$('[type=submit]'), bob.$('[type=submit]'), bob.$('#feed button')]);
       await eventually(() => rowsOf('$actions')).toMatchObject([{ state: 'running' }]);
       const primary = await cluster.primary();
       await cluster.signal(primary, 'SIGSTOP');
       mailLink.restore();
-      await Promise.all([post(ada, 'Kettles', 'Still there, @bob?'), post(bob, 'Clay', 'For black tea, @ada.')]);
-      await Promise.all([click(bob, 'Older posts'), cluster.signal(primary, 'SIGKILL')]);
+      await Promise.all(buttons.map((button) => button.dispatchEvent('click')));
+      await cluster.signal(primary, 'SIGKILL');
       await bothShowAll();
       cluster.start(primary);
 

@@ -4,6 +4,8 @@ import { posts, users } from './schema.js';
 
 /** Limits the mail that one post can cause. */
 const mentionsMax = 5;
+/** A name becomes a token's subject, and these are the subjects of visitors and of the operator. */
+const reservedNames = ['anonymous', 'admin'];
 
 const none = z.object({});
 const byName = z.object({ name: z.string() });
@@ -62,8 +64,8 @@ export const data = {
   createUser: mutation(
     byName.extend({ email: z.string(), passwordHash: z.string() }),
     ({ tx }, user) => {
-      // Every visitor has the id `anonymous`.
-      if (user.name === 'anonymous' || tx.table(users).get({ name: user.name }) !== null) return reject('NameTaken');
+      if (reservedNames.includes(user.name) || tx.table(users).get({ name: user.name }) !== null)
+        return reject('NameTaken');
       tx.table(users).insert(user);
       tx.start('sendMail', { to: user.email, subject: `Welcome, ${user.name}` });
     },

@@ -24,6 +24,9 @@ export function writeProject(directory: string): void {
   requireEmpty(directory);
   const root = ownPackage();
   const template = join(root, 'docs/examples/starter');
+  // The container image has no manual.
+  if (!existsSync(template))
+    throw fail('CannotPack', `${template} is missing.`, 'Run this from the npm package or a clone.');
   const tarball = pack(root);
   const manifest = JSON.parse(readFileSync(join(template, 'package.json'), 'utf8')) as { dependencies: object };
   const dependencies = { kimberlite: `file:vendor/${tarball.name}`, ...manifest.dependencies };
