@@ -94,6 +94,13 @@ export class MessageChecks<State> {
     calls: readonly (FunctionCall | null)[],
     { verdicts }: TokenCheck,
   ): Result<ReadonlyMap<number, Caller>, RefusalCause> {
+    const holders = calls.map((call) => {
+      const verdict = call?.token ? verdicts.get(call.token) : undefined;
+      return verdict?.ok === true ? verdict.value : undefined;
+    });
+    // Also if they are refused, or one user over its limit would use up the rate that all share.
+    const own = this.options.access.callerOf(connection);
+    if (own !== undefined && own.isVisitor !== true) this.rates.refund(own, holders.filter(Boolean).length);
     // The replica would refuse it anyway, and may not know the version in force yet.
     if (message.type === 'request' && this.options.replica()?.intake.serving !== true)
       return err({ reason: 'recovering', retryAfterMs: 5 });
@@ -102,12 +109,10 @@ export class MessageChecks<State> {
         call?.token === undefined ? null : this.verdictOn(message, call, verdicts.get(call.token) ?? unchecked),
       ),
     );
-    if (!callers.ok) return err(denied(callers.error));
-    const counted = [...callers.value].filter(([index]) => calls[index]?.token !== '');
-    for (const [, caller] of counted) this.rates.charge(caller, 1);
-    const own = this.options.access.callerOf(connection);
-    if (own !== undefined && own.isVisitor !== true) this.rates.refund(own, counted.length);
-    return callers;
+    const counted = callers.ok ? holders : callers.error.denied.map((index) => holders[index]);
+    if (callers.ok || callers.error.code !== 'Overloaded')
+      for (const holder of counted) if (holder !== undefined) this.rates.charge(holder, 1);
+    return callers.ok ? callers : err(denied(callers.error));
   }
 
   /** A caller over its limit is denied, because a pause would hold up all users of the connection. */
