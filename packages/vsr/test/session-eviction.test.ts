@@ -1,7 +1,8 @@
-import { clientId, sessionsMax } from '@kimberlite/base';
+import { asVisitorClient, clientId, sessionsMax } from '@kimberlite/base';
 import { expect, test } from 'vitest';
 import { ContentDecoder, encodeContent } from '../src/checkpoint/content.ts';
 import { largeSessionTable, sessionsToEvict } from '../src/sessions/eviction.ts';
+import { keepOutcome } from '../src/sessions/table.ts';
 import { alone, register, request } from './replica-alone.ts';
 
 const idOf = (i: number) => clientId((i + 1).toString(16).padStart(32, '0'));
@@ -62,4 +63,36 @@ test('the large table serves the highest clientsMax, and its limits fall on batc
   const { kept, max, batch } = largeSessionTable;
   expect(max - batch).toBeGreaterThanOrEqual(65_536);
   expect([kept % batch, max % batch]).toEqual([0, 0]);
+});
+
+const visitorOf = (i) => asVisitorClient(`${i}f`.padEnd(32, '0'));
+
+test.each([
+  ['idle', 3, 0],
+  ['active', 6, Infinity],
+])('a stream of visitors evicts no %s session of a user', (_, users, lastOp) => {
+  const survivors = (knowsVisitors) => {
+    const sessions = new Map(Array.from({ length: users }, (_, i) => [idOf(i), { lastOp: Math.min(lastOp, 95) }]));
+    for (let i = 0; i < 100; i++) {
+      for (const client of sessionsToEvict(sessions, 100, limits, knowsVisitors)) sessions.delete(client);
+      expect(sessions.set(visitorOf(i), { lastOp: 100 }).size).toBeLessThanOrEqual(limits.max);
+    }
+    return [...sessions.values()].filter((entry) => entry.lastOp < 100).length;
+  };
+  expect([survivors(true), survivors(false)]).toEqual([users, 0]);
+});
+
+test.each([
+  [3, false],
+  [4, true],
+])("in version %i, a user's larger outcomes outlast those of visitors: %s", (inForce, isKept) => {
+  const replica = { versions: { inForce }, clientTable: { sessions: new Map(), outcomeBytes: 0 }, mark: () => {} };
+  const store = (client, length) => {
+    const entry = { outcomes: new Map(), outcomeBytes: 0, executed: 0 };
+    replica.clientTable.sessions.set(client, entry);
+    keepOutcome(replica, entry, 1, { body: { length } });
+  };
+  store(idOf(0), 2_000_000);
+  for (let i = 0; i < 300; i++) store(visitorOf(i), 1_000_000);
+  expect(replica.clientTable.sessions.has(idOf(0))).toBe(isKept);
 });

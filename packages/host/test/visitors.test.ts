@@ -1,0 +1,68 @@
+import {
+  err,
+  ok,
+  queryQueueBytesMax,
+  queryQueueMax,
+  requestQueueBytesMax,
+  requestQueueMax,
+  visitorAt,
+} from '@kimberlite/base';
+import { expect, test } from 'vitest';
+import { gatherVerdicts } from '../src/clients/call-tokens.ts';
+import { CallRates, subjectLimitsDefault } from '../src/clients/subject-limits.ts';
+import { admitsVisitorQuery, admitsVisitorRequest } from '../src/clients/visitors.ts';
+import { WatchMemory } from '../src/watches/watch-memory.ts';
+
+test('each address has a rate, and all addresses have one together', () => {
+  const visitors = { callsPerSecond: 10, callsPerSecondTotal: 25, liveQueries: 1 };
+  const rates = new CallRates(
+    () => ({ ...subjectLimitsDefault, visitors }),
+    () => 0,
+  );
+  const callsUntilRefused = (caller) => {
+    let calls = 0;
+    for (; rates.waitMs(caller) === 0; calls++) rates.charge(caller, 1);
+    return calls;
+  };
+  expect(['a', 'b', 'c', 'd'].map(visitorAt).map(callsUntilRefused)).toEqual([40, 40, 20, 0]);
+  expect(callsUntilRefused({ role: 'call', tenantId: 'all', issuer: null, subject: 'a' })).toBe(20_000);
+});
+
+test('visitors leave most of the queue of requests', () => {
+  const admits = (queuedCount, queuedBytes, arriving) =>
+    admitsVisitorRequest({ intake: { queuedCount, queuedBytes } }, arriving);
+  const [count, bytes] = [requestQueueMax / 4 - 1, requestQueueBytesMax / 4 - 1];
+  expect([admits(count, bytes, 0), admits(count, 0, 1), admits(1, bytes + 1, 0)]).toEqual([true, false, false]);
+});
+
+test('visitors leave much of the queue of queries, even with the largest inputs that pass', () => {
+  const none = { size: 0 };
+  const reading = { queries: none, positionQueries: { size: 0 }, answering: { count: 0, running: none } };
+  let totalBytes = 0;
+  for (let bytes = 1_048_576; bytes > 0; bytes -= 64) {
+    for (; admitsVisitorQuery({ reading }, 0, bytes); totalBytes += bytes) reading.positionQueries.size++;
+  }
+  expect(reading.positionQueries.size).toBe(queryQueueMax / 4);
+  expect(totalBytes).toBeLessThan(0.55 * queryQueueBytesMax);
+});
+
+test.each([1, 50])("visitors of %i tenants leave memory for users' live queries", (tenants) => {
+  const memory = new WatchMemory(0);
+  const fill = (topic, problem) => {
+    let count = 0;
+    for (; problem() === null; count++) memory.add(topic, 65_536);
+    return count;
+  };
+  for (let i = 0; i < tenants; i++) fill(`t${i}`, () => memory.visitorProblem(`t${i}`, 65_536));
+  expect(fill('t0', () => memory.sizeProblem(0, 't0', 65_536))).toBeGreaterThan(tenants === 1 ? 1000 : 500);
+});
+
+test("calls that are denied together get none of each other's messages", () => {
+  const expired = (message) => err({ code: 'Unauthenticated', message });
+  const verdicts = [ok({}), expired('at noon'), null, err({ message: 'role' }), expired('at one')];
+  expect(gatherVerdicts(verdicts.slice(0, 4)).error).toMatchObject({ denied: [1], message: 'at noon' });
+  expect(gatherVerdicts(verdicts).error).toMatchObject({
+    denied: [1, 4],
+    message: expect.stringContaining('or revoked'),
+  });
+});
