@@ -1,0 +1,158 @@
+import { generateSigningKey } from '@kimberlite/auth';
+import { action, defineFunctions, mutation, query, route, z } from '@kimberlite/functions';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { until } from '../../support/wait.ts';
+import { startPublicCluster } from './callers-fixture.ts';
+
+// Every kind of function, with every kind of access, against every kind of caller, by every way of calling. The expectations are
+// written out here, independently of the rules. Tenant 1 is public, and tenant 2 is not.
+
+const accesses = {
+  public: { public: true },
+  plain: {},
+  write: { role: 'write' },
+  admin: { role: 'admin' },
+  internal: { role: 'internal' },
+};
+const seen = ({ caller, tenantId }) => `${caller.id} ${caller.role} ${tenantId}`;
+/** Actions and routes answer through an internal query, which must see their caller. */
+const kinds = {
+  query: (_, options) => query(z.any(), seen, options),
+  mutation: (_, options) => mutation(z.any(), seen, options),
+  action: (_, options) => action(z.any(), ({ call }) => call('query_internal', {}), options),
+  route: (name, options) =>
+    route(`POST /${name}`, async ({ call }) => Response.json({ result: await call('query_internal', {}) }), options),
+};
+const accessesOf = (kind) => Object.keys(accesses).filter((access) => kind !== 'route' || access !== 'internal');
+const functions = defineFunctions(
+  Object.fromEntries(
+    Object.entries(kinds).flatMap(([kind, define]) =>
+      accessesOf(kind).map((access) => [`${kind}_${access}`, define(`${kind}_${access}`, accesses[access])]),
+    ),
+  ),
+);
+
+/** The options of each caller's token, and what it may call in tenant 1 and in tenant 2. */
+const holders = {
+  user: [{ role: 'call' }, 'public plain', ''],
+  reader: [{ role: 'read' }, 'public plain', ''],
+  writer: [{ role: 'write' }, 'public plain write', ''],
+  owner: [{ role: 'admin' }, 'public plain write admin', ''],
+  operator: [{ role: 'admin', tenantId: 'all' }, 'public plain write admin', 'public plain write admin'],
+  neighbour: [{ role: 'write', tenantId: 2 }, '', 'public plain write'],
+  listed: [
+    { role: 'call', tables: Object.keys(kinds).flatMap((kind) => [`${kind}_plain`, `${kind}_admin`]) },
+    'plain',
+    '',
+  ],
+};
+const invalid = { expired: { ttlMs: 1000 }, revoked: {}, forged: { key: generateSigningKey().privateKey } };
+
+function expected(who, kind, access, tenantId) {
+  if (who in holders) {
+    const [{ role }, ...allowed] = holders[who];
+    const mayCall = allowed[tenantId - 1].includes(access) && (role !== 'read' || kind === 'query');
+    return mayCall ? `${who} ${role} ${tenantId}` : 'PermissionDenied';
+  }
+  // A webhook may use the header for a secret of its own.
+  const isVisitor = who === 'visitor' || kind === 'route';
+  return isVisitor && access === 'public' && tenantId === 1 ? 'anonymous visitor 1' : 'Unauthenticated';
+}
+
+let cluster, db, post, userToken;
+const tokens = { visitor: undefined };
+const clients = {};
+beforeAll(async () => {
+  ({ cluster, db, post, userToken } = await startPublicCluster(3, functions));
+  for (const [who, options] of Object.entries(invalid))
+    tokens[who] = await userToken(who, { role: 'admin', ...options });
+  for (const [who, [options]] of Object.entries(holders)) tokens[who] = await userToken(who, options);
+  await db.exec({ type: 'RevokeTokens', subject: 'revoked' });
+  for (const who of ['expired', 'revoked'])
+    await until(
+      `the token is ${who}`,
+      async () => (await post('/v1/call/query_plain', {}, tokens[who])).status === 401,
+    );
+  clients.server = await cluster.connect({ token: await userToken('server', { tenantId: 'all' }) });
+});
+afterAll(() => cluster.close());
+
+const apiOf = async (who, tenantId) =>
+  (await (clients[who] ??= cluster.connect({ token: tokens[who] }))).tenant(tenantId).functions();
+const perCall = (client) => async (who, name, tenantId) =>
+  (await apiOf(client, tenantId))[name]({}, { token: tokens[who] });
+const overHttp = (prefix) => async (who, name, tenantId) => {
+  const answer = await post(`${prefix}${name}?tenantId=${tenantId}`, {}, tokens[who]);
+  expect(answer.status).toBe({ Unauthenticated: 401, PermissionDenied: 403 }[answer.error?.code] ?? 200);
+  return answer.error?.code ?? answer;
+};
+async function live(who, name, tenantId) {
+  for await (const value of (await apiOf(who, tenantId))[name].live({})) return value;
+}
+const ended = (call) =>
+  call.then(
+    (value) => value.result ?? value,
+    (error) => error.code ?? error.message,
+  );
+
+const callable = ['query', 'mutation', 'action'];
+describe.each([
+  ["the client's token", callable, async (who, name, tenantId) => (await apiOf(who, tenantId))[name]({})],
+  ['a token per call, from a server with the call role', callable, perCall('server')],
+  ['a token per call, from an operator', callable, perCall('operator')],
+  ['a live query', ['query'], live],
+  ['the HTTP API', callable, overHttp('/v1/call/')],
+  ['a plain request', ['route'], overHttp('/')],
+])('with %s', (_, reached, call) => {
+  test.each(reached)('each caller reaches just the %s functions that it may', async (kind) => {
+    const [found, wanted] = [{}, {}];
+    const tryAll = async (who) => {
+      for (const tenantId of [1, 2]) {
+        for (const access of accessesOf(kind)) {
+          const cell = `${who}: ${access} in tenant ${tenantId}`;
+          found[cell] = await ended(call(who, `${kind}_${access}`, tenantId));
+          wanted[cell] = expected(who, kind, access, tenantId);
+        }
+      }
+    };
+    await Promise.all(Object.keys(tokens).map(tryAll));
+    expect(found).toEqual(wanted);
+  });
+});
+
+test.each(['query_plain', 'mutation_plain'])('a token for %s needs a client that covers the tenant', async (name) => {
+  expect(await ended(perCall('user')('neighbour', name, 2))).toBe('PermissionDenied');
+  expect(await ended(perCall('visitor')('neighbour', name, 2))).toBe('Unauthenticated');
+  expect(await ended(perCall('visitor')('user', name, 1))).toBe('user call 1');
+});
+
+test('a visitor reaches nothing but functions', async () => {
+  const visitor = await cluster.connect({ token: undefined });
+  const notes = visitor.tenant(1).table('notes');
+  const calls = [
+    notes.query({}),
+    notes.insert({ id: 1 }),
+    notes.watch()[Symbol.asyncIterator]().next(),
+    visitor.query({ table: '$tenants' }),
+    visitor.exec({ type: 'Checkpoint' }),
+    visitor.tenant(1).schedule('later', { afterMs: 1 }, 'mutation_public', {}),
+  ];
+  expect(await Promise.all(calls.map(ended))).toEqual(calls.map(() => 'Unauthenticated'));
+  const answers = [
+    await post('/v1/exec', { type: 'Checkpoint' }),
+    await post('/v1/query', { tenantId: 1, table: 'notes' }),
+    await cluster.http('GET', '/status'),
+  ];
+  expect(answers.map(({ status }) => status)).toEqual([401, 401, 401]);
+});
+
+test('without publicTenants, nothing is public', async () => {
+  const closed = await startPublicCluster(1, functions, { publicTenants: [] });
+  cluster.clients.push(closed.cluster);
+  for (const kind of callable) {
+    expect(await ended(closed.db.tenant(1).functions()[`${kind}_public`]({}, { token: null }))).toBe('Unauthenticated');
+    expect((await closed.post(`/v1/call/${kind}_public?tenantId=1`, {})).status).toBe(401);
+  }
+  expect((await closed.post('/route_public', {})).status).toBe(401);
+  expect(await ended(closed.apiOf(undefined))).toBe('Unauthenticated');
+});
