@@ -1,8 +1,8 @@
 import type { z } from 'zod';
 import type { ActionContext, RouteContext } from './action-types.ts';
 import { accessOf } from './define-functions.ts';
-import type { ActionRole, DefinedAction, DefinedRoute, FunctionOptions, Rejection, RouteRole } from './definition.ts';
-import { callSite, composeAsync, type Extended, middlewareFor } from './middleware.ts';
+import type { ActionRole, DefinedAction, DefinedRoute, FunctionOptions, RouteRole } from './definition.ts';
+import { callSite, composeAsync, type Extended, middlewareFor, type Rejections } from './middleware.ts';
 
 /** Who may call an action or a route, and how long it may run. */
 export interface ActionOptions<Role> extends FunctionOptions<Role> {
@@ -27,7 +27,7 @@ export interface ActionDefiner<More, Rejected> {
    */
   use<Returned extends object | void, App = unknown>(
     middleware: (context: ActionContext<App> & More, input: unknown) => Returned,
-  ): ActionDefiner<Extended<More, Awaited<Returned>>, Rejected | Extract<Awaited<Returned>, Rejection>>;
+  ): ActionDefiner<Extended<More, Awaited<Returned>>, Rejected | Rejections<Awaited<Returned>>>;
 }
 
 const timeoutMsDefault = 600_000;

@@ -12,7 +12,7 @@ import {
   type Rejection,
   rejectionMark,
 } from './definition.ts';
-import { callSite, composeSync, type Extended, middlewareFor } from './middleware.ts';
+import { callSite, composeSync, type Extended, middlewareFor, type Rejections } from './middleware.ts';
 import { problemOfPattern, shapeOfPattern } from './route-pattern.ts';
 
 /** Makes the compiler refuse an async handler. */
@@ -39,7 +39,7 @@ export interface MutationDefiner<Context, Rejected> {
    */
   use<Returned extends object | void>(
     middleware: ((context: Context, input: unknown) => Returned) & Synchronous<Returned>,
-  ): MutationDefiner<Extended<Context, Returned>, Rejected | Extract<Returned, Rejection>>;
+  ): MutationDefiner<Extended<Context, Returned>, Rejected | Rejections<Returned>>;
 }
 
 /** Defines queries whose handlers run after some middleware. */
@@ -59,7 +59,7 @@ export interface QueryDefiner<Context, Rejected> {
    */
   use<Returned extends object | void>(
     middleware: ((context: Context, input: unknown) => Returned) & Synchronous<Returned>,
-  ): QueryDefiner<Extended<Context, Returned>, Rejected | Extract<Returned, Rejection>>;
+  ): QueryDefiner<Extended<Context, Returned>, Rejected | Rejections<Returned>>;
 }
 
 /**

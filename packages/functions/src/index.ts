@@ -15,6 +15,6 @@ export {
   reject,
 } from './define-functions.ts';
 export type * from './definition.ts';
-export type { Added, Extended } from './middleware.ts';
+export type { Added, Extended, Rejections } from './middleware.ts';
 export { type ListPage, pageInput, type PageInput, paginate } from './paginate.ts';
 export type * from './table-types.ts';

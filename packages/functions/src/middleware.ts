@@ -10,6 +10,9 @@ export type Added<Returned> = [Exclude<Returned, Rejection | void>] extends [nev
 /** The context after a middleware has run. */
 export type Extended<Context, Returned> = Omit<Context, keyof Added<Returned>> & Added<Returned>;
 
+/** The rejections of a middleware. The compiler merges them into a returned `{}`, which may therefore stand for any. */
+export type Rejections<Returned> = Rejection extends Returned ? Rejection : Extract<Returned, Rejection>;
+
 type Handler = (context: object, input: unknown) => unknown;
 /** Makes one handler of a middleware and the handler after it. */
 type Compose = (middleware: Handler, handler: Handler) => Handler;

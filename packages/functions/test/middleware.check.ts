@@ -1,7 +1,7 @@
 // Checked by the compiler only: middleware adds to the context and to the rejections.
 import type { Tenant } from '@kimberlite/client';
 import { expectTypeOf } from 'vitest';
-import { defineFunctions, mutation, query, type QueryContext, reject, z } from '../src/index.ts';
+import { action, defineFunctions, mutation, query, type QueryContext, reject, z } from '../src/index.ts';
 
 const signedIn = ({ caller }: QueryContext) =>
   caller.id === 'anonymous' ? reject('NoAccount') : { user: { name: caller.id, level: 1 } };
@@ -21,20 +21,27 @@ const app = defineFunctions({
   greet: maybeQuery(z.object({}), ({ name }) => name, { public: true }),
   logged: mutation.use(() => {})(z.object({}), ({ now }) => now),
   empty: mutation.use(({ tenantId }) => (tenantId > 1 ? reject('Closed') : {}))(z.object({}), () => 1),
+  mail: action.use(async ({ caller }) => (caller.issuer === null ? reject('NoIssuer') : { issuer: caller.issuer }))(
+    z.object({}),
+    async ({ issuer }) => issuer,
+  ),
   expire: userMutation(z.object({}), () => {}, { role: 'timer' }),
   hash: query(z.object({}), () => '', { role: 'internal' }),
 });
 
 declare const tenant: Tenant;
 const api = tenant.functions<typeof app>();
-expectTypeOf<keyof typeof api>().toEqualTypeOf<'ban' | 'me' | 'greet' | 'logged' | 'empty'>();
+expectTypeOf<keyof typeof api>().toEqualTypeOf<'ban' | 'me' | 'greet' | 'logged' | 'empty' | 'mail'>();
 
 const banned = await api.ban(1, { token: 'a', idempotencyKey: 'k' });
 if (banned.ok) expectTypeOf(banned.result).toEqualTypeOf<{ user: string; day: number }>();
 else if (banned.error === 'NotStaff') expectTypeOf(banned.details).toEqualTypeOf<{ needed: number }>();
 else expectTypeOf(banned.error).toEqualTypeOf<'NoAccount' | 'NoSuchUser'>();
+const mailed = await api.mail();
+if (mailed.ok) expectTypeOf(mailed.result).toEqualTypeOf<string>();
+else expectTypeOf(mailed.error).toEqualTypeOf<'NoIssuer'>();
 const empty = await api.empty();
-if (!empty.ok) expectTypeOf(empty.error).toEqualTypeOf<'Closed'>();
+if (!empty.ok) expectTypeOf(empty.error).toEqualTypeOf<string>();
 expectTypeOf(await api.me()).toEqualTypeOf<number>();
 expectTypeOf(await api.greet({}, { token: null })).toEqualTypeOf<string | undefined>();
 expectTypeOf((await api.logged()).ok).toEqualTypeOf<true>();

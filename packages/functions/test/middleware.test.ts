@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { defineFunctions, mutation, query, reject, z } from '../src/index.ts';
+import { action, defineFunctions, mutation, query, reject, z } from '../src/index.ts';
 import { isAsync } from '../src/middleware.ts';
 
 test.each([mutation, query])('middleware runs in order, and extends a copy of the context', (define) => {
@@ -28,6 +28,12 @@ test('the runner still recognizes an async function, and finds the line of the d
   expect(isAsync(plain(z.any(), async () => {}).handler)).toBe(true);
   expect(isAsync(plain.use(async () => {})(z.any(), () => {}).handler)).toBe(true);
   expect(plain.use(() => {})(z.any(), () => {}).site).toContain('middleware.test.ts');
+});
+
+test("an action's middleware is awaited", async () => {
+  const define = action.use(async (_, name) => (name === '' ? reject('NoName') : { name }));
+  const { handler } = define(z.string(), async ({ name }) => name);
+  expect([await handler({}, 'ada'), await handler({}, '')]).toEqual(['ada', reject('NoName')]);
 });
 
 test('mistakes in a definition are reported', () => {
