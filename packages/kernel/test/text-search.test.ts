@@ -148,6 +148,7 @@ test('searches equal a plain scan, in the present and the past', () => {
       fresh.do('InsertMany', 't', { rows: expected });
       expect(paged({})).toEqual(fresh.rows(searchFor(sought, prefix)));
       expect(paged({})).toHaveLength(expected.length);
+      expect(paged({ offset: 2 })).toEqual(paged({}).slice(2));
       matches += expected.length;
     }
     expect(new StoredReplica(library.state).verify().ok).toBe(true);

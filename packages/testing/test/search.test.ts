@@ -45,7 +45,7 @@ async function forum() {
   return { tenant, table };
 }
 
-test('a search combines with relations, groups and scans', async () => {
+test('a search combines with relations, computed columns, groups and scans', async () => {
   const { tenant, table } = await forum();
   const related = await table.query({
     search,
@@ -54,6 +54,9 @@ test('a search combines with relations, groups and scans', async () => {
     with: { author: true },
   });
   expect(related.rows).toEqual([2, 1].map((id) => ({ id, 'author.name': 'Ada', author: { id: 1, name: 'Ada' } })));
+  const computed = { twice: { multiply: ['id', 2] } };
+  const doubled = await table.query({ search, computed, where: { twice: { lt: 5 } }, select: ['twice'] });
+  expect(doubled.rows).toEqual([{ twice: 4 }, { twice: 2 }]);
   const groups = await table.query({ search, groupBy: ['author.name'], aggregates: { n: 'count' } });
   expect(groups.rows.map(({ n }) => n)).toEqual([1, 2]);
   const rows = [];
