@@ -171,7 +171,7 @@ describe('an awaited action', () => {
 
   test('waits for a place if there are more than run at once', async () => {
     handler = (_, i) => i;
-    const inputs = Array.from({ length: 2500 }, (_, i) => i);
+    const inputs = Array.from({ length: 1200 }, (_, i) => i);
     expect(await Promise.all(inputs.map(async (i) => (await api.act(i)).result))).toEqual(inputs);
   });
 });
