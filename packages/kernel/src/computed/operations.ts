@@ -37,6 +37,8 @@ export interface Term {
 
 /** Work of one operation that parses or prints numbers. */
 const decimalWork = 12;
+/** The further work of an operation on an int beyond 2^53. */
+const largeIntWork = 2;
 /** Longer text is no number. It bounds the work of parsing. */
 const numberLengthMax = 256;
 
@@ -98,19 +100,33 @@ function arithmetic(operator: Arithmetic, terms: readonly Term[], type: TermType
       const b = a === null ? null : right(row);
       if (b === null || (divides && (b === 0 || b === '0'))) return null;
       if (type === 'decimal') row.spend(work + digitsWork(a) + digitsWork(b));
+      else if (typeof a === 'bigint' || typeof b === 'bigint') row.spend(largeIntWork);
       return calculate(a as Numeric, b as Numeric) ?? row.overflow(type);
     });
 }
 
-const compareCells = (a: Value, b: Value): number =>
-  a === b ? 0 : compareValues(comparableOf('text', a as Cell), comparableOf('text', b as Cell));
+/** Surrogates stand for the highest code points. */
+const rankOf = (unit: number): number => (unit >= 0xd800 && unit < 0xe000 ? unit + 0x1_0000 : unit);
+
+/** Text has the order of its code points, as in keys. Encoding it as a key would take many times longer. */
+function compareTexts(a: string, b: string): number {
+  const shared = Math.min(a.length, b.length);
+  let i = 0;
+  while (i < shared && a.charCodeAt(i) === b.charCodeAt(i)) i++;
+  return i < shared ? rankOf(a.charCodeAt(i)) - rankOf(b.charCodeAt(i)) : a.length - b.length;
+}
+
+function compareCells(a: Value, b: Value): number {
+  if (typeof a === 'string') return compareTexts(a, b as string);
+  return compareValues(comparableOf('bytes', a as Cell), comparableOf('bytes', b as Cell));
+}
 
 /** NaN if the values differ and have no order. */
 function compareJson(a: Value, b: Value, row: Evaluation): number {
   if (typeof a !== typeof b) return Number.NaN;
   if (typeof a !== 'object') return compareCells(a, b);
   const [x, y] = [canonicalJson(a as JsonValue), canonicalJson(b as JsonValue)];
-  row.spend(2 * (lengthWork(x) + lengthWork(y)));
+  row.spend(decimalWork + 4 * (lengthWork(x) + lengthWork(y)));
   return x === y ? 0 : Number.NaN;
 }
 
