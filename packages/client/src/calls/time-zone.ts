@@ -8,15 +8,25 @@ export const dayMs = 86_400_000;
 export class TimeZone {
   /** Null for UTC. */
   private readonly format: Intl.DateTimeFormat | null;
+  private last = { text: '', offsetMs: 0 };
 
   /** Throws a `RangeError` for an unknown zone. */
   constructor(timeZone: string) {
+    // Without a field, it would also print the date, which is slower.
     this.format =
-      timeZone === 'UTC' ? null : new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
+      timeZone === 'UTC'
+        ? null
+        : new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset', second: 'numeric' });
   }
 
   offsetAt(atMs: number): number {
-    const match = /GMT(.)(\d+):(\d+)(?::(\d+))?/.exec(this.format?.format(atMs) ?? '');
+    const text = this.format?.format(atMs) ?? '';
+    if (text !== this.last.text) this.last = { text, offsetMs: TimeZone.offsetIn(text) };
+    return this.last.offsetMs;
+  }
+
+  private static offsetIn(text: string): number {
+    const match = /GMT(.)(\d+):(\d+)(?::(\d+))?/.exec(text);
     if (match === null) return 0;
     const [, sign, hours, minutes, seconds = 0] = match;
     return ((Number(hours) * 60 + Number(minutes)) * 60 + Number(seconds)) * (sign === '+' ? secondMs : -secondMs);

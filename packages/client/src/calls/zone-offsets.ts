@@ -1,7 +1,7 @@
 import { isRecord, type LocalTime } from '@kimberlite/kernel';
 import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
-import { dayMs, TimeZone } from './time-zone.ts';
+import { dayMs, secondMs, TimeZone } from './time-zone.ts';
 
 // A query carries the offsets of its time zones, so that replicas agree on its result whatever zone rules they have.
 
@@ -28,6 +28,14 @@ function zoneNamed(name: string): TimeZone {
   throw refusal(`${JSON.stringify(name.slice(0, 64))} is unknown; use an IANA name such as "Europe/Berlin"`);
 }
 
+/** The change in the step up to `toMs`. Most come whole weeks after the same change of the year before, which saves the search. */
+function changeBefore(zone: TimeZone, toMs: number, yearBeforeMs: number): number {
+  const guessMs = toMs - ((toMs - yearBeforeMs) % (7 * dayMs));
+  const isInStep = guessMs > toMs - stepMs && guessMs <= toMs;
+  if (isInStep && zone.offsetAt(guessMs - secondMs) !== zone.offsetAt(guessMs)) return guessMs;
+  return zone.changeBetween(toMs - stepMs, toMs);
+}
+
 function offsetsOf(zone: TimeZone): LocalTime {
   const inMinutes = (ms: number): number => Math.round(ms / minuteMs) + 0;
   const offsetChanges: number[] = [];
@@ -35,7 +43,7 @@ function offsetsOf(zone: TimeZone): LocalTime {
   const utcOffsetMinutes = inMinutes(offsetMs);
   for (let atMs = fromMs + stepMs; atMs < untilMs; atMs += stepMs) {
     if (zone.offsetAt(atMs) === offsetMs) continue;
-    atMs = zone.changeBetween(atMs - stepMs, atMs);
+    atMs = changeBefore(zone, atMs, (offsetChanges.at(-4) ?? 0) * minuteMs);
     offsetMs = zone.offsetAt(atMs);
     offsetChanges.push(inMinutes(atMs), inMinutes(offsetMs));
   }
