@@ -273,6 +273,17 @@ describe('leases', () => {
     expect(node.actions).toMatchObject([{ state: 'pending', attempt: 1, failures: 1 }]);
   });
 
+  test('mutations do not conflict with a lease that is still replicating', () => {
+    const node = new Node();
+    node.losesProposals = true;
+    node.order();
+    const lease = [{ client: systemClient, body: node.proposals[0], checksum: '' }];
+    const calls = node.expand([node.request([call('order', {}), call('order', {})])], [lease]);
+    node.commit(lease);
+    node.commit(calls);
+    expect(node.actions.map(({ state }) => state)).toEqual(['running', 'pending', 'pending']);
+  });
+
   test('a primary that cannot commit aborts an attempt when its lease ends', () => {
     const node = new Node();
     node.order();
