@@ -1,6 +1,6 @@
 import { init as initCommonJs, parse as parseCommonJs } from 'cjs-module-lexer';
 import { init, parse } from 'es-module-lexer';
-import { transform } from 'sucrase';
+import { type Transform, transform } from 'sucrase';
 import { hooks, Links, rewriteEsModule } from './es-module.ts';
 import { isTypeScript } from './resolve-import.ts';
 
@@ -70,9 +70,12 @@ function removedWords(source: string, typeless: string): ReadonlySet<string> {
 
 function compileScript(source: string, file: string): Compiled {
   const hasTypes = isTypeScript(file);
-  const typeless = hasTypes
-    ? transform(source, { transforms: ['typescript'], disableESTransforms: true }).code
-    : source;
+  const transforms: Transform[] = hasTypes ? ['typescript'] : [];
+  if (/\.[jt]sx$/.test(file)) transforms.push('jsx');
+  const typeless =
+    transforms.length > 0
+      ? transform(source, { transforms, jsxRuntime: 'automatic', production: true, disableESTransforms: true }).code
+      : source;
   const hasUnseenTypes = !hasTypes || /\bexport\s+type\s*\*/.test(source);
   let typeWords: ReadonlySet<string> | undefined;
   const mayExportType = (name: string): boolean =>

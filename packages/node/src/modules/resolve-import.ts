@@ -16,7 +16,7 @@ const ownPackages: ReadonlyMap<string, () => Promise<object>> = new Map<string, 
   ['kimberlite/client', () => import('@kimberlite/client')],
 ]);
 
-export const isTypeScript = (path: string): boolean => /\.[cm]?ts$/.test(path);
+export const isTypeScript = (path: string): boolean => /\.([cm]?ts|tsx)$/.test(path);
 export const isPath = (specifier: string): boolean => /^\.\.?(\/|$)/.test(specifier) || isAbsolute(specifier);
 
 export function isFile(path: string): boolean {
@@ -32,10 +32,15 @@ export function candidatesOf(specifier: string, importer: string): readonly stri
   const path = resolve(dirname(importer), specifier);
   if (/\.[cm]?js$/.test(path)) {
     const both = [path, path.replace(/js$/, 'ts')];
-    return isTypeScript(importer) ? both.reverse() : both;
+    return [
+      ...(isTypeScript(importer) ? both.reverse() : both),
+      ...(path.endsWith('.js') ? [path.replace(/js$/, 'tsx')] : []),
+    ];
   }
   const endings = isTypeScript(importer) ? ['.ts', '.js'] : ['.js', '.ts'];
-  return [path, ...[path, `${path}${sep}index`].flatMap((stem) => endings.map((ending) => stem + ending))];
+  const withEndings = (some: string[]): string[] =>
+    [path, `${path}${sep}index`].flatMap((stem) => some.map((ending) => stem + ending));
+  return [path, ...withEndings(endings), ...withEndings(['.tsx', '.jsx'])];
 }
 
 /**
