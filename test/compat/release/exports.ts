@@ -59,10 +59,13 @@ function listEntryPoints(root: string): string[] {
 
 /** One line for each value, type and public member that the packages of a build export. */
 export async function listExports({ root }: Build): Promise<string[]> {
+  const client = createRequire(join(root, 'packages/client/package.json'));
+  // Its folder differs between releases.
+  const functionsEntry = client('./package.json').exports['./functions']?.default ?? 'dist/functions/index.js';
   const folders = [
     ...readdirSync(join(root, 'packages')).map((name) => ({ name, dist: join(root, 'packages', name, 'dist') })),
     { name: 'client/machine', dist: join(root, 'packages/client/dist/machine') },
-    { name: 'client/functions', dist: join(root, 'packages/client/dist/functions') },
+    { name: 'client/functions', dist: join(root, 'packages/client', functionsEntry, '..') },
     { name: 'sim', dist: join(root, 'sim/dist') },
   ];
   const entryOf = ({ dist }: { readonly dist: string }): string => join(dist, 'index.d.ts');

@@ -1,7 +1,11 @@
 import { defineFunctions, defineTable, mutation, pageInput, paginate, query, reject, z } from '@kimberlite/functions';
 import { SecureCluster } from '../../support/secure-cluster.ts';
 
-const posts = defineTable('posts', { columns: { id: 'int', by: 'text' }, primaryKey: ['id'] });
+const posts = defineTable('posts', {
+  columns: { id: 'int', by: 'text' },
+  primaryKey: ['id'],
+  indexes: { words: { search: ['by'] } },
+});
 const open = { public: true };
 const none = z.object({});
 const list = (more) =>
@@ -26,6 +30,7 @@ const functions = defineFunctions({
   members: query(none, () => 'members'),
   hidden: query(none, () => 'hidden', { role: 'internal' }),
   feed: list(() => ({})),
+  found: list(() => ({ orderBy: undefined, search: { index: 'words', text: 'admin' } })),
   authors: list(() => ({ select: ['by'] })),
   others: list(({ id }) => ({ where: { by: { ne: id } } })),
   restless: list(() => ({ where: { by: { ne: String(Math.random()) } } })),

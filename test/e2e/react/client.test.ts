@@ -178,6 +178,17 @@ describe('a list', () => {
     expect(seen.filter((shown) => !states.some((state) => state.startsWith(shown)))).toEqual([]);
   });
 
+  test('pages through a search', async () => {
+    const { client, table } = await start(range(1, 5));
+    const list = client.list('found', {}, { pageSize: 2 });
+    const seen = await record([list], idsOf);
+    await loadMore(list);
+    await table.insert({ id: 6, by: 'admin admin' });
+    const expected = idsOf(await table.query({ search: { index: 'words', text: 'admin' } }));
+    while (list.getSnapshot().hasMore) await loadMore(list);
+    await eventually(() => seen.at(-1)).toEqual(expected);
+  });
+
   test('tells equal rows apart', async () => {
     const { client, insert } = await start(range(1, 7));
     const list = client.list('authors', {}, { pageSize: 3 });
