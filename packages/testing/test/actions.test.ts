@@ -137,7 +137,7 @@ describe('an awaited action', () => {
   });
 
   test('is closed to every client if it is internal', async () => {
-    await expect(api.hidden()).rejects.toMatchObject({ code: 'FunctionNotFound' });
+    await expect(api.hidden()).rejects.toMatchObject({ code: 'PermissionDenied' });
     expect((await post('/v1/call/hidden', {})).status).toBe(403);
   });
 

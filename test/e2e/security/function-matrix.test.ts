@@ -89,6 +89,11 @@ const overHttp = (prefix) => async (who, name, tenantId) => {
 async function live(who, name, tenantId) {
   for await (const value of (await apiOf(who, tenantId))[name].live({})) return value;
 }
+/** Calls the built-in query behind `preload`. */
+async function preloaded(who, name, tenantId) {
+  const { results } = await (await apiOf('operator', tenantId))._batch([[name, '']], { token: tokens[who] });
+  return results[0].code ?? JSON.parse(results[0]);
+}
 const ended = (call) =>
   call.then(
     (value) => value.result ?? value,
@@ -101,6 +106,7 @@ describe.each([
   ['a token per call, from a server with the call role', callable, perCall('server')],
   ['a token per call, from an operator', callable, perCall('operator')],
   ['a live query', ['query'], live],
+  ['a preloaded query', ['query'], preloaded],
   ['the HTTP API', callable, overHttp('/v1/call/')],
   ['a plain request', ['route'], overHttp('/')],
 ])('with %s', (_, reached, call) => {

@@ -9,7 +9,7 @@ import { invalidOption } from '../driver/call-options.ts';
 import type { Driver } from '../driver/driver.ts';
 import { KimberliteError } from '../session/failure.ts';
 import type { CallResult } from '../session/session-types.ts';
-import type { CallerOptions } from './function-types.ts';
+import type { CallerOptions } from './caller-options.ts';
 
 export type FunctionOptions = ReadOptions & WriteOptions & CallerOptions;
 

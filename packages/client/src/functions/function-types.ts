@@ -1,5 +1,6 @@
 import type { ReadOptions, WriteOptions } from '../calls/call-types.ts';
 import type { LiveOptions } from '../live/live-types.ts';
+import type { CallerOptions } from './caller-options.ts';
 import type { LiveCall } from './live-call.ts';
 
 // The types of a client follow from the `kind`, `role` and `types` of each definition, so the SDK does not import their package.
@@ -48,14 +49,7 @@ export type MutationOutcome<Result = unknown, Rejection = { readonly code: strin
       ? MutationRejected<Code, Details>
       : never);
 
-/** Chooses the caller of one call. */
-export interface CallerOptions {
-  /**
-   * Calls with this user's token, in place of the client's. If the member is present but null, undefined or empty, the call is a
-   * visitor's, so a user without a token never gets the client's rights.
-   */
-  readonly token?: string | null | undefined;
-}
+export type { CallerOptions };
 
 /** The arguments of a call. The input may be omitted if its schema accepts `undefined` or `{}`. */
 export type CallArguments<Input, Options> = undefined extends Input

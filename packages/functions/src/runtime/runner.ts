@@ -261,7 +261,7 @@ export class FunctionRunner {
     const { kind, name, tenantId } = call;
     this.lastRunMs = 0;
     const definition = this.definitionOf(name);
-    if (definition?.kind !== kind) return { result: this.whyMissing(call), failure: 'FunctionNotFound' };
+    if (definition?.kind !== kind) return this.missing(call);
     const { coldReads } = this;
     coldReads.chargeTo(call);
     const refusal = this.beforeRun?.(name) ?? (coldReads.isSpent ? waitedTooLong : null);
@@ -336,7 +336,7 @@ export class FunctionRunner {
 
   private attemptPart(call: Call, session: Session, timestamp: number): Ending {
     const definition = this.find(call.name);
-    if (definition?.kind !== 'query') return { result: this.whyMissing(call), failure: 'FunctionNotFound' };
+    if (definition?.kind !== 'query') return this.missing(call);
     const refusal = this.beforeRun?.(call.name) ?? null;
     if (refusal !== null) throw new Error(refusal);
     try {
@@ -400,6 +400,15 @@ export class FunctionRunner {
     const run = this.finished.pop();
     if (run !== undefined) this.finished.push({ ...run, outcome: 'refused' });
     return { result: '', failure: 'DiskFull' };
+  }
+
+  /** Clients do not learn the kind of an internal function, and so call it as a mutation. */
+  private missing(call: Call): Ending {
+    const other = this.find(call.name);
+    const denial =
+      other?.role === 'internal' && call.isInternal !== true ? denialOf(call.name, call.caller, other) : null;
+    if (denial !== null) return { result: denial, failure: 'PermissionDenied' };
+    return { result: this.whyMissing(call), failure: 'FunctionNotFound' };
   }
 
   private whyMissing({ kind, name }: Call): string {
