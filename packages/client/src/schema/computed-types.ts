@@ -124,8 +124,12 @@ type ColumnOf<T> = { readonly nullable: 'null' extends T ? true : false } & ('nu
   ? { readonly type: 'float'; readonly mayBeInt: true }
   : { readonly type: [T] extends ['null'] ? 'text' : Exclude<T, 'null'> });
 
+// Each `extends infer` below keeps the compiler from expanding every branch of `Tags` while it infers `C`.
+
 /** The definitions of the columns that `C` computes from those of `D`. */
-export type ComputedColumns<D, C> = { readonly [N in keyof C]: ColumnOf<Tags<D, Omit<C, N>, C[N]>> };
+export type ComputedColumns<D, C> = {
+  readonly [N in keyof C]: Tags<D, Omit<C, N>, C[N]> extends infer T ? ColumnOf<T> : never;
+};
 
 /** The relations that a `with` counts. */
 export type CountedNames<W> = string extends keyof W
@@ -143,4 +147,6 @@ export type Computing<D extends TableDefinition, C, W = unknown> = [keyof C | Co
   ? D
   : string extends keyof C
     ? D
-    : WithColumns<D, ComputedColumns<D, C & Record<CountedNames<W>, 0>>>;
+    : ComputedColumns<D, C & Record<CountedNames<W>, 0>> extends infer Added
+      ? WithColumns<D, Added>
+      : never;
