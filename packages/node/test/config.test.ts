@@ -40,7 +40,10 @@ it('refuses a machine together with functions', () => {
 
 describe('sources', () => {
   it('takes the flag before the variable before the file before the default, for every key', () => {
-    const texts = 'tlsCert tlsKey tlsCa tlsPeerCert tlsPeerKey tlsPeerName authKeys authIssuer authAudience'.split(' ');
+    const texts =
+      'tlsCert tlsKey tlsCa tlsPeerCert tlsPeerKey tlsPeerName authKeys authSigningKey authIssuer authAudience'.split(
+        ' ',
+      );
     const security = {
       ...Object.fromEntries(texts.map((key) => [key, ['/a', '/b', '/c']])),
       tlsMode: ['allow', 'prefer', 'require'],
@@ -84,6 +87,8 @@ describe('sources', () => {
       visitorLiveQueries: ['1', '2', '3'],
       subjectLimitRoles: ['call,read', 'read', 'write'],
       checkpointInterval: ['16', '17', '18'],
+      actionsMax: ['1', '2', '3'],
+      actionMemoryBytes: ['300000001', '300000002', '300000003'],
       cacheBytes: ['5000001', '5000002', '5000003'],
       scrubSeconds: ['1', '2', '3'],
       zone: ['a', 'b', 'c'],

@@ -79,8 +79,9 @@ describe('an awaited action', () => {
     const live = ada.list.live();
     onTestFinished(live.subscribe(() => {}));
     await vi.waitFor(() => expect(live.getSnapshot().status).toBe('ready'), 20_000);
-    const [, done] = await Promise.all([ada.add('a'), ada.act()]);
+    const [added, done] = await Promise.all([ada.add('a'), ada.act()]);
     expect(done).toMatchObject({ ok: true, result: ['a by ada'] });
+    expect(done.position).toBeGreaterThan(added.position);
     expect(live.getSnapshot().value).toEqual(['a by ada', 'b by ada']);
   });
 

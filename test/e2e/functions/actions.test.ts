@@ -143,7 +143,8 @@ test.each([
   saveLabel('not reloaded');
   const elsewhere = callOn((primary + 1) % 3, 'mail', `far-${fault}`);
   await api.begin(['mail', fault]);
-  const [far] = await Promise.all([mailTo(`far-${fault}`), mailTo(fault)]);
+  const endedEarly = elsewhere.then((report) => Promise.reject(new Error(JSON.stringify(report))));
+  const [far] = await Promise.race([Promise.all([mailTo(`far-${fault}`), mailTo(fault)]), endedEarly]);
   const failed = api.fault(fault).catch((error) => error);
   far.response.end();
   expect(await elsewhere).toMatchObject({ ok: true });
