@@ -110,3 +110,13 @@ export function looselyTyped(expression: ExpressionOf<typeof shop.orders>): void
   expectTypeOf(rowOf(orders.query({ computed: { c: expression } })).id).toEqualTypeOf<number>();
   expectTypeOf(rowOf(orders.query({ computed: JSON.parse('{}') })).id).toEqualTypeOf<number>();
 }
+
+declare function lazily<R>(read: (range: { limit: number }) => Promise<{ readonly rows: readonly R[] }>): R;
+
+export function insideGenericCalls(): void {
+  const computed = { c: { add: ['id', 1] } } as const;
+  const row = lazily((range) => orders.query({ computed, with: { lines: { count: true } }, select: ['c'], ...range }));
+  expectTypeOf(row).toEqualTypeOf<{ c: number; lines: number }>();
+  const group = lazily(() => orders.query({ aggregates: { n: 'count', half: { divide: ['n', 2] } } }));
+  expectTypeOf(group).toEqualTypeOf<{ n: number; half: number }>();
+}
