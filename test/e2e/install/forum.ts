@@ -112,8 +112,11 @@ export function testForum(project: Project): void {
         const [from, to] = page === ada ? ['ada', 'bob'] : ['bob', 'ada'];
         if (Text.includes(`@${to}`)) mails.push(`${to}@example.com ${from} mentioned you: ${Title}`);
       };
-      const post = (page: Page, title: string, text: string) =>
-        draft(page, title, text).then(() => click(page, 'Post'));
+      const post = async (page: Page, title: string, text: string) => {
+        await draft(page, title, text);
+        await click(page, 'Post');
+        expect(await page.locator('#feed h3').allTextContents()).toContain(title);
+      };
       const sent = '#feed [aria-busy=false] h3';
       const bothShowAll = async () => {
         await eventually(() => rowsOf('posts')).toHaveLength(titles.length);

@@ -1,5 +1,5 @@
 import { skip } from 'kimberlite/react';
-import { memo, useState } from 'react';
+import { memo, type SyntheticEvent, useState } from 'react';
 import { type client, useList, useMutation, useQuery } from './client.js';
 
 type PostRow = Awaited<ReturnType<typeof client.api.search>>[number];
@@ -79,7 +79,10 @@ export function NewPost({ me }: { me: UserRow }) {
   });
 
   // It does not wait for the call, so the user can write the next post while offline.
-  function submit(form: FormData) {
+  function submit(event: SyntheticEvent<HTMLFormElement>) {
+    event.preventDefault();
+    const form = new FormData(event.currentTarget);
+    event.currentTarget.reset();
     const input = { title: String(form.get('title')), body: String(form.get('body')) };
     const report = (reason: string) => setProblem(`Could not post “${input.title}: ${input.body}”: ${reason}`);
     setProblem('');
@@ -90,7 +93,7 @@ export function NewPost({ me }: { me: UserRow }) {
   }
 
   return (
-    <form action={submit}>
+    <form onSubmit={submit}>
       <input name="title" aria-label="Title" placeholder="Title" maxLength={120} autoComplete="off" required />
       <textarea name="body" aria-label="Text" placeholder="Write @name to notify a member" maxLength={5000} rows={3} />
       {problem && <p role="alert">{problem}</p>}
