@@ -45,8 +45,11 @@ async function postgres() {
   };
 }
 
+// `write_bytes` counts whole units of the system's cache, which can be far larger than PostgreSQL's scattered writes. `wchar` is
+// exact, but would include a node's sockets.
+const counter = options.system === 'postgres' ? /^wchar: (\d+)/m : /^write_bytes: (\d+)/m;
 const writtenBytes = (pids) =>
-  pids.reduce((sum, pid) => sum + Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))[1]), 0);
+  pids.reduce((sum, pid) => sum + Number(counter.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))[1]), 0);
 
 const system = await { kimberlite, postgres }[options.system]();
 const hotRows = Math.ceil(rows / times / 2);
