@@ -1,5 +1,5 @@
 import type { CallArguments, FunctionTypes, MutationOutcome } from '@kimberlite/client/internal';
-import type { FunctionCaller } from './context.ts';
+import type { CallerOrVisitor } from './context.ts';
 
 /** Options for an action's `call`. */
 export interface ActionCallOptions {
@@ -63,7 +63,7 @@ export interface ActionContext<App = unknown> {
   /** Signs a token for a user of the tenant. A node with authentication needs `authSigningKey` for that. */
   readonly signToken: (options: SignTokenOptions) => Promise<string>;
   /** Who called the action, or the mutation that started it. */
-  readonly caller: FunctionCaller;
+  readonly caller: CallerOrVisitor;
   /** The tenant that the run is for. */
   readonly tenantId: number;
   /** Identifies the run, and is the same for all its attempts. Give it to other services as an idempotency key. */

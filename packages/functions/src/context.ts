@@ -6,11 +6,22 @@ import type { MutationTable, QueryTable, UntypedMutationTable, UntypedQueryTable
 export interface FunctionCaller {
   /** The subject of the token. It is `'anonymous'` if there is no subject, and `'timer'` for a timer. */
   readonly id: string;
-  /** The role of the token. It is `'visitor'` without one, but a node without authentication reports `'admin'`. */
-  readonly role: 'call' | 'read' | 'write' | 'admin' | 'timer' | 'visitor';
+  /** The role of the token. A node without authentication reports `'admin'`. */
+  readonly role: 'call' | 'read' | 'write' | 'admin' | 'timer';
   /** The issuer of the token, if it names one. */
   readonly issuer: string | null;
 }
+
+/** A caller who may have no token. */
+export interface CallerOrVisitor extends Omit<FunctionCaller, 'role'> {
+  /** The role of the token. It is `'visitor'` without one, but a node without authentication reports `'admin'`. */
+  readonly role: FunctionCaller['role'] | 'visitor';
+}
+
+/** The context of a public function or a middleware, whose caller may be a visitor. */
+export type PublicContext<Context, Public = true> = [Public] extends [true]
+  ? { [Name in keyof Context]: Name extends 'caller' ? Context[Name] | CallerOrVisitor : Context[Name] }
+  : Context;
 
 /** The first argument of a query's handler. */
 export interface QueryContext {

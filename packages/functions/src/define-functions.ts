@@ -1,6 +1,6 @@
 import { isName } from '@kimberlite/kernel';
 import type { z } from 'zod';
-import type { MutationContext, QueryContext } from './context.ts';
+import type { MutationContext, PublicContext, QueryContext } from './context.ts';
 import {
   type Calls,
   type FunctionOptions,
@@ -24,10 +24,10 @@ type Synchronous<Returned> = 0 extends 1 & Returned
 
 /** Defines mutations whose handlers run after some middleware. */
 export interface MutationDefiner<Context, Rejected> {
-  <Schema extends z.ZodType, Returned, Role extends MutationRole = 'call'>(
+  <Schema extends z.ZodType, Returned, Role extends MutationRole = 'call', Public extends boolean = false>(
     input: Schema,
-    handler: ((context: Context, input: z.output<Schema>) => Returned) & Synchronous<Returned>,
-    options?: FunctionOptions<Role>,
+    handler: ((context: PublicContext<Context, Public>, input: z.output<Schema>) => Returned) & Synchronous<Returned>,
+    options?: FunctionOptions<Role, Public>,
   ): Mutation<z.input<Schema>, Returned | Rejected, NoInfer<Role>>;
   /**
    * Adds a middleware, which runs before the handler. It returns members to add to the context, `reject(…)`, or nothing.
@@ -38,16 +38,20 @@ export interface MutationDefiner<Context, Rejected> {
    * });
    */
   use<Returned extends object | void>(
+    middleware: ((context: PublicContext<Context>, input: unknown) => Returned) & Synchronous<Returned>,
+  ): MutationDefiner<Extended<Context, Returned>, Rejected | Rejections<Returned>>;
+  /** The same for a middleware that declares a plain context. */
+  use<Returned extends object | void>(
     middleware: ((context: Context, input: unknown) => Returned) & Synchronous<Returned>,
   ): MutationDefiner<Extended<Context, Returned>, Rejected | Rejections<Returned>>;
 }
 
 /** Defines queries whose handlers run after some middleware. */
 export interface QueryDefiner<Context, Rejected> {
-  <Schema extends z.ZodType, Returned, Role extends QueryRole = 'call'>(
+  <Schema extends z.ZodType, Returned, Role extends QueryRole = 'call', Public extends boolean = false>(
     input: Schema,
-    handler: ((context: Context, input: z.output<Schema>) => Returned) & Synchronous<Returned>,
-    options?: FunctionOptions<Role>,
+    handler: ((context: PublicContext<Context, Public>, input: z.output<Schema>) => Returned) & Synchronous<Returned>,
+    options?: FunctionOptions<Role, Public>,
   ): Query<z.input<Schema>, Returned | Rejected, NoInfer<Role>>;
   /**
    * Adds a middleware, which runs before the handler. It returns members to add to the context, `reject(…)`, or nothing.
@@ -57,6 +61,10 @@ export interface QueryDefiner<Context, Rejected> {
    *   return user === null ? reject('NoAccount') : { user };
    * });
    */
+  use<Returned extends object | void>(
+    middleware: ((context: PublicContext<Context>, input: unknown) => Returned) & Synchronous<Returned>,
+  ): QueryDefiner<Extended<Context, Returned>, Rejected | Rejections<Returned>>;
+  /** The same for a middleware that declares a plain context. */
   use<Returned extends object | void>(
     middleware: ((context: Context, input: unknown) => Returned) & Synchronous<Returned>,
   ): QueryDefiner<Extended<Context, Returned>, Rejected | Rejections<Returned>>;
@@ -70,16 +78,22 @@ export interface QueryDefiner<Context, Rejected> {
  *   tx.table(users).update({ id: caller.id }, { name });
  * });
  */
-export function mutation<Schema extends z.ZodType, Returned, Role extends MutationRole = 'call'>(
+export function mutation<
+  Schema extends z.ZodType,
+  Returned,
+  Role extends MutationRole = 'call',
+  Public extends boolean = false,
+>(
   input: Schema,
-  handler: ((context: MutationContext, input: z.output<Schema>) => Returned) & Synchronous<Returned>,
-  options: FunctionOptions<Role> = {},
+  handler: ((context: PublicContext<MutationContext, Public>, input: z.output<Schema>) => Returned) &
+    Synchronous<Returned>,
+  options: FunctionOptions<Role, Public> = {},
 ): Mutation<z.input<Schema>, Returned, NoInfer<Role>> {
   const access = accessOf('mutation', options);
   return {
     kind: 'mutation',
     input: input as z.ZodType<unknown, z.input<Schema>>,
-    handler,
+    handler: handler as Mutation<unknown, Returned>['handler'],
     site: callSite(),
     ...access,
   };
@@ -91,13 +105,25 @@ mutation.use = middlewareFor<MutationDefiner<MutationContext, never>['use']>(mut
  * @example
  * const me = query(z.object({}), ({ tx, caller }) => tx.table(users).get({ id: caller.id }));
  */
-export function query<Schema extends z.ZodType, Returned, Role extends QueryRole = Exclude<QueryRole, 'internal'>>(
+export function query<
+  Schema extends z.ZodType,
+  Returned,
+  Role extends QueryRole = Exclude<QueryRole, 'internal'>,
+  Public extends boolean = false,
+>(
   input: Schema,
-  handler: ((context: QueryContext, input: z.output<Schema>) => Returned) & Synchronous<Returned>,
-  options: FunctionOptions<Role> = {},
+  handler: ((context: PublicContext<QueryContext, Public>, input: z.output<Schema>) => Returned) &
+    Synchronous<Returned>,
+  options: FunctionOptions<Role, Public> = {},
 ): Query<z.input<Schema>, Returned, NoInfer<Role>> {
   const access = accessOf('query', options);
-  return { kind: 'query', input: input as z.ZodType<unknown, z.input<Schema>>, handler, site: callSite(), ...access };
+  return {
+    kind: 'query',
+    input: input as z.ZodType<unknown, z.input<Schema>>,
+    handler: handler as Query<unknown, Returned>['handler'],
+    site: callSite(),
+    ...access,
+  };
 }
 query.use = middlewareFor<QueryDefiner<QueryContext, never>['use']>(query, composeSync);
 

@@ -22,7 +22,7 @@ export const isRejection = (value: unknown): value is Rejection =>
   typeof value === 'object' && value !== null && rejectionMark in value;
 
 /** Who may call a function. */
-export interface FunctionOptions<Role> {
+export interface FunctionOptions<Role, Public extends boolean = boolean> {
   /**
    * The lowest role of a token that may call it. With `'timer'`, only timers may; with `'internal'`, only actions, routes and timers.
    * @default 'call'
@@ -32,7 +32,7 @@ export interface FunctionOptions<Role> {
    * Lets visitors call it without a token, in the tenants that the nodes list in `publicTenants`. It excludes `role`.
    * @default false
    */
-  readonly public?: boolean;
+  readonly public?: Public;
 }
 
 /** The roles that a mutation can require. */

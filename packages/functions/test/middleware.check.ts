@@ -46,6 +46,18 @@ expectTypeOf(await api.me()).toEqualTypeOf<number>();
 expectTypeOf(await api.greet({}, { token: null })).toEqualTypeOf<string | undefined>();
 expectTypeOf((await api.logged()).ok).toEqualTypeOf<true>();
 
+// Handlers that were written before there were visitors may switch on the role.
+type TokenRole = 'call' | 'read' | 'write' | 'admin' | 'timer';
+expectTypeOf<QueryContext['caller']['role']>().toEqualTypeOf<TokenRole>();
+query(z.int(), ({ caller }): TokenRole => caller.role);
+mutation(z.int(), ({ caller }): TokenRole => caller.role, { role: 'write' });
+userMutation(z.int(), (context) => signedIn(context));
+query(z.int(), ({ caller }) => caller.role === 'visitor', { public: true });
+mutation(z.int(), ({ caller }) => caller.role === 'visitor', { public: true });
+userMutation(z.int(), ({ caller }) => caller.role === 'visitor', { public: true });
+// @ts-expect-error a middleware cannot ask for what no earlier one adds
+query.use(({ user }: QueryContext & { user: string }) => ({ user }));
+
 // @ts-expect-error a middleware of a mutation is synchronous
 mutation.use(async () => ({}));
 // @ts-expect-error so is the handler after it

@@ -1,6 +1,6 @@
 import { type Caller, roles } from '@kimberlite/base';
 import { isRevoked, type KernelState } from '@kimberlite/kernel';
-import type { FunctionCaller } from '../context.ts';
+import type { CallerOrVisitor } from '../context.ts';
 
 // Who a call is from, and whether its function is open to that caller. Admission has checked the tenant and the token's list.
 
@@ -10,10 +10,10 @@ export interface Guarded {
   readonly public?: boolean;
 }
 
-export const timerCaller: FunctionCaller = Object.freeze({ id: 'timer', role: 'timer', issuer: null });
-const visitor: FunctionCaller = Object.freeze({ id: 'anonymous', role: 'visitor', issuer: null });
+export const timerCaller: CallerOrVisitor = Object.freeze({ id: 'timer', role: 'timer', issuer: null });
+const visitor: CallerOrVisitor = Object.freeze({ id: 'anonymous', role: 'visitor', issuer: null });
 
-export function callerOf(holder: Caller | undefined): FunctionCaller {
+export function callerOf(holder: Caller | undefined): CallerOrVisitor {
   if (holder?.isVisitor === true) return visitor;
   const role = holder?.internalRole ?? holder?.role ?? 'admin';
   return Object.freeze({ id: holder?.subject ?? 'anonymous', role, issuer: holder?.issuer ?? null });
@@ -29,7 +29,7 @@ export const isInternal = (holder: Caller | undefined): boolean => holder?.inter
 export const isRevokedIn = (state: KernelState, holder: Caller | undefined): boolean =>
   holder?.isPerCall === true && isRevoked(state, holder);
 
-export function mayCall({ role }: FunctionCaller, definition: Guarded): boolean {
+export function mayCall({ role }: CallerOrVisitor, definition: Guarded): boolean {
   const needed = definition.role;
   if (role === 'timer' || needed === 'timer' || needed === 'internal') return role === 'timer';
   return role === 'visitor' ? definition.public === true : roles.indexOf(role) >= roles.indexOf(needed);
@@ -41,7 +41,7 @@ const reservations: Readonly<Partial<Record<Guarded['role'], string>>> = {
 };
 
 /** Why the caller may not call the function, or null. */
-export function denialOf(name: string, caller: FunctionCaller, definition: Guarded): string | null {
+export function denialOf(name: string, caller: CallerOrVisitor, definition: Guarded): string | null {
   if (mayCall(caller, definition)) return null;
   const needed = reservations[definition.role] ?? `needs a token with the ${definition.role} role`;
   const found = caller.role === 'visitor' ? 'this call has no token' : `this token has the ${caller.role} role`;

@@ -2,7 +2,7 @@ import { type Hasher, slowHandlerMs, utf8Length } from '@kimberlite/base';
 import { encodeValue, toDate } from '@kimberlite/client/internal';
 import { type CallFailureKind, isCrowdedOut, type Reader, type Recording } from '@kimberlite/kernel';
 import { z } from 'zod';
-import type { CallTiming, FunctionCaller, MutationContext } from '../context.ts';
+import type { CallTiming, CallerOrVisitor, MutationContext } from '../context.ts';
 import { mutation } from '../define-functions.ts';
 import { type Functions, isRejection, type Mutation, type Query } from '../definition.ts';
 import { isAsync } from '../middleware.ts';
@@ -44,7 +44,7 @@ export interface Call {
   readonly tenantId: number;
   readonly name: string;
   readonly input: string;
-  readonly caller: FunctionCaller;
+  readonly caller: CallerOrVisitor;
   /** Whether the caller may learn why a handler failed. The reason can quote any row of the tenant. */
   readonly seesReasons: boolean;
   /** Whether an action or a route calls, so that the function's role does not apply. */

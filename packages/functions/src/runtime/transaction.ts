@@ -1,7 +1,7 @@
 import { features, isInForce } from '@kimberlite/base';
 import { convertInput, encodeValue, type TableDefinition, untyped } from '@kimberlite/client/internal';
 import { needsVersion } from '@kimberlite/wire';
-import type { CallTiming, FunctionCaller, StartOptions } from '../context.ts';
+import type { CallTiming, CallerOrVisitor, StartOptions } from '../context.ts';
 import type { Functions } from '../definition.ts';
 import { nextCronTime } from './cron.ts';
 import { parseInput } from './parse-input.ts';
@@ -18,9 +18,9 @@ export class Transaction {
   readonly #session: Session;
   readonly #find: FindFunction;
   readonly #timestamp: number;
-  readonly #caller: FunctionCaller;
+  readonly #caller: CallerOrVisitor;
 
-  constructor(session: Session, find: FindFunction, timestamp: number, caller: FunctionCaller) {
+  constructor(session: Session, find: FindFunction, timestamp: number, caller: CallerOrVisitor) {
     this.#caller = caller;
     this.#session = session;
     this.#find = find;

@@ -1,7 +1,7 @@
 import type { Result } from '@kimberlite/base';
 import type { CallFailure } from '@kimberlite/client';
 import type { CallResult } from '@kimberlite/client/internal';
-import type { FunctionCaller, SignTokenOptions } from '@kimberlite/functions';
+import type { CallerOrVisitor, SignTokenOptions } from '@kimberlite/functions';
 import type { ModuleTexts } from '../modules/load-module.ts';
 
 // What a node and the executor of its actions send each other. Both run the same release, so this is not a format.
@@ -20,7 +20,7 @@ export interface RouteRequest {
 export interface Job {
   readonly name: string;
   readonly tenantId: number;
-  readonly caller: FunctionCaller;
+  readonly caller: CallerOrVisitor;
   /** Where the call came from. Absent for a started action. */
   readonly address?: string;
   readonly runId: string;

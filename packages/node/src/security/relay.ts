@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { type Caller, withoutToken } from '@kimberlite/base';
 import type { Database } from '@kimberlite/client';
 import { embeddedClient } from '@kimberlite/client/embedded';
-import type { FunctionCaller } from '@kimberlite/functions';
+import type { CallerOrVisitor } from '@kimberlite/functions';
 import type { OpenLocal } from '../network/client/local-socket.ts';
 
 // A relay is a client inside a node that calls functions for many callers. In place of a token, its calls may carry the caller
@@ -29,7 +29,7 @@ export const relayClient = (openLocal: OpenLocal, isEncrypted = false): Database
 export const vouchFor = (caller: Caller): string => ownRelayKey + JSON.stringify(caller);
 
 /** The `token` for the calls of an action or a route. */
-export const internalToken = (tenantId: number, { id, role, issuer }: FunctionCaller): string =>
+export const internalToken = (tenantId: number, { id, role, issuer }: CallerOrVisitor): string =>
   vouchFor({ role: 'admin', tenantId, tables: null, issuer, subject: id, internalRole: role, ...withoutToken });
 
 /** Null for any other token. */
