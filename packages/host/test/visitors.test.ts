@@ -9,6 +9,7 @@ import {
 } from '@kimberlite/base';
 import { expect, test } from 'vitest';
 import { gatherVerdicts } from '../src/clients/call-tokens.ts';
+import { MessageChecks } from '../src/clients/message-checks.ts';
 import { CallRates, subjectLimitsDefault } from '../src/clients/subject-limits.ts';
 import { admitsVisitorQuery, admitsVisitorRequest } from '../src/clients/visitors.ts';
 import { WatchMemory } from '../src/watches/watch-memory.ts';
@@ -56,6 +57,26 @@ test.each([1, 50])("visitors of %i tenants leave memory for users' live queries"
   for (let i = 0; i < tenants; i++) fill(`t${i}`, () => memory.visitorProblem(`t${i}`, 65_536));
   expect(fill('t0', () => memory.sizeProblem(0, 't0', 65_536))).toBeGreaterThan(tenants === 1 ? 1000 : 500);
 });
+
+test.each([3, 4])(
+  'with protocol %i in force, writes of visitors and with a token per call need version 4',
+  (inForce) => {
+    const checks = new MessageChecks({
+      access: { callerOf: () => visitorAt('a'), screen: () => null, authorizeCall: () => null },
+      host: { stateMachine: {}, ports: { clock: { read: () => ({ monotonicUs: 0 }) } } },
+      replica: () => ({ versions: { inForce }, intake: { serving: true, queuedCount: 0, queuedBytes: 0 } }),
+      arriving: () => 0,
+    });
+    // That check refuses with the same reason.
+    checks.premature.includes = () => false;
+    const request = { type: 'request', request: { number: 0, body: new Uint8Array() } };
+    const verdicts = new Map([['t', ok({ role: 'call', subject: 'ada' })]]);
+    const codeOf = (message) => checks.callersOf(1, message, [{ token: 't' }], { verdicts }).error?.code;
+    expect(checks.refusal(1, request)?.reason).toBe(inForce < 4 ? 'recovering' : undefined);
+    expect(codeOf(request)).toBe(inForce < 4 ? 'Overloaded' : undefined);
+    expect(codeOf({ type: 'query' })).toBeUndefined();
+  },
+);
 
 test("calls that are denied together get none of each other's messages", () => {
   const expired = (message) => err({ code: 'Unauthenticated', message });

@@ -145,6 +145,16 @@ describe('visitors', () => {
     expect(await refusalsOf(other, [ask(2)])).toMatchObject([overRate]);
   });
 
+  test('pay for each query of a batch', async () => {
+    const raw = await visit('192.0.2.10');
+    const batch = (count, input) =>
+      encodeQueryCall({ tenantId: 1, name: '_batch', input: JSON.stringify(range(count).map(() => ['who', input])) });
+    expect(
+      await refusalsOf(raw, [ask(1, batch(2, JSON.stringify(range(50).map(String)))), ask(2, batch(64, ''))]),
+    ).toEqual([]);
+    expect(await refusalsOf(raw, [ask(3)])).toMatchObject([{ reason: 'overloaded' }]);
+  });
+
   test('have that rate over HTTP, where they share a few sessions', async () => {
     const from = (address, input) => post('/v1/call/sign', input, undefined, { 'x-forwarded-for': address });
     const before = await sessions();

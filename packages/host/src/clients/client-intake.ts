@@ -264,6 +264,7 @@ export class ClientIntake<State> {
       }
       case 'query':
         this.requestTimer?.arrived(connection, 'read', message.query.query);
+        this.checks.countBatch(connection, message.query.body, callers?.get(0));
         this.queries.push(queryOf(client, message.query, callers?.get(0) ?? this.access.holderOf(connection)));
         return this.scheduleFlush();
       case 'cancel-query':
@@ -271,6 +272,7 @@ export class ClientIntake<State> {
         this.longQueries.noteCancelled(client, message.query);
         return this.scheduleFlush();
       case 'watch':
+        this.checks.countBatch(connection, message.body);
         return this.watches.open(connection, message, this.access.holderOf(connection));
       case 'watch-more':
         return this.watches.more(connection, message.watch, message.credit);

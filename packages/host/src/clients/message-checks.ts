@@ -11,6 +11,7 @@ import {
 import type { HostOptions } from '../host-options.ts';
 import type { ConnectionId } from '../ports.ts';
 import type { AccessGuard } from './access-guard.ts';
+import { furtherQueries } from './batch-size.ts';
 import { type CallDenial, gatherVerdicts, type TokenCheck, type TokenVerdict } from './call-tokens.ts';
 import { PrematureRequests } from './premature-requests.ts';
 import {
@@ -168,6 +169,14 @@ export class MessageChecks<State> {
     });
     const gathered = gatherVerdicts(verdicts);
     return gathered.ok ? null : denied(gathered.error);
+  }
+
+  /** Call it with each admitted query and watch, so that every query of a batch counts as a call. `holder` has the call's own token. */
+  countBatch(connection: ConnectionId, body: Uint8Array, holder?: Caller): void {
+    const own = this.options.access.callerOf(connection);
+    const further = own === undefined ? 0 : furtherQueries(body);
+    if (own === undefined || further === 0) return;
+    this.rates.charge(holder === undefined || readQueryCall(body)?.token === '' ? own : holder, further);
   }
 
   /** Call it with the outcomes of each request. The calls that a halted one did not run count when they are sent again. */
