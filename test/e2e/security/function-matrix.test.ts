@@ -126,11 +126,21 @@ describe.each([
   });
 });
 
-test.each(['query_plain', 'mutation_plain'])('a token for %s needs a client that covers the tenant', async (name) => {
+test.each(callable)('a token per call to a %s needs a client that covers the tenant', async (kind) => {
+  const name = `${kind}_plain`;
   expect(await ended(perCall('user')('neighbour', name, 2))).toBe('PermissionDenied');
   expect(await ended(perCall('visitor')('neighbour', name, 2))).toBe('Unauthenticated');
   expect(await ended(perCall('visitor')('user', name, 1))).toBe('user call 1');
 });
+
+test.each(['/route_public', '/v1/call/query_public'])(
+  'over TLS, %s refuses a plain page of its own host',
+  async (path) => {
+    const statusFrom = async (scheme) =>
+      (await post(path, {}, undefined, { origin: cluster.endpoint(0, scheme) }, 0)).status;
+    expect([await statusFrom('https'), await statusFrom('http')]).toEqual([200, 403]);
+  },
+);
 
 test('a visitor reaches nothing but functions', async () => {
   const visitor = await cluster.connect({ token: undefined });

@@ -19,7 +19,7 @@ export interface ActionCallersOptions {
   /** Whether the replica cannot tell yet if a token was revoked. */
   readonly mayMissRevocations: () => boolean;
   /** Why the token's tenant or list rules out the name, or null. */
-  readonly grantDenial: (caller: Caller, tenantId: number, name: string) => string | null;
+  readonly grantDenial: (caller: Caller, tenantId: number, name: string | null) => string | null;
   /** Logs and counts a denial. */
   readonly denied: (caller: Caller, reason: string) => void;
 }
@@ -30,6 +30,8 @@ export interface Arrival {
   readonly name: string;
   readonly tenantId: number;
   readonly credentials: Credentials | undefined;
+  /** Those of the connection, if the call has a token of its own. They must cover the tenant. */
+  readonly via?: Credentials | undefined;
   readonly address: string;
   /** Set for a route's `GET` and `HEAD`, which a `read` token may send. */
   readonly onlyReads?: boolean;
@@ -74,6 +76,12 @@ export class ActionCallers {
     };
     if (definition?.kind !== kind)
       return refuse(404, 'FunctionNotFound', `the node's module has no ${kind} named "${name}"`);
+    const via = holderOf(arrival.via);
+    const uncovered = via === undefined ? null : this.options.grantDenial(via, tenantId, null);
+    if (uncovered !== null)
+      return via?.isVisitor === true
+        ? refuse(401, 'Unauthenticated', uncovered)
+        : refuse(403, 'PermissionDenied', uncovered);
     const holder = holderOf(credentials);
     const outside = holder === undefined ? null : this.options.grantDenial(holder, tenantId, name);
     if (outside !== null) return refuse(403, 'PermissionDenied', outside);

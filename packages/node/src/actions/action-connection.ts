@@ -50,6 +50,8 @@ function resultOf(answer: Answer): CallResult {
 export interface ActionConnectionOptions {
   readonly callers: ActionCallers;
   readonly address: string;
+  /** With which the connection has logged in. */
+  readonly credentials: () => Credentials | undefined;
   readonly send: (frame: Uint8Array) => void;
   readonly badFrame: (what: string) => void;
 }
@@ -100,11 +102,12 @@ export class ActionConnection {
 
   /** Returns a refusal, or null. */
   private run(
-    { id, name, tenantId, input, idempotencyKey }: Request,
+    { id, name, tenantId, input, idempotencyKey, token }: Request,
     credentials: Credentials | undefined,
   ): Answer | null {
     const { callers, address } = this.options;
-    const admitted = callers.admit({ kind: 'action', name, tenantId, credentials, address });
+    const via = token === undefined ? undefined : this.options.credentials();
+    const admitted = callers.admit({ kind: 'action', name, tenantId, credentials, via, address });
     if (!admitted.ok) return admitted.error;
     const call = admitted.value;
     const refused = call.reserve(input.length);

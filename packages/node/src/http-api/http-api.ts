@@ -200,7 +200,7 @@ export class HttpApi {
     const { request, response } = exchange;
     const { headers, socket, url = '' } = request;
     const refuse = (answer: Answer): void => this.send(exchange, answer);
-    const untrusted = this.options.access.problem(headers, socket.localAddress);
+    const untrusted = this.options.access.problem(headers, socket.localAddress, isEncrypted(socket));
     if (untrusted !== null) return refuse(refusal(403, 'PermissionDenied', untrusted.message));
     if (headers.origin !== undefined) {
       response.setHeader('access-control-allow-origin', headers.origin);

@@ -3,7 +3,7 @@ import { err, type Result } from '@kimberlite/base';
 import type { ActionCallers, AdmittedCall } from '../actions/action-callers.ts';
 import type { HeaderList, ResponsePart, RouteRequest } from '../actions/messages.ts';
 import type { NodeMetrics } from '../admin/metrics.ts';
-import type { OriginCheck } from '../network/origin-check.ts';
+import { type OriginCheck, schemeOf } from '../network/origin-check.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
 import { transferTimeoutMs } from '../network/socket-limits.ts';
 import { bearerToken } from '../security/authenticator.ts';
@@ -31,8 +31,7 @@ interface Exchange {
 
 /** The `Host` header must have been checked. */
 function urlOf({ url = '', headers, socket }: IncomingMessage): URL | null {
-  const isSecure = isEncrypted(socket) || headers['x-forwarded-proto'] === 'https';
-  const text = `${isSecure ? 'https' : 'http'}://${headers.host}${url}`;
+  const text = `${schemeOf(headers, isEncrypted(socket))}://${headers.host}${url}`;
   return url.startsWith('/') && URL.canParse(text) ? new URL(text) : null;
 }
 
@@ -120,7 +119,7 @@ async function run(
 export async function serveRoute(exchange: Exchange, options: RoutesOptions): Promise<Answer | null> {
   const { request } = exchange;
   const { method = '', socket } = request;
-  const untrusted = options.access.problem(request.headers, socket.localAddress);
+  const untrusted = options.access.problem(request.headers, socket.localAddress, isEncrypted(socket));
   if (untrusted !== null) return refusal(403, 'PermissionDenied', untrusted.message);
   const preflight = allowOrigin(exchange);
   if (preflight !== null) return preflight;

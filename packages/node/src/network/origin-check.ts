@@ -38,6 +38,10 @@ function canonicalOrigin(origin: string): string {
   return isLoopback(host) ? `${url.protocol}//localhost:${url.port}` : url.origin;
 }
 
+/** The scheme that the caller has used, also if a proxy ends its TLS. */
+export const schemeOf = (headers: IncomingHttpHeaders, isEncrypted: boolean): 'http' | 'https' =>
+  isEncrypted || headers['x-forwarded-proto'] === 'https' ? 'https' : 'http';
+
 export class OriginCheck {
   private hosts: ReadonlySet<string> = new Set();
   private readonly origins: () => readonly string[];
@@ -54,19 +58,23 @@ export class OriginCheck {
   }
 
   /** Why the client port refuses a request with these headers, or null. */
-  problem({ host, origin }: IncomingHttpHeaders, localAddress: string | undefined): OriginProblem | null {
+  problem(headers: IncomingHttpHeaders, localAddress: string | undefined, isEncrypted = false): OriginProblem | null {
+    const { host, origin } = headers;
     if (!this.hostAllowed(host, localAddress)) {
       return {
         header: 'host',
         message: `host "${host ?? ''}" is not allowed; add it to allowedHosts if it names this node`,
       };
     }
-    if (this.originAllowed(origin) || this.isFromRoute(String(origin), host)) return null;
+    if (this.originAllowed(origin) || this.isFromRoute(String(origin), host, schemeOf(headers, isEncrypted)))
+      return null;
     return { header: 'origin', message: `origin ${origin} is not allowed; add it to allowedOrigins if you trust it` };
   }
 
   /** Whether a route has served the page, under this request's host name or on any member. */
-  private isFromRoute(origin: string, host: string | undefined): boolean {
+  private isFromRoute(origin: string, host: string | undefined, scheme: string): boolean {
+    // Anyone on the network can forge a plain page, which must not use the cookies of the encrypted site.
+    if (scheme === 'https' && !origin.startsWith('https:')) return false;
     const members = this.routeOrigins?.() ?? null;
     if (members === null) return false;
     return [`http://${host}`, `https://${host}`, ...members].map(canonicalOrigin).includes(canonicalOrigin(origin));

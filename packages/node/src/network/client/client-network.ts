@@ -21,7 +21,7 @@ import { actionHeader } from '../../admin/admin-actions.ts';
 import { ClientLink } from './client-link.ts';
 import type { AdminAccess } from '../../admin/admin-access.ts';
 import type { Authenticator, Login } from '../../security/authenticator.ts';
-import type { NodeTls } from '../../security/node-tls.ts';
+import { isEncrypted, type NodeTls } from '../../security/node-tls.ts';
 import { CallTokenChecker } from '../../security/call-token-checker.ts';
 import { ownRelayKey } from '../../security/relay.ts';
 import type { Visitors } from '../../security/visitors.ts';
@@ -205,7 +205,7 @@ export class ClientNetwork implements Clients {
     const { headers, socket, url = '/' } = upgrade.request;
     const { access, replica } = this.options;
     // The HTTP API has checked the request for which it opens a local connection.
-    const untrusted = isLocal(socket) ? null : access.problem(headers, socket.localAddress);
+    const untrusted = isLocal(socket) ? null : access.problem(headers, socket.localAddress, isEncrypted(socket));
     if (untrusted !== null) return this.refuse(upgrade, 403, untrusted.header, untrusted.message);
     const wanted = replicaOfUrl(url);
     if (!wanted.ok) return this.refuse(upgrade, 400, 'bad-url', wanted.error);
@@ -351,6 +351,7 @@ export class ClientNetwork implements Clients {
     return new ActionConnection({
       callers: this.options.actionCallers,
       address: link.source.address,
+      credentials: () => link.login?.credentials,
       send: (frame) => this.send(link.id, frame),
       badFrame: (what) => this.onBadFrame(link, what),
     });
