@@ -1,6 +1,9 @@
+import { on, once } from 'node:events';
 import { generateSigningKey } from '@kimberlite/auth';
+import { actionsPath } from '@kimberlite/client/internal';
 import { action, defineFunctions, mutation, query, route, z } from '@kimberlite/functions';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { WebSocket } from 'ws';
 import { until } from '../../support/wait.ts';
 import { startPublicCluster } from './callers-fixture.ts';
 
@@ -131,6 +134,22 @@ test.each(callable)('a token per call to a %s needs a client that covers the ten
   expect(await ended(perCall('user')('neighbour', name, 2))).toBe('PermissionDenied');
   expect(await ended(perCall('visitor')('neighbour', name, 2))).toBe('Unauthenticated');
   expect(await ended(perCall('visitor')('user', name, 1))).toBe('user call 1');
+});
+
+// The SDK does not get this far, because it first asks for the function's kind.
+test.each([
+  ['user', 'PermissionDenied'],
+  ['visitor', 'Unauthenticated'],
+])("a %s's connection for actions refuses another tenant's token", async (who, code) => {
+  const socket = new WebSocket(cluster.endpoint(0) + actionsPath, { ca: cluster.ca });
+  onTestFinished(() => socket.terminate());
+  await once(socket, 'open');
+  const head = { id: 1, tenantId: 2, name: 'action_plain', token: tokens.neighbour };
+  for (const frame of [tokens[who] ?? '', `${JSON.stringify(head)}\n{}`]) socket.send(Buffer.from(frame));
+  for await (const [frame] of on(socket, 'message')) {
+    const { result } = JSON.parse(String(frame).split('\n')[0]);
+    if (result) return expect(result).toMatchObject({ failure: { code } });
+  }
 });
 
 test.each(['/route_public', '/v1/call/query_public'])(
