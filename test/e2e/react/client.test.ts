@@ -1,4 +1,5 @@
 import { randomInt, seedRandom } from '@kimberlite/base';
+import { LiveCall } from '@kimberlite/client';
 import { connectFunctions, preload, readPreloaded } from '@kimberlite/client/functions';
 import { createCodec } from '@kimberlite/wire';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -75,6 +76,11 @@ async function record(stores, show) {
 }
 
 const plusOne = { optimistic: (local) => local.update('count', (count) => count + 1) };
+/** The token was issued two days ago, for a minute. */
+async function expired(token, user) {
+  vi.setSystemTime(Date.now() - 2 * 86_400_000);
+  return token(user, { ttlMs: 60_000 }).finally(() => vi.useRealTimers());
+}
 const valueOf = ({ value }) => value;
 const idsOf = ({ rows }) => rows.map(({ id }) => id);
 
@@ -263,10 +269,57 @@ describe('a new token', () => {
   test('from a function that changes its user switches too', async () => {
     const { connect, token } = await start();
     let user = 'ada';
-    const { api } = await connect({ token: () => token(user, { ttlMs: 3_000 }) });
+    const { api, mutate } = await connect({ token: () => token(user, { ttlMs: 3_000 }) });
+    await mutate('nothing', {});
     const seen = await record([api.me.live()], ({ value, status }) => value?.id ?? status);
     user = 'bob';
     await eventually(() => seen).toEqual(['ada', 'loading', 'bob']);
+  });
+
+  test('of the same user sends the calls that an expired one has left waiting', async () => {
+    const { client, token, table } = await start();
+    goOffline();
+    void client.setToken(await expired(token, 'ada'));
+    const calls = Promise.allSettled([client.mutate('add', 1), client.mutate('add', 2)]);
+    isOffline = false;
+    await eventually(() => client.connection.getSnapshot().status).toBe('unauthenticated');
+    await expect(client.api.nothing()).rejects.toMatchObject({ code: 'Unauthenticated' });
+    await client.setToken(await token('bob'));
+    await client.mutate('add', 3);
+    expect(client.connection.getSnapshot().pending).toBe(2);
+    await client.setToken(await token('ada'));
+    const [first, second] = await calls;
+    expect(first.value.position).toBeLessThan(second.value.position);
+    expect((await table.query()).rows.map(({ by }) => by)).toEqual(['ada', 'ada', 'bob']);
+    await client.setToken('nonsense');
+    await expect(client.mutate('add', 4)).rejects.toMatchObject({ code: 'Unauthenticated' });
+  });
+
+  test('reaches the calls from before a token function of the same user', async () => {
+    const { client, token } = await start();
+    const old = await expired(token, 'ada');
+    const stale = vi.fn(() => old);
+    const calls = [old, stale].map((given, id) => {
+      void client.setToken(given);
+      return client.mutate('add', id);
+    });
+    const ended = Promise.allSettled(calls);
+    await eventually(() => stale.mock.calls.length).toBeGreaterThan(0);
+    await client.setToken(await token('ada'));
+    const [first, second] = await ended;
+    expect(first.value.position).toBeLessThan(second.value.position);
+  });
+
+  test('that arrives after the client has closed starts no other login', async () => {
+    const { client, token } = await start();
+    const tokens = [await expired(token, 'ada')];
+    const bob = await token('bob');
+    const next = vi.fn(() => tokens.pop() ?? client.close().then(() => bob));
+    void client.setToken(next);
+    await expect(client.api.nothing()).rejects.toMatchObject({ code: 'Closed' });
+    await client.close();
+    await new Promise((resolve) => setTimeout(resolve, 200));
+    expect(next).toHaveBeenCalledTimes(2);
   });
 
   test('that is invalid shows, and the next one recovers', async () => {
@@ -277,6 +330,62 @@ describe('a new token', () => {
     expect(client.connection.getSnapshot().status).toBe('unauthenticated');
     await client.setToken(await token('ada'));
     await eventually(() => seen).toEqual(['ada', undefined, 'Unauthenticated', undefined, 'ada']);
+  });
+});
+
+describe('a program that only uses api', () => {
+  test('has a default timeout in a browser', async () => {
+    const here = await platform();
+    here.origin = 'https://example.com';
+    const { api } = await start([], 'ada').finally(() => (here.origin = null));
+    goOffline();
+    let code;
+    api.nothing().catch((error) => (code = error.code));
+    const now = performance.now.bind(performance);
+    performance.now = () => now() + 31_000;
+    await expect.poll(() => code, { timeout: 5_000 }).toBe('Timeout');
+  });
+
+  test('learns that its token function fails, also without a timeout', async () => {
+    const token = () => Promise.reject(new Error('no session'));
+    const { api } = await start([], undefined, { token, timeoutMs: Infinity, waitForConnection: false });
+    const signal = AbortSignal.timeout(5_000);
+    await expect(api.nothing({}, { signal })).rejects.toMatchObject({ code: 'Unauthenticated' });
+  });
+
+  test('continues with the next token, whichever user it names', async () => {
+    const { connect, token } = await start();
+    const tokens = [await expired(token, 'ada')];
+    const { api } = await connect({ token: () => tokens.pop() ?? token('bob'), waitForConnection: false });
+    expect((await api.me()).id).toBe('bob');
+  });
+
+  test('may modify the result of a live query', async () => {
+    const { client, api } = await start([], 'ada');
+    const stores = [api.me.live(), api.me.live(), client.live('me'), client.live('me', {})];
+    await record(stores, valueOf);
+    const [first, second, third, fourth] = stores.map((store) => store.getSnapshot());
+    first.value.count = 1;
+    expect(second.value.count).toBe(0);
+    expect(third).toBe(fourth);
+    await api.add(1);
+    expect(stores[0].getSnapshot().position).toBeGreaterThan(first.position);
+  });
+
+  test('keeps the last result between subscribers, until the user changes', async () => {
+    const { client, api } = await start([], 'ada');
+    const stores = [api.me.live(1), api.me.live(2)];
+    const ids = () => stores.map((store) => store.getSnapshot().value?.id);
+    for (const store of stores) for await (const { id } of store) if (id === 'ada') break;
+    stores[1].subscribe(() => {});
+    expect(ids()).toEqual(['ada', 'ada']);
+    void client.setToken(null);
+    expect(ids()).toEqual([undefined, undefined]);
+  });
+
+  test('can construct a live call', async () => {
+    const live = new LiveCall(async (publish) => publish({ json: '7', position: 1 }), undefined);
+    expect(await record([live], valueOf)).toEqual([7]);
   });
 });
 
@@ -363,7 +472,7 @@ describe('preload', () => {
     for (const [user, shown] of [['ada', 'ada'], ['bob'], []]) {
       const other = await connect({ token: user && (await token(user)) });
       other.hydrate(text);
-      expect(other.api.me.live().getSnapshot().value?.id).toBe(shown);
+      expect(other.live('me').getSnapshot().value?.id).toBe(shown);
     }
   });
 });

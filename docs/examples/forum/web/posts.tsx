@@ -12,7 +12,7 @@ export const User = ({ name, isSupporter }: { name: string; isSupporter: boolean
   </span>
 );
 
-// An unchanged row is the same object in every result, so `memo` renders only the rows that changed.
+// The rows of an unchanged page stay the same objects, so `memo` skips them.
 const Post = memo(({ post }: { post: PostRow }) => (
   <article aria-busy={post.id < 0}>
     <h3>{post.title}</h3>

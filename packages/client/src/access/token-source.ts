@@ -38,6 +38,7 @@ export class TokenSource implements Credentials {
   /** For the next fetch, or the timeout of the running one. */
   #timer: Timer | undefined;
   #isClosed = false;
+  /** Set once the application uses `mutate` or changes the user with `setToken`. */
   isPatient = false;
 
   constructor(token: Token | undefined) {
@@ -66,12 +67,18 @@ export class TokenSource implements Credentials {
   request(): string | null {
     if (this.#isUsable) return null;
     if (this.#isClosed) return 'the client was closed';
+    // An expired string stays expired, so the calls that wait for its replacement must not keep dialling.
+    if (this.keepsCalls && !this.canRefresh) return this.problem;
     if (this.#failure === null || performance.now() >= this.#failure.untilMs) this.#renew();
     return this.problem;
   }
 
   isProblemTemporary(): boolean {
     return !this.#isClosed && this.#failure?.isTemporary === true;
+  }
+
+  get keepsCalls(): boolean {
+    return this.isPatient && (this.isProblemTemporary() || /expired/.test(`${this.problem}`));
   }
 
   /** Waits for a usable credential, or for the reason why there is none. */
@@ -115,6 +122,7 @@ export class TokenSource implements Credentials {
 
   close(): void {
     this.#isClosed = true;
+    this.#token = undefined;
     clearTimeout(this.#timer);
     this.#notify();
   }

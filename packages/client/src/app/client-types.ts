@@ -1,6 +1,12 @@
 import type { Token } from '../access/token-source.ts';
 import type { ConnectionOptions } from '../driver/open-driver.ts';
-import type { AnyFunctions, FunctionsApi, FunctionTypes, MutationCall } from '../functions/function-types.ts';
+import type {
+  AnyFunctions,
+  CallArguments,
+  FunctionsApi,
+  FunctionTypes,
+  MutationCall,
+} from '../functions/function-types.ts';
 import type { LiveCallSnapshot } from '../functions/live-call.ts';
 import type { KimberliteError } from '../session/failure.ts';
 
@@ -116,7 +122,7 @@ export interface ConnectFunctionsOptions extends ConnectionOptions {
   readonly tenantId: number;
   /**
    * Milliseconds allowed for each call that does not set its own `timeoutMs`.
-   * @default no limit in a browser and for `mutate`, so that calls outlast a time offline; otherwise 30000
+   * @default 30000, but no limit for `mutate` and the hooks, whose calls outlast a time offline
    */
   readonly timeoutMs?: number;
   /**
@@ -128,12 +134,12 @@ export interface ConnectFunctionsOptions extends ConnectionOptions {
 
 /** A client that only calls functions, returned by {@link connectFunctions}. It reconnects and follows failovers automatically. */
 export interface FunctionsClient<App = AnyFunctions> extends AsyncDisposable {
-  /** The functions by name, as `Tenant.functions` returns them. Live queries with equal inputs share one watch. */
+  /** The functions by name, as `Tenant.functions` returns them. */
   readonly api: FunctionsApi<App>;
   /** The state of the connection. */
   readonly connection: Store<ConnectionState>;
   /**
-   * Calls a mutation with an optimistic update.
+   * Calls a mutation, with any optimistic update. By default it waits while the client is offline or its token has expired.
    * @example
    * await client.mutate('like', {}, { optimistic: (local) => local.update('likes', (count) => count + 1) });
    */
@@ -142,6 +148,11 @@ export interface FunctionsClient<App = AnyFunctions> extends AsyncDisposable {
     input: TypesOf<App, Name>['input'],
     options?: MutateOptions<App, Name>,
   ): ReturnType<MutationCall<TypesOf<App, Name>>>;
+  /** Follows a query for a component. Stores with equal inputs share one watch and one result, so do not modify it. */
+  live<Name extends FunctionName<App, 'query'>>(
+    name: Name,
+    ...input: CallArguments<TypesOf<App, Name>['input'], never>
+  ): Store<LiveCallSnapshot<TypesOf<App, Name>['result']>>;
   /** Follows a query that uses `paginate` as a growing list. The first subscriber starts it, and the last one stops it. */
   list<Name extends ListName<App>>(
     name: Name,
@@ -155,8 +166,8 @@ export interface FunctionsClient<App = AnyFunctions> extends AsyncDisposable {
    */
   setToken(token: Token | null): Promise<void>;
   /**
-   * Shows the results of `preload` until live ones replace them all at once. It does nothing if the client has had live
-   * queries, or if the results are another user's.
+   * Shows the results of `preload` in {@link live} and {@link list} until current ones replace them all at once. It does nothing
+   * if the client has had live queries, or if the results are another user's.
    */
   hydrate(preloaded: string): void;
   /** Closes the connections and ends all live queries. Pending calls fail with `Closed`. */

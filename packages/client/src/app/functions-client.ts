@@ -52,11 +52,10 @@ export function functionsClient(
     const requiresTls = checkToken('setToken', endpoints, { token, tls }) || access.requiresTls;
     // The given nodes may have gone since the client discovered the others.
     const known = reached?.look().endpoints.filter((endpoint) => !requiresTls || endpoint.startsWith('wss:'));
-    const ownTiming = access.platform.origin === null ? timing : { ...timing, callTimeoutMs: patientMs };
     const driver = new Driver(
       { ...access, tokens, requiresTls },
       known ?? endpoints,
-      ownTiming,
+      timing,
       () => {},
       functionsDialect,
     );
@@ -126,6 +125,7 @@ export function functionsClient(
         changes.push([name, true, (list: ListValue, input) => ({ ...list, rows: change(list.rows as never, input) })]),
     };
     optimistic?.(local, decodeValue(text));
+    logins.current.tokens.isPatient = true;
     return call(
       name,
       text,
@@ -137,7 +137,7 @@ export function functionsClient(
 
   function list(name: string, input: unknown, given?: ListOptions): Store<ListSnapshot<never>> {
     const asked: Asked = [name, copyOf(input), pageSizeOf(given)];
-    const live = results.live(asked);
+    const live = results.live(asked, true);
     let last: [Snapshot, ListSnapshot<never>] | undefined;
     const getSnapshot = (): ListSnapshot<never> => {
       const snapshot = live.getSnapshot();
@@ -163,7 +163,7 @@ export function functionsClient(
     if (!isPublic) preloadedFor = caller;
     for (const [asked, seed] of seeds)
       inBackground(
-        results.live(asked, undefined, seed).subscribe(() => {}),
+        results.live(asked, true, undefined, seed).subscribe(() => {}),
         preloadedMs,
       );
   }
@@ -171,11 +171,12 @@ export function functionsClient(
   const close = (): Promise<void> =>
     (closed ??= Promise.all(logins.all().map(({ calls }) => calls.driver.close())).then(() => {}));
   const api = apiOf<AnyFunctions>({ call }, (name, input, given) =>
-    results.live([name, decodeValue(input)], signalOf(given)),
+    results.live([name, decodeValue(input)], false, signalOf(given)),
   );
+  const live = (name: string, input?: unknown) => results.live([name, copyOf(input)], true);
   const connection = connectionState(logins, () => closed !== undefined);
   return [
-    { api, connection, mutate, list, setToken, hydrate, close, [Symbol.asyncDispose]: close },
+    { api, connection, mutate, live, list, setToken, hydrate, close, [Symbol.asyncDispose]: close },
     logins.current.calls.driver,
   ];
 }

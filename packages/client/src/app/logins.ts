@@ -53,7 +53,7 @@ export class Logins {
 
   #open(token: Token | undefined): Login {
     const tokens = new TokenSource(typeof token === 'function' ? () => this.#fetch(login, token) : token);
-    tokens.isPatient = true;
+    tokens.isPatient = this.#tokens.size > 0;
     const login: Login = { calls: this.#connect(tokens, token), tokens, pending: 0 };
     this.#tokens.set(login, undefined);
     if (typeof token !== 'function') this.#note(login, token);
@@ -65,6 +65,8 @@ export class Logins {
     login.identity = identityOf(token);
     login.subject = subjectOf(token);
     this.#tokens.set(login, token);
+    // Their tokens may have expired, and this login's calls wait for theirs.
+    for (let { earlier } = login; earlier; earlier = earlier.earlier) earlier.tokens.replace(token);
   }
 
   /** Gives the token to the login of its user, if there is one. */
@@ -84,9 +86,10 @@ export class Logins {
       this.#note(login, token);
       this.#changed();
     }
-    if (login.identity === identityOf(token)) this.#note(login, token);
+    // A client that only uses `api` sends its calls with the current token, whichever user that names, as `connect` does.
+    if (login.identity === identityOf(token) || !login.tokens.isPatient) this.#note(login, token);
     else this.set(source);
-    while (login.earlier?.calls.driver.look().pending && login.tokens.canRefresh) await sleep(drainMs);
+    while (login.earlier?.calls.driver.look().pending) await sleep(drainMs);
     return token;
   }
 

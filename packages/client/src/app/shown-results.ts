@@ -12,6 +12,8 @@ interface Entry {
   /** Its result in the latest frame that is shown, and the same with the optimistic updates. */
   base: Snapshot;
   shown: Snapshot;
+  /** The encoded value of a ready `shown`, from before a subscriber could modify it. */
+  text?: string | undefined;
   /** Whether frames wait while its source is loading. */
   isAwaited?: boolean;
 }
@@ -43,7 +45,7 @@ export const copyOf = <T>(value: T): T => decodeValue(encodeValue(value)) as T;
  * waits for that outcome. Otherwise the mutation would show twice.
  */
 export class ShownResults {
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new Map<string | Asked, Entry>();
   readonly #open: (asked: Asked, changed: () => void, shown: unknown) => Source;
   /** The entries whose sources have changed since the last frame. */
   readonly #changed = new Set<Entry>();
@@ -57,6 +59,8 @@ export class ShownResults {
   #position = Infinity;
   /** Counts the changes of what is shown. */
   #version = 0;
+  /** Counts the changes of user. */
+  #users = 0;
   #isScheduled = false;
 
   constructor(open: (asked: Asked, changed: () => void, shown: unknown) => Source) {
@@ -71,22 +75,29 @@ export class ShownResults {
     return this.isEmpty && this.#version === 0;
   }
 
-  /** `preloaded` shows until the first frame. */
-  live(asked: Asked, signal?: AbortSignal, preloaded: Snapshot = loading): LiveCall<unknown> {
-    const key = keyOf(asked);
+  /**
+   * `preloaded` shows until the first frame. A query that is not shared starts at a read of its own, and keeps its last result
+   * between subscribers, unless the user changes.
+   */
+  live(asked: Asked, isShared: boolean, signal?: AbortSignal, preloaded: Snapshot = loading): LiveCall<unknown> {
+    const key = isShared ? keyOf(asked) : asked;
+    const now = (): number => (isShared ? this.#version : this.#users);
     let leftAt = -1;
     const follow = async (sink: Sink<Snapshot>, stopped: AbortSignal): Promise<void> => {
       const entry: Entry = this.#entries.get(key) ?? { asked, sinks: new Set(), base: preloaded, shown: preloaded };
       this.#entries.set(key, entry);
-      if (entry.sinks.size === 0 && (!entry.source || entry.base.error)) {
+      if (entry.sinks.size === 0 && (!isShared || !entry.source || entry.base.error)) {
         // After an error, the next subscriber tries again.
-        entry.base = entry.shown = preloaded;
+        entry.base = preloaded;
+        // The copy differs from every later snapshot, so that even `loading` replaces a kept result.
+        entry.shown = isShared ? preloaded : { ...loading };
+        entry.text = undefined;
         this.#start(entry, preloaded !== loading);
       }
       entry.sinks.add(sink);
-      queueMicrotask(sink.ready(entry.shown));
+      if (isShared) queueMicrotask(sink.ready(entry.shown));
       stopped.addEventListener('abort', () => {
-        leftAt = this.#version;
+        leftAt = now();
         entry.sinks.delete(sink);
         // React unsubscribes and subscribes again in one step, which must not restart the query.
         queueMicrotask(() => {
@@ -105,7 +116,7 @@ export class ShownResults {
         loading,
         ready: (snapshot) => snapshot,
         failed: (error, { value }) => ({ status: 'failed', value, error }),
-        idle: (last) => this.#entries.get(key)?.shown ?? (leftAt === this.#version ? last : loading),
+        idle: (last) => (isShared && this.#entries.get(key)?.shown) || (leftAt === now() ? last : loading),
       }),
     );
   }
@@ -125,7 +136,10 @@ export class ShownResults {
   restart(isOtherUser: boolean, forgets = isOtherUser): void {
     this.#waiters = (this.#frame?.waiters ?? []).concat(this.#waiters);
     this.#frame = undefined;
-    if (isOtherUser) this.#updates = [];
+    if (isOtherUser) {
+      this.#updates = [];
+      this.#users += 1;
+    }
     for (const entry of this.#entries.values()) {
       if (forgets) entry.base = loading;
       this.#start(entry, true);
@@ -208,12 +222,10 @@ export class ShownResults {
     }
     if (updates.length > 0) this.#apply(updates, next);
     const notifications = [...next].flatMap(([entry, snapshot]) => {
-      const { shown } = entry;
-      if (
-        shown === snapshot ||
-        (shown.status === 'ready' && snapshot.status === 'ready' && isEqual(shown.value, snapshot.value))
-      )
-        return [];
+      if (entry.shown === snapshot) return [];
+      const text = snapshot.status === 'ready' ? encodeValue(snapshot.value) : undefined;
+      if (text !== undefined && text === entry.text) return [];
+      entry.text = text;
       entry.shown = snapshot;
       this.#version += 1;
       return [...entry.sinks].map((sink) => sink.ready(snapshot));
@@ -241,5 +253,3 @@ export class ShownResults {
     }
   }
 }
-
-const isEqual = (a: unknown, b: unknown): boolean => encodeValue(a) === encodeValue(b);

@@ -25,6 +25,8 @@ interface EncodedResult {
   readonly position: number;
 }
 
+type CallStore<T> = Pick<LiveStore<never, LiveCallSnapshot<T>>, 'subscribe' | 'read' | 'iterate'>;
+
 export const loading = { status: 'loading' } as const;
 
 /**
@@ -35,11 +37,10 @@ export const loading = { status: 'loading' } as const;
  * iterators and subscribers share one watch. Without any, a live call holds nothing open.
  */
 export class LiveCall<T> implements AsyncIterable<T> {
-  private readonly store: Pick<LiveStore<never, LiveCallSnapshot<T>>, 'subscribe' | 'read' | 'iterate'>;
+  private readonly store: CallStore<T>;
 
-  /** @internal */
-  constructor(store: Pick<LiveStore<never, LiveCallSnapshot<T>>, 'subscribe' | 'read' | 'iterate'>) {
-    this.store = store;
+  constructor(follow: Follow<EncodedResult> | CallStore<T>, signal?: AbortSignal) {
+    this.store = typeof follow === 'function' ? storeOf(follow, signal) : follow;
   }
 
   /**
@@ -114,9 +115,16 @@ export function liveCall<T>(calls: FunctionCalls, name: string, input: string, o
       signal.addEventListener('abort', () => resolve(watches.end(watch)));
     });
   };
+  return new LiveCall(
+    inRounds(() => source, asWatch),
+    signal,
+  );
+}
+
+function storeOf<T>(follow: Follow<EncodedResult>, signal: AbortSignal | undefined): CallStore<T> {
   let lastJson: string | undefined;
-  const store = new LiveStore<EncodedResult, LiveCallSnapshot<T>>({
-    follow: inRounds(() => source, asWatch),
+  return new LiveStore<EncodedResult, LiveCallSnapshot<T>>({
+    follow,
     signal,
     loading,
     ready: ({ json, position }, last) => {
@@ -127,5 +135,4 @@ export function liveCall<T>(calls: FunctionCalls, name: string, input: string, o
     },
     failed: (error, { value }) => ({ status: 'failed', value, error }),
   });
-  return new LiveCall(store);
 }

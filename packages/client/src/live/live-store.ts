@@ -6,6 +6,8 @@ import { fingerprint } from './stable-rows.ts';
 
 /** Each method changes the snapshot, and returns a function that notifies the subscribers. */
 export interface Sink<Result> {
+  /** Shows a result and notifies at once, for an application that constructs a live query itself. */
+  (result: Result): void;
   readonly ready: (result: Result) => () => void;
   readonly failed: (error: unknown) => () => void;
   /** There is no current result. */
@@ -160,14 +162,14 @@ export class LiveStore<Result, Snapshot extends Status> {
     this.#isCurrent = false;
   }
 
-  readonly #sink: Sink<Result> = {
-    ready: (result) => {
+  readonly #sink: Sink<Result> = Object.assign((result: Result) => this.#sink.ready(result)(), {
+    ready: (result: Result) => {
       const snapshot = this.#options.ready(result, this.snapshot);
       this.#isCurrent = true;
       this.#failures = 0;
       return this.#show(snapshot);
     },
-    failed: (cause) => {
+    failed: (cause: unknown) => {
       const error =
         cause instanceof KimberliteError
           ? cause
@@ -176,7 +178,7 @@ export class LiveStore<Result, Snapshot extends Status> {
       return this.#show(last.error && isSameError(last.error, error) ? last : this.#options.failed(error, last));
     },
     loading: () => this.#show(this.snapshot.status === 'ready' ? this.#options.loading : this.snapshot),
-  };
+  });
 
   #show(snapshot: Snapshot): () => void {
     const isChanged = snapshot !== this.snapshot;

@@ -42,7 +42,7 @@ const missingClient: FunctionsClient = new Proxy(() => {}, {
 function useStore<T>(
   provided: Provided,
   key: string,
-  open: (client: FunctionsClient) => Store<T> | undefined,
+  open: (client: FunctionsClient) => Store<T>,
   initial: (results: PreloadedResults) => T,
 ): T {
   const { client, results } = provided;
@@ -84,7 +84,7 @@ export function createHooks<App extends object = AnyFunctions>(): Hooks<App> {
     return useStore(
       useProvided(given),
       keyOf([name, input]),
-      ({ api }) => api[name]?.live(input),
+      (client) => client.live(name, input),
       (results) => results.query(name, input),
     );
   }
@@ -111,7 +111,8 @@ export function createHooks<App extends object = AnyFunctions>(): Hooks<App> {
     );
   }
 
-  const useAction = (name: string) => useClient().api[name];
+  // `mutate` sends any kind of call, and keeps it while offline.
+  const useAction = (name: string) => useMutation(name);
   const useConnection = () =>
     useStore(
       useProvided(),

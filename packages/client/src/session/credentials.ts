@@ -8,8 +8,8 @@ export interface Credential {
 
 /** Supplies a session's tokens. Give the session a `tick` after each change. */
 export interface Credentials {
-  /** Whether calls without a timeout outlast a temporary problem. */
-  readonly isPatient?: boolean;
+  /** Whether calls without a timeout outlast the problem that `request` returns. */
+  readonly keepsCalls?: boolean;
   /** Null while there is no usable token. The session does not dial then. */
   current(): Credential | null;
   /** Asks for a token because work is waiting. Returns why there is none, or null if it is worth waiting. */

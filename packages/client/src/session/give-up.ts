@@ -57,7 +57,7 @@ export function requireToken(state: SessionState): void {
   const problem = state.calls.size === 0 ? null : state.options.credentials?.request();
   if (typeof problem !== 'string' || state.links.toPrimary() !== null) return;
   const details = state.options.credentials?.isProblemTemporary?.() === true ? { temporary: true } : undefined;
-  const isPatient = details !== undefined && state.options.credentials?.isPatient === true;
+  const isPatient = state.options.credentials?.keepsCalls;
   if (isPatient && state.calls.nextDeadlineMs === Infinity) return;
   for (const id of state.calls.ids()) {
     if (!isPatient || state.calls.find(id)?.deadlineMs !== Infinity)

@@ -34,7 +34,7 @@ const chainTag = 4;
 /** Bytes that a compact body adds to a MessagePack command. */
 export const msgpackItemBytes = 5;
 
-const bodies = new SlabWriter();
+const bodies = /* @__PURE__ */ new SlabWriter();
 
 /** The index of a shaped call's heading, or -1 after adding it. */
 function findOrAddShapes(ids: number[], call: Uint8Array): number {

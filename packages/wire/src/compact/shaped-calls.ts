@@ -42,7 +42,7 @@ export const isChainedCall = (call: Uint8Array): boolean => call[chainedAt] === 
 export const chainedCall = (call: Uint8Array): Uint8Array => call.slice().fill(1, chainedAt, chainedAt + 1);
 
 const callWriter = /* @__PURE__ */ new CallWriter();
-const calls = new SlabWriter();
+const calls = /* @__PURE__ */ new SlabWriter();
 /** A getter in a command can issue another call. */
 let isWriting = false;
 
