@@ -39,6 +39,14 @@ export default defineFunctions({
   }),
   note: mutation(z.string(), ({ tx }, text) => void tx.table('notes').insert({ text }), { role: 'internal' }),
   begin: mutation(z.array(z.string()), ({ tx }, [name, input]) => tx.start(name, input, { backoffMs: 100 }).runId),
+  jot: action(z.string(), async ({ call }, text) => {
+    if (text === 'poison') process.exit(4);
+    await call('note', text);
+  }),
+  jotAll: mutation(z.array(z.string()), ({ tx }, texts) => {
+    for (const text of texts) tx.start('jot', text, { attempts: 1 });
+  }),
+  cancel: mutation(z.string(), ({ tx }, runId) => void tx.cancelAction(runId)),
   signIn: action(z.string(), ({ signToken }, subject) => signToken({ subject }), open),
   page: route('GET /', () => new Response('<body><script type="module" src="/page.js"></script>', html), open),
   script: route(

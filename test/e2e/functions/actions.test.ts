@@ -166,6 +166,15 @@ test('the metrics count runs and ended processes', async () => {
   expect(text).toContain('kimberlite_action_runs_active 0');
 });
 
+test('a started action that ends its process uses up only its own attempts', async () => {
+  await api.jotAll(['poison', 'innocent']);
+  await until('both have ended', async () => (await rowsOf('$actions')).every(({ state }) => state === 'failed'));
+  const failed = await rowsOf('$actions');
+  for (const { runId } of failed) await api.cancel(runId);
+  expect(failed).toMatchObject([{ input: '"poison"', lastError: 'its process exited with code 4' }]);
+  expect(await rowsOf('notes')).toContainEqual(expect.objectContaining({ text: 'innocent' }));
+});
+
 test('a reload lets running actions finish on the old module', async () => {
   const { pid } = await about(1);
   const running = callOn(1, 'mail', 'reload');

@@ -47,7 +47,8 @@ export type RunEnd =
   | { readonly type: 'rejected'; readonly json: string; readonly seen: Seen }
   /** The input does not match the schema. */
   | { readonly type: 'refused'; readonly message: string; readonly fields: unknown }
-  | ({ readonly type: 'failed' } & Thrown)
+  /** With `isShared`, its process has ended with other runs in it, any of which may be the cause. */
+  | ({ readonly type: 'failed'; readonly isShared?: boolean } & Thrown)
   /** The node has ended the run, through no fault of the application. */
   | { readonly type: 'interrupted'; readonly message: string }
   /** The handler was never called. */

@@ -6,10 +6,11 @@ import type { NodeMetrics } from '../admin/metrics.ts';
 import type { NodeConfig } from '../config/config.ts';
 import type { FunctionSource, NodeFunctions } from '../functions/node-functions.ts';
 import { ActionChild, runInThisProcess } from './action-process.ts';
-import { ActionRuns, type RunRequest } from './action-runs.ts';
+import { ActionRuns, type ActionRunsOptions, type RunRequest } from './action-runs.ts';
 import { actionMemoryBytesDefault, actionsMaxDefault } from './limits.ts';
 import type { RunEnd } from './messages.ts';
 import type { Relays } from './relays.ts';
+import { Reruns } from './reruns.ts';
 import type { Account } from './shares.ts';
 import type { Launch } from './supervisor.ts';
 
@@ -49,12 +50,14 @@ export class NodeActions {
   private readonly options: NodeActionsOptions;
   private definitions: ReadonlyMap<string, Action | Route> = new Map();
   private actionNames: readonly string[] = [];
+  private readonly reruns: Reruns;
+  private launch: Launch | null = null;
   private isStopping = false;
 
   constructor(options: NodeActionsOptions) {
     const { config, functions, relays, logger, metrics } = options;
     this.options = options;
-    this.runs = new ActionRuns({
+    const runOptions: ActionRunsOptions = {
       runsMax: config.actionsMax ?? actionsMaxDefault,
       answer: (job, question) => relays.answer(job, question),
       observe: (request, end, tookMs) => this.observe(request, end, tookMs),
@@ -64,9 +67,16 @@ export class NodeActions {
         metrics.count('action_process_failures_total', 1);
         logger.write('warn', 'the process of the actions has ended', { why });
       },
+    };
+    this.runs = new ActionRuns(runOptions);
+    this.reruns = new Reruns(() => {
+      if (this.isStopping || this.launch === null) return null;
+      const spare = new ActionRuns(runOptions);
+      spare.supervisor.replace(this.launch);
+      return spare;
     });
     metrics.count('action_process_failures_total', 0);
-    metrics.watchGauge('action_runs_active', () => this.runs.slots.used);
+    metrics.watchGauge('action_runs_active', () => this.runs.slots.used + this.reruns.size);
     metrics.watchGauge('action_runs_waiting', () => this.runs.waiting);
   }
 
@@ -78,7 +88,10 @@ export class NodeActions {
   /** Runs the attempts of started actions. */
   readonly port: ActionPort = {
     names: () => this.actionNames,
-    free: () => (this.runs.supervisor.isReady && !this.isStopping ? this.runs.slots.available(started) : 0),
+    free: () =>
+      this.runs.supervisor.isReady && !this.isStopping
+        ? Math.max(0, this.runs.slots.available(started) - this.reruns.size)
+        : 0,
     run: (attempt, done) => {
       const definition = this.find(attempt.name);
       if (definition?.kind !== 'action') {
@@ -86,8 +99,7 @@ export class NodeActions {
         return () => {};
       }
       const job = { mayRepeat: true, ...attempt, caller: attempt.caller as FunctionCaller };
-      const { ended, abort } = this.runs.submit({ job, definition, account: started });
-      void ended.then((end) => done(endOfAttempt(end)));
+      const abort = this.reruns.run(this.runs, { job, definition, account: started }, (end) => done(endOfAttempt(end)));
       return () => abort('the action was cancelled, or this node is no longer the primary');
     },
   };
@@ -102,7 +114,7 @@ export class NodeActions {
 
   async stop(graceMs: number): Promise<void> {
     this.isStopping = true;
-    await this.runs.stop(graceMs);
+    await Promise.all([this.runs.stop(graceMs), this.reruns.stop()]);
     await this.options.relays.close();
   }
 
@@ -121,7 +133,8 @@ export class NodeActions {
       'path' in source
         ? new ActionChild({ type: 'load', path: source.path, texts: source.texts }, this.memoryBytes, events)
         : runInThisProcess(functions, events);
-    this.runs.supervisor.replace(own.length === 0 ? null : launch);
+    this.launch = own.length === 0 ? null : launch;
+    this.runs.supervisor.replace(this.launch);
   }
 
   private observe(

@@ -76,7 +76,8 @@ export class Supervisor {
           this.restart = setTimeout(() => this.start(launch), pauseMs);
         }
         this.events.ended(why);
-        this.drop(process, { type: 'failed', message: `its process ${why}` });
+        const isShared = (this.processes.get(process)?.size ?? 0) > 1;
+        this.drop(process, { type: 'failed', message: `its process ${why}`, isShared });
       },
     });
     this.current = process;
