@@ -85,6 +85,12 @@ describe('an awaited action', () => {
     expect(live.getSnapshot().value).toEqual(['a by ada', 'b by ada']);
   });
 
+  test('has the position of a call that it has not awaited', async () => {
+    const before = await api.add('a');
+    handler = ({ call }) => void call('add', 'b');
+    expect((await api.act()).position).toBeGreaterThan(before.position);
+  });
+
   test('does not hold up later calls, and goes on after its caller has given up', async () => {
     let resume;
     handler = ({ call }) => new Promise((resolve) => (resume = resolve)).then(() => call('add', 'late'));

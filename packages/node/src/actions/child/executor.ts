@@ -88,7 +88,9 @@ export class Executor {
       return { type: 'failed', ...thrownOf(error) };
     });
     await running.context.finish();
-    if (this.runs.delete(run)) this.send({ type: 'ended', run, end });
+    // Calls that the handler has not awaited may have moved the position.
+    const { seen } = running.context;
+    if (this.runs.delete(run)) this.send({ type: 'ended', run, end: 'seen' in end ? { ...end, seen } : end });
   }
 
   private async callHandler(run: number, { name, input }: Job, running: Running): Promise<RunEnd> {
