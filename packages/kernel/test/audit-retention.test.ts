@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { auditSliceEntries, Auditor, type KernelState } from '../src/index.ts';
 import { Kernel } from './kernel.ts';
 
@@ -30,7 +30,10 @@ test('the audit keeps no old rows, index entries or outcomes between its slices'
     insert();
     insert();
     await setImmediate();
-    collect();
-    expect(old.map((map) => map.deref() === undefined)).toEqual([true, true, true]);
+    // V8 keeps a closure's variables alive while it optimizes that closure on another thread. A leak outlasts that.
+    await vi.waitFor(() => {
+      collect();
+      expect(old.map((map) => map.deref() === undefined)).toEqual([true, true, true]);
+    }, 5_000);
   }
 });
