@@ -171,6 +171,28 @@ test('groups, projections and system tables have computed columns', () => {
   expect(kernel.all('$tables', { computed: { c: { concat: ['table', 1] } }, select: ['c'] })).toEqual([{ c: 't1' }]);
 });
 
+test('aggregates that only compute need a group', () => {
+  const aggregates = { three: { add: [1, 2] } };
+  expect(one.askInLog({ ...t, aggregates }, 4).error.message).toContain('needs groupBy or an aggregate');
+  expect(one.all('t', { groupBy: ['n'], aggregates })).toEqual([{ n: 7, three: 3 }]);
+});
+
+test('an outcome does not depend on an earlier query whose constants spell its aggregates', () => {
+  const spelled = (column: string, length: number) => ['b', -2, 'max', column, 'z', -2, 'add', length];
+  const asked = (a, column, z) => ({ ...t, aggregates: { a: { add: a }, b: { max: column }, z: { add: z } } });
+  const late = asked(Array(4).fill([-2, 'value', 1]).flat(), 'missing', [...spelled('id', 2), 0, 0]);
+  const expected = one.ask(late);
+  one.ask(asked([...Array(4).fill({ value: 1 }), ...spelled('missing', 10)], 'id', [0, 0]));
+  expect(one.ask(late)).toEqual(expected);
+});
+
+test('a count in `with` names the tables along its path before it is validated', () => {
+  const kernel = filled();
+  kernel.create('notes', { of: 'int' }, { references: { owner: { columns: ['of'], table: 't', inverse: 'notes' } } });
+  const asked = { ...t, with: { 'parent.notes': { count: true } } };
+  expect([kernel.ask(asked).ok, queryTables(kernel.state, asked)]).toEqual([true, ['t', 'notes']]);
+});
+
 test('the other conditions still use indexes, and a cursor belongs to its expressions', () => {
   const kernel = filled(500, (id) => ({ name: `N${id % 100}` }));
   kernel.do('CreateIndex', 't', { index: 'names', columns: ['name'], ignoreCase: true });
@@ -244,7 +266,7 @@ test.each([
   { type: 'Query', offset: 1 },
   { type: 'Query', with: { children: { count: true } } },
   { type: 'Query', with: { children: { offset: 1 } } },
-  { type: 'Query', aggregates: { c: { add: [1, 2] } } },
+  { type: 'Query', aggregates: { n: 'count', c: { add: ['n', 2] } } },
   { type: 'Query', groupBy: [{ column: 'at', unit: 'day', offsetChanges: [0, 60] }] },
   { type: 'UpdateWhere', where: {}, assign: { n: 1 } },
   { type: 'DeleteWhere', where: {}, computed: { c: 1 } },

@@ -14,7 +14,7 @@ const formsMax = 512;
 
 /** Appends the names and values of plain data. Each list and object starts with its size. */
 function flatten(value: unknown, form: unknown[]): void {
-  if (typeof value !== 'object' || value === null) return void form.push(value);
+  if (typeof value !== 'object') return void form.push(value);
   if (Array.isArray(value)) {
     form.push(value.length);
     for (const item of value) flatten(item, form);

@@ -5,6 +5,7 @@ import { namedKey, tenantKey } from '../values/key.ts';
 import { followPath, type PathEnd, type ReferencePath, type Tables } from './reference-path.ts';
 import { VisitLimit, visitWhere, type WhereVisitor } from './where-tree.ts';
 import { termsIn } from '../computed/expression-tree.ts';
+import { withCountsComputed } from '../computed/with-counts.ts';
 
 const itemsOf = (list: unknown): readonly unknown[] => (Array.isArray(list) ? list : []);
 const membersOf = (record: unknown): readonly [string, unknown][] => (isRecord(record) ? Object.entries(record) : []);
@@ -25,7 +26,8 @@ class Collector {
   query(table: QueryTable, query: unknown, depth: number): void {
     if (!isRecord(query)) return;
     visitWhere(query['where'], this.visitor(table), this.limit, depth);
-    for (const each of [query['computed'], query['assign']]) if (each !== undefined) this.expressions(table, each);
+    const { computed, assign, with: wanted } = withCountsComputed(query);
+    for (const each of [computed, assign]) if (each !== undefined) this.expressions(table, each);
     const aggregated = membersOf(query['aggregates']).flatMap(([, each]) => membersOf(each).map(([, name]) => name));
     for (const list of [query['select'], query['orderBy'], query['groupBy'], aggregated]) {
       for (const item of itemsOf(list)) {
@@ -34,7 +36,7 @@ class Collector {
         if (typeof name === 'string') this.path(table, name, 'column');
       }
     }
-    for (const [name, member] of membersOf(query['with'])) {
+    for (const [name, member] of membersOf(wanted)) {
       if (!this.limit.admits(depth)) return;
       const related = this.relation(table, name);
       if (related !== undefined) this.query(related, member, depth + 1);

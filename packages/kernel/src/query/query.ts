@@ -121,6 +121,7 @@ function* aggregate(
   return ok({ size: sink.size, row: (group) => sink.row(group, version), route });
 }
 
+/** It takes no expressions, because a form cannot tell their constants from its sizes and names. */
 const resolveGroups = oncePerForm(['groupBy', 'aggregates'], (table, asked) => {
   const grouping = groupingOf(table, asked);
   return grouping.ok ? ok({ grouping: grouping.value, groups: groupTable(grouping.value, table) }) : grouping;
@@ -137,12 +138,13 @@ function* answerGroups(
   if (!joined.ok) return joined;
   const source = joined.value;
   const { table, effort } = source;
-  const resolved = resolveGroups(table, asked);
+  const split = splitAggregates(asked.aggregates);
+  const resolved = resolveGroups(table, split.computed ? { ...asked, aggregates: split.folded } : asked);
   if (!resolved.ok) return resolved;
   const { grouping, groups } = resolved.value;
   const predicate = compileQueryWhere(related, own.table, source.joins, asked.where ?? {});
   if (!predicate.ok) return predicate;
-  const shown = withJoins(related, { table: groups, accesses: [], effort }, splitAggregates(asked.aggregates));
+  const shown = withJoins(related, { table: groups, accesses: [], effort }, split);
   if (!shown.ok) return shown;
   const prepared = prepare(state, shown.value.table, asked, asked.having);
   if (!prepared.ok) return prepared;
@@ -247,8 +249,9 @@ export function answerColumns(own: QueryTable, asked: Query, state?: Tables): re
   const joined = state && joinedTable(state, own, asked);
   const table = joined?.ok ? joined.value : own;
   if (!isGrouped(asked)) return table.columns;
-  const resolved = resolveGroups(table, asked);
+  const split = splitAggregates(asked.aggregates);
+  const resolved = resolveGroups(table, split.computed ? { ...asked, aggregates: split.folded } : asked);
   if (!resolved.ok) return [];
-  const shown = state && joinedTable(state, resolved.value.groups, splitAggregates(asked.aggregates));
+  const shown = state && joinedTable(state, resolved.value.groups, split);
   return shown?.ok ? shown.value.columns : resolved.value.grouping.columns;
 }

@@ -220,6 +220,8 @@ function groupingProblem(value: Unknowns, scope: QueryScope, into: Mutable<Query
       isInForce('computed-columns', version) && operationOf(given) ? checkExpression(given, path, scope) : undefined,
     );
     if (!aggregates.ok) return aggregates.error;
+    if (groupBy.value.length === 0 && Object.values(aggregates.value).every(operationOf))
+      return invalidField('aggregates', ['rule', 'needs groupBy or an aggregate of rows; add one, such as "count"']);
     into.aggregates = aggregates.value as QueryAggregates;
   }
   if (value['having'] === undefined) return undefined;
