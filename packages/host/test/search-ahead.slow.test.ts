@@ -98,3 +98,18 @@ test.each(['the primary', 'a backup'])('the view can change while %s searches', 
   expect(hosts.host().status()).toMatchObject({ role: 'backup', position: position + (type === 'outcome' ? 1 : 0) });
   expect([isSearching(), hosts.all.some((host) => host.inspect().intake.serving)]).toEqual([false, true]);
 });
+
+test.each(['a checkpoint', 'a power cut'])('an op that a backup has deferred applies once, despite %s', (event) => {
+  const hosts = stored();
+  const { position } = hosts.host().status();
+  const isDeferred = () => hosts.host(hosts.backups[0]).inspect().execution.partial?.search !== undefined;
+  hosts.send([insert(2, 1), { ...scan, assign: { n: { add: ['n', 1_000] } } }]);
+  hosts.send([{ type: 'Checkpoint' }]);
+  for (let ms = 0; ms < 200 && !isDeferred(); ms++) hosts.run(1);
+  expect(isDeferred()).toBe(true);
+  hosts.run(2);
+  expect(isDeferred()).toBe(true);
+  if (event === 'a power cut') hosts.restart({ cacheBytes: 100_000, geometry });
+  expectAgreement(hosts);
+  for (const host of hosts.all) expect(host.status().position).toBe(position + 3);
+});

@@ -68,6 +68,11 @@ test.each([
   ['a sort', update({ where: { text: { contains: 'x' } }, orderBy: ['n'], limit: 3 })],
   ['an index', update({ where: { kind: 2, n: 9 } })],
   ['competing routes', update({ where: { kind: { in: [1, 5] }, id: { gt: 500 }, n: 1 }, orderBy: ['kind'], limit: 2 })],
+  [
+    'computed columns',
+    update({ computed: { c: { add: ['n', 'kind'] } }, where: { c: { lt: 9 } }, orderBy: ['c'], limit: 3 }),
+  ],
+  ['assigned values', update({ where: { n: 7 }, assign: { text: { concat: ['text', 'id'] }, blob: 'blob' } })],
   ['a transaction', { type: 'Transaction', tenantId: 1, commands: [{ type: 'DeleteWhere', ...at, where: { n: 1 } }] }],
 ])('searching ahead through %s spares the command its misses, and changes no outcome or count', (_, command) => {
   const plain = open();
@@ -96,6 +101,7 @@ const removal = { type: 'Delete', ...at, key: { id: 7 } };
 test.each([
   ['another value', [update({ where: { n: 9, blob: Uint8Array.of(1) } })]],
   ['other bytes', [update({ where: { n: 7, blob: Uint8Array.of(0) } })]],
+  ['another assignment', [{ ...rare, assign: { kind: 'id' } }]],
   ['another limit', [{ ...rare, limit: 1 }]],
   ['another order', [{ ...rare, orderBy: [{ column: 'id', direction: 'desc' }] }]],
   ['a write in between', [removal, rare]],
