@@ -210,6 +210,14 @@ test('a short command cannot change any number of entries', () => {
   expect(library.refuse('InsertMany', 't', { rows }).message).toContain('too many words');
 });
 
+test('one row cannot multiply its words by a long key and many indexes', () => {
+  const library = new Library(false);
+  library.create('pages', { id: 'text', body: 'text' });
+  for (let i = 0; i < 6; i++) library.do('CreateIndex', 'pages', { index: `words${i}`, search: ['body'] });
+  const row = { id: 'k'.repeat(1_000), body: manyWords(35_000) };
+  expect(library.refuse('Insert', 'pages', { row }).message).toContain('too many words');
+});
+
 test('an indexed column can be renamed and made nullable, but keeps its type', () => {
   const library = withTitles('7');
   library.do('AlterTable', 't', { add: { tag: { type: 'text', default: 'green' } } });

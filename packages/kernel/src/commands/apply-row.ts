@@ -18,10 +18,9 @@ import { idOf, idProblem, lacksId, noteId } from './generated-columns.ts';
 import { guardFailure } from './guard.ts';
 import { type ReturnedRows, returnedRows } from './returning.ts';
 import { RowCells } from './row-cells.ts';
-import { workProblem } from './write-limits.ts';
+import { surcharge, workProblem } from './write-limits.ts';
 import { type Existing, isError, record, removeRow, writeRow } from './write-row.ts';
 import { hasTextIndex, textWorkProblem } from '../text-search/text-index.ts';
-import { surcharge } from './write-limits.ts';
 
 // The commands for one row. Each finds its table and builds the new row, which write-row.ts checks and stores.
 

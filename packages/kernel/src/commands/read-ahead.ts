@@ -33,6 +33,7 @@ function announceEntries(
   };
   for (const name of table.indexes) {
     const index = state.indexes.get(name) as IndexState;
+    if (!index.entries.hasGaps) continue;
     if (index.search) {
       const texts = index.places.map(valueAt).filter((value) => typeof value === 'string');
       for (const entry of wordEntries(texts, key)) index.entries.readAhead(entry);

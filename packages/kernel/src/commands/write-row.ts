@@ -6,9 +6,10 @@ import { includes } from '../derived/background-build.ts';
 import { entryParts, entryProblem, indexEntryKey, spellingProblem } from '../derived/index-entry.ts';
 import { moveInProjections, projectionsGrowth } from '../derived/projection.ts';
 import type { KernelError } from '../error.ts';
-import { groupOverheadBytes, overheads, rowBytesMax } from '../limits.ts';
+import { groupOverheadBytes, overheads, rowBytesMax, textWorkMax } from '../limits.ts';
 import { addEntry } from '../pages/entry-map.ts';
 import { rowTooLarge } from '../rejections/reject-row.ts';
+import { tooMuchText } from '../rejections/reject-search.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import { moveExpiry } from '../state/expiry.ts';
@@ -19,7 +20,7 @@ import type { RowView } from '../values/row-view.ts';
 import type { Row } from '../values/value.ts';
 import { RowCells } from './row-cells.ts';
 import { parseFields } from '../shapes/parse-command.ts';
-import { hasTextIndex, moveWords, textWorkProblem, wordChanges } from '../text-search/text-index.ts';
+import { hasTextIndex, moveWords, removeWords, textWorkProblem, wordChanges } from '../text-search/text-index.ts';
 import { surcharge } from './write-limits.ts';
 
 // Stores or removes one row, with all that follows from it. Everything is checked before anything changes. The table's rows change
@@ -136,8 +137,9 @@ export function writeRow(draft: Draft, table: TableState, key: string, old: RowV
   const hasText = hasTextIndex(draft, table);
   const tooCostly = hasText && !isExempt ? textWorkProblem(draft, table) : undefined;
   if (tooCostly !== undefined) return tooCostly;
-  const words = hasText ? wordChanges(draft, table, key, old, row) : null;
+  const words = hasText ? wordChanges(draft, table, key, old, row, isExempt ? undefined : textWorkMax) : null;
   if (words !== null) surcharge(draft, words.work);
+  if (words !== null && !isExempt && words.work > textWorkMax) return tooMuchText(table);
   const full = isExempt
     ? undefined
     : draft.growthProblem(table.tenantId, growth + groupsGrowth + (words?.growthBytes ?? 0));
@@ -186,8 +188,7 @@ export function removeRow(draft: Draft, table: TableState, key: string, old: Row
   draft.changedBytes += entryBytes(draft, key) + own.projections.length * groupOverheadBytes;
   const beforeHash = subtractHash(draft, own, old);
   moveEntries(draft, own, entries, noEntries, key);
-  const words = wordChanges(draft, own, key, old, null);
-  if (words !== null) moveWords(draft, own, words);
+  const work = removeWords(draft, own, key, old);
   if (moveExpiry(draft, own, key, old.expiresAt, undefined)) draft.timerMoved = true;
   draft.count(own.tenantId, -rowBytes - entriesBytes(draft, entries), -1);
   if (own.projections.length > 0) moveInProjections(draft, own, key, old, null);
@@ -196,7 +197,7 @@ export function removeRow(draft: Draft, table: TableState, key: string, old: Row
   own.rows = own.rows.delete(key, draft.edit);
   assert(own.rowBytes >= 0, 'a table never has negative bytes');
   assert(own.rows.size > 0 || own.rowBytes === 0, 'an empty table has no bytes');
-  return words?.work ?? 0;
+  return work;
 }
 
 /** Updates a row for the kernel itself, even if the tenant or the cluster is full. */

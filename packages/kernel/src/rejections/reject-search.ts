@@ -31,6 +31,6 @@ export const searchTooExpensive = defineInTable('searchTooExpensive', (at: Table
 
 export const tooMuchText = defineInTable('tooMuchText', (at: TableName) =>
   stateTransitionFailed(
-    `the command changes too many words in the text indexes of table "${at.name}"; write fewer rows at once`,
+    `the command changes too many words in the text indexes of table "${at.name}"; write fewer rows or less text at once`,
   ),
 );

@@ -53,16 +53,18 @@ export interface WordChanges {
   work: number;
 }
 
-/** Null if the write changes no indexed text. */
+/** Null if the write changes no indexed text. To bound its memory, it is incomplete if its work exceeds `workMax`. */
 export function wordChanges(
   draft: Draft,
   table: TableState,
   key: string,
   old: StoredRow | null,
   row: StoredRow | null,
+  workMax = Number.POSITIVE_INFINITY,
+  indexKeys = textIndexKeys(draft, table),
 ): WordChanges | null {
   let changes: WordChanges | null = null;
-  for (const indexKey of textIndexKeys(draft, table)) {
+  for (const indexKey of indexKeys) {
     const index = draft.indexOf(indexKey);
     const indexed = (each: StoredRow | null): readonly string[] =>
       textsOf(table, index.places, each && includes(index, key, each.version) ? each : null);
@@ -72,6 +74,7 @@ export function wordChanges(
     changes.byIndex.push([indexKey, difference]);
     changes.growthBytes += countedBytes(draft, difference.added) - countedBytes(draft, difference.removed);
     changes.work += difference.work;
+    if (changes.work > workMax) break;
   }
   return changes;
 }
@@ -82,6 +85,17 @@ export function moveWords(draft: Draft, { tenantId }: TableState, { byIndex, gro
     draft.changedBytes += countedBytes(draft, difference.added) + countedBytes(draft, difference.removed);
   }
   draft.count(tenantId, growthBytes);
+}
+
+/** Removes a row's entries, and returns the work. No row is too large for that, so it holds those of one index at a time. */
+export function removeWords(draft: Draft, table: TableState, key: string, old: StoredRow): number {
+  let work = 0;
+  for (const indexKey of textIndexKeys(draft, table)) {
+    const words = wordChanges(draft, table, key, old, null, undefined, [indexKey]);
+    if (words !== null) moveWords(draft, table, words);
+    work += words?.work ?? 0;
+  }
+  return work;
 }
 
 /** Why the command or its op may write no further row of a table with a text index. */

@@ -80,5 +80,6 @@ export function entryDifference(key: string, from: readonly string[], to: readon
   const [before, after] = [sharesOf(from), sharesOf(to)];
   const [removed, added] = [entriesOf(key, before, after), entriesOf(key, after, before)];
   const splitWork = Math.ceil((lengthOf(from) + lengthOf(to)) * bulkWork.decodedByte);
-  return { removed, added, work: splitWork + (removed.length + added.length) * bulkWork.derived };
+  const entryWork = bulkWork.derived + Math.floor(key.length * bulkWork.byte);
+  return { removed, added, work: splitWork + (removed.length + added.length) * entryWork };
 }
