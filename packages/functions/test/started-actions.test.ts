@@ -341,3 +341,8 @@ describe('sharing', () => {
     expect(node.proposals.length).toBeLessThan(30);
   });
 });
+
+test('an older SDK, which calls an action as a mutation, learns why that fails', () => {
+  const [outcome] = new Primary(functions, []).send([call('mail', { to: 'ada' })]);
+  expect(outcome.error).toMatchObject({ code: 'FunctionNotFound', message: expect.stringContaining('is an action') });
+});

@@ -413,6 +413,8 @@ export class FunctionRunner {
 
   private whyMissing({ kind, name }: Call): string {
     if (this.functions === null) return 'this node has no functions; start every node with --functions';
+    if (this.find(name)?.kind === 'action')
+      return `"${name}" is an action, not a ${kind}; calling an action needs the SDK of release 0.4.0 or later`;
     return `the node's module has no ${kind} named ${JSON.stringify(shortened(name).slice(0, 64))}`;
   }
 }
