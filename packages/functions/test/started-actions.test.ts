@@ -344,5 +344,5 @@ describe('sharing', () => {
 
 test('an older SDK, which calls an action as a mutation, learns why that fails', () => {
   const [outcome] = new Primary(functions, []).send([call('mail', { to: 'ada' })]);
-  expect(outcome.error).toMatchObject({ code: 'FunctionNotFound', message: expect.stringContaining('is an action') });
+  expect(outcome).toMatchObject({ code: 'FunctionNotFound', message: expect.stringContaining('is an action') });
 });

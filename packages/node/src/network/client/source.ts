@@ -15,7 +15,8 @@ const relayMark = 'relay ';
 
 export const relaySource = (relayKey: string): Source => ({ address: 'relay', relayKey });
 
-export const formatSource = ({ address, relayKey }: Source): string => (relayKey === undefined ? address : relayMark + relayKey);
+export const formatSource = ({ address, relayKey }: Source): string =>
+  relayKey === undefined ? address : relayMark + relayKey;
 
 /** Stands for a caller whose address is unknown. Such callers would otherwise all share the limits of one. */
 const connectionOf = ({ socket }: IncomingMessage): string => `${socket.remoteAddress}#${socket.remotePort}`;
