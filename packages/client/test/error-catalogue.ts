@@ -184,7 +184,7 @@ export const rejections: { readonly [Code in Exclude<KernelErrorCode, ClientErro
     by: [ended('FunctionRejected', '{"code":"SoldOut"}')],
   },
   FunctionFailed: {
-    when: "A handler threw, returned a promise or passed a [limit](limits.md#functions). The node's log has the source line.",
+    when: "A handler threw, returned a promise or passed a [limit](limits.md#functions). For an [action](../guides/actions.md#awaiting-an-action), the outcome is `unknown`. The node's log has the source line.",
     by: [ended('FunctionFailed', 'the function "order" failed and changed nothing: item is null')],
   },
   FunctionNotFound: {
@@ -196,7 +196,7 @@ export const rejections: { readonly [Code in Exclude<KernelErrorCode, ClientErro
     by: [insert({ id: 2, name: 'Eva' }, { idempotencyId: 'req-1' })],
   },
   InvalidCommand: {
-    when: 'The command or query is malformed; `path` names the field.',
+    when: "The command or query is malformed; `path` names the field. For a function's input, [`fields`](../guides/functions.md#input-errors) lists the problems.",
     by: [{ type: 'Insert', tenantId: 1, table: '', row: {} }],
   },
   StateTransitionFailed: {
@@ -210,7 +210,7 @@ export const failures: { readonly [Code in ClientErrorCode]: string } = {
   Timeout: 'The call exceeded `timeoutMs`.',
   Aborted: "The caller's `AbortSignal` fired.",
   Overloaded:
-    'A queue in the client or the primary is full, or the call timed out because its subject is over [its rate](limits.md#limits-of-a-subject).',
+    'A queue in the client or the primary is full, or the call timed out because its subject is over [its rate](limits.md#limits-of-a-subject). A call with its own `token` fails at once then, or if the token cannot be checked now.',
   DiskFull:
     'No majority has [disk space](../operations/capacity.md#when-the-disks-fill) for the write. Reads continue, as do deletes while the reserve lasts, and writes resume when there is space.',
   SessionEvicted: 'The cluster evicted the session while the call was in flight.',
