@@ -73,7 +73,7 @@ export const commandDefinitions = {
   // A tenant's admin must not change its own quota, either by creating the tenant again or with SetQuota.
   CreateTenant: {
     ...clusterAdmin,
-    members: { 1: [...ofTenant, 'name', ...version1Quotas], 2: ['idempotencyWindow', 'ifNotExists'] },
+    members: { 1: [...ofTenant, 'name', ...version1Quotas], 2: ['idempotencyWindow', 'ifNotExists'], 4: ['imported'] },
     addsData: true,
   },
   DeleteTenant: { ...clusterAdmin, members: { 1: ofTenant, 2: ['ifExists'] }, addsData: false },

@@ -47,6 +47,11 @@ export interface CreateTenant extends Creating, Quotas {
   /** An integer from 1 to 2^53-1. */
   readonly tenantId: number;
   readonly name: string;
+  /**
+   * Marks a tenant whose data comes from another cluster. This cluster's position jumps above those that the other has issued,
+   * so that fencing tokens keep rising and watches from old positions get `Resync`. Needs protocol version 4.
+   */
+  readonly imported?: boolean;
 }
 
 /** Changes the specified quotas; null removes one. Existing data is kept even if it exceeds a new quota. */

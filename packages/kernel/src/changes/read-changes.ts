@@ -138,7 +138,7 @@ function resumeAt(
   const lostThrough = trimmed === null || channel === null ? floor : trimmedThrough(trimmed, channel);
   const isFromBeginning = from.through === 0 && lostThrough === tenant.created;
   if (from.through < lostThrough && !isFromBeginning) return { type: 'gone', oldest: floor };
-  const resume = resumeAfterLost(state, log, from.through);
+  const resume = resumeAfterLost(state, tenantId, log, from.through);
   if (resume !== null) return { type: 'gone', oldest: resume };
   return from.through < floor && floor > tenant.created ? { through: floor, taken: 0 } : from;
 }

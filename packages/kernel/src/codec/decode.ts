@@ -29,6 +29,7 @@ import { addOutcome, emptyWindow } from '../state/idempotency-window.ts';
 import { intOfKey, namedKey, tenantKey, utf8Key } from '../values/key.ts';
 import type { Outcome } from '../outcome.ts';
 import { type PackedReader, type Plain, tags } from './packed.ts';
+import { readLineage } from '../restore/lineage.ts';
 import { readRestored } from '../restore/restore.ts';
 import { readRevocation } from '../state/revocations.ts';
 import { type IndexState, makeTenant, type Pause, type Rate } from '../state/state.ts';
@@ -111,7 +112,7 @@ const readOptional = (value: Plain | undefined): number | null | undefined =>
 function readTenant(into: PartialState, key: string, value: Plain): boolean {
   if (!isRecord(value)) return false;
   // These members are encoded only if they are set.
-  const given = ['quotaRows', 'quotaTables', 'idempotencyWindow', 'rate', 'pause'].filter((name) =>
+  const given = ['quotaRows', 'quotaTables', 'idempotencyWindow', 'rate', 'pause', 'lineage'].filter((name) =>
     Object.hasOwn(value, name),
   );
   const tenant = members(value, ['name', 'quotaBytes', 'created', ...given]);
@@ -127,8 +128,10 @@ function readTenant(into: PartialState, key: string, value: Plain): boolean {
   const rate = given.includes('rate') ? readRate(tenant['rate']) : null;
   const pause = given.includes('pause') ? readPause(tenant['pause']) : null;
   if (quotaRows === undefined || quotaTables === undefined || rate === undefined || pause === undefined) return false;
+  const lineage = given.includes('lineage') ? readLineage(tenant['lineage']) : null;
+  if (lineage === undefined) return false;
   const read = makeTenant(
-    { tenantId, name, quotaBytes, quotaRows, quotaTables, idempotencyWindow, rate, pause, created },
+    { tenantId, name, quotaBytes, quotaRows, quotaTables, idempotencyWindow, rate, pause, lineage, created },
     into.edit,
   );
   into.tenants = into.tenants.set(key, read, into.edit);

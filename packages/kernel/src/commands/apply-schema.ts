@@ -22,6 +22,7 @@ import { parentKeys, relinkParents } from '../constraints/links.ts';
 import { linkedTable } from '../constraints/relations.ts';
 import { newTable } from '../constraints/schema.ts';
 import { tableReferenced } from '../rejections/reject-constraint.ts';
+import { positionAfterSkip, skipPositions } from '../restore/arrival.ts';
 import { alterTable } from './alter-table.ts';
 
 type Failure = KernelError | undefined;
@@ -56,13 +57,16 @@ export function applyCreateTenant(draft: Draft, command: CreateTenant): Failure 
     idempotencyWindow,
     rate,
     pause: null,
-    created: draft.position,
+    // Watches refuse positions before the creation, so an imported tenant needs no gap.
+    created: command.imported === true ? positionAfterSkip(draft) : draft.position,
+    lineage: null,
   };
   const tenant = makeTenant(parts, draft.edit);
   const key = tenantKey(tenantId);
   const bytes = digestEntity(entity, part.tenant, key, tenantPlain(tenant));
   const full = draft.growthProblem(0, bytes);
   if (full !== undefined) return full;
+  if (command.imported === true) skipPositions(draft);
   draft.tenants = draft.tenants.set(key, tenant, draft.edit);
   draft.digest.add(entity);
   draft.count(0, bytes);

@@ -204,6 +204,11 @@ export class Batch {
     this.previous = previous;
   }
 
+  /** The position of the latest command. One that brings a tenant from another cluster may have skipped some. */
+  get position(): number {
+    return this.draft.position;
+  }
+
   /** The effects of the commands so far, without their NotifyClient. */
   get effects(): Effect[] {
     return this.draft.effects;
@@ -250,7 +255,7 @@ export function applyCommitted(state: KernelState, entry: CommittedCommand): App
   const { effects } = batch;
   effects.push({ type: 'NotifyClient', session: entry.session, outcome });
   const next = batch.finish();
-  assert(next.position === state.position + 1, 'the position advances by one');
+  assert(next.position > state.position, 'the position advances');
   return outcome.ok ? { ok: true, state: next, effects } : { ok: false, error: outcome.error, state: next, effects };
 }
 
@@ -259,13 +264,15 @@ export function applyBatch(state: KernelState, entries: readonly CommittedComman
   const batch = new Batch(state, previous);
   const outcomes: Outcome[] = [];
   const effects: Effect[][] = [];
+  let skipped = 0;
   for (const entry of entries) {
-    const outcome = batch.apply(entry);
+    const outcome = batch.apply(skipped === 0 ? entry : { ...entry, position: entry.position + skipped });
+    skipped = batch.position - entry.position;
     outcomes.push(outcome);
     batch.effects.push({ type: 'NotifyClient', session: entry.session, outcome });
     effects.push(batch.effects.splice(0));
   }
   const next = batch.finish();
-  assert(next.position === state.position + entries.length, 'the position advances by one per command');
+  assert(next.position === state.position + entries.length + skipped, 'every command takes a position');
   return { state: next, outcomes, effects };
 }

@@ -1,11 +1,11 @@
 import { assert } from '@kimberlite/base';
 import { keyPartAt } from '../derived/index-entry.ts';
-import type { QueryTable } from '../state/state.ts';
+import { findTenant, type KernelState, type QueryTable } from '../state/state.ts';
 import type { StoredRow } from '../values/value.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
 import { type Plain, scratch, tags, unpack } from '../codec/packed.ts';
 import type { Query } from './query-types.ts';
-import type { Restored } from '../restore/restore.ts';
+import { lineageOf } from '../restore/lineage.ts';
 import { parseBase64, toBase64 } from '../values/text-forms.ts';
 import { intKey } from '../values/key.ts';
 
@@ -26,18 +26,23 @@ export const isRanked = ({ search, orderBy, groupBy, aggregates }: Query): boole
 
 /** A cursor is valid for one query, and not across a restore: its earlier pages may have shown rows that were lost. */
 interface Scope extends Paged {
-  readonly restored: Restored | null;
+  readonly state: Pick<KernelState, 'restored' | 'tenants'>;
 }
 
+/** The cluster that a tenant's cursors are bound to, or null if it has never been restored. */
+export const cursorClusterOf = (state: Scope['state'], tenantId: number): string | null =>
+  state.restored === null ? null : lineageOf(state, findTenant(state, tenantId)).cursorCluster;
+
 /** Hashes the query that a cursor belongs to, without `limit`, `offset`, `select`, `with` and `explain`. */
-function shapeOf({ query, restored, table: { columns, keyPlaces }, order }: Scope): string {
+function shapeOf({ query, state, table: { columns, keyPlaces }, order }: Scope): string {
   const { tenantId, table, where, groupBy, aggregates, having, orderBy, computed, at } = query;
+  const cluster = cursorClusterOf(state, tenantId);
   const out = new Digest();
   scratch.reset();
   // A query is plain data, although its interfaces do not declare it.
   scratch.plain({ tenantId, table, where, groupBy, aggregates, having, orderBy, computed, at } as unknown as Plain);
   if (query.search !== undefined) scratch.plain([query.search.index, query.search.text, query.search.prefix === true]);
-  if (restored !== null) scratch.plain(restored.cluster);
+  if (cluster !== null) scratch.plain(cluster);
   // Sort values mean nothing once their column has another form.
   const forms = [...order.map(({ place }) => place), ...keyPlaces].map((place) => columns[place]?.rekeyed ?? 0);
   if (forms.some((form) => form > 0)) scratch.plain(forms);
@@ -54,12 +59,12 @@ interface Paged {
 /** The cursor of a page that ends with this row. */
 export function cursorAfter(
   { query, table, order }: Paged,
-  restored: Restored | null,
+  state: Scope['state'],
   last: StoredRow,
   score?: number,
 ): string {
   assert(table.keyPlaces.length > 0, 'a cursor includes the primary key');
-  const shape = shapeOf({ query, table, order, restored });
+  const shape = shapeOf({ query, table, order, state });
   // The packed form of `[shape, order, key]`, written without a buffer for each part.
   scratch.reset().u8(tags.list);
   scratch.u32(3);

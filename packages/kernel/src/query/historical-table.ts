@@ -182,7 +182,7 @@ function* undoChanges(
   }
   const log = state.changes.get(tenantKey(table.tenantId));
   if ('position' in at && at.position !== table.created && refusesLostPositions(state.version)) {
-    const resume = resumeAfterLost(state, log, at.position);
+    const resume = resumeAfterLost(state, table.tenantId, log, at.position);
     if (resume !== null) return err(positionLost(at.position, Math.max(resume, log?.floor ?? 0), state.position));
   }
   const notFound = err(tableCreatedLater(table.tenantId, table.name, table.created));

@@ -2,7 +2,7 @@ import { assert, err, isInForce, ok, protocolVersion, type Result } from '@kimbe
 import { isReferenceIndex } from '../constraints/relations.ts';
 import { type Folding, foldingOf } from '../values/case-folding.ts';
 import { columnNames } from '../values/columns.ts';
-import { decodeCursor, type Place } from './cursor.ts';
+import { cursorClusterOf, decodeCursor, type Place } from './cursor.ts';
 import type { KernelError } from '../error.ts';
 import { namedKey } from '../values/key.ts';
 import { queryLimitDefault } from '../limits.ts';
@@ -189,7 +189,7 @@ export function prepare(
   const predicate = compile(where ?? {});
   if (!predicate.ok) return predicate;
   const decode = (asked: Query, text: string): Place | undefined =>
-    decodeCursor({ query: asked, table, order, restored: state.restored }, text);
+    decodeCursor({ query: asked, table, order, state }, text);
   let after = query.cursor === undefined ? undefined : decode(query, query.cursor);
   // Paging through a snapshot starts in the present, and continues at the position of its first page.
   if (query.cursor !== undefined && isInForce('rich-queries', state.version ?? protocolVersion)) {
@@ -203,7 +203,7 @@ export function prepare(
     /^(\d{1,16})\.(.*)$/.exec(query.cursor ?? '');
   if (issued) after = decode({ ...query, at: { position: Number(issued[1]) } }, issued[2] as string);
   if (query.cursor !== undefined && after === undefined) {
-    return err(state.restored === null ? cursorOfOtherQuery() : cursorOfOtherQueryOrCluster());
+    return err(cursorClusterOf(state, query.tenantId) === null ? cursorOfOtherQuery() : cursorOfOtherQueryOrCluster());
   }
   return ok({
     query,

@@ -52,7 +52,7 @@ function answerFrom(
   const answer: QueryAnswer & { plan?: Plan } =
     lastKey === undefined
       ? { rows, position, timestamp }
-      : { rows, cursor: cursorAfter(prepared, state.restored, fetch(lastKey), score), position, timestamp };
+      : { rows, cursor: cursorAfter(prepared, state, fetch(lastKey), score), position, timestamp };
   if (prepared.query.explain !== true) return ok(answer);
   const { names } = related;
   answer.plan = Object.assign(describeRoute(route), { sorted, examined }, names.length > 0 && { related: names });

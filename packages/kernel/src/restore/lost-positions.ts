@@ -1,18 +1,20 @@
 import { isInForce, protocolVersion } from '@kimberlite/base';
 import { type ChangeLog, changesOf } from '../changes/change-log.ts';
 import { foundingPosition } from '../version-1/restore.ts';
-import type { KernelState } from '../state/state.ts';
+import { findTenant, type KernelState } from '../state/state.ts';
+import { lineageOf } from './lineage.ts';
 
 /**
- * If `position` may have been issued by another cluster after a backup that this state was restored from, returns the
- * position at which this history resumes. Otherwise returns null. `log` is the change log of the tenant that asks.
+ * If `position` may have been issued by another cluster, after a backup that the tenant was restored from or after it moved
+ * away, returns the position at which its history resumes. Otherwise returns null. `log` is the tenant's change log.
  */
 export function resumeAfterLost(
-  state: Pick<KernelState, 'position' | 'restored'>,
+  state: Pick<KernelState, 'position' | 'restored' | 'tenants'>,
+  tenantId: number,
   log: ChangeLog | undefined,
   position: number,
 ): number | null {
-  const gaps = state.restored?.gaps ?? [];
+  const { gaps } = lineageOf(state, findTenant(state, tenantId));
   for (const [last, next] of gaps) if (position > last && position < next) return next;
   // A restore of protocol version 1 recorded no gap. Only a change at or after the position, made by the same cluster,
   // proves that the backup included it.

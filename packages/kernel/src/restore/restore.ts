@@ -11,20 +11,27 @@ import type { KernelState } from '../state/state.ts';
 export type Gap = readonly [last: number, next: number];
 
 export interface Restored {
-  /** The id of the cluster that the latest restore created. Cursors are bound to it. */
-  readonly cluster: string;
+  /** The id of the cluster that the latest restore created. Null if only the arrival of tenants has skipped positions. */
+  readonly cluster: string | null;
   /** True until that cluster has chosen its first position. */
   readonly isPending: boolean;
-  /** One for each restore in this state's history, ascending. */
+  /** One for each restore in this state's history, ascending. An empty one may come first (see `skipPositions`). */
   readonly gaps: readonly Gap[];
 }
 
 /** Bounds the state's header. Beyond it the two oldest gaps merge, which only refuses more positions. */
 export const gapsMax = 256;
 /** Leaves 2^50 positions below the largest safe integer. The clock reaches it in the year 2219. */
-const firstPositionMax = 2 ** 53 - 2 ** 50;
+export const firstPositionMax = 2 ** 53 - 2 ** 50;
 /** Where the clock cannot be the position, it adds 10,000 positions a second. That allows 300 such restores in a chain. */
 const fallbackUsPerPosition = 100;
+
+/** Merges the oldest gaps, so that at most `gapsMax` remain. */
+export function boundedGaps(gaps: readonly Gap[]): readonly Gap[] {
+  const excess = gaps.length - gapsMax;
+  const [first, last] = [gaps[0], gaps[excess]];
+  return excess > 0 && first && last ? [[first[0], last[1]], ...gaps.slice(excess + 1)] : gaps;
+}
 
 /** The state that every node of a restored cluster starts with. */
 export const beginRestore = (state: KernelState, cluster: string): KernelState => ({
@@ -47,9 +54,7 @@ export function finishRestore(state: KernelState, clockUs: number): KernelState 
   if (restored === null || !restored.isPending) return state;
   const position = firstPosition(state, restored.gaps, clockUs);
   assert(Number.isSafeInteger(position), 'positions are safe integers');
-  const gaps: Gap[] = [...restored.gaps, [state.position, position]];
-  const [first, second] = gaps;
-  if (gaps.length > gapsMax && first && second) gaps.splice(0, 2, [first[0], second[1]]);
+  const gaps = boundedGaps([...restored.gaps, [state.position, position]]);
   return { ...state, position, restored: { cluster: restored.cluster, isPending: false, gaps } };
 }
 
@@ -59,7 +64,16 @@ export const restoredPlain = ({ cluster, isPending, gaps }: Restored): Plain => 
 export function readRestored(value: Plain | undefined, position: number): Restored | undefined {
   if (!Array.isArray(value)) return undefined;
   const [cluster, isPending, ...pairs] = value as readonly Plain[];
-  if (typeof cluster !== 'string' || !isHex128(cluster) || typeof isPending !== 'boolean') return undefined;
+  const gaps = readGaps(pairs, position);
+  if (!isClusterOrNull(cluster) || typeof isPending !== 'boolean' || gaps === undefined) return undefined;
+  return cluster === null && (isPending || gaps.length !== 1) ? undefined : { cluster, isPending, gaps };
+}
+
+export const isClusterOrNull = (value: Plain | undefined): value is string | null =>
+  value === null || (typeof value === 'string' && isHex128(value));
+
+/** Undefined unless the gaps ascend, and end at or before `position`. */
+export function readGaps(pairs: readonly Plain[], position: number): readonly Gap[] | undefined {
   if (pairs.length > gapsMax) return undefined;
   const gaps: Gap[] = [];
   for (const pair of pairs) {
@@ -69,5 +83,5 @@ export function readRestored(value: Plain | undefined, position: number): Restor
     if (last < (gaps.at(-1)?.[1] ?? 0) || next <= last || next > position) return undefined;
     gaps.push([last, next]);
   }
-  return { cluster, isPending, gaps };
+  return gaps;
 }

@@ -60,7 +60,7 @@ export class Draft {
   op: number;
   timestamp: number;
   budgetBytes: number;
-  readonly restored: KernelState['restored'];
+  restored: KernelState['restored'];
   /** The protocol version in force for the command being applied. */
   version: number;
   accounting: Accounting;

@@ -7,6 +7,7 @@ import { namedKey } from '../values/key.ts';
 import { entityOverheadBytes } from '../limits.ts';
 import { PackedWriter, type Plain, type PlainRecord, scratch } from '../codec/packed.ts';
 import type { ProjectionState } from '../derived/projection.ts';
+import { lineagePlain } from '../restore/lineage.ts';
 import { restoredPlain } from '../restore/restore.ts';
 import type { IndexState, KernelState, Rate, TableState, TenantState, RememberedOutcome } from './state.ts';
 import type { Column, Lanes } from '../values/value.ts';
@@ -47,6 +48,7 @@ export const tenantPlain = (tenant: TenantState): Plain => ({
   name: tenant.name,
   quotaBytes: tenant.quotaBytes,
   created: tenant.created,
+  ...(tenant.lineage && { lineage: lineagePlain(tenant.lineage) }),
   ...(tenant.quotaRows !== null && { quotaRows: tenant.quotaRows }),
   ...(tenant.quotaTables !== null && { quotaTables: tenant.quotaTables }),
   ...(tenant.idempotencyWindow !== null && { idempotencyWindow: tenant.idempotencyWindow }),

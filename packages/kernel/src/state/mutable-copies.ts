@@ -17,6 +17,7 @@ export const copyTenant = (tenant: TenantState, edit: Edit): TenantState => ({
   rate: tenant.rate,
   pause: tenant.pause,
   created: tenant.created,
+  lineage: tenant.lineage,
   tables: tenant.tables,
   rows: tenant.rows,
   usedBytes: tenant.usedBytes,

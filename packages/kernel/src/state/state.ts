@@ -23,6 +23,7 @@ import {
 import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
 import type { StoredOutcome } from '../rejections/stored-rejection.ts';
 import type { ProjectionState } from '../derived/projection.ts';
+import type { Lineage } from '../restore/lineage.ts';
 import type { Restored } from '../restore/restore.ts';
 import type { Revocations } from './revocations.ts';
 import type { Cell, Column, StoredRow } from '../values/value.ts';
@@ -66,6 +67,8 @@ export interface TenantState {
   pause: Pause | null;
   /** Position of the command that created it. */
   readonly created: number;
+  /** Null unless it has moved here from another cluster. */
+  lineage: Lineage | null;
   /** Derived: number of its tables. */
   tables: number;
   /** Derived: number of the rows in them. */
@@ -209,7 +212,7 @@ export interface KernelState {
   /** Timestamp of the last command, in microseconds since 1970. */
   readonly timestamp: number;
   readonly budgetBytes: number;
-  /** Null unless the state descends from a restore of protocol version 2 or later. */
+  /** Null unless the state descends from a restore of protocol version 2 or later, or a tenant has arrived. */
   readonly restored: Restored | null;
   /** Becomes 2 with the first command under protocol version 2. */
   readonly accounting: Accounting;
@@ -339,6 +342,7 @@ export const makeTenant = (parts: TenantParts, edit: Edit): TenantState => ({
   rate: parts.rate,
   pause: parts.pause,
   created: parts.created,
+  lineage: parts.lineage,
   tables: 0,
   rows: 0,
   usedBytes: 0,

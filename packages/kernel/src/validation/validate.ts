@@ -45,7 +45,10 @@ function checkCreateTenant(value: Unknowns, base: Base): Checked {
     if (!limit.ok) return limit;
     quotas[quota] = limit.value;
   }
-  return ok({ type: 'CreateTenant', tenantId: tenantId.value, name: name.value, ...base, ...quotas });
+  const { imported = false } = value;
+  if (typeof imported !== 'boolean') return invalid('imported', ['flag', imported]);
+  const options = { ...base, ...quotas, ...(imported && { imported }) };
+  return ok({ type: 'CreateTenant', tenantId: tenantId.value, name: name.value, ...options });
 }
 
 function checkCreateTable(value: Unknowns, base: Base, version: number): Checked {

@@ -16,7 +16,7 @@ export const firstCommand = (state: KernelState): ((clockUs: number) => Uint8Arr
 
 /** Null if the request is any other command. */
 export function applyFirstCommand(state: KernelState, request: AppliedRequest): Applied<KernelState> | null {
-  if (request.client !== systemClient || state.restored === null) return null;
+  if (request.client !== systemClient || (state.restored?.cluster ?? null) === null) return null;
   const commands = decodeCommands(request.body);
   const command = commands.ok ? body.safeParse(commands.value).data?.[0] : undefined;
   if (command === undefined) return null;

@@ -131,7 +131,6 @@ function noteOutcome(run: Run, command: Parsed, outcome: Outcome): void {
 
 function applyValid(run: Run, commands: readonly Parsed[], when: When, session: SessionNumber): void {
   if (commands.length === 0) return;
-  const first = run.state.position + 1;
   const { op, timestamp } = when;
   const { version, chained, sender } = run;
   const batch = new Batch(run.state, run.outcomes.at(-1));
@@ -140,7 +139,7 @@ function applyValid(run: Run, commands: readonly Parsed[], when: When, session: 
     const command = commands[i] as Parsed;
     const isChained = chained?.[run.outcomes.length] === true;
     const owner = sender && ownerAt(sender, run.outcomes.length);
-    const entry = { position: first + i, op, timestamp, session, command, version, isChained, owner };
+    const entry = { position: batch.position + 1, op, timestamp, session, command, version, isChained, owner };
     const outcome = batch.applyParsed(entry, owner && lateDenial(owner, command, batch));
     noteOutcome(run, command, outcome);
     if (!outcome.ok) run.staleRuns.note(command, outcome.error, timestamp);

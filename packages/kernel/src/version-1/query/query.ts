@@ -103,8 +103,7 @@ function answer(
   const cut = !found.every(({ row }) => page.add(row));
   const { rows } = page;
   const last = found[rows.length - 1];
-  const cursor =
-    (cut || result.more) && last !== undefined ? cursorAfter(planned, state.restored, last.row) : undefined;
+  const cursor = (cut || result.more) && last !== undefined ? cursorAfter(planned, state, last.row) : undefined;
   return ok({
     rows,
     ...(cursor === undefined ? {} : { cursor }),
