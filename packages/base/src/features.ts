@@ -106,6 +106,8 @@ export const features = {
   'short-turns': 4,
   /** A checkpoint refers to segments instead of holding the state (content form 5), and the budget limits data on disk. */
   segments: 4,
+  /** A tenant can be frozen, and moved to another cluster. `$moves` lists the moves. */
+  'tenant-moves': 4,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

@@ -49,6 +49,7 @@ const ofTable = [...ofTenant, 'table'] as const;
 const expiring = ['expiresAt', 'ttlMs'] as const;
 const assigning = ['set', 'add', 'min', 'max'] as const;
 const matching = ['where', 'nulls', 'orderBy', 'limit'] as const;
+const ofMoveSteps = ['cluster', 'endpoints', 'copy', 'part', 'cursor', 'forMs', 'digest', 'position', 'timestamp'] as const;
 
 const alone = { inTransaction: false, rows: 'none' } as const;
 const inTenant = { idempotency: 'tenant', isRateLimited: true } as const;
@@ -210,6 +211,13 @@ export const commandDefinitions = {
   },
   RetryAction: { ...ofAction, members: { 4: [...ofTenant, 'runId'] }, addsData: false },
   CancelAction: { ...ofAction, members: { 4: [...ofTenant, 'runId'] }, addsData: false, isRateLimited: false },
+  MoveTenant: {
+    ...clusterAdmin,
+    members: { 4: ['type', 'tenantId', 'move', 'step', ...ofMoveSteps] },
+    idempotency: 'none',
+    addsData: true,
+  },
+  FreezeTenant: { ...clusterAdmin, members: { 4: [...ofTenant, 'frozen'] }, addsData: false },
   TimerFired: internal,
   AdvanceActions: internal,
   ContinueWork: internal,
@@ -238,6 +246,8 @@ const typeAddsData = ({ type }: Pick<LoggedCommand, 'type'>): boolean => command
 
 /** Whether the command can grow the state. */
 export function addsData(command: LoggedCommand): boolean {
+  // A full cluster must be able to move a tenant away.
+  if (command.type === 'MoveTenant') return command.step === 'receive' || command.step === 'store';
   return command.type === 'Transaction' ? partsOf(command).some(typeAddsData) : typeAddsData(command);
 }
 

@@ -5,6 +5,7 @@ import type { PackedJson } from './values/packed-json.ts';
 import type { PackedWhere } from './values/packed-where.ts';
 import type { Column, ColumnInput, ColumnType, Row, Value } from './values/value.ts';
 import type { ExpectedTypes } from './values/column-types.ts';
+import type { FreezeTenant, MoveTenant } from './move/move-types.ts';
 
 // Commands in the form that `validate` returns: normalised, so that each meaning has one form. They are plain data that
 // survives JSON and MessagePack, and `validate` accepts its own output unchanged.
@@ -538,7 +539,9 @@ export type Command<F = Row> =
   | SetRetention
   | RevokeTokens
   | ClaimKey
-  | Invoke;
+  | Invoke
+  | MoveTenant
+  | FreezeTenant;
 
 export type CommandType = Command['type'];
 

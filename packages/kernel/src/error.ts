@@ -1,4 +1,5 @@
 import type { Row } from './values/value.ts';
+import type { MovePeer } from './move/move-types.ts';
 
 interface Rejection<Code extends string> {
   readonly code: Code;
@@ -25,10 +26,16 @@ export interface FieldError {
   readonly message: string;
 }
 
+/** What a step of a move has not found as it expected. */
+export type MoveConflictReason = 'phase' | 'cursor' | 'part' | 'digest' | 'clock';
+
 /** Why a command or query was rejected. Deterministic: every replica rejects it the same way. */
 export type KernelError =
   | (Rejection<'TenantNotFound'> & { readonly tenantId: number })
   | (Rejection<'TenantAlreadyExists'> & { readonly tenantId: number })
+  | (Rejection<'TenantMoved'> & { readonly tenantId: number } & MovePeer)
+  | (Rejection<'TenantFrozen'> & { readonly tenantId: number })
+  | (Rejection<'MoveConflict'> & { readonly tenantId: number; readonly reason: MoveConflictReason })
   | (Rejection<'InvalidTenantId'> & { readonly tenantId: number | null })
   | (Rejection<'TableNotFound'> & InTable)
   | (Rejection<'TableAlreadyExists'> & InTable)

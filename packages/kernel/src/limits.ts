@@ -295,3 +295,11 @@ export const commandDepthMax = nestingMax + 8;
   'what one request adds to state fits into a record',
 );
 /* @__PURE__ */ assert(queryLimitMax <= rowsExaminedMax, 'the largest page is within the scan limit');
+
+/** Records in `$moves`, each of a few hundred bytes. A tenant has at most one. */
+export const movesMax = 100_000;
+/** Endpoints that a move records, and their characters in all. Each outcome of a full request may repeat them. */
+export const moveEndpointsMax = 16;
+export const moveEndpointsLengthMax = 1_024;
+/** The longest fence, and so the longest that a mover which has died delays a tenant's writes. */
+export const fenceMsMax = 5_000;

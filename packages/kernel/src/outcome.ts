@@ -1,6 +1,7 @@
 import type { KernelError } from './error.ts';
 import type { QueryAnswer } from './query/query-types.ts';
 import type { Row } from './values/value.ts';
+import type { MoveStatus } from './move/move-types.ts';
 
 /** A write to one row with `returning`, or one that generated an id or a uuid for its key, which returns the primary key. */
 export interface RowResult {
@@ -50,6 +51,8 @@ export type CommandResult =
   | { readonly runId: string }
   /** RetryAction: whether the action had failed or was waiting for its due time. */
   | { readonly retried: boolean }
+  /** MoveTenant: the tenant's row of `$moves` after the step. */
+  | { readonly move: MoveStatus | null }
   /** Checkpoint and Compact: the request was accepted, and each node will perform it. */
   | { readonly scheduled: true };
 

@@ -8,6 +8,7 @@ import type { IdempotencyWindow } from '../state/idempotency-window.ts';
 import type { Revocation } from '../state/revocations.ts';
 import type { IndexState, KernelState, TableState, TenantState } from '../state/state.ts';
 import { intOfKey, tenantKey } from '../values/key.ts';
+import type { MoveRecord } from '../move/move-record.ts';
 
 // The catalog lists everything in a state except the records of its maps and its changes. Entries ascend by owner, kind and key.
 
@@ -21,6 +22,7 @@ interface Entities {
   readonly window: IdempotencyWindow;
   readonly log: ChangeLog;
   readonly revocation: Revocation;
+  readonly move: MoveRecord;
 }
 
 export type EntryKind = keyof Entities;
@@ -35,6 +37,7 @@ export const entryKinds: readonly EntryKind[] = [
   'window',
   'log',
   'revocation',
+  'move',
 ];
 
 export type Entry<K extends EntryKind = EntryKind> = {
@@ -43,9 +46,9 @@ export type Entry<K extends EntryKind = EntryKind> = {
 
 const tenantKeyBytes = 8;
 
-/** The key of an entry's tenant. Revocations have none, and follow all tenants. */
+/** The key of an entry's tenant. Revocations and moves need none, and follow all tenants. */
 export const ownerOf = (kind: EntryKind, key: string): string =>
-  kind === 'revocation' ? '\u0100' : key.slice(0, tenantKeyBytes);
+  kind === 'revocation' || kind === 'move' ? '\u0100' : key.slice(0, tenantKeyBytes);
 
 /** A run ends at one key in `odds`, or at `max` entries. */
 const runEntries = { max: 128, odds: 32 } as const;
@@ -88,6 +91,9 @@ export function* runsOf(state: KernelState): Generator<readonly Entry[]> {
   for (const at = state.revocations.entries.ascend(); at.key !== undefined; at.next()) {
     if (completes(run, { kind: 'revocation', key: at.key, entity: at.value })) yield run.splice(0);
   }
+  for (const at = state.moves.ascend(); at.key !== undefined; at.next()) {
+    if (completes(run, { kind: 'move', key: at.key, entity: at.value })) yield run.splice(0);
+  }
   if (run.length > 0) yield run;
 }
 
@@ -114,6 +120,7 @@ export function mapsOf(entry: Entry): readonly ByteMap<unknown>[] {
     case 'tenant':
     case 'log':
     case 'revocation':
+    case 'move':
       return [];
     default:
       return unreachable(entry);

@@ -163,5 +163,6 @@ export const entryReaders: Readonly<Record<EntryKind, ReadEntry>> = {
   projection: readProjection,
   window: readWindow,
   log: readLog,
+  move: (into, key, reader) => readEntity(into, part.move, key, reader.plain()),
   revocation: (into, key, reader) => readEntity(into, part.revocation, key, reader.plain()),
 };

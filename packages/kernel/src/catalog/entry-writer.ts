@@ -98,6 +98,8 @@ export class EntryWriter {
         return out.u8(log.branches.length);
       case 'revocation':
         return out.plain(revocationPlain(entry.entity));
+      case 'move':
+        return out.plain(entry.entity);
       default:
         return unreachable(entry);
     }

@@ -160,7 +160,7 @@ export function* verifyState(state: KernelState): Generator<undefined, Result<vo
       if (error instanceof SegmentUnavailable) throw error;
       return err(`${describeEntry(entry)} has a record that cannot be read (${String(error)})`);
     }
-    if (entry.kind !== 'revocation') yield;
+    if (entry.kind !== 'revocation' && entry.kind !== 'move') yield;
   }
   return ok(undefined);
 }

@@ -43,6 +43,7 @@ import { type ChangeLog, historyBytes } from '../changes/change-log.ts';
 import { idempotencyIdBytesMax } from '../limits.ts';
 import { emptyEntries } from '../pages/entry-map.ts';
 import { buildOutcome, decodeOutcome, type OutcomeView } from '../state/outcome-record.ts';
+import { readMove } from '../move/move-record.ts';
 
 // The inverse of `encode`, record by record. The bytes come from a disk or another replica, so everything is checked,
 // nothing throws, and accepted input encodes to the same bytes again. Each record also updates what the encoding omits
@@ -115,6 +116,7 @@ function readTenant(into: PartialState, key: string, value: Plain): boolean {
   const given = ['quotaRows', 'quotaTables', 'idempotencyWindow', 'rate', 'pause', 'lineage'].filter((name) =>
     Object.hasOwn(value, name),
   );
+  if (value['frozen'] === true) given.push('frozen');
   const tenant = members(value, ['name', 'quotaBytes', 'created', ...given]);
   if (tenant === undefined || key.length !== 8) return false;
   const { name, quotaBytes, created } = tenant;
@@ -134,6 +136,7 @@ function readTenant(into: PartialState, key: string, value: Plain): boolean {
     { tenantId, name, quotaBytes, quotaRows, quotaTables, idempotencyWindow, rate, pause, lineage, created },
     into.edit,
   );
+  read.isFrozen = given.includes('frozen');
   into.tenants = into.tenants.set(key, read, into.edit);
   admit(into, part.tenant, key, tenantPlain(read), 0);
   return true;
@@ -327,6 +330,8 @@ export function readEntity(into: PartialState, which: number, key: string, value
       return readNewProjection(into, key, value);
     case part.changes:
       return readChangeLog(into, key, value);
+    case part.move:
+      return readMove(into, key, value);
     case part.revocation:
       return readRevocation(into, key, value);
     default:

@@ -114,6 +114,9 @@ function* visit(state: KernelState, visitor: EntryVisitor): Generator<undefined,
   for (const at = state.revocations.entries.ascend(); at.key !== undefined; at.next()) {
     if (visitor.entity(part.revocation, at.key, revocationPlain(at.value))) yield;
   }
+  for (const at = state.moves.ascend(); at.key !== undefined; at.next()) {
+    if (visitor.entity(part.move, at.key, at.value)) yield;
+  }
   return undefined;
 }
 

@@ -36,6 +36,7 @@ export interface PartialState {
   turns: OrderedMap<number>;
   idempotency: OrderedMap<IdempotencyWindow>;
   revocations: KernelState['revocations'];
+  moves: KernelState['moves'];
   changes: OrderedMap<ChangeLog>;
   changeBytes: number;
   projections: OrderedMap<ProjectionState>;
@@ -72,7 +73,7 @@ export function builtState(built: PartialState): KernelState {
   assert(built.lastPart >= 0, 'a decoded state has a header');
   const { position, op, timestamp, budgetBytes, usedBytes, tenants, tables, indexes, idempotency } = built;
   const { timers, changes, changeBytes, projections, work, digest, restored, revocations } = built;
-  const { turns, accounting, spareOutcomeBytes } = built;
+  const { turns, moves, accounting, spareOutcomeBytes } = built;
   const { metrics, spent, branch } = initialState();
   return {
     position,
@@ -90,6 +91,7 @@ export function builtState(built: PartialState): KernelState {
     turns,
     idempotency,
     revocations,
+    moves,
     changes,
     changeBytes,
     projections,

@@ -11,7 +11,7 @@ import { eraseTenantNames } from '../state/erase-outcomes.ts';
 import { forgetTimer } from '../state/expiry.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
 import { tablesPerTenantMax, tenantsMax } from '../limits.ts';
-import { isInternalTable } from '../state/internal-tables.ts';
+import { internalColumns, isInternalTable } from '../state/internal-tables.ts';
 import type { TableParts } from '../state/make-table.ts';
 import { tooMany, tooManyTables, tooManyTenants } from '../rejections/reject-quota.ts';
 import { tableAlreadyExists, tenantAlreadyExists, tenantNotFound } from '../rejections/reject-schema.ts';
@@ -24,11 +24,12 @@ import { newTable } from '../constraints/schema.ts';
 import { tableReferenced } from '../rejections/reject-constraint.ts';
 import { positionAfterSkip, skipPositions } from '../restore/arrival.ts';
 import { alterTable } from './alter-table.ts';
+import { moveConflict } from '../rejections/reject-move.ts';
+import { changeTenant } from '../state/change-tenant.ts';
 
 type Failure = KernelError | undefined;
 
 const entity = new Digest();
-const renewed = new Digest();
 
 const newRate = (commandsPerSecond: number): Rate => ({ commandsPerSecond, second: 0, commands: 0, alertedSecond: 0 });
 
@@ -73,16 +74,24 @@ export function applyCreateTenant(draft: Draft, command: CreateTenant): Failure 
   return undefined;
 }
 
-/** Deletes the tenant with its tables, indexes, projections, history and remembered outcomes. */
 export function applyDeleteTenant(draft: Draft, command: DeleteTenant): Failure {
   const { tenantId } = command;
   assert(tenantId !== 0, 'tenant ids start at 1');
   const tenant = draft.tenant(tenantId);
   if (tenant === undefined) return tenantNotFound(tenantId);
+  // The other cluster would keep its copy.
+  if (tenant.move !== null) return moveConflict(tenantId, 'phase', 'it cannot be deleted while it is being moved');
+  return removeTenant(draft, tenantId);
+}
+
+/** Deletes a tenant with its tables, indexes, projections, history and remembered outcomes. */
+export function removeTenant(draft: Draft, tenantId: number): undefined {
+  const tenant = draft.tenant(tenantId);
+  assert(tenant !== undefined, 'a tenant exists until it is removed');
   const key = tenantKey(tenantId);
   const doomed: TableState[] = [];
   for (const at = draft.tables.ascend(key); at.key?.startsWith(key) === true; at.next()) doomed.push(at.value);
-  assert(doomed.length <= tablesPerTenantMax + 1, 'a tenant has a bounded number of tables, and one of timers');
+  assert(doomed.length <= tablesPerTenantMax + internalColumns.size, 'a tenant has a bounded number of tables');
   for (const table of doomed) removeTable(draft, table);
   const window = draft.idempotency.get(key);
   if (window !== undefined) {
@@ -118,20 +127,7 @@ export function applySetQuota(draft: Draft, command: SetQuota): Failure {
       : limit === null
         ? null
         : { ...(before.rate ?? newRate(limit)), commandsPerSecond: limit };
-  const key = tenantKey(tenantId);
-  const after = { ...before, quotaBytes, quotaRows, quotaTables, idempotencyWindow, rate };
-  const bytesBefore = digestEntity(entity, part.tenant, key, tenantPlain(before));
-  const bytes = digestEntity(renewed, part.tenant, key, tenantPlain(after)) - bytesBefore;
-  draft.digest.subtract(entity);
-  draft.digest.add(renewed);
-  draft.count(0, bytes);
-  const own = draft.ownTenant(tenantId);
-  own.quotaBytes = quotaBytes;
-  own.quotaRows = quotaRows;
-  own.quotaTables = quotaTables;
-  own.idempotencyWindow = idempotencyWindow;
-  own.rate = rate;
-  return undefined;
+  return changeTenant(draft, tenantId, { quotaBytes, quotaRows, quotaTables, idempotencyWindow, rate });
 }
 
 export function applySetRetention(draft: Draft, command: SetRetention): Failure {
@@ -201,7 +197,7 @@ export function applyDropTable(draft: Draft, command: DropTable): Failure {
 }
 
 /** Costs nothing per row, because the table keeps the sum of its rows' hashes. */
-function removeTable(draft: Draft, table: TableState): void {
+export function removeTable(draft: Draft, table: TableState): void {
   for (const indexKey of table.indexes) removeIndex(draft, draft.indexOf(indexKey));
   for (const key of table.projections) removeProjection(draft, draft.projectionOf(key));
   const bytes = digestEntity(entity, part.table, table.key, tablePlain(table));

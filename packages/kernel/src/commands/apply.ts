@@ -26,6 +26,10 @@ import { upgradeAccounting } from '../version-1/upgrade-accounting.ts';
 import { beginTenant } from './write-limits.ts';
 import { execute } from './execute.ts';
 import { parseCommand } from '../shapes/parse-command.ts';
+import { movedProblem } from '../move/gates.ts';
+import { tenantFrozen } from '../rejections/reject-move.ts';
+import { partsOf } from '../runs/logged-run.ts';
+import { isSkipped } from './skip-schema.ts';
 
 /** A committed command with the metadata assigned by consensus. */
 export interface CommittedCommand<C = LoggedCommand> {
@@ -65,17 +69,29 @@ export interface AppliedBatch {
   readonly effects: readonly (readonly Effect[])[];
 }
 
+function reject(draft: Draft, error: KernelError): Outcome {
+  draft.rejected++;
+  return { ok: false, error, position: draft.position };
+}
+
+/** A frozen tenant still takes these: an application's start-up commands, and transactions that only read. */
+const changesNothing = (draft: Draft, command: Parsed): boolean =>
+  command.type === 'Transaction'
+    ? partsOf(command).length === 0 && command.result === undefined && command.failure === undefined
+    : isSkipped(draft, command);
+
+/** A retry may succeed after these, although not soon. */
+const passingCodes: readonly KernelError['code'][] = ['TenantFrozen', 'MoveConflict'];
+
 /** Runs a command that was not seen before. */
 function runFirst(draft: Draft, command: Parsed): Outcome {
   draft.result = undefined;
   const tenantId = windowTenant(command);
   const tenant = draft.tenant(tenantId);
+  if (tenant?.isFrozen === true && !changesNothing(draft, command)) return reject(draft, tenantFrozen(tenantId));
   const hasRate = tenant !== undefined && tenant.rate !== null;
   const tooFast = hasRate ? rateProblem(draft, command) : undefined;
-  if (tooFast !== undefined) {
-    draft.rejected++;
-    return { ok: false, error: tooFast, position: draft.position };
-  }
+  if (tooFast !== undefined) return reject(draft, tooFast);
   noteUse(tenant);
   const effectCount = draft.effects.length;
   const error = execute(draft, command);
@@ -123,15 +139,12 @@ function runOnce(draft: Draft, command: ParsedCommand, id: string, version = 1, 
   }
   // Outcomes count towards the budget. A command that adds no data is exempt, so that space can always be freed.
   const full = addsData(command) ? draft.growthProblem(0, outcomeReserveBytes) : undefined;
-  if (full !== undefined) {
-    draft.rejected++;
-    return { ok: false, error: full, position: draft.position };
-  }
+  if (full !== undefined) return reject(draft, full);
   const result = runFirst(draft, command);
   const outcome = version >= features['stable-replies'] ? result : withVersion1Wording(result);
   // A retryable rejection is not remembered, because a retry may succeed. Neither is anything for a missing tenant, or
   // arbitrary tenant ids would fill the state.
-  const final = outcome.ok || !outcome.error.retryable;
+  const final = outcome.ok || !(outcome.error.retryable || passingCodes.includes(outcome.error.code));
   if (final && (tenantId === 0 || draft.tenant(tenantId) !== undefined)) {
     remember(
       draft,
@@ -146,6 +159,11 @@ function runOnce(draft: Draft, command: ParsedCommand, id: string, version = 1, 
 }
 
 function run(draft: Draft, { command, idempotencyId, version, owner }: CommittedCommand<Parsed>): Outcome {
+  // This precedes a replay, because only the cluster that serves the tenant knows all of its keys.
+  if (draft.moves.size > 0 && 'tenantId' in command && command.type !== 'MoveTenant') {
+    const moved = draft.tenant(command.tenantId)?.move === null ? undefined : movedProblem(draft, command.tenantId);
+    if (moved !== undefined) return reject(draft, moved);
+  }
   const id = idempotencyId ?? (command as { readonly idempotencyId?: string }).idempotencyId;
   if (id === undefined || !takesIdempotencyId(command)) return runFirst(draft, command);
   return runOnce(draft, command, id, version, owner);
@@ -161,10 +179,7 @@ export function applyOne(draft: Draft, entry: CommittedCommand<Parsed>, refusal?
   draft.session = entry.session;
   draft.version = entry.version ?? 1;
   if (draft.version > draft.accounting && draft.accounting === 1) upgradeAccounting(draft);
-  if (refusal !== undefined) {
-    draft.rejected++;
-    return { ok: false, error: refusal, position: draft.position };
-  }
+  if (refusal !== undefined) return reject(draft, refusal);
   const wasNearlyFull = isBudgetNearlyUsed(draft);
   const { command } = entry;
   if (draft.version >= features['fair-shares'] && 'tenantId' in command) beginTenant(draft, command.tenantId);

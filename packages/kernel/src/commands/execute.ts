@@ -25,6 +25,7 @@ import { applyOrSkip } from './skip-schema.ts';
 import { fireTimers } from './timers.ts';
 import { applyAlone, applyTransaction, type Handler } from './transaction.ts';
 import { typesProblem } from '../constraints/expected-types.ts';
+import { applyFreezeTenant, applyMoveTenant } from '../move/apply-move.ts';
 
 function runQuery(draft: Draft, command: QueryCommand): KernelError | undefined {
   const answer = query(draft, command.query);
@@ -77,6 +78,8 @@ const handlers: { readonly [Type in StandaloneType]: Handler<Parsed<Type>> } = {
   SetRetention: applySetRetention,
   RevokeTokens: applyRevokeTokens,
   ClaimKey: applyClaimKey,
+  MoveTenant: applyMoveTenant,
+  FreezeTenant: applyFreezeTenant,
   // The primary replaces the calls that it runs, so this one was left out.
   Invoke: () => callNotRun(),
   TimerFired: fireTimers,

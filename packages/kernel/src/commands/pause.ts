@@ -1,24 +1,10 @@
 import { restUsMax, timersWorkMax, workPerRestUs } from '../limits.ts';
-import { Digest } from '../state/digest.ts';
+import { changeTenant } from '../state/change-tenant.ts';
 import type { Draft } from '../state/draft.ts';
-import { digestEntity, part, tenantPlain } from '../state/entry-digest.ts';
-import { moveTurn, turnKey } from '../state/expiry.ts';
 import type { Pause } from '../state/state.ts';
-import { tenantKey } from '../values/key.ts';
 
-const entity = new Digest();
-
-/** A pause is part of the tenant's hashed entry. Like a quota, it needs no free budget. */
 function setPause(draft: Draft, tenantId: number, pause: Pause | null): void {
-  const turn = turnKey(draft, tenantId);
-  const tenant = draft.ownTenant(tenantId);
-  const key = tenantKey(tenantId);
-  const bytesBefore = digestEntity(entity, part.tenant, key, tenantPlain(tenant));
-  draft.digest.subtract(entity);
-  tenant.pause = pause;
-  draft.count(0, digestEntity(entity, part.tenant, key, tenantPlain(tenant)) - bytesBefore);
-  draft.digest.add(entity);
-  moveTurn(draft, tenantId, turn);
+  changeTenant(draft, tenantId, { pause });
   draft.timerMoved = true;
 }
 

@@ -3,31 +3,49 @@ import type { OrderedMap } from '../collections/ordered-map.ts';
 import { changeBytesMax, outcomeOverheadBytes, reclaimedIdsPerOp, reclaimSliceBytes } from '../limits.ts';
 import type { Draft } from '../state/draft.ts';
 import { changeWindow } from '../state/idempotency.ts';
-import { guaranteedBytes, oldestOutcome, removeOutcome } from '../state/idempotency-window.ts';
+import { guaranteedBytes, type IdempotencyWindow, oldestOutcome, removeOutcome } from '../state/idempotency-window.ts';
 import { effectiveBudgetBytes, reclaimableBytes, spentIn } from '../state/state.ts';
+import { isCompared } from '../move/gates.ts';
+import { tenantKey } from '../values/key.ts';
 
 // From protocol version 2, history and idempotency keys may use whatever part of the budget the rows leave free. They give it
 // back when rows need it, so they never cause a write to be refused: history first, and the largest holder first.
 
-function largest<V>(map: OrderedMap<V>, bytesOf: (value: V) => number): V {
-  const at = map.ascend();
-  let found = at.value;
-  for (at.next(); at.key !== undefined; at.next()) if (bytesOf(at.value) > bytesOf(found)) found = at.value;
+const spareBytes = (window: IdempotencyWindow): number => window.usedBytes - guaranteedBytes(window);
+
+/** What a move keeps from being reclaimed. Like rows, it must fit the budget. */
+export function keptBytes({ changes, idempotency }: Draft, tenantId: number): number {
+  const key = tenantKey(tenantId);
+  const window = idempotency.get(key);
+  return Math.max(0, (changes.get(key)?.version2Bytes ?? 0) - changeBytesMax) + (window ? spareBytes(window) : 0);
+}
+
+/** Undefined if only tenants that a move compares have any bytes. */
+function largest<V extends { readonly tenantId: number }>(draft: Draft, map: OrderedMap<V>, bytesOf: (value: V) => number): V | undefined {
+  let found: V | undefined;
+  for (const at = map.ascend(); at.key !== undefined; at.next()) {
+    const isLarger = bytesOf(at.value) > (found === undefined ? 0 : bytesOf(found));
+    if (isLarger && !isCompared(draft.tenant(at.value.tenantId), draft.timestamp)) found = at.value;
+  }
   return found;
 }
 
-function reclaimHistory(draft: Draft, bytes: number): void {
-  const log = largest(draft.changes, ({ version2Bytes }) => version2Bytes);
+/** Returns false if there was none to reclaim. */
+function reclaimHistory(draft: Draft, bytes: number): boolean {
   const overBytes = draft.changeBytes - changeBytesMax;
+  const log = overBytes > 0 ? largest(draft, draft.changes, ({ version2Bytes }) => version2Bytes) : undefined;
+  if (log === undefined) return false;
   // At most half at once, so that a large shortage is shared with the next largest logs.
   releaseHistory(draft, log.tenantId, Math.min(bytes, overBytes, log.version2Bytes / 2));
+  return true;
 }
 
 function reclaimIds(draft: Draft, bytes: number): void {
   const spent = spentIn(draft, draft.op);
   let { reclaimed } = spent;
   if (reclaimed >= reclaimedIdsPerOp) return;
-  const { tenantId } = largest(draft.idempotency, (window) => window.usedBytes - guaranteedBytes(window));
+  const tenantId = largest(draft, draft.idempotency, spareBytes)?.tenantId;
+  if (tenantId === undefined) return;
   changeWindow(draft, tenantId, (window) => {
     const bytesMax = window.usedBytes - bytes;
     for (; reclaimed < reclaimedIdsPerOp && window.usedBytes > bytesMax; reclaimed++) {
@@ -45,18 +63,16 @@ export function reclaim(draft: Draft): void {
   const excessBytes = draft.usedBytes + reclaimableBytes(draft) - effectiveBudgetBytes(draft);
   if (excessBytes <= 0) return;
   const bytes = Math.max(excessBytes, reclaimSliceBytes);
-  if (draft.changeBytes > changeBytesMax) reclaimHistory(draft, bytes);
-  else if (draft.spareOutcomeBytes > 0) reclaimIds(draft, bytes);
+  if (!reclaimHistory(draft, bytes) && draft.spareOutcomeBytes > 0) reclaimIds(draft, bytes);
 }
 
 /** Logs that one ReclaimHistory trims. The primary proposes another if that was not enough. */
 const reclaimedLogsMax = 16;
 
 export function reclaimHistoryTo(draft: Draft, limitBytes: number): undefined {
-  for (let i = 0; i < reclaimedLogsMax && draft.changeBytes > changeBytesMax; i++) {
+  for (let i = 0; i < reclaimedLogsMax; i++) {
     const excessBytes = draft.usedBytes + reclaimableBytes(draft) - limitBytes;
-    if (excessBytes <= 0) break;
-    reclaimHistory(draft, excessBytes);
+    if (excessBytes <= 0 || !reclaimHistory(draft, excessBytes)) break;
   }
   return undefined;
 }

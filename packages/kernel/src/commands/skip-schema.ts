@@ -1,4 +1,4 @@
-import type { ClientCommand } from '../command.ts';
+import type { ClientCommand, LoggedCommand } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import type { Draft } from '../state/draft.ts';
 import { namedKey } from '../values/key.ts';
@@ -33,14 +33,19 @@ function isDone(draft: Draft, command: Conditional): boolean {
   }
 }
 
+const maySkip = (command: LoggedCommand): boolean =>
+  ('ifExists' in command ? command.ifExists : 'ifNotExists' in command && command.ifNotExists) === true;
+
+export const isSkipped = (draft: Draft, command: LoggedCommand): boolean =>
+  command.type !== 'Schedule' && maySkip(command) && isDone(draft, command as Conditional);
+
 /** Applies the command, unless its option allows skipping it and there is nothing to do. */
 export function applyOrSkip<C extends Conditional>(
   draft: Draft,
   command: C,
   apply: (draft: Draft, command: C) => KernelError | undefined,
 ): KernelError | undefined {
-  const maySkip = 'ifExists' in command ? command.ifExists : 'ifNotExists' in command && command.ifNotExists;
-  if (maySkip !== true) return apply(draft, command);
+  if (!maySkip(command)) return apply(draft, command);
   const skipped = isDone(draft, command);
   const failure = skipped ? undefined : apply(draft, command);
   if (failure === undefined) draft.result = { ...draft.result, skipped };

@@ -19,12 +19,13 @@ import { toBase64 } from '../values/text-forms.ts';
 import type { Cell, Column, ColumnType, StoredRow, Value } from '../values/value.ts';
 import { idempotencyAgeMaxUs } from '../limits.ts';
 import { oldestOutcome } from '../state/idempotency-window.ts';
+import { isAway } from '../move/gates.ts';
 
 // System tables such as `$tenants` and `$tables` are built on demand and then queried like any other table. Their sizes
 // are bounded by tenantsMax, tablesPerTenantMax, indexesPerTableMax and base's sessionsMax.
 
 /** The system tables that are built from the kernel's catalogue. */
-type Catalogued = Exclude<SystemTable, '$sessions' | '$revocations'>;
+type Catalogued = Exclude<SystemTable, '$sessions' | '$revocations' | '$moves'>;
 export type Catalogue = Pick<
   KernelState,
   'tenants' | 'tables' | 'indexes' | 'projections' | 'changes' | 'idempotency' | 'accounting' | 'timestamp'
@@ -32,7 +33,7 @@ export type Catalogue = Pick<
 
 const column = (name: string, type: ColumnType, nullable = false): Column => ({ name, type, nullable });
 
-const schemas: Readonly<Record<Exclude<SystemTable, '$timers' | '$actions'>, readonly Column[]>> = {
+const schemas: Readonly<Record<Exclude<SystemTable, '$timers' | '$actions' | '$moves'>, readonly Column[]>> = {
   $tenants: [
     column('tenantId', 'int'),
     column('name', 'text'),
@@ -131,6 +132,7 @@ function tenantCells(state: Catalogue, key: string, tenant: TenantState): Cell[]
     tenant.idempotencyWindow,
     window?.outcomes.size ?? 0,
     idSeconds === null ? null : Math.min(idSeconds, idempotencyAgeMaxUs / 1_000_000),
+    tenant.isFrozen,
   ];
 }
 
@@ -293,7 +295,7 @@ function* rowsOf(state: Catalogue, name: Catalogued, tenantId: number): Generato
   if (name === '$tenants') {
     for (const at = state.tenants.ascend(); at.key !== undefined; at.next()) {
       const { key, value: tenant } = at;
-      if (tenantId !== 0 && tenant.tenantId !== tenantId) continue;
+      if ((tenantId !== 0 && tenant.tenantId !== tenantId) || isAway(tenant)) continue;
       yield [[tenant.tenantId], tenant.created, () => tenantCells(state, key, tenant)];
     }
     return;
@@ -341,6 +343,7 @@ export function systemTable(state: Catalogue, name: Catalogued, tenantId: number
   const { version = protocolVersion } = state;
   const [since, newer] = newerColumns[name];
   const columns = [...schemas[name], ...(version >= since ? newer : [])];
+  if (name === '$tenants' && version >= features['tenant-moves']) columns.push(column('frozen', 'bool'));
   if (name === '$indexes' && version >= features['text-search']) columns.push(column('search', 'bool'));
   return fill({ tenantId, name, columns, keyPlaces: [0], created: 0 }, rowsOf(state, name, tenantId));
 }

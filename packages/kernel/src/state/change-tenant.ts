@@ -2,12 +2,14 @@ import { tenantKey } from '../values/key.ts';
 import { Digest } from './digest.ts';
 import type { Draft } from './draft.ts';
 import { digestEntity, part, tenantPlain } from './entry-digest.ts';
+import { moveTurn, turnKey } from './expiry.ts';
 import type { TenantState } from './state.ts';
 
 const entity = new Digest();
 
-/** Changes fields of a tenant's hashed entry. It needs no free budget. */
-export function changeTenant(draft: Draft, tenantId: number, fields: Partial<TenantState>): void {
+/** Changes a tenant's hashed entry. It may grow by a few bytes, which needs no free budget. */
+export function changeTenant(draft: Draft, tenantId: number, fields: Partial<TenantState>): undefined {
+  const turn = turnKey(draft, tenantId);
   const tenant = draft.ownTenant(tenantId);
   const key = tenantKey(tenantId);
   const bytesBefore = digestEntity(entity, part.tenant, key, tenantPlain(tenant));
@@ -15,4 +17,5 @@ export function changeTenant(draft: Draft, tenantId: number, fields: Partial<Ten
   Object.assign(tenant, fields);
   draft.count(0, digestEntity(entity, part.tenant, key, tenantPlain(tenant)) - bytesBefore);
   draft.digest.add(entity);
+  if (moveTurn(draft, tenantId, turn)) draft.timerMoved = true;
 }

@@ -76,6 +76,7 @@ export class Draft {
   projections: OrderedMap<ProjectionState>;
   idempotency: OrderedMap<IdempotencyWindow>;
   revocations: KernelState['revocations'];
+  moves: KernelState['moves'];
   changes: OrderedMap<ChangeLog>;
   changeBytes: number;
   work: OrderedMap<Unfinished>;
@@ -135,6 +136,7 @@ export class Draft {
     this.projections = state.projections;
     this.idempotency = state.idempotency;
     this.revocations = state.revocations;
+    this.moves = state.moves;
     this.changes = state.changes;
     this.changeBytes = state.changeBytes;
     this.work = state.work;
@@ -214,6 +216,7 @@ export class Draft {
       projections: this.projections,
       idempotency: this.idempotency,
       revocations: this.revocations,
+      moves: this.moves,
       changes: this.changes,
       changeBytes: this.changeBytes,
       work: this.work,

@@ -25,6 +25,7 @@ export const part = {
   outcome: 6,
   changes: 7,
   revocation: 8,
+  move: 9,
 } as const;
 export type Part = (typeof part)[keyof typeof part];
 
@@ -52,6 +53,7 @@ export const tenantPlain = (tenant: TenantState): Plain => ({
   ...(tenant.quotaRows !== null && { quotaRows: tenant.quotaRows }),
   ...(tenant.quotaTables !== null && { quotaTables: tenant.quotaTables }),
   ...(tenant.idempotencyWindow !== null && { idempotencyWindow: tenant.idempotencyWindow }),
+  ...(tenant.isFrozen && { frozen: true }),
   ...(tenant.rate && { rate: ratePlain(tenant.rate) }),
   ...(tenant.pause && { pause: [tenant.pause.allUntil, tenant.pause.timersUntil] }),
 });

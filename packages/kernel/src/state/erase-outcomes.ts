@@ -13,9 +13,11 @@ import { buildOutcome, type NewOutcome, type OutcomeView } from './outcome-recor
 
 // Outcomes that are kept for retries outlive their tenant, and can quote its rows, keys and names.
 
-/** These rejections hold only numbers. */
+/** These rejections hold only numbers, ids and addresses. */
 const harmless: readonly KernelErrorCode[] = [
   'TenantNotFound',
+  'TenantMoved',
+  'TenantFrozen',
   'InvalidTenantId',
   'QuotaExceeded',
   'DiskFull',

@@ -5,6 +5,7 @@ import { intKey, intOfKey, namedKey, tenantKey } from '../values/key.ts';
 import type { Draft } from './draft.ts';
 import { timersTable } from './internal-tables.ts';
 import { findTenant, type KernelState, type TableState } from './state.ts';
+import { heldUntil } from '../move/gates.ts';
 
 // Orders due work on three levels: a table's rows by expiry, a tenant's tables by their first row, and the tenants by
 // their next turn, which is their slot in a round robin. The order is derived from the rows and the tenants' pauses,
@@ -61,11 +62,13 @@ export function overdueTables(state: Tables, tenantId: number, timestamp: number
   return keys;
 }
 
-/** Orders the tenants by their next turn. Undefined if none of the tenant's rows expires. */
+/** Orders the tenants by their next turn. Undefined if none of the tenant's rows expires, or if it is frozen or away. */
 export function turnKey(state: Tables, tenantId: number): string | undefined {
   const first = firstTable(state, tenantId);
   if (first === undefined) return undefined;
-  return intKey(Math.max(first.dueAt, findTenant(state, tenantId)?.pause?.allUntil ?? 0)) + tenantKey(tenantId);
+  const tenant = findTenant(state, tenantId);
+  const dueAt = Math.max(first.dueAt, tenant?.pause?.allUntil ?? 0, heldUntil(tenant));
+  return dueAt === Number.POSITIVE_INFINITY ? undefined : intKey(dueAt) + tenantKey(tenantId);
 }
 
 /** When the next row can expire or the next timer run, in microseconds since 1970, or null if there is none. */
@@ -98,12 +101,13 @@ interface Timers extends Tables {
   turns: OrderedMap<number>;
 }
 
-/** Reorders a tenant after its tables or its pause have changed. `before` is its previous `turnKey`. */
-export function moveTurn(into: Timers, tenantId: number, before: string | undefined): void {
+/** Reorders a tenant whose `turnKey` was `before`, and returns whether that has changed. */
+export function moveTurn(into: Timers, tenantId: number, before: string | undefined): boolean {
   const after = turnKey(into, tenantId);
-  if (before === after) return;
+  if (before === after) return false;
   if (before !== undefined) into.turns = into.turns.delete(before, into.edit);
   if (after !== undefined) into.turns = into.turns.set(after, tenantId, into.edit);
+  return true;
 }
 
 function moveTable(into: Timers, table: TableState, before: string | undefined, after: string | undefined): void {

@@ -32,6 +32,7 @@ import type { Page } from '../pages/page.ts';
 import type { RowView } from '../values/row-view.ts';
 import type { OrderedMap } from '../collections/ordered-map.ts';
 import { intKey, intOfKey } from '../values/key.ts';
+import { linkedMove } from '../move/move-record.ts';
 
 // Finds corrupted memory by hashing it again, slice by slice. Rows, outcomes and changes are checked in the current
 // state, so that a slow pass keeps no old state alive. The schema and the sums are checked in one state. Data that is only in
@@ -134,6 +135,7 @@ function* auditEntities(current: () => KernelState, slice: Slice): Audit {
     return slice.count(bytes);
   };
   for (const at = state.tenants.ascend(); at.key !== undefined; at.next()) {
+    if (at.value.move !== linkedMove(state.moves.get(at.key))) return `the move of tenant ${at.value.tenantId}`;
     if (add(part.tenant, at.key, tenantPlain(at.value), 0, 0)) yield;
   }
   for (const at = state.tables.ascend(); at.key !== undefined; at.next()) {
@@ -162,6 +164,11 @@ function* auditEntities(current: () => KernelState, slice: Slice): Audit {
   for (const at = state.revocations.entries.ascend(); at.key !== undefined; at.next()) {
     const bytes = digestEntity(one, part.revocation, at.key, revocationPlain(at.value));
     if (!isSameHash(one, at.value)) return 'a token revocation';
+    sum.add(one);
+    if (slice.count(bytes)) yield;
+  }
+  for (const at = state.moves.ascend(); at.key !== undefined; at.next()) {
+    const bytes = digestEntity(one, part.move, at.key, at.value);
     sum.add(one);
     if (slice.count(bytes)) yield;
   }

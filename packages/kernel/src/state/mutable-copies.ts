@@ -18,6 +18,8 @@ export const copyTenant = (tenant: TenantState, edit: Edit): TenantState => ({
   pause: tenant.pause,
   created: tenant.created,
   lineage: tenant.lineage,
+  isFrozen: tenant.isFrozen,
+  move: tenant.move,
   tables: tenant.tables,
   rows: tenant.rows,
   usedBytes: tenant.usedBytes,

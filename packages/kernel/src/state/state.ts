@@ -30,6 +30,7 @@ import type { Cell, Column, StoredRow } from '../values/value.ts';
 import type { SortedMap } from '../collections/sorted-map.ts';
 import type { EntryMap } from '../pages/entry-map.ts';
 import type { RowMap } from './row-record.ts';
+import type { MoveRecord } from '../move/move-record.ts';
 
 // The state is a record of persistent maps, and never changes once it is returned. Only the batch whose token is in a
 // record's `edit` may change that record in place.
@@ -69,6 +70,9 @@ export interface TenantState {
   readonly created: number;
   /** Null unless it has moved here from another cluster. */
   lineage: Lineage | null;
+  isFrozen: boolean;
+  /** Derived: its record in `moves`, while it is leaving, released or arriving. */
+  move: MoveRecord | null;
   /** Derived: number of its tables. */
   tables: number;
   /** Derived: number of the rows in them. */
@@ -230,6 +234,8 @@ export interface KernelState {
   readonly projections: OrderedMap<ProjectionState>;
   readonly idempotency: OrderedMap<IdempotencyWindow>;
   readonly revocations: Revocations;
+  /** Each tenant's latest move from or to this cluster, by `tenantKey`. */
+  readonly moves: OrderedMap<MoveRecord>;
   /** The change logs by tenant. Each is created by the tenant's first change. */
   readonly changes: OrderedMap<ChangeLog>;
   /** Derived: bytes of retained changes. The first `changeBytesMax` are outside the budget. */
@@ -315,6 +321,7 @@ export function initialState(): KernelState {
     projections: OrderedMap.empty(),
     idempotency: OrderedMap.empty(),
     revocations: { entries: OrderedMap.empty(), expiring: OrderedMap.empty(), position: 0 },
+    moves: OrderedMap.empty(),
     changes: OrderedMap.empty(),
     changeBytes: 0,
     work: OrderedMap.empty(),
@@ -328,7 +335,7 @@ export function initialState(): KernelState {
 export const findTenant = (state: { readonly tenants: OrderedMap<TenantState> }, tenantId: number) =>
   state.tenants.get(tenantKey(tenantId));
 
-type TenantParts = Omit<TenantState, 'edit' | 'tables' | 'rows' | 'usedBytes'>;
+type TenantParts = Omit<TenantState, 'edit' | 'isFrozen' | 'move' | 'tables' | 'rows' | 'usedBytes'>;
 
 /** A tenant without tables. */
 export const makeTenant = (parts: TenantParts, edit: Edit): TenantState => ({
@@ -343,6 +350,8 @@ export const makeTenant = (parts: TenantParts, edit: Edit): TenantState => ({
   pause: parts.pause,
   created: parts.created,
   lineage: parts.lineage,
+  isFrozen: false,
+  move: null,
   tables: 0,
   rows: 0,
   usedBytes: 0,

@@ -24,6 +24,7 @@ export const systemTables = [
   '$revocations',
   '$timers',
   '$actions',
+  '$moves',
 ] as const;
 export type SystemTable = (typeof systemTables)[number];
 export const isSystemTable = (value: unknown): value is SystemTable => systemTables.some((name) => name === value);
@@ -244,9 +245,10 @@ export function checkQuery(value: unknown, version: number): Result<Query, Kerne
   const isSystem =
     isSystemTable(table) &&
     (table !== '$revocations' || isInForce('revocations', version)) &&
+    (table !== '$moves' || isInForce('tenant-moves', version)) &&
     (table !== '$actions' || isInForce('actions', version)) &&
     (table !== '$timers' || isInForce('timers', version));
-  const hasNoTenant = isSystem && (table === '$sessions' || table === '$revocations');
+  const hasNoTenant = isSystem && (table === '$sessions' || table === '$revocations' || table === '$moves');
   const anyTenant = (table === '$tenants' || hasNoTenant) && (givenTenant === 0 || givenTenant === undefined);
   if (hasNoTenant && !anyTenant) return invalid('tenantId', ['clusterTableTenant', table]);
   const tenantId = anyTenant ? ok(0) : checkTenantId(givenTenant);

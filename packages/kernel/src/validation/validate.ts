@@ -26,6 +26,7 @@ import {
   type Unknowns,
 } from './validate-value.ts';
 import { checkWithTypes } from './validate-types.ts';
+import { checkFreezeTenant, checkMoveTenant } from './validate-move.ts';
 
 type Checked = Result<Command, KernelError>;
 /** The options that several commands share. */
@@ -211,6 +212,8 @@ const checks: Readonly<Record<CommandType, (value: Unknowns, base: Base, version
   RevokeTokens: checkRevokeTokens,
   ClaimKey: checkClaimKey,
   Invoke: checkInvoke,
+  MoveTenant: checkMoveTenant,
+  FreezeTenant: checkFreezeTenant,
 };
 
 function checkBase({ idempotencyId, ifNotExists, ifExists }: Unknowns): Result<Base, KernelError> {
