@@ -24,6 +24,7 @@ export interface Provoked {
   readonly by: readonly CommandInput[] | { readonly query: Query };
 }
 
+const move = 'ab'.repeat(16);
 const patients = { tenantId: 1, table: 'patients' };
 const named: CommandInput = { type: 'AlterTable', ...patients, addChecks: { named: { name: { ne: '' } } } };
 const visits: CommandInput = {
@@ -61,6 +62,28 @@ export const rejections: { readonly [Code in Exclude<KernelErrorCode, ClientErro
   TenantAlreadyExists: {
     when: 'The tenant exists.',
     by: [{ type: 'CreateTenant', tenantId: 1, name: 'school' }],
+  },
+  TenantMoved: {
+    when: 'Another cluster serves the tenant. `endpoints` and `cluster` name it. The SDK follows by itself, except with operator commands.',
+    by: [
+      {
+        type: 'MoveTenant',
+        tenantId: 2,
+        move,
+        step: 'receive',
+        cluster: move,
+        endpoints: ['wss://b.example.com:7400'],
+      },
+      { type: 'DeleteTenant', tenantId: 2 },
+    ],
+  },
+  TenantFrozen: {
+    when: "An operator has stopped the tenant's writes. The idempotency key stays unused.",
+    by: [{ type: 'FreezeTenant', tenantId: 1, frozen: true }, insert({ id: 2, name: 'Bo' })],
+  },
+  MoveConflict: {
+    when: 'A step of a move does not fit its recorded state, or the tenant to delete is being moved. `reason` is `phase`, `cursor`, `part`, `digest`, or the retryable `clock`.',
+    by: [{ type: 'MoveTenant', tenantId: 1, move, step: 'finish' }],
   },
   InvalidTenantId: {
     when: 'The value is not a valid tenant id.',

@@ -1,5 +1,5 @@
 import { err, ok } from '@kimberlite/base';
-import { catchUpTenant, type KernelState, queryTooSlow } from '@kimberlite/kernel';
+import { catchUpTenant, type KernelState, movedProblem, queryTooSlow } from '@kimberlite/kernel';
 import { entriesPerMs, type Present, type RunningQuery, type WaitingQuery } from '@kimberlite/vsr';
 import { encodeQueryAnswer, type QueryCall, readQueryCall } from '@kimberlite/wire';
 import { queriesAheadMax } from './limits.ts';
@@ -85,7 +85,7 @@ export function queryStarter(runner: FunctionRunner): Start {
     for (const waiting of present.waiting?.(queriesAheadMax.count) ?? []) {
       const { id, state, body } = waiting;
       const call = body.length > aheadBodyBytesMax || ahead.has(id) ? null : readQueryCall(body);
-      if (call === null || mustWait(waiting, call)) continue;
+      if (call === null || mustWait(waiting, call) || movedProblem(state, call.tenantId) !== undefined) continue;
       calls.push([id, askedBy(waiting, state, call)]);
       if (state === present.state) continue;
       catchUpTenant(state, call.tenantId);
@@ -108,6 +108,8 @@ export function queryStarter(runner: FunctionRunner): Start {
     const call = readQueryCall(body);
     if (call === null) return null;
     present?.examined(answerEntries);
+    const moved = movedProblem(state, call.tenantId);
+    if (moved !== undefined) return encodeQueryAnswer(err(moved));
     const asked = askedBy(present, state, call);
     const run =
       (present?.id && ahead.get(present.id)) ??

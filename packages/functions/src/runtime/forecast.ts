@@ -54,6 +54,8 @@ export class Forecast {
     if (command.type === 'TimerFired') return [...this.tenants].some((tenantId) => this.fork.isDue(tenantId));
     // It skips positions.
     if (command.type === 'CreateTenant' && command.imported === true) return true;
+    // Its steps depend on the history, which a fork lacks.
+    if (command.type === 'MoveTenant') return false;
     // A call that was not run halts its client's commands for every tenant.
     if (command.type === 'Transaction' && command.failure === 'NotRun') return true;
     return 'tenantId' in command && this.tenants.has(command.tenantId);

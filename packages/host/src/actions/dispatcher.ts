@@ -121,18 +121,21 @@ export class Dispatcher<State> {
     const extendBeforeUs = nowUs + this.options.queue.leaseMs * 1000 * leaseLeftMin;
     for (const lease of this.leases.all) {
       if (proposal.space === 0) break;
-      if (lease.end === null && lease.expiresAt > extendBeforeUs) continue;
+      const hasStep = lease.end !== null || lease.expiresAt <= extendBeforeUs;
+      // A tenant that is held may have moved away, and its attempts then stop at once.
+      if (!hasStep && this.options.queue.heldUntil(state, lease.tenantId) <= nowUs) continue;
       const action = this.find(state, lease);
-      if (action?.row.holder === lease.holder) {
+      if (action?.row.holder !== lease.holder) this.drop(lease);
+      else if (hasStep) {
         lease.version = action.version;
         proposal.add(lease);
-      } else this.drop(lease);
+      }
     }
     if (nowUs >= this.pollAtUs) {
       this.pollAtUs = nowUs + pollMs * 1000;
       this.rotation.wakeAll();
     }
-    const hasSlots = this.rotation.fill(state, proposal);
+    const hasSlots = this.rotation.fill(state, proposal, nowUs);
     if (proposal.leases.length > 0) this.send(proposal, nowUs);
     else if (hasSlots && this.rotation.hasNext) this.options.tickWithin(restMs);
   }

@@ -65,8 +65,8 @@ export class Rotation<State> {
   }
 
   /** Adds new leases to the proposal. Returns false if it has run out of slots. */
-  fill(state: State, proposal: Proposal): boolean {
-    const { port } = this.options;
+  fill(state: State, proposal: Proposal, nowUs: number): boolean {
+    const { port, queue } = this.options;
     const round = { state, proposal, names: port.names(), free: port.free() };
     let left = Math.min(this.next.size, tenantsPerOpMax);
     for (const tenantId of this.next) {
@@ -74,6 +74,9 @@ export class Rotation<State> {
       if (left === 0 || proposal.space === 0) break;
       this.next.delete(tenantId);
       const share = Math.ceil(Math.min(proposal.space, round.free) / left--);
+      const heldUntil = queue.heldUntil(state, tenantId);
+      if (heldUntil === Number.POSITIVE_INFINITY) this.backlogs.delete(tenantId);
+      if (heldUntil > nowUs) continue;
       if (unlessLost(() => this.serve(round, tenantId, share), false)) this.next.add(tenantId);
     }
     return true;

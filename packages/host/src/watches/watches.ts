@@ -30,6 +30,8 @@ import { WatchMemory } from './watch-memory.ts';
 /** Work per event-loop iteration and per round-robin slot, in units of about a microsecond. */
 const sliceWork = 6_144;
 const slotWork = 1_024;
+/** Work to end one watch. */
+const endWork = 8;
 /** Watches of one connection that a review handles without a pause. */
 const reviewedMax = 4_096;
 /** Unread bytes of a connection above which its watches wait. */
@@ -74,6 +76,8 @@ export class Watches<State> {
   private readonly options: WatchesOptions<State>;
   private readonly byConnection = new Map<ConnectionId, Watcher<State>>();
   private readonly byTopic = new Map<string, TopicWatches<State>>();
+  /** Each topic's watches, including those that are parked or wait for a run. */
+  private readonly members = new Map<string, Set<Watch<State>>>();
   private readonly live: LiveSets<State>;
   /** The topics with work, in round-robin order. A review takes a slot as null. */
   private readonly busy = new Set<string | null>();
@@ -176,6 +180,7 @@ export class Watches<State> {
     watcher.filterBytes += heapBytes;
     this.byConnection.set(connection, watcher);
     this.memory.add(topic, heapBytes);
+    this.members.set(topic, (this.members.get(topic) ?? new Set<Watch<State>>()).add(watch));
     this.count += 1;
     if (call === null) this.join(watch);
     else this.live.add(watch, call, request, caller);
@@ -222,6 +227,8 @@ export class Watches<State> {
     watcher.filterBytes -= watch.reader.heapBytes;
     if (watcher.watches.size === 0) this.byConnection.delete(connection);
     this.memory.remove(watch.reader.topic, watch.reader.heapBytes);
+    const members = this.members.get(watch.reader.topic);
+    if (members?.delete(watch) === true && members.size === 0) this.members.delete(watch.reader.topic);
     this.count -= 1;
     watch.sweep?.delete(watch);
     watch.status = 'closed';
@@ -255,7 +262,22 @@ export class Watches<State> {
     if (state === null ? this.review !== null : this.busy.size > 0) this.options.schedule();
   }
 
+  /** Ends a slot's share of the watches of a topic that has moved, and returns the work. */
+  private endMoved(members: ReadonlySet<Watch<State>>, message: string): number {
+    let work = 0;
+    for (const watch of members) {
+      this.end(watch, 'moved', null, message);
+      work += endWork;
+      if (work >= slotWork) break;
+    }
+    return work;
+  }
+
   private continueSlot(name: string, state: State): number {
+    // No watch reads a state from after its topic has left, so none learns a position that the new cluster would refuse.
+    const moved = this.options.feed.movedTo?.(state, name);
+    const members = moved === undefined ? undefined : this.members.get(name);
+    if (moved !== undefined && members !== undefined) return this.endMoved(members, moved);
     return this.continueTopic(name, state) + this.live.work(name, state, slotWork);
   }
 
@@ -338,7 +360,7 @@ export class Watches<State> {
     if (this.laggingIntervals >= laggingIntervalsMax) this.review = this.dismissAll();
     else if (state !== null && this.options.feed.position(state) !== this.reviewedPosition) {
       // No effect announces a deleted tenant or a state that came from another replica.
-      for (const topic of this.byTopic.keys()) this.wake(topic);
+      for (const topic of this.members.keys()) this.wake(topic);
       this.review ??= this.reviewAll();
     }
     if (this.review !== null) this.busy.add(null);
@@ -351,7 +373,7 @@ export class Watches<State> {
     for (const { watches } of [...this.byConnection.values()]) {
       for (const watch of watches.values()) {
         this.end(watch, 'elsewhere', null, 'this replica is not keeping up with the cluster; use another one');
-        yield 8;
+        yield endWork;
       }
     }
   }
@@ -380,7 +402,7 @@ export class Watches<State> {
   /** Returns the work. */
   private reviewWatch(state: State, watch: Watch<State>, report: ProgressReport<State>): number {
     if (watch.call !== null) return this.live.review(watch, state);
-    if (watch.sweep === null) return 0.1;
+    if (watch.sweep === null || this.options.feed.movedTo?.(state, watch.reader.topic) !== undefined) return 0.1;
     const { through } = watch.sweep.placeOf(watch);
     const position = this.options.feed.position(state);
     // A replica that lags behind the watcher has an older table.
@@ -421,9 +443,8 @@ export class Watches<State> {
 
   private wake(name: string): void {
     const topic = this.byTopic.get(name);
-    if (topic === undefined) return;
-    topic.wake();
-    this.activate(name);
+    topic?.wake();
+    if (topic !== undefined || this.members.has(name)) this.activate(name);
   }
 
   private activate(name: string): void {

@@ -3,6 +3,7 @@ import { actionsTable, failedActionsTable, readyActionsTable } from '../state/in
 import type { KernelState } from '../state/state.ts';
 import { namedKey } from '../values/key.ts';
 import { textKey } from './action-rows.ts';
+import { isAway } from '../move/gates.ts';
 
 // What the dispatcher and the metrics read of the lists of actions. No cost grows with the length of a list.
 
@@ -37,6 +38,7 @@ export function readyActions(state: KernelState, tenantId: number): ReadonlyMap<
 export function tenantsWithReadyActions(state: KernelState): number[] {
   const tenantIds: number[] = [];
   for (const at = state.tenants.ascend(); at.key !== undefined; at.next()) {
+    if (at.value.isFrozen || isAway(at.value)) continue;
     if ((rowsOf(state, at.value.tenantId, readyActionsTable)?.size ?? 0) > 0) tenantIds.push(at.value.tenantId);
   }
   return tenantIds;
@@ -54,6 +56,7 @@ export const tenantWokenBy = (effect: Effect): number | undefined =>
 export function countActions(state: KernelState): { readonly pending: number; readonly failed: number } {
   let [all, failed] = [0, 0];
   for (const at = state.tenants.ascend(); at.key !== undefined; at.next()) {
+    if (isAway(at.value)) continue;
     const size = rowsOf(state, at.value.tenantId, actionsTable)?.size ?? 0;
     all += size;
     if (size > 0) failed += rowsOf(state, at.value.tenantId, failedActionsTable)?.size ?? 0;

@@ -6,22 +6,18 @@ import { changeWindow } from '../state/idempotency.ts';
 import { guaranteedBytes, type IdempotencyWindow, oldestOutcome, removeOutcome } from '../state/idempotency-window.ts';
 import { effectiveBudgetBytes, reclaimableBytes, spentIn } from '../state/state.ts';
 import { isCompared } from '../move/gates.ts';
-import { tenantKey } from '../values/key.ts';
 
 // From protocol version 2, history and idempotency keys may use whatever part of the budget the rows leave free. They give it
 // back when rows need it, so they never cause a write to be refused: history first, and the largest holder first.
 
 const spareBytes = (window: IdempotencyWindow): number => window.usedBytes - guaranteedBytes(window);
 
-/** What a move keeps from being reclaimed. Like rows, it must fit the budget. */
-export function keptBytes({ changes, idempotency }: Draft, tenantId: number): number {
-  const key = tenantKey(tenantId);
-  const window = idempotency.get(key);
-  return Math.max(0, (changes.get(key)?.version2Bytes ?? 0) - changeBytesMax) + (window ? spareBytes(window) : 0);
-}
-
 /** Undefined if only tenants that a move compares have any bytes. */
-function largest<V extends { readonly tenantId: number }>(draft: Draft, map: OrderedMap<V>, bytesOf: (value: V) => number): V | undefined {
+function largest<V extends { readonly tenantId: number }>(
+  draft: Draft,
+  map: OrderedMap<V>,
+  bytesOf: (value: V) => number,
+): V | undefined {
   let found: V | undefined;
   for (const at = map.ascend(); at.key !== undefined; at.next()) {
     const isLarger = bytesOf(at.value) > (found === undefined ? 0 : bytesOf(found));

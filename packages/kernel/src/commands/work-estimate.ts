@@ -15,6 +15,8 @@ import { needsSearchAhead } from './search-ahead.ts';
 import { rowsWork } from './write-limits.ts';
 import { ownConditions } from '../query/own-conditions.ts';
 import { textIndexKeys } from '../text-search/text-index.ts';
+import { partRows } from '../memory/heap-growth.ts';
+import type { MoveTenant } from '../move/move-types.ts';
 
 // What commands will cost, for the primary's batching. No outcome or hash depends on it.
 
@@ -92,10 +94,19 @@ export class WorkEstimate {
         }
         for (const part of command.commands) this.add(part);
         return;
+      case 'MoveTenant':
+        return this.addMoveStep(command);
       default:
         command satisfies CommandWith<{ rows: 'none' }>;
         this.work += timerWork.part;
     }
+  }
+
+  /** The small parts at the end of a move are no bulk work, so that they do not prolong its fence. */
+  private addMoveStep(command: MoveTenant): void {
+    const rows = command.step === 'store' ? partRows(command.part) : 0;
+    this.isBulk ||= rows > smallTableRowsMax;
+    this.work += timerWork.part + rows * (bulkWork.row + bulkWork.derived);
   }
 
   private table({ tenantId, table }: { readonly tenantId: number; readonly table: string }): TableState | undefined {

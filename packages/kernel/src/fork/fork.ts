@@ -26,6 +26,7 @@ import { turnKey } from '../state/expiry.ts';
 import { rowChecks } from '../state/row-record.ts';
 import { parseCommand } from '../shapes/parse-command.ts';
 import { withRun } from '../runs/run-codec.ts';
+import { isAway } from '../move/gates.ts';
 
 /** The op that a fork stands for. */
 export interface ForkedOp {
@@ -131,10 +132,11 @@ export class Fork {
     this.draft.position += commands;
   }
 
-  /** Whether the log would answer a call without its run: the tenant is missing or over its rate, or the key has an outcome. */
+  /** Whether the log would answer a call without its run: the tenant is missing, frozen, away or over its rate, or the key has an outcome. */
   needsNoRun(tenantId: number, idempotencyId: string | undefined): boolean {
     const { draft } = this;
-    if (draft.tenant(tenantId) === undefined || rateWaitUs(draft, tenantId) > 0) return true;
+    const tenant = draft.tenant(tenantId);
+    if (tenant === undefined || tenant.isFrozen || isAway(tenant) || rateWaitUs(draft, tenantId) > 0) return true;
     return idempotencyId !== undefined && recall(draft, tenantId, utf8Key(idempotencyId)) !== undefined;
   }
 

@@ -23,6 +23,8 @@ const timerBytes = 256;
 const actionBytes = 768;
 /** A write stores its row in the table, and the old and new row in the change log. */
 const rowCopies = 3;
+/** The budget that each byte of a moving tenant's part takes, with the entries of a few indexes. */
+const partGrowth = 4;
 /** Bytes of a text index for each byte of text, if no word repeats. */
 const wordBytesPerByte = 24;
 
@@ -49,6 +51,8 @@ export function budgetGrowthBytes(state: KernelState, command: ClientCommand, se
       );
     case 'StartAction':
       return heapGrowthBytes(state, command) + actionBytes + Math.ceil(sentBytes);
+    case 'MoveTenant':
+      return heapGrowthBytes(state, command) + (command.step === 'store' ? partGrowth * command.part.length : 0);
     case 'Transaction': {
       const share = sentBytes / command.commands.length;
       return command.commands.reduce((bytes, part) => bytes + budgetGrowthBytes(state, part, share), 0);

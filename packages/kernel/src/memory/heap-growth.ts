@@ -20,6 +20,12 @@ const callWrites = 16;
 /** A tenant, or the schema of a table, index or projection. */
 const schemaBytes = 16_384;
 
+/** The size of a small row in a part of a moving tenant. */
+const partRowBytes = 64;
+
+/** About the most rows that a part holds. */
+export const partRows = (part: Uint8Array): number => Math.ceil(part.length / partRowBytes);
+
 const tableOf = (state: KernelState, named: { readonly tenantId: number; readonly table: string }) =>
   state.tables.get(namedKey(named.tenantId, named.table));
 
@@ -40,6 +46,9 @@ export function heapGrowthBytes(state: KernelState, command: ClientCommand): num
     case 'Schedule':
     case 'StartAction':
       return writeBytes;
+    case 'MoveTenant':
+      if (command.step === 'store') return schemaBytes + partRows(command.part) * writeBytes;
+      return addsData(command) ? schemaBytes : 0;
     case 'Invoke':
       return callWrites * writeBytes;
     case 'Transaction':

@@ -11,7 +11,21 @@ type Moves = Pick<KernelState, 'moves' | 'tenants'>;
 function statusOf(state: Moves, record: MoveRecord): MoveStatus {
   const { tenantId, move, phase, cluster, endpoints, copy, cursor, digest, position, timestamp, fencedUntil } = record;
   const { rows = 0, usedBytes = 0 } = findTenant(state, tenantId) ?? {};
-  return { tenantId, move, phase, cluster, endpoints, copy, cursor, digest, position, timestamp, fencedUntil, rows, usedBytes };
+  return {
+    tenantId,
+    move,
+    phase,
+    cluster,
+    endpoints,
+    copy,
+    cursor,
+    digest,
+    position,
+    timestamp,
+    fencedUntil,
+    rows,
+    usedBytes,
+  };
 }
 
 /** The tenant's row of `$moves`, or null if it has none. */

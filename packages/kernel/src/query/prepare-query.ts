@@ -23,7 +23,6 @@ import { findTenant, type KernelState, type QueryTable } from '../state/state.ts
 import { revocationsTable, sessionsTable, systemTable, tablesWithSelected, visibleTimers } from './system-tables.ts';
 import { isSystemTable, selectsTimerWork } from '../validation/validate-query.ts';
 import { oncePerForm } from './query-forms.ts';
-import { movedProblem } from '../move/gates.ts';
 import { movesTable } from '../move/move-status.ts';
 
 // Resolves the names in a query to places in its table.
@@ -79,8 +78,6 @@ export function findTable(state: QueryState, query: Query): Result<QueryTable, K
   }
   if (system === '$revocations') return ok(revocationsTable(state.revocations));
   if (system === '$moves') return ok(movesTable(state));
-  const moved = movedProblem(state, tenantId);
-  if (moved !== undefined) return err(moved);
   const anyTenant = tenantId === 0 && name === '$tenants';
   if (!anyTenant && findTenant(state, tenantId) === undefined) return err(tenantNotFound(tenantId));
   if (selectsTimerWork(query, state.version ?? protocolVersion)) return ok(visibleTimers(state, tenantId, true));

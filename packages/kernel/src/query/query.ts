@@ -33,6 +33,7 @@ import { splitAggregates } from '../computed/expression-tree.ts';
 import { ComputationFailure } from '../computed/failure.ts';
 import { searchText, selectText } from '../text-search/search-text.ts';
 import { SoughtWords } from '../text-search/sought-words.ts';
+import { movedProblem } from '../move/gates.ts';
 
 export type Answered = Result<QueryAnswer, KernelError>;
 
@@ -182,7 +183,8 @@ function* answerGroups(
 
 /** With `latestUs` null, the query's `at` is ignored. */
 function* steps(state: QueryState, asked: Query, latestUs: number | null, effort: Effort): Steps<Answered> {
-  const problem = asked.types && typesProblem(state, asked.tenantId, asked.types);
+  const problem =
+    movedProblem(state, asked.tenantId) ?? (asked.types && typesProblem(state, asked.tenantId, asked.types));
   if (problem !== undefined) return err(problem);
   const past =
     latestUs === null ? undefined : asked.at && (yield* historicalTable(state, asked, asked.at, latestUs, effort));
@@ -190,8 +192,8 @@ function* steps(state: QueryState, asked: Query, latestUs: number | null, effort
   const found = past === undefined ? findTable(state, asked) : ok(past.value.table);
   if (!found.ok) return found;
   const table = found.value;
-  // A system table has just been built row by row.
-  if (isSystemTable(table.name)) {
+  // Any other system table has just been built row by row.
+  if (isSystemTable(table.name) && table.name !== '$moves') {
     effort.examined += table.rows.size;
     effort.work += table.rows.size * lookupWork;
   }

@@ -44,5 +44,7 @@ export const moveConflict = defineRejection(
 );
 
 export const tooManyMoves = defineRejection('tooManyMoves', (limit: number) =>
-  stateTransitionFailed(`the cluster records ${limit} moves, which is the limit; run \`kimberlite tenant forget\` first`),
+  stateTransitionFailed(
+    `the cluster records ${limit} moves, which is the limit; run \`kimberlite tenant forget\` first`,
+  ),
 );

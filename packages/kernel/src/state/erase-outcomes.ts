@@ -10,6 +10,7 @@ import { changeWindow } from './idempotency.ts';
 import { addOutcome, findOutcome, outcomesOf, removeOutcome } from './idempotency-window.ts';
 import { findTenant, type KernelState } from './state.ts';
 import { buildOutcome, type NewOutcome, type OutcomeView } from './outcome-record.ts';
+import { findMove } from '../move/move-record.ts';
 
 // Outcomes that are kept for retries outlive their tenant, and can quote its rows, keys and names.
 
@@ -45,14 +46,21 @@ function withoutRows(result: CommandResult): CommandResult {
   return { ...Object.fromEntries(kept), erased: true };
 }
 
+type Tenants = Pick<KernelState, 'tenants' | 'moves' | 'timestamp'>;
+
+/** How long after a release the tenant's replies are spared. A call in flight may still ask for its reply: ten minutes. */
+const movedRepliesKeptUs = 600_000_000;
+
+function isMoving(state: Tenants, tenantId: number): boolean {
+  const record = findMove(state, tenantId);
+  if (record?.phase === 'moved') return state.timestamp < (record.timestamp ?? 0) + movedRepliesKeptUs;
+  return record?.phase === 'arriving';
+}
+
 /** A tenant that was created after the position has only reused the id. */
-function existsSince(
-  state: Pick<KernelState, 'tenants'>,
-  tenantId: number | null | undefined,
-  position: number,
-): boolean {
-  const tenant = typeof tenantId === 'number' ? findTenant(state, tenantId) : undefined;
-  return tenant !== undefined && tenant.created < position;
+function existsSince(state: Tenants, tenantId: number | null | undefined, position: number): boolean {
+  if (typeof tenantId !== 'number') return false;
+  return (findTenant(state, tenantId)?.created ?? position) < position || isMoving(state, tenantId);
 }
 
 /**
@@ -60,18 +68,22 @@ function existsSince(
  * codes, so a retry still learns whether its command took effect. `owner` is the tenant of a write that returned rows. An
  * outcome of an unknown tenant may belong to any.
  */
-export function eraseOutcome(state: Pick<KernelState, 'tenants'>, outcome: Outcome, owner?: number): Outcome {
+export function eraseOutcome(state: Tenants, outcome: Outcome, owner?: number): Outcome {
   const { position } = outcome;
   if (outcome.ok) {
     const { result } = outcome;
     if (result === undefined) return outcome;
     if (isQueryAnswer(result)) return { ok: false, error: erasedAnswer(), position };
+    // A cursor holds a row's key.
+    if ('move' in result && result.move?.cursor != null && !isMoving(state, result.move.tenantId))
+      return { ...outcome, result: { move: { ...result.move, cursor: null } } };
     const isKept = returnedBy(result).length === 0 || existsSince(state, owner, position);
     return isKept ? outcome : { ...outcome, result: withoutRows(result) };
   }
   const { error } = outcome;
   const kind = storedForm(error)?.kind;
   if (harmless.includes(error.code) || kind === 'erasedAnswer' || kind === 'erasedRejection') return outcome;
+  if (error.code === 'MoveConflict' && error.reason !== 'part') return outcome;
   if ('tenantId' in error && existsSince(state, error.tenantId, position)) return outcome;
   return { ok: false, error: erasedRejection(blankFields(error)), position };
 }

@@ -7,6 +7,7 @@ import { clip, showKey } from '../rejections/shown-values.ts';
 import { storedForm } from '../rejections/stored-rejection.ts';
 import { type Problem, problemText } from '../rejections/validation-problems.ts';
 import { typeTakes, version1Problems } from './validation-wording.ts';
+import type { KernelError } from '../error.ts';
 
 // Frozen: protocol version 1 hashes these texts in the session table and the idempotency windows. Changing one makes a
 // replica diverge from released nodes and from its own checkpoints. The current wording is in the rejections folder.
@@ -153,5 +154,5 @@ export function withVersion1Wording(outcome: Outcome): Outcome {
   const texts =
     typeof built === 'string' ? { message: built, ...('reason' in outcome.error && { reason: built }) } : built;
   const message = stored.at === undefined ? texts.message : `${stored.at}: ${texts.message}`;
-  return { ...outcome, error: { ...outcome.error, ...texts, message } };
+  return { ...outcome, error: { ...outcome.error, ...texts, message } as KernelError };
 }

@@ -84,6 +84,8 @@ export interface ProposedOp {
 export interface RequestLoad {
   /** Groups, such as tenants, share the primary's queue and pipeline. */
   readonly group: number;
+  /** All groups that it has commands of, if there are several. */
+  readonly groups?: readonly number[];
   /** The work, where 1 is as much as one op should carry: a few tens of milliseconds. */
   readonly work: number;
   /** Whether it is large, or may turn out to be. Only one op with such requests is in the pipeline at a time. */
@@ -206,6 +208,10 @@ export interface StateMachine<State> {
   readonly apply: (state: State, request: AppliedRequest) => Applied<State>;
   /** Estimates a valid request that the primary admits. Without it, requests are batched by their size alone. */
   readonly weigh?: (state: State, request: Pick<AppliedRequest, 'checksum' | 'body'>) => RequestLoad;
+  /** The log time until which the primary keeps a group's requests queued. It needs `weigh`. */
+  readonly fencedUntilUs?: (state: State, group: number) => number;
+  /** Whether the answer to this query refers its caller to another cluster, so that it need not wait for a position. */
+  readonly isServedElsewhere?: (state: State, body: Uint8Array) => boolean;
   /** What `apply` must know about the sender of a request that the primary admits, in at most `senderBytesMax` bytes. It needs `weigh`. */
   readonly describeSender?: (request: ProposedRequest) => Uint8Array | undefined;
   /**

@@ -150,7 +150,7 @@ export function takeBatch<S>(
   command: Uint8Array | null = null,
 ): readonly ClientRequest[] {
   const load = new OpLoad(r.intake.prepared, r.applied, r.now < r.intake.sharedUntilUs);
-  const { ready: rested, resting } = withoutResting(r, r.intake.queue);
+  const { ready: rested, resting } = withoutResting(r, r.intake.queue, timestamp);
   const { ready, searching } = withoutSearching(r, rested);
   load.holdFor(ready, mayOverlap(r));
   const { batch: fair, rest } = takeFairBatch(ready, load);

@@ -58,13 +58,18 @@ function followsOverdueQuery<S>(r: Replica<S>, { client, number }: ClientRequest
   return oldest?.slices === 1 && oldest.run.runsHandler === true && isOverdue(oldest.due);
 }
 
-/** Sets aside each request that must wait because of slow handlers, with the later requests of its client. */
+/** Sets aside each request that must wait because of slow handlers or a fence, with the later requests of its client. */
 export function withoutResting<S>(
   r: Replica<S>,
   queue: WeighedRequest[],
+  timestamp: number,
 ): { readonly ready: WeighedRequest[]; readonly resting: readonly WeighedRequest[] } {
   const { count, running } = r.reading.answering;
-  if (!r.shares.hasSlowCallers && count + running.size === 0) return { ready: queue, resting: [] };
+  const isGroupFenced = (group: number): boolean => (r.machine.fencedUntilUs?.(r.state, group) ?? 0) > timestamp;
+  const isFenced = ({ load }: WeighedRequest): boolean =>
+    load !== undefined && (load.groups?.some(isGroupFenced) ?? isGroupFenced(load.group));
+  if (!r.shares.hasSlowCallers && count + running.size === 0 && !queue.some(isFenced))
+    return { ready: queue, resting: [] };
   const clients = new Set<string>();
   const ready: WeighedRequest[] = [];
   const resting: WeighedRequest[] = [];
@@ -74,7 +79,7 @@ export function withoutResting<S>(
       load?.needsExpansion === true
         ? mustRest(r, load.group, request) || followsOverdueQuery(r, request)
         : load?.isBulk === true && r.shares.holdsBulk(load.group, r.now / 1000);
-    if (mustWait) clients.add(client);
+    if (mustWait || isFenced(request)) clients.add(client);
     (clients.has(client) ? resting : ready).push(request);
   }
   if (resting.length > 0) awaitRest(r);

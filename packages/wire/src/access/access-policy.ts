@@ -48,9 +48,13 @@ const allowed: Verdict = { allowed: true, audit: [] };
 const verdictOf = (message: string | null): Verdict => (message === null ? allowed : { allowed: false, message });
 
 const auditedFields =
-  /^(type|tenantId|table|index|projection|timer|everyMs|tokenId|subject|budgetBytes|quota.*|idempotencyWindow|retain.*)$/;
+  /^(type|tenantId|table|index|projection|timer|everyMs|tokenId|subject|budgetBytes|quota.*|idempotencyWindow|retain.*|frozen|move|step|cluster|endpoints|copy)$/;
 const auditEntry = (command: ClientCommand): AuditEntry =>
   Object.fromEntries(Object.entries(command).filter(([name]) => auditedFields.test(name)));
+
+/** A move has thousands of the steps that only copy. */
+const isAudited = (command: ClientCommand): boolean =>
+  command.type === 'MoveTenant' ? command.step !== 'store' && command.step !== 'confirm' : needsAdmin(command);
 
 const hasToken = (command: ClientCommand): boolean => isInvoke(command) && command.token !== undefined;
 
@@ -65,7 +69,7 @@ function authorizeCommands(grant: Grant, commands: readonly ClientCommand[], sta
     const denied = commands.flatMap((other, index) => (denialOf(other) === message ? index : []));
     return { allowed: false, message, commands: denied };
   }
-  return grant.role === 'admin' ? { allowed: true, audit: commands.filter(needsAdmin).map(auditEntry) } : allowed;
+  return grant.role === 'admin' ? { allowed: true, audit: commands.filter(isAudited).map(auditEntry) } : allowed;
 }
 
 /**

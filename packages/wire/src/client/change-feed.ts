@@ -144,6 +144,8 @@ export interface ChangeFeed<State> {
   readonly watch: (body: Uint8Array) => Result<ChangeReader<State>, { readonly message: string }>;
   /** Creates an empty routing for the topic of this reader. */
   readonly routing: (reader: ChangeReader<State>) => ChangeRouting<State>;
+  /** A message that names the cluster to which the topic has moved. Undefined if this one serves it. */
+  readonly movedTo?: (state: State, topic: string) => string | undefined;
   readonly liveCalls?: LiveCalls<State>;
   /** Extracts the topics and client notices from an op's effects. */
   readonly messages: (effects: readonly unknown[]) => Messages;

@@ -173,8 +173,9 @@ export interface WatchEnded {
    * - `gone`: the requested changes are no longer retained, or the filter no longer fits the table.
    * - `elsewhere`: this replica cannot serve the watch now; another may.
    * - `invalid`: the request is invalid on every replica.
+   * - `moved`: another cluster serves the tenant. Before protocol version 4 it is sent as `invalid`.
    */
-  readonly reason: 'gone' | 'elsewhere' | 'invalid' | 'denied';
+  readonly reason: 'gone' | 'elsewhere' | 'invalid' | 'denied' | 'moved';
   /** For `denied`, as in a refusal. */
   readonly code?: NonNullable<Refusal['code']>;
   /** For `gone`, the oldest position to watch from. Null if the tenant or a filtered column does not exist. */

@@ -10,6 +10,7 @@ export function toVersion(version: number, messages: readonly ServerMessage[]): 
 }
 
 function toVersion3(message: ServerMessage): ServerMessage {
+  if (message.type === 'watch-ended' && message.reason === 'moved') return { ...message, reason: 'invalid' };
   if (message.type !== 'status') return message;
   const { stateSync: _stateSync, ...row } = message.row;
   return { ...message, row };

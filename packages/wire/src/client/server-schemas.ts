@@ -213,7 +213,7 @@ const serverMessages = <Row>(row: Schema<Row>) =>
     object({
       type: literal('watch-ended'),
       watch: natural,
-      reason: oneOf(['gone', 'elsewhere', 'invalid', 'denied']),
+      reason: oneOf(['gone', 'elsewhere', 'invalid', 'denied', 'moved']),
       code: denialCode,
       oldest: nullable(natural),
       message: messageText,

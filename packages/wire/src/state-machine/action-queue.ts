@@ -5,6 +5,9 @@ import {
   countActions,
   type Effect,
   findAction,
+  findTenant,
+  heldUntil,
+  movedProblem,
   type KernelState,
   readyActions,
   readyRuns,
@@ -27,6 +30,9 @@ export interface ActionQueue<State> {
   readonly readyActions: (state: State, tenantId: number) => ReadonlyMap<string, number>;
   /** The ids of the ready runs of one action, the longest due first. */
   readonly readyRuns: (state: State, tenantId: number, name: string) => Iterator<string, undefined>;
+  /** The log time before which none of the tenant's actions may begin. If it is infinite, an effect announces its end. */
+  readonly heldUntil: (state: State, tenantId: number) => number;
+  /** Undefined also if the tenant has moved away. */
   readonly find: (state: State, tenantId: number, runId: string) => StartedAction | undefined;
   readonly count: (state: State) => { readonly pending: number; readonly failed: number };
   /** The body of the system command that takes these steps, which are given by tenant. */
@@ -47,7 +53,8 @@ export const kernelActionQueue: ActionQueue<KernelState> = {
   wokenBy: (effect) => tenantWokenBy(effect as Effect),
   readyActions,
   readyRuns,
-  find: findAction,
+  heldUntil: (state, tenantId) => heldUntil(findTenant(state, tenantId)),
+  find: (state, tenantId, runId) => (movedProblem(state, tenantId) ? undefined : findAction(state, tenantId, runId)),
   count: countActions,
   encode: (byTenant) =>
     encodeCommands(

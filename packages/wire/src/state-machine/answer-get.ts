@@ -4,6 +4,7 @@ import {
   type Column,
   columnTypes,
   findPackedRow,
+  movedProblem,
   type KernelState,
   type KeyRead,
   type PackedRowRead,
@@ -110,6 +111,7 @@ function layoutOf(table: Table, select: Layout['select']): Layout | null {
 
 /** Null unless the Get names a whole primary key and known columns of a table; the kernel's `query` handles the rest. */
 export function answerGet(state: KernelState, { tenantId, table: name, key, select }: KeyRead): Uint8Array | null {
+  if (movedProblem(state, tenantId) !== undefined) return null;
   const found = findPackedRow(state, tenantId, name, key);
   const layout = found === undefined ? null : layoutOf(found.table, select);
   if (found === undefined || layout === null) return null;

@@ -10,6 +10,7 @@ import {
   currentColumns,
   type Effect,
   type KernelState,
+  movedProblem,
   showChange,
   sliceChanges,
   type Topic,
@@ -218,6 +219,8 @@ export const changeFeed: ChangeFeed<KernelState> = {
     return ok(new KernelReader(new ChangeReading(filter.value), heapBytes + indexBytes));
   },
   routing: (reader) => new KernelRouting(readingsOf(reader)[0]?.tenantId ?? 0),
+  movedTo: (state, topic) =>
+    state.moves.size === 0 ? undefined : movedProblem(state, Number(topic.slice(topic.indexOf('/') + 1)))?.message,
   messages: (effects) => {
     const topics = new Set<string>();
     const notices: NoticeTo[] = [];

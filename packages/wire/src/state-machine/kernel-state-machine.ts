@@ -68,6 +68,7 @@ import { type Logged, readLogged, wasExpanded } from './read-logged.ts';
 import { segmentedStates } from './segmented-states.ts';
 import { StaleRuns } from './stale-runs.ts';
 import { isExpandedBody } from '../compact/expanded-body.ts';
+import { fencedUntilUs, isServedElsewhere } from './moved-tenants.ts';
 
 // Adapts the kernel to the replica, which passes only bytes. This code runs on every replica for every committed
 // request, so it may throw only `SegmentUnavailable` or `SearchDeferred`, and depend only on its arguments. Admitted
@@ -124,6 +125,8 @@ function noteOutcome(run: Run, command: Parsed, outcome: Outcome): void {
   const { result } = outcome;
   if (command.type === 'DeleteTenant') {
     run.deleted ||= !outcome.isReplay && !(result !== undefined && 'skipped' in result && result.skipped);
+  } else if (command.type === 'MoveTenant') {
+    run.deleted ||= command.step === 'finish' || command.step === 'discard' || command.step === 'forget';
   } else if (result !== undefined && returnedBy(result).length > 0 && 'tenantId' in command) {
     (run.owners ??= new Map()).set(index, command.tenantId);
   }
@@ -357,6 +360,8 @@ export function createKernelStateMachine({
       return applied;
     },
     weigh: (state, request) => requestLoad(state, admitted.contentOf(request)),
+    fencedUntilUs,
+    isServedElsewhere,
     describeSender: (request) => encodeSender(request.caller, admitted.bodyOf(request).commands),
     restoreReply,
     isHaltedReply,

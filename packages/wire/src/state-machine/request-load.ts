@@ -16,6 +16,10 @@ export const tenantOf = (command: ClientCommand | undefined): number => {
 
 export const isInvoke = (command: ClientCommand): command is Invoke => command.type === 'Invoke';
 
+/** The steps that end a fence must not wait behind it, nor behind the tenant's full queue. */
+const groupOf = (command: ClientCommand | undefined): number =>
+  command?.type === 'MoveTenant' && command.step !== 'store' ? 0 : tenantOf(command);
+
 /** A request counts for the tenant of its first call to a function, or else of its first command. */
 export function requestLoad(state: KernelState, { commands, bytes, heapBytes }: RequestContent): RequestLoad {
   const estimate = new WorkEstimate(state);
@@ -23,9 +27,14 @@ export function requestLoad(state: KernelState, { commands, bytes, heapBytes }: 
   const work = (estimate.work + bytes * byteWork) / opWork;
   const isBulk = estimate.isBulk || work >= 1 || heapBytes * heapByteWork >= opWork;
   const call = commands.find(isInvoke);
-  if (call === undefined && estimate.needsSearch)
-    return { group: tenantOf(commands[0]), work, isBulk, needsSearch: true };
-  return call === undefined
-    ? { group: tenantOf(commands[0]), work, isBulk }
-    : { group: call.tenantId, work, isBulk, needsExpansion: true };
+  const group = groupOf(call ?? commands[0]);
+  const load: RequestLoad =
+    call !== undefined
+      ? { group, work, isBulk, needsExpansion: true }
+      : estimate.needsSearch
+        ? { group, work, isBulk, needsSearch: true }
+        : { group, work, isBulk };
+  return commands.every((command) => groupOf(command) === group)
+    ? load
+    : { groups: [...new Set(commands.map(groupOf))], ...load };
 }
