@@ -1,4 +1,4 @@
-import { assert, type Caller, callerKey, type RecoveredLog, type ReplicaId } from '@kimberlite/base';
+import { assert, type Caller, callerKey, type ClientId, type RecoveredLog, type ReplicaId } from '@kimberlite/base';
 import { type Log, type OpenedLog, openLog } from '@kimberlite/log';
 import {
   createReplica,
@@ -247,6 +247,11 @@ export class Host<State> {
   chargeInput(caller: Caller, tookMs: number): void {
     if (this.replica === undefined || caller.tenantId === 'all') return;
     this.replica.shares.charge(caller.tenantId, callerKey(caller, ''), tookMs, this.replica.now / 1000);
+  }
+
+  /** The holder of a connected client's token. */
+  callerOf(client: ClientId): Caller | undefined {
+    return this.clients.callerOf(client);
   }
 
   /** How long the caller's subject must wait here because of its rate of calls; 0 if it need not. */

@@ -123,6 +123,8 @@ export interface Ports {
   readonly heap?: Heap;
   /** Without it, started actions wait while this replica is the primary. */
   readonly actions?: ActionPort | undefined;
+  /** Runs a slice of the work for one topic's watches and live queries, and records its time. */
+  readonly timeWatches?: ((topic: string, slice: () => number) => number) | undefined;
   /** Records which notable branches ran, for test coverage. */
   readonly mark?: (name: ReplicaMark | LogMark) => void;
   /** This replica was removed from the cluster, and has stopped. */

@@ -84,6 +84,8 @@ export { invalidInLog, opQueryLimitReached, replyTooLarge, tableNotListed } from
 export type * from './query/query-types.ts';
 export { above, below, equal, mapOperands, operatorRules, operatorsOf } from './query/operators.ts';
 export * from './query/where-tree.ts';
+export { outlineQuery, outlineTable } from './query/outline.ts';
+export { type QueryTrace, type Tracer, tracing } from './tracing.ts';
 export { computedTypes, operationOf, splitAggregates, termsIn } from './computed/expression-tree.ts';
 export type * from './computed/expression-types.ts';
 export { withCountsComputed } from './computed/with-counts.ts';
@@ -140,6 +142,6 @@ export { answerDigest } from './query/result-digest.ts';
 export { callFailure, callNotRun, inputFieldsMax } from './rejections/reject-call.ts';
 export { checkPart } from './validation/validate-transaction.ts';
 export { checkRow } from './validation/validate-value.ts';
-export { findTenant } from './state/state.ts';
+export { findTenant, type TenantState } from './state/state.ts';
 export { foldingOf } from './values/case-folding.ts';
 export * from './released-names.ts';

@@ -73,6 +73,8 @@ describe('sources', () => {
       allowedHosts: ['a', 'b', 'c'],
       peerSecret: ['s'.repeat(16), 't'.repeat(16), 'u'.repeat(16)],
       logLevel: ['debug', 'warn', 'error'],
+      slowCallMs: ['1', '2', '3'],
+      metricsTenants: ['1', '2', '3'],
       peerQueueBytes: ['5000001', '5000002', '5000003'],
       clientQueueBytes: ['5000001', '5000002', '5000003'],
       clientQueueBytesTotal: ['600000001', '600000002', '600000003'],

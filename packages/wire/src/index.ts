@@ -18,6 +18,8 @@ export { describeStateSync } from './client/sync-text.ts';
 export { frameHeaderBytes, isProfileFrame } from './frame.ts';
 export * from './limits.ts';
 export type * from './overview.ts';
+export { UsageMeter } from './usage/usage-meter.ts';
+export { noUsage, tracedQueriesMax, type Usage, Work, workKinds } from './usage/work.ts';
 export type { PeerHello } from './peer/peer-hello.ts';
 export type * from './peer/peer-profile.ts';
 export type { WireError, WireErrorCode } from './wire-error.ts';

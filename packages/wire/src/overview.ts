@@ -111,3 +111,39 @@ export interface NodeOverview {
   /** Pass it as `?after=` to get only later events and samples. */
   readonly cursor: string;
 }
+
+/** A tenant's load on one node, per second of the last 30 to 60 seconds. */
+export interface TenantLoad {
+  readonly calls: number;
+  readonly errors: number;
+  readonly misses: number;
+  /** The share of the node's time, from 0 to 1. The other members are its parts. */
+  readonly time: number;
+  readonly write: number;
+  readonly query: number;
+  readonly function: number;
+  readonly live: number;
+  readonly timer: number;
+}
+
+export interface TenantReport extends TenantLoad {
+  readonly tenantId: number;
+  /** Empty once the tenant has moved away. */
+  readonly name: string;
+  /** `active`, `frozen`, or the phase of its move, which `, frozen` may follow. */
+  readonly state: string;
+  /** Those of the other cluster of its move. */
+  readonly endpoints: readonly string[];
+  readonly rows: number;
+  readonly usedBytes: number;
+}
+
+export type TenantSort = Exclude<keyof TenantReport, 'endpoints'>;
+
+/** The body of `GET /tenants`. */
+export interface NodeTenants {
+  readonly replica: number;
+  /** The tenants that match the search, on all pages. */
+  readonly total: number;
+  readonly tenants: readonly TenantReport[];
+}

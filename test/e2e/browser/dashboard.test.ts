@@ -308,6 +308,24 @@ test('says when history is no longer retained, and what is wrong with a link', a
   }
 });
 
+test('sorts, searches and pages the tenants, with their names as text', async () => {
+  const ids = Array.from({ length: 60 }, (_, i) => 1000 + i);
+  await Promise.all(ids.map((tenantId) => db.createTenant({ tenantId, name: `shop ${tenantId}` })));
+  await db.exec({ type: 'FreezeTenant', tenantId: 1007, frozen: true });
+  const page = await visit('#tenants', '.tenants');
+  const shown = () => page.getByRole('rowheader').allTextContents();
+  await pressByKeyboard(page, 'button', 'Id');
+  await expect.poll(() => page.locator('tbody tr').first().textContent(), patiently).toContain(markup);
+  await page.getByRole('searchbox').fill('SHOP 10');
+  await expect.poll(shown, patiently).toEqual(ids.slice(0, 50).map(String));
+  await page.getByRole('button', { name: 'Next' }).click();
+  await expect.poll(shown, patiently).toEqual(ids.slice(50).map(String));
+  await page.getByRole('searchbox').fill('frozen');
+  await expect.poll(shown, patiently).toEqual(['1007']);
+  await page.setViewportSize({ width: 375, height: 700 });
+  expect(await overflowPx(page)).toBeLessThanOrEqual(0);
+});
+
 test('says that a custom state machine has no tables', async () => {
   const settings = { machine: writeModules(cluster.directory).v1, logLevel: 'warn' };
   const single = await clusterForTest({ nodes: 1, settings });

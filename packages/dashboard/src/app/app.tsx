@@ -3,11 +3,12 @@ import { useState } from 'preact/hooks';
 import { ClusterPage } from './cluster/cluster-page.tsx';
 import { DataPage } from './data/data-page.tsx';
 import { formatTime } from './format.ts';
-import { linkTo, usePlace } from './route.ts';
+import { linkTo, placeOf, useFragment } from './route.ts';
 import type { Survey } from './session/cluster-survey.ts';
 import { Login } from './session/login.tsx';
 import { loadToken, scopeOf, seesCluster, storeToken } from './session/token.ts';
 import { useSurvey } from './session/use-survey.ts';
+import { TenantsPage } from './tenants/tenants-page.tsx';
 
 type Access =
   | { readonly type: 'open'; readonly token: string | null }
@@ -49,13 +50,20 @@ interface SessionProps {
 function Session({ token, onRefused, onSignOut }: SessionProps): VNode {
   const observed = useSurvey(token, onRefused);
   const scope = scopeOf(token);
-  const place = usePlace() ?? (seesCluster(scope) ? null : {});
+  const fragment = useFragment();
+  const place = placeOf(fragment) ?? (seesCluster(scope) ? null : {});
+  const showsTenants = place === null && fragment === '#tenants';
   const controls = (
     <>
       <nav aria-label="Pages">
         {seesCluster(scope) && (
-          <a href="#cluster" aria-current={place === null ? 'page' : undefined}>
+          <a href="#cluster" aria-current={place === null && !showsTenants ? 'page' : undefined}>
             Cluster
+          </a>
+        )}
+        {seesCluster(scope) && observed?.survey.hasTables !== false && (
+          <a href="#tenants" aria-current={showsTenants ? 'page' : undefined}>
+            Tenants
           </a>
         )}
         <a href={linkTo({})} aria-current={place === null ? undefined : 'page'}>
@@ -74,7 +82,9 @@ function Session({ token, onRefused, onSignOut }: SessionProps): VNode {
   const { survey } = observed;
   return (
     <Frame controls={controls}>
-      {place === null ? (
+      {showsTenants ? (
+        <TenantsPage survey={survey} token={token} />
+      ) : place === null ? (
         <ClusterPage {...observed} />
       ) : (
         <DataPage key={survey.cluster} survey={survey} token={token} place={place} onRefused={onRefused} />

@@ -25,7 +25,7 @@ export function linkTo({ tenantId, table, key = [], at }: Place): string {
 const natural = (text: string | null): number | undefined =>
   /^\d+$/.test(text ?? '') && Number.isSafeInteger(Number(text)) ? Number(text) : undefined;
 
-/** Returns null for the cluster's page. */
+/** Returns null for the other pages. */
 export function placeOf(fragment: string): Place | null {
   if (!fragment.startsWith('#data')) return null;
   const query = new URLSearchParams(fragment.slice('#data'.length));
@@ -42,7 +42,7 @@ export function placeOf(fragment: string): Place | null {
   };
 }
 
-export function usePlace(): Place | null {
+export function useFragment(): string {
   const [fragment, setFragment] = useState(location.hash);
   useEffect(() => {
     const follow = (): void => setFragment(location.hash);
@@ -50,5 +50,5 @@ export function usePlace(): Place | null {
     follow();
     return () => removeEventListener('hashchange', follow);
   }, []);
-  return placeOf(fragment);
+  return fragment;
 }

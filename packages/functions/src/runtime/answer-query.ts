@@ -1,7 +1,7 @@
 import { err, ok } from '@kimberlite/base';
 import { catchUpTenant, type KernelState, movedProblem, queryTooSlow } from '@kimberlite/kernel';
 import { entriesPerMs, type Present, type RunningQuery, type WaitingQuery } from '@kimberlite/vsr';
-import { encodeQueryAnswer, type QueryCall, readQueryCall } from '@kimberlite/wire';
+import { encodeQueryAnswer, type QueryCall, readQueryCall, Work } from '@kimberlite/wire';
 import { queriesAheadMax } from './limits.ts';
 import { type AskedQuery, type QueryRun, runQueries, type StartedRun, UnfinishedRun } from './run-query.ts';
 import type { FunctionRunner } from './runner.ts';
@@ -21,7 +21,14 @@ function encode({ position, timestamp }: KernelState, { result }: QueryRun): Uin
 type Asker = Pick<WaitingQuery<KernelState>, 'caller' | 'handlers'>;
 
 function askedBy(asker: Asker | undefined, state: KernelState, call: QueryCall): AskedQuery {
-  return { state, call, caller: asker?.caller, ranHandler: (tookMs) => asker?.handlers?.ran(call.tenantId, tookMs) };
+  const work = new Work('function', call.tenantId, asker?.caller);
+  return {
+    state,
+    call,
+    work,
+    caller: asker?.caller,
+    ranHandler: (tookMs) => asker?.handlers?.ran(call.tenantId, tookMs),
+  };
 }
 
 const mustWait = (asker: Asker | undefined, { tenantId }: QueryCall): boolean =>
@@ -71,7 +78,12 @@ class RunningFunction implements RunningQuery {
     if (this.run.memoryBytes > 0) this.run = new UnfinishedRun(this.runner, this.asked);
   }
 
+  cancelled(): void {
+    this.run.abandon('Aborted');
+  }
+
   timedOut(limitMs: number): Uint8Array {
+    this.run.abandon('QueryTooExpensive');
     return encodeQueryAnswer(err(queryTooSlow({ tenantId: this.group, name: this.asked.call.name ?? '' }, limitMs)));
   }
 }

@@ -6,6 +6,7 @@ import {
   type LiveContext,
   type QueryCall,
   type RanHandler,
+  Work,
 } from '@kimberlite/wire';
 import { queriesAheadMax } from './limits.ts';
 import { type Ended, Followed } from './live-followed.ts';
@@ -48,6 +49,7 @@ export class FollowedFunction extends Followed {
     const run = this.startedAt(state);
     let ended: StartedRun | null = run ?? this.startWithOthers(context);
     if (run instanceof UnfinishedRun) {
+      if (exceededMs !== undefined) run.abandon('QueryTooExpensive');
       ended = exceededMs === undefined ? this.timed(() => run.advance()) : this.tooSlow(exceededMs);
     }
     if (ended === null || ended instanceof UnfinishedRun) return null;
@@ -98,7 +100,7 @@ export class FollowedFunction extends Followed {
       if (this.started === null) this.runMs += tookMs;
       follower.ranHandler?.(call.tenantId, tookMs);
     };
-    return { state, call, caller: follower.caller, ranHandler };
+    return { state, call, caller: follower.caller, ranHandler, work: new Work('live', call.tenantId, follower.caller) };
   }
 
   private tooSlow(limitMs: number): QueryRun {

@@ -8,7 +8,7 @@ import {
   type QueryAnswer,
   queryTooSlow,
 } from '@kimberlite/kernel';
-import { encodeQueryAnswer, type LiveContext, packAnswer, relatedQueryDenial } from '@kimberlite/wire';
+import { encodeQueryAnswer, type LiveContext, packAnswer, relatedQueryDenial, Work } from '@kimberlite/wire';
 import { type Ended, Followed } from './live-followed.ts';
 import type { FunctionRunner } from './runner.ts';
 
@@ -17,6 +17,7 @@ export class FollowedQuery extends Followed {
   private readonly query: Query;
   private readonly caller: Caller | undefined;
   private running: PresentQuery | null = null;
+  private work: Work | null = null;
 
   constructor(runner: FunctionRunner, query: Query, inputBytes: number, caller: Caller | undefined) {
     super(runner, query.tenantId, inputBytes);
@@ -28,7 +29,16 @@ export class FollowedQuery extends Followed {
     return this.running?.memoryBytes ?? 0;
   }
 
-  protected step({ state, exceededMs }: LiveContext<KernelState>): Ended | null {
+  protected step(context: LiveContext<KernelState>): Ended | null {
+    const { meter } = this.runner;
+    if (meter === undefined) return this.slice(context);
+    const work = (this.work ??= new Work('live', this.tenantId, this.caller));
+    const ended = meter.during(work, () => this.slice(context));
+    if (ended !== null) meter.end(work, ended.error?.code);
+    return ended;
+  }
+
+  private slice({ state, exceededMs }: LiveContext<KernelState>): Ended | null {
     const { query, caller, tenantId } = this;
     if (exceededMs !== undefined) return this.failed(queryTooSlow({ tenantId, name: query.table }, exceededMs));
     // The schema may have gained a reference since the last run.
@@ -45,6 +55,7 @@ export class FollowedQuery extends Followed {
 
   postpone(): void {
     this.running = null;
+    this.work = null;
     this.runMs = 0;
   }
 

@@ -8,7 +8,7 @@ import {
   queryMemoryBytesMax,
   type Source,
 } from '@kimberlite/kernel';
-import type { QueryCall } from '@kimberlite/wire';
+import type { QueryCall, Work } from '@kimberlite/wire';
 import { callerOf, isInternal, isRevokedIn, readsAllTables } from './callers.ts';
 import { queriesAheadMax } from './limits.ts';
 import { KnownQueries, PausingReader } from './pausing-reader.ts';
@@ -20,6 +20,7 @@ export interface AskedQuery {
   readonly state: KernelState;
   readonly call: QueryCall;
   readonly caller: Caller | undefined;
+  readonly work: Work;
   /** Receives the time of each run of the handler, for `TimeShares.noteHandler`. */
   readonly ranHandler?: ((tookMs: number) => void) | undefined;
 }
@@ -36,7 +37,7 @@ const missesMax = 2;
 /** Each run repeats the earlier ones, so later runs may do up to this many times the work before they are left. */
 const workFactorMax = 5;
 
-function callOf({ state, call: { tenantId, name, input }, caller }: AskedQuery): Call {
+function callOf({ state, call: { tenantId, name, input }, caller, work }: AskedQuery): Call {
   return {
     kind: 'query',
     tenantId,
@@ -48,6 +49,7 @@ function callOf({ state, call: { tenantId, name, input }, caller }: AskedQuery):
     isRevoked: isRevokedIn(state, caller),
     listsFields: true,
     listed: caller?.tables,
+    work,
   };
 }
 
@@ -56,7 +58,13 @@ function runHandler(runner: FunctionRunner, asked: AskedQuery, reader: PausingRe
   return runner.run(callOf(asked), reader, null, asked.state.timestamp);
 }
 
-function finished({ tenantId, sources }: PausingReader, { result, failure }: Ending): QueryRun {
+function finished(
+  { meter }: FunctionRunner,
+  { call, work }: AskedQuery,
+  { tenantId, sources }: PausingReader,
+  { result, failure }: Ending,
+): QueryRun {
+  if (call.name !== null) meter?.end(work, failure);
   return { result: failure === undefined ? ok(result) : err(callFailure(tenantId, failure, result)), sources };
 }
 
@@ -94,8 +102,15 @@ export class UnfinishedRun {
   /** Returns the run once it has ended; it must not be called again then. */
   advance(): QueryRun | null {
     if (this.runsHandler) return this.runAgain();
-    this.paused?.advance();
+    const { meter } = this.runner;
+    if (meter === undefined) this.paused?.advance();
+    else meter.during(this.asked.work, () => this.paused?.advance());
     return null;
+  }
+
+  /** Reports that the call has ended with this error, without a result. */
+  abandon(code: string): void {
+    this.runner.meter?.end(this.asked.work, code);
   }
 
   /** The first run did not record its times, so the handler runs once more before its query is worth finishing. */
@@ -123,7 +138,7 @@ export class UnfinishedRun {
     asked.ranHandler?.(runner.lastRunMs);
     // Only the replica can wait for a lost segment.
     if (runner.coldReads.unavailable?.reason === 'lost') throw runner.coldReads.unavailable;
-    return ending === notRun ? null : finished(reader, ending);
+    return ending === notRun ? null : finished(runner, asked, reader, ending);
   }
 
   private noteLeft(reader: PausingReader, left: PresentQuery | null): Ending {
@@ -175,7 +190,7 @@ export function runQueries(
   last.tookMs = runner.lastRunMs;
   for (const { query, tookMs } of runs) query.ranHandler?.(tookMs);
   const [first, ...others] = runs.map(({ query, reader, ending }) =>
-    ending === notRun ? new UnfinishedRun(runner, query, reader.paused) : finished(reader, ending),
+    ending === notRun ? new UnfinishedRun(runner, query, reader.paused) : finished(runner, query, reader, ending),
   );
   return [first as StartedRun, ...others];
 }

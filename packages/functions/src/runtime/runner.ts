@@ -1,6 +1,7 @@
-import { type Hasher, slowHandlerMs, utf8Length } from '@kimberlite/base';
+import { type Hasher, ok, slowHandlerMs, utf8Length } from '@kimberlite/base';
 import { encodeValue, toDate } from '@kimberlite/client/internal';
 import { type CallFailureKind, isCrowdedOut, type Reader, type Recording } from '@kimberlite/kernel';
+import { type UsageMeter, Work } from '@kimberlite/wire';
 import { z } from 'zod';
 import type { CallTiming, CallerOrVisitor, MutationContext } from '../context.ts';
 import { mutation } from '../define-functions.ts';
@@ -8,7 +9,7 @@ import { type Functions, isRejection, type Mutation, type Query } from '../defin
 import { isAsync } from '../middleware.ts';
 import { Attempts, timeoutMsMax } from './attempts.ts';
 import { batchCall, runBatch } from './batch.ts';
-import { denialOf, mayCall } from './callers.ts';
+import { denialOf, mayCall, timerCaller } from './callers.ts';
 import { ColdReads, diskWaitMsMax } from './cold-reads.ts';
 import {
   handlerMsMax,
@@ -37,6 +38,8 @@ export interface FunctionRunnerOptions {
   readonly reads?: () => SegmentReads;
   /** The work after which a query function is left at its next query. The simulator's tables need a smaller one than the default. */
   readonly inlineWorkMax?: number;
+  /** Receives what each tenant's functions and live queries cost. */
+  readonly meter?: UsageMeter | undefined;
 }
 
 export interface Call {
@@ -54,6 +57,8 @@ export interface Call {
   readonly listsFields?: boolean;
   /** The functions that the token is limited to. Admission checks this, except for the parts of a batch. */
   readonly listed?: readonly string[] | null | undefined;
+  /** The cost of all runs of a query. Each run of a mutation has its own. */
+  readonly work?: Work;
 }
 
 /** How a call ended, as a Transaction's `result` and `failure`. */
@@ -69,6 +74,7 @@ interface Running {
   readonly site: string;
   readonly session: Session;
   readonly startedMs: number;
+  readonly work: Work;
 }
 
 /** The call has changed nothing, and must run again. */
@@ -136,6 +142,7 @@ export class FunctionRunner {
   readonly hasher: Hasher;
   readonly inlineWorkMax: number;
   readonly coldReads: ColdReads;
+  readonly meter: UsageMeter | undefined;
   /** The number of modules that have been loaded. */
   loads = 0;
   /** The time of the latest run, without entering the sandbox and without stalls of the host. */
@@ -161,10 +168,12 @@ export class FunctionRunner {
     beforeRun,
     mayBlock,
     reads,
+    meter,
     inlineWorkMax: workMax = inlineWorkMax,
   }: FunctionRunnerOptions) {
     this.sandbox = sandbox;
     this.hasher = hasher;
+    this.meter = meter;
     this.coldReads = new ColdReads(() => sandbox.nowMs(), reads);
     this.inlineWorkMax = workMax;
     this.observe = observe;
@@ -215,12 +224,14 @@ export class FunctionRunner {
     const usualMs = Math.max(startMs + handlerMsMax + handlerSlackMs, wantedMs);
     const timeoutMs = Math.min(usualMs + this.coldReads.enter(kind), timeoutMsMax);
     if (wantedMs > 0 || timeoutMs > usualMs) this.mayBlock?.(timeoutMs);
+    const outer = this.meter?.current ?? null;
     let end: ReturnType<Sandbox['run']> | Problem;
     try {
       end = sandbox.run(work, timeoutMs);
     } catch (error) {
       end = { error };
     }
+    if (this.meter?.current !== outer) this.meter?.enter(outer);
     let ending: Ending | null = null;
     if (this.coldReads.leave(end === 'timed-out' || end === 'stalled' ? timeoutMs : null)) {
       // The caller rests as after a slow handler, so that other callers go first and a lost segment has time to arrive.
@@ -235,9 +246,19 @@ export class FunctionRunner {
       const cpuMs = sandbox.cpuMs?.() ?? (end === 'stalled' ? 0 : Number.MAX_SAFE_INTEGER);
       ending = this.terminated(this.running, enteredMs, timeoutMs, cpuMs);
     }
+    if (this.running !== null && ending !== null) this.reportMutation(this.running, ending);
     if (this.running !== null) this.running.session.isOpen = false;
     this.running = null;
     return ending;
+  }
+
+  /** A mutation counts as a call only when it is applied. */
+  private reportMutation({ call, work, session }: Running, { failure }: Ending): void {
+    if (call.kind !== 'mutation' || this.meter === undefined || work.tookMs < this.meter.slowMs) return;
+    const { id: subject, issuer, role } = call.caller;
+    work.caller = { subject, issuer, role };
+    work.commands = session.recording?.parts.map(ok);
+    this.meter.reportIfSlow(work, session.problem?.rejected?.error.code ?? failure);
   }
 
   /** Passes the runs of the last `guard` to `observe`. It must follow each one. */
@@ -271,7 +292,10 @@ export class FunctionRunner {
     }
     const startedMs = this.sandbox.nowMs();
     const session = new Session(reader, recording, this.sandbox.nowMs);
-    this.running = { call, site: definition.site, session, startedMs };
+    const work = call.work ?? new Work(call.caller === timerCaller ? 'timer' : 'function', tenantId);
+    work.name = name;
+    this.running = { call, site: definition.site, session, startedMs, work };
+    const outer = this.meter?.enter(work, startedMs) ?? null;
     let ending: Ending | Problem;
     try {
       ending = this.attempt(definition, call, session, timestamp);
@@ -283,6 +307,7 @@ export class FunctionRunner {
     if (coldReads.unavailable !== null) throw coldReads.unavailable;
     ending = session.problem ?? ending;
     const tookMs = this.sandbox.nowMs() - startedMs;
+    this.meter?.enter(outer, startedMs + tookMs);
     this.lastRunMs = this.withoutStall(name, startedMs, tookMs);
     if ('error' in ending) ending = this.endWith(ending, call, this.running, tookMs);
     else {
@@ -290,6 +315,7 @@ export class FunctionRunner {
         ending.failure === undefined ? 'ok' : ending.failure === 'FunctionRejected' ? 'rejected' : 'refused';
       this.finished.push({ name, kind, tenantId, outcome, tookMs });
     }
+    this.reportMutation(this.running, ending);
     this.attempts.forget(call);
     if (ending !== notRun) coldReads.noteEnded();
     this.running = null;
@@ -337,6 +363,7 @@ export class FunctionRunner {
   private attemptPart(call: Call, session: Session, timestamp: number): Ending {
     const definition = this.find(call.name);
     if (definition?.kind !== 'query') return this.missing(call);
+    if (this.running !== null) (this.running.work.parts ??= new Set()).add(call.name);
     const refusal = this.beforeRun?.(call.name) ?? null;
     if (refusal !== null) throw new Error(refusal);
     try {

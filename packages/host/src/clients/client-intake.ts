@@ -171,6 +171,11 @@ export class ClientIntake<State> {
     return bytes;
   }
 
+  callerOf(client: ClientId): Caller | undefined {
+    const connection = this.connections.connectionOf(client);
+    return connection === undefined ? undefined : this.access.holderOf(connection);
+  }
+
   checkLongQueries(): void {
     if (this.replica !== undefined) this.longQueries.check(this.replica);
   }

@@ -47,7 +47,7 @@ const noChanges = new Uint8Array(0);
 
 export interface WatchesOptions<State> {
   readonly hasher: Hasher;
-  readonly ports: Pick<Ports, 'clients' | 'clock' | 'timers' | 'metrics' | 'heap'>;
+  readonly ports: Pick<Ports, 'clients' | 'clock' | 'timers' | 'metrics' | 'heap' | 'timeWatches'>;
   readonly feed: ChangeFeed<State> & { readonly position: (state: State) => number };
   /** The applied state; null while it is not loaded or not trusted. */
   readonly state: () => State | null;
@@ -278,7 +278,8 @@ export class Watches<State> {
     const moved = this.options.feed.movedTo?.(state, name);
     const members = moved === undefined ? undefined : this.members.get(name);
     if (moved !== undefined && members !== undefined) return this.endMoved(members, moved);
-    return this.continueTopic(name, state) + this.live.work(name, state, slotWork);
+    const slice = (): number => this.continueTopic(name, state) + this.live.work(name, state, slotWork);
+    return this.options.ports.timeWatches?.(name, slice) ?? slice();
   }
 
   private watcherOf({ connection }: Watch<State>): Watcher<State> {

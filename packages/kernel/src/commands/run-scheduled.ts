@@ -7,6 +7,7 @@ import { isCrowdedOut } from '../outcome.ts';
 import { invalidInLog } from '../rejections/reject-request.ts';
 import type { Draft } from '../state/draft.ts';
 import { timersTable } from '../state/internal-tables.ts';
+import { tracing } from '../tracing.ts';
 import { checkTransaction } from '../validation/validate-transaction.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import type { Row } from '../values/value.ts';
@@ -54,6 +55,7 @@ function run(draft: Draft, stored: Transaction | undefined, mayGrow = true): Ker
   const transaction = parseCommand(stored);
   beginCommand(draft);
   const error = applyTransaction(draft, transaction, mayGrow);
+  tracing.tracer?.timerRan(error);
   if (error !== undefined) draft.result = undefined;
   // Timers that wait for space must leave the rate quota to the deletes that free it.
   if (error === undefined || (isInForce('fair-shares', draft.version) && error.code !== 'DiskFull'))

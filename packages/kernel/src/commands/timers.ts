@@ -15,6 +15,7 @@ import type { Draft } from '../state/draft.ts';
 import { dueTenants, firstTable, nextExpiry, overdueTables } from '../state/expiry.ts';
 import { actionsTable, timersTable } from '../state/internal-tables.ts';
 import { type KernelState, spentIn, type TableState } from '../state/state.ts';
+import { tracing } from '../tracing.ts';
 import { intOfKey, namedKey } from '../values/key.ts';
 import { expireRow } from '../constraints/cascade.ts';
 import { areTimersPaused, endTurn } from './pause.ts';
@@ -102,6 +103,7 @@ function overtake(draft: Draft, tenantId: number, served: ReadonlySet<string>, f
 
 /** Handles a tenant's due rows in order until it has used its share of work. The last one may go beyond it. */
 function takeTurn(draft: Draft, tenantId: number, share: number, firing: Firing): void {
+  tracing.tracer?.turnStarted(tenantId);
   const before = workDone(draft);
   const served = new Set<string>();
   let table = nextTable(draft, tenantId);

@@ -3,7 +3,8 @@ import { GroupRows } from '../derived/group-rows.ts';
 import { charactersExaminedMax, queryReplyBytesMax, rowsExaminedMax } from '../limits.ts';
 import { RecordMap } from '../pages/record-map.ts';
 import { segmentReads } from '../segments/page-cache.ts';
-import type { FollowedRelation } from './query-types.ts';
+import type { FollowedRelation, Query } from './query-types.ts';
+import type { Route } from './routes.ts';
 
 /**
  * A computation that pauses after each slice of work. Pages may be written or evicted during a pause, so no cursor over pages,
@@ -64,6 +65,9 @@ export class Effort {
   pageBytesMax = queryReplyBytesMax;
   /** If the caller sets it, it receives the levels of the query's `with`. */
   followed: FollowedRelation[] | undefined;
+  /** Only a `Tracer` reads these two. */
+  query: Query | undefined = undefined;
+  route: Route | undefined = undefined;
   /** Limits on each attempt to find the rows. Only a query in the log has them, because it cannot pause. */
   readonly rowsMax: number;
   readonly bytesMax: number;

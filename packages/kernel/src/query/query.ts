@@ -3,6 +3,7 @@ import { groupTable } from '../derived/projection.ts';
 import type { KernelError } from '../error.ts';
 import { queryTooExpensive, queryTooLarge } from '../rejections/reject-query.ts';
 import type { QueryTable } from '../state/state.ts';
+import { tracing } from '../tracing.ts';
 import { isSystemTable } from '../validation/validate-query.ts';
 import type { Column, StoredRow } from '../values/value.ts';
 import { aggregateDirectly } from './aggregate-shortcuts.ts';
@@ -87,6 +88,7 @@ function* answerRows(
       });
   if (!found.ok) return found;
   const { sink, route } = found.value;
+  effort.route = route;
   const fetch = (key: string): StoredRow => fetchRow(source, key);
   yield* sink.finish(fetch);
   const problem = withRows && (yield* withRows.value.addTo(sink));
@@ -152,6 +154,7 @@ function* answerGroups(
   const aggregated = yield* aggregate(source, predicate.value, grouping, state.position, words);
   if (!aggregated.ok) return aggregated;
   const { size, row: folded, route } = aggregated.value;
+  effort.route = route;
   const { joins } = shown.value;
   const row = joins === undefined ? folded : (index: number): StoredRow => joins.widen(folded(index));
   const selection = new Selection(prepared.value, 0, effort);
@@ -183,6 +186,8 @@ function* answerGroups(
 
 /** With `latestUs` null, the query's `at` is ignored. */
 function* steps(state: QueryState, asked: Query, latestUs: number | null, effort: Effort): Steps<Answered> {
+  effort.query = asked;
+  tracing.tracer?.queryStarted(effort);
   const problem =
     movedProblem(state, asked.tenantId) ?? (asked.types && typesProblem(state, asked.tenantId, asked.types));
   if (problem !== undefined) return err(problem);

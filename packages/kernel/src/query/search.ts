@@ -187,6 +187,8 @@ export function* search<S extends Sink>(source: Source, wanted: Search<S>): Step
   let isComplete: boolean;
   try {
     chosen = (candidates.length > 1 ? yield* choose(candidates, effort) : undefined) ?? primary;
+    // A query that never gets its answer has a plan too.
+    if (table.name === effort.query?.table) effort.route = chosen.route;
     isComplete = yield* chosen.follow();
     if (!isComplete && !effort.isOverMemory) {
       // An index must not make a query fail that the primary key alone can answer.

@@ -101,6 +101,17 @@ const help: Readonly<Record<string, string>> = {
   action_runs_active: 'actions and routes that are running on this node',
   action_runs_waiting: 'actions and routes that wait for a place or for their process',
   action_process_failures_total: 'times that the process of the actions crashed, was killed or could not start',
+  tenants: 'tenants whose data the cluster holds',
+  tenant_calls_total:
+    'commands, queries, function calls, and runs of live queries and timers, for the heaviest tenants',
+  tenant_errors_total: 'calls that ended with an error or a rejection, for the heaviest tenants',
+  tenant_busy_seconds_total: "this node's time by kind of work, for the heaviest tenants",
+  tenant_cache_misses_total: 'segments read from the disk, for the heaviest tenants',
+  tenant_bytes: 'bytes of tables, indexes and rows, for the heaviest tenants',
+  tenant_rows: 'rows, for the heaviest tenants',
+  tenant_move_seconds:
+    'how long the oldest move of a tenant has been seen in each unfinished phase; 0 if there is none',
+  slow_calls_total: 'calls that took at least slowCallMs, including those that were not logged',
   functions_module: '1 for the hash of the module of functions in use',
   rows_expired_total: 'rows that expired while this replica was the primary',
   rows_expired_late_seconds_total: 'total delay between the expiry time of rows and their deletion',

@@ -7,6 +7,7 @@ import type { PeerNetwork } from '../network/peer/peer-network.ts';
 import type { ProcessHeap } from '../platform/process-heap.ts';
 import type { NodeSecurity } from '../security/node-security.ts';
 import type { DataDirectory } from '../storage/data-directory.ts';
+import type { NodeUsage } from '../usage/node-usage.ts';
 import type { NodeMetrics } from './metrics.ts';
 
 /** The parts of a node that its admin port reports on. */
@@ -22,6 +23,7 @@ export interface NodeParts {
   readonly peers: PeerNetwork;
   readonly clients: ClientNetwork;
   readonly functions: NodeFunctions;
+  readonly usage: NodeUsage | undefined;
   readonly heap: ProcessHeap;
   readonly metrics: NodeMetrics;
   readonly logger: Logger;

@@ -11,6 +11,8 @@ import { backupRoutes } from '../backup/routes.ts';
 import type { OriginCheck } from '../network/origin-check.ts';
 import { SocketBudget } from '../network/socket-budget.ts';
 import type { StartOptions } from '../running-node.ts';
+import { watchTenants } from '../usage/tenant-metrics.ts';
+import { tenantsRoute } from '../usage/tenants-route.ts';
 import type { NodeAssembly } from './node-assembly.ts';
 
 export function createActions(node: NodeAssembly): AdminActions {
@@ -34,6 +36,7 @@ function partsOf(node: NodeAssembly): NodeParts {
     peers,
     clients,
     functions: node.functions,
+    usage: node.usage,
     heap,
     metrics,
     logger: node.logger,
@@ -46,6 +49,7 @@ function partsOf(node: NodeAssembly): NodeParts {
 export function createAdminHttp(node: NodeAssembly, access: OriginCheck, pages: StartOptions['pages']): AdminHttp {
   const parts = partsOf(node);
   watchNode(parts);
+  watchTenants(parts);
   return new AdminHttp({
     access,
     tls: node.security.tls,
@@ -57,7 +61,12 @@ export function createAdminHttp(node: NodeAssembly, access: OriginCheck, pages: 
     ready: () => readyChecks(conditionOf(node)),
     started: () => startedChecks(conditionOf(node)),
     actions: node.actions,
-    routes: [...overviewRoutes(parts, node.guard), ...diagnosticRoutes(parts), ...backupRoutes(parts, node.guard)],
+    routes: [
+      ...overviewRoutes(parts, node.guard),
+      tenantsRoute(parts),
+      ...diagnosticRoutes(parts),
+      ...backupRoutes(parts, node.guard),
+    ],
     budget: new SocketBudget('admin', node.descriptors.sockets.admin, node.logger),
   });
 }

@@ -65,6 +65,7 @@ export function hostOptionsOf(
       timers: node.timers,
       heap: node.heap,
       metrics: node.metrics,
+      timeWatches: node.usage?.timeWatches,
       journal: node.logger,
       applied: {
         execute: (applied) => {

@@ -43,6 +43,7 @@ import type { StartOptions } from '../running-node.ts';
 import { NodeSecurity, type SecurityFiles } from '../security/node-security.ts';
 import { Visitors } from '../security/visitors.ts';
 import type { DataDirectory } from '../storage/data-directory.ts';
+import { NodeUsage } from '../usage/node-usage.ts';
 import { ZoneKeeper } from '../zones/zone-keeper.ts';
 import { createActionCallers, createAppActions } from './action-parts.ts';
 import { createActions, createAdminHttp } from './admin-port.ts';
@@ -67,6 +68,8 @@ export class NodeAssembly {
   readonly heap = new ProcessHeap();
   readonly codec = createCodec({ crc32: nodeCrc32, hasher: nodeHasher });
   readonly functions: NodeFunctions;
+  /** Undefined for an application's machine, which has no tenants. */
+  readonly usage: NodeUsage | undefined;
   /** The application's actions and routes. `actions` are the operator's. */
   readonly appActions: NodeActions;
   readonly actionCallers: ActionCallers;
@@ -114,6 +117,9 @@ export class NodeAssembly {
       logger ?? createLogger({ level: config.logLevel, replica: config.replica, position: () => this.host.status() });
     this.machineName = program?.machine.name;
     this.refusals = new Refusals(inMemory ? null : directory.path, this.logger);
+    this.usage = program === null ? new NodeUsage(() => this.host, this.logger, this.closing.signal) : undefined;
+    this.usage?.configure(config);
+    this.settings.onChange((changed) => this.usage?.configure(changed));
     this.functions = new NodeFunctions(
       functions,
       this.logger,
@@ -121,6 +127,7 @@ export class NodeAssembly {
       this.refusals,
       (ms) => this.pauses.announce(ms),
       () => this.host.segments,
+      this.usage?.meter,
     );
     this.appActions = createAppActions(this, options);
     this.actionCallers = createActionCallers(this);

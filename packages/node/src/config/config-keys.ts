@@ -247,6 +247,18 @@ const definitions = {
     reloads: true,
     report: asIs,
   }),
+  slowCallMs: defaulted(type.integer('milliseconds', 0, 3_600_000), {
+    help: "log calls that take this much of the node's time (default 50)",
+    default: 50,
+    reloads: true,
+    report: asIs,
+  }),
+  metricsTenants: defaulted(type.integer('tenants', 0, 1_000), {
+    help: 'how many of the heaviest tenants by each measure have their own series in `/metrics` (default 10)',
+    default: 10,
+    reloads: true,
+    report: asIs,
+  }),
   peerQueueBytes: defaulted(queueBytes, {
     help: 'bytes queued for one peer before messages to it are dropped',
     // Two full pipelines of the largest prepares.

@@ -1,6 +1,6 @@
 import { type FunctionRun, FunctionRunner, type Functions, type SegmentReads } from '@kimberlite/functions/runtime';
 import type { Logger } from '@kimberlite/host';
-import type { StatusWarning } from '@kimberlite/wire';
+import type { StatusWarning, UsageMeter } from '@kimberlite/wire';
 import type { NodeMetrics } from '../admin/metrics.ts';
 import { enter, Owner } from '../containment/application-code.ts';
 import { applicationSandbox } from '../containment/application-sandbox.ts';
@@ -51,6 +51,7 @@ export class NodeFunctions {
     refusals: Refusals,
     mayBlock?: (ms: number) => void,
     reads?: () => SegmentReads,
+    meter?: UsageMeter,
   ) {
     this.source = source;
     this.refusals = refusals;
@@ -60,6 +61,7 @@ export class NodeFunctions {
     this.runner = new FunctionRunner({
       sandbox: applicationSandbox(),
       hasher: nodeHasher,
+      meter,
       mayBlock: (ms) => mayBlock?.(ms),
       ...(reads && { reads }),
       beforeRun: (name) => {
@@ -80,6 +82,9 @@ export class NodeFunctions {
   /** Counts a run, and logs its failure. */
   observe(run: FunctionRun): void {
     this.metrics.add(run);
+    // Their time is that of another process.
+    if (run.kind === 'action' || run.kind === 'route')
+      this.runner.meter?.count(run.tenantId, 1, run.outcome === 'ok' ? 0 : 1);
     if (run.error !== undefined) this.failures.failed(run, run.error);
   }
 

@@ -17,5 +17,6 @@ export function chooseStateMachine(
   { heapLimitBytes, ...custom }: CustomOptions & { readonly heapLimitBytes: number },
 ): OpaqueStateMachine {
   if (program !== null) return opaque(createCustomStateMachine(program, custom));
-  return opaque(withFunctions(createKernelStateMachine({ decodeText: nodeDecodeText, heapLimitBytes }), runner));
+  const kernel = createKernelStateMachine({ decodeText: nodeDecodeText, heapLimitBytes, meter: runner.meter });
+  return opaque(withFunctions(kernel, runner));
 }

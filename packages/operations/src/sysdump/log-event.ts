@@ -11,7 +11,7 @@ const isIdentifier = matches(/^[A-Za-z][A-Za-z-]{0,39}$/);
 const numericFields =
   `replica view viewInEpoch op commit primary peer from epoch voters standbys applied checkpoint head headCertain
   faulty missing offset part untilOp done parts contentBytes usedBytes waitingBytes connection stepSeconds gapSeconds pid
-  omitted fetchedBytes`.split(/\s+/);
+  omitted fetchedBytes tookMs misses`.split(/\s+/);
 
 /** The fields that a dump keeps, if their value has the expected form. None of them is chosen by a client. */
 const keptFields: ReadonlyMap<string, (value: unknown) => boolean> = new Map([

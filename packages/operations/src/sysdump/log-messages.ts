@@ -20,6 +20,7 @@ const knownMessages: readonly (string | RegExp)[] = [
   'membership change requested',
   /^fencing off replica \d+/,
   'a request waits for an upgrade',
+  'a call was slow',
   'log recovered',
   'reading the state from a checkpoint',
   'state loaded',

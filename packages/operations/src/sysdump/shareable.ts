@@ -44,9 +44,9 @@ const checkPart = /^\[\+\]\w+ ok$|^\[-\](log|state|peers|serving) .*|^\[-\]repli
 export const shareableChecks = (text: string): string[] =>
   text.split('\n').flatMap((line) => checkPart.exec(line)?.[0] ?? []);
 
-/** Samples only. Their labels come from fixed lists, except the names of the application's functions. */
+/** Samples only. Their labels come from fixed lists, except the names of the application's functions and the ids of its tenants. */
 export const shareableMetrics = (text: string): string[] =>
-  text.split('\n').filter((line) => /^(kimberlite|process|nodejs)_/.test(line) && !line.includes('function="'));
+  text.split('\n').filter((line) => /^(kimberlite|process|nodejs)_/.test(line) && !/(function|tenant)="/.test(line));
 
 /** A warning's event quotes its message after a colon. */
 export const shareableEvents = ({ events }: NodeEvents): object[] =>

@@ -188,6 +188,8 @@ export interface RunningQuery {
   advance(): Uint8Array | null;
   /** Drops its progress to free its memory. Without it, the replica calls `startQuery` again, which must not run a handler. */
   reset?(): void;
+  /** Its client has cancelled it or has left. */
+  cancelled?(): void;
   /** The answer that reports that the query has exceeded this time limit. */
   timedOut(limitMs: number): Uint8Array;
 }

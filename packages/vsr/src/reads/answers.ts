@@ -191,7 +191,9 @@ export function cancelQueries<S>(r: Replica<S>, client: ClientId, numbers: reado
   const listed = numbers && new Set(numbers);
   const isCancelled = (query: ClientQuery): boolean => query.client === client && (listed?.has(query.query) ?? true);
   for (const running of answering.running.of(client)?.values() ?? []) {
-    if (isCancelled(running.due.query)) answering.running.remove(running);
+    if (!isCancelled(running.due.query)) continue;
+    running.run.cancelled?.();
+    answering.running.remove(running);
   }
   answering.paused = answering.paused.filter(({ query }) => !isCancelled(query));
   const own = answering.waiting.get(client);

@@ -16,6 +16,8 @@ import { relatedQueryDenial } from '../access/related-tables.ts';
 import { encodeQueryAnswer, packAnswer, tooLarge } from '../client/answers.ts';
 import { decodeQuery, readBinaryQuery } from '../client/commands.ts';
 import { isCompact } from '../compact/marker.ts';
+import type { UsageMeter } from '../usage/usage-meter.ts';
+import { Work } from '../usage/work.ts';
 import { answerGet } from './answer-get.ts';
 
 // Reads outside the log. The replica measures their work in entries, each worth about a lookup by key.
@@ -39,6 +41,8 @@ class TableQuery implements RunningQuery {
   private readonly latestUs: number | undefined;
   private readonly examined: Present<KernelState>['examined'] | undefined;
   private readonly held: HeldTimers | undefined;
+  private readonly meter: UsageMeter | undefined;
+  private readonly work: Work;
   private run: QueryRun;
 
   constructor(
@@ -46,12 +50,15 @@ class TableQuery implements RunningQuery {
     asked: Query,
     present: Present<KernelState> | undefined,
     held: HeldTimers | undefined,
+    meter: UsageMeter | undefined,
   ) {
     const isOfSessions = asked.table === '$sessions' && present !== undefined;
     this.group = asked.tenantId;
     this.state = isOfSessions ? { ...present.state, sessions: present.sessions() } : state;
     this.asked = asked;
     this.held = held;
+    this.meter = meter;
+    this.work = new Work('query', asked.tenantId, present?.caller);
     this.latestUs = asked.at !== undefined && 'timestamp' in asked.at ? present?.latestUs() : undefined;
     this.examined = present?.examined;
     this.run = new QueryRun(this.state, asked, this.latestUs);
@@ -62,19 +69,36 @@ class TableQuery implements RunningQuery {
   }
 
   advance(): Uint8Array | null {
+    const { meter, work } = this;
+    if (meter === undefined) return this.answer();
+    const body = meter.during(work, () => this.answer());
+    if (body !== null) meter.end(work, work.error);
+    return body;
+  }
+
+  cancelled(): void {
+    this.meter?.end(this.work, 'Aborted');
+  }
+
+  private answer(): Uint8Array | null {
     const { work } = this.run;
     const answered = this.runSlice();
     this.examined?.(planEntries + Math.floor((this.run.work - work) / workPerEntry));
     if (answered === undefined) return null;
-    if (!answered.ok) return encodeQueryAnswer(answered);
+    if (!answered.ok) return this.failed(answered.error);
     const { types, related } = answerTypes(this.state, this.asked);
     const bytes = packAnswer(answered.value, types, related);
     if (bytes.length <= replyBytesMax) return new Uint8Array(bytes);
     const limit = answered.value.rows.length >> 1;
-    if (limit === 0) return encodeQueryAnswer(err(tooLarge(bytes.length)));
+    if (limit === 0) return this.failed(tooLarge(bytes.length));
     // JSON can encode to more bytes than the kernel counts.
     this.run = new QueryRun(this.state, { ...this.asked, limit }, this.latestUs);
     return null;
+  }
+
+  private failed(error: KernelError): Uint8Array {
+    this.work.error = error.code;
+    return encodeQueryAnswer(err(error));
   }
 
   private runSlice(): ReturnType<QueryRun['advance']> {
@@ -87,6 +111,7 @@ class TableQuery implements RunningQuery {
   }
 
   timedOut(limitMs: number): Uint8Array {
+    this.meter?.end(this.work, 'QueryTooExpensive');
     return encodeQueryAnswer(err(queryTooSlow({ tenantId: this.asked.tenantId, name: this.asked.table }, limitMs)));
   }
 }
@@ -104,13 +129,16 @@ export function startQuery(
   body: Uint8Array,
   present?: Present<KernelState>,
   held?: HeldTimers,
+  meter?: UsageMeter,
 ): Uint8Array | RunningQuery {
   const laterCommands = present === undefined ? 0 : Math.min(present.state.position - state.position, laterCommandsMax);
   present?.examined(Math.floor(body.length / bytesPerEntry + laterCommands / laterCommandsPerEntry));
   const read = isCompact(body) ? readBinaryQuery(body) : null;
   const isGet = read !== null && 'key' in read;
+  if (isGet) meter?.beginGet();
   const direct = isGet ? answerGet(state, read) : null;
-  if (direct !== null) {
+  if (isGet && direct !== null) {
+    meter?.endGet(read, present?.caller);
     present?.examined(getEntries);
     return direct;
   }
@@ -122,7 +150,7 @@ export function startQuery(
     const source = held?.stateFor(state, valid.value, present?.caller?.tenantId ?? 'all') ?? state;
     // The log repeats the reads of a transaction, and must find the same rows.
     const folding = foldingOf(present?.version);
-    return new TableQuery(folding === 'full' ? source : { folding, ...source }, valid.value, present, held);
+    return new TableQuery(folding === 'full' ? source : { folding, ...source }, valid.value, present, held, meter);
   }
   const { tenantId } = valid.value;
   return encodeQueryAnswer(err<KernelError>({ code: 'PermissionDenied', message, retryable: false, tenantId }));

@@ -42,7 +42,14 @@ import {
   spentIn,
   stateHash,
 } from '@kimberlite/kernel';
-import { type Applied, type AppliedRequest, type DueCommand, firstVersion, type StateMachine } from '@kimberlite/vsr';
+import {
+  type Applied,
+  type AppliedRequest,
+  type DueCommand,
+  firstVersion,
+  type StateMachine,
+  systemClient,
+} from '@kimberlite/vsr';
 import { type AccessPolicy, kernelAccessPolicy } from '../access/access-policy.ts';
 import { decodeSender, encodeSender, lateDenial, ownerAt, type Sender } from '../access/logged-sender.ts';
 import { type ActionQueue, kernelActionQueue } from './action-queue.ts';
@@ -61,7 +68,8 @@ import { asHalted, cutOutcome, isHaltedReply } from '../client/outcomes.ts';
 import { encodeVersion1Outcomes } from '../version-1/outcomes.ts';
 import { packStable } from '../encoding/stable-msgpack.ts';
 import { explainedReply, isPremature, needsUpgrade } from './premature-commands.ts';
-import { requestLoad } from './request-load.ts';
+import { requestLoad, tenantOf } from './request-load.ts';
+import type { UsageMeter } from '../usage/usage-meter.ts';
 import type { WireError } from '../wire-error.ts';
 import { encodeReply, eraseReply, restoreReply } from './stored-reply.ts';
 import { type Logged, readLogged, wasExpanded } from './read-logged.ts';
@@ -91,6 +99,9 @@ interface Run {
   readonly chained: readonly boolean[] | undefined;
   readonly sender: Sender | undefined;
   readonly staleRuns: StaleRuns;
+  readonly meter: UsageMeter | undefined;
+  /** Whether the primary has proposed the request itself, so that its commands are not calls. */
+  readonly isSystem: boolean;
   readonly outcomes: Outcome[];
   /** The tenant of each outcome with returned rows, by its index. */
   owners: Map<number, number> | undefined;
@@ -140,6 +151,7 @@ function applyValid(run: Run, commands: readonly Parsed[], when: When, session: 
   let i = 0;
   for (; i < commands.length && !run.isHalted; i++) {
     const command = commands[i] as Parsed;
+    run.meter?.beforeCommand(tenantOf(command as ParsedCommand));
     const isChained = chained?.[run.outcomes.length] === true;
     const owner = sender && ownerAt(sender, run.outcomes.length);
     const entry = { position: batch.position + 1, op, timestamp, session, command, version, isChained, owner };
@@ -147,6 +159,7 @@ function applyValid(run: Run, commands: readonly Parsed[], when: When, session: 
     noteOutcome(run, command, outcome);
     if (!outcome.ok) run.staleRuns.note(command, outcome.error, timestamp);
     run.isHalted = isChained && isHalting(command, outcome, version);
+    if (!run.isHalted && !run.isSystem) run.meter?.afterCommand(outcome.ok ? undefined : outcome.error);
   }
   run.changedBytes += batch.changedBytes;
   run.state = batch.finish();
@@ -223,6 +236,7 @@ function apply(
   request: AppliedRequest,
   admitted: Body<ParsedCommand> | undefined,
   staleRuns: StaleRuns,
+  meter: UsageMeter | undefined,
 ): Applied<KernelState> {
   const version = request.version ?? firstVersion;
   const isCompactRequest = isCompact(request.body) && isInForce('compact-requests', version);
@@ -233,6 +247,8 @@ function apply(
     chained: logged.ok ? logged.value.chained : undefined,
     sender: isInForce('logged-senders', version) ? request.sender && decodeSender(request.sender) : undefined,
     staleRuns,
+    meter,
+    isSystem: request.client === systemClient,
     outcomes: [],
     owners: undefined,
     effects: [],
@@ -244,6 +260,7 @@ function apply(
     dueChanged: false,
     isHalted: request.isHalted === true,
   };
+  meter?.beginRequest(request.client, logged.ok ? logged.value.commands : undefined);
   if (logged.ok) applyAll(run, logged.value.commands, request);
   else rejectInvalid(run, invalid(`The request cannot be read: ${logged.error.message}.`), request);
   const hasNewerCommand =
@@ -324,11 +341,14 @@ export interface KernelStateMachineOptions {
   readonly decodeText?: DecodeText;
   /** The process's heap limit in bytes, which bounds the cache of admitted commands. @default Infinity */
   readonly heapLimitBytes?: number;
+  /** Receives what each tenant's writes, timers and queries cost. */
+  readonly meter?: UsageMeter | undefined;
 }
 
 export function createKernelStateMachine({
   decodeText,
   heapLimitBytes,
+  meter,
 }: KernelStateMachineOptions = {}): KernelStateMachine {
   const admitted = new AdmittedCommands(heapLimitBytes);
   const staleRuns = new StaleRuns();
@@ -353,11 +373,16 @@ export function createKernelStateMachine({
     needsUpgrade,
     apply: (state, request) => {
       heldTimers.expire(request.timestamp);
-      const applied =
-        applyFirstCommand(state, request) ?? apply(state, request, admitted.cached(request.checksum), staleRuns);
-      // Only now, because a request that lacks a segment is applied again.
-      admitted.take(request.checksum);
-      return applied;
+      try {
+        const applied =
+          applyFirstCommand(state, request) ??
+          apply(state, request, admitted.cached(request.checksum), staleRuns, meter);
+        // Only now, because a request that lacks a segment is applied again.
+        admitted.take(request.checksum);
+        return applied;
+      } finally {
+        meter?.endRequest();
+      }
     },
     weigh: (state, request) => requestLoad(state, admitted.contentOf(request)),
     fencedUntilUs,
@@ -367,7 +392,7 @@ export function createKernelStateMachine({
     isHaltedReply,
     eraseReply,
     query: answerQuery,
-    startQuery: (state, body, present) => startQuery(state, body, present, heldTimers),
+    startQuery: (state, body, present) => startQuery(state, body, present, heldTimers, meter),
     due,
     position: (state) => state.position,
     stateHash,
@@ -375,7 +400,7 @@ export function createKernelStateMachine({
     unfinished: ({ work }) => (work.size > 0 ? continueWork : null),
     encode: encodeChunks,
     decoder: () => decoder(decodeText),
-    segmented: segmentedStates,
+    segmented: (options) => segmentedStates(options, meter),
     auditor: () => new Auditor(),
     refounded: (state, cluster) => (cluster === undefined ? refounded(state) : beginRestore(state, cluster)),
     firstCommand,

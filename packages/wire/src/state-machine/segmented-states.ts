@@ -9,6 +9,7 @@ import {
   verifyState,
 } from '@kimberlite/kernel';
 import type { SegmentedStates, SegmentOptions } from '@kimberlite/vsr';
+import type { UsageMeter } from '../usage/usage-meter.ts';
 import { readLogged } from './read-logged.ts';
 
 /** Requests that are read ahead after a miss. That decodes them once more, which is wasted while all data is cached. */
@@ -17,7 +18,7 @@ const requestsPerMiss = 16;
 /** Any but the system's, whose commands name no rows. */
 const client = '1'.repeat(32) as ClientId;
 
-export function segmentedStates(options: SegmentOptions): Required<SegmentedStates<KernelState>> {
+export function segmentedStates(options: SegmentOptions, meter?: UsageMeter): Required<SegmentedStates<KernelState>> {
   const cache = new PageCache(options);
   const store = new StateStore(cache);
   let seenMisses = 0;
@@ -37,7 +38,11 @@ export function segmentedStates(options: SegmentOptions): Required<SegmentedStat
     searchAhead: (current, body, version) => {
       const logged = readLogged({ body, client }, version, undefined);
       const commands = (logged.ok ? logged.value.commands : []).flatMap((each) => (each.ok ? [each.value] : []));
-      return searchAhead(current, commands, version);
+      const steps = searchAhead(current, commands, version);
+      const first = commands.find(
+        (each) => each.type === 'UpdateWhere' || each.type === 'DeleteWhere' || each.type === 'Transaction',
+      );
+      return meter?.searching(first?.tenantId ?? 0, steps) ?? steps;
     },
     deferSearches: (isOn) => {
       cache.defersSearches = isOn;

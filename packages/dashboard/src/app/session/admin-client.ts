@@ -1,5 +1,5 @@
 import { withTls } from '@kimberlite/base';
-import type { ClusterEndpoints, NodeOverview, StatusRow } from '@kimberlite/wire';
+import type { ClusterEndpoints, NodeOverview, NodeTenants, StatusRow } from '@kimberlite/wire';
 import { isScopeReported, noteScope, scopeOf, seesCluster } from './token.ts';
 
 const timeoutMs = 2000;
@@ -18,7 +18,7 @@ export interface Report {
   readonly overview: NodeOverview | null;
 }
 
-type Answer<T> =
+export type Answer<T> =
   | { readonly type: 'answered'; readonly body: T }
   | { readonly type: 'refused'; readonly reason: string }
   | { readonly type: 'not-found' | 'silent' };
@@ -75,6 +75,10 @@ export class AdminClient {
     return mapAnswer(await this.get<StatusRow>(adminUrl, '/status'), (row) => reportOf(row, null));
   }
 
+  tenants(adminUrl: string, query: string): Promise<Answer<NodeTenants>> {
+    return this.get(adminUrl, `/tenants?${query}`);
+  }
+
   private async get<T>(adminUrl: string, path: string): Promise<Answer<T>> {
     const { token } = this;
     // A node that is migrating to TLS advertises http:// for a port that accepts both.
@@ -90,7 +94,7 @@ export class AdminClient {
       const body = await response.json();
       if ([401, 403].includes(response.status)) return { type: 'refused', reason: String(body.reason) };
       // Another program may have taken over a stopped node's port.
-      const isNode = Array.isArray(body.status?.members ?? body.members);
+      const isNode = Array.isArray(body.status?.members ?? body.members ?? body.tenants);
       return response.ok && isNode ? { type: 'answered', body } : { type: 'silent' };
     } catch {
       return { type: 'silent' };

@@ -9,6 +9,8 @@ export interface NodeView {
   readonly overview: NodeOverview | null;
   /** Why the node gave no report; null if it gave one. */
   readonly problem: string | null;
+  /** The admin URL at which it has answered. Through a tunnel, that is not the one that it advertises. */
+  readonly askedUrl?: string | undefined;
 }
 
 /** The result of asking every member once. */
@@ -94,7 +96,9 @@ export class ClusterSurvey {
 
   private viewOf({ replica, endpoint, adminUrl }: MemberAddress, answers: Answers): NodeView {
     const report = this.reports(answers).find(({ endpoints }) => endpoints.replica === replica);
-    if (report !== undefined) return { replica, endpoint, row: report.row, overview: report.overview, problem: null };
+    const [askedUrl] = [...answers].find(([, answer]) => answer.type === 'answered' && answer.body === report) ?? [];
+    if (report !== undefined)
+      return { replica, endpoint, askedUrl, row: report.row, overview: report.overview, problem: null };
     const absent = { replica, endpoint, row: null, overview: null };
     if (adminUrl === null) return { ...absent, problem: 'admin address unknown' };
     const isRefused = answers.get(adminUrl)?.type === 'refused';

@@ -1,0 +1,80 @@
+import type { Host, Logger } from '@kimberlite/host';
+import { findTenant, type KernelState } from '@kimberlite/kernel';
+import { UsageMeter, Work } from '@kimberlite/wire';
+import type { NodeConfig } from '../config/config.ts';
+import { SlowCalls, slowLog } from './slow-calls.ts';
+import { periodMs, UsageLedger } from './usage-ledger.ts';
+
+/** Records what each tenant costs a node with tables, and logs slow calls. */
+export class NodeUsage {
+  readonly meter: UsageMeter;
+  readonly ledger: UsageLedger;
+  slowCount = 0;
+  private readonly host: () => Host<unknown>;
+  private readonly slowCalls: SlowCalls;
+  /** The accounts that were opened since the last flush. */
+  private readonly unverified: number[] = [];
+
+  constructor(host: () => Host<unknown>, logger: Logger, closed: AbortSignal) {
+    this.host = host;
+    this.slowCalls = new SlowCalls(logger);
+    this.ledger = new UsageLedger(performance.now(), (tenantId) => this.unverified.push(tenantId));
+    this.meter = new UsageMeter({
+      nowMs: () => performance.now(),
+      segments: () => host().segments,
+      isPrimary: () => host().inspect()?.intake.serving === true,
+      callerOf: (client) => host().callerOf(client),
+      usageOf: (tenantId) => this.ledger.usageOf(tenantId),
+      slow: (work) => {
+        this.slowCount += 1;
+        this.slowCalls.add(work);
+      },
+    });
+    const flushes = setInterval(() => this.flush(), slowLog.intervalMs).unref();
+    const periods = setInterval(() => this.startPeriod(), periodMs).unref();
+    closed.addEventListener('abort', () => {
+      clearInterval(flushes);
+      clearInterval(periods);
+      this.flush();
+    });
+  }
+
+  configure({ slowCallMs }: Pick<NodeConfig, 'slowCallMs'>): void {
+    this.meter.slowMs = slowCallMs;
+  }
+
+  /** Null until the replica has loaded it, and after a failure. */
+  get state(): KernelState | null {
+    // The host is missing if the node's assembly has thrown.
+    const host = this.host() as Host<unknown> | undefined;
+    const replica = host?.phase === 'failed' ? undefined : host?.inspect();
+    return replica?.execution.stateLoaded === true ? (replica.state as KernelState) : null;
+  }
+
+  /** The kernel's topics end with their tenant's id. */
+  readonly timeWatches = (topic: string, slice: () => number): number =>
+    this.meter.during(new Work('live', Number(topic.slice(topic.indexOf('/') + 1)) || 0), slice);
+
+  /** Also drops the accounts of made-up ids. They cannot be checked when they are opened, in the middle of a command. */
+  private flush(): void {
+    const { state } = this;
+    if (state === null) return;
+    for (const tenantId of this.unverified.splice(0))
+      if (findTenant(state, tenantId) === undefined) this.forget(tenantId);
+    this.slowCalls.flush(state);
+  }
+
+  private startPeriod(): void {
+    const { state, ledger } = this;
+    if (state === null) return;
+    const gone = new Set(ledger.tenantIds());
+    for (const at = state.tenants.ascend(); at.key !== undefined; at.next()) gone.delete(at.value.tenantId);
+    for (const tenantId of gone) this.forget(tenantId);
+    ledger.startPeriod(performance.now());
+  }
+
+  private forget(tenantId: number): void {
+    this.ledger.close(tenantId);
+    this.slowCalls.forget(tenantId);
+  }
+}
