@@ -6,6 +6,8 @@ export * from './name-limits.ts';
 
 /** Tenants in the cluster; bounds what `$tenants` builds for one answer. */
 export const tenantsMax = 10_000;
+/** Bytes of a move's journal, which are outside the budget: about three million changes. They also bound an item's fragments. */
+export const moveTableBytesMax = 268_435_456;
 /** Tables of one tenant; bounds DeleteTenant and `$tables`. */
 export const tablesPerTenantMax = 1_024;
 /** Columns of one table. */

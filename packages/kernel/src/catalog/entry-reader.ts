@@ -95,7 +95,8 @@ const readTable: ReadEntry = (into, key, reader) => {
   if (!readRows(table, reader)) return false;
   table.expiries = reader.map(table.expiries);
   into.digest.add(table.digest);
-  count(into, table.tenantId, table.rowBytes, table.rows.size);
+  // The rows of a move's tables are outside the budget.
+  if (table.tenantId !== 0) count(into, table.tenantId, table.rowBytes, table.rows.size);
   if (table.expiries.size === 0) return firstExpiry === null;
   if (!isNatural(firstExpiry) || table.expiries.size > table.rows.size) return false;
   listExpiringTable(into, table, firstExpiry);

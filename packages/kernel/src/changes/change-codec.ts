@@ -147,7 +147,7 @@ export class ChangeReader {
   private position = 0;
   private place = 0;
 
-  private constructor(log: ChangeLog) {
+  constructor(log: ChangeLog) {
     this.log = log;
   }
 

@@ -13,19 +13,20 @@ import { ChangeView, type FullChunk, type RowChange, wholeChangeBytes } from './
 import { appendChange, type ChangeLog, closeChunk, emptyChangeLog, historyBytes, startsChunk } from './change-log.ts';
 import { chunksAbove, treeAbove } from './chunk-tree.ts';
 import { examinedChunksMax, needsExamining, withTrimmed } from './trimmed-channels.ts';
+import { noteChangedRow } from '../move/journal.ts';
 
 // How commands add to the change logs and trim them.
 
 const entity = new Digest();
 
-function digestLog(draft: Draft, log: ChangeLog, how: 'add' | 'subtract'): void {
+export function digestLog(draft: Draft, log: ChangeLog, how: 'add' | 'subtract'): void {
   digestEntity(entity, part.changes, tenantKey(log.tenantId), changeLogPlain(log));
   draft.digest[how](entity);
   draft.digest[how](log.link);
 }
 
 /** The log as this draft may change it. */
-function ownLog(draft: Draft, tenantId: number): ChangeLog {
+export function ownLog(draft: Draft, tenantId: number): ChangeLog {
   const last = draft.lastLog;
   const own =
     last?.tenantId === tenantId && (last.edit === draft.edit || draft.takesOver(last, copyChangeLog))
@@ -58,6 +59,10 @@ export const tableDropped: RowChange = {
 
 /** Stores and emits a change that the current command has made. Timers and actions have no history. */
 export function recordChange(draft: Draft, table: TableState, change: RowChange): void {
+  const phase = draft.tenant(table.tenantId)?.move?.phase;
+  // A copy receives the source's history.
+  if (phase === 'arriving') return;
+  if (phase === 'leaving') noteChangedRow(draft, table, change.key);
   if (!isInternalTable(table.name)) storeChange(draft, table, change, null);
   else if (table.name === readyActionsTable && change.after !== null)
     draft.emit({ type: 'BroadcastMessage', topic: `actions/${table.tenantId}`, position: draft.position });

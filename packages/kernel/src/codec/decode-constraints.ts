@@ -23,6 +23,7 @@ import type { Column } from '../values/value.ts';
 import { readColumns } from './decode-columns.ts';
 import { type Plain, pack, Prepacked } from './packed.ts';
 import type { PartialState } from './partial-state.ts';
+import { isUnfinishedCopy } from '../move/move-tables.ts';
 
 /** Undefined unless every item is valid, and their names ascend. */
 function readList<T extends { readonly name: string }>(
@@ -112,17 +113,23 @@ export function beginReadCopies(into: PartialState, table: TableState): void {
   if (alteration !== null && alteration.filled !== '' && alteration.indexes.size === 0) beginCopies(into, table);
 }
 
+/** Whether each reference has its parent and its index. */
+export const hasValidReferences = (
+  { tables, indexes }: Pick<PartialState, 'tables' | 'indexes'>,
+  child: TableState,
+): boolean =>
+  allReferences(child).every((reference) => {
+    const parent = tables.get(namedKey(child.tenantId, reference.table));
+    return parent !== undefined && typeProblem(child, child.columns, reference, parent) === undefined;
+  }) && [...referenceIndexes(child).keys()].every((name) => indexes.has(namedKey(child.tenantId, name)));
+
 /** Lists each table among its parents' referrers, once all have been read. Returns the problem, if any. */
 export function linkTables(into: PartialState): string | undefined {
-  const { tables, indexes, constrained } = into;
+  const { tables, constrained } = into;
   for (const child of constrained) {
     beginReadCopies(into, child);
-    const isValid =
-      allReferences(child).every((reference) => {
-        const parent = tables.get(namedKey(child.tenantId, reference.table));
-        return parent !== undefined && typeProblem(child, child.columns, reference, parent) === undefined;
-      }) && [...referenceIndexes(child).keys()].every((name) => indexes.has(namedKey(child.tenantId, name)));
-    if (!isValid) return `table "${child.name}" has a reference without its table or its index`;
+    if (isUnfinishedCopy(into, child.tenantId)) continue;
+    if (!hasValidReferences(into, child)) return `table "${child.name}" has a reference without its table or its index`;
     for (const key of parentKeys(child)) {
       const parent = tables.get(key) as TableState;
       parent.referrers = [...parent.referrers, child.key];

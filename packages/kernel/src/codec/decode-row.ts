@@ -11,12 +11,14 @@ import { rowKey } from '../derived/index-entry.ts';
 import { tenantKey } from '../values/key.ts';
 import type { PackedReader } from './packed.ts';
 import { changeGroup, groupGrowth } from '../derived/projection.ts';
-import type { Cell, Column } from '../values/value.ts';
+import type { Cell, Column, StoredRow } from '../values/value.ts';
 import type { IndexState, TableState } from '../state/state.ts';
 import { type PartialState, type CurrentTable, malformed } from './partial-state.ts';
 import { keyBytesMax } from '../limits.ts';
 import { RowRecord } from '../state/row-record.ts';
 import { addWords } from '../text-search/text-index.ts';
+import { isUnfinishedCopy } from '../move/move-tables.ts';
+import type { KernelError } from '../error.ts';
 
 const record = new RowRecord();
 
@@ -41,7 +43,7 @@ function enterTable(into: PartialState, key: string): CurrentTable | undefined {
   if (current !== undefined && at.key <= current.table.key) return undefined;
   const table = at.value;
   const tenant = into.tenants.get(tenantKey(table.tenantId));
-  assert(tenant !== undefined, 'a table was read with its tenant');
+  assert(tenant !== undefined || table.tenantId === 0, 'a table was read with its tenant');
   const indexes = table.indexes.map((indexKey) => into.indexes.get(indexKey));
   assert(
     indexes.every((index) => index !== undefined),
@@ -62,7 +64,7 @@ function enterTable(into: PartialState, key: string): CurrentTable | undefined {
  * Checks the cells of a row, up to `end`, against its table's columns. A row may lack the cells of columns that were
  * added later. Those must have a default and be outside the primary key.
  */
-function checkCells({ columns, defaults, inKey }: TableState, reader: PackedReader, end: number): boolean {
+export function checkCells({ columns, defaults, inKey }: TableState, reader: PackedReader, end: number): boolean {
   let i = 0;
   for (; i < columns.length && reader.at !== end; i++) {
     const column = columns[i] as Column;
@@ -70,6 +72,22 @@ function checkCells({ columns, defaults, inKey }: TableState, reader: PackedRead
   }
   if (i < columns.length && (inKey.includes(true, i) || defaults.includes(undefined, i))) return false;
   return !reader.failed && reader.at === end;
+}
+
+/** A copy that is still arriving can have duplicates in a unique index. */
+function addEntryOf(
+  into: PartialState,
+  table: TableState,
+  index: IndexState,
+  key: string,
+  row: StoredRow,
+): KernelError | undefined {
+  const failure = addToIndex(into, table, index, key, row);
+  if (failure === undefined || !isUnfinishedCopy(into, table.tenantId)) return failure;
+  const lenient = { ...index, unique: false };
+  const tooLarge = addToIndex(into, table, lenient, key, row);
+  [index.entries, index.entryBytes] = [lenient.entries, lenient.entryBytes];
+  return tooLarge;
 }
 
 /**
@@ -110,7 +128,7 @@ export function readRow(into: PartialState, reader: PackedReader): string | unde
     if (!includes(index, own, version)) continue;
     const before = index.entryBytes;
     if (index.search) into.entries += addWords(into, table, index, own, row);
-    const failure = index.search ? undefined : addToIndex(into, table, index, own, row);
+    const failure = index.search ? undefined : addEntryOf(into, table, index, own, row);
     if (failure !== undefined) return `conflicts with index "${index.name}": ${failure.message}`;
     bytes += index.entryBytes - before;
   }
@@ -129,6 +147,7 @@ export function readRow(into: PartialState, reader: PackedReader): string | unde
     into.entries += 1;
   }
   into.entries += 1 + indexes.length + projections.length;
+  if (tenant === undefined) return undefined;
   into.usedBytes += bytes;
   tenant.usedBytes += bytes;
   tenant.rows += 1;

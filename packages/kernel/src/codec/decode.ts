@@ -23,7 +23,7 @@ import {
   tablePlain,
   tenantPlain,
 } from '../state/entry-digest.ts';
-import { internalColumns, isInternalTable } from '../state/internal-tables.ts';
+import { internalColumns, isInternalTable, isMoveTable, moveTableColumns } from '../state/internal-tables.ts';
 import { countWindow } from '../state/idempotency.ts';
 import { addOutcome, emptyWindow } from '../state/idempotency-window.ts';
 import { intOfKey, namedKey, tenantKey, utf8Key } from '../values/key.ts';
@@ -44,6 +44,7 @@ import { idempotencyIdBytesMax } from '../limits.ts';
 import { emptyEntries } from '../pages/entry-map.ts';
 import { buildOutcome, decodeOutcome, type OutcomeView } from '../state/outcome-record.ts';
 import { readMove } from '../move/move-record.ts';
+import { isUnfinishedCopy } from '../move/move-tables.ts';
 
 // The inverse of `encode`, record by record. The bytes come from a disk or another replica, so everything is checked,
 // nothing throws, and accepted input encodes to the same bytes again. Each record also updates what the encoding omits
@@ -158,11 +159,13 @@ function readTable(into: PartialState, key: string, value: Plain): boolean {
   if (table === undefined) return false;
   const { tenantId, name, created } = table;
   if (!isWhole(tenantId) || !isWhole(created)) return false;
-  if (typeof name !== 'string' || !(isInternalTable(name) || isName(name))) return false;
+  if (typeof name !== 'string' || !(tenantId === 0 ? isMoveTable(name) : isInternalTable(name) || isName(name)))
+    return false;
   const tenant = into.tenants.get(tenantKey(tenantId));
   const columns = readColumns(table['columns']);
-  if (tenant === undefined || columns === undefined || key !== namedKey(tenantId, name)) return false;
-  const fixed = internalColumns.get(name);
+  if ((tenant === undefined && tenantId !== 0) || columns === undefined || key !== namedKey(tenantId, name))
+    return false;
+  const fixed = tenantId === 0 ? moveTableColumns : internalColumns.get(name);
   if (fixed !== undefined && !isSameHash(columnsHash(columns), columnsHash(fixed))) return false;
   const keyPlaces = readPlaces(table['key'], columns.length);
   if (keyPlaces === undefined) return false;
@@ -173,7 +176,7 @@ function readTable(into: PartialState, key: string, value: Plain): boolean {
   const read = newTable({ tenantId, name, columns, keyPlaces, created, lastId });
   read.edit = into.edit;
   into.tables = into.tables.set(key, read, into.edit);
-  if (fixed === undefined) tenant.tables += 1;
+  if (tenant !== undefined && fixed === undefined) tenant.tables += 1;
   admit(into, part.table, key, tablePlain(read), tenantId);
   return true;
 }
@@ -248,7 +251,7 @@ function readNewProjection(into: PartialState, key: string, value: Plain): boole
   return true;
 }
 
-function readVersion1Outcome(tenantId: number, position: number, value: Plain): OutcomeView | undefined {
+export function readVersion1Outcome(tenantId: number, position: number, value: Plain): OutcomeView | undefined {
   const parts = members(value, ['idempotencyId', 'timestamp', 'commandHash', 'outcome']);
   if (parts === undefined) return undefined;
   const { idempotencyId, timestamp, commandHash, outcome } = parts;
@@ -278,7 +281,8 @@ function readOutcome(into: PartialState, key: string, reader: PackedReader, end:
   const outcome = isCompact
     ? decodeOutcome(tenantId, position, reader, end)
     : readVersion1Outcome(tenantId, position, reader.plain());
-  if (outcome === undefined || outcome.timestamp > into.timestamp) return false;
+  // The source of a copy has its own clock.
+  if (outcome === undefined || (outcome.timestamp > into.timestamp && !isUnfinishedCopy(into, tenantId))) return false;
   const window = into.idempotency.get(windowKey) ?? emptyWindow(tenantId, into.edit);
   const { idKey } = outcome;
   if (window.ids.has(idKey)) return false;

@@ -13,7 +13,8 @@ import { type IndexState, initialState, type KernelState, type TableState, type 
 /** The table whose rows are being read, with the state that each of its rows updates. */
 export interface CurrentTable {
   readonly table: TableState;
-  readonly tenant: TenantState;
+  /** Undefined for a table of a move, whose rows are not counted. */
+  readonly tenant: TenantState | undefined;
   readonly indexes: readonly IndexState[];
   readonly projections: readonly ProjectionState[];
 }

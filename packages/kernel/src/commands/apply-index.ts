@@ -6,6 +6,7 @@ import {
   fill,
   continueBuild,
   forgetWork,
+  isUnfinished,
   newlyDerived,
   noteProgress,
   rowsAtOnce,
@@ -33,6 +34,7 @@ import type { Column, StoredRow } from '../values/value.ts';
 import { addEntry, emptyEntries } from '../pages/entry-map.ts';
 import { notSearchable } from '../rejections/reject-search.ts';
 import { textSlice } from '../text-search/text-index.ts';
+import { noteRedefined } from '../move/journal.ts';
 
 type Failure = KernelError | undefined;
 
@@ -141,6 +143,7 @@ export function addIndex(
   draft.changedBytes += bytes;
   draft.ownTable(table).indexes = [...table.indexes, key].sort();
   noteProgress(draft, index);
+  noteRedefined(draft, tenantId, table.name);
   return { indexedRows, state: index.filled === null ? 'ready' : 'building' };
 }
 
@@ -165,6 +168,7 @@ export function continueIndex(draft: Draft, found: IndexState, rowsMax: number):
       index.entryBytes = 0;
     },
   });
+  if (!isUnfinished(index)) noteRedefined(draft, index.tenantId, index.table);
   assert(fitsRowCount(index, table.rows.size), 'a finished index has every row');
 }
 
@@ -174,6 +178,7 @@ export function removeIndex(draft: Draft, index: IndexState): void {
   draft.digest.subtract(entity);
   draft.count(index.tenantId, -bytes);
   forgetWork(draft, index);
+  noteRedefined(draft, index.tenantId, index.table);
   assert(draft.indexes.get(index.key) === undefined, 'a removed index is gone');
 }
 

@@ -4,6 +4,7 @@ import {
   fill,
   continueBuild,
   forgetWork,
+  isUnfinished,
   newlyDerived,
   noteProgress,
   rowsAtOnce,
@@ -28,6 +29,7 @@ import { rekeyingProblem } from '../constraints/rewrite.ts';
 import type { TableState } from '../state/state.ts';
 import { checkWhere } from '../validation/validate-where.ts';
 import type { StoredRow } from '../values/value.ts';
+import { noteRedefined } from '../move/journal.ts';
 
 type Failure = KernelError | undefined;
 
@@ -88,6 +90,7 @@ export function applyCreateProjection(draft: Draft, command: CreateProjection): 
   draft.changedBytes += bytes;
   draft.ownTable(table).projections = [...table.projections, key].sort();
   noteProgress(draft, projection);
+  noteRedefined(draft, tenantId, table.name);
   draft.result = { groups: projection.view.rows.size, state: projection.filled === null ? 'ready' : 'building' };
   return undefined;
 }
@@ -105,6 +108,7 @@ export function continueProjection(draft: Draft, found: ProjectionState, rowsMax
       projection.groupBytes = 0;
     },
   });
+  if (!isUnfinished(projection)) noteRedefined(draft, projection.tenantId, projection.table);
 }
 
 export function removeProjection(draft: Draft, projection: ProjectionState): void {
@@ -113,6 +117,7 @@ export function removeProjection(draft: Draft, projection: ProjectionState): voi
   draft.digest.subtract(entity);
   draft.count(projection.tenantId, -bytes);
   forgetWork(draft, projection);
+  noteRedefined(draft, projection.tenantId, projection.table);
   assert(draft.projections.get(projection.key) === undefined, 'a removed projection is gone');
 }
 

@@ -26,6 +26,7 @@ import { positionAfterSkip, skipPositions } from '../restore/arrival.ts';
 import { alterTable } from './alter-table.ts';
 import { moveConflict } from '../rejections/reject-move.ts';
 import { changeTenant } from '../state/change-tenant.ts';
+import { copiedTablesMax, noteRedefined } from '../move/journal.ts';
 
 type Failure = KernelError | undefined;
 
@@ -91,7 +92,7 @@ export function removeTenant(draft: Draft, tenantId: number): undefined {
   const key = tenantKey(tenantId);
   const doomed: TableState[] = [];
   for (const at = draft.tables.ascend(key); at.key?.startsWith(key) === true; at.next()) doomed.push(at.value);
-  assert(doomed.length <= tablesPerTenantMax + internalColumns.size, 'a tenant has a bounded number of tables');
+  assert(doomed.length <= copiedTablesMax + internalColumns.size, 'a tenant has a bounded number of tables');
   for (const table of doomed) removeTable(draft, table);
   const window = draft.idempotency.get(key);
   if (window !== undefined) {
@@ -190,6 +191,7 @@ export function applyDropTable(draft: Draft, command: DropTable): Failure {
   const child = table.referrers.find((key) => key !== table.key);
   if (child !== undefined) return tableReferenced(table, linkedTable(draft, child).name);
   recordChange(draft, table, tableDropped);
+  noteRedefined(draft, table.tenantId, table.name);
   relinkParents(draft, table.key, parentKeys(table), new Set(table.referrers));
   removeTable(draft, table);
   assert(draft.table(command.tenantId, command.table) === undefined, 'a dropped table is gone');

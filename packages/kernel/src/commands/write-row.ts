@@ -22,6 +22,7 @@ import { RowCells } from './row-cells.ts';
 import { parseFields } from '../shapes/parse-command.ts';
 import { hasTextIndex, moveWords, removeWords, textWorkProblem, wordChanges } from '../text-search/text-index.ts';
 import { surcharge } from './write-limits.ts';
+import { noteChangedRow } from '../move/journal.ts';
 
 // Stores or removes one row, with all that follows from it. Everything is checked before anything changes. The table's rows change
 // last, because that invalidates the old row's view.
@@ -70,7 +71,7 @@ function newEntries(
   return entries;
 }
 
-function entriesOf(draft: Draft, table: TableState, key: string, row: RowView | null): Entries {
+export function entriesOf(draft: Draft, table: TableState, key: string, row: RowView | null): Entries {
   if (row === null || table.indexes.length === 0) return noEntries;
   return table.indexes.map((indexKey) => {
     const index = draft.indexOf(indexKey);
@@ -235,5 +236,6 @@ export function postponeExpiry(draft: Draft, table: TableState, key: string, exp
   draft.digest.add(record.hash);
   if (moveExpiry(draft, own, key, old.expiresAt, expiresAt)) draft.timerMoved = true;
   if (isCopied(own, key)) moveCopies(draft, own, key, old, row);
+  noteChangedRow(draft, own, key);
   own.rows = own.rows.put(key, record.writer.data, record.at, draft.edit);
 }

@@ -28,6 +28,7 @@ import {
   rekeyedIndexes,
 } from './rewrite.ts';
 import type { Alteration, AlterationFailure } from './schema.ts';
+import { noteRedefined } from '../move/journal.ts';
 
 // Gives a table another schema. If its rows must be checked or rewritten, a scan does that in slices, as an index build does.
 // Meanwhile writes must fit both schemas, so a row stays valid once the scan has passed it.
@@ -88,6 +89,7 @@ function replaceTable(draft: Draft, table: TableState, altered: TableState): Fai
     draft.edit,
   );
   draft.forget();
+  noteRedefined(draft, table.tenantId, table.name);
   return relink(draft, table);
 }
 

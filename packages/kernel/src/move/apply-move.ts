@@ -10,7 +10,10 @@ import { movedProblem } from './gates.ts';
 import { findMove, linkedMove, type MoveRecord, putMove, removeMove } from './move-record.ts';
 import { moveStatus } from './move-status.ts';
 import type { FreezeTenant, MovePeer, MovePhase, MoveTenant } from './move-types.ts';
-import { beginJournal, dropMoveTables, finishCopy, moveDigest, storePart, trimJournal } from './copy-hooks.ts';
+import { beginJournal, trimJournal } from './journal.ts';
+import { moveDigest } from './move-digest.ts';
+import { dropMoveTables } from './move-tables.ts';
+import { finishCopy, storePart } from './store-part.ts';
 
 // Each step compares the tenant's record with what it expects, so it is safe to repeat, to delay or to race with another mover.
 

@@ -81,6 +81,19 @@ export const isInternalTable = (name: string): boolean => name[0] === '$' && int
 /** The internal tables that queries read, and that a node can hold at one position for an export. */
 export const heldTables: readonly string[] = [timersTable, actionsTable];
 
+/** The working data of a move (see `move-tables.ts`). Tenant 0 holds these, each with the moving tenant's id after its name. */
+export const moveTableKinds = ['$journal', '$redefined', '$fragments'] as const;
+export type MoveTableKind = (typeof moveTableKinds)[number];
+
+export const moveTableColumns: readonly Column[] = [
+  column('sequence', 'int'),
+  column('table', 'text'),
+  column('data', 'bytes'),
+];
+
+export const isMoveTable = (name: string): boolean =>
+  moveTableKinds.some((kind) => name.startsWith(kind) && /^\d+$/.test(name.slice(kind.length)));
+
 /** Exists only in the change log, where each message is an insert. */
 export const messagesTable = '$messages';
 

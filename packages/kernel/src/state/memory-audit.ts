@@ -142,7 +142,8 @@ function* auditEntities(current: () => KernelState, slice: Slice): Audit {
     const table = at.value;
     sum.add(table.digest);
     rows.set(table.tenantId, (rows.get(table.tenantId) ?? 0) + table.rows.size);
-    if (add(part.table, at.key, tablePlain(table), table.tenantId, table.rowBytes)) yield;
+    // The rows of a move's tables are outside the budget.
+    if (add(part.table, at.key, tablePlain(table), table.tenantId, table.tenantId === 0 ? 0 : table.rowBytes)) yield;
     const constraints = constraintsPlain(table);
     if (constraints === undefined) continue;
     if (add(part.table, constraintsKey(table), constraints, table.tenantId, copiedBytes(table))) yield;

@@ -81,14 +81,21 @@ export function firstPrunable({ expiring }: Revocations, timestamp: number): str
   return first.key !== undefined && first.key < intKey(timestamp - revocationGraceUs) ? first.value : undefined;
 }
 
+/** The inverse of `revocationPlain`. Undefined if the value is malformed. */
+export function parseRevocation(plain: Plain): Pick<Revocation, 'version' | 'cells'> | undefined {
+  if (!Array.isArray(plain) || plain.length !== 5) return undefined;
+  const [version, kind, value, revokedAt, expiresAt] = plain as readonly Plain[];
+  if ((kind !== 'tokenId' && kind !== 'subject') || !isRevocable(value) || !isNatural(version)) return undefined;
+  if (!isNatural(revokedAt) || !(expiresAt === null || isNatural(expiresAt))) return undefined;
+  return { version, cells: [kind, value, revokedAt, expiresAt] };
+}
+
 /** Adds a record of an encoded state. Returns false if it is malformed. */
 export function readRevocation(into: Holder & { readonly position: number }, key: string, plain: Plain): boolean {
-  if (!Array.isArray(plain) || plain.length !== 5) return false;
-  const [version, kind, value, revokedAt, expiresAt] = plain as readonly Plain[];
-  if ((kind !== 'tokenId' && kind !== 'subject') || !isRevocable(value)) return false;
-  if (key !== revocationKey(kind, value) || !isNatural(version) || version > into.position) return false;
-  if (!isNatural(revokedAt) || !(expiresAt === null || isNatural(expiresAt))) return false;
-  putRevocation(into, version, [kind, value, revokedAt, expiresAt]);
+  const read = parseRevocation(plain);
+  if (read === undefined || read.version > into.position || key !== revocationKey(read.cells[0], read.cells[1]))
+    return false;
+  putRevocation(into, read.version, read.cells);
   return true;
 }
 

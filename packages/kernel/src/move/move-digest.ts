@@ -1,0 +1,64 @@
+import { type Plain, PackedWriter } from '../codec/packed.ts';
+import type { ProjectionState } from '../derived/projection.ts';
+import { lineageOf } from '../restore/lineage.ts';
+import { Digest, zeroDigest } from '../state/digest.ts';
+import {
+  changeLogPlain,
+  columnsHash,
+  constraintsPlain,
+  indexPlain,
+  projectionPlain,
+  tenantPlain,
+} from '../state/entry-digest.ts';
+import { findTenant, type IndexState, type KernelState, type TableState, type TenantState } from '../state/state.ts';
+import { tenantKey } from '../values/key.ts';
+
+// Defines what a move carries, for both the parts and the comparison.
+
+/** A state or a draft. */
+type Holder = Omit<KernelState, 'metrics' | 'branch'>;
+
+/** A pause stays behind, because it only shares one cluster's time among its tenants. */
+export const carriedTenant = (state: Holder, tenant: TenantState): Plain =>
+  tenantPlain({
+    ...tenant,
+    pause: null,
+    lineage: tenant.move?.phase === 'arriving' ? tenant.lineage : lineageOf(state, tenant),
+  });
+
+/** A table's constraints, indexes and projections. */
+export const dependentsPlain = ({ indexes, projections }: Holder, table: TableState): readonly Plain[] => [
+  constraintsPlain(table) ?? null,
+  table.indexes.map((key) => indexPlain(indexes.get(key) as IndexState)),
+  table.projections.map((key) => projectionPlain(projections.get(key) as ProjectionState)),
+];
+
+export function tablesOf({ tables }: Pick<KernelState, 'tables'>, tenantId: number): TableState[] {
+  const prefix = tenantKey(tenantId);
+  const found: TableState[] = [];
+  for (const at = tables.ascend(prefix); at.key?.startsWith(prefix) === true; at.next()) found.push(at.value);
+  return found;
+}
+
+/**
+ * A hash of all that moves with a tenant, from the sums that the state maintains. Revocations belong to the whole cluster, so a copy
+ * gives the source's position up to which it has merged them.
+ */
+export function moveDigest(state: Holder, tenantId: number, revokedThrough = state.revocations.position): string {
+  const [input, digest] = [new PackedWriter(), new Digest()];
+  const tenant = findTenant(state, tenantId);
+  const log = state.changes.get(tenantKey(tenantId));
+  input.plain([tenantId, revokedThrough]);
+  input.plain(tenant === undefined ? null : [carriedTenant(state, tenant), tenant.rows, tenant.usedBytes]);
+  input.plain(log === undefined ? null : [changeLogPlain(log), log.link.hex()]);
+  input.lanes(state.idempotency.get(tenantKey(tenantId))?.digest ?? zeroDigest);
+  input.hash(digest, zeroDigest);
+  for (const table of tablesOf(state, tenantId)) {
+    input.reset().plain([table.name, table.keyPlaces, table.created, table.lastId]);
+    for (const dependents of dependentsPlain(state, table)) input.plain(dependents);
+    input.lanes(columnsHash(table.columns));
+    input.lanes(table.digest);
+    input.hash(digest, digest);
+  }
+  return digest.hex();
+}

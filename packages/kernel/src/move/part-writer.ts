@@ -1,0 +1,118 @@
+import { PackedWriter, type Plain } from '../codec/packed.ts';
+import { Digest, zeroDigest } from '../state/digest.ts';
+import { formatCursor, type PartCursor } from './part-cursor.ts';
+
+// docs/internals/move-copy.md describes the format of a part and its items.
+
+export const itemKinds = {
+  tenant: 0,
+  restart: 1,
+  definition: 2,
+  drop: 3,
+  table: 4,
+  row: 5,
+  removal: 6,
+  outcome: 7,
+  version1Outcome: 8,
+  eviction: 9,
+  log: 10,
+  change: 11,
+  revocation: 12,
+  fragment: 13,
+} as const;
+
+/** Bytes of items after which a part ends, by default and at most. With one more item and its headers, it fits a request. */
+export const partBytesDefault = 524_288;
+/** A larger item is sent in fragments of this size. Any row is smaller: one that keeps changing would never be complete. */
+const fragmentBytes = 327_680;
+/** Outcomes that one item evicts. */
+export const evictedOutcomesMax = 256;
+
+/** The work of storing each kind of data, and that after which a part ends. */
+export const partWork = {
+  max: 10_000,
+  entry: 1,
+  row: 3,
+  index: 3,
+  projection: 8,
+  /** For each text index. */
+  textByte: 1 / 2,
+  definition: 100,
+  outcome: 5,
+  change: 5,
+  revocation: 10,
+  byte: 1 / 128,
+} as const;
+
+/** Collects the items of one part. The caller advances `cursor` past each. */
+export class PartWriter {
+  readonly cursor: PartCursor;
+  private readonly items = new PackedWriter();
+  private bytesLeft: number;
+  private workLeft: number = partWork.max;
+  private itemAt = 0;
+  private bodyAt = 0;
+
+  constructor(cursor: PartCursor, bytesMax: number) {
+    this.cursor = cursor;
+    this.bytesLeft = Math.max(1, Math.min(bytesMax, partBytesDefault));
+  }
+
+  get isFull(): boolean {
+    return this.bytesLeft <= 0 || this.workLeft <= 0;
+  }
+
+  spend(work: number): void {
+    this.workLeft -= work;
+  }
+
+  /** Adds a short item that parts repeat. Its bytes do not count, so that even the smallest part makes progress. */
+  header(kind: keyof typeof itemKinds, value: Plain): void {
+    this.begin(kind).plain(value);
+    this.items.endLength(this.bodyAt);
+  }
+
+  /** Starts an item. The caller writes its body. */
+  begin(kind: keyof typeof itemKinds): PackedWriter {
+    const { items } = this;
+    this.itemAt = items.length;
+    items.u8(itemKinds[kind]);
+    this.bodyAt = items.beginLength();
+    return items;
+  }
+
+  /** Returns false if the part has taken only a fragment. The caller must then end the part, and write the item again in the next. */
+  end(work: number): boolean {
+    const { items } = this;
+    items.endLength(this.bodyAt);
+    const isComplete = items.length - this.itemAt <= fragmentBytes || this.keepNextFragment();
+    const bytes = items.length - this.itemAt;
+    this.bytesLeft -= bytes;
+    this.workLeft -= work + bytes * partWork.byte;
+    return isComplete;
+  }
+
+  /** Replaces the latest item. Returns whether the fragment is its last. */
+  private keepNextFragment(): boolean {
+    const { items, itemAt, cursor } = this;
+    const hash = new Digest().hash(zeroDigest, items.data, itemAt, items.length).hex();
+    const index = hash === cursor.itemHash ? cursor.fragments : 0;
+    const from = itemAt + index * fragmentBytes;
+    const isLast = from + fragmentBytes >= items.length;
+    const bytes = items.bytes.slice(from, isLast ? items.length : from + fragmentBytes);
+    items.length = itemAt;
+    this.header('fragment', [index, isLast, bytes]);
+    [cursor.itemHash, cursor.fragments] = isLast ? ['', 0] : [hash, index + 1];
+    return isLast;
+  }
+
+  /** `from` is the cursor that the part continues. */
+  finish(from: string | null, isCurrent: boolean): { readonly part: Uint8Array; readonly cursor: string } {
+    const { items } = this;
+    const cursor = formatCursor(this.cursor);
+    const part = new PackedWriter();
+    for (const cell of [from, cursor, isCurrent]) part.cell(cell);
+    part.range(items.data, 0, items.length);
+    return { part: part.take(), cursor };
+  }
+}

@@ -1,0 +1,160 @@
+import { err, ok, type Result } from '@kimberlite/base';
+import { changeEnd, type FullChunk, shapesOf } from '../changes/change-chunk.ts';
+import { ChangeWriter } from '../changes/change-codec.ts';
+import { type ChangeLog, chunksOf } from '../changes/change-log.ts';
+import type { KernelError } from '../error.ts';
+import { foreignCursor, partUnavailable } from '../rejections/reject-copy.ts';
+import { changeLogPlain, outcomePlain } from '../state/entry-digest.ts';
+import { type IdempotencyWindow, oldestOutcome } from '../state/idempotency-window.ts';
+import { revocationPlain, type Revocations } from '../state/revocations.ts';
+import { findTenant, type KernelState } from '../state/state.ts';
+import { intKey, tenantKey } from '../values/key.ts';
+import { lastSequence } from './journal.ts';
+import { carriedTenant, moveDigest } from './move-digest.ts';
+import { findMoveTable } from './move-tables.ts';
+import { firstCursor, parseCursor } from './part-cursor.ts';
+import { evictedOutcomesMax, partBytesDefault, PartWriter, partWork } from './part-writer.ts';
+import { TablesReader } from './read-tables.ts';
+
+// Each function that takes a `PartWriter` adds what the copy lacks of one kind of data, and returns whether all of that fitted.
+
+export interface PartRead {
+  readonly part: Uint8Array;
+  /** The copy's cursor once the part is stored. */
+  readonly cursor: string;
+  /** Whether the copy then equals the state that was read. */
+  readonly isCurrent: boolean;
+  /** That state's `moveDigest`, if `isCurrent`. */
+  readonly digest: string | null;
+  /** Whether the copy only waits for the build of an index, a projection or an alteration. */
+  readonly isBuilding: boolean;
+  readonly copiedRows: number;
+  readonly totalRows: number;
+  /** Entries of the journal after the cursor. */
+  readonly pendingChanges: number;
+}
+
+/** A window gains outcomes only at its end. It loses its oldest, and those whose ids a newer one reuses. */
+function readOutcomes(out: PartWriter, window: IdempotencyWindow | undefined): boolean {
+  const { cursor } = out;
+  for (const at = window?.outcomes.ascend(intKey(cursor.outcomePosition + 1)); at?.key !== undefined; at.next()) {
+    if (out.isFull) return false;
+    const outcome = at.value;
+    const { position, isVersion1 } = outcome;
+    const body = out.begin(isVersion1 ? 'version1Outcome' : 'outcome');
+    body.i64(position);
+    if (isVersion1) body.plain(outcomePlain(outcome));
+    else body.range(outcome.memory.data, outcome.from, outcome.to);
+    if (!out.end(partWork.outcome)) return false;
+    cursor.outcomePosition = position;
+    cursor.outcomes += 1;
+  }
+  const size = window?.outcomes.size ?? 0;
+  while (cursor.outcomes > size) {
+    if (out.isFull) return false;
+    const count = Math.min(cursor.outcomes - size, evictedOutcomesMax);
+    out.begin('eviction').plain([(window && oldestOutcome(window))?.position ?? cursor.position + 1, count]);
+    out.end(count * partWork.outcome);
+    cursor.outcomes -= count;
+  }
+  return true;
+}
+
+function readChunk(out: PartWriter, writer: ChangeWriter, chunk: FullChunk): boolean {
+  const shapes = shapesOf(chunk);
+  let skips = out.cursor.changes;
+  for (const { content, count } of chunk.blocks) {
+    if (skips >= count) {
+      skips -= count;
+      continue;
+    }
+    const { block, length } = content.get();
+    for (let at = 0; at < length; at = changeEnd(block.data, at)) {
+      if (skips-- > 0) continue;
+      if (out.isFull) return false;
+      const body = out.begin('change');
+      const keyAt = body.beginLength();
+      writer.key(body, block.data, at);
+      body.endLength(keyAt);
+      writer.value(body, shapes, block.data, at);
+      if (!out.end(partWork.change)) return false;
+      out.cursor.changes += 1;
+    }
+  }
+  return true;
+}
+
+/** A log loses only whole chunks. If trimming has passed the cursor, the copy continues from the floor. */
+function readHistory(out: PartWriter, log: ChangeLog | undefined): boolean {
+  if (log === undefined) return true;
+  const { cursor } = out;
+  const writer = new ChangeWriter();
+  out.header('log', changeLogPlain(log));
+  let above = Math.max(cursor.chunkAbove, log.floor);
+  for (const chunk of chunksOf(log, above)) {
+    if (above > cursor.chunkAbove) [cursor.chunkAbove, cursor.changes] = [above, 0];
+    if (!readChunk(out, writer, chunk)) return false;
+    above = chunk.lastPosition;
+  }
+  return true;
+}
+
+/** Revocations are not ordered by position, so each pass looks through all for those that are newer than the pass before. */
+function readRevocations(out: PartWriter, { entries, position }: Revocations): boolean {
+  const { cursor } = out;
+  while (cursor.revokedThrough < position) {
+    if (cursor.revocationKey === '') cursor.revokingThrough = position;
+    for (const at = entries.ascend(cursor.revocationKey); at.key !== undefined; at.next()) {
+      if (at.value.version <= cursor.revokedThrough) continue;
+      cursor.revocationKey = at.key;
+      if (out.isFull) return false;
+      out.begin('revocation').plain(revocationPlain(at.value));
+      out.end(partWork.revocation);
+    }
+    cursor.revocationKey = '';
+    cursor.revokedThrough = cursor.revokingThrough;
+  }
+  return true;
+}
+
+/**
+ * Reads the next part of a leaving tenant's copy, from any state that is not behind the cursor. The part ends after about `bytesMax`,
+ * and always fits a request. It throws only `SegmentUnavailable`.
+ */
+export function readPart(
+  state: KernelState,
+  tenantId: number,
+  from: string | null,
+  bytesMax = partBytesDefault,
+): Result<PartRead, KernelError> {
+  const cursor = from === null ? firstCursor() : parseCursor(from);
+  if (cursor === undefined) return err(foreignCursor(tenantId));
+  const tenant = findTenant(state, tenantId);
+  const journal = findMoveTable(state, '$journal', tenantId);
+  if (tenant?.move?.phase !== 'leaving' || journal === undefined || cursor.position > state.position)
+    return err(partUnavailable(tenantId));
+  const { since } = tenant.move;
+  const last = lastSequence(journal);
+  if (from !== null && (cursor.since !== since || cursor.sequence > last)) return err(foreignCursor(tenantId));
+  [cursor.since, cursor.position] = [since, state.position];
+  const out = new PartWriter(cursor, bytesMax);
+  const tables = new TablesReader(state, tenantId, out);
+  out.header('tenant', carriedTenant(state, tenant));
+  // The journal comes first, so that it stays short. Outcomes and history follow the rows, because the source keeps trimming them.
+  const hasAll =
+    tables.readJournal(journal) &&
+    tables.readScan() &&
+    readOutcomes(out, state.idempotency.get(tenantKey(tenantId))) &&
+    readHistory(out, state.changes.get(tenantKey(tenantId))) &&
+    readRevocations(out, state.revocations);
+  const isCurrent = hasAll && !tables.isBuilding;
+  return ok({
+    ...out.finish(from, isCurrent),
+    isCurrent,
+    digest: isCurrent ? moveDigest(state, tenantId) : null,
+    isBuilding: hasAll && tables.isBuilding,
+    copiedRows: tables.copiedRows,
+    totalRows: tenant.rows,
+    pendingChanges: last - cursor.sequence,
+  });
+}

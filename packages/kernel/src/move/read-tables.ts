@@ -1,0 +1,169 @@
+import { isUnfinished } from '../derived/background-build.ts';
+import { byteStringAt, keyAt, valueAt, valueEnd } from '../pages/record.ts';
+import { tablePlain } from '../state/entry-digest.ts';
+import type { KernelState, TableState } from '../state/state.ts';
+import { textIndexKeys } from '../text-search/text-index.ts';
+import { intKey } from '../values/key.ts';
+import { firstSequence, lastSequence } from './journal.ts';
+import { dependentsPlain, tablesOf } from './move-digest.ts';
+import { findMoveTable } from './move-tables.ts';
+import { type PartWriter, partWork } from './part-writer.ts';
+
+// Tables are copied in the order in which they were last defined. A schema change therefore moves its table past the cursor, and
+// the table is copied again.
+
+interface Listed {
+  readonly name: string;
+  /** Its place in that order. */
+  readonly place: string;
+  /** Undefined if it has been dropped, or has a build in progress. The copy then goes without it. */
+  readonly table: TableState | undefined;
+}
+
+/** No row's key is empty, so none is below this. */
+const leastKey = '\u0000';
+/** The tag and length of a packed `bytes` cell. */
+const cellHeadBytes = 5;
+
+function hasBuild({ work, indexes, projections }: KernelState, table: TableState): boolean {
+  if (work.size === 0) return false;
+  const derived = [
+    ...table.indexes.map((key) => indexes.get(key)),
+    ...table.projections.map((key) => projections.get(key)),
+  ];
+  return table.alteration !== null || derived.some((each) => each !== undefined && isUnfinished(each));
+}
+
+/** Adds a tenant's definitions and rows to one part. Its `read` methods return whether they have reached the end. */
+export class TablesReader {
+  isBuilding = false;
+  private readonly state: KernelState;
+  private readonly out: PartWriter;
+  private readonly listed = new Map<string, Listed>();
+  /** The table that the part's rows currently belong to, and the work of storing one of its rows and each byte of that. */
+  private selected: TableState | undefined;
+  private rowWork = 0;
+  private byteWork = 0;
+
+  constructor(state: KernelState, tenantId: number, out: PartWriter) {
+    this.state = state;
+    this.out = out;
+    for (const at = findMoveTable(state, '$redefined', tenantId)?.rows.ascend(); at?.key !== undefined; at.next()) {
+      const name = at.value.cell(1) as string;
+      this.listed.set(name, { name, place: intKey(at.value.version) + name, table: undefined });
+    }
+    for (const table of tablesOf(state, tenantId)) {
+      const { name } = table;
+      const [created, redefined] = [intKey(table.created) + name, this.listed.get(name)?.place ?? ''];
+      const isBuilding = hasBuild(state, table);
+      this.isBuilding ||= isBuilding;
+      const place = created > redefined ? created : redefined;
+      this.listed.set(name, { name, place, table: isBuilding ? undefined : table });
+    }
+  }
+
+  /** About the number of rows that the scan has passed. */
+  get copiedRows(): number {
+    const { cursor } = this.out;
+    let rows = 0;
+    for (const { place, table } of this.listed.values()) {
+      if (table === undefined || place > cursor.table) continue;
+      rows += place === cursor.table && cursor.rowKey !== '' ? Math.min(cursor.rows, table.rows.size) : table.rows.size;
+    }
+    return rows;
+  }
+
+  /** Adds the current rows of the journal's keys, unless the scan has yet to reach them. */
+  readJournal(journal: TableState): boolean {
+    const { out } = this;
+    const { cursor } = out;
+    if (cursor.table !== '' && cursor.sequence < firstSequence(journal)) {
+      out.header('restart', null);
+      cursor.table = '';
+    }
+    if (cursor.table === '') cursor.sequence = lastSequence(journal);
+    const added = new Set<string>();
+    for (const at = journal.rows.ascend(intKey(cursor.sequence + 1)); at.key !== undefined; at.next()) {
+      if (out.isFull) return false;
+      out.spend(partWork.entry);
+      cursor.sequence += 1;
+      const entry = at.value;
+      const { place = '', table } = this.listed.get(entry.cell(1) as string) ?? {};
+      if (table === undefined || place > cursor.table) continue;
+      const key = byteStringAt(entry.memory.data, entry.locate(2) + cellHeadBytes, entry.to);
+      const isAhead = place === cursor.table && cursor.rowKey !== '' && key >= cursor.rowKey;
+      if (isAhead || added.has(table.key + key)) continue;
+      added.add(table.key + key);
+      this.addChanged(table, key);
+    }
+    return true;
+  }
+
+  readScan(): boolean {
+    const { out } = this;
+    const remaining = [...this.listed.values()].filter(({ place }) => place >= out.cursor.table);
+    for (const listed of remaining.sort((a, b) => (a.place < b.place ? -1 : 1))) {
+      if (listed.place > out.cursor.table && (out.isFull || !this.define(listed))) return false;
+      if (listed.table !== undefined && out.cursor.rowKey !== '' && !this.scan(listed.table)) return false;
+    }
+    return true;
+  }
+
+  private define({ name, place, table }: Listed): boolean {
+    const { out } = this;
+    if (table === undefined) out.begin('drop').plain(name);
+    else {
+      const body = out.begin('definition');
+      // The counter comes with the rows, so that the definition stays the same from one fragment to the next.
+      body.plain(tablePlain({ ...table, lastId: table.lastId === null ? null : 0 }));
+      for (const dependents of dependentsPlain(this.state, table)) body.plain(dependents);
+    }
+    const entities = 1 + (table === undefined ? 0 : table.indexes.length + table.projections.length);
+    if (!out.end(entities * partWork.definition)) return false;
+    Object.assign(out.cursor, { table: place, rowKey: leastKey, rows: 0 });
+    return true;
+  }
+
+  private scan(table: TableState): boolean {
+    const { out } = this;
+    const { cursor } = out;
+    this.select(table);
+    for (const records = table.rows.records().seek(cursor.rowKey, true); records.memory !== null; records.next()) {
+      const { data } = records.memory;
+      if (out.isFull) {
+        cursor.rowKey = keyAt(data, records.at);
+        return false;
+      }
+      this.addRow(data, valueAt(data, records.at), valueEnd(data, records.at));
+      cursor.rows += 1;
+    }
+    cursor.rowKey = '';
+    return true;
+  }
+
+  private select(table: TableState): void {
+    if (table === this.selected) return;
+    const { name, lastId, indexes, projections, expiries } = table;
+    this.out.header('table', [name, lastId]);
+    this.selected = table;
+    const entries = indexes.length + Math.min(1, expiries.size);
+    this.rowWork = partWork.row + entries * partWork.index + projections.length * partWork.projection;
+    this.byteWork = textIndexKeys(this.state, table).length * partWork.textByte;
+  }
+
+  private addRow(data: DataView, from: number, to: number): void {
+    this.out.begin('row').range(data, from, to);
+    this.out.end(this.rowWork + (to - from) * this.byteWork);
+  }
+
+  private addChanged(table: TableState, key: string): void {
+    const { out } = this;
+    this.select(table);
+    // The target also removes its own version of the row, which is taken to be of average size.
+    out.spend(this.rowWork + (table.rowBytes / Math.max(1, table.rows.size)) * this.byteWork);
+    const row = table.rows.get(key);
+    if (row !== undefined) return this.addRow(row.memory.data, row.from, row.to);
+    out.begin('removal').byteString(key);
+    out.end(partWork.row);
+  }
+}

@@ -1,0 +1,236 @@
+import { concatBytes, err, isNatural, ok, type Result } from '@kimberlite/base';
+import type { ChangeReader } from '../changes/change-codec.ts';
+import { hasValidReferences } from '../codec/decode-constraints.ts';
+import { readEntity, readVersion1Outcome } from '../codec/decode.ts';
+import { PackedReader, type Plain } from '../codec/packed.ts';
+import { newPartialState } from '../codec/partial-state.ts';
+import { noteId } from '../commands/generated-columns.ts';
+import { removeRow } from '../commands/write-row.ts';
+import { parentKeys, relinkParents } from '../constraints/links.ts';
+import type { KernelError } from '../error.ts';
+import { changeBytesMax, keyBytesMax, moveTableBytesMax, revocationsMax } from '../limits.ts';
+import { incompleteCopy, invalidPart, misplacedPart } from '../rejections/reject-copy.ts';
+import { quotaExceeded, tooManyRevocations } from '../rejections/reject-quota.ts';
+import { raisePosition } from '../restore/arrival.ts';
+import { firstPositionMax } from '../restore/restore.ts';
+import { changeTenant } from '../state/change-tenant.ts';
+import type { Draft } from '../state/draft.ts';
+import { part as parts } from '../state/entry-digest.ts';
+import { addOutcome, findOutcome, guaranteedBytes, oldestOutcome, removeOutcome } from '../state/idempotency-window.ts';
+import { changeWindow } from '../state/idempotency.ts';
+import { decodeOutcome } from '../state/outcome-record.ts';
+import { parseRevocation, putRevocation, revocationKey } from '../state/revocations.ts';
+import { effectiveBudgetBytes, type TableState } from '../state/state.ts';
+import { intKey, tenantKey } from '../values/key.ts';
+import { copiedTablesMax } from './journal.ts';
+import { moveDigest, tablesOf } from './move-digest.ts';
+import { dropMoveTables, ownMoveTable, putMoveRow } from './move-tables.ts';
+import { parseCursor } from './part-cursor.ts';
+import { evictedOutcomesMax, itemKinds } from './part-writer.ts';
+import { storeCopiedChange, storeLogHeader } from './store-history.ts';
+import { dropCopiedTable, storeCopiedRow, storeDefinition } from './store-tables.ts';
+
+const listOf = (value: Plain): readonly Plain[] => (Array.isArray(value) ? value : []);
+
+/** Stores the items of one part. Each method returns false if its item is invalid. */
+class ItemStore {
+  private readonly draft: Draft;
+  private readonly tenantId: number;
+  /** Where rows and changes go. The draft owns both. */
+  private table: TableState | undefined;
+  private changes: ChangeReader | undefined;
+
+  constructor(draft: Draft, tenantId: number) {
+    this.draft = draft;
+    this.tenantId = tenantId;
+  }
+
+  next(reader: PackedReader): boolean {
+    const kind = reader.u8();
+    const end = reader.u32() + reader.at;
+    return end <= reader.data.byteLength && this.item(kind, reader, end) && !reader.failed && reader.at === end;
+  }
+
+  private item(kind: number, reader: PackedReader, end: number): boolean {
+    const { draft, tenantId, table } = this;
+    if (kind === itemKinds.row) return table !== undefined && storeCopiedRow(draft, table, reader, end);
+    if (kind === itemKinds.removal) return table !== undefined && this.removal(table, reader.byteString());
+    this.table = undefined;
+    switch (kind) {
+      case itemKinds.tenant:
+        return this.tenant(reader.plain());
+      case itemKinds.restart:
+        return reader.plain() === null && tablesOf(draft, tenantId).every(({ name }) => this.drop(name));
+      case itemKinds.definition:
+        return storeDefinition(draft, tenantId, reader) && draft.ownTenant(tenantId).tables <= copiedTablesMax;
+      case itemKinds.drop:
+        return this.drop(reader.plain());
+      case itemKinds.table:
+        return this.select(listOf(reader.plain()));
+      case itemKinds.outcome:
+      case itemKinds.version1Outcome:
+        return this.outcome(reader, end, kind === itemKinds.version1Outcome);
+      case itemKinds.eviction:
+        return this.eviction(listOf(reader.plain()));
+      case itemKinds.log:
+        this.changes = storeLogHeader(draft, tenantId, reader.plain());
+        return this.changes !== undefined;
+      case itemKinds.change:
+        return this.changes !== undefined && storeCopiedChange(draft, this.changes, reader);
+      case itemKinds.revocation:
+        return this.revocation(reader.plain());
+      case itemKinds.fragment:
+        return this.fragment(listOf(reader.plain()));
+      default:
+        return false;
+    }
+  }
+
+  private tenant(value: Plain): boolean {
+    const { draft, tenantId } = this;
+    const into = { ...newPartialState(), position: draft.position };
+    if (!readEntity(into, parts.tenant, tenantKey(tenantId), value)) return false;
+    const read = into.tenants.ascend().value;
+    const { edit, move, pause, tables, rows, usedBytes } = draft.ownTenant(tenantId);
+    changeTenant(draft, tenantId, { ...read, edit, move, pause, tables, rows, usedBytes });
+    return read.created <= draft.position;
+  }
+
+  private drop(name: Plain): boolean {
+    if (typeof name === 'string') dropCopiedTable(this.draft, this.tenantId, name);
+    return typeof name === 'string';
+  }
+
+  private select([name, lastId]: readonly Plain[]): boolean {
+    const { draft } = this;
+    const table = typeof name === 'string' ? draft.table(this.tenantId, name) : undefined;
+    if (table === undefined || !(lastId === null || isNatural(lastId))) return false;
+    this.table = draft.ownTable(table);
+    noteId(draft, this.table, lastId);
+    return this.table.lastId === lastId;
+  }
+
+  /** The row may have come and gone between two parts. */
+  private removal(table: TableState, key: string): boolean {
+    if (key.length > keyBytesMax) return false;
+    const old = table.rows.get(key);
+    if (old !== undefined) removeRow(this.draft, table, key, old);
+    return true;
+  }
+
+  private outcome(reader: PackedReader, end: number, isVersion1: boolean): boolean {
+    const { draft, tenantId } = this;
+    const position = reader.i64();
+    if (position < 1 || position > draft.position || draft.ownWindow(tenantId).outcomes.has(intKey(position)))
+      return false;
+    const plain = isVersion1 ? reader.plain() : null;
+    if (reader.failed) return false;
+    const outcome = isVersion1
+      ? readVersion1Outcome(tenantId, position, plain)
+      : decodeOutcome(tenantId, position, reader, end);
+    if (outcome === undefined) return false;
+    const { idKey } = outcome;
+    draft.changedBytes += outcome.bytes;
+    changeWindow(draft, tenantId, (window) => {
+      const replaced = findOutcome(window, idKey);
+      if (replaced !== undefined) removeOutcome(window, replaced, draft.edit);
+      addOutcome(window, outcome, idKey, draft.edit);
+    });
+    return true;
+  }
+
+  private eviction([below, count]: readonly Plain[]): boolean {
+    if (!isNatural(below) || !isNatural(count) || count > evictedOutcomesMax) return false;
+    changeWindow(this.draft, this.tenantId, (window) => {
+      for (let i = 0; i < count; i++) {
+        const oldest = oldestOutcome(window);
+        if (oldest === undefined || oldest.position >= below) return;
+        removeOutcome(window, oldest, this.draft.edit);
+      }
+    });
+    return true;
+  }
+
+  /** The later time and the later expiry win. An entry that adds nothing is left alone, or two opposite moves would never end. */
+  private revocation(plain: Plain): boolean {
+    const { draft } = this;
+    const cells = parseRevocation(plain)?.cells;
+    if (cells === undefined) return false;
+    const [kind, value, givenAt, givenExpiry] = cells;
+    const [, , ownAt = -1, ownExpiry = 0] = draft.revocations.entries.get(revocationKey(kind, value))?.cells ?? [];
+    const expiresAt = givenExpiry === null || ownExpiry === null ? null : Math.max(givenExpiry, ownExpiry);
+    if (givenAt > ownAt || expiresAt !== ownExpiry)
+      putRevocation(draft, draft.position, [kind, value, Math.max(givenAt, ownAt), expiresAt]);
+    return true;
+  }
+
+  private fragment([index, isLast, bytes]: readonly Plain[]): boolean {
+    const { draft, tenantId } = this;
+    if (index === 0) dropMoveTables(draft, tenantId);
+    const fragments = ownMoveTable(draft, '$fragments', tenantId);
+    if (index !== fragments.rows.size || !(bytes instanceof Uint8Array) || typeof isLast !== 'boolean') return false;
+    if (!isLast) {
+      putMoveRow(draft, fragments, index, '', bytes);
+      return fragments.rowBytes <= moveTableBytesMax;
+    }
+    const pieces: Uint8Array[] = [];
+    for (const at = fragments.rows.ascend(); at.key !== undefined; at.next())
+      pieces.push(at.value.cell(2) as Uint8Array);
+    dropMoveTables(draft, tenantId);
+    const item = concatBytes([...pieces, bytes]);
+    const reader = new PackedReader(item);
+    return item[0] !== itemKinds.fragment && this.next(reader) && reader.done;
+  }
+}
+
+/** The budget in use that cannot be reclaimed. That includes a copy's history and outcomes, which must stay equal to the source's. */
+function heldBytes({ usedBytes, changes, idempotency }: Draft, tenantId: number): number {
+  const window = idempotency.get(tenantKey(tenantId));
+  const historyBytes = changes.get(tenantKey(tenantId))?.version2Bytes ?? 0;
+  const outcomeBytes = window === undefined ? 0 : window.usedBytes - guaranteedBytes(window);
+  return usedBytes + outcomeBytes + Math.max(0, historyBytes - changeBytesMax);
+}
+
+function storeItems(draft: Draft, tenantId: number, reader: PackedReader): KernelError | undefined {
+  const usedBytes = heldBytes(draft, tenantId);
+  const items = new ItemStore(draft, tenantId);
+  while (!reader.done) if (!items.next(reader)) return invalidPart(tenantId);
+  // See `isUnfinishedCopy`.
+  ownMoveTable(draft, '$fragments', tenantId);
+  if (draft.revocations.entries.size > revocationsMax) return tooManyRevocations(revocationsMax);
+  const neededBytes = heldBytes(draft, tenantId) - usedBytes;
+  const limitBytes = effectiveBudgetBytes(draft);
+  const fits = neededBytes <= 0 || usedBytes + neededBytes <= limitBytes;
+  return fits ? undefined : quotaExceeded({ scope: 'cluster', usedBytes, neededBytes, limitBytes });
+}
+
+/**
+ * Adds a part to the copy of an arriving tenant, if it continues `from`. Returns the next cursor and, if the part was current, the
+ * copy's own digest. Call it under a savepoint. Whatever the bytes, it throws only `SegmentUnavailable`.
+ */
+export function storePart(
+  draft: Draft,
+  tenantId: number,
+  from: string | null,
+  part: Uint8Array,
+): Result<{ readonly cursor: string; readonly digest: string | null }, KernelError> {
+  const reader = new PackedReader(part);
+  const [continued, cursor, isCurrent] = [reader.cell(), reader.cell(), reader.cell()];
+  if (typeof cursor !== 'string' || typeof isCurrent !== 'boolean') return err(invalidPart(tenantId));
+  const parsed = parseCursor(cursor);
+  if (parsed === undefined || parsed.position > firstPositionMax) return err(invalidPart(tenantId));
+  if (continued !== from) return err(misplacedPart(tenantId));
+  raisePosition(draft, parsed.position);
+  const problem = storeItems(draft, tenantId, reader);
+  if (problem !== undefined) return err(problem);
+  return ok({ cursor, digest: isCurrent ? moveDigest(draft, tenantId, parsed.revokedThrough) : null });
+}
+
+/** Links the tables of a complete copy by their references, or returns the rejection and changes nothing. */
+export function finishCopy(draft: Draft, tenantId: number): KernelError | undefined {
+  const tables = tablesOf(draft, tenantId);
+  if (!tables.every((table) => hasValidReferences(draft, table))) return incompleteCopy(tenantId);
+  for (const table of tables) relinkParents(draft, table.key, new Set(), parentKeys(table));
+  dropMoveTables(draft, tenantId);
+  return undefined;
+}
