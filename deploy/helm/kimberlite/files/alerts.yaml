@@ -358,6 +358,19 @@ groups:
         annotations:
           summary: "The view changed {{ $value }} times in 15 minutes"
           runbook_url: deploy/runbook.md#frequent-failovers
+      - alert: KimberliteTenantMoveStuck
+        # A released tenant is unavailable until its new cluster activates it.
+        expr: max(kimberlite_tenant_move_seconds{phase="released"} and on (instance) kimberlite_replica_caught_up == 1) > 10
+        labels: { severity: page }
+        annotations:
+          summary: "A tenant's move stopped at its switch {{ $value | humanizeDuration }} ago, and no cluster may be serving it"
+          runbook_url: deploy/runbook.md#a-move-is-stuck
+      - alert: KimberliteTenantMoveSlow
+        expr: max by (phase) (kimberlite_tenant_move_seconds{phase!="released"} and on (instance) kimberlite_replica_caught_up == 1) > 7200
+        labels: { severity: ticket }
+        annotations:
+          summary: "A tenant has been {{ $labels.phase }} for {{ $value | humanizeDuration }}"
+          runbook_url: deploy/runbook.md#a-move-is-stuck
       - alert: KimberliteBackupOld
         # Assumes a daily backup, or an archiver with `--base-every` of at most the default day, and allows it two hours.
         # A node forgets the time when it restarts, so the rule looks back a week.
