@@ -11,6 +11,7 @@ export {
   loopbackHosts,
   newAuthorityName,
   pairName,
+  rotationFiles,
   securityKeys,
   signingKeyFiles,
 } from './directory/credential-files.ts';

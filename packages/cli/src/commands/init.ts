@@ -3,6 +3,7 @@ import { writeNewFiles } from '@kimberlite/operations';
 import type { Command } from 'commander';
 import { type Context, examples, printJson, withJson } from '../context.ts';
 import { clientEndpoints, clusterFiles, type ClusterPlan } from '../init/cluster-files.ts';
+import { readFleet } from '../init/fleet.ts';
 import { basePortDefault, checkLayout, dataDirDefault, layoutOptions, newClusterId } from '../init/init-options.ts';
 import { filesOfNode, nextSteps } from '../init/next-steps.ts';
 import { listOf, parseClusterId } from '../security-arguments.ts';
@@ -12,6 +13,7 @@ interface Flags extends Omit<ClusterPlan, 'clusterId' | 'basePort' | 'settings'>
   readonly basePort?: number;
   readonly primaryZones?: readonly string[];
   readonly clusterId?: string;
+  readonly fleet?: string;
   readonly out: string;
   readonly json?: boolean;
 }
@@ -37,19 +39,22 @@ export function addInit(program: Command, context: Context): void {
     .option('--primary-zones <a,b>', 'keep the primary in these zones, best first', listOf('--primary-zones'))
     .option('--allowed-origins <a,b>', 'let web pages from these origins connect', listOf('--allowed-origins'))
     .option('--cluster-id <id>', 'use the id of an existing cluster (default: a new id)', parseClusterId)
+    .option('--fleet <dir>', "share the CA, token keys and token settings of this cluster's directory")
     .action((flags: Flags) => init(context, flags));
   examples(withJson(command), [
     ['set up three machines', 'kimberlite init --hosts db-0.internal,db-1.internal,db-2.internal --out cluster'],
     ['try it on this machine', 'kimberlite init --hosts 127.0.0.1,127.0.0.1,127.0.0.1 --out cluster'],
+    ['add a cluster to which tenants can move', 'kimberlite init --hosts b-0,b-1,b-2 --fleet cluster --out cluster-b'],
   ]);
 }
 
 async function init(context: Context, flags: Flags): Promise<void> {
   const { hosts, clusterId = newClusterId(), basePort = basePortDefault, primaryZones } = flags;
-  const plan = { ...flags, clusterId, basePort, ...(primaryZones && { settings: { primaryZones } }) };
+  const fleet = flags.fleet === undefined ? undefined : readFleet(resolve(context.directory, flags.fleet), clusterId);
+  const plan = { ...flags, clusterId, basePort, settings: { ...fleet?.settings, ...(primaryZones && { primaryZones }) } };
   checkLayout(context, plan);
   const directory = resolve(context.directory, flags.out);
-  const files = writeNewFiles(directory, await clusterFiles(plan));
+  const files = writeNewFiles(directory, await clusterFiles(plan, fleet?.keys));
   if (flags.json === true) {
     const nodes = hosts.map((host, replica) => ({ replica, host, files: filesOfNode(replica) }));
     return printJson(context, { ok: true, clusterId, directory, endpoints: clientEndpoints(plan), files, nodes });

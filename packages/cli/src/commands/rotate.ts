@@ -4,6 +4,7 @@ import { ClusterDirectory, DirectoryLogin, type Messages } from '@kimberlite/ope
 import {
   authorityCredential,
   type Credential,
+  fleetCredential,
   NextStep,
   Rotation,
   signingKeyCredential,
@@ -14,7 +15,7 @@ import { type Context, examples, printJson, wholeNumber, withJson } from '../con
 import { type DirectoryFlags, withDirectory } from '../directory-flags.ts';
 import { line } from '../terminal.ts';
 
-type RotateFlags = DirectoryFlags & StepOptions;
+type RotateFlags = DirectoryFlags & StepOptions & { readonly fleet?: string };
 type CredentialOf = (directory: ClusterDirectory) => Credential;
 
 const waitDefaultSeconds = 600;
@@ -36,6 +37,7 @@ export function addRotate(program: Command, context: Context): void {
           .preset(String(waitDefaultSeconds))
           .argParser(wholeNumber('--wait', 0, waitMaxSeconds)),
       )
+      .option('--fleet <dir>', "adopt the newest key of this cluster's directory instead of creating one")
       .option('--dry-run', 'check the nodes and name the next step without writing anything')
       .action((flags: RotateFlags) => takeStep(context, credentialOf, flags));
   const ca = add('ca', authorityCredential)
@@ -68,6 +70,9 @@ async function takeStep(context: Context, credentialOf: CredentialOf, flags: Rot
     },
     warn: (text) => line(context.terminal.err, escapeControls(text)),
   };
-  const result = await new NextStep(messages, new Rotation(credentialOf(directory), directory), login, flags).run();
+  const own = new Rotation(credentialOf(directory), directory);
+  const fleet = flags.fleet === undefined ? null : new ClusterDirectory(resolve(context.directory, flags.fleet));
+  const rotation = fleet === null ? own : new Rotation(fleetCredential(own, fleet), directory);
+  const result = await new NextStep(messages, rotation, login, flags).run();
   if (flags.json === true) printJson(context, { ok: true, ...result });
 }

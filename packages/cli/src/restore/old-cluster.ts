@@ -33,7 +33,7 @@ function readKeys(directory: string): ClusterKeys {
   const own = createPublicKey(privateKey).export({ type: 'spki', format: 'der' }).toString('base64');
   if (!publicKey.replace(/\s/g, '').includes(own)) {
     const problem = `${path('authKeys')} lacks the public key of ${path('signingKey')}.`;
-    throw fail('KeyInvalid', problem, 'Use matching files, or omit --reuse to get new keys.');
+    throw fail('KeyInvalid', problem, 'Use matching files, or omit --reuse or --fleet to get new keys.');
   }
   const authority = readAuthority(path('ca'), path('caKey'));
   return { authority, trusted: readCredential(path('ca')), signingKey: { privateKey, publicKey } };

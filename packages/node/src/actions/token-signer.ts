@@ -35,7 +35,8 @@ export class TokenSigner {
       role: given.role ?? 'call',
       key,
       tenantId,
-      audience: config.clusterId,
+      // Not the cluster's id: users must stay signed in when their tenant moves.
+      ...(config.authAudience !== undefined && { audience: config.authAudience }),
     });
     const problem = await problemOf(token);
     if (problem !== null)
