@@ -38,6 +38,7 @@ export { moveStatus } from './move/move-status.ts';
 export { moveDigest } from './move/move-digest.ts';
 export { partBytesDefault } from './move/part-writer.ts';
 export { type PartRead, readPart } from './move/read-part.ts';
+export * from './mover/index.ts';
 export { isRevoked } from './state/revocations.ts';
 export { nextExpiry } from './state/expiry.ts';
 export { budgetGrowthBytes } from './memory/budget-growth.ts';

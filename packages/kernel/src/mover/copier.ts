@@ -1,0 +1,117 @@
+import { assert } from '@kimberlite/base';
+import type { MoveStatus } from '../move/move-types.ts';
+import {
+  decide,
+  failed,
+  type MoveOutcome,
+  type MoveSide,
+  type Moving,
+  rejectedBy,
+  send,
+  type StepAnswer,
+} from './requests.ts';
+import { settle } from './settle.ts';
+
+/** The copy has caught up once this many parts make it current. The round under the fence is then no longer. */
+const caughtUpPartsMax = 4;
+/** A longer round shows that the fence has ended, or that the copy has started again. */
+const fencedPartsMax = 16;
+/** Writes that were prepared before the fence, and revocations, can each outdate a round. */
+const fencedRoundsMax = 3;
+/** How often the journal is trimmed, unless its entries fill whole parts. */
+const confirmEveryParts = 4;
+const buildPollMs = 250;
+
+/** The records have changed or an answer is missing, so the mover must read them again. */
+export interface Setback {
+  readonly type: 'setback';
+  /** The outcome if it keeps happening. Null for a missing answer, which the driver limits. */
+  readonly lasting: MoveOutcome | null;
+}
+
+const unanswered: Setback = { type: 'setback', lasting: null };
+
+export function setbackOf(at: MoveSide, answer: StepAnswer): Setback | MoveOutcome {
+  if (answer.type !== 'rejected') return unanswered;
+  const { code, retryable } = answer.error;
+  const lasting = rejectedBy(at, answer.error);
+  return code === 'MoveConflict' || retryable === true ? { type: 'setback', lasting } : lasting;
+}
+
+type Round = { readonly type: 'current'; readonly digest: string; readonly parts: number };
+
+/** Brings one copy up to date, and switches to it. */
+export class Copier {
+  private readonly arriving: MoveStatus;
+  private readonly copy: number;
+  private cursor: string | null;
+  private stored = 0;
+
+  constructor(arriving: MoveStatus) {
+    assert(arriving.copy !== null, 'an arriving tenant has a copy');
+    this.arriving = arriving;
+    this.copy = arriving.copy;
+    this.cursor = arriving.cursor;
+  }
+
+  /** Returns null once the copy is close to the primary's state. A backup may lag, so it serves only the first round. */
+  *catchUp(): Moving<Setback | MoveOutcome | null> {
+    for (let isFirst = true; ; isFirst = false) {
+      const round = yield* this.round(isFirst ? 'copying' : 'following');
+      if (round.type !== 'current') return round;
+      if (!isFirst && round.parts <= caughtUpPartsMax) return null;
+    }
+  }
+
+  /** Holds the tenant's writes, and tries to release it. */
+  *switchOver(forMs: number): Moving<Setback | MoveOutcome> {
+    const { arriving, copy } = this;
+    yield { type: 'progress', stage: 'switching' };
+    let answer = yield* send('source', arriving, { step: 'fence', forMs });
+    let result = setbackOf('source', answer);
+    for (let rounds = answer.type === 'applied' ? fencedRoundsMax : 0; rounds > 0; rounds--) {
+      const round = yield* this.round('switching');
+      if (round.type !== 'current') {
+        result = round;
+        break;
+      }
+      answer = yield* decide('source', arriving, { step: 'release', copy, digest: round.digest });
+      if (answer.type === 'applied' && answer.record?.phase === 'released')
+        return yield* settle(answer.record, arriving.cluster);
+      result = setbackOf('source', answer);
+      if (answer.type === 'applied' || answer.error.reason !== 'digest') break;
+    }
+    yield* send('source', arriving, { step: 'fence', forMs: 0 });
+    return result;
+  }
+
+  /** Stores parts until one is current. */
+  private *round(stage: 'copying' | 'following' | 'switching'): Moving<Round | Setback | MoveOutcome> {
+    const { arriving, copy } = this;
+    const isFenced = stage === 'switching';
+    for (let parts = 1; !isFenced || parts <= fencedPartsMax; parts++) {
+      const found = yield { type: 'part', cursor: this.cursor, from: stage === 'copying' ? 'any' : 'primary' };
+      if (found.type !== 'part') return found.type === 'rejected' ? setbackOf('source', found) : unanswered;
+      const { part, cursor, digest, isBuilding, pendingChanges } = found.read;
+      if (isFenced && isBuilding) break;
+      const answer = yield* send('target', arriving, { step: 'store', copy, part });
+      if (answer.type !== 'applied') return setbackOf('target', answer);
+      this.cursor = cursor;
+      if (!isFenced) {
+        yield { type: 'progress', stage: isBuilding ? 'building' : stage };
+        if (++this.stored % confirmEveryParts === 0 || pendingChanges > 0)
+          yield* send('source', arriving, { step: 'confirm', cursor });
+      }
+      if (isBuilding) yield { type: 'wait', ms: buildPollMs };
+      if (digest === null) continue;
+      // Both digests are of the state that the part was read from, so no write can explain a difference.
+      const own = answer.record?.digest;
+      if (own === digest) return { type: 'current', digest, parts };
+      return failed(
+        'mismatch',
+        `the copy of tenant ${arriving.tenantId} differs from the original: its digest is ${own}, not ${digest}`,
+      );
+    }
+    return unanswered;
+  }
+}

@@ -1,0 +1,83 @@
+import { assert } from '@kimberlite/base';
+import type { MoveStatus } from '../move/move-types.ts';
+import { decide, failed, isOutgoing, type MovePlan, type Mover, otherMove, recordAt, rejectedBy } from './requests.ts';
+
+/**
+ * Ends a move that the source has released. The target either activates the copy or has discarded it, and both are final.
+ * The source follows only on proof of one of them: a missing record proves nothing, because the tenant may have moved on.
+ */
+export function* settle(released: MoveStatus, sourceCluster: string | null): Mover {
+  const { tenantId, move, copy, digest, position, timestamp } = released;
+  assert(copy !== null && digest !== null && position !== null && timestamp !== null, 'a release names its copy');
+  const activated = yield* decide('target', released, { step: 'activate', copy, digest, position, timestamp });
+  if (activated.type === 'applied') {
+    const finished = yield* decide('source', released, { step: 'finish' });
+    if (finished.type === 'applied') return { type: 'moved' };
+    // Another mover may have finished it, and the tenant may be on its way back.
+    const source = yield* recordAt('source');
+    return source?.move === move && source.phase === 'released'
+      ? rejectedBy('source', finished.error)
+      : { type: 'moved' };
+  }
+  const target = yield* recordAt('target');
+  if (target?.move === move && target.copy === copy)
+    return target.phase === 'discarded' ? yield* takeBack(released) : rejectedBy('target', activated.error);
+  const source = yield* recordAt('source');
+  if (source?.move !== move) return failed('other-move', `another command has ended this move of tenant ${tenantId}`);
+  if (source.phase === 'moved') return { type: 'moved' };
+  // A delayed `receive` may have replaced the proof. The target gives it again if it has activated nothing since.
+  if (target?.phase === 'discarded' || (target?.phase === 'arriving' && target.cluster === sourceCluster)) {
+    yield* decide('target', target, { step: 'discard' });
+    const proof = yield* decide('target', released, { step: 'discard', copy });
+    if (proof.type === 'applied' && proof.record?.copy === copy) return yield* takeBack(released);
+  }
+  return failed(
+    'undecided',
+    `the source has released tenant ${tenantId}, but the target has no record of its move ${move}`,
+  );
+}
+
+function* takeBack(released: MoveStatus): Mover {
+  assert(released.copy !== null, 'a release names its copy');
+  const answer = yield* decide('source', released, { step: 'cancel', copy: released.copy });
+  return answer.type === 'applied' ? { type: 'aborted' } : rejectedBy('source', answer.error);
+}
+
+/** Removes what a cancelled move has left at the target. It does not wait for a target that is down. */
+export function* discardCopy(plan: MovePlan, move?: string): Mover {
+  const answer = yield { type: 'record', at: 'target' };
+  if (answer.type !== 'record') return { type: 'aborted', isCopyLeft: true };
+  const { record } = answer;
+  if (record?.phase !== 'arriving' || record.cluster !== plan.source.cluster || record.move !== (move ?? record.move))
+    return { type: 'aborted' };
+  // Proves that the source has not released this copy, and never will.
+  const cancelled = yield* decide('source', record, { step: 'cancel' });
+  if (cancelled.type === 'rejected') return { type: 'aborted', isCopyLeft: true };
+  yield* decide('target', record, { step: 'discard' });
+  return { type: 'aborted' };
+}
+
+/**
+ * Leaves the tenant at the source, unless the target already serves it: then it completes the move.
+ * With `isTargetLost`, the operator's word that the target will never serve replaces the target's.
+ */
+export function* abortMove(plan: MovePlan, { isTargetLost = false }: { readonly isTargetLost?: boolean } = {}): Mover {
+  const withoutTarget = { type: 'aborted', isCopyLeft: true } as const;
+  let source = yield* recordAt('source');
+  if (source === null || !isOutgoing(source)) return isTargetLost ? withoutTarget : yield* discardCopy(plan);
+  if (source.cluster !== plan.target.cluster) return otherMove(source);
+  if (source.phase === 'leaving') {
+    const { move } = source;
+    const answer = yield* decide('source', source, { step: 'cancel' });
+    if (answer.type === 'applied') return isTargetLost ? withoutTarget : yield* discardCopy(plan, move);
+    // A mover has released it meanwhile.
+    source = yield* recordAt('source');
+    if (source?.move !== move || source.phase === 'leaving') return rejectedBy('source', answer.error);
+  }
+  if (source.phase === 'moved') return { type: 'moved' };
+  yield { type: 'progress', stage: 'switching' };
+  if (isTargetLost) return yield* takeBack(source);
+  const target = yield* recordAt('target');
+  if (target?.move === source.move) yield* decide('target', source, { step: 'discard' });
+  return yield* settle(source, plan.source.cluster);
+}
