@@ -17,3 +17,7 @@ export { withWorkspace, type Workspace } from './segments/workspace.ts';
 export type { Candidate } from './choose-source.ts';
 export { generateKeyFile, readKeyFile } from './store/key-file.ts';
 export { isStore, isUrl, parseS3Url, s3Url, type StoreAccess } from './store/location.ts';
+export { type CheckName, checkNames } from './move/checks.ts';
+export { moveRecord, openCluster } from './move/move-cluster.ts';
+export { refuseDowngrade } from './move/preflight.ts';
+export { runMove } from './move/run-move.ts';

@@ -174,6 +174,11 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
         load: async () => (await import('./commands/member.ts')).addMember,
       },
       {
+        name: 'tenant',
+        summary: 'list or freeze tenants, or move one to another cluster',
+        load: async () => (await import('./commands/tenant.ts')).addTenant,
+      },
+      {
         name: 'recover',
         summary: 'replace a node whose data is lost',
         load: async () => (await import('./commands/recover.ts')).addRecover,

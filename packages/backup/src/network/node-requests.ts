@@ -38,7 +38,7 @@ const unavailable = (error: unknown): SourceError =>
     `the connection failed (${error instanceof Error ? (certificateProblem(error) ?? error.message) : String(error)})`,
   );
 
-function jsonOf(bytes: Uint8Array): unknown {
+export function jsonOf(bytes: Uint8Array): unknown {
   const json = parseJson(Buffer.from(bytes).toString());
   return json.ok ? json.value : undefined;
 }
@@ -97,12 +97,24 @@ async function post(
   throw new SourceError(refusal?.code ?? 'Unavailable', refusal?.reason ?? `HTTP ${response.statusCode}: ${text}`);
 }
 
-export async function requestOffer(node: SourceNode, signal: AbortSignal): Promise<backupProtocol.Offer> {
-  const body = await bodyOf(await post(node, backupProtocol.paths.offer, {}, signal));
-  const offer = backupProtocol.offer.safeParse(jsonOf(body)).data;
-  if (offer === undefined) throw new SourceError('Unavailable', 'its answer is not that of a Kimberlite node');
-  return offer;
+async function documentOf<T>(
+  response: IncomingMessage,
+  schema: { safeParse(json: unknown): { data?: T } },
+): Promise<T> {
+  const { data } = schema.safeParse(jsonOf(await bodyOf(response)));
+  if (data === undefined) throw new SourceError('Unavailable', 'its answer is not that of a Kimberlite node');
+  return data;
 }
+
+export const requestOffer = async (node: SourceNode, signal: AbortSignal): Promise<backupProtocol.Offer> =>
+  documentOf(await post(node, backupProtocol.paths.offer, {}, signal), backupProtocol.offer);
+
+export const requestProfile = async (
+  node: SourceNode,
+  tenant: number,
+  signal: AbortSignal,
+): Promise<backupProtocol.Profile> =>
+  documentOf(await post(node, backupProtocol.paths.profile, { tenant }, signal), backupProtocol.profile);
 
 export async function sendReport(node: SourceNode, report: backupProtocol.Report): Promise<void> {
   await bodyOf(await post(node, backupProtocol.paths.report, { ...report }, AbortSignal.timeout(silenceMsMax)));

@@ -58,7 +58,7 @@ function expectTemporary(failures: readonly Failure[], forMs: number): void {
   if (isAccessCode(code) && all(isAccessCode)) {
     throw fail(
       code,
-      `Every node refused the backup:\n${reasons}`,
+      `Every node refused the request:\n${reasons}`,
       code === 'Unauthenticated'
         ? 'Put a valid admin token for all tenants into the token file, and run it again.'
         : 'Under authentication it needs an admin token for all tenants.',
@@ -98,6 +98,11 @@ export class Sources {
           ? []
           : { replica, cluster, endpoints, adminUrl: endpoints.tls === undefined ? adminUrl : withTls(adminUrl) },
       );
+  }
+
+  /** The primary at the last `refresh`. */
+  get primary(): number | null {
+    return this.status?.primary ?? null;
   }
 
   /** The primary's commit number at the last `refresh`, or null if no primary has a quorum and is caught up. */

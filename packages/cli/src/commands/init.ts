@@ -51,7 +51,12 @@ export function addInit(program: Command, context: Context): void {
 async function init(context: Context, flags: Flags): Promise<void> {
   const { hosts, clusterId = newClusterId(), basePort = basePortDefault, primaryZones } = flags;
   const fleet = flags.fleet === undefined ? undefined : readFleet(resolve(context.directory, flags.fleet), clusterId);
-  const plan = { ...flags, clusterId, basePort, settings: { ...fleet?.settings, ...(primaryZones && { primaryZones }) } };
+  const plan = {
+    ...flags,
+    clusterId,
+    basePort,
+    settings: { ...fleet?.settings, ...(primaryZones && { primaryZones }) },
+  };
   checkLayout(context, plan);
   const directory = resolve(context.directory, flags.out);
   const files = writeNewFiles(directory, await clusterFiles(plan, fleet?.keys));

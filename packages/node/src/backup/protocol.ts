@@ -1,6 +1,6 @@
 import { z } from 'zod';
 
-// What `kimberlite backup` and a node's admin port exchange. docs/internals/archive.md describes it.
+// What `kimberlite backup` and `tenant move` exchange with a node's admin port. docs/internals/archive.md describes it.
 
 export const paths = {
   offer: '/backup/offer',
@@ -8,6 +8,8 @@ export const paths = {
   segments: '/backup/segments',
   log: '/backup/log',
   report: '/backup/report',
+  profile: '/backup/profile',
+  tenant: '/backup/tenant',
 } as const;
 
 /** A request for segments has their names as its body, in hex and without separators. */
@@ -59,6 +61,38 @@ export const progress = z.object({
 export type Progress = z.infer<typeof progress>;
 
 export const note = z.discriminatedUnion('ok', [progress, refusal]);
+
+/** What decides whether a node can take over a tenant and its clients. CAs and keys are given by their fingerprints. */
+export const profile = z.object({
+  authorities: z.array(z.string()),
+  /** The one of `authorities` that issued its certificate for clients. Null for a public certificate, or none. */
+  root: z.string().nullable(),
+  authMode: z.string().nullable(),
+  tokenKeys: z.array(z.string()),
+  signingKey: z.string().nullable(),
+  audience: z.string().nullable(),
+  /** A hash of each setting of the identity provider. */
+  provider: z.record(z.string(), z.string()).nullable(),
+  isPublic: z.boolean(),
+  origins: z.array(z.string()),
+  budgetFreeBytes: z.number(),
+  diskSpareBytes: z.number().nullable(),
+  /** Its clock, or the log's time if that is later. */
+  nowMs: count,
+});
+export type Profile = z.infer<typeof profile>;
+
+/** The kernel's description of a part of a leaving tenant. */
+export const partHead = z.object({
+  cursor: z.string(),
+  isCurrent: z.boolean(),
+  isBuilding: z.boolean(),
+  digest: z.string().nullable(),
+  copiedRows: count,
+  totalRows: count,
+  pendingChanges: count,
+});
+export type PartHead = z.infer<typeof partHead>;
 
 /** Ages instead of times, so that the two machines' clocks need not agree. */
 export interface Report {

@@ -1,16 +1,19 @@
 import type { ServerResponse } from 'node:http';
 import type { Checksum } from '@kimberlite/base';
+import type { KernelState } from '@kimberlite/kernel';
 import type { AdminGuard } from '../admin/admin-access.ts';
 import { type AdminRoute, replyJson } from '../admin/admin-route.ts';
 import type { NodeParts } from '../admin/node-parts.ts';
 import { accessProblem } from './access.ts';
 import { FrameStream } from './frame-stream.ts';
 import { backupMetrics } from './metrics.ts';
+import { profileOf } from './profile.ts';
 import { type Offer, paths, type Refusal, segmentNamesMax } from './protocol.ts';
 import { rootPins } from './root-pins.ts';
 import { readSegmentNames } from './segment-names.ts';
 import { currentSource, refuse, stableCheckpoint } from './source.ts';
 import { streamCheckpoint, streamLog, streamSegments } from './streams.ts';
+import { streamTenant } from './tenant-stream.ts';
 
 /** Bounds the memory and the admin sockets that backups take. One backup uses at most two streams. */
 const streamsMax = 8;
@@ -32,7 +35,7 @@ type Handler = (response: ServerResponse, numbers: Numbers, query: URLSearchPara
 function route({ config }: NodeParts, path: string, numeric: readonly string[], handle: Handler): AdminRoute {
   const serve: AdminRoute['serve'] = async ({ headers, socket }, response, query) => {
     const given = [...query].filter(([name]) => numeric.includes(name));
-    const [invalid] = given.find(([, text]) => !/^\d{1,15}$/.test(text)) ?? [];
+    const [invalid] = given.find(([, text]) => !/^\d+$/.test(text) || !Number.isSafeInteger(Number(text))) ?? [];
     const numbers = Object.fromEntries(given.map(([name, text]) => [name, Number(text)]));
     const refusal =
       accessProblem(config, headers, socket.remoteAddress) ??
@@ -65,7 +68,7 @@ function offering({ machineName, host, firstOp }: NodeParts): Handler {
   };
 }
 
-/** The routes through which `kimberlite backup` reads checkpoints and the committed log, and reports its success. */
+/** The routes through which `kimberlite backup` reads checkpoints and the committed log, and `tenant move` a tenant. */
 export function backupRoutes(parts: NodeParts, guard: AdminGuard): readonly AdminRoute[] {
   const { host, closed } = parts;
   const record = backupMetrics(parts.metrics.registry);
@@ -85,6 +88,7 @@ export function backupRoutes(parts: NodeParts, guard: AdminGuard): readonly Admi
     response.end();
     return null;
   };
+  const noTenants = parts.machineName === undefined ? null : refuse('InvalidRequest', 'it runs a custom state machine');
   return [
     route(parts, paths.offer, [], offering(parts)),
     route(parts, paths.log, ['after'], (response, { after = 0 }) =>
@@ -100,6 +104,17 @@ export function backupRoutes(parts: NodeParts, guard: AdminGuard): readonly Admi
       return names === null
         ? refuse('InvalidRequest', `the body must hold 1 to ${segmentNamesMax} segment names in hex`)
         : streamed(response, (stream) => streamSegments(host, stream, names));
+    }),
+    route(parts, paths.profile, ['tenant'], async (response, { tenant = 0 }) => {
+      const source = currentSource(host);
+      if (!source.ok) return source.error;
+      if (noTenants !== null) return noTenants;
+      replyJson(response, 200, await profileOf(parts, source.value.replica.state as KernelState, tenant));
+      return null;
+    }),
+    route(parts, paths.tenant, ['tenant', 'primary'], async (response, { tenant = 0, primary }, query) => {
+      const request = { tenantId: tenant, cursor: query.get('cursor'), needsPrimary: primary === 1 };
+      return noTenants ?? streamed(response, (stream) => streamTenant(host, stream, request));
     }),
     route(parts, paths.report, ['backupAgeMs', 'archiveAgeMs', 'gaps'], async (response, report) => {
       record(report);

@@ -1,0 +1,73 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { features, isInForce } from '@kimberlite/base';
+import type { MoveSide, MoveStatus } from '@kimberlite/kernel';
+import {
+  type AnsweredRow,
+  connectTimeoutMs,
+  connectTo,
+  type Endpoints,
+  fail,
+  isAccessCode,
+  reportOf,
+  type StatusDocument,
+  statusOf,
+} from '@kimberlite/tooling';
+
+export type Client = Awaited<ReturnType<typeof connectTo>>;
+
+/** One of the two clusters of a move. */
+export interface MoveCluster {
+  readonly side: MoveSide;
+  readonly id: string;
+  readonly endpoints: Endpoints;
+  readonly nodes: readonly AnsweredRow[];
+  /** The origins of all members' admin ports. */
+  readonly dashboards: readonly string[];
+  readonly client: Client;
+}
+
+const pollMs = 250;
+const flags = {
+  source: { reach: '--endpoints and --ca', token: '--token-file' },
+  target: { reach: '--to and --to-ca', token: '--to-token-file' },
+} as const;
+
+/** Waits through a failover. */
+async function writableStatus(endpoints: Endpoints): Promise<StatusDocument> {
+  for (const untilMs = performance.now() + connectTimeoutMs; ; await sleep(pollMs)) {
+    const status = await statusOf(endpoints);
+    if (status.canCommit) return status;
+    if (performance.now() > untilMs) throw fail('ConnectFailed', `${status.problem}.`, 'See `kimberlite status`.');
+  }
+}
+
+/** The caller closes the client. */
+export async function openCluster(side: MoveSide, endpoints: Endpoints): Promise<MoveCluster> {
+  try {
+    const { cluster: id, replicas } = await writableStatus(endpoints);
+    const nodes = replicas.filter((row) => row.reachable);
+    const version = Math.max(...nodes.map(({ versionInForce }) => versionInForce));
+    if (!isInForce('tenant-moves', version)) {
+      const problem = `The ${side} runs protocol version ${version}, but a move needs ${features['tenant-moves']}.`;
+      throw fail('UpgradeNeeded', problem, 'Finish upgrading all of its nodes.');
+    }
+    const dashboards = replicas.flatMap(({ adminUrl }) => (adminUrl === null ? [] : new URL(adminUrl).origin));
+    return { side, id, endpoints, nodes, dashboards, client: await connectTo(endpoints) };
+  } catch (error) {
+    const { code, message } = reportOf(error);
+    if (isAccessCode(code))
+      throw fail(code, `The ${side} refused the token: ${message}`, `Pass its admin token as ${flags[side].token}.`);
+    if (code !== 'ConnectFailed') throw error;
+    const problem = message.split('\n').slice(0, -1).join('\n');
+    throw fail(code, `The ${side} is unavailable: ${problem}`, `Check its nodes, ${flags[side].reach}.`);
+  }
+}
+
+export async function moveRecord(
+  client: Client,
+  tenantId: number,
+  options?: { readonly signal: AbortSignal; readonly timeoutMs: number },
+): Promise<MoveStatus | null> {
+  const { rows } = await client.query({ tenantId: 0, table: '$moves', where: { tenantId } }, options);
+  return (rows[0] as MoveStatus | undefined) ?? null;
+}

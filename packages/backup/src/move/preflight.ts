@@ -1,0 +1,128 @@
+import { isLoopback } from '@kimberlite/node';
+import { CliFailure, type Endpoints, fail, isAccessCode, reportOf, statusOf } from '@kimberlite/tooling';
+import { requestProfile, SourceError } from '../network/node-requests.ts';
+import { Sources } from '../network/sources.ts';
+import { type CheckName, type CheckProblem, compareNodes, type NodeFacts } from './checks.ts';
+import { type MoveCluster, moveRecord } from './move-cluster.ts';
+
+/** Covers a failover. */
+const profileWaitMs = 5000;
+
+export interface Preflight {
+  readonly tenantId: number;
+  readonly source: MoveCluster;
+  readonly target: MoveCluster;
+  /** The endpoints that clients are told. */
+  readonly advertised: readonly string[];
+  readonly skipped: readonly CheckName[];
+  readonly signal: AbortSignal;
+}
+
+const isLocal = (url: string): boolean => isLoopback(new URL(url).hostname.replace(/^\[|\]$/g, ''));
+
+/** The endpoints that the operator gave, unless they are a tunnel, which clients cannot use. */
+export function endpointsForClients({ endpoints, nodes }: MoveCluster): readonly string[] {
+  const remote = nodes.flatMap(({ endpoint }) => (endpoint === null || isLocal(endpoint) ? [] : endpoint));
+  return endpoints.urls.every(isLocal) && remote.length > 0 ? [...new Set(remote)] : endpoints.urls;
+}
+
+export function refuseDowngrade(source: Endpoints, urls: readonly string[]): void {
+  const plain = urls.find((url) => !url.startsWith('wss:'));
+  if (plain === undefined || !source.urls.some((url) => url.startsWith('wss:'))) return;
+  const problem = `The source uses TLS, but ${plain} would receive the tenant's data and tokens in plain text.`;
+  throw fail('InsecureTarget', problem, 'Give wss:// endpoints.');
+}
+
+/** The facts of each node that answers. It rejects if none does. */
+async function factsOf(
+  { side, endpoints, nodes, dashboards }: MoveCluster,
+  { tenantId, signal }: Preflight,
+): Promise<NodeFacts[]> {
+  const onStuck = (reasons: string, forMs: number): void => {
+    if (forMs > profileWaitMs)
+      throw fail(
+        'Unavailable',
+        `No admin port of the ${side} can serve a move:\n${reasons}`,
+        'Run the command where it reaches them.',
+      );
+  };
+  const sources = new Sources({ endpoints, archived: () => null, onStuck });
+  await sources.connect();
+  await sources.use(signal, (node) => requestProfile(node, tenantId, signal));
+  const asked = sources.nodes.map(async (node): Promise<NodeFacts[]> => {
+    const { replica } = node;
+    const sentMs = Date.now();
+    const profile = await requestProfile(node, tenantId, signal).catch((error: unknown) => {
+      if (!(error instanceof SourceError)) throw error;
+    });
+    const row = nodes.find((each) => each.replica === replica);
+    if (profile === undefined || row === undefined) return [];
+    const leadMs = [profile.nowMs - Date.now(), profile.nowMs - sentMs] as const;
+    const origins = profile.origins.filter((origin) => !dashboards.includes(origin));
+    return [{ ...profile, replica, functionsHash: row.functionsHash, leadMs, origins }];
+  });
+  const facts = (await Promise.all(asked)).flat();
+  if (facts.length === 0) throw fail('Unavailable', `The ${side} stopped answering.`, 'Run the command again.');
+  return facts;
+}
+
+async function endpointProblems({ source, target, advertised }: Preflight): Promise<readonly string[]> {
+  if (advertised.some(isLocal) && !endpointsForClients(source).some(isLocal))
+    return [`Clients on other machines cannot reach ${advertised.find(isLocal)}. Pass their endpoints as --advertise.`];
+  try {
+    const { cluster } = await statusOf({ ...target.endpoints, urls: advertised });
+    return cluster === target.id
+      ? []
+      : [`${advertised.join(',')} is cluster ${cluster}, not the target. Correct --advertise.`];
+  } catch (error) {
+    const { code } = reportOf(error);
+    if (code !== 'ConnectFailed' && !isAccessCode(code)) throw error;
+    return [
+      `The target does not answer at ${advertised.join(',')}. Check --advertise, and the names in its certificates.`,
+    ];
+  }
+}
+
+/** Null if the cluster does not serve the tenant. */
+async function tenantBytes({ client }: MoveCluster, tenantId: number): Promise<number | null> {
+  const { rows } = await client.query({ tenantId: 0, table: '$tenants', where: { tenantId }, select: ['usedBytes'] });
+  return rows[0] === undefined ? null : Number(rows[0]['usedBytes']);
+}
+
+/** Rejects, with all problems, unless the target can take the tenant and its clients. */
+export async function checkMove(options: Preflight): Promise<void> {
+  const { tenantId, source, target, skipped } = options;
+  const [bytes, taken] = await Promise.all([tenantBytes(source, tenantId), tenantBytes(target, tenantId)]);
+  // Another command has released it meanwhile.
+  const phase = (await moveRecord(source.client, tenantId))?.phase;
+  if (phase === 'released' || phase === 'moved') return;
+  if (bytes === null)
+    throw fail('TenantNotFound', `The source does not serve tenant ${tenantId}.`, 'See `kimberlite tenant list`.');
+  const copy = await moveRecord(target.client, tenantId);
+  if (taken !== null)
+    throw fail(
+      'TenantAlreadyExists',
+      `The target already has a tenant ${tenantId}.`,
+      'A tenant keeps its id, so choose another cluster, or delete that tenant.',
+    );
+  if ((copy?.phase === 'arriving' || copy?.phase === 'released') && copy.cluster !== source.id) {
+    const problem = `The target is in an unfinished move of tenant ${tenantId} with ${copy.endpoints.join(',')}.`;
+    throw fail('MoveConflict', problem, 'Resume or abort that move first.');
+  }
+  const [from, to] = await Promise.all([factsOf(source, options), factsOf(target, options)]);
+  const unreachable = skipped.includes('endpoints') ? [] : await endpointProblems(options);
+  const problems = [
+    ...unreachable.map((message): CheckProblem => ({ check: 'endpoints', message })),
+    ...compareNodes(from, to, bytes - (copy?.usedBytes ?? 0)).filter(({ check }) => !skipped.includes(check)),
+  ];
+  if (problems.length === 0) return;
+  const lines = problems.map(({ check, message }) => `${check}: ${message}`);
+  throw new CliFailure(
+    {
+      code: 'TargetNotReady',
+      message: [`The target is not ready for tenant ${tenantId}:`, ...lines].join('\n'),
+      problems,
+    },
+    `Correct that, or accept it with --skip-check ${[...new Set(problems.map(({ check }) => check))].join(',')}.`,
+  );
+}

@@ -1,0 +1,56 @@
+import { createPublicKey } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { fingerprintOf } from '@kimberlite/auth/verifier';
+import type { KernelState } from '@kimberlite/kernel';
+import type { NodeParts } from '../admin/node-parts.ts';
+import { stateSize } from '../admin/state-size.ts';
+import { authModeOf } from '../config/security-config.ts';
+import { nodeHasher } from '../platform/checksums.ts';
+import { decodeTextFile } from '../platform/text-file.ts';
+import type { Profile } from './protocol.ts';
+
+/** The keys that decide whether a provider's token is accepted, and what it grants. */
+const providerKeys = [
+  'authIssuer',
+  'authAudienceClaim',
+  'authGrantClaim',
+  'authRoleClaim',
+  'authRoles',
+  'authTenantClaim',
+  'authTenants',
+] as const;
+
+/** Null if the node cannot sign. */
+async function signingKeyIn(path: string | undefined): Promise<string | null> {
+  try {
+    return path === undefined ? null : fingerprintOf(createPublicKey(decodeTextFile(await readFile(path))));
+  } catch {
+    return null;
+  }
+}
+
+export async function profileOf(parts: NodeParts, { timestamp }: KernelState, tenantId: number): Promise<Profile> {
+  const config = parts.settings.current;
+  const { tls, tokenKeys } = parts.security.loaded();
+  const size = stateSize(parts);
+  return {
+    authorities: [...(tls?.authorities.fingerprints ?? [])],
+    root: tls?.certificates.find(({ role }) => role === 'node')?.root ?? null,
+    authMode: authModeOf(config),
+    tokenKeys: [...(tokenKeys?.fingerprints ?? [])],
+    signingKey: await signingKeyIn(config.authSigningKey),
+    audience: config.authAudience ?? null,
+    provider:
+      config.authIssuer === undefined
+        ? null
+        : Object.fromEntries(providerKeys.map((key) => [key, hashOf(config[key])])),
+    isPublic: config.publicTenants?.some((each) => each === 'all' || each === tenantId) ?? false,
+    origins: [...(config.allowedOrigins ?? [])],
+    budgetFreeBytes: size === null ? 0 : Math.max(0, size.budgetBytes - size.usedBytes),
+    diskSpareBytes: parts.host.spareSpace.bytes ?? null,
+    nowMs: Math.max(Date.now(), Math.floor(timestamp / 1000)),
+  };
+}
+
+/** A mapping of tenants can be far larger than an answer. */
+const hashOf = (value: unknown): string => nodeHasher(Buffer.from(JSON.stringify(value ?? null)));
