@@ -1,13 +1,12 @@
 import type { Nulls } from '@kimberlite/kernel';
-import type { Notice } from './session/session-types.ts';
-import { checkConnectionOptions, type ConnectionOptions, openDriver } from './driver/open-driver.ts';
+import { checkConnectionOptions, openDriver, type TenantClientOptions } from './driver/open-driver.ts';
 import { TableDriver } from './driver/table-driver.ts';
 import type { Known, Only } from './calls/typed-rows.ts';
 import type { BigintDatabase } from './api/bigint-client.ts';
 import { Database } from './api/database.ts';
 
 /** Options for {@link connect}. */
-export interface ConnectOptions extends ConnectionOptions {
+export interface ConnectOptions extends TenantClientOptions {
   /**
    * How `int` columns are returned. `'auto'` uses a number for safe integers and a bigint otherwise; `'bigint'` always
    * uses a bigint.
@@ -21,11 +20,6 @@ export interface ConnectOptions extends ConnectionOptions {
    * @default 'lowest'
    */
   readonly nulls?: Nulls;
-  /**
-   * Receives notices from the cluster, such as a quota that is nearly used. Each is delivered at most once. The
-   * callback must not throw.
-   */
-  readonly onNotice?: (notice: Notice) => void;
 }
 
 /** Connects to a cluster, with a client that returns every int column as a bigint. */

@@ -27,5 +27,7 @@ export { type Defined, performWrite, TableWrites, type Untyped } from './schema/
 export { timestampOf } from './schema/time-conditions.ts';
 export { KimberliteError } from './session/failure.ts';
 export { rejection } from './session/rejection.ts';
+export { createRouter, type Router, type RouterInput, type RouterOutput } from './session/router.ts';
 export type { CallResult } from './session/session-types.ts';
+export { createWatchRouter, type WatchRouter } from './session/watch-router.ts';
 export { type ChangeWithTypes, type InternalWatchOptions, withTypes } from './watch/watch.ts';

@@ -30,6 +30,8 @@ export interface AccessOptions {
 export interface Access {
   /** Its `dial` trusts the given authorities and enforces `requiresTls`. */
   readonly platform: Platform;
+  /** Dials the clusters to which tenants have moved. Without it, the client does not follow them. */
+  readonly movedPlatform?: Platform | undefined;
   readonly tokens: TokenSource;
   readonly requiresTls: boolean;
   /** Present if `tls.ca` is a function. */

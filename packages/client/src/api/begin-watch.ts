@@ -39,7 +39,7 @@ export async function beginWatch(
   if (from !== undefined && from > position) {
     throw new KimberliteError(resync(`position ${from} is ahead of the cluster, which is at ${position}`, position));
   }
-  return { driver: driver.watches(), body: encodeChangeFilter(valid.value), after: from ?? position };
+  return { driver: driver.watches(), body: encodeChangeFilter(valid.value), after: from ?? position, tenantId };
 }
 
 /** Reads a table's current columns, which old changes may lack. */

@@ -18,6 +18,7 @@ import { answerOf, levelOf, withBigints } from '../calls/read-results.ts';
 import { replyShare, returnsFrom } from '../calls/reply-share.ts';
 import { type ConvertChange, type RowMapping, withExpected } from '../calls/row-mapping.ts';
 import { retryableWithKey } from '../calls/retryable.ts';
+import { routedTenant } from '../calls/routed-tenant.ts';
 import { execSchemaCommand } from '../calls/schema-commands.ts';
 import type { CreateOptions, DropOptions, SchemaResult } from '../calls/write-types.ts';
 import { type CallOptions, invalidOption, isSignal } from '../driver/call-options.ts';
@@ -135,9 +136,10 @@ export class Database implements Executor {
       packed = this.driver.encodeShortQuery(valid) ?? encodeQuery(valid);
       at = valid.at;
     }
+    const { tenantId } = converted as Query;
     const isOfTime = at !== undefined && 'timestamp' in at;
     const level = levelOf(options.consistency);
-    const askOnce = (): Promise<CallResult> => this.driver.query(packed, level, options, isBarrier);
+    const askOnce = (): Promise<CallResult> => this.driver.query(packed, level, options, tenantId, isBarrier);
     const { answer, staleForUs } = answerOf(await (isOfTime ? awaitTimestamp(askOnce) : askOnce()));
     const { cursor, position, timestamp, plan } = answer;
     const found: { -readonly [K in keyof QueryResult]: QueryResult[K] } = {
@@ -270,7 +272,8 @@ export class Database implements Executor {
     }
     const share = replyShare(input);
     const { tenantId } = input as { readonly tenantId?: number };
-    const sent = this.driver.command(packed, options, share, share > 0 ? returnsFrom(input) : undefined, tenantId);
+    const table = share > 0 ? returnsFrom(input) : undefined;
+    const sent = this.driver.command(packed, options, share, table, tenantId, routedTenant(input));
     const hasId = idempotencyKey !== undefined || ('idempotencyId' in input && input.idempotencyId !== undefined);
     return hasId ? sent.then(retryableWithKey) : sent;
   }

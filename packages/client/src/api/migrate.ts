@@ -142,7 +142,8 @@ const needsConstraints = (work: Work): boolean =>
 async function withinVersion(database: Executor, plan: Plan): Promise<Plan> {
   const newer = plan.stages.filter(({ works }) => works.some(needsConstraints));
   const driver = newer.length === 0 ? undefined : internals.get(database)?.driver;
-  const endpoint = driver?.look().connectedTo;
+  // A cluster that checks types has constraints too. It is not asked, because the tenant may have left it.
+  const endpoint = driver?.acceptsTypes ? null : driver?.look().connectedTo;
   const version = driver && endpoint ? await versionInForce(driver.access, endpoint) : null;
   if (version === null || isInForce('constraints', version)) return plan;
   const refused = newer.map(({ texts }) => `${texts.join(', ')}: ${needsVersion('it', features.constraints).message}`);

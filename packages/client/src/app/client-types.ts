@@ -1,5 +1,5 @@
 import type { Token } from '../access/token-source.ts';
-import type { ConnectionOptions } from '../driver/open-driver.ts';
+import type { TenantClientOptions } from '../driver/open-driver.ts';
 import type {
   AnyFunctions,
   CallArguments,
@@ -117,7 +117,7 @@ export interface PreloadedResults {
 }
 
 /** Options for {@link connectFunctions}. */
-export interface ConnectFunctionsOptions extends ConnectionOptions {
+export interface ConnectFunctionsOptions extends TenantClientOptions {
   /** The tenant whose tables the functions use. */
   readonly tenantId: number;
   /**

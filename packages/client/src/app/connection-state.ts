@@ -17,7 +17,7 @@ export function connectionState(logins: Logins, isClosed: () => boolean): Store<
     let { status } = state;
     if (isClosed()) status = 'closed';
     else if (tokens.problem !== null && !tokens.isProblemTemporary()) status = 'unauthenticated';
-    else if (calls.driver.isConnected) [status, connectedMs] = ['connected', nowMs];
+    else if (calls.driver.isConnected(calls.tenantId)) [status, connectedMs] = ['connected', nowMs];
     else if (nowMs - connectedMs > graceMs && status !== 'unauthenticated') status = 'offline';
     const pending = logins.all().reduce((sum, login) => sum + login.pending, 0);
     if (status !== state.status || pending !== state.pending) state = { status, pending };

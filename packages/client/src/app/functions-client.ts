@@ -50,13 +50,13 @@ export function functionsClient(
 
   function connect(tokens: TokenSource, token: Token | undefined): FunctionCalls {
     const requiresTls = checkToken('setToken', endpoints, { token, tls }) || access.requiresTls;
-    // The given nodes may have gone since the client discovered the others.
-    const known = reached?.look().endpoints.filter((endpoint) => !requiresTls || endpoint.startsWith('wss:'));
+    // The given nodes may have gone since the client discovered the others, or followed its tenant.
+    const known = reached?.look(tenantId).endpoints.filter((endpoint) => !requiresTls || endpoint.startsWith('wss:'));
     const driver = new Driver(
       { ...access, tokens, requiresTls },
       known ?? endpoints,
       timing,
-      () => {},
+      options.onNotice ?? (() => {}),
       functionsDialect,
     );
     driver.onRound = (position) => results.onRound(position);

@@ -89,7 +89,7 @@ export class Logins {
     // A client that only uses `api` sends its calls with the current token, whichever user that names, as `connect` does.
     if (login.identity === identityOf(token) || !login.tokens.isPatient) this.#note(login, token);
     else this.set(source);
-    while (login.earlier?.calls.driver.look().pending) await sleep(drainMs);
+    while (login.earlier?.calls.driver.router.pending) await sleep(drainMs);
     return token;
   }
 

@@ -40,7 +40,7 @@ export function readByKey(
         .query(checked(keyQuery(tenantId, table, key, select), mapping), options)
         .then(({ rows }) => onlyRow(rows, table));
     }
-    return own.driver.query(packed, levelOf(options.consistency), options).then((result) => {
+    return own.driver.query(packed, levelOf(options.consistency), options, tenantId).then((result) => {
       const { rows, types } = answerOf(result).answer;
       const row = onlyRow(rows, table);
       const shown = row !== null && own.ints === 'bigint' ? withBigints(row, types) : row;

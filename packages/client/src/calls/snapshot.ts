@@ -66,7 +66,7 @@ export class Snapshot {
     const asked = position === undefined ? query : { at: { position }, ...query };
     const packed = this.driver.encodeShortQuery(asked) ?? encodeQuery(asked);
     const level = levelOf(position === undefined ? undefined : { atLeast: position });
-    return answerOf(await this.driver.pinnedQuery(packed, level, this.options())).answer;
+    return answerOf(await this.driver.pinnedQuery(packed, level, this.options(), query.tenantId)).answer;
   }
 
   /** Null for a projection. */

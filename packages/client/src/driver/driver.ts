@@ -1,14 +1,15 @@
-import { assert, seedRandom } from '@kimberlite/base';
+import { seedRandom } from '@kimberlite/base';
 import { createSessionCodec } from '@kimberlite/wire/client';
 import type { Access } from '../access/access.ts';
-import { failure, KimberliteError } from '../session/failure.ts';
-import { type ClientTiming, defaultTiming } from '../session/limits.ts';
+import { abortedText, closedFailure, failure, KimberliteError } from '../session/failure.ts';
+import type { ClientTiming } from '../session/limits.ts';
 import type { Dialect } from '../session/dialect.ts';
 import { NumberMap } from '../session/number-map.ts';
 import { StallDetector } from '../session/process-stall.ts';
 import type { ReturnedSizes } from '../session/returned-sizes.ts';
-import type { CallResult, Level, Notice, SessionInput, SessionOutput, SessionView } from '../session/session-types.ts';
-import { Session } from '../session/session.ts';
+import type { CallResult, Level, Notice, SessionInput, SessionOptions, SessionView } from '../session/session-types.ts';
+import { Router, type RouterInput, type RouterOutput } from '../session/router.ts';
+import { WatchRouter } from '../session/watch-router.ts';
 import { randomClientId } from '../transport/random-client-id.ts';
 import type { Platform } from '../transport/socket.ts';
 import { Sockets } from '../transport/sockets.ts';
@@ -35,7 +36,7 @@ type CallInput = Extract<SessionInput, { type: 'command' | 'query' }>;
 class Waiter {
   readonly settle: (result: CallResult) => void;
   readonly abortLink: AbortLink | null;
-  /** The tenant that a command writes to. Null for a call that may overtake other calls. */
+  /** The tenant whose live queries the result may wait for. Null for a call that may overtake other calls. */
   readonly tenantId: number | undefined | null;
   readonly untilMs: number;
   /** Set while the result waits for the client's live queries. */
@@ -52,16 +53,16 @@ class Waiter {
 /** The interval between checks of the connect timeout. */
 const checkMs = 100;
 
-/** Runs a session with sockets, timers and promises. The session makes all protocol decisions. */
+/** Runs a router with sockets, timers and promises. The router and its sessions make all protocol decisions. */
 export class Driver {
   readonly access: Access;
   readonly #platform: Platform;
-  protected readonly session: Session;
+  readonly router: Router;
   readonly #sockets: Sockets;
   readonly #waiters = new NumberMap<Waiter>();
   readonly #aborts = new AbortWatch((call) => {
     if (this.#waiters.get(call)?.held) return this.#watching?.release(call);
-    for (const link of this.#actionLinks.values()) link.giveUp(call, 'Aborted', 'The caller aborted the call.');
+    for (const link of this.#actionLinks.values()) link.giveUp(call, 'Aborted', abortedText);
     this.#input({ type: 'abort', call });
     this.#scheduleFlush();
   });
@@ -72,7 +73,8 @@ export class Driver {
   #flushPending = false;
   #closed: Promise<void> | null = null;
   #onWelcome: (() => void) | null = null;
-  readonly #timing: Partial<ClientTiming>;
+  /** Each result has its own client id and source of jitter. */
+  readonly #sessionOptions: () => SessionOptions;
   readonly #dialect: Dialect;
   #watching: WatchDriver | null = null;
   onRound: WatchDriver['onRound'];
@@ -88,34 +90,28 @@ export class Driver {
     dialect: Dialect,
     sizes?: ReturnedSizes,
   ) {
-    const { platform, tokens, requiresTls } = access;
+    const { platform, movedPlatform, tokens, requiresTls } = access;
     this.access = access;
     this.#platform = platform;
     this.#onNotice = onNotice;
-    this.#timing = timing;
     this.#dialect = dialect;
-    this.#sockets = new Sockets(platform, (input) => this.#input(input));
+    this.#sockets = new Sockets(platform, (input) => this.#input(input), movedPlatform);
     this.#ticker = new Ticker(platform.defer, () => this.#input({ type: 'tick' }));
     const { hasher, crc32 } = platform;
-    const [seed] = crypto.getRandomValues(new Uint32Array(1));
-    assert(seed !== undefined, 'getRandomValues returns a seed');
-    this.session = new Session(
-      {
-        endpoints,
-        client: randomClientId(),
-        codec: createSessionCodec({ crc32 }),
-        hasher,
-        random: seedRandom(seed),
-        timing,
-        forwarding: true,
-        isDialQueued: platform.isDialQueued,
-        nearest: true,
-        credentials: tokens,
-        requiresTls,
-      },
-      dialect,
-      sizes,
-    );
+    this.#sessionOptions = () => ({
+      endpoints,
+      client: randomClientId(),
+      codec: createSessionCodec({ crc32 }),
+      hasher,
+      random: seedRandom(crypto.getRandomValues(new Uint32Array(1))[0] as number),
+      timing,
+      forwarding: true,
+      isDialQueued: platform.isDialQueued,
+      nearest: true,
+      credentials: tokens,
+      requiresTls,
+    });
+    this.router = new Router(this.#sessionOptions(), movedPlatform !== undefined, dialect, sizes);
     tokens.subscribe(() => this.#input({ type: 'flush' }));
   }
 
@@ -124,25 +120,26 @@ export class Driver {
     return 'Driver';
   }
 
-  look(): SessionView {
-    return this.session.look();
+  /** The session with a tenant's cluster, or with the first one. */
+  look(tenantId?: number): SessionView {
+    return this.router.sessionOf(tenantId).look();
   }
 
-  /** Whether calls and watches both reach the cluster. */
-  get isConnected(): boolean {
-    return this.session.isConnected(performance.now()) && !this.#watching?.isCutOff;
+  /** Whether calls and watches both reach the tenant's cluster. */
+  isConnected(tenantId: number): boolean {
+    const { router } = this;
+    if (router.isMoving(tenantId) || this.#watching?.isCutOff(tenantId)) return false;
+    return router.sessionOf(tenantId).isConnected(performance.now());
   }
 
   /** The client's watches. They have their own connection, so that a slow consumer does not delay calls. */
   watches(): WatchDriver {
-    if (this.#closed !== null) throw new KimberliteError(failure('Closed', 'not-applied', 'The client was closed.'));
-    const { access } = this;
-    const timing = this.#timing;
-    const dialect = this.#dialect;
-    const { endpoints, cluster, connectedTo: reached } = this.look();
-    const members = (): SessionView['members'] => this.look().members;
-    const released = (call: number): void => this.#settle(call);
-    this.#watching ??= new WatchDriver({ access, endpoints, reached, cluster, members, timing, dialect, released });
+    if (this.#closed !== null) throw new KimberliteError(closedFailure());
+    this.#watching ??= new WatchDriver(
+      this.access,
+      new WatchRouter(this.#sessionOptions(), this.router, this.#dialect),
+      (output) => (output.type === 'locate' ? this.#input(output) : this.#settle(output.call)),
+    );
     this.#watching.onRound = this.onRound;
     return this.#watching;
   }
@@ -190,20 +187,24 @@ export class Driver {
 
   /** The timeout of a call that sets none. */
   get callTimeoutMs(): number {
-    return this.#timing.callTimeoutMs ?? defaultTiming.callTimeoutMs;
+    return this.router.home.state.timing.callTimeoutMs;
   }
 
-  /** With a `tenantId`, the result waits until the client's live queries of that tenant include the write. */
+  /**
+   * With a `tenantId`, the result waits until the client's live queries of that tenant include the write. The command goes to the
+   * cluster of `routedId`.
+   */
   command(
     packed: Uint8Array,
     { signal, timeoutMs, [urgent]: isUrgent }: InternalCallOptions,
     replyShare = 0,
     returnsFrom?: string,
     tenantId?: number,
+    routedId: number | undefined = tenantId,
   ): Promise<CallResult> {
     const call = this.#nextCall++;
     return this.#call(
-      { type: 'command', call, packed, replyShare, returnsFrom, timeoutMs },
+      { type: 'command', call, tenantId: routedId, packed, replyShare, returnsFrom, timeoutMs },
       signal,
       isUrgent ? null : tenantId,
     );
@@ -222,7 +223,11 @@ export class Driver {
       this.#scheduleFlush();
     });
     const isUndecided = decision !== undefined;
-    return this.#call({ type: 'command', call, packed, timeoutMs, isUndecided, isMutation: true }, signal, tenantId);
+    return this.#call(
+      { type: 'command', call, tenantId, packed, timeoutMs, isUndecided, isMutation: true },
+      signal,
+      tenantId,
+    );
   }
 
   /** Sends an action to the node that has just answered a read. Its timeout counts from `startedMs`. */
@@ -231,13 +236,15 @@ export class Driver {
     { signal, timeoutMs = this.callTimeoutMs }: CallOptions,
     startedMs: number,
   ): Promise<CallResult> {
-    const { connectedTo } = this.look();
+    const session = this.router.sessionOf(request.tenantId);
+    const { connectedTo } = session.look();
     const credential = this.access.tokens.current();
     if (connectedTo === null || credential === null || signal?.aborted) {
       const code = signal?.aborted ? 'Aborted' : this.#closed ? 'Closed' : 'ConnectFailed';
       return Promise.resolve({ type: 'failure', failure: failure(code, 'not-applied', 'The action was not sent.') });
     }
-    const link = this.#actionLink(connectedTo, credential.reveal().token);
+    const platform = session === this.router.home ? this.#platform : (this.access.movedPlatform as Platform);
+    const link = this.#actionLink(platform, connectedTo, credential.reveal().token);
     const call = this.#nextCall++;
     const untilMs = startedMs + timeoutMs;
     const timer = setTimeout(
@@ -251,32 +258,42 @@ export class Driver {
     }).finally(() => clearTimeout(timer));
   }
 
-  #actionLink(endpoint: string, token: string | undefined): ActionLink {
+  #actionLink(platform: Platform, endpoint: string, token: string | undefined): ActionLink {
     const key = `${endpoint} ${token}`;
     const settle = (call: number, result: CallResult): void => this.#execute({ type: 'settled', call, result });
     const link =
       this.#actionLinks.get(key) ??
-      new ActionLink(this.#platform, endpoint, token, settle, () => this.#actionLinks.delete(key));
+      new ActionLink(platform, endpoint, token, settle, () => this.#actionLinks.delete(key));
     this.#actionLinks.set(key, link);
     return link;
   }
 
   /** With `isBarrier`, later commands wait for the answer. */
-  query(packed: Uint8Array, level: Level, { signal, timeoutMs }: CallOptions, isBarrier = false): Promise<CallResult> {
-    const order = level.type === 'linearizable' ? undefined : null;
-    return this.#call({ type: 'query', call: this.#nextCall++, packed, level, isBarrier, timeoutMs }, signal, order);
+  query(
+    packed: Uint8Array,
+    level: Level,
+    { signal, timeoutMs }: CallOptions,
+    tenantId: number | undefined,
+    isBarrier = false,
+  ): Promise<CallResult> {
+    const order = level.type === 'linearizable' ? tenantId : null;
+    return this.#call(
+      { type: 'query', call: this.#nextCall++, tenantId, packed, level, isBarrier, timeoutMs },
+      signal,
+      order,
+    );
   }
 
   /**
    * The linearizable read at which a live query starts. Those that start together share one. It must not wait behind writes that wait
    * for them.
    */
-  startQuery(packed: Uint8Array): Promise<CallResult> {
+  startQuery(packed: Uint8Array, tenantId: number): Promise<CallResult> {
     const key = packed.join();
     let read = this.#startQueries.get(key);
     if (read === undefined) {
       read = this.#call(
-        { type: 'query', call: this.#nextCall++, packed, level: { type: 'linearizable' } },
+        { type: 'query', call: this.#nextCall++, tenantId, packed, level: { type: 'linearizable' } },
         undefined,
         null,
       );
@@ -287,9 +304,14 @@ export class Driver {
   }
 
   /** A weak read for the SDK's own purposes, which stays on the connection of the other calls. */
-  pinnedQuery(packed: Uint8Array, level: Level, { signal, timeoutMs }: CallOptions): Promise<CallResult> {
+  pinnedQuery(
+    packed: Uint8Array,
+    level: Level,
+    { signal, timeoutMs }: CallOptions,
+    tenantId?: number,
+  ): Promise<CallResult> {
     return this.#call(
-      { type: 'query', call: this.#nextCall++, packed, level, isPinned: true, timeoutMs },
+      { type: 'query', call: this.#nextCall++, tenantId, packed, level, isPinned: true, timeoutMs },
       signal,
       null,
     );
@@ -328,7 +350,7 @@ export class Driver {
       const untilMs = nowMs + (input.timeoutMs ?? this.callTimeoutMs);
       this.#waiters.add(input.call, new Waiter(settle, abortLink, tenantId, untilMs));
       // The flush sets the ticker, once for all calls.
-      for (const output of this.session.step(input, nowMs)) this.#execute(output);
+      for (const output of this.router.step(input, nowMs)) this.#execute(output);
       this.#scheduleFlush();
     });
   }
@@ -342,12 +364,12 @@ export class Driver {
     });
   }
 
-  #input(input: SessionInput): void {
-    for (const output of this.session.step(input, performance.now())) this.#execute(output);
-    if (this.#closed === null) this.#ticker.set(this.session.tickInMs());
+  #input(input: RouterInput): void {
+    for (const output of this.router.step(input, performance.now())) this.#execute(output);
+    if (this.#closed === null) this.#ticker.set(this.router.tickInMs());
   }
 
-  #execute(output: SessionOutput): void {
+  #execute(output: RouterOutput): void {
     switch (output.type) {
       case 'settled':
         if (!this.#hold(output.call, output.result)) this.#settle(output.call, output.result);
@@ -359,6 +381,8 @@ export class Driver {
       case 'welcomed':
         this.#onWelcome?.();
         return;
+      case 'reroute':
+        return this.#watching?.reroute(output);
       case 'notice':
         return this.#onNotice(output.notice);
     }
@@ -373,9 +397,9 @@ export class Driver {
     const { tenantId, untilMs } = waiter;
     const isWrite = result.type === 'outcome' && tenantId !== undefined;
     const written = isWrite ? { tenantId, position: result.outcome.position } : undefined;
-    if (!watching.holds(written?.tenantId)) return false;
+    if (!watching.holds(tenantId, written)) return false;
     waiter.held = result;
-    watching.hold(call, written, untilMs - performance.now());
+    watching.hold(call, tenantId, written, untilMs - performance.now());
     return true;
   }
 

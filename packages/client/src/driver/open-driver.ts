@@ -2,6 +2,7 @@ import { redactTokens } from '@kimberlite/base';
 import { type Access, type AccessOptions, openAccess } from '../access/access.ts';
 import { failure, KimberliteError } from '../session/failure.ts';
 import type { ClientTiming } from '../session/limits.ts';
+import type { Notice } from '../session/session-types.ts';
 import { awaitsDnsText, lookupWaitMaxMs } from '../transport/socket.ts';
 import { durationRule, isDuration, isSignal, signalRule } from './call-options.ts';
 import type { Driver } from './driver.ts';
@@ -29,6 +30,20 @@ export interface ConnectionOptions extends AccessOptions {
   readonly timing?: Partial<ClientTiming>;
 }
 
+/** The options of the clients that have tenants. */
+export interface TenantClientOptions extends ConnectionOptions {
+  /**
+   * Whether to follow a tenant that has moved to another cluster. If false, its calls and watches fail with `TenantMoved`.
+   * @default true
+   */
+  readonly followMoves?: boolean | undefined;
+  /**
+   * Receives notices, such as of a quota that is nearly used or a tenant that has moved. Each is delivered at most once. The
+   * callback must not throw.
+   */
+  readonly onNotice?: (notice: Notice) => void;
+}
+
 const connectTimeoutMsDefault = 5_000;
 
 function checkEndpoints(caller: string, endpoints: unknown): asserts endpoints is readonly string[] {
@@ -49,10 +64,11 @@ const pageAdvice = (origin: string | null): string =>
     : ` Nodes refuse web pages whose origin is not in allowedOrigins; this page's origin is ${origin}. A node with TLS needs a wss:// endpoint, and a certificate that this browser trusts.`;
 
 /** Throws a `TypeError` that starts with the name of the `caller`. */
-export function checkConnectionOptions(caller: string, options: ConnectionOptions): void {
+export function checkConnectionOptions(caller: string, options: TenantClientOptions): void {
   // Plain JavaScript may pass no options, or a list.
   checkEndpoints(caller, (options as Partial<ConnectionOptions> | undefined)?.endpoints);
-  const { timeoutMs, connectTimeoutMs, signal } = options;
+  const { timeoutMs, connectTimeoutMs, signal, followMoves = true } = options;
+  if (typeof followMoves !== 'boolean') throw new TypeError(`${caller}: followMoves must be true or false.`);
   for (const [name, value] of Object.entries({ timeoutMs, connectTimeoutMs })) {
     if (value !== undefined && !isDuration(value)) throw new TypeError(`${caller}: ${name} ${durationRule}.`);
   }
@@ -62,7 +78,7 @@ export function checkConnectionOptions(caller: string, options: ConnectionOption
 /** Resolves with the driver from `create` once a node has answered, or explains why none did. The options must have been checked. */
 export async function openDriver<D extends Driver>(
   caller: string,
-  options: ConnectionOptions,
+  options: TenantClientOptions,
   create: (access: Access, timing: Partial<ClientTiming>) => D,
   waits = true,
 ): Promise<D> {
@@ -74,7 +90,7 @@ export async function openDriver<D extends Driver>(
   const access = await openAccess(caller, endpoints, options);
   // The signal may have fired during that await, and it does not fire again.
   if (isAborted()) throw abortedFailure();
-  const driver = create(access, timing);
+  const driver = create(options.followMoves === false ? access : { ...access, movedPlatform: access.platform }, timing);
   if (!waits) return driver;
   const { platform: here, tokens } = driver.access;
   const lookupMs = options.connectTimeoutMs === undefined ? lookupWaitMaxMs : 0;

@@ -20,7 +20,7 @@ export class TableDriver extends Driver {
 
   /** Whether the cluster checks the `types` of a call. */
   get acceptsTypes(): boolean {
-    return this.session.acceptsTypes();
+    return this.router.home.acceptsTypes();
   }
 
   private get shapesVersion(): number {
@@ -29,17 +29,17 @@ export class TableDriver extends Driver {
 
   /** Null if the read must be sent as a query. */
   encodeGet(tenantId: number, table: string, key: object, select?: readonly string[]): Uint8Array | null {
-    return this.session.acceptsShapes() && this.acceptsTypes ? encodeShapedGet(tenantId, table, key, select) : null;
+    return this.router.home.acceptsShapes() && this.acceptsTypes ? encodeShapedGet(tenantId, table, key, select) : null;
   }
 
   /** Null if the query needs `validateQuery` first, or MessagePack. */
   encodeShortQuery(query: unknown): Uint8Array | null {
-    return this.session.acceptsShapes() ? encodeShapedQuery(query, this.shapesVersion) : null;
+    return this.router.home.acceptsShapes() ? encodeShapedQuery(query, this.shapesVersion) : null;
   }
 
   /** The same for a command. */
   encodeShort(command: object, id?: string, takesWhere = true): Uint8Array | null {
-    return this.session.acceptsShapes() ? encodeShapedCommand(command, id, takesWhere, this.shapesVersion) : null;
+    return this.router.home.acceptsShapes() ? encodeShapedCommand(command, id, takesWhere, this.shapesVersion) : null;
   }
 }
 

@@ -97,12 +97,18 @@ export class FunctionCalls {
       isQuery = this.#kinds.get(name) === true;
       return isQuery ? this.queryBody(name, input, token) : undefined;
     });
-    return driver.mutation(packed, given, tenantId, decision).then((result) => {
-      if (!isAction || result.type === 'failure') return end(result);
-      return driver
-        .action({ tenantId, name, input, token, idempotencyKey: given.idempotencyKey }, given, startedMs)
-        .then(end);
-    });
+    const act = (read: CallResult): T | Promise<T> => {
+      if (!isAction || read.type === 'failure') return end(read);
+      const request = { tenantId, name, input, token, idempotencyKey: given.idempotencyKey };
+      return driver.action(request, given, startedMs).then((result) => {
+        // A node answers so only if the tenant left before the handler started. Another read finds its cluster.
+        if (result.type !== 'failure' || result.failure.code !== 'TenantMoved' || result.failure.outcome === 'unknown')
+          return end(result);
+        const timeoutMs = Math.max(0, startedMs + (given.timeoutMs ?? driver.callTimeoutMs) - performance.now());
+        return driver.query(this.queryBody(null, ''), levelOf(), { ...given, timeoutMs }, tenantId).then(act);
+      });
+    };
+    return driver.mutation(packed, given, tenantId, decision).then(act);
   }
 
   /** The body of a query, or of a watch that follows it. */
@@ -113,7 +119,12 @@ export class FunctionCalls {
   #send(name: string, input: string, isQuery: boolean, options: FunctionOptions): Promise<CallResult> {
     if (!isQuery) return this.driver.mutation(this.#commandBody(name, input, options), options, this.tenantId);
     this.#check(name);
-    return this.driver.query(this.queryBody(name, input, tokenOf(options)), levelOf(options.consistency), options);
+    return this.driver.query(
+      this.queryBody(name, input, tokenOf(options)),
+      levelOf(options.consistency),
+      options,
+      this.tenantId,
+    );
   }
 
   #commandBody(name: string, input: string, options: FunctionOptions): Uint8Array {
@@ -142,7 +153,7 @@ export class FunctionCalls {
   /** Never rejects: the calls that wait meet the same problem themselves. They also have the timeouts. */
   #learnKinds(): Promise<void> {
     this.#learning ??= this.driver
-      .query(this.queryBody(null, ''), levelOf(), { timeoutMs: Infinity })
+      .query(this.queryBody(null, ''), levelOf(), { timeoutMs: Infinity }, this.tenantId)
       .then((result) => {
         if (result.type !== 'answer') return;
         const kinds = Object.entries(JSON.parse(answerText(result.answer) ?? '{}'));

@@ -7,9 +7,8 @@ import { liveOptionsProblem } from '../live/live-options.ts';
 import { type Follow, LiveStore } from '../live/live-store.ts';
 import type { LiveOptions, RoundSource } from '../live/live-types.ts';
 import { inRounds } from '../live/rounds.ts';
-import { KimberliteError } from '../session/failure.ts';
+import { closedFailure, KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';
-import { closedFailure } from '../watch/watch-driver.ts';
 import type { FunctionCalls } from './function-calls.ts';
 import { decodeFailure } from './results.ts';
 import { decodeValue } from './values.ts';
@@ -98,7 +97,7 @@ export function liveCall<T>(calls: FunctionCalls, name: string, input: string, o
   };
   // A node without rounds sends each result as a change.
   const asWatch: Follow<EncodedResult> = async (sink, signal) => {
-    const { answer } = answerOf(await driver.startQuery(startBody));
+    const { answer } = answerOf(await driver.startQuery(startBody, tenantId));
     if (signal.aborted) return;
     const watches = driver.watches();
     await new Promise((resolve, reject) => {
@@ -111,7 +110,12 @@ export function liveCall<T>(calls: FunctionCalls, name: string, input: string, o
           reject(error);
         }
       };
-      const watch = watches.open(body, answer.position, { changes, altered: () => {}, failed, closed: failed });
+      const watch = watches.open(
+        body,
+        answer.position,
+        { changes, altered: () => {}, failed, closed: failed },
+        tenantId,
+      );
       signal.addEventListener('abort', () => resolve(watches.end(watch)));
     });
   };

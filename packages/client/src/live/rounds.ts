@@ -39,7 +39,7 @@ function join<Result>(
       resolve();
     });
     driver
-      .startQuery(startBody)
+      .startQuery(startBody, tenantId)
       .then((result) => watches.start(watch, answerOf(result).answer.position))
       .catch(reject);
   });

@@ -122,7 +122,7 @@ export class MachineClient<M extends AnyMachine> {
   }
 
   private async ask<Value>(packed: Uint8Array, options: ReadOptions, isBarrier = false): Promise<Answered<Value>> {
-    const { answer } = answerOf(await this.driver.query(packed, levelOf(options.consistency), options, isBarrier));
+    const { answer } = answerOf(await this.driver.query(packed, levelOf(options.consistency), options, 0, isBarrier));
     return { value: parse(answerText(answer)), position: answer.position, timestamp: answer.timestamp };
   }
 

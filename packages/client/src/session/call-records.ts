@@ -7,11 +7,13 @@ import type { CallId, Level, SessionInput } from './session-types.ts';
 // Every record that lives as long as a call is an instance of a class. After one burst of calls, V8 would allocate a literal's
 // objects in the old generation, where they keep each later call's result alive until a full collection.
 
-const linearizable: Level = { type: 'linearizable' };
+export const linearizable: Level = { type: 'linearizable' };
 
 /** One call of the SDK: a command or a query, until it is settled. */
 export class Call {
   readonly id: CallId;
+  /** The tenant that it follows to another cluster, or 0. */
+  readonly tenantId: number;
   type: 'command' | 'query';
   packed: Uint8Array;
   /** It may yet become a query. Until that is decided, it holds its place in the queue and is not sent. */
@@ -33,10 +35,13 @@ export class Call {
   /** The request or query that carries it; null while it is in the queue. */
   at: Request | QueryInFlight | null = null;
   settled = false;
+  /** How often it was answered with `TenantMoved`. */
+  parkings = 0;
 
   constructor(input: Extract<SessionInput, { type: 'command' | 'query' }>, deadlineMs: number) {
     const isQuery = input.type === 'query';
     this.id = input.call;
+    this.tenantId = input.tenantId ?? 0;
     this.type = input.type;
     this.packed = input.packed;
     this.isUndecided = !isQuery && input.isUndecided === true;
@@ -48,6 +53,13 @@ export class Call {
     this.ordinaryShare = isQuery ? 0 : (input.replyShare ?? 0);
     this.returnsFrom = isQuery ? undefined : input.returnsFrom;
     this.replyShare = this.ordinaryShare;
+  }
+
+  /** The same call for another queue. The requests and queues that held this one still see it as settled. */
+  copy(): Call {
+    const copy = new Call({ ...(this as Call), call: this.id, replyShare: this.ordinaryShare }, this.deadlineMs);
+    copy.parkings = this.parkings;
+    return copy;
   }
 }
 

@@ -60,14 +60,14 @@ export class Connections {
   scout: Link | null = null;
   /** The highest view that any node has reported. Nodes report only durable views. */
   known: { readonly view: View; readonly primary: ReplicaId } | null = null;
-  cluster: ClusterId | null = null;
+  cluster: ClusterId | null;
   readonly #policy: ReconnectPolicy;
   readonly #timing: ClientTiming;
   readonly #flight: RequestsInFlight;
   readonly #options: SessionOptions;
   readonly #emit: (output: SessionOutput) => void;
   readonly #pacing: DialPacing;
-  #nextNumber = 1;
+  #nextNumber: number;
   /** A session with a scout gets a tick every few milliseconds. */
   readonly #stalls = new StallDetector(stallMs);
   /** Connections replaced for being silent since a request was last answered quickly. */
@@ -96,6 +96,8 @@ export class Connections {
     emit: (output: SessionOutput) => void,
   ) {
     this.#options = options;
+    this.cluster = options.cluster ?? null;
+    this.#nextNumber = options.firstConnection ?? 1;
     this.#policy = policy;
     this.#timing = timing;
     this.#flight = flight;

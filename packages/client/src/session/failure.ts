@@ -55,6 +55,10 @@ export const failure = (code: ClientErrorCode, outcome: CallOutcome, message: st
   retryable: outcome === 'not-applied' && retryableCodes.has(code),
 });
 
+export const abortedText = 'The caller aborted the call.';
+export const closedText = 'The client was closed.';
+export const closedFailure = (): CallFailure => failure('Closed', 'not-applied', closedText);
+
 /**
  * The error of a failed call. Branch on `code`; the wording of `message` can change between releases.
  * @example

@@ -1,21 +1,20 @@
 import { formatView } from '@kimberlite/base';
+import type { Call } from './call-records.ts';
 import { type CallFailure, type ClientErrorCode, failure } from './failure.ts';
 import { diskFullText } from './refusals.ts';
 import { certainlyNotAdmitted } from './request.ts';
 import type { SessionState } from './session-state.ts';
-import type { CallId } from './session-types.ts';
 
 // Fails calls that have no reply yet: on a timeout, an abort, a missing token or a close.
 
 /** The outcome is `unknown` if any transmission of the call's request may have been admitted. */
 export function giveUp(
   state: SessionState,
-  id: CallId,
+  call: Call | undefined,
   code: ClientErrorCode,
   why: string,
   details?: CallFailure['details'],
 ): void {
-  const call = state.calls.find(id);
   if (call === undefined) return;
   const { at } = call;
   if (at !== null && 'query' in at) state.sender.cancel(at);
@@ -29,11 +28,11 @@ export function giveUp(
  * after a stall of this process, the reply may be in the next frame.
  */
 export function expire(state: SessionState, nowMs: number, sent: boolean): void {
-  for (const id of state.calls.late(nowMs, sent)) {
+  for (const call of state.calls.late(nowMs, sent)) {
     // A full disk does not affect reads.
-    const isFull = state.refusals.isDiskFull(nowMs) && state.calls.find(id)?.type === 'command';
+    const isFull = state.refusals.isDiskFull(nowMs) && call.type === 'command';
     const why = isFull ? diskFullText : `The call timed out: ${situation(state)}.`;
-    giveUp(state, id, state.refusals.lateCode(isFull), why);
+    giveUp(state, call, state.refusals.lateCode(isFull), why);
   }
 }
 
@@ -59,8 +58,7 @@ export function requireToken(state: SessionState): void {
   const details = state.options.credentials?.isProblemTemporary?.() === true ? { temporary: true } : undefined;
   const isPatient = state.options.credentials?.keepsCalls;
   if (isPatient && state.calls.nextDeadlineMs === Infinity) return;
-  for (const id of state.calls.ids()) {
-    if (!isPatient || state.calls.find(id)?.deadlineMs !== Infinity)
-      giveUp(state, id, 'Unauthenticated', `${problem}.`, details);
+  for (const call of state.calls.values()) {
+    if (!isPatient || call.deadlineMs !== Infinity) giveUp(state, call, 'Unauthenticated', `${problem}.`, details);
   }
 }

@@ -96,7 +96,7 @@ export class Nearest<Link extends MeasuredLink> {
     const options = this.#options;
     if (probe?.number !== input.connection) return false;
     // A node replies to a client id on one connection, and the probe may reach a node that the session is using.
-    const client = clientId(probe.number.toString(16).padStart(8, '0') + options.client.slice(8));
+    const client = clientId(probe.number.toString(16).padStart(8, '0').slice(-8) + options.client.slice(8));
     if (input.type === 'disconnected') this.probe = null;
     else if (input.type === 'frame') this.#onFrame(probe, input.frame, nowMs);
     else if (!probe.sendHello(client, cluster, nowMs)) this.stop();

@@ -2,6 +2,7 @@ import type { WatchedChange } from '@kimberlite/wire/client';
 
 /** The position and flow control of one watch. */
 export interface Watch {
+  readonly tenantId: number | undefined;
   readonly body: Uint8Array;
   /** All changes up to this position were delivered. The watch resumes here on another replica. */
   through: number;

@@ -17,6 +17,8 @@ export class PendingCalls {
   queuedWeak = 0;
   /** No call's deadline is earlier. */
   nextDeadlineMs = Infinity;
+  /** Sees each result first, and returns true to withhold it. `isOldest` means that no earlier call is pending. */
+  intercept: ((call: Call, result: CallResult, isOldest: boolean) => boolean) | undefined;
   readonly #live = new NumberMap<Call>();
   #bytes = 0;
   readonly #emit: (output: SessionOutput) => void;
@@ -29,8 +31,8 @@ export class PendingCalls {
   get size(): number {
     return this.#live.size;
   }
-  ids(): readonly CallId[] {
-    return this.#live.values().map(({ id }) => id);
+  values(): readonly Call[] {
+    return this.#live.values();
   }
   find(id: CallId): Call | undefined {
     return this.#live.get(id);
@@ -43,7 +45,11 @@ export class PendingCalls {
     if (problem !== null) {
       return this.#emit({ type: 'settled', call: input.call, result: { type: 'failure', failure: problem } });
     }
-    const call = new Call(input, deadlineMs);
+    this.add(new Call(input, deadlineMs));
+  }
+
+  /** Queues a call whatever the limits. */
+  add(call: Call): void {
     this.#live.add(call.id, call);
     this.#bytes += call.packed.length;
     this.nextDeadlineMs = Math.min(this.nextDeadlineMs, call.deadlineMs);
@@ -71,12 +77,18 @@ export class PendingCalls {
 
   settle(call: Call, result: CallResult): void {
     if (call.settled) return;
+    const isOldest = this.#live.first() === call;
+    this.remove(call);
+    if (!this.intercept?.(call, result, isOldest)) this.#emit({ type: 'settled', call: call.id, result });
+  }
+
+  /** Ends a call here without a result. */
+  remove(call: Call): void {
     call.settled = true;
     const pending = this.#live.take(call.id);
     assert(pending === call, 'a call that is not settled is pending');
     if (call.at === null) this.#count(call, -1);
     this.#bytes -= call.packed.length;
-    this.#emit({ type: 'settled', call: call.id, result });
   }
 
   fail(call: Call, problem: CallFailure): void {
@@ -101,12 +113,12 @@ export class PendingCalls {
   }
 
   /** The queued calls whose deadline has passed. With `sent`, also those in flight. */
-  late(nowMs: number, sent: boolean): readonly CallId[] {
+  late(nowMs: number, sent: boolean): readonly Call[] {
     if (nowMs < this.nextDeadlineMs) return [];
-    const late: CallId[] = [];
+    const late: Call[] = [];
     this.nextDeadlineMs = Infinity;
     for (const call of this.#live.values()) {
-      if (call.deadlineMs <= nowMs && (sent || call.at === null)) late.push(call.id);
+      if (call.deadlineMs <= nowMs && (sent || call.at === null)) late.push(call);
       else this.nextDeadlineMs = Math.min(this.nextDeadlineMs, call.deadlineMs);
     }
     return late;

@@ -84,7 +84,7 @@ export class ReconnectPolicy {
     this.#forwarding = forwarding;
     this.#requiresTls = requiresTls;
     this.#isSecure = endpoints.every((endpoint) => endpoint.startsWith('wss:'));
-    for (const endpoint of endpoints) this.#add(endpoint, null, true);
+    for (const endpoint of endpoints) this.add(endpoint, null, true);
   }
 
   list(): readonly string[] {
@@ -167,7 +167,7 @@ export class ReconnectPolicy {
       );
       if (member.endpoint === null || (isReached && !hasMoved)) continue;
       if (this.#isSecure && !member.endpoint.startsWith('wss:')) continue;
-      this.#add(member.endpoint, member.replica, false);
+      this.add(member.endpoint, member.replica, false);
     }
   }
 
@@ -258,7 +258,7 @@ export class ReconnectPolicy {
     return this.#entries.flatMap((entry) => [entry, ...entry.routes.values()]);
   }
 
-  #add(endpoint: string, replica: ReplicaId | null, isGiven: boolean): void {
+  add(endpoint: string, replica: ReplicaId | null, isGiven: boolean): void {
     const known = this.#entries.find((entry) => entry.endpoint === endpoint);
     if (known !== undefined) {
       known.replica ??= replica;

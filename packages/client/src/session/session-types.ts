@@ -22,6 +22,10 @@ export interface SessionOptions {
   readonly endpoints: readonly string[];
   /** A random 128-bit id. It must differ from that of every other client, including earlier runs of this one. */
   readonly client: ClientId;
+  /** The id that the nodes must have. @default that of the first node to answer */
+  readonly cluster?: ClusterId;
+  /** The number of the first connection. @default 1 */
+  readonly firstConnection?: ConnectionNumber;
   readonly codec: ClientCodec;
   readonly hasher: Hasher;
   /** The source of jitter. The session advances it. */
@@ -54,6 +58,8 @@ export type SessionInput =
   | {
       readonly type: 'command';
       readonly call: CallId;
+      /** The tenant that a router follows to another cluster. */
+      readonly tenantId?: number | undefined;
       readonly packed: Uint8Array;
       /** The fraction of a request's limit on returned rows to reserve for it. @default 0 */
       readonly replyShare?: number;
@@ -71,6 +77,8 @@ export type SessionInput =
   | {
       readonly type: 'query';
       readonly call: CallId;
+      /** The tenant that a router follows to another cluster. */
+      readonly tenantId?: number | undefined;
       readonly packed: Uint8Array;
       readonly level: Level;
       readonly timeoutMs?: number | undefined;
@@ -101,12 +109,16 @@ export type CallResult =
 
 /** An unsolicited message from the cluster, passed to `onNotice`. */
 export interface Notice {
-  /** The kind of notice, such as `QuotaNearlyUsed`. */
+  /** The kind of notice, such as `QuotaNearlyUsed` or `TenantMoved`. */
   readonly code: string;
   /** A human-readable description. */
   readonly message: string;
-  /** The position of the command that caused the notice. */
+  /** The position of the command that caused the notice, or at which the client found a moved tenant. */
   readonly position: number;
+  /** For `TenantMoved`, the tenant that the client has followed. */
+  readonly tenantId?: number;
+  /** For `TenantMoved`, the endpoints of the tenant's new cluster. */
+  readonly endpoints?: readonly string[];
 }
 
 /** An action or result for the caller of {@link ClientSession.step} to handle. */

@@ -1,5 +1,5 @@
 import { isInForce, unreachable } from '@kimberlite/base';
-import { failure } from './failure.ts';
+import { abortedText, closedFailure, closedText } from './failure.ts';
 import { expire, giveUp, requireToken } from './give-up.ts';
 import { idleTickMs, restTickMs, stallMs, tickMs, waitTickMs } from './limits.ts';
 import { tableDialect, type Dialect } from './dialect.ts';
@@ -13,7 +13,6 @@ import type { ClientSession, SessionInput, SessionOptions, SessionOutput, Sessio
 const empty: readonly SessionOutput[] = [];
 /** The part of the silence timeout after which the client asks whether its node still leads. */
 const askShare = 0.6;
-const closedText = 'The client was closed.';
 
 /**
  * One client of a cluster as a state machine: it takes calls and frames, and returns frames and results.
@@ -22,21 +21,21 @@ const closedText = 'The client was closed.';
  * request is sent again until its outcome is known or the caller gives up.
  */
 export class Session implements ClientSession {
-  readonly #state: SessionState;
+  readonly state: SessionState;
   readonly #near: NearReads;
   #outputs: SessionOutput[] = [];
   #advancedMs = 0;
   #closed = false;
 
   constructor(options: SessionOptions, dialect: Dialect, sizes?: ReturnedSizes) {
-    this.#state = createSessionState(options, dialect, sizes, (output) => this.#outputs.push(output));
-    this.#near = new NearReads(this.#state);
+    this.state = createSessionState(options, dialect, sizes, (output) => this.#outputs.push(output));
+    this.#near = new NearReads(this.state);
   }
 
   step(input: SessionInput, nowMs: number): readonly SessionOutput[] {
     if (this.#closed) return refuseClosed(input);
     this.#take(input, nowMs);
-    this.#state.sender.flush();
+    this.state.sender.flush();
     if (this.#outputs.length === 0) return empty;
     const outputs = this.#outputs;
     this.#outputs = [];
@@ -44,36 +43,36 @@ export class Session implements ClientSession {
   }
 
   tickInMs(): number | null {
-    const { calls, links, welcomed } = this.#state;
+    const { calls, links, welcomed } = this.state;
     if (this.#closed) return null;
     if (links.scout !== null || !welcomed) return tickMs;
-    if (calls.size > 0) return onlyAwaitsReplies(this.#state, this.#advancedMs) ? waitTickMs : tickMs;
+    if (calls.size > 0) return onlyAwaitsReplies(this.state, this.#advancedMs) ? waitTickMs : tickMs;
     if (links.toPrimary() === null) return idleTickMs;
     const hasWork = links.lacksMembers() || links.seeksShortcut() || this.#near.needsTicks(this.#advancedMs);
     return hasWork ? restTickMs : null;
   }
 
   acceptsCompact(): boolean {
-    return this.#state.version.acceptsCompact;
+    return this.state.version.acceptsCompact;
   }
 
   acceptsTypes(): boolean {
-    return this.#state.version.acceptsTypes;
+    return this.state.version.acceptsTypes;
   }
 
   acceptsShapes(): boolean {
-    return this.#state.version.acceptsShapes;
+    return this.state.version.acceptsShapes;
   }
 
   /** Whether the primary is connected, and has not fallen silent since a call. */
   isConnected(nowMs: number): boolean {
-    const { links, timing } = this.#state;
+    const { links, timing } = this.state;
     const link = links.toPrimary();
     return link !== null && nowMs - Math.max(link.unansweredMs, link.receivedMs) < 2 * timing.deadLinkMs;
   }
 
   look(): SessionView {
-    const { policy, links, sender, calls } = this.#state;
+    const { policy, links, sender, calls } = this.state;
     const { known, active } = links;
     return {
       endpoints: policy.list(),
@@ -89,7 +88,7 @@ export class Session implements ClientSession {
   }
 
   #take(input: SessionInput, nowMs: number): void {
-    const state = this.#state;
+    const { state } = this;
     const near = this.#near;
     const { links } = state;
     const isCall = input.type === 'query' || input.type === 'command';
@@ -105,7 +104,7 @@ export class Session implements ClientSession {
       case 'decide':
         return state.calls.decide(input.call, input.query);
       case 'abort':
-        return giveUp(state, input.call, 'Aborted', 'The caller aborted the call.');
+        return giveUp(state, state.calls.find(input.call), 'Aborted', abortedText);
       case 'flush':
         return this.#advance(nowMs);
       case 'tick':
@@ -134,7 +133,7 @@ export class Session implements ClientSession {
 
   /** Expires calls, maintains the connections, and sends whatever can be sent. */
   #advance(nowMs: number): void {
-    const state = this.#state;
+    const { state } = this;
     const { calls, flight, links, sender } = state;
     state.listenedMs += Math.min(nowMs - this.#advancedMs, stallMs);
     this.#advancedMs = nowMs;
@@ -153,8 +152,8 @@ export class Session implements ClientSession {
   }
 
   #close(): void {
-    const state = this.#state;
-    for (const id of state.calls.ids()) giveUp(state, id, 'Closed', closedText);
+    const { state } = this;
+    for (const call of state.calls.values()) giveUp(state, call, 'Closed', closedText);
     state.links.closeAll();
     this.#near.close();
     state.sender.discard();
@@ -188,8 +187,7 @@ function checkActive({ links, refusals, timing, sender, flight, listenedMs }: Se
 
 function refuseClosed(input: SessionInput): readonly SessionOutput[] {
   if (input.type !== 'command' && input.type !== 'query') return empty;
-  const closed = failure('Closed', 'not-applied', closedText);
-  return [{ type: 'settled', call: input.call, result: { type: 'failure', failure: closed } }];
+  return [{ type: 'settled', call: input.call, result: { type: 'failure', failure: closedFailure() } }];
 }
 
 /** Creates a session without sockets or timers, for simulators and custom transports. Applications use `connect`. */

@@ -1,6 +1,6 @@
 import type { CallId } from './session-types.ts';
 import type { LiveSets } from './watch-live-sets.ts';
-import type { WatchOutput, Written } from './watch-types.ts';
+import type { WatchInput, WatchOutput, Written } from './watch-types.ts';
 
 /** The longest that a committed write waits for the client's live queries, also if it has no timeout. */
 const waitMsMax = 30_000;
@@ -9,6 +9,7 @@ const stuckMs = 2_000;
 
 interface HeldCall {
   readonly call: CallId;
+  readonly tenantId: number | undefined;
   readonly written: Written | undefined;
   readonly untilMs: number;
   /** Whether it may wait for `stuckMs`. */
@@ -34,11 +35,18 @@ export class HeldCalls {
     return this.#calls.size > 0;
   }
 
-  add(call: CallId, written: Written | undefined, waitMs: number, nowMs: number): void {
+  add({ call, tenantId, written, waitMs }: Extract<WatchInput, { type: 'hold' }>, nowMs: number): void {
     const untilMs = nowMs + Math.min(waitMs, waitMsMax);
-    this.#calls.set(call, { call, written, untilMs, isPatient: waitMs >= stuckMs });
+    this.#calls.set(call, { call, tenantId, written, untilMs, isPatient: waitMs >= stuckMs });
     this.#dueMs = Math.min(this.#dueMs, untilMs);
     if (written !== undefined) this.#live.expect(written);
+  }
+
+  handOver(tenantId: number, to: HeldCalls): void {
+    for (const [call, held] of this.#calls) {
+      if (held.tenantId === tenantId && this.#calls.delete(call)) to.#calls.set(call, held);
+    }
+    to.#dueMs = Math.min(to.#dueMs, this.#dueMs);
   }
 
   /** Releases a call, and those before it to keep the order. */

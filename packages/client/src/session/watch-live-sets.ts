@@ -38,6 +38,14 @@ interface LiveSet {
   readonly unconfirmed: Set<WatchId>;
 }
 
+function forgetConnection(set: LiveSet): void {
+  set.asked = 0;
+  set.taken = 0;
+  set.ended = null;
+  set.results.clear();
+  set.incoming.clear();
+}
+
 /** A client's live queries. It collects the results of each tenant until a round ends, so that they all belong to one position. */
 export class LiveSets {
   readonly #queries = new Map<WatchId, LiveQuery>();
@@ -67,8 +75,8 @@ export class LiveSets {
     return [...this.#queries.keys()];
   }
 
-  includes(watch: WatchId): boolean {
-    return this.#queries.has(watch);
+  tenantOf(watch: WatchId): number | undefined {
+    return this.#queries.get(watch)?.set.tenantId;
   }
 
   has(tenantId: number): boolean {
@@ -129,13 +137,21 @@ export class LiveSets {
   disconnected(): void {
     this.#isConnected = false;
     this.#unanswered.clear();
-    for (const set of this.#sets.values()) {
-      set.asked = 0;
-      set.taken = 0;
-      set.ended = null;
-      set.results.clear();
-      set.incoming.clear();
-    }
+    this.#sets.forEach(forgetConnection);
+  }
+
+  /** Passes on a live query with its set, as after a reconnect. Its next round will be at `after` or later. */
+  handOver(watch: WatchId, to: LiveSets, after: number): void {
+    const query = this.#queries.get(watch) as LiveQuery;
+    const { set } = query;
+    this.#queries.delete(watch);
+    this.#unanswered.delete(watch);
+    if (this.#sets.delete(set.tenantId)) forgetConnection(set);
+    to.#sets.set(set.tenantId, set);
+    to.#queries.set(watch, query);
+    if (query.isShown) set.unconfirmed.add(watch);
+    set.floor = Math.max(set.floor, after);
+    if (query.isStarted) to.start(watch, after);
   }
 
   onResult(watch: WatchId, result: LiveAnswer): void {

@@ -1,5 +1,11 @@
 import { backoffMs, type ClusterId, isInForce, randomInt, speaks, watchesPerConnectionMax } from '@kimberlite/base';
-import { type ClientMessage, decodeChanges, type ServerMessage, type WatchedChange } from '@kimberlite/wire/client';
+import {
+  type ClientMessage,
+  decodeChanges,
+  type MemberAddress,
+  type ServerMessage,
+  type WatchedChange,
+} from '@kimberlite/wire/client';
 import { permissionDenied } from './denial.ts';
 import { type Dialect, tableDialect } from './dialect.ts';
 import { type CallFailure, failure } from './failure.ts';
@@ -13,9 +19,11 @@ import { ReconnectPolicy } from './reconnect-policy.ts';
 import type { ConnectionNumber } from './session-types.ts';
 import { HeldCalls } from './watch-held-calls.ts';
 import { LiveSets } from './watch-live-sets.ts';
-import type { WatchId, WatchInput, WatchOutput, WatchSessionOptions } from './watch-types.ts';
+import type { Reroute, WatchId, WatchInput, WatchOutput, WatchSessionOptions } from './watch-types.ts';
 
 const tooMany = `A client can have at most ${watchesPerConnectionMax} open watches. Close or share some, or connect another client.`;
+
+const movingText = 'the tenant is moving';
 
 /** The limit of nodes before protocol version 3. */
 const olderWatchesMax = 1_024;
@@ -23,6 +31,8 @@ const olderWatchesMax = 1_024;
 class Link extends MeasuredLink {
   /** Why it is dropped at the end of the frame. Dropping it for each ended watch would take a reconnect per watch. */
   leaveFor?: string;
+  /** The tenants whose watches were handed over from this connection. */
+  readonly left = new Set<number>();
 }
 
 /** The longest interval between health checks. A replica that is cut off sends its watchers elsewhere sooner. */
@@ -57,7 +67,7 @@ export class Watches {
   /** Where the watches were when the last one ended. The next one starts there, which saves another search. */
   #lastEndpoint: string | undefined;
   readonly #stalls = new StallDetector(5 * idleTickMs);
-  #nextNumber = 1;
+  #nextNumber: number;
   #cluster: ClusterId | null;
   /** Consecutive endpoints that belonged to another cluster. */
   #otherClusters = 0;
@@ -76,6 +86,7 @@ export class Watches {
     this.#options = options;
     this.#timing = { ...defaultTiming, ...options.timing };
     this.#cluster = options.cluster;
+    this.#nextNumber = options.firstConnection ?? 1;
     // Start at a random endpoint, to spread watchers over the replicas.
     const { endpoints, random } = options;
     const first = randomInt(random, 0, endpoints.length - 1);
@@ -117,6 +128,47 @@ export class Watches {
     return this.#count > 0 && !this.#link?.welcome;
   }
 
+  /** Without a connection, it misses membership changes. */
+  learn(members: readonly MemberAddress[] = []): void {
+    if (this.#link === null) this.#policy.learn(0, members);
+  }
+
+  /** Passes a tenant's watches, live queries and held results to another session. Both need a `tick` afterwards. */
+  handOver({ tenantId, result }: Reroute, to: Watches, nowMs: number): void {
+    const link = this.#link;
+    this.#held.handOver(tenantId, to.#held);
+    for (const number of this.#ids()) {
+      if (this.#tenantOf(number) !== tenantId) continue;
+      if (result?.type === 'failure') {
+        this.#fail(number, result.failure);
+        continue;
+      }
+      // That replica may lag, and its earlier messages for these watches may still arrive.
+      if (to.#link?.left.has(tenantId)) to.#drop(to.#link, movingText, nowMs);
+      link?.left.add(tenantId);
+      if (link?.welcome) this.#outbox.push({ type: 'unwatch', watch: number });
+      const watch = this.#watches.get(number);
+      if (watch === undefined)
+        this.#live.handOver(number, to.#live, result?.type === 'answer' ? result.answer.position : 0);
+      else {
+        this.#watches.delete(number);
+        watch.unfinished = [];
+        to.#watches.set(number, watch);
+        if (to.#link?.welcome) to.#ask(number, watch);
+      }
+    }
+    // If the watches come back, they must try another replica, or this one after a pause.
+    if (link !== null && this.#count === 0) this.#drop(link, movingText, nowMs);
+  }
+
+  #ids(): WatchId[] {
+    return [...this.#watches.keys(), ...this.#live.ids()];
+  }
+
+  #tenantOf(watch: WatchId): number | undefined {
+    return this.#watches.get(watch)?.tenantId ?? this.#live.tenantOf(watch);
+  }
+
   get #count(): number {
     return this.#watches.size + this.#live.size;
   }
@@ -128,10 +180,11 @@ export class Watches {
         const { watch: number, body } = input;
         if (this.#count >= watchesPerConnectionMax)
           return this.#fail(number, failure('Overloaded', 'not-applied', tooMany));
-        if (this.#link === null) this.#policy.learn(0, input.members ?? []);
+        this.learn(input.members);
         if (input.type === 'live') return this.#live.add(number, input.tenantId, body);
-        const { after, isQuiet = false } = input;
+        const { tenantId, after, isQuiet = false } = input;
         const watch = {
+          tenantId,
           body,
           through: after,
           reported: after,
@@ -148,7 +201,7 @@ export class Watches {
       case 'live-start':
         return this.#live.start(input.watch, input.after);
       case 'hold':
-        return this.#held.add(input.call, input.written, input.waitMs, nowMs);
+        return this.#held.add(input, nowMs);
       case 'release':
         return this.#held.releaseThrough(input.call);
       case 'taken':
@@ -181,7 +234,7 @@ export class Watches {
     const link = this.#link;
     const timing = this.#timing;
     const lostMs = this.#stalls.lostMs(nowMs);
-    if (this.#count === 0) {
+    if (this.#count === 0 || this.#options.isParked) {
       if (link?.welcome && this.#options.nearest) this.#lastEndpoint = link.endpoint;
       return this.#hangUp();
     }
@@ -404,7 +457,11 @@ export class Watches {
 
   #onEnded(link: Link, ended: Extract<ServerMessage, { type: 'watch-ended' }>, nowMs: number): void {
     const watch = this.#watches.get(ended.watch);
-    if (watch === undefined && !this.#live.includes(ended.watch)) return;
+    const tenantId = this.#tenantOf(ended.watch);
+    if ((watch ?? tenantId) === undefined) return;
+    // Only a router sets `firstConnection`. Without one, the watch fails with the node's message.
+    if (ended.reason === 'moved' && tenantId && this.#options.firstConnection)
+      return void this.#outputs.push({ type: 'locate', tenantId });
     if (ended.reason === 'denied') return this.#fail(ended.watch, permissionDenied(ended));
     if (ended.reason === 'elsewhere') {
       link.leaveFor = ended.message;
@@ -438,7 +495,7 @@ export class Watches {
   }
 
   #failAll(why: CallFailure): void {
-    for (const watch of [...this.#watches.keys(), ...this.#live.ids()]) this.#fail(watch, why);
+    for (const watch of this.#ids()) this.#fail(watch, why);
   }
 
   #fail(watch: WatchId, why: CallFailure): void {

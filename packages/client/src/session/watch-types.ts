@@ -3,14 +3,14 @@ import type { KernelError } from '@kimberlite/kernel';
 import type { ClientCodec, MemberAddress, TypedAnswer, WatchedChange } from '@kimberlite/wire/client';
 import type { CallFailure } from './failure.ts';
 import type { ClientTiming } from './limits.ts';
-import type { CallId, SessionInput, SessionOptions, SessionOutput } from './session-types.ts';
+import type { CallId, CallResult, SessionInput, SessionOptions, SessionOutput } from './session-types.ts';
 
 /** Identifies a watch. The caller chooses it and must not reuse it. */
 export type WatchId = number;
 
 /** Options for {@link WatchSession}. */
 export interface WatchSessionOptions
-  extends Pick<SessionOptions, 'credentials' | 'isDialQueued' | 'nearest' | 'requiresTls'> {
+  extends Pick<SessionOptions, 'credentials' | 'firstConnection' | 'isDialQueued' | 'nearest' | 'requiresTls'> {
   readonly endpoints: readonly string[];
   /** Must differ from the id used for calls, because a node replies to each id on one connection. */
   readonly client: ClientId;
@@ -23,6 +23,24 @@ export interface WatchSessionOptions
   readonly forwarding?: boolean;
   /** An endpoint that the client's calls have reached: the fallback when an advertised address does not answer. */
   readonly reached?: string | null;
+  /** Never connects. Such a session holds the watches of moving tenants. */
+  readonly isParked?: boolean;
+}
+
+/** From the watches to the router: a replica has reported that the tenant is elsewhere. */
+export interface Locate {
+  readonly type: 'locate';
+  readonly tenantId: number;
+}
+
+/**
+ * From the router to the watches: its search for a tenant has begun, or has ended with this `result` of a probe. It precedes the
+ * other outputs of its step, so that their results wait where the live queries are.
+ */
+export interface Reroute {
+  readonly type: 'reroute';
+  readonly tenantId: number;
+  readonly result?: CallResult;
 }
 
 /** Where a write has committed. */
@@ -43,6 +61,8 @@ export type WatchInput =
   | {
       readonly type: 'watch';
       readonly watch: WatchId;
+      /** The tenant that a router follows to another cluster. */
+      readonly tenantId?: number | undefined;
       readonly body: Uint8Array;
       readonly after: number;
       readonly members?: readonly MemberAddress[];
@@ -67,7 +87,13 @@ export type WatchInput =
    * Holds back the result of a call until the calls held before it are released, and the live queries include what it has `written`.
    * It is released after `waitMs` at the latest, and after 2 s if that is sooner.
    */
-  | { readonly type: 'hold'; readonly call: CallId; readonly written?: Written | undefined; readonly waitMs: number }
+  | {
+      readonly type: 'hold';
+      readonly call: CallId;
+      readonly tenantId?: number | undefined;
+      readonly written?: Written | undefined;
+      readonly waitMs: number;
+    }
   /** Releases a held call, and those before it, at once. */
   | { readonly type: 'release'; readonly call: CallId }
   | Extract<SessionInput, { readonly type: 'connected' | 'disconnected' | 'frame' | 'tick' | 'close' }>;
@@ -75,6 +101,8 @@ export type WatchInput =
 /** An action or result for the caller of {@link WatchSession.step} to handle. */
 export type WatchOutput =
   | Extract<SessionOutput, { readonly type: 'connect' | 'disconnect' | 'send' }>
+  /** Only with a router. */
+  | Locate
   /** All new changes up to position `through`. An empty list reports progress. */
   | {
       readonly type: 'changes';

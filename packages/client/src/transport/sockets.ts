@@ -1,4 +1,5 @@
 import { unsentBytesMax } from '../session/limits.ts';
+import { connectionSpan } from '../session/session-group.ts';
 import type { ConnectionNumber, SessionInput, SessionOutput } from '../session/session-types.ts';
 import type { Platform, Socket } from './socket.ts';
 
@@ -8,11 +9,14 @@ export type SocketOutput = Extract<SessionOutput, { readonly type: 'connect' | '
 /** Carries out a session's connection outputs on real sockets, and reports their events as inputs. */
 export class Sockets {
   readonly #platform: Platform;
+  readonly #movedPlatform: Platform;
   readonly #report: (input: SocketInput) => void;
   readonly #open = new Map<ConnectionNumber, Socket>();
   readonly #closing = new Set<Promise<void>>();
 
-  constructor(platform: Platform, report: (input: SocketInput) => void) {
+  /** `movedPlatform` dials every cluster but the first. */
+  constructor(platform: Platform, report: (input: SocketInput) => void, movedPlatform: Platform = platform) {
+    this.#movedPlatform = movedPlatform;
     this.#platform = platform;
     this.#report = report;
   }
@@ -44,7 +48,8 @@ export class Sockets {
 
   #dial(connection: ConnectionNumber, endpoint: string): void {
     const current = (): boolean => this.#open.has(connection);
-    const socket = this.#platform.dial(endpoint, {
+    const platform = connection < connectionSpan ? this.#platform : this.#movedPlatform;
+    const socket = platform.dial(endpoint, {
       onOpen: () => {
         if (current()) this.#report({ type: 'connected', connection });
       },

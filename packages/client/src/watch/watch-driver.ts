@@ -1,12 +1,8 @@
-import { assert, type ClusterId, seedRandom } from '@kimberlite/base';
-import { createSessionCodec, type MemberAddress, type WatchedChange } from '@kimberlite/wire/client';
+import type { WatchedChange } from '@kimberlite/wire/client';
 import type { Access } from '../access/access.ts';
-import { type CallFailure, failure } from '../session/failure.ts';
-import type { ClientTiming } from '../session/limits.ts';
-import type { Dialect } from '../session/dialect.ts';
-import { Watches } from '../session/watch-session.ts';
-import type { LiveAnswer, WatchId, WatchInput, WatchOutput, Written } from '../session/watch-types.ts';
-import { randomClientId } from '../transport/random-client-id.ts';
+import { type CallFailure, closedFailure } from '../session/failure.ts';
+import type { WatchRouter } from '../session/watch-router.ts';
+import type { LiveAnswer, Reroute, WatchId, WatchInput, WatchOutput, Written } from '../session/watch-types.ts';
 import { Sockets } from '../transport/sockets.ts';
 import { Ticker } from '../transport/ticker.ts';
 
@@ -32,32 +28,18 @@ export interface LiveListener {
   readonly failed: (why: CallFailure) => void;
 }
 
-export interface WatchDriverOptions {
-  readonly access: Access;
-  readonly endpoints: readonly string[];
-  /** The endpoint that the client's calls use. */
-  readonly reached: string | null;
-  readonly cluster: ClusterId | null;
-  /** The current members, as the call session knows them. */
-  readonly members: () => readonly MemberAddress[];
-  readonly timing: Partial<ClientTiming>;
-  readonly dialect: Dialect;
-  /** Ends a `hold`. */
-  readonly released: (call: number) => void;
-}
+/** Takes the outputs that concern the client's calls. */
+type Report = (output: Extract<WatchOutput, { type: 'released' | 'locate' }>) => void;
 
-export const closedFailure = (): CallFailure => failure('Closed', 'not-applied', 'The client was closed.');
-
-/** Runs a watch session with a socket and a timer. The session makes all protocol decisions. */
+/** Runs the watch sessions with sockets and a timer. The sessions make all protocol decisions. */
 export class WatchDriver {
-  readonly #session: Watches;
-  readonly #members: WatchDriverOptions['members'];
+  readonly #router: WatchRouter;
   readonly #sockets: Sockets;
   readonly #listeners = new Map<WatchId, WatchListener>();
   readonly #live = new Map<WatchId, LiveListener>();
   /** The tenants of the live queries that no round has reached yet. */
   readonly #joining = new Map<WatchId, number>();
-  readonly #released: WatchDriverOptions['released'];
+  readonly #report: Report;
   /** The outputs that run code of the application, in order. That code may cause further ones. */
   #events: WatchOutput[] = [];
   #nextWatch = 1;
@@ -66,34 +48,11 @@ export class WatchDriver {
   /** Learns the position of every round, also of one that changes no result. */
   onRound: ((position: number) => void) | undefined;
 
-  constructor({ access, endpoints, reached, cluster, members, timing, dialect, released }: WatchDriverOptions) {
-    this.#released = released;
-    this.#members = members;
-    const { platform, tokens, requiresTls } = access;
-    const { crc32 } = platform;
-    const [seed] = crypto.getRandomValues(new Uint32Array(1));
-    assert(seed !== undefined, 'getRandomValues returns a seed');
-    const codec = createSessionCodec({ crc32 });
-    const random = seedRandom(seed);
-    this.#session = new Watches(
-      {
-        endpoints,
-        client: randomClientId(),
-        codec,
-        random,
-        cluster,
-        timing,
-        reached,
-        forwarding: true,
-        isDialQueued: platform.isDialQueued,
-        nearest: true,
-        credentials: tokens,
-        requiresTls,
-      },
-      dialect,
-    );
+  constructor({ platform, movedPlatform, tokens }: Access, router: WatchRouter, report: Report) {
+    this.#router = router;
+    this.#report = report;
     tokens.subscribe(() => this.#input({ type: 'tick' }));
-    this.#sockets = new Sockets(platform, (input) => this.#input(input));
+    this.#sockets = new Sockets(platform, (input) => this.#input(input), movedPlatform);
     this.#ticker = new Ticker(platform.defer, () => this.#input({ type: 'tick' }));
   }
 
@@ -102,12 +61,16 @@ export class WatchDriver {
     return 'WatchDriver';
   }
 
-  get isCutOff(): boolean {
-    return this.#session.isCutOff;
+  isCutOff(tenantId: number): boolean {
+    return this.#router.sessionOf(tenantId).isCutOff;
+  }
+
+  reroute(input: Reroute): void {
+    this.#input(input);
   }
 
   /** Opens a watch after a position, with a `body` from `encodeChangeFilter`. */
-  open(body: Uint8Array, after: number, listener: WatchListener): WatchId {
+  open(body: Uint8Array, after: number, listener: WatchListener, tenantId?: number): WatchId {
     const watch = this.#nextWatch++;
     // The client was closed after the watch's first query was answered.
     if (this.#isClosed) {
@@ -120,7 +83,7 @@ export class WatchDriver {
       watch,
       body,
       after,
-      members: this.#members(),
+      tenantId,
       isQuiet: listener.altered !== undefined,
     });
     return watch;
@@ -136,7 +99,7 @@ export class WatchDriver {
     const watch = this.#nextWatch++;
     this.#live.set(watch, listener);
     this.#joining.set(watch, tenantId);
-    this.#input({ type: 'live', watch, tenantId, body, members: this.#members() });
+    this.#input({ type: 'live', watch, tenantId, body });
     return watch;
   }
 
@@ -144,13 +107,13 @@ export class WatchDriver {
     this.#input({ type: 'live-start', watch, after });
   }
 
-  /** Whether a settled call must pass through `hold`. Give the tenant if the call has written. */
-  holds(tenantId: number | undefined): boolean {
-    return !this.#isClosed && (this.#events.length > 0 || this.#session.holds(tenantId));
+  /** Whether a settled call must pass through `hold`. */
+  holds(tenantId: number | undefined, written: Written | undefined): boolean {
+    return !this.#isClosed && (this.#events.length > 0 || this.#router.sessionOf(tenantId).holds(written?.tenantId));
   }
 
-  hold(call: number, written: Written | undefined, waitMs: number): void {
-    this.#input({ type: 'hold', call, written, waitMs });
+  hold(call: number, tenantId: number | undefined, written: Written | undefined, waitMs: number): void {
+    this.#input({ type: 'hold', call, tenantId, written, waitMs });
   }
 
   release(call: number): void {
@@ -173,14 +136,14 @@ export class WatchDriver {
     await this.#sockets.closed();
   }
 
-  #input(input: WatchInput): void {
+  #input(input: WatchInput | Reroute): void {
     if (this.#isClosed) return;
     const isNested = this.#events.length > 0;
-    for (const output of this.#session.step(input, performance.now())) {
+    for (const output of this.#router.step(input, performance.now())) {
       if ('connection' in output) this.#sockets.execute(output);
       else this.#events.push(output);
     }
-    if (input.type !== 'close') this.#ticker.set(this.#session.tickInMs());
+    if (input.type !== 'close') this.#ticker.set(this.#router.tickInMs());
     if (isNested) return;
     try {
       for (const event of this.#events) this.#dispatch(event);
@@ -205,7 +168,8 @@ export class WatchDriver {
       case 'live-unsupported':
         return this.#live.get(output.watch)?.unsupported();
       case 'released':
-        return this.#released(output.call);
+      case 'locate':
+        return this.#report(output);
       default:
     }
   }

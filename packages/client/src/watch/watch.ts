@@ -88,6 +88,7 @@ export interface WatchStart {
   readonly driver: WatchDriver;
   readonly body: Uint8Array;
   readonly after: number;
+  readonly tenantId?: number;
 }
 
 const ignore = (): void => {};
@@ -180,7 +181,7 @@ export class Watch<R = Row, Item = RowChange<R>> implements AsyncIterable<Item> 
     return undefined;
   }
 
-  private begin({ driver, body, after }: WatchStart): void {
+  private begin({ driver, body, after, tenantId }: WatchStart): void {
     if (this.end !== null) return;
     const listener: WatchListener = {
       changes: (changes, position) => this.receive(changes, position),
@@ -188,7 +189,7 @@ export class Watch<R = Row, Item = RowChange<R>> implements AsyncIterable<Item> 
       failed: (why) => this.finish({ failure: why }),
       closed: () => this.finish({ failure: null }),
     };
-    this.opened = { driver, id: driver.open(body, after, listener) };
+    this.opened = { driver, id: driver.open(body, after, listener, tenantId) };
   }
 
   /** A change that cannot be shown ends the watch, after the changes of earlier positions. */
