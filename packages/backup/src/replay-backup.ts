@@ -55,7 +55,7 @@ function requireThere(replay: Replay, until: Until): void {
   if (replay.op() === 0) throw fail('NothingThen', 'Nothing had been written by then.', 'Set --at to a later time.');
   if (until.type !== 'position' || replay.position() === until.position) return;
   if (replay.position() > until.position) {
-    const problem = `Position ${until.position} is not in the backup that this cluster was restored from.`;
+    const problem = `Position ${until.position} is not in this cluster's history: a restore, or a tenant's import or move, has skipped it.`;
     throw fail('PositionGone', problem, `Set --at to position ${replay.position()} or later.`);
   }
   throw fail(

@@ -3,12 +3,14 @@ import { expect, it } from 'vitest';
 import { NodeMetrics } from '../src/admin/metrics.ts';
 import { LoadRing, readBucketCounts } from '../src/admin/overview/load-ring.ts';
 
+const startMs = Date.UTC(2026, 0, 1);
+
 it('gives the rates and percentiles of each interval, and keeps five minutes of them', async () => {
   const metrics = new NodeMetrics({ defaults: false });
   const ring = new LoadRing();
   const add = async (monotonicMs: number, position: number, isCaughtUp = true): Promise<void> => {
     const row = { status: 'normal', position, health: { isCaughtUp } } as StatusRow;
-    ring.add({ row, monotonicMs, counts: await readBucketCounts(metrics.registry) }, monotonicMs);
+    ring.add({ row, monotonicMs, counts: await readBucketCounts(metrics.registry) }, startMs + monotonicMs);
   };
   metrics.observeRequest('write', 9_000_000);
   await add(0, 50);
@@ -22,4 +24,13 @@ it('gives the rates and percentiles of each interval, and keeps five minutes of 
   ]);
   for (let second = 4; second < 400; second++) await add(second * 1000, 9000);
   expect(ring.after(0)).toHaveLength(300);
+  // Two tenants arrive, and each moves the position to the time.
+  await add(400_000, (startMs + 399_900) * 1000);
+  await add(401_000, (startMs + 400_100) * 1000);
+  expect(
+    ring
+      .after(0)
+      .slice(-3)
+      .map((sample) => sample.commandsPerSecond),
+  ).toEqual([0, null, null]);
 });

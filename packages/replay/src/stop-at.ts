@@ -1,4 +1,5 @@
-import type { StateMachine } from '@kimberlite/vsr';
+import { commandsPerRequestMax } from '@kimberlite/base';
+import type { Applied, StateMachine } from '@kimberlite/vsr';
 import { cutCommands } from '@kimberlite/wire';
 
 /** The inclusive end of a replay: a position, or the last op at or before a time. */
@@ -14,8 +15,20 @@ export function stopAt<S>(machine: StateMachine<S>, position: number): StateMach
     apply: (state, request) => {
       const left = position - machine.position(state);
       if (left <= 0) return { state, reply: new Uint8Array(0), effects: [] };
-      const body = cutCommands(request.body, left);
-      return machine.apply(state, body === null ? request : { ...request, body });
+      const applyFirst = (count: number): Applied<S> => {
+        const body = cutCommands(request.body, count);
+        return machine.apply(state, body === null ? request : { ...request, body });
+      };
+      const applied = applyFirst(left);
+      if (machine.position(applied.state) <= position) return applied;
+      // A command has skipped positions. Find the fewest commands that reach the wanted one.
+      let [low, high] = [1, commandsPerRequestMax];
+      while (low < high) {
+        const middle = (low + high) >> 1;
+        if (machine.position(applyFirst(middle).state) < position) low = middle + 1;
+        else high = middle;
+      }
+      return applyFirst(low);
     },
   };
 }

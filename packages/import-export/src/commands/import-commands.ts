@@ -27,6 +27,7 @@ import { alterTable, checksRows } from './alter-table.ts';
 import type { CommandFile } from './command-file.ts';
 import { commandCount, derivedOf, isOfType, type Item, itemsOf, setsOnlyExpiry, tenantOf } from './command-items.ts';
 import { CommandTimestamps } from './command-timestamps.ts';
+import { createTenant } from './create-tenant.ts';
 import { definitionConflict } from './definition-conflict.ts';
 import { FileTables } from './file-tables.ts';
 import { TimerImport } from './import-timers.ts';
@@ -130,20 +131,6 @@ async function define(client: Database, command: unknown, options: { readonly si
   } catch (error) {
     return { ok: false, error: reportOf(error) };
   }
-}
-
-/** A tenant's token may not create its tenant, but may import into it if it exists. */
-async function createTenant(
-  client: Database,
-  command: unknown,
-  options: { readonly signal: AbortSignal },
-): Promise<ExecRow> {
-  const row = await executeOne(client, command, options);
-  if (row.ok || row.error.code !== 'PermissionDenied') return row;
-  return client.query({ tenantId: Number(tenantOf(command, ['CreateTenant'])), table: '$tenants' }, options).then(
-    () => ({ ok: false, error: { ...row.error, code: 'TenantAlreadyExists' } }),
-    () => row,
-  );
 }
 
 /** The connection of an import, and the rows that wait for their parents. */
@@ -258,14 +245,16 @@ class Import {
       await this.writeOrphans(session);
     this.mayHaveOrphans ||= this.tables.mayWait(command);
     if (checksRows(command)) return this.alter(session, item, command);
-    const isLeftOut = command === undefined || (await this.isOfTenantThere(command));
+    const isLeftOut = command === undefined || this.isOfTenantThere(command);
     const isDefinition = tenantOf(command, definitions) !== undefined;
     const makes = tenantOf(command, ['CreateTenant']);
+    // An older cluster may refuse the first form of a CreateTenant, and with it the other commands of its request.
+    if (makes !== undefined) await this.settle(0);
     const send = makes !== undefined ? createTenant : isDefinition ? define : executeOne;
     const row = isLeftOut ? Promise.resolve(nothing) : send(client, command, options);
     this.waiting.push({ item, row, makes });
     // Rows must not reach a table before it is known to be the right one.
-    await this.settle(isDefinition ? 0 : inFlightMax - 1);
+    await this.settle(isDefinition || makes !== undefined ? 0 : inFlightMax - 1);
   }
 
   /** Later lines may rely on the new schema, so they wait until the cluster has checked the rows. */
@@ -370,11 +359,9 @@ class Import {
   }
 
   /** Whether the command would change the settings of a tenant that existed before the import. */
-  private async isOfTenantThere(command: unknown): Promise<boolean> {
+  private isOfTenantThere(command: unknown): boolean {
     const tenant = tenantOf(command, ['SetQuota', 'SetRetention']);
     if (tenant === undefined) return false;
-    // Only the result of its CreateTenant shows that.
-    if (this.waiting.some(({ makes }) => makes === tenant)) await this.settle(0);
     if (!this.tenantsThere.has(tenant)) return false;
     this.there += 1;
     return true;

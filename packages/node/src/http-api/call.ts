@@ -45,8 +45,8 @@ const parameterNames = ['tenantId', 'consistency', 'atLeast', 'timeoutMs'];
 
 const wrongUsage = (message: string): Result<never, Answer> => err(refusal(400, 'WrongUsage', message));
 
-/** At most 15 digits, so that the number is exact. */
-const naturalOf = (text: string): number | null => (/^\d{1,15}$/.test(text) ? Number(text) : null);
+const naturalOf = (text: string): number | null =>
+  /^\d+$/.test(text) && Number.isSafeInteger(Number(text)) ? Number(text) : null;
 
 function consistencyOf(parameters: URLSearchParams): Result<CallTarget['consistency'], Answer> {
   const [level, position] = [parameters.get('consistency') ?? undefined, parameters.get('atLeast')];

@@ -47,6 +47,17 @@ export interface Reading {
   readonly monotonicMs: number;
 }
 
+/** Allows for the difference between this node's clock and the log's. */
+const skewMs = 2_000;
+
+/** A tenant's arrival moves the position to the time in microseconds, which rises faster than commands are applied. */
+function hasSkipped(before: Reading, now: Reading, timeMs: number): boolean {
+  const elapsedMs = now.monotonicMs - before.monotonicMs;
+  const isAtClock = Math.abs(now.row.position / 1000 - timeMs) < elapsedMs + skewMs;
+  const advance = now.row.position - before.row.position;
+  return advance > 1000 * (elapsedMs + skewMs) || isAtClock;
+}
+
 /** The node's recent rates and latencies, from the differences between readings. */
 export class LoadRing {
   private readonly samples: LoadSample[] = [];
@@ -59,7 +70,7 @@ export class LoadRing {
     const added = (name: keyof BucketCounts): readonly number[] =>
       now.counts[name].map((count, bucket) => count - (before.counts[name][bucket] ?? 0));
     const perSecond = (count: number): number => Math.round((1000 * count) / (now.monotonicMs - before.monotonicMs));
-    const isRateKnown = isCurrent(before.row) && isCurrent(now.row);
+    const isRateKnown = isCurrent(before.row) && isCurrent(now.row) && !hasSkipped(before, now, timeMs);
     this.samples.push({
       sequence: (this.samples.at(-1)?.sequence ?? 0) + 1,
       timeMs,
