@@ -92,6 +92,11 @@ export class ChangeWriter {
   private position = 0;
   private place = 0;
 
+  /** The number of shapes that it has written in full. */
+  get shapeCount(): number {
+    return this.numbers.size;
+  }
+
   /** Writes the part of a change's key after the log's: its position, then its place among the changes of that position. */
   key(writer: PackedWriter, data: DataView, at: number): void {
     const position = positionAt(data, at);

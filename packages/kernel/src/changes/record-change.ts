@@ -58,11 +58,11 @@ export const tableDropped: RowChange = {
 };
 
 /** Stores and emits a change that the current command has made. Timers and actions have no history. */
-export function recordChange(draft: Draft, table: TableState, change: RowChange): void {
+export function recordChange(draft: Draft, table: TableState, change: RowChange, textWork = 0): void {
   const phase = draft.tenant(table.tenantId)?.move?.phase;
   // A copy receives the source's history.
   if (phase === 'arriving') return;
-  if (phase === 'leaving') noteChangedRow(draft, table, change.key);
+  if (phase === 'leaving') noteChangedRow(draft, table, change.key, textWork);
   if (!isInternalTable(table.name)) storeChange(draft, table, change, null);
   else if (table.name === readyActionsTable && change.after !== null)
     draft.emit({ type: 'BroadcastMessage', topic: `actions/${table.tenantId}`, position: draft.position });

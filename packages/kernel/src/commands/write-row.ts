@@ -175,7 +175,7 @@ export function storeRow(
   draft.count(own.tenantId, growth, old === null ? 1 : 0);
   if (own.projections.length > 0) moveInProjections(draft, own, key, old, row);
   if (isCopied(own, key)) moveCopies(draft, own, key, old, row);
-  recordChange(draft, own, { key, before: old, after: row, beforeHash, afterHash: record.hash });
+  recordChange(draft, own, { key, before: old, after: row, beforeHash, afterHash: record.hash }, words?.work);
   own.rows = own.rows.put(key, record.writer.data, record.at, draft.edit);
 }
 
@@ -194,7 +194,7 @@ export function removeRow(draft: Draft, table: TableState, key: string, old: Row
   draft.count(own.tenantId, -rowBytes - entriesBytes(draft, entries), -1);
   if (own.projections.length > 0) moveInProjections(draft, own, key, old, null);
   if (isCopied(own, key)) moveCopies(draft, own, key, old, null);
-  recordChange(draft, own, { key, before: old, after: null, beforeHash, afterHash: zeroDigest });
+  recordChange(draft, own, { key, before: old, after: null, beforeHash, afterHash: zeroDigest }, work);
   own.rows = own.rows.delete(key, draft.edit);
   assert(own.rowBytes >= 0, 'a table never has negative bytes');
   assert(own.rows.size > 0 || own.rowBytes === 0, 'an empty table has no bytes');

@@ -12,7 +12,7 @@ import { moveTableBytesMax, tablesPerTenantMax } from '../limits.ts';
 // been trimmed. `$redefined` names each table whose definition has changed, and its rows' versions say when.
 
 /** Entries that one command removes one by one. */
-const trimmedEntriesMax = 8_192;
+const trimmedEntriesMax = 4_096;
 /** Names in `$redefined`, including those of dropped tables. Each part reads them all. */
 export const redefinedTablesMax = 4_096;
 /** A copy may still have tables that the source has dropped. */
@@ -38,10 +38,11 @@ function overflow(draft: Draft, tenantId: number): void {
 const keepsJournal = (draft: Draft, tenantId: number): boolean =>
   draft.tenant(tenantId)?.move?.phase === 'leaving' && draft.edit.branch !== forkBranch;
 
-export function noteChangedRow(draft: Draft, { tenantId, name }: TableState, key: string): void {
+/** `textWork` is what the write took in text indexes. The target will have about the same. */
+export function noteChangedRow(draft: Draft, { tenantId, name }: TableState, key: string, textWork = 0): void {
   if (!keepsJournal(draft, tenantId)) return;
   const journal = ownMoveTable(draft, '$journal', tenantId);
-  putMoveRow(draft, journal, lastSequence(journal) + 1, name, key);
+  putMoveRow(draft, journal, lastSequence(journal) + 1, name, key, textWork);
   if (journal.rowBytes > moveTableBytesMax) overflow(draft, tenantId);
 }
 

@@ -11,6 +11,9 @@ import { intKey, keyPart, namedKey } from '../values/key.ts';
 // A move keeps its working data in hidden tables of tenant 0. Checkpoints, audits and savepoints therefore cover it, and the tenant's
 // quotas and the guard of its runs do not. The rows are outside the budget, because a full cluster is a reason to move a tenant.
 
+/** The places of `moveTableColumns`. */
+export const movePlaces = { sequence: 0, table: 1, textWork: 2, data: 3 } as const;
+
 const record = new RowRecord();
 const hash = new Digest();
 
@@ -31,7 +34,7 @@ export const isUnfinishedCopy = (state: Pick<KernelState, 'tables'>, tenantId: n
 export function ownMoveTable(draft: Draft, kind: MoveTableKind, tenantId: number): TableState {
   const found = findMoveTable(draft, kind, tenantId);
   if (found !== undefined) return draft.ownTable(found);
-  const keyPlaces = [kind === '$redefined' ? 1 : 0];
+  const keyPlaces = [kind === '$redefined' ? movePlaces.table : movePlaces.sequence];
   const table = newTable({ tenantId: 0, name: kind + tenantId, columns: moveTableColumns, keyPlaces, created: 0 });
   table.edit = draft.edit;
   draft.tables = draft.tables.set(table.key, table, draft.edit);
@@ -47,12 +50,14 @@ export function putMoveRow(
   sequence: number,
   name: string,
   data: string | Uint8Array,
+  textWork = 0,
 ): void {
-  const key = own.inKey[0] ? intKey(sequence) : keyPart('text', false, name);
+  const key = own.inKey[movePlaces.sequence] ? intKey(sequence) : keyPart('text', false, name);
   removeMoveRow(draft, own, key);
   const writer = record.begin(draft.position, undefined);
   writer.cell(sequence);
   writer.cell(name);
+  writer.cell(textWork);
   if (typeof data === 'string') {
     writer.u8(tags.bytes);
     writer.byteString(data);

@@ -30,16 +30,18 @@ export const evictedOutcomesMax = 256;
 
 /** The work of storing each kind of data, and that after which a part ends. */
 export const partWork = {
-  max: 10_000,
-  entry: 1,
+  max: 8_000,
+  entry: 2,
   row: 3,
   index: 3,
   projection: 8,
-  /** For each text index. */
+  /** For each text index of a scanned row, and for each unit of text work that the journal records. */
   textByte: 1 / 2,
+  textWork: 2,
   definition: 100,
   outcome: 5,
   change: 5,
+  shape: 40,
   revocation: 10,
   byte: 1 / 128,
 } as const;

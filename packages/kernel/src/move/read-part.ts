@@ -76,8 +76,9 @@ function readChunk(out: PartWriter, writer: ChangeWriter, chunk: FullChunk): boo
       const keyAt = body.beginLength();
       writer.key(body, block.data, at);
       body.endLength(keyAt);
+      const { shapeCount } = writer;
       writer.value(body, shapes, block.data, at);
-      if (!out.end(partWork.change)) return false;
+      if (!out.end(partWork.change + (writer.shapeCount - shapeCount) * partWork.shape)) return false;
       out.cursor.changes += 1;
     }
   }

@@ -6,7 +6,7 @@ import { textIndexKeys } from '../text-search/text-index.ts';
 import { intKey } from '../values/key.ts';
 import { firstSequence, lastSequence } from './journal.ts';
 import { dependentsPlain, tablesOf } from './move-digest.ts';
-import { findMoveTable } from './move-tables.ts';
+import { findMoveTable, movePlaces } from './move-tables.ts';
 import { type PartWriter, partWork } from './part-writer.ts';
 
 // Tables are copied in the order in which they were last defined. A schema change therefore moves its table past the cursor, and
@@ -40,16 +40,15 @@ export class TablesReader {
   private readonly state: KernelState;
   private readonly out: PartWriter;
   private readonly listed = new Map<string, Listed>();
-  /** The table that the part's rows currently belong to, and the work of storing one of its rows and each byte of that. */
+  /** The table that the part's rows currently belong to, and the work of storing one of its rows. */
   private selected: TableState | undefined;
   private rowWork = 0;
-  private byteWork = 0;
 
   constructor(state: KernelState, tenantId: number, out: PartWriter) {
     this.state = state;
     this.out = out;
     for (const at = findMoveTable(state, '$redefined', tenantId)?.rows.ascend(); at?.key !== undefined; at.next()) {
-      const name = at.value.cell(1) as string;
+      const name = at.value.cell(movePlaces.table) as string;
       this.listed.set(name, { name, place: intKey(at.value.version) + name, table: undefined });
     }
     for (const table of tablesOf(state, tenantId)) {
@@ -88,11 +87,13 @@ export class TablesReader {
       out.spend(partWork.entry);
       cursor.sequence += 1;
       const entry = at.value;
-      const { place = '', table } = this.listed.get(entry.cell(1) as string) ?? {};
+      const { place = '', table } = this.listed.get(entry.cell(movePlaces.table) as string) ?? {};
       if (table === undefined || place > cursor.table) continue;
-      const key = byteStringAt(entry.memory.data, entry.locate(2) + cellHeadBytes, entry.to);
+      const key = byteStringAt(entry.memory.data, entry.locate(movePlaces.data) + cellHeadBytes, entry.to);
       const isAhead = place === cursor.table && cursor.rowKey !== '' && key >= cursor.rowKey;
-      if (isAhead || added.has(table.key + key)) continue;
+      if (isAhead) continue;
+      out.spend((entry.cell(movePlaces.textWork) as number) * partWork.textWork);
+      if (added.has(table.key + key)) continue;
       added.add(table.key + key);
       this.addChanged(table, key);
     }
@@ -128,13 +129,14 @@ export class TablesReader {
     const { out } = this;
     const { cursor } = out;
     this.select(table);
+    const byteWork = textIndexKeys(this.state, table).length * partWork.textByte;
     for (const records = table.rows.records().seek(cursor.rowKey, true); records.memory !== null; records.next()) {
       const { data } = records.memory;
       if (out.isFull) {
         cursor.rowKey = keyAt(data, records.at);
         return false;
       }
-      this.addRow(data, valueAt(data, records.at), valueEnd(data, records.at));
+      this.addRow(data, valueAt(data, records.at), valueEnd(data, records.at), byteWork);
       cursor.rows += 1;
     }
     cursor.rowKey = '';
@@ -148,19 +150,18 @@ export class TablesReader {
     this.selected = table;
     const entries = indexes.length + Math.min(1, expiries.size);
     this.rowWork = partWork.row + entries * partWork.index + projections.length * partWork.projection;
-    this.byteWork = textIndexKeys(this.state, table).length * partWork.textByte;
   }
 
-  private addRow(data: DataView, from: number, to: number): void {
+  private addRow(data: DataView, from: number, to: number, byteWork = 0): void {
     this.out.begin('row').range(data, from, to);
-    this.out.end(this.rowWork + (to - from) * this.byteWork);
+    this.out.end(this.rowWork + (to - from) * byteWork);
   }
 
   private addChanged(table: TableState, key: string): void {
     const { out } = this;
     this.select(table);
-    // The target also removes its own version of the row, which is taken to be of average size.
-    out.spend(this.rowWork + (table.rowBytes / Math.max(1, table.rows.size)) * this.byteWork);
+    // The target also removes its own version of the row.
+    out.spend(this.rowWork);
     const row = table.rows.get(key);
     if (row !== undefined) return this.addRow(row.memory.data, row.from, row.to);
     out.begin('removal').byteString(key);

@@ -24,7 +24,7 @@ import { effectiveBudgetBytes, type TableState } from '../state/state.ts';
 import { intKey, tenantKey } from '../values/key.ts';
 import { copiedTablesMax } from './journal.ts';
 import { moveDigest, tablesOf } from './move-digest.ts';
-import { dropMoveTables, ownMoveTable, putMoveRow } from './move-tables.ts';
+import { dropMoveTables, movePlaces, ownMoveTable, putMoveRow } from './move-tables.ts';
 import { parseCursor } from './part-cursor.ts';
 import { evictedOutcomesMax, itemKinds } from './part-writer.ts';
 import { storeCopiedChange, storeLogHeader } from './store-history.ts';
@@ -175,7 +175,7 @@ class ItemStore {
     }
     const pieces: Uint8Array[] = [];
     for (const at = fragments.rows.ascend(); at.key !== undefined; at.next())
-      pieces.push(at.value.cell(2) as Uint8Array);
+      pieces.push(at.value.cell(movePlaces.data) as Uint8Array);
     dropMoveTables(draft, tenantId);
     const item = concatBytes([...pieces, bytes]);
     const reader = new PackedReader(item);

@@ -88,6 +88,7 @@ export type MoveTableKind = (typeof moveTableKinds)[number];
 export const moveTableColumns: readonly Column[] = [
   column('sequence', 'int'),
   column('table', 'text'),
+  column('textWork', 'int'),
   column('data', 'bytes'),
 ];
 

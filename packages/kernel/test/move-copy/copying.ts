@@ -17,6 +17,7 @@ import { tenantKey } from '../../src/values/key.ts';
 import { acceptable } from '../arbitrary.ts';
 import { audit, StoredReplica, valueOf } from '../catalog/stored-replica.ts';
 
+export const opUs = 700;
 const owner = tenantKey(1);
 const peer = { cluster: 'c'.repeat(32), endpoints: ['ws://127.0.0.1:1'] };
 
@@ -42,7 +43,7 @@ export class Side extends StoredReplica {
 
   apply(command) {
     const { state, version } = this;
-    this.timestamp += 700;
+    this.timestamp += opUs;
     const entry = { position: state.position + 1, op: state.op + 1, timestamp: this.timestamp, session: 7, version };
     return this.retried(() => {
       const batch = new Batch(state);
@@ -113,6 +114,17 @@ const text = (value: unknown) =>
     typeof each === 'bigint' ? `${each}n` : each instanceof Uint8Array ? each.join() : each,
   );
 
+function watched({ state }: Side, through: number) {
+  const [reading, changes] = [new ChangeReading({ tenantId: 1, table: null }), []];
+  for (let place = { through, taken: 0 }; place.through < state.position; ) {
+    const read = reading.next(state, place);
+    if (read.type !== 'changes') return read.type;
+    changes.push(...read.changes);
+    place = read.next;
+  }
+  return changes;
+}
+
 /** The tenant as its readers see it, found without the digest. */
 function observe(side: Side, past: number) {
   const { state } = side;
@@ -120,7 +132,6 @@ function observe(side: Side, past: number) {
   const { edit, move, pause, lineage, ...tenant } = state.tenants.get(owner);
   const named = [...valuesOf(state.tables, owner), ...valuesOf(state.projections, owner)];
   const names = named.map(({ name }) => name).filter((name) => name[0] !== '$');
-  const watched = new ChangeReading({ tenantId: 1, table: null }).next(state, { through: past, taken: 0 });
   return {
     tenant,
     tables: valuesOf(state.tables, owner).map(({ name, lastId, referrers, rows }) =>
@@ -128,7 +139,7 @@ function observe(side: Side, past: number) {
     ),
     answers: [...names, '$tables', '$indexes', '$timers', '$actions'].map((table) => side.rows(table)),
     past: names.map((table) => side.rows(table, { at: past })),
-    watched: watched.changes ?? watched.type,
+    watched: watched(side, past),
     log: log && [log.floor, log.trimmed, log.retainBytes, log.version1Bytes, log.version2Bytes],
     changes: log && [...changesOf(log)].map((it) => text([it.position, it.table, it.before?.cells, it.after?.cells])),
     outcomes: [...(window ? outcomesOf(window) : [])].map((it) => [

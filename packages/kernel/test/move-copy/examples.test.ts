@@ -2,7 +2,10 @@ import { expect, test } from 'vitest';
 import { readPart } from '../../src/move/read-part.ts';
 import { findMoveTable } from '../../src/move/move-tables.ts';
 import { tenantKey } from '../../src/values/key.ts';
-import { Copying, newSource, Side, valuesOf } from './copying.ts';
+import { Copying, newSource, opUs, Side, valuesOf } from './copying.ts';
+import { Fork } from '../../src/fork/fork.ts';
+import { parseCommand } from '../../src/shapes/parse-command.ts';
+import { accept } from '../arbitrary.ts';
 
 const journalSize = ({ state }: Side) => findMoveTable(state, '$journal', 1).rows.size - 1;
 const parent = (onDelete: string) => ({ references: { parent: { columns: ['p'], table: 'parents', onDelete } } });
@@ -81,6 +84,21 @@ test('the copy waits for builds, and carries text indexes, failed indexes and co
   expect(copying.target.rows('$indexes').map(({ state }) => state)).toEqual(['failed', 'ready']);
 });
 
+test('changed text ends a part early, and unchanged text does not', () => {
+  const source = newSource();
+  const words = (letter: string) => Array.from({ length: 100 }, (_, i) => letter + i).join(' ');
+  source.create('t', { n: 'int', words: 'text' });
+  source.do('CreateIndex', { table: 't', index: 'text', columns: ['words'], search: true });
+  source.fill('t', 50, (n) => ({ n, words: words('a') }));
+  const copying = new Copying(source);
+  expect(copying.next().copiedRows).toBeLessThan(50);
+  copying.catchUp();
+  source.do('UpdateWhere', { table: 't', where: {}, set: { n: 0 } });
+  expect(copying.next()).toMatchObject({ isCurrent: true, copiedRows: 50, totalRows: 50 });
+  source.do('UpdateWhere', { table: 't', where: {}, set: { words: words('b') } });
+  expect(copying.next().pendingChanges).toBeGreaterThan(25);
+});
+
 test('outcomes, changes and definitions that exceed a part arrive in fragments', () => {
   const source = newSource();
   const long = (letter: string) => letter.repeat(250_000);
@@ -153,6 +171,23 @@ test('the journal uses neither quota nor budget, and a rejected transaction leav
   expect([journalSize(source), usage()]).toEqual([2, before]);
   copying.step(source, 'cancel');
   expect(source.state.tables.size).toBe(1);
+});
+
+test("a logged run's guard ignores the journal, which notes the run's rows", () => {
+  const source = newSource();
+  source.create('t');
+  const copying = new Copying(source);
+  copying.catchUp();
+  const insert = (id: number) => accept({ type: 'Insert', tenantId: 1, table: 't', row: { id } });
+  const fork = new Fork(source.state, { op: source.state.op + 2, timestamp: source.timestamp + 2 * opUs, version: 4 });
+  fork.apply(insert(1));
+  let recording;
+  fork.record(1, (own) => (recording = own).writeParsed(parseCommand(insert(2))).ok);
+  const run = { type: 'Transaction', tenantId: 1, if: [], commands: [], result: '', run: recording.run };
+  source.apply(insert(1));
+  expect(source.apply(run).ok).toBe(true);
+  expect(journalSize(source)).toBe(2);
+  copying.finish();
 });
 
 test('the later revocation and the later expiry win', () => {

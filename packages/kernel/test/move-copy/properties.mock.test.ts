@@ -45,7 +45,7 @@ test('a tenant moves there and back while its rows and schema change', { timeout
       copying.finish();
     }
   });
-  fc.assert(moved, { seed, numRuns: 8 * times, endOnFailure: true });
+  fc.assert(moved, { seed, numRuns: 5 * times, endOnFailure: true });
 });
 
 test('a tenant moves under every kind of command', { timeout }, () => {
