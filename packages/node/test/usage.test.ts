@@ -3,7 +3,7 @@ import { Work } from '@kimberlite/wire';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { NodeUsage } from '../src/usage/node-usage.ts';
 import { slowLog } from '../src/usage/slow-calls.ts';
-import { pageOf, presentTenants } from '../src/usage/tenant-reports.ts';
+import { movedTenants, pageOf, presentTenants } from '../src/usage/tenant-reports.ts';
 import { TenantSeries } from '../src/usage/tenant-series.ts';
 import { periodMs } from '../src/usage/usage-ledger.ts';
 
@@ -87,6 +87,34 @@ test('a write is logged with the search that ran ahead of it', () => {
   meter.endRequest();
   vi.advanceTimersByTime(slowLog.intervalMs);
   expect(lines).toMatchObject([{ tenantId: 1, kind: 'write', tookMs: 55, misses: 8 }]);
+});
+
+test("the end of a shared request is not its last tenant's", () => {
+  const { meter, ledger, spend } = start();
+  for (const tenantIds of [
+    [1, 2],
+    [3, 3],
+  ]) {
+    meter.beginRequest('client', []);
+    for (const tenantId of tenantIds) {
+      meter.beforeCommand(tenantId);
+      spend(1, 0);
+    }
+    meter.afterCommands();
+    spend(10, 0);
+    meter.endRequest();
+  }
+  expect([0, 1, 2, 3].map((id) => ledger.usageOf(id).write)).toEqual([10, 1, 1, 12]);
+});
+
+test('a tenant that has moved away is listed with its endpoints, and one that has arrived only once', () => {
+  const endpoints = ['wss://new.example:7001'];
+  const moves = state.moves
+    .set('a', { tenantId: 1, phase: 'arrived', endpoints }, { branch: 0 })
+    .set('b', { tenantId: 500, phase: 'moved', endpoints }, { branch: 0 });
+  expect(movedTenants({ ...state, moves }, start().ledger, 0)).toMatchObject([
+    { tenantId: 500, state: 'moved', endpoints },
+  ]);
 });
 
 test('made-up and deleted tenants leave only their totals', () => {

@@ -1,10 +1,12 @@
 import { defineFunctions, mutation, query, reject, z } from '@kimberlite/functions';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { logEventOf } from '../../../packages/operations/src/sysdump/log-event.ts';
 import { shareableMetrics } from '../../../packages/operations/src/sysdump/shareable.ts';
 import { SecureCluster } from '../../support/secure-cluster.ts';
 
 // Tenants' metrics and the log of slow calls, on nodes for which every call is slow. Each test has its own tenants.
+
+vi.setConfig({ maxConcurrency: 8 });
 
 const secret = 'hushhush';
 const patiently = { timeout: 20_000, interval: 100 };
@@ -74,6 +76,11 @@ async function createTenant() {
   });
   await tenant.createIndex('notes', 'by_owner', { columns: ['owner'] });
   await tenant.createIndex('notes', 'words', { search: ['text'] });
+  await tenant.createTable('tags', {
+    columns: { noteId: 'text', tag: 'text' },
+    primaryKey: ['noteId', 'tag'],
+    references: { note: { columns: ['noteId'], table: 'notes' } },
+  });
   await notes.insertMany(
     range(300).map((i) => ({ id: secret + i, owner: secret + i, text: `${secret} ${i}`, meta: { [secret]: secret } })),
   );
@@ -89,6 +96,17 @@ const fullScan = { table: 'notes', access: 'scan', examined: 300 };
 const byOwner = { where: 'owner eq', access: 'index', index: 'by_owner', examined: 1 };
 const report = { function: 'report', caller, queries: [{ ...fullScan, where: 'text contains' }, byOwner, byOwner] };
 const cases = [
+  [
+    'relations and computed columns',
+    ({ notes }) =>
+      notes.query({
+        where: { tags: { none: { not: { [`note.meta["${secret}"]`]: secret } } } },
+        computed: { [secret]: { value: secret } },
+        orderBy: [secret],
+        with: { tags: { where: { tag: secret } } },
+      }),
+    { queries: [{ where: 'tags none (not (note.meta.? eq))', orderBy: '?', with: 'tags', uses: ['computed'] }] },
+  ],
   ['a read by key', ({ notes }) => notes.get({ id: secret }), { kind: 'query', caller, queries: [{ where: 'id eq' }] }],
   [
     'a query into JSON',

@@ -1,13 +1,20 @@
-import { noUsage, type TenantLoad, type Usage, workKinds } from '@kimberlite/wire';
+import { noUsage, type TenantLoad, type Usage } from '@kimberlite/wire';
 
 /** Recent load covers the last one to two periods. */
 export const periodMs = 30_000;
 
-const counters = Object.keys(noUsage()) as readonly (keyof Usage)[];
 const unused: Readonly<Usage> = noUsage();
 
+/** It names each counter, because a scrape calls it for every tenant. */
 export function addUsage(to: Usage, added: Readonly<Usage>, factor = 1): void {
-  for (const counter of counters) to[counter] += factor * added[counter];
+  to.calls += factor * added.calls;
+  to.errors += factor * added.errors;
+  to.misses += factor * added.misses;
+  to.write += factor * added.write;
+  to.query += factor * added.query;
+  to.function += factor * added.function;
+  to.live += factor * added.live;
+  to.timer += factor * added.timer;
 }
 
 /** A tenant's counters, and their values at the start of this period and of the one before. */
@@ -85,7 +92,7 @@ export class UsageLedger {
       live: (usage.live - older.live) / ms,
       timer: (usage.timer - older.timer) / ms,
     };
-    for (const kind of workKinds) load.time += load[kind];
+    load.time = load.write + load.query + load.function + load.live + load.timer;
     return load;
   }
 }

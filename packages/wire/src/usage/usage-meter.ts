@@ -43,6 +43,7 @@ export class UsageMeter implements Tracer {
   private commands: Work['commands'] = undefined;
   private calls = 0;
   private errors = 0;
+  private isShared = false;
   private readonly searches = new Map<number, Work>();
   private readonly get = { untilSample: 1, startedMs: 0, reads: 0, readUs: 0 };
 
@@ -137,6 +138,7 @@ export class UsageMeter implements Tracer {
   /** Starts to apply a request. `endRequest` must follow, also after an exception. */
   beginRequest(client: ClientId, commands: Work['commands']): void {
     this.client = client;
+    this.isShared = false;
     this.commands = commands;
   }
 
@@ -160,6 +162,11 @@ export class UsageMeter implements Tracer {
     this.calls += 1;
   }
 
+  /** The rest of a request with several tenants, such as its reply, is not the last one's alone. */
+  afterCommands(): void {
+    if (this.isShared) this.beforeCommand(0);
+  }
+
   endRequest(): void {
     this.continueRequest(null);
     this.client = null;
@@ -181,6 +188,7 @@ export class UsageMeter implements Tracer {
   private continueRequest(next: Work | null): void {
     const { calls, errors, client, ports } = this;
     const ended = this.enter(next);
+    this.isShared = ended !== null;
     this.calls = 0;
     this.errors = 0;
     if (ended === null || !ports.isPrimary()) return;
