@@ -9,6 +9,7 @@ import { checkCommand } from './calls/command-guards.ts';
 import { internals } from './calls/internals.ts';
 import { replyShare, rowShare } from './calls/reply-share.ts';
 import { retryableWithKey } from './calls/retryable.ts';
+import { routedTenant } from './calls/routed-tenant.ts';
 import { TableDriver } from './driver/table-driver.ts';
 import { type FunctionCalls, functionCalls, type FunctionOptions } from './functions/function-calls.ts';
 import { callWithJson, type JsonCallReport } from './functions/json-call.ts';
@@ -20,18 +21,41 @@ import { type Platform, safely } from './transport/socket.ts';
 /** Stands for the enclosing node. It is never resolved. */
 const ownEndpoint = 'ws://this-node';
 
+/** How a client dials the clusters that its tenants have moved to. */
+export interface MovedAccess {
+  /** The trusted authorities in PEM format, or undefined for the system's. */
+  readonly ca: () => string | undefined;
+  readonly requiresTls: boolean;
+  readonly headers: () => Record<string, string>;
+}
+
+function movedPlatformOf({ ca, requiresTls, headers }: MovedAccess): Platform {
+  const network = nodePlatform(undefined, headers);
+  const dial: Platform['dial'] = (endpoint, listener) => {
+    if (requiresTls && !endpoint.startsWith('wss:')) throw new Error('it does not use TLS');
+    return network.dial(endpoint, listener, ca());
+  };
+  return { ...network, dial: safely(dial, network.defer) };
+}
+
 /**
  * Creates a client whose every connection is a stream from `openStream` to the enclosing node. Advertised endpoints count
- * as unreachable, so the client asks that node to forward. Calls wait until it has connected.
+ * as unreachable, so the client asks that node to forward. Calls wait until it has connected. Only with `moved` does it
+ * follow a tenant to another cluster.
  */
-export function embeddedClient(token: string | undefined, openStream: () => Duplex): Database {
+export function embeddedClient(token: string | undefined, openStream: () => Duplex, moved?: MovedAccess): Database {
   const here = nodePlatform(openStream);
   const dial: Platform['dial'] = (endpoint, listener) => {
     if (endpoint !== ownEndpoint && !endpoint.startsWith(`${ownEndpoint}/`)) throw new Error('not dialled by nodes');
     return here.dial(endpoint, listener);
   };
   const platform = { ...here, dial: safely(dial, here.defer) };
-  const access = { platform, tokens: new TokenSource(token), requiresTls: false };
+  const access = {
+    platform,
+    movedPlatform: moved && movedPlatformOf(moved),
+    tokens: new TokenSource(token),
+    requiresTls: false,
+  };
   return new Database(new TableDriver(access, [ownEndpoint], {}, () => {}), 'auto');
 }
 
@@ -59,6 +83,8 @@ export interface EncodedCommand {
   readonly replyShare: number;
   readonly isQuery: boolean;
   readonly hasId: boolean;
+  /** The tenant that it follows to another cluster, or 0. */
+  readonly tenantId: number;
 }
 
 export type CommandResult = Result<Extract<Outcome, { readonly ok: true }>, CallFailure>;
@@ -74,7 +100,13 @@ export interface CommandSender {
 function encoded(packed: Uint8Array, command: CommandInput): Result<EncodedCommand, never> {
   const isQuery = command.type === 'Query';
   const hasId = 'idempotencyId' in command;
-  return ok({ packed, replyShare: isQuery ? rowShare : replyShare(command), isQuery, hasId });
+  return ok({
+    packed,
+    replyShare: isQuery ? rowShare : replyShare(command),
+    isQuery,
+    hasId,
+    tenantId: routedTenant(command),
+  });
 }
 
 export function commandSender(client: Database): CommandSender {
@@ -89,8 +121,8 @@ export function commandSender(client: Database): CommandSender {
       const valid = validate(command);
       return valid.ok ? encoded(encodeCommand(valid.value), command as CommandInput) : err(rejection(valid.error));
     },
-    send: async ({ packed, hasId }, timeoutMs) => {
-      const sent = await driver.command(packed, { timeoutMs });
+    send: async ({ packed, hasId, tenantId }, timeoutMs) => {
+      const sent = await driver.command(packed, { timeoutMs }, undefined, undefined, tenantId);
       const result = hasId ? retryableWithKey(sent) : sent;
       assert(result.type !== 'answer', 'a command has an outcome');
       return result.type === 'failure' ? err(result.failure) : ok(result.outcome);

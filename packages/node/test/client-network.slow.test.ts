@@ -40,6 +40,7 @@ async function server(bounds: Bounds = {}, steps: () => Iterable<number> = () =>
   const closed: number[] = [];
   const received: { readonly from: number; readonly bytes: Uint8Array }[] = [];
   const network = new ClientNetwork({
+    fleet: { senderOf: () => null },
     access: new OriginCheck({ hosts: ['db.example.com'], origins: () => ['http://127.0.0.1:7021'] }),
     codec,
     authenticator: new Authenticator({ verifier: null, isRequired: false, logger, metrics }),

@@ -6,6 +6,7 @@ import { protocolVersion } from '@kimberlite/base';
 import { Database } from '@kimberlite/client';
 import { subjectLimitsDefault } from '@kimberlite/host';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { Fleet } from '../src/fleet/fleet.ts';
 import { ClientPool } from '../src/http-api/client-pool.ts';
 import { HttpApi, type HttpApiOptions } from '../src/http-api/http-api.ts';
 import { bodyBytesMax, bodyBytesTotalMax, commandsMax, requestsMax } from '../src/http-api/limits.ts';
@@ -19,6 +20,7 @@ import { quietMetrics, RecordingLogger } from './records.ts';
 // The HTTP API in front of a node that never answers. test/e2e/http has it on real clusters.
 
 const silentStream = (): Duplex => new Duplex({ read: () => {}, write: (_chunk, _encoding, done) => done() });
+const fleet = new Fleet({ config: {}, state: () => null });
 const anyQuery = '{"tenantId":1,"table":"notes"}';
 const anyCommand = '{"type":"Checkpoint"}';
 const wait = { timeout: 20_000 };
@@ -26,6 +28,7 @@ const wait = { timeout: 20_000 };
 async function start(changes: Partial<HttpApiOptions> = {}) {
   const [logger, metrics] = [new RecordingLogger(), quietMetrics()];
   const api = new HttpApi({
+    fleet,
     access: new OriginCheck({ hosts: [], origins: () => ['https://app.example'] }),
     authenticator: new Authenticator({ verifier: null, isRequired: false, logger, metrics }),
     visitors: new Visitors({ clientsMax: 10 }, { authMode: null, descriptorsMax: Infinity, metrics }),
@@ -192,7 +195,10 @@ test('a stopping node answers the requests that it cannot finish', async () => {
 });
 
 test('the pool shares a client only for equal keys, and replaces only idle ones', async () => {
-  const pool = new ClientPool({ openStream: silentStream, capacityProblem: () => null, versionInForce: () => 1 }, 2);
+  const pool = new ClientPool(
+    { fleet, openStream: silentStream, capacityProblem: () => null, versionInForce: () => 1 },
+    2,
+  );
   onTestFinished(() => pool.close());
   const lease = async (token: string, isEncrypted = false) => {
     const leased = await pool.lease({ token, isEncrypted, purpose: 'exec' });

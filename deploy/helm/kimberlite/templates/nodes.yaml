@@ -17,7 +17,8 @@ spec:
   selector: { matchLabels: { app: {{ quote $name }} } }
   template:
     metadata:
-      labels: { app: {{ quote $name }} }
+      # A node is a client of the clusters that its tenants have moved to.
+      labels: { app: {{ quote $name }}, kimberlite-client: "true" }
       annotations:
         kubectl.kubernetes.io/default-container: kimberlite
         {{- range $key, $value := $v.podAnnotations }}

@@ -35,8 +35,8 @@ function createResolver(): NameResolver {
   });
 }
 
-/** With `openStream`, each WebSocket runs over a stream from it instead of a TCP connection. */
-export function nodePlatform(openStream?: () => Duplex): Platform {
+/** With `openStream`, each WebSocket runs over a stream from it instead of a TCP connection. `headers` go with each upgrade. */
+export function nodePlatform(openStream?: () => Duplex, headers?: () => Record<string, string>): Platform {
   const resolver = createResolver();
   const socketOptions = { lookup: socketLookup((host, done) => resolver.resolve(host, done)) };
   // Parsing the CA for every dial would be a large part of a handshake's cost.
@@ -49,6 +49,7 @@ export function nodePlatform(openStream?: () => Duplex): Platform {
   const dial = (endpoint: string, listener: SocketListener, ca?: string): Socket => {
     const socket = new NodeSocket(endpoint, {
       ...socketOptions,
+      ...(headers !== undefined && { headers: headers() }),
       ...(openStream !== undefined && { createConnection: () => openStream() as TcpSocket }),
       ...(ca !== undefined && { secureContext: contextOf(ca) }),
       perMessageDeflate: false,

@@ -5,10 +5,11 @@ import type { CallResult } from '@kimberlite/client/internal';
 import type { Action, Route } from '@kimberlite/functions';
 import { callerOf, denialOf, readsAllTables } from '@kimberlite/functions/runtime';
 import { type Credentials, subjectKey } from '@kimberlite/host';
-import { type Answer, refusal } from '../http-api/answers.ts';
+import { type Answer, type ErrorReport, refusal } from '../http-api/answers.ts';
 import type { HttpCallers } from '../http-api/http-callers.ts';
 import type { Share } from '../http-api/subject-quotas.ts';
 import { type RunHandle, tooManyRuns } from './action-runs.ts';
+import { waitMsMax } from './limits.ts';
 import type { Job, ResponsePart, RunEnd } from './messages.ts';
 import type { NodeActions } from './node-actions.ts';
 import type { Account } from './shares.ts';
@@ -20,6 +21,8 @@ export interface ActionCallersOptions {
   readonly mayMissRevocations: () => boolean;
   /** Why the token's tenant or list rules out the name, or null. */
   readonly grantDenial: (caller: Caller, tenantId: number, name: string | null) => string | null;
+  /** `TenantMoved`, if another cluster serves the tenant. */
+  readonly movedError: (tenantId: number) => ErrorReport | undefined;
   /** Logs and counts a denial. */
   readonly denied: (caller: Caller, reason: string) => void;
 }
@@ -92,12 +95,14 @@ export class ActionCallers {
     }
     if (holder !== undefined && holder.isVisitor !== true && this.options.mayMissRevocations())
       return refuse(503, 'Overloaded', 'this node is catching up; try again shortly');
-    return ok(new AdmittedCall(this.actions, arrival, definition, share.value));
+    return ok(new AdmittedCall(this.actions, arrival, definition, share.value, this.options.movedError(tenantId)));
   }
 }
 
 /** A call that may run. Call `release` once it has been run or refused. */
 export class AdmittedCall {
+  /** Set if the call must not run here, because its tenant has moved. */
+  readonly moved: ErrorReport | undefined;
   private readonly actions: NodeActions;
   private readonly arrival: Arrival;
   private readonly definition: Action | Route;
@@ -107,7 +112,14 @@ export class AdmittedCall {
   private reservedBytes = 0;
   private hasRun = false;
 
-  constructor(actions: NodeActions, arrival: Arrival, definition: Action | Route, share: Share) {
+  constructor(
+    actions: NodeActions,
+    arrival: Arrival,
+    definition: Action | Route,
+    share: Share,
+    moved: ErrorReport | undefined,
+  ) {
+    this.moved = moved;
     this.actions = actions;
     this.arrival = arrival;
     this.definition = definition;
@@ -116,6 +128,11 @@ export class AdmittedCall {
     // Visitors choose their tenant, and must not crowd out its users.
     const tenant = holder?.isVisitor === true ? 'visitors' : arrival.tenantId;
     this.account = { tenant, caller: holder?.subject == null ? arrival.address : subjectKey(holder) };
+  }
+
+  /** How long it may wait and run. */
+  get timeoutMs(): number {
+    return waitMsMax + this.definition.timeoutMs;
   }
 
   /** Counts bytes of the input as they arrive. Returns a refusal if they are too many, or null. */

@@ -4,7 +4,7 @@ import type { CallResult } from '@kimberlite/client/internal';
 import type { Credentials } from '@kimberlite/host';
 import { idempotencyIdBytesMax, isName } from '@kimberlite/kernel';
 import { z } from 'zod';
-import { type Answer, type ErrorReport, refusal } from '../http-api/answers.ts';
+import { type Answer, errorAnswer, type ErrorReport, refusal } from '../http-api/answers.ts';
 import type { Step } from '../network/client/input-scheduler.ts';
 import type { ActionCallers } from './action-callers.ts';
 import type { RunHandle } from './action-runs.ts';
@@ -110,7 +110,7 @@ export class ActionConnection {
     const admitted = callers.admit({ kind: 'action', name, tenantId, credentials, via, address });
     if (!admitted.ok) return admitted.error;
     const call = admitted.value;
-    const refused = call.reserve(input.length);
+    const refused = call.moved === undefined ? call.reserve(input.length) : errorAnswer(call.moved);
     if (refused === null) {
       const run = call.run(input, idempotencyKey);
       this.running.add(run);

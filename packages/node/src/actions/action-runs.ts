@@ -47,6 +47,11 @@ const beginsPerIteration = 64;
 
 const bytesOf = ({ input }: Job): number => runBytes + (typeof input === 'string' ? input : input.body).length;
 
+function isTenantHeld(reply: Reply): boolean {
+  const result = reply.ok && typeof reply.value !== 'string' ? reply.value.result : null;
+  return result?.type === 'failure' && ['TenantFrozen', 'TenantMoved'].includes(result.failure.code);
+}
+
 /** Admits, queues and times the runs of a node's actions and routes. */
 export class ActionRuns {
   readonly supervisor: Supervisor;
@@ -147,9 +152,12 @@ export class ActionRuns {
     if (message.type === 'ended') return this.end(run.id, message.end);
     if (message.type !== 'ask') return run.respond?.(message);
     const { question, asked } = message;
-    void this.options
-      .answer(run.job, asked)
-      .then((reply) => run.begun?.process.send({ type: 'reply', run: run.id, question, reply }));
+    void this.options.answer(run.job, asked).then((reply) => {
+      // The handler of a started action must not see this error: it would use up an attempt, or give up its work.
+      if (run.account.tenant === 'started' && isTenantHeld(reply))
+        this.abort(run.id, 'its tenant is frozen or has moved');
+      else run.begun?.process.send({ type: 'reply', run: run.id, question, reply });
+    });
   }
 
   private abort(id: number, message: string, type: 'interrupted' | 'failed' = 'interrupted'): void {

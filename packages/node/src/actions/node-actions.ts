@@ -7,7 +7,7 @@ import type { NodeConfig } from '../config/config.ts';
 import type { FunctionSource, NodeFunctions } from '../functions/node-functions.ts';
 import { ActionChild, runInThisProcess } from './action-process.ts';
 import { ActionRuns, type ActionRunsOptions, type RunRequest } from './action-runs.ts';
-import { actionMemoryBytesDefault, actionsMaxDefault } from './limits.ts';
+import { actionMemoryBytesDefault, actionsMaxDefault, waitMsMax } from './limits.ts';
 import type { RunEnd } from './messages.ts';
 import type { Relays } from './relays.ts';
 import { Reruns } from './reruns.ts';
@@ -83,6 +83,11 @@ export class NodeActions {
   /** The memory to leave to the child. Zero if the module needs none. */
   get memoryBytes(): number {
     return this.definitions.size === 0 ? 0 : (this.options.config.actionMemoryBytes ?? actionMemoryBytesDefault);
+  }
+
+  /** The longest that a run may wait and last. */
+  get runMsMax(): number {
+    return waitMsMax + Math.max(0, ...[...this.definitions.values()].map(({ timeoutMs }) => timeoutMs));
   }
 
   /** Runs the attempts of started actions. */

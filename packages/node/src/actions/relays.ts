@@ -2,6 +2,7 @@ import { err, ok, visitorAt } from '@kimberlite/base';
 import { type Database, KimberliteError } from '@kimberlite/client';
 import { callsOf } from '@kimberlite/client/embedded';
 import { describeThrown } from '../containment/places.ts';
+import type { Fleet } from '../fleet/fleet.ts';
 import type { OpenLocal } from '../network/client/local-socket.ts';
 import { internalToken, relayClient, vouchFor } from '../security/relay.ts';
 import type { Job, Question, Reply } from './messages.ts';
@@ -12,6 +13,7 @@ const relaysMax = 256;
 
 export interface RelaysOptions {
   readonly openLocal: OpenLocal;
+  readonly fleet: Fleet;
   readonly signer: TokenSigner;
 }
 
@@ -51,7 +53,7 @@ export class Relays {
 
   private clientOf(tenantId: number): Database {
     if (this.isClosed) throw new Error('the node has stopped');
-    const client = this.clients.get(tenantId % relaysMax) ?? relayClient(this.options.openLocal);
+    const client = this.clients.get(tenantId % relaysMax) ?? relayClient(this.options.openLocal, this.options.fleet);
     this.clients.set(tenantId % relaysMax, client);
     return client;
   }

@@ -17,6 +17,7 @@ export function createAppActions(node: NodeAssembly, { issuedTokens }: StartOpti
   });
   const relays = new Relays({
     signer,
+    fleet: node.fleet,
     openLocal: (isEncrypted, isRelay) => node.clients.openLocal(isEncrypted, isRelay),
   });
   return new NodeActions({ config, functions, relays, logger, metrics });
@@ -29,5 +30,6 @@ export const createActionCallers = (node: NodeAssembly): ActionCallers =>
     mayMissRevocations: () => node.host.access.mayMissRevocations,
     grantDenial: (caller, tenantId, name) =>
       node.host.access.authorizeCall(caller, { tenantId, name, input: '' })?.message ?? null,
+    movedError: (tenantId) => node.fleet.movedError(tenantId),
     denied: (caller, reason) => node.host.access.audit.denial(caller, reason),
   });

@@ -30,6 +30,7 @@ export function createInputScheduler(node: NodeAssembly): InputScheduler {
 
 export function createHttpApi(node: NodeAssembly, access: OriginCheck, budget: SocketBudget): HttpApi {
   return new HttpApi({
+    fleet: node.fleet,
     actionCallers: node.actionCallers,
     access,
     budget,
@@ -53,6 +54,7 @@ export function createClientNetwork(node: NodeAssembly, access: OriginCheck, bud
   const { clusterId, replica, clientsMax, clientQueueBytes, clientQueueBytesTotal } = node.config;
   const { tls, authenticator } = node.security;
   return new ClientNetwork({
+    fleet: node.fleet,
     actionCallers: node.actionCallers,
     access,
     tls,

@@ -1,6 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { seedRandom } from '@kimberlite/base';
 import { Host, type Logger } from '@kimberlite/host';
+import type { KernelState } from '@kimberlite/kernel';
+import { trustedState } from '@kimberlite/vsr';
 import { createCodec, type MemberAddress } from '@kimberlite/wire';
 import type { ActionCallers } from '../actions/action-callers.ts';
 import type { NodeActions } from '../actions/node-actions.ts';
@@ -14,6 +16,8 @@ import { failureTiming } from '../config/failure-timing.ts';
 import { LiveSettings } from '../config/live-settings.ts';
 import { authModeOf } from '../config/security-config.ts';
 import { Refusals } from '../containment/refusals.ts';
+import { Fleet } from '../fleet/fleet.ts';
+import { forwardedOf } from '../fleet/forwarded.ts';
 import { type FunctionSource, NodeFunctions } from '../functions/node-functions.ts';
 import type { HttpApi } from '../http-api/http-api.ts';
 import { createLogger, NodeLogger } from '../logging/logger.ts';
@@ -73,6 +77,7 @@ export class NodeAssembly {
   /** The application's actions and routes. `actions` are the operator's. */
   readonly appActions: NodeActions;
   readonly actionCallers: ActionCallers;
+  readonly fleet: Fleet;
   readonly refusals: Refusals;
   /** The name of the application's machine. Undefined for tables. */
   readonly machineName: string | undefined;
@@ -129,6 +134,15 @@ export class NodeAssembly {
       () => this.host.segments,
       this.usage?.meter,
     );
+    this.fleet = new Fleet({
+      config,
+      state: () => {
+        const replica = program === null ? this.host.inspect() : undefined;
+        return replica === undefined ? null : (trustedState(replica) as KernelState | null);
+      },
+      identity: () => securityFiles.certificates?.value.identity,
+      runMsMax: () => this.appActions.runMsMax,
+    });
     this.appActions = createAppActions(this, options);
     this.actionCallers = createActionCallers(this);
     const random = seedRandom(randomBytes(4).readUInt32LE());
@@ -152,6 +166,7 @@ export class NodeAssembly {
     this.visitors = new Visitors(config, {
       authMode: authModeOf(config),
       descriptorsMax: this.descriptors.clients,
+      forwardedAddress: (request) => forwardedOf(request, this.fleet)?.address,
       metrics: this.metrics,
     });
     this.settings.onChange((changed) => this.visitors.configure(changed));

@@ -1,3 +1,4 @@
+import type { ServerResponse } from 'node:http';
 import type { CallFailure, ErrorCode } from '@kimberlite/client';
 import { toJson } from '@kimberlite/wire';
 
@@ -45,7 +46,10 @@ const statuses: Readonly<Partial<Record<string, number>>> = {
   PreconditionFailed: 409,
   DuplicateIdempotencyId: 409,
   Conflict: 409,
+  MoveConflict: 409,
+  TenantMoved: 410,
   RequestTooLarge: 413,
+  TenantFrozen: 423,
   FunctionFailed: 500,
   ProtocolError: 502,
   Timeout: 503,
@@ -60,7 +64,9 @@ export function statusOf({ code, outcome, retryable, scope }: ErrorReport): numb
   if (code === 'QuotaExceeded' && scope === 'rate') return 429;
   // A storage quota is retryable too, but waiting does not free it.
   const isTransient =
-    code === 'QuotaExceeded' ? scope === 'batch' || scope === 'heap' : code === 'StateTransitionFailed' && retryable;
+    code === 'QuotaExceeded'
+      ? scope === 'batch' || scope === 'heap'
+      : (code === 'StateTransitionFailed' || code === 'TenantMoved') && retryable;
   return isTransient || code === 'Unavailable' ? 503 : (statuses[code] ?? 422);
 }
 
@@ -82,6 +88,15 @@ export function reportOf({
   if (code === 'Closed')
     return { code: 'Unavailable', message: stoppingMessage, outcome, retryable: outcome !== 'unknown' };
   return { ...details, code, message, outcome, retryable };
+}
+
+export const endpointsHeader = 'kimberlite-endpoints';
+
+/** Adds the endpoints in a `TenantMoved` to a response, as the URLs that an HTTP caller would use. */
+export function nameEndpoints(response: ServerResponse, moved: ErrorReport | undefined): void {
+  const endpoints = moved?.['endpoints'] as readonly string[] | undefined;
+  if (endpoints !== undefined)
+    response.setHeader(endpointsHeader, endpoints.map((url) => url.replace(/^ws/, 'http')).join(', '));
 }
 
 export const stoppingMessage = 'this node is stopping; use another one';

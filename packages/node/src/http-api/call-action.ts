@@ -3,7 +3,7 @@ import { callWithJson } from '@kimberlite/client/embedded';
 import type { CallResult } from '@kimberlite/client/internal';
 import type { AdmittedCall } from '../actions/action-callers.ts';
 import type { Steps } from '../network/client/input-scheduler.ts';
-import type { Answer } from './answers.ts';
+import type { Answer, ErrorReport } from './answers.ts';
 import { call, type CallOptions } from './call.ts';
 import { bodyProblem, readBody } from './read-body.ts';
 
@@ -12,6 +12,8 @@ import { bodyProblem, readBody } from './read-body.ts';
 export interface CallActionOptions extends Pick<CallOptions, 'budget' | 'resize'> {
   readonly timeoutMs: number;
   readonly schedule: <T>(steps: Steps<T>) => Promise<T>;
+  /** Passes the request on to the tenant's cluster. */
+  readonly forward: (body: Buffer, moved: ErrorReport) => Promise<Answer | null>;
 }
 
 function awaitAction(
@@ -38,7 +40,7 @@ export async function callAction(
   request: IncomingMessage,
   admitted: AdmittedCall,
   options: CallActionOptions,
-): Promise<Answer> {
+): Promise<Answer | null> {
   const { budget, resize, timeoutMs, schedule } = options;
   const invoke: CallOptions['invoke'] = (value, key) =>
     callWithJson(value, (input, finish) => awaitAction(admitted, input, key, timeoutMs).then(finish));
@@ -47,6 +49,7 @@ export async function callAction(
     if (problem !== null) return problem;
     const body = await readBody(request, admitted.reserve);
     if (!body.ok) return body.error;
+    if (admitted.moved !== undefined) return await options.forward(body.value, admitted.moved);
     return await schedule(
       call(body.value, request.headers['idempotency-key']?.toString(), { invoke, budget, resize, isAction: true }),
     );

@@ -113,7 +113,7 @@ function answerOf(report: JsonCallReport, { budget, resize, isAction }: CallOpti
     const { code, message, outcome, retryable, ...details } = report.error;
     const error = reportOf({ code, message, outcome, retryable, details });
     const headers = retryHeaders(error);
-    return { ...jsonAnswer(statusOf(error), { ...report, error }), ...(headers && { headers }) };
+    return { ...jsonAnswer(statusOf(error), { ...report, error }), error, ...(headers && { headers }) };
   }
   const answer = jsonAnswer(200, report);
   if ((report.isReplay ?? isAction) === undefined && !budget.admits(lengthOf(answer)))

@@ -1,6 +1,7 @@
 import { type Caller, crc32, encodeUtf8, err, isInForce, ok, type Result } from '@kimberlite/base';
 import type { Database } from '@kimberlite/client';
 import { type CommandSender, commandSender, embeddedClient } from '@kimberlite/client/embedded';
+import type { Fleet } from '../fleet/fleet.ts';
 import type { OpenLocal } from '../network/client/local-socket.ts';
 import { stoppingMessage } from './answers.ts';
 import { CommandQueue } from './command-queue.ts';
@@ -17,13 +18,16 @@ export interface ClientKey {
   readonly purpose: 'exec' | 'query' | 'call';
   /** Names a relay, which has no token. Each of its calls names its caller. */
   readonly relay?: string;
+  /** Keeps the commands of moving and moved tenants apart (see `runInLanes`). */
+  readonly lane?: string;
 }
 
-const nameOf = ({ token, isEncrypted, purpose, relay }: ClientKey): string =>
-  JSON.stringify([token, isEncrypted, purpose, relay]);
+const nameOf = ({ token, isEncrypted, purpose, relay, lane }: ClientKey): string =>
+  JSON.stringify([token, isEncrypted, purpose, relay, lane]);
 
 export interface ClientPoolOptions {
   readonly openStream: OpenLocal;
+  readonly fleet: Fleet;
   /** Why the node cannot take another connection, or null. */
   readonly capacityProblem: () => string | null;
   /** As far as this replica knows. */
@@ -52,6 +56,7 @@ export class ClientPool {
   /** The least recently used comes first. */
   private readonly pooled = new Map<string, Pooled>();
   private readonly slots = new Slots(largeBatchesMax);
+  private readonly laneSlots = new Slots(largeBatchesMax);
   private isClosed = false;
 
   constructor(options: ClientPoolOptions, sizeMax = clientsMax) {
@@ -97,11 +102,13 @@ export class ClientPool {
     await Promise.all([...this.pooled].map(([name, entry]) => this.remove(name, entry)));
   }
 
-  private open({ token, isEncrypted, relay }: ClientKey): Pooled {
-    const client = embeddedClient(token, () => this.options.openStream(isEncrypted, relay !== undefined));
+  private open({ token, isEncrypted, purpose, relay, lane }: ClientKey): Pooled {
+    // A call is forwarded as a whole, because only the other cluster can vouch for its caller.
+    const moved = purpose === 'call' ? undefined : this.options.fleet.access(isEncrypted);
+    const client = embeddedClient(token, () => this.options.openStream(isEncrypted, relay !== undefined), moved);
     const sender = commandSender(client);
     const canChain = (): boolean => isInForce('chained-commands', this.options.versionInForce());
-    const queue = new CommandQueue({ sender, canChain, slots: this.slots });
+    const queue = new CommandQueue({ sender, canChain, slots: lane === undefined ? this.slots : this.laneSlots });
     return { client, sender, queue, users: 0, idleTimer: undefined };
   }
 

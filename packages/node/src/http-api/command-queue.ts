@@ -41,7 +41,11 @@ interface Space {
   replyShare: number;
 }
 
-const timedOut = notApplied('Timeout', 'the request timed out before this command could run; send it again', true);
+export const timedOut = notApplied(
+  'Timeout',
+  'the request timed out before this command could run; send it again',
+  true,
+);
 
 const leftMs = ({ deadlineMs }: Job): number => Math.max(0, deadlineMs - performance.now());
 

@@ -14,7 +14,7 @@ import type { ResponseBudget } from './response-budget.ts';
 
 export interface ExecOptions {
   readonly sender: CommandSender;
-  readonly queue: CommandQueue;
+  readonly queue: Pick<CommandQueue, 'run'>;
   /** Of a verified token. */
   readonly role?: Role | undefined;
   readonly budget: ResponseBudget;

@@ -5,6 +5,7 @@ import { defaultTiming } from '@kimberlite/client';
 import type { Credentials, Logger } from '@kimberlite/host';
 import type { ActionCallers } from '../actions/action-callers.ts';
 import type { NodeMetrics } from '../admin/metrics.ts';
+import { RequestForwarder } from '../fleet/request-forwarder.ts';
 import { type Account, accountOf, type InputScheduler, type Steps } from '../network/client/input-scheduler.ts';
 import type { OriginCheck } from '../network/origin-check.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
@@ -13,14 +14,24 @@ import { expire } from '../platform/expire.ts';
 import { bearerToken } from '../security/authenticator.ts';
 import { isEncrypted } from '../security/node-tls.ts';
 import { vouchFor } from '../security/relay.ts';
-import { type Answer, errorAnswer, lengthOf, refusal, stoppingMessage } from './answers.ts';
+import {
+  type Answer,
+  endpointsHeader,
+  errorAnswer,
+  lengthOf,
+  nameEndpoints,
+  refusal,
+  stoppingMessage,
+} from './answers.ts';
 import { call, callPath, type CallTarget, callTargetOf, invokeWith } from './call.ts';
 import { callAction } from './call-action.ts';
 import { ClaimSupport } from './claim-support.ts';
 import { type ClientKey, ClientPool, type ClientPoolOptions, type Lease } from './client-pool.ts';
+import type { CommandQueue } from './command-queue.ts';
 import { exec } from './exec.ts';
 import { HttpCallers, type HttpCallersOptions } from './http-callers.ts';
 import { bodyBytesTotalMax, requestsMax, timeoutMsMax } from './limits.ts';
+import { runInLanes } from './moved-commands.ts';
 import { query } from './query.ts';
 import { bodyProblem, readBody } from './read-body.ts';
 import { ResponseBudget } from './response-budget.ts';
@@ -55,6 +66,8 @@ interface Admitted {
   /** A visitor, or the holder of a verified token. */
   readonly caller: Caller | undefined;
   readonly share: Share;
+  /** The tenants that its commands or its query have turned out to be for. */
+  readonly tenants: Set<number | undefined>;
 }
 
 /** One request, from its headers until its response has been sent or its connection has closed. */
@@ -122,6 +135,7 @@ export class HttpApi {
   /** Apart from the others, so that the responses that visitors leave unread cannot block those. */
   private readonly visitorResponses: ResponseBudget;
   private readonly claims: ClaimSupport;
+  private readonly forwarder: RequestForwarder;
   /** What ends each open exchange of a connection. There are several only if the caller pipelines. */
   private readonly exchanges = new WeakMap<Socket, Set<() => void>>();
   /** The admitted requests. Each resolves when its calls have settled and its exchange has ended. */
@@ -135,6 +149,7 @@ export class HttpApi {
     this.responses = new ResponseBudget(options.unreadBytesMax);
     this.visitorResponses = new ResponseBudget(shareMax * options.unreadBytesMax);
     this.callers = new HttpCallers(options);
+    this.forwarder = new RequestForwarder(options);
     this.claims = new ClaimSupport(options.versionInForce);
   }
 
@@ -148,7 +163,7 @@ export class HttpApi {
     const exchange = this.begin(request, response);
     const served = isApi
       ? this.route(exchange)
-      : serveRoute(exchange, this.options).then((answer) => answer && this.send(exchange, answer));
+      : serveRoute(exchange, this.options, this.forwarder).then((answer) => this.send(exchange, answer));
     served.catch((error: unknown) => {
       this.options.logger.write('error', 'an HTTP request failed unexpectedly', { error: String(error) });
       if (response.headersSent) return void response.destroy();
@@ -166,6 +181,7 @@ export class HttpApi {
   async stop(): Promise<void> {
     this.refuseNew();
     await Promise.race([Promise.allSettled(this.running), expire(closeGraceMs)]);
+    this.forwarder.close();
     await this.pool.close();
   }
 
@@ -204,7 +220,7 @@ export class HttpApi {
     if (untrusted !== null) return refuse(refusal(403, 'PermissionDenied', untrusted.message));
     if (headers.origin !== undefined) {
       response.setHeader('access-control-allow-origin', headers.origin);
-      response.setHeader('access-control-expose-headers', 'retry-after, www-authenticate');
+      response.setHeader('access-control-expose-headers', `retry-after, www-authenticate, ${endpointsHeader}`);
     }
     const [path = '', search = ''] = url.split('?', 2);
     const purpose = path.startsWith(callPath) ? 'call' : purposes.get(path);
@@ -249,15 +265,17 @@ export class HttpApi {
       account: accountOf(holder, socket),
       caller,
       share: share.value,
+      tenants: new Set(),
     });
   }
 
   private async serveAction(
-    { request, budget, resize }: Exchange,
+    exchange: Exchange,
     { name, tenantId }: CallTarget,
     timeoutMs: number,
     credentials: Credentials | undefined,
-  ): Promise<Answer> {
+  ): Promise<Answer | null> {
+    const { request, budget, resize } = exchange;
     const { actionCallers, visitors, inputs } = this.options;
     const admitted = actionCallers.admit({
       kind: 'action',
@@ -274,6 +292,7 @@ export class HttpApi {
       resize,
       timeoutMs,
       schedule: (steps) => inputs.run(account, steps),
+      forward: (body, moved) => this.forwarder.forward({ body, moved, timeoutMs, ...exchange }),
     });
   }
 
@@ -295,8 +314,8 @@ export class HttpApi {
     return refusal(503, 'Overloaded', `this node is running ${requestsMax} HTTP requests; try again shortly`);
   }
 
-  private async run(exchange: Exchange, admitted: Admitted): Promise<Answer> {
-    const { key, work, caller, account, share } = admitted;
+  private async run(exchange: Exchange, admitted: Admitted): Promise<Answer | null> {
+    const { work, share } = admitted;
     let reserved = 0;
     const reserve = (bytes: number): Answer | null => {
       if (this.bodyBytes + bytes > bodyBytesTotalMax)
@@ -309,15 +328,38 @@ export class HttpApi {
       const body = await readBody(exchange.request, reserve);
       if (!body.ok) return body.error;
       if (this.isStopping) return refusal(503, 'Unavailable', stoppingMessage);
-      const relay = caller && work.purpose === 'call' ? this.pool.relayFor(key, caller, work.target.tenantId) : null;
-      const token = caller && relay ? (key.token ?? vouchFor(caller)) : undefined;
-      const lease = await this.pool.lease(relay ?? key);
-      if (!lease.ok) return refusal(503, 'Overloaded', lease.error);
-      const steps = this.perform(exchange, admitted, body.value, lease.value, token);
-      return await this.options.inputs.run(account, steps).finally(lease.value.release);
+      const known = work.purpose === 'call' ? this.options.fleet.movedError(work.target.tenantId) : undefined;
+      const answer = known === undefined ? await this.runWithClient(exchange, admitted, body.value) : null;
+      const moved = known ?? answer?.error;
+      if (work.purpose !== 'call' || moved?.code !== 'TenantMoved') return answer;
+      return await this.forwarder.forward({ moved, body: body.value, timeoutMs: work.timeoutMs, ...exchange });
     } finally {
       this.bodyBytes -= reserved;
     }
+  }
+
+  private async runWithClient(exchange: Exchange, admitted: Admitted, body: Buffer): Promise<Answer> {
+    const { key, work, caller, account, tenants } = admitted;
+    const relay = caller && work.purpose === 'call' ? this.pool.relayFor(key, caller, work.target.tenantId) : null;
+    const token = caller && relay ? (key.token ?? vouchFor(caller)) : undefined;
+    const lease = await this.pool.lease(relay ?? key);
+    if (!lease.ok) return refusal(503, 'Overloaded', lease.error);
+    const steps = this.perform(exchange, admitted, body, lease.value, token);
+    const answer = await this.options.inputs.run(account, steps).finally(lease.value.release);
+    const [tenantId] = tenants;
+    const isCovered = caller === undefined || caller.tenantId === 'all' || caller.tenantId === tenantId;
+    if (tenants.size === 1 && isCovered) nameEndpoints(exchange.response, this.options.fleet.movedError(tenantId));
+    return answer;
+  }
+
+  private queueFor({ key, tenants }: Admitted, { queue }: Lease): Pick<CommandQueue, 'run'> {
+    const lanes = { queue, fleet: this.options.fleet, lease: (lane: string) => this.pool.lease({ lane, ...key }) };
+    return {
+      run: (job) => {
+        for (const { tenantId } of job.commands) tenants.add(tenantId);
+        return runInLanes(job, lanes);
+      },
+    };
   }
 
   private perform(
@@ -330,19 +372,22 @@ export class HttpApi {
     const { work, share } = admitted;
     const role = admitted.caller?.role;
     const { request, signal, budget, resize } = exchange;
-    const { client, sender, queue } = lease;
+    const { client, sender } = lease;
     const { timeoutMs } = work;
-    if (work.purpose === 'query') return query(body, { client, role, budget, resize, signal, timeoutMs });
+    const reached = (tenantId: number): void => void admitted.tenants.add(tenantId);
+    if (work.purpose === 'query') return query(body, { client, reached, role, budget, resize, signal, timeoutMs });
     const key = request.headers['idempotency-key']?.toString();
     if (work.purpose === 'call')
       return call(body, key, { invoke: invokeWith(client, work.target, timeoutMs, token), budget, resize });
+    const queue = this.queueFor(admitted, lease);
     const deadlineMs = performance.now() + timeoutMs;
     const supportsClaims = (): Promise<boolean | null> => this.claims.ask(client, deadlineMs, () => this.isStopping);
     return exec(body, key, { sender, queue, role, budget, resize, deadlineMs, supportsClaims, counted: share.counted });
   }
 
-  private send({ request, response, signal, ended, resize }: Exchange, answer: Answer): void {
-    if (signal.aborted) return resize(0);
+  /** Null means that a handler or another cluster has responded. */
+  private send({ request, response, signal, ended, resize }: Exchange, answer: Answer | null): void {
+    if (answer === null || signal.aborted) return resize(0);
     const length = lengthOf(answer);
     this.options.metrics.countResponse(answer.status);
     response.writeHead(answer.status, {

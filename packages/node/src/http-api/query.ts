@@ -1,4 +1,4 @@
-import type { Role } from '@kimberlite/base';
+import { isNatural, type Role } from '@kimberlite/base';
 import { type CallOptions, type Database, KimberliteError, type QueryInput } from '@kimberlite/client';
 import { isRecord } from '@kimberlite/kernel';
 import type { Steps } from '../network/client/input-scheduler.ts';
@@ -12,6 +12,8 @@ export interface QueryOptions extends CallOptions {
   readonly client: Database;
   /** Of a verified token. */
   readonly role: Role | undefined;
+  /** Called with the tenant of the query. */
+  readonly reached: (tenantId: number) => void;
   readonly budget: ResponseBudget;
   /** Sets the size with which the budget counts this response. */
   readonly resize: (bytes: number) => void;
@@ -29,6 +31,8 @@ export function* query(body: Buffer, options: QueryOptions): Steps<Promise<Answe
   if (denied !== null) return Promise.resolve(denied);
   const tooLarge = sizeProblem(parsed.value);
   if (tooLarge !== null) return Promise.resolve(errorAnswer(tooLarge));
+  const { tenantId } = parsed.value;
+  if (isNatural(tenantId)) options.reached(tenantId);
   yield largeLengthOf(parsed.value);
   return send(parsed.value as unknown as QueryInput, options);
 }

@@ -3,6 +3,9 @@ import { err, type Result } from '@kimberlite/base';
 import type { ActionCallers, AdmittedCall } from '../actions/action-callers.ts';
 import type { HeaderList, ResponsePart, RouteRequest } from '../actions/messages.ts';
 import type { NodeMetrics } from '../admin/metrics.ts';
+import { type Fleet, proofHeader } from '../fleet/fleet.ts';
+import { forwardedHeader, forwardedOf } from '../fleet/forwarded.ts';
+import type { RequestForwarder } from '../fleet/request-forwarder.ts';
 import { type OriginCheck, schemeOf } from '../network/origin-check.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
 import { transferTimeoutMs } from '../network/socket-limits.ts';
@@ -16,6 +19,7 @@ import { readBody } from './read-body.ts';
 
 export interface RoutesOptions {
   readonly actionCallers: ActionCallers;
+  readonly fleet: Fleet;
   readonly access: OriginCheck;
   readonly visitors: Visitors;
   readonly budget: SocketBudget;
@@ -25,6 +29,7 @@ export interface RoutesOptions {
 interface Exchange {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
+  readonly signal: AbortSignal;
   /** Resolves when the response has been sent or its connection has closed. */
   readonly ended: Promise<void>;
 }
@@ -35,10 +40,17 @@ function urlOf({ url = '', headers, socket }: IncomingMessage): URL | null {
   return url.startsWith('/') && URL.canParse(text) ? new URL(text) : null;
 }
 
-const headersOf = ({ headers }: IncomingMessage): HeaderList =>
-  Object.entries(headers).flatMap(([name, values = []]) =>
+/** The URL and headers that the caller has sent, also if another cluster has forwarded them. */
+function asSent(request: IncomingMessage, url: URL, fleet: Fleet): Pick<RouteRequest, 'url' | 'headers'> {
+  const { [proofHeader]: _proof, [forwardedHeader]: _forwarded, ...own } = request.headers;
+  const forwarded = forwardedOf(request, fleet);
+  if (forwarded?.origin !== undefined) own['origin'] ??= forwarded.origin;
+  if (forwarded?.url !== undefined) own['host'] = new URL(forwarded.url).host;
+  const headers = Object.entries(own).flatMap(([name, values = []]) =>
     [values].flat().map((value): HeaderList[0] => [name, value]),
   );
+  return { url: forwarded?.url ?? url.href, headers };
+}
 
 /** Adds the CORS headers for an origin that has been accepted. Returns the answer if the request is a preflight, which has no token. */
 function allowOrigin({ request: { method, headers }, response }: Exchange): Answer | null {
@@ -94,7 +106,7 @@ async function run(
     if (part.type === 'head') {
       for (const [name, value] of part.headers) {
         if (name === 'set-cookie' || name === 'vary') response.appendHeader(name, value);
-        else response.setHeader(name, value);
+        else if (name !== forwardedHeader) response.setHeader(name, value);
       }
       metrics.countResponse(part.status);
       return response.writeHead(part.status).flushHeaders();
@@ -116,7 +128,11 @@ async function run(
 }
 
 /** Resolves with the node's own answer, or with null once the handler has responded. */
-export async function serveRoute(exchange: Exchange, options: RoutesOptions): Promise<Answer | null> {
+export async function serveRoute(
+  exchange: Exchange,
+  options: RoutesOptions,
+  forwarder: RequestForwarder,
+): Promise<Answer | null> {
   const { request } = exchange;
   const { method = '', socket } = request;
   const untrusted = options.access.problem(request.headers, socket.localAddress, isEncrypted(socket));
@@ -138,7 +154,10 @@ export async function serveRoute(exchange: Exchange, options: RoutesOptions): Pr
   try {
     const body = await readBody(request, call.value.reserve);
     if (!body.ok) return body.error;
-    const input = { method, url: url.href, headers: headersOf(request), body: body.value, params: match.params };
+    const input = { method, body: body.value, params: match.params, ...asSent(request, url, options.fleet) };
+    const { moved, timeoutMs } = call.value;
+    if (moved !== undefined)
+      return await forwarder.forward({ moved, timeoutMs, body: body.value, url: input.url, ...exchange });
     return await run(exchange, call.value, input, options.metrics);
   } finally {
     call.value.release();

@@ -1,9 +1,10 @@
 import { type Caller, err, ok, visitorAt } from '@kimberlite/base';
 import type { TokenCheck, TokenVerdict } from '@kimberlite/host';
+import type { Fleet } from '../fleet/fleet.ts';
 import type { Source } from '../network/client/source.ts';
 import { expire } from '../platform/expire.ts';
 import type { Authenticator, Login, LoginResult } from './authenticator.ts';
-import { vouchedCaller } from './relay.ts';
+import { foreignCaller, vouchedCaller } from './relay.ts';
 
 /** The size of each of the cache's two generations. One holds about 20,000 usual tokens. */
 const generationBytesMax = 16_777_216;
@@ -25,11 +26,13 @@ const refuse = (message: string): TokenVerdict => err({ code: 'Unauthenticated',
 /** Verifies the tokens of single calls. It checks a signature once, and the expiry and the signing key at every use. */
 export class CallTokenChecker {
   private readonly authenticator: Pick<Authenticator, 'login'>;
+  private readonly fleet: Pick<Fleet, 'mayActFor'>;
   private recent = new Map<string, Known>();
   private older = new Map<string, Known>();
   private recentBytes = 0;
 
-  constructor(authenticator: Pick<Authenticator, 'login'>) {
+  constructor(authenticator: Pick<Authenticator, 'login'>, fleet: Pick<Fleet, 'mayActFor'>) {
+    this.fleet = fleet;
     this.authenticator = authenticator;
   }
 
@@ -47,8 +50,12 @@ export class CallTokenChecker {
       yield Promise.race([Promise.all(started), expire(5 * signaturesMs)]);
   }
 
-  private verdictOn(token: string, { address, relayKey }: Source): TokenVerdict | Promise<TokenVerdict> {
+  private verdictOn(token: string, { address, relayKey, cluster }: Source): TokenVerdict | Promise<TokenVerdict> {
     if (token === '') return ok(visitorAt(address));
+    if (cluster !== undefined && relayKey !== undefined && token.startsWith(relayKey)) {
+      const caller = foreignCaller(token.slice(relayKey.length), (tenantId) => this.fleet.mayActFor(cluster, tenantId));
+      return caller === null ? refuse(`the actions of cluster ${cluster} may no longer call this tenant`) : ok(caller);
+    }
     const vouched = vouchedCaller(token, relayKey);
     if (vouched !== null) return ok(vouched);
     const known = this.recent.get(token) ?? this.older.get(token);

@@ -1,4 +1,4 @@
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { clusterUri, err, ok } from '@kimberlite/base';
@@ -19,6 +19,8 @@ export interface Certificates {
   /** The advertised host names that the server certificate is not valid for. */
   readonly uncoveredHosts: readonly string[];
   readonly loaded: LoadedTls;
+  /** For proofs to other clusters: the peer certificate with its intermediates and key, and `tlsCa`. */
+  readonly identity: { readonly chain: Chain; readonly key: KeyObject; readonly trusted: Chain; readonly ca: string };
 }
 
 interface Validity {
@@ -96,6 +98,21 @@ function pathToRoot(
   return null;
 }
 
+/** Whether a certificate is current, and issued by a CA in `tlsCa` or by an intermediate of this node's own certificate. */
+export function isTrusted(leaf: X509Certificate, { chain, trusted }: Certificates['identity']): boolean {
+  return isCurrent(leaf) && pathToRoot(leaf, [...trusted, ...chain.slice(1)], trusted) !== null;
+}
+
+/** Whether a certificate is valid for the host of a URL. */
+export function coversUrl(leaf: X509Certificate, url: string): boolean {
+  return URL.canParse(url) && covers(leaf, hostOf(url));
+}
+
+const hostOf = (url: string): string => new URL(url).hostname.replace(/^\[|\]$/g, '');
+
+const covers = (leaf: X509Certificate, host: string): boolean =>
+  (isIP(host) === 0 ? leaf.checkHost(host) : leaf.checkIP(host)) !== undefined;
+
 /** Refuses a certificate that peers would refuse, before it can cut this node off. */
 function checkPeerCertificate(file: PemFile, key: PemFile, ca: PemFile, name: string): readonly X509Certificate[] {
   const [leaf, ...intermediates] = parseChain(file, key);
@@ -113,8 +130,8 @@ function checkPeerCertificate(file: PemFile, key: PemFile, ca: PemFile, name: st
 
 function uncoveredHostsOf(leaf: X509Certificate, config: NodeConfig): readonly string[] {
   const { endpoint, adminUrl } = advertisedUrls(config, config);
-  const hosts = new Set([endpoint, adminUrl].map((url) => new URL(url).hostname.replace(/^\[|\]$/g, '')));
-  return [...hosts].filter((host) => (isIP(host) === 0 ? leaf.checkHost(host) : leaf.checkIP(host)) === undefined);
+  const hosts = new Set([endpoint, adminUrl].map(hostOf));
+  return [...hosts].filter((host) => !covers(leaf, host));
 }
 
 function describeChain(role: LoadedCertificate['role'], file: PemFile, key: PemFile, ca: PemFile): LoadedCertificate {
@@ -146,7 +163,9 @@ export function certificateSource(config: NodeConfig): FileSource<Certificates> 
       certificates.push(describeChain('peer', file(tlsPeerCert), file(tlsPeerKey), file(tlsCa)));
     const fingerprints = parseCertificates(file(tlsCa)).map(({ fingerprint256 }) => fingerprint256);
     const loaded = { authorities: { path: tlsCa, fingerprints }, certificates };
-    return { server, peer, dialContext: createSecureContext(peer), validity, uncoveredHosts, loaded };
+    const [chain, trusted] = [parseCertificates(file(tlsPeerCert)), parseCertificates(file(tlsCa))];
+    const identity = { chain, trusted, ca, key: createPrivateKey(peer.key) };
+    return { server, peer, dialContext: createSecureContext(peer), validity, uncoveredHosts, loaded, identity };
   };
 
   const parse: FileSource<Certificates>['parse'] = (texts, previous) => {

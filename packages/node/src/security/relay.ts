@@ -1,12 +1,15 @@
 import { randomBytes } from 'node:crypto';
-import { type Caller, withoutToken } from '@kimberlite/base';
+import { type Caller, visitorAt, withoutToken } from '@kimberlite/base';
 import type { Database } from '@kimberlite/client';
 import { embeddedClient } from '@kimberlite/client/embedded';
 import type { CallerOrVisitor } from '@kimberlite/functions';
+import { z } from 'zod';
+import type { Fleet } from '../fleet/fleet.ts';
 import type { OpenLocal } from '../network/client/local-socket.ts';
 
 // A relay is a client inside a node that calls functions for many callers. In place of a token, its calls may carry the caller
-// itself as JSON. Only a local socket can be a relay's, and a node that forwards one proves that to its peer.
+// itself as JSON. Only a local socket can be a relay's, and a node that forwards one proves that to its peer. The
+// exception is the relay of an action whose tenant has just moved: it follows with its node's proof, and is trusted for that tenant.
 
 /** Starts each such token, so that text from a user that a relay passes on can never name a caller. */
 export const ownRelayKey = randomBytes(16).toString('hex');
@@ -22,15 +25,38 @@ export const relayCaller: Caller = {
   ...withoutToken,
 };
 
-export const relayClient = (openLocal: OpenLocal, isEncrypted = false): Database =>
-  embeddedClient(undefined, () => openLocal(isEncrypted, true));
+export const relayClient = (openLocal: OpenLocal, fleet: Fleet): Database =>
+  embeddedClient(undefined, () => openLocal(false, true), fleet.access(false, ownRelayKey));
 
 /** The `token` of a relay's call for this caller. */
 export const vouchFor = (caller: Caller): string => ownRelayKey + JSON.stringify(caller);
 
+const internal = { role: 'admin', tables: null, ...withoutToken } as const;
+
 /** The `token` for the calls of an action or a route. */
 export const internalToken = (tenantId: number, { id, role, issuer }: CallerOrVisitor): string =>
-  vouchFor({ role: 'admin', tenantId, tables: null, issuer, subject: id, internalRole: role, ...withoutToken });
+  vouchFor({ tenantId, issuer, subject: id, internalRole: role, ...internal });
+
+const foreignSchema = z.union([
+  z.object({ isVisitor: z.literal(true), subject: z.string() }),
+  z.object({
+    tenantId: z.int().positive(),
+    issuer: z.string().nullable(),
+    subject: z.string().nullable(),
+    internalRole: z.enum(['visitor', 'timer', 'read', 'call', 'write', 'admin']),
+  }),
+]);
+
+/** The caller that another cluster's relay names, or null. It can name only a visitor, or the caller of a run that `mayActFor` allows. */
+export function foreignCaller(json: string, mayActFor: (tenantId: number) => boolean): Caller | null {
+  try {
+    const named = foreignSchema.parse(JSON.parse(json));
+    if ('isVisitor' in named) return visitorAt(named.subject);
+    return mayActFor(named.tenantId) ? { ...named, ...internal } : null;
+  } catch {
+    return null;
+  }
+}
 
 /** Null for any other token. */
 export const vouchedCaller = (token: string, relayKey: string | undefined): Caller | null =>

@@ -16,6 +16,8 @@ export interface VisitorsOptions {
   /** The file descriptors for all clients. */
   readonly descriptorsMax: number;
   readonly metrics: Pick<Metrics, 'gauge'>;
+  /** The caller's address, if a node of another cluster has forwarded the request. */
+  readonly forwardedAddress?: (request: IncomingMessage) => string | undefined;
 }
 
 /** A page has two connections, and an office or a mobile network puts many users behind one address. */
@@ -75,7 +77,7 @@ export class Visitors {
   }
 
   addressOf(request: IncomingMessage): string {
-    return addressOf(request, this.proxies);
+    return this.options.forwardedAddress?.(request) ?? addressOf(request, this.proxies);
   }
 
   /** For a caller without a token. Undefined where it is refused, or has full access. */

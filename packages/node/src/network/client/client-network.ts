@@ -14,6 +14,7 @@ import { type Codec, type ConnectionErrorCode, replicaOfUrl } from '@kimberlite/
 import { type WebSocket, WebSocketServer } from 'ws';
 import type { ActionCallers } from '../../actions/action-callers.ts';
 import { ActionConnection, readActionLogin } from '../../actions/action-connection.ts';
+import type { Fleet } from '../../fleet/fleet.ts';
 import type { OriginCheck } from '../origin-check.ts';
 import { type Act, actionPath, serveAction } from '../../admin/action-socket.ts';
 import type { Address } from '../address.ts';
@@ -55,6 +56,7 @@ export interface ClientNetworkOptions {
   readonly tls: NodeTls | undefined;
   readonly authenticator: Authenticator;
   readonly visitors: Visitors;
+  readonly fleet: Fleet;
   readonly authorize: AdminAccess;
   /** Connections that this node serves. It forwards at most as many again. */
   readonly connectionsMax: number;
@@ -119,7 +121,7 @@ export class ClientNetwork implements Clients {
 
   constructor(options: ClientNetworkOptions) {
     this.options = options;
-    this.callTokens = new CallTokenChecker(options.authenticator);
+    this.callTokens = new CallTokenChecker(options.authenticator, options.fleet);
     const server = createServer({ IncomingMessage: WebSocketOrPlainRequest, ...clientServerOptions });
     options.tls?.protect(server, 'client', options.budget);
     options.budget.guard(server);
@@ -209,11 +211,16 @@ export class ClientNetwork implements Clients {
     if (untrusted !== null) return this.refuse(upgrade, 403, untrusted.header, untrusted.message);
     const wanted = replicaOfUrl(url);
     if (!wanted.ok) return this.refuse(upgrade, 400, 'bad-url', wanted.error);
-    const source = isLocalRelay(socket)
-      ? relaySource(ownRelayKey)
-      : { address: this.options.visitors.addressOf(upgrade.request) };
+    const source = this.sourceOf(upgrade.request);
     if (wanted.value === null || wanted.value === replica) this.serve(upgrade, source);
     else this.forward(wanted.value, upgrade, source);
+  }
+
+  private sourceOf(request: IncomingMessage): Source {
+    if (isLocalRelay(request.socket)) return relaySource(ownRelayKey);
+    const node = this.options.fleet.senderOf(request);
+    if (node?.relayKey !== undefined) return relaySource(node.relayKey, node.cluster);
+    return { address: this.options.visitors.addressOf(request) };
   }
 
   private refuse({ request, socket }: Upgrade, status: number, reason: string, why: string): void {

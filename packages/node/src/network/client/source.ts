@@ -7,16 +7,22 @@ export interface Source {
   readonly address: string;
   /** Set for a node's relay: the start of the tokens that the node vouches for. */
   readonly relayKey?: string;
+  /** Set if that node is of another cluster. */
+  readonly cluster?: string;
 }
 
 /** Carries a `Source` to the target of a forwarded connection, under the forwarding proof. */
 export const sourceHeader = 'x-kimberlite-source';
 const relayMark = 'relay ';
 
-export const relaySource = (relayKey: string): Source => ({ address: 'relay', relayKey });
+export const relaySource = (relayKey: string, cluster?: string): Source => ({
+  address: 'relay',
+  relayKey,
+  ...(cluster !== undefined && { cluster }),
+});
 
-export const formatSource = ({ address, relayKey }: Source): string =>
-  relayKey === undefined ? address : relayMark + relayKey;
+export const formatSource = ({ address, relayKey, cluster }: Source): string =>
+  relayKey === undefined ? address : relayMark + relayKey + (cluster === undefined ? '' : ` ${cluster}`);
 
 /** Stands for a caller whose address is unknown. Such callers would otherwise all share the limits of one. */
 const connectionOf = ({ socket }: IncomingMessage): string => `${socket.remoteAddress}#${socket.remotePort}`;
@@ -24,7 +30,9 @@ const connectionOf = ({ socket }: IncomingMessage): string => `${socket.remoteAd
 /** The request's proof must have been checked. A node of protocol version 3 sends no source. */
 export function forwardedSource(request: IncomingMessage): Source {
   const address = request.headers[sourceHeader]?.toString() ?? connectionOf(request);
-  return address.startsWith(relayMark) ? relaySource(address.slice(relayMark.length)) : { address };
+  if (!address.startsWith(relayMark)) return { address };
+  const [relayKey = '', cluster] = address.slice(relayMark.length).split(' ');
+  return relaySource(relayKey, cluster);
 }
 
 const familyOf = (address: string): 'ipv4' | 'ipv6' => (isIPv4(address) ? 'ipv4' : 'ipv6');

@@ -1,0 +1,120 @@
+import type { IncomingMessage } from 'node:http';
+import { clusterUri } from '@kimberlite/base';
+import type { MovedAccess } from '@kimberlite/client/embedded';
+import { findMove, type KernelState, movedProblem } from '@kimberlite/kernel';
+import type { NodeConfig } from '../config/config.ts';
+import { authModeOf } from '../config/security-config.ts';
+import type { ErrorReport } from '../http-api/answers.ts';
+import { type Certificates, coversUrl, hasName } from '../security/certificates.ts';
+import { createProof, type NodeClaims, type NodeProof, readProof } from './node-proof.ts';
+
+export interface FleetOptions {
+  readonly config: NodeConfig;
+  /** Null while the replica has no state, and for an application's own machine. */
+  readonly state: () => KernelState | null;
+  /** Undefined without TLS. */
+  readonly identity: () => Certificates['identity'] | undefined;
+  /** How long after its admission a run of an action or a route can still make calls. */
+  readonly runMsMax: () => number;
+}
+
+type MoveRecord = NonNullable<ReturnType<typeof findMove>>;
+
+export const proofHeader = 'kimberlite-node';
+
+/** A proof is sent for one minute. The rest of its life allows for the difference between clocks. */
+const proofMs = { used: 60_000, valid: 300_000 } as const;
+/** Verified proofs that are kept. Each node of another cluster has a few. */
+const knownProofsMax = 1_024;
+
+/** What a node knows of the clusters that its tenants have moved to or from, and how far it trusts their nodes. */
+export class Fleet {
+  private readonly options: FleetOptions;
+  private readonly knownProofs = new Map<string, NodeProof>();
+  /** For each cluster, a tenant whose record has named it. */
+  private readonly examples = new Map<string, number>();
+  private own = { proof: '', createdMs: 0 };
+
+  constructor(options: FleetOptions) {
+    this.options = options;
+  }
+
+  /** As far as this replica knows. */
+  recordOf(tenantId: number | undefined): MoveRecord | undefined {
+    const state = this.options.state();
+    return state === null || tenantId === undefined ? undefined : findMove(state, tenantId);
+  }
+
+  /** `TenantMoved`, if this replica knows that another cluster serves the tenant. */
+  movedError(tenantId: number | undefined): ErrorReport | undefined {
+    const state = this.options.state();
+    const problem = state === null || tenantId === undefined ? undefined : movedProblem(state, tenantId);
+    return problem && { ...problem, outcome: 'not-applied' };
+  }
+
+  /** How a client of this node dials another cluster. `isEncrypted` is true if its caller came over TLS. */
+  access(isEncrypted: boolean, relayKey?: string): MovedAccess {
+    const { config, identity } = this.options;
+    return {
+      ca: () => identity()?.ca,
+      requiresTls: isEncrypted || (config.tlsCert !== undefined && config.tlsMode !== 'allow'),
+      headers: () => (relayKey === undefined ? {} : { [proofHeader]: this.sign({ relayKey }) }),
+    };
+  }
+
+  /** Goes with a forwarded request. It cannot open a relay. */
+  get proof(): string {
+    if (Math.abs(Date.now() - this.own.createdMs) > proofMs.used)
+      this.own = { proof: this.sign({}), createdMs: Date.now() };
+    return this.own.proof;
+  }
+
+  /** The claims of the request's sender, if that is a node of a cluster which a move's record names. */
+  senderOf({ headers }: Pick<IncomingMessage, 'headers'>): NodeClaims | null {
+    const text = headers[proofHeader];
+    if (typeof text !== 'string') return null;
+    const proof = this.knownProofs.get(text) ?? readProof(text, this.options.identity());
+    if (proof === null || !this.accepts(proof)) return null;
+    if (this.knownProofs.size >= knownProofsMax) this.knownProofs.clear();
+    this.knownProofs.set(text, proof);
+    return proof.claims;
+  }
+
+  /** Whether a cluster may still be running actions that it began while the tenant was its own. */
+  mayActFor(cluster: string, tenantId: number): boolean {
+    const record = this.recordOf(tenantId);
+    // The tenant is still that cluster's, so the call gets `TenantMoved` unless the activation commits first.
+    if (record?.cluster === cluster && (record.phase === 'arriving' || record.phase === 'discarded')) return true;
+    const arrival = record?.phase === 'arrived' ? record : record?.arrival;
+    const sinceMs = Date.now() - (arrival?.timestamp ?? 0) / 1000;
+    return arrival?.cluster === cluster && sinceMs < this.options.runMsMax() + proofMs.valid;
+  }
+
+  private sign(claims: Pick<NodeClaims, 'relayKey'>): string {
+    const { config, identity } = this.options;
+    return createProof({ cluster: config.clusterId, expiresAtMs: Date.now() + proofMs.valid, ...claims }, identity());
+  }
+
+  private accepts({ claims: { cluster, expiresAtMs }, signer }: NodeProof): boolean {
+    const { config } = this.options;
+    const leftMs = expiresAtMs - Date.now();
+    if (leftMs < 0 || leftMs > 2 * proofMs.valid) return false;
+    // A node without authentication believes every caller.
+    if (authModeOf(config) === null) return this.endpointsOf(cluster) !== undefined;
+    const endpoints = signer === null ? undefined : this.endpointsOf(cluster);
+    if (signer === null || endpoints === undefined) return false;
+    if (hasName(signer.subjectAltName, clusterUri(cluster))) return true;
+    // This CA does not name clusters, so the certificate must be one that the cluster's clients would accept.
+    return config.tlsPeerName !== undefined && endpoints.some((endpoint) => coversUrl(signer, endpoint));
+  }
+
+  private endpointsOf(cluster: string): readonly string[] | undefined {
+    const naming = (record: MoveRecord | null | undefined): MoveRecord | undefined =>
+      record == null ? undefined : record.cluster === cluster ? record : naming(record.arrival);
+    let found = naming(this.recordOf(this.examples.get(cluster)));
+    for (const at = this.options.state()?.moves.ascend(); found === undefined && at?.key !== undefined; at.next())
+      found = naming(at.value);
+    if (found !== undefined) this.examples.set(cluster, found.tenantId);
+    return found?.endpoints;
+  }
+}

@@ -1,0 +1,37 @@
+import type { IncomingMessage } from 'node:http';
+import { z } from 'zod';
+import type { Fleet } from './fleet.ts';
+
+/** In a request, it describes the original one. In a response, it means that the request was neither run nor passed on. */
+export const forwardedHeader = 'kimberlite-forwarded';
+
+const schema = z.object({
+  /** The clusters that have passed it on. */
+  hops: z.int().positive(),
+  /** The first node has checked it against its own allowed origins. */
+  origin: z.string().optional(),
+  /** The key of a visitor's limits. It has no space, so that `formatSource` cannot make it look like a relay. */
+  address: z
+    .string()
+    .regex(/^[!-~]{1,128}$/)
+    .optional(),
+  /** Of a route, as its caller wrote it. */
+  url: z.url().optional(),
+});
+
+export type Forwarded = z.output<typeof schema>;
+
+export const formatForwarded = (forwarded: Forwarded): string =>
+  Buffer.from(JSON.stringify(forwarded)).toString('base64url');
+
+/** Null unless the request was forwarded. Only a proven node can name the caller's address and URL. */
+export function forwardedOf(request: IncomingMessage, fleet: Fleet): Forwarded | null {
+  const text = request.headers[forwardedHeader];
+  if (typeof text !== 'string') return null;
+  try {
+    const given = schema.parse(JSON.parse(Buffer.from(text, 'base64url').toString()));
+    return fleet.senderOf(request) === null ? { hops: given.hops, origin: given.origin } : given;
+  } catch {
+    return null;
+  }
+}

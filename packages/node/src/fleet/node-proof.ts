@@ -1,0 +1,51 @@
+import { type KeyObject, sign, verify, X509Certificate } from 'node:crypto';
+import { isHex128 } from '@kimberlite/base';
+import { z } from 'zod';
+import { type Certificates, isTrusted } from '../security/certificates.ts';
+
+// How a node shows another cluster whose node it is. The client port asks for no certificates and may be behind a proxy, so the
+// node signs its claims with the key of its peer certificate, and sends them in a header.
+
+const claimsSchema = z.object({
+  cluster: z.string().refine(isHex128),
+  expiresAtMs: z.int(),
+  /** Set for the connection of a relay. */
+  relayKey: z.string().refine(isHex128).optional(),
+});
+
+export type NodeClaims = z.output<typeof claimsSchema>;
+
+export interface NodeProof {
+  readonly claims: NodeClaims;
+  /** Null unless a trusted certificate has signed the claims. */
+  readonly signer: X509Certificate | null;
+}
+
+type Identity = Certificates['identity'];
+
+/** The prefix keeps the signature from meaning anything in a TLS handshake. */
+const signedBytes = (claims: Buffer): Buffer => Buffer.concat([Buffer.from('kimberlite node proof\n'), claims]);
+const hashFor = ({ asymmetricKeyType }: KeyObject): string | null =>
+  asymmetricKeyType?.startsWith('ed') ? null : 'sha256';
+
+/** A node without TLS can only state its claims. */
+export function createProof(claims: NodeClaims, identity: Identity | undefined): string {
+  const json = Buffer.from(JSON.stringify(claims));
+  const signed = identity ? [identity.chain[0].raw, sign(hashFor(identity.key), signedBytes(json), identity.key)] : [];
+  return [json, ...signed].map((part) => part.toString('base64url')).join('.');
+}
+
+/** Null if the text is malformed. The caller checks the expiry and the signer's names. */
+export function readProof(text: string, identity: Identity | undefined): NodeProof | null {
+  const [json, certificate, signature] = text.split('.', 3).map((part) => Buffer.from(part, 'base64url'));
+  try {
+    const claims = claimsSchema.parse(JSON.parse(String(json)));
+    if (!json || !certificate || !signature || !identity) return { claims, signer: null };
+    const leaf = new X509Certificate(certificate);
+    const isValid =
+      isTrusted(leaf, identity) && verify(hashFor(leaf.publicKey), signedBytes(json), leaf.publicKey, signature);
+    return { claims, signer: isValid ? leaf : null };
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,209 @@
+import http, { type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http';
+import https from 'node:https';
+import { pipeline } from 'node:stream/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { err, ok, type Result } from '@kimberlite/base';
+import type { NodeMetrics } from '../admin/metrics.ts';
+import { type Answer, errorAnswer, type ErrorReport, nameEndpoints } from '../http-api/answers.ts';
+import { isEncrypted } from '../security/node-tls.ts';
+import type { Visitors } from '../security/visitors.ts';
+import { type Fleet, proofHeader } from './fleet.ts';
+import { formatForwarded, forwardedHeader, forwardedOf } from './forwarded.ts';
+
+export interface RequestForwarderOptions {
+  readonly fleet: Fleet;
+  readonly visitors: Visitors;
+  readonly metrics: NodeMetrics;
+}
+
+/** A call or a route's request that this cluster has not run, because its tenant has moved. */
+export interface MovedRequest {
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+  /** Aborted once the caller has gone. */
+  readonly signal: AbortSignal;
+  readonly body: Buffer;
+  /** This cluster's `TenantMoved`, whose endpoints an operator has set. */
+  readonly moved: ErrorReport;
+  /** How long the other cluster may take to run it. */
+  readonly timeoutMs: number;
+  /** Set for a route. */
+  readonly url?: string;
+}
+
+interface Failure {
+  readonly why: string;
+  readonly mayHaveRun: boolean;
+}
+
+/** Ends a loop of records that point at each other. */
+const hopsMax = 8;
+/** For a connection with its TLS handshake. */
+const connectTimeoutMs = 2_000;
+/** How long a request waits for the other cluster to activate the tenant, and the pauses between its attempts. */
+const switchWait = { totalMs: 10_000, firstMs: 20, longestMs: 250 } as const;
+/** Lets the other cluster report a timeout itself. */
+const marginMs = 2_000;
+/** An endpoint that has failed is tried last for this long. */
+const avoidMs = 10_000;
+/** Each request holds a connection. The limit is per cluster, so that one that hangs does not affect the others. */
+const runningMax = 1_024;
+/** Idle connections close before a node or a proxy would close them under a request. */
+const agentOptions = { keepAlive: true, timeout: 4_000 } as const;
+
+/** Headers that concern one connection. */
+const hopByHop = /^(connection|keep-alive|proxy-.*|te|trailer|transfer-encoding|upgrade|expect|host)$/;
+
+const endToEnd = (headers: IncomingHttpHeaders): IncomingHttpHeaders =>
+  Object.fromEntries(Object.entries(headers).filter(([name]) => !hopByHop.test(name)));
+
+/** Names the tenant of a call, because the other cluster may have another default. */
+function pathOf({ request: { url: path = '/' }, url, moved }: MovedRequest): string {
+  if (url !== undefined) return path;
+  const [name, search] = path.split('?', 2);
+  const parameters = new URLSearchParams(search);
+  parameters.set('tenantId', String(moved['tenantId']));
+  return `${name}?${parameters}`;
+}
+
+function failureAnswer(moved: ErrorReport, { why, mayHaveRun }: Failure): Answer {
+  const message = `${moved.message}. This node could not complete the request there: ${why}`;
+  return errorAnswer({
+    ...moved,
+    message,
+    ...(mayHaveRun ? { code: 'Timeout', outcome: 'unknown' } : { retryable: true }),
+  });
+}
+
+/** Passes requests on to their tenant's cluster with the caller's own credentials, which a redirect would lose. */
+export class RequestForwarder {
+  private readonly options: RequestForwarderOptions;
+  private readonly agents = { plain: new http.Agent(agentOptions), secure: new https.Agent(agentOptions) };
+  private readonly avoided = new Set<string>();
+  private readonly running = new Map<unknown, number>();
+  private turn = 0;
+
+  constructor(options: RequestForwarderOptions) {
+    this.options = options;
+  }
+
+  /** Resolves with this node's own answer, or with null once it has relayed the other cluster's. */
+  async forward(given: MovedRequest): Promise<Answer | null> {
+    const { request, response, moved } = given;
+    const { fleet } = this.options;
+    nameEndpoints(response, moved);
+    const hops = forwardedOf(request, fleet)?.hops ?? 0;
+    const phase = fleet.recordOf(Number(moved['tenantId']))?.phase;
+    // During the switch, the two clusters point at each other.
+    if (hops >= hopsMax || (hops > 0 && phase !== 'released' && phase !== 'moved'))
+      return { ...errorAnswer({ ...moved, retryable: true }), headers: { [forwardedHeader]: 'refused' } };
+    const { cluster } = moved;
+    const running = this.running.get(cluster) ?? 0;
+    if (running >= runningMax)
+      return failureAnswer(moved, { why: `${runningMax} requests are waiting for it`, mayHaveRun: false });
+    this.running.set(cluster, running + 1);
+    try {
+      const answered = await this.sendUntilServed(given);
+      return answered.ok ? await this.relay(answered.value, response) : failureAnswer(moved, answered.error);
+    } finally {
+      this.running.set(cluster, (this.running.get(cluster) ?? 1) - 1);
+    }
+  }
+
+  close(): void {
+    for (const agent of Object.values(this.agents)) agent.destroy();
+  }
+
+  private async sendUntilServed(given: MovedRequest): Promise<Result<IncomingMessage, Failure>> {
+    const deadlineMs = performance.now() + Math.min(given.timeoutMs, switchWait.totalMs);
+    for (let pauseMs: number = switchWait.firstMs; ; pauseMs = Math.min(2 * pauseMs, switchWait.longestMs)) {
+      const sent = await this.sendToAny(given);
+      if (!sent.ok || sent.value.headers[forwardedHeader] === undefined) return sent;
+      sent.value.resume();
+      if (performance.now() + pauseMs > deadlineMs) return err({ why: 'the move has not finished', mayHaveRun: false });
+      await sleep(pauseMs);
+    }
+  }
+
+  /** Tries another endpoint only if no connection was made, so a request never runs twice. */
+  private async sendToAny(given: MovedRequest): Promise<Result<IncomingMessage, Failure>> {
+    const { avoided } = this;
+    const all = given.moved['endpoints'] as readonly string[];
+    const first = this.turn++ % all.length;
+    const endpoints = [...all.slice(first), ...all.slice(0, first)];
+    const reasons = new Set<string>();
+    for (const endpoint of endpoints.sort((a, b) => Number(avoided.has(a)) - Number(avoided.has(b)))) {
+      const sent = await this.send(given, endpoint);
+      if (sent.ok || given.signal.aborted) return sent;
+      if (!avoided.has(endpoint)) setTimeout(() => avoided.delete(endpoint), avoidMs).unref();
+      avoided.add(endpoint);
+      if (sent.error.mayHaveRun) return sent;
+      reasons.add(sent.error.why);
+    }
+    return err({ why: [...reasons].join('; '), mayHaveRun: false });
+  }
+
+  private headersOf({ request, body, moved, url }: MovedRequest): IncomingHttpHeaders {
+    const { fleet, visitors } = this.options;
+    const before = forwardedOf(request, fleet);
+    const { origin = before?.origin, ...headers } = endToEnd(request.headers);
+    const hops = (before?.hops ?? 0) + 1;
+    return {
+      ...headers,
+      'content-length': String(body.length),
+      'kimberlite-tenant': String(moved['tenantId']),
+      'x-forwarded-for': [headers['x-forwarded-for'] ?? [], request.socket.remoteAddress].flat().join(', '),
+      [forwardedHeader]: formatForwarded({ hops, origin, url, address: visitors.addressOf(request) }),
+      [proofHeader]: fleet.proof,
+    };
+  }
+
+  private send(given: MovedRequest, endpoint: string): Promise<Result<IncomingMessage, Failure>> {
+    const { request, body, signal, timeoutMs } = given;
+    const { ca, requiresTls } = this.options.fleet.access(isEncrypted(request.socket));
+    let mayHaveRun = false;
+    return new Promise<IncomingMessage>((resolve, reject) => {
+      const base = new URL(endpoint.replace(/^ws/, 'http'));
+      const isSecure = base.protocol === 'https:';
+      if (requiresTls && !isSecure) throw new Error(`${endpoint} does not use TLS`);
+      const outgoing = (isSecure ? https : http).request(base, {
+        method: request.method,
+        path: base.pathname.replace(/\/$/, '') + pathOf(given),
+        headers: this.headersOf(given),
+        agent: this.agents[isSecure ? 'secure' : 'plain'],
+        ca: ca(),
+        rejectUnauthorized: true,
+      });
+      const limit = (ms: number, what: string): NodeJS.Timeout =>
+        setTimeout(() => outgoing.destroy(new Error(`no ${what} within ${ms} ms`)), ms);
+      let timer = limit(connectTimeoutMs, 'connection');
+      const connected = (): void => {
+        clearTimeout(timer);
+        timer = limit(timeoutMs + marginMs, 'answer');
+        mayHaveRun = true;
+        outgoing.end(body);
+      };
+      const abandon = (): void => void outgoing.destroy(new Error('the caller has gone'));
+      outgoing.on('error', reject).once('response', resolve);
+      outgoing.once('socket', (socket) =>
+        outgoing.reusedSocket ? connected() : socket.once(isSecure ? 'secureConnect' : 'connect', connected),
+      );
+      outgoing.once('close', () => {
+        clearTimeout(timer);
+        signal.removeEventListener('abort', abandon);
+      });
+      if (signal.aborted) abandon();
+      else signal.addEventListener('abort', abandon);
+    }).then(ok, (error: NodeJS.ErrnoException) => err({ why: error.message || String(error.code), mayHaveRun }));
+  }
+
+  private async relay(answer: IncomingMessage, response: ServerResponse): Promise<null> {
+    const { statusCode = 502, headers } = answer;
+    this.options.metrics.countResponse(statusCode);
+    response.writeHead(statusCode, endToEnd(headers));
+    if (headers['content-length'] === undefined) response.flushHeaders();
+    // If either side breaks off, the other's connection is closed, which is all that can be reported.
+    await pipeline(answer, response).catch(() => {});
+    return null;
+  }
+}
