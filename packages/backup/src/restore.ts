@@ -7,6 +7,7 @@ import { type ChosenSource, replayMostAdvanced } from './choose-source.ts';
 import type { ReplayOptions } from './directory/replay-directory.ts';
 import { readLaterRevocations } from './later-revocations.ts';
 import { withWorkspace } from './segments/workspace.ts';
+import { type KernelState, leavingTenants } from '@kimberlite/kernel';
 
 export type RestoreOptions = Omit<ReplayOptions, 'expect' | 'workspace'>;
 
@@ -43,6 +44,12 @@ async function restore(
   const carried = carry?.(replay.state());
   const foundation = replay.foundation(first.clusterId, 'new', carried?.state);
   for (const config of configs) await formatFrom(config, foundation, options.machine?.machine.name);
+  for (const tenantId of options.machine ? [] : leavingTenants(replay.state() as KernelState)) {
+    options.reporter.note(
+      `Warning: tenant ${tenantId} is frozen, because it was moving to a cluster that may serve it by now. ` +
+        `If that cluster does not, abort the move and run \`kimberlite tenant unfreeze ${tenantId}\`.`,
+    );
+  }
   const { position, stateHash } = foundation;
   const time = new Date(replay.timestamp() / 1000).toISOString();
   return { op: replay.op(), position, time, stateHash, ...(carried && { laterRevocations: carried.count }), ...chosen };

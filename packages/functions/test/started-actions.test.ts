@@ -15,6 +15,7 @@ import { describe, expect, test } from 'vitest';
 import { Dispatcher } from '../../host/src/actions/dispatcher.ts';
 import { mutation, reject, z } from '../src/index.ts';
 import { call, Primary } from './primary.ts';
+import { moveDigest } from '../../kernel/src/move/move-digest.ts';
 
 const functions = {
   mail: { kind: 'action', input: z.object({ to: z.string() }) },
@@ -345,4 +346,43 @@ describe('sharing', () => {
 test('an older SDK, which calls an action as a mutation, learns why that fails', () => {
   const [outcome] = new Primary(functions, []).send([call('mail', { to: 'ada' })]);
   expect(outcome).toMatchObject({ code: 'FunctionNotFound', message: expect.stringContaining('is an action') });
+});
+
+describe('a held tenant', () => {
+  const step = (step, more) => ({ type: 'MoveTenant', tenantId: 1, move: '1'.repeat(32), step, ...more });
+  const begin = step('begin', { cluster: 'b'.repeat(32), endpoints: ['ws://b'] });
+  const freeze = (frozen) => ({ type: 'FreezeTenant', tenantId: 1, frozen });
+
+  test('a fence records the ends of attempts, and begins none', () => {
+    const node = new Node();
+    node.order();
+    node.send([call('order', {}), begin, step('fence', { forMs: 500 })]);
+    node.end(ok, 490);
+    expect([node.attempts.length, node.actions.length]).toEqual([1, 1]);
+    node.pass(500);
+    expect(node.attempts).toHaveLength(2);
+  });
+
+  test('a freeze uses up no attempt', () => {
+    const node = new Node();
+    node.order({ options: { attempts: 1 } });
+    node.send([call('order', {}), freeze(true)]);
+    node.end(failed, 2_000);
+    expect([node.attempts.length, node.tickAt]).toEqual([1, Infinity]);
+    node.send([freeze(false)]);
+    node.pass(50);
+    expect(node.attempts).toHaveLength(3);
+  });
+
+  test('a release aborts its attempts, and a cancel begins the ready ones', () => {
+    const node = new Node();
+    node.order();
+    node.send([call('order', {}), begin]);
+    node.send([step('release', { copy: 1, digest: moveDigest(node.state, 1) })]);
+    node.pass(20);
+    expect([node.attempts.length, node.running.size, countActions(node.state).pending]).toEqual([1, 0, 0]);
+    node.send([step('cancel', { copy: 1 })]);
+    node.pass(20);
+    expect(node.running.size).toBe(1);
+  });
 });

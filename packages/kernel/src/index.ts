@@ -39,6 +39,7 @@ export { moveDigest } from './move/move-digest.ts';
 export { partBytesDefault } from './move/part-writer.ts';
 export { type PartRead, readPart } from './move/read-part.ts';
 export * from './mover/index.ts';
+export { leavingTenants, withLeavingFrozen, withoutMoves } from './restore/restored-moves.ts';
 export { isRevoked } from './state/revocations.ts';
 export { nextExpiry } from './state/expiry.ts';
 export { budgetGrowthBytes } from './memory/budget-growth.ts';

@@ -398,3 +398,12 @@ export function crowdedState(): KernelState {
   const state = initialState();
   return applyBatch(state, committed(state, plan.map(accept))).state;
 }
+
+const moving = { type: 'MoveTenant', tenantId: 2, move: '1'.repeat(32) };
+
+/** They stop most other commands of their tenants, so `rawCommand` leaves them out. */
+export const holdingCommand: fc.Arbitrary<unknown> = fc.constantFrom<unknown>(
+  ...[true, false].map((frozen) => ({ type: 'FreezeTenant', tenantId: 1, frozen })),
+  { ...moving, step: 'receive', cluster: 'b'.repeat(32), endpoints: ['ws://b'] },
+  ...['discard', 'finish', 'forget'].map((step) => ({ ...moving, step })),
+);

@@ -21,7 +21,7 @@ import {
 import { expiryKey } from '../src/state/expiry.ts';
 import { indexEntryKey } from '../src/derived/index-entry.ts';
 import { namedKey } from '../src/values/key.ts';
-import { commands, committed, crowdedCommand, crowdedState, rawCommand, seeding } from './arbitrary.ts';
+import { commands, committed, crowdedCommand, holdingCommand, crowdedState, rawCommand, seeding } from './arbitrary.ts';
 import { allRejections } from './rejections.ts';
 import { plainEffect } from './plain-effects.ts';
 
@@ -228,10 +228,17 @@ test('arbitrary commands reach every kind of command and every error, and none t
   const start = crowdedState();
   fc.assert(
     fc.property(
-      fc.array(fc.oneof({ weight: 30, arbitrary: rawCommand }, { weight: 1, arbitrary: crowdedCommand }), {
-        maxLength: 60,
-        size: 'max',
-      }),
+      fc.array(
+        fc.oneof(
+          { weight: 30, arbitrary: rawCommand },
+          { weight: 1, arbitrary: crowdedCommand },
+          { weight: 1, arbitrary: holdingCommand },
+        ),
+        {
+          maxLength: 60,
+          size: 'max',
+        },
+      ),
       (raw) => {
         const accepted: Command[] = [];
         for (const each of [...seeding, ...raw]) {
@@ -247,8 +254,12 @@ test('arbitrary commands reach every kind of command and every error, and none t
             const { code } = outcome.error;
             const { type } = accepted[i] as Command;
             codes.add(code);
-            // Any command can reuse the id of another.
-            if (code !== 'DuplicateIdempotencyId' && !(code in allRejections[type])) unlisted.add(`${type}: ${code}`);
+            // Any command can reuse the id of another, or meet a tenant that is frozen or away.
+            if (
+              !['DuplicateIdempotencyId', 'TenantFrozen', 'TenantMoved'].includes(code) &&
+              !(code in allRejections[type])
+            )
+              unlisted.add(`${type}: ${code}`);
             expect(outcome.error.message.length).toBeGreaterThan(10);
             expect(last(applied.effects[i] as readonly Effect[]).type).toBe('NotifyClient');
             // Its remembered outcome, or the build that it advances, may trigger a budget alert.
@@ -266,6 +277,9 @@ test('arbitrary commands reach every kind of command and every error, and none t
   const every: Record<KernelErrorCode, true> = {
     TenantNotFound: true,
     TenantAlreadyExists: true,
+    TenantMoved: true,
+    TenantFrozen: true,
+    MoveConflict: true,
     InvalidTenantId: true,
     TableNotFound: true,
     TableAlreadyExists: true,

@@ -41,6 +41,8 @@ const inTable = (command: CommandInput): Provoked => ({
 });
 
 const noRoom: CommandInput = { type: 'SetBudget', budgetBytes: 1 };
+const moving = { type: 'MoveTenant', tenantId: 1, move: '1'.repeat(32) } as const;
+const peer = { cluster: 'b'.repeat(32), endpoints: ['ws://b'] };
 const long = 'x'.repeat(2_000);
 const many = (count: number, make: (i: number) => CommandInput): CommandInput[] =>
   Array.from({ length: count }, (_, i) => make(i));
@@ -249,6 +251,13 @@ export const allRejections: { readonly [Type in CommandType]: Provoked } = {
   StartAction: {
     TenantNotFound: [{ type: 'StartAction', tenantId: 9, name: 'mail', input: '' }],
     QuotaExceeded: [noRoom, { type: 'StartAction', tenantId: 1, name: 'mail', input: '' }],
+  },
+  FreezeTenant: { TenantNotFound: [{ type: 'FreezeTenant', tenantId: 9, frozen: true }] },
+  MoveTenant: {
+    TenantNotFound: [{ ...moving, ...peer, tenantId: 9, step: 'begin' }],
+    TenantAlreadyExists: [{ ...moving, ...peer, step: 'receive' }],
+    QuotaExceeded: [noRoom, { ...moving, ...peer, tenantId: 9, step: 'receive' }],
+    MoveConflict: [{ ...moving, step: 'finish' }],
   },
   RetryAction: { TenantNotFound: [{ type: 'RetryAction', tenantId: 9, runId: 'a' }] },
   CancelAction: { TenantNotFound: [{ type: 'CancelAction', tenantId: 9, runId: 'a' }] },

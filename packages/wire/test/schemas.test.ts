@@ -59,7 +59,7 @@ const pinned: Readonly<Record<number, string>> = {
   1: '19ae16653d8315b860034693ff1db8bc',
   2: '3d03f5fec845c040aa2612040561ca27',
   3: 'c91acbf2a2a958731f15a94950f06c9c',
-  4: 'e264e16f0fa31f594e275e308ae682ec',
+  4: '0d89b63cefaa9a6dc0fd308889aba55d',
 };
 
 /** Handshake messages are the same in all versions: a change may only add optional fields. */

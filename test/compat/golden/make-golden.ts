@@ -167,6 +167,18 @@ export function sayContent({ state, sessions, opened: _opened, ...rest }: Checkp
   return show({ ...rest, sessions: bare, stateHash: machine.stateHash(state) });
 }
 
+const moving = {
+  type: 'MoveTenant',
+  move: '1'.repeat(32),
+  cluster: 'b'.repeat(32),
+  endpoints: ['ws://127.0.0.1:1'],
+} as const;
+const holdTenants = [
+  { type: 'CreateTenant', tenantId: 2, name: 'leaving' },
+  { type: 'FreezeTenant', tenantId: 2, frozen: true },
+  { ...moving, tenantId: 2, step: 'begin' },
+  { ...moving, tenantId: 3, step: 'receive' },
+] as const;
 const startAction = { type: 'StartAction', tenantId: 1, name: 'mail', input: '{}' } as const;
 
 /** A state with an index, a projection, an expiry, started actions and a revocation, whose rows take several leaves. */
@@ -184,6 +196,7 @@ function storedState(): StoredReplica {
       { type: 'InsertMany', ...at, rows, ttlMs: 1_000 },
       { type: 'RevokeTokens', subject: 'ada' },
       ...[{}, { afterMs: 1_000 }, { error: 'refused' }].map((more) => ({ ...startAction, ...more })),
+      ...holdTenants,
     ),
   );
 }
@@ -278,6 +291,7 @@ async function directory(): Promise<{ readonly files: string; readonly says: str
       'the action has run',
       async () => (await db.query({ tenantId: 1, table: '$actions' })).rows.length === 0,
     );
+    for (const command of holdTenants) await db.exec(command);
     await db.close();
     await cluster.signal(0, 'SIGTERM');
     const data = join(temporary.path, 'node-0');

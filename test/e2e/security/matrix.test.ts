@@ -65,6 +65,7 @@ const queries = [
   [{ tenantId: 1, table: '$projections' }, ofTenant(read)],
   [{ tenantId: 1, table: '$projections', where: { projection: 'totals' } }, ofTable(read)],
   [{ tenantId: 0, table: '$sessions' }, ofCluster(admin)],
+  [{ tenantId: 0, table: '$moves' }, ofCluster(admin)],
   [{ tenantId: 0, table: '$revocations' }, ofCluster(admin)],
 ];
 
@@ -135,6 +136,8 @@ const commands = [
   ['DropProjection', { tenantId: 1, projection: 'totals' }, ofTable(admin)],
   ['DropIndex', { tenantId: 1, index: 'by_text' }, ofTenant(admin)],
   ['DropTable', notes, ofTable(admin)],
+  ['FreezeTenant', { tenantId: 1, frozen: false }, ofCluster(admin)],
+  ['MoveTenant', { tenantId: 1, move: '1'.repeat(32), step: 'cancel' }, ofCluster(admin)],
   ['DeleteTenant', { tenantId: 1 }, ofCluster(admin)],
   ['Checkpoint', {}, ofCluster(admin)],
   ['Compact', {}, ofCluster(admin)],

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { formatFrom, replayBackup, withWorkspace } from '@kimberlite/backup';
+import { type KernelState, withoutMoves } from '@kimberlite/kernel';
 import type { LoadedMachine } from '@kimberlite/node';
 import { configOfFile } from '@kimberlite/operations';
 import type { Until } from '@kimberlite/replay';
@@ -102,10 +103,11 @@ async function prepare(
       reporter,
       workspace,
     });
+    const state = machine === null ? withoutMoves(replay.state() as KernelState) : replay.state();
     writeCluster(directory, cluster);
     writeConfigs(cluster, nodes);
     for (const config of nodes.map(({ configFile }) => configOfFile(configFile))) {
-      await formatFrom(config, replay.foundation(config.clusterId, 'new'), machine?.machine.name);
+      await formatFrom(config, replay.foundation(config.clusterId, 'new', state), machine?.machine.name);
     }
     writeCluster(directory, { ...cluster, formatted: true });
     const when = new Date(replay.timestamp() / 1000).toISOString();

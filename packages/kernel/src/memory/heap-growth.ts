@@ -10,6 +10,7 @@ import { namedKey, tenantKey, utf8Key } from '../values/key.ts';
 import { bulkRowsMax } from '../limits.ts';
 import type { KernelState } from '../state/state.ts';
 import type { Cell, Column } from '../values/value.ts';
+import { movedProblem } from '../move/gates.ts';
 
 // How much a command may add to the heap, for admission control. No outcome or hash depends on it.
 
@@ -69,6 +70,8 @@ export const matchesMax = (state: KernelState, command: UpdateWhere<Fields>): nu
  */
 export function keepsSize(state: KernelState, command: ClientCommand): boolean {
   if (command.type === 'Query' || !addsData(command)) return true;
+  // A full cluster must still send the callers of a moved tenant on.
+  if (command.type !== 'MoveTenant' && 'tenantId' in command && movedProblem(state, command.tenantId)) return true;
   if (command.idempotencyId !== undefined) {
     const window = state.idempotency.get(tenantKey(windowTenant(command)));
     if (window !== undefined && findOutcome(window, utf8Key(command.idempotencyId)) !== undefined) return true;

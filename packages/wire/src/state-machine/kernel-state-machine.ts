@@ -41,6 +41,7 @@ import {
   rowsExaminedMax,
   spentIn,
   stateHash,
+  withLeavingFrozen,
 } from '@kimberlite/kernel';
 import {
   type Applied,
@@ -402,7 +403,8 @@ export function createKernelStateMachine({
     decoder: () => decoder(decodeText),
     segmented: (options) => segmentedStates(options, meter),
     auditor: () => new Auditor(),
-    refounded: (state, cluster) => (cluster === undefined ? refounded(state) : beginRestore(state, cluster)),
+    refounded: (state, cluster) =>
+      cluster === undefined ? refounded(state) : beginRestore(withLeavingFrozen(state), cluster),
     firstCommand,
     branch: branchOf,
     ...changeFeed,
