@@ -56,8 +56,7 @@ export function moveDigest(state: Holder, tenantId: number, revokedThrough = sta
   for (const table of tablesOf(state, tenantId)) {
     input.reset().plain([table.name, table.keyPlaces, table.created, table.lastId]);
     for (const dependents of dependentsPlain(state, table)) input.plain(dependents);
-    input.lanes(columnsHash(table.columns));
-    input.lanes(table.digest);
+    for (const hash of [columnsHash(table.columns), table.digest]) input.lanes(hash);
     input.hash(digest, digest);
   }
   return digest.hex();
