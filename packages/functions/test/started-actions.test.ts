@@ -191,6 +191,7 @@ describe('starting', () => {
 describe('failures', () => {
   test('the wait doubles until the attempts are used up, and a retry gives them all again', () => {
     const node = new Node();
+    expect(countActions(node.state)).toEqual({ pending: 0, failed: 0 });
     const runId = node.order({ options: { attempts: 4, backoffMs: 100 } });
     for (const waitMs of [100, 200, 400]) {
       node.end(failed, waitMs);

@@ -1,6 +1,6 @@
 import type { Effect } from '../effect.ts';
 import { actionsTable, failedActionsTable, readyActionsTable } from '../state/internal-tables.ts';
-import type { KernelState } from '../state/state.ts';
+import type { KernelState, TenantState } from '../state/state.ts';
 import { namedKey } from '../values/key.ts';
 import { textKey } from './action-rows.ts';
 import { isAway } from '../move/gates.ts';
@@ -14,6 +14,17 @@ type Entry = readonly [action: string, since: number, runId: string];
 
 const rowsOf = (state: KernelState, tenantId: number, table: string) =>
   state.tables.get(namedKey(tenantId, table))?.rows;
+
+/** A new table counts towards its tenant's bytes, and so replaces the tenant's record. */
+const withoutActions = new WeakSet<TenantState>();
+
+/** It saves each scrape a search of the tables for every tenant. */
+function lacksActions(state: KernelState, tenant: TenantState): boolean {
+  if (withoutActions.has(tenant)) return true;
+  const lacks = rowsOf(state, tenant.tenantId, actionsTable) === undefined;
+  if (lacks) withoutActions.add(tenant);
+  return lacks;
+}
 
 /** The ids of a tenant's ready runs of one action, the longest due first. */
 export function* readyRuns(state: KernelState, tenantId: number, name: string): Generator<string, undefined> {
@@ -38,7 +49,7 @@ export function readyActions(state: KernelState, tenantId: number): ReadonlyMap<
 export function tenantsWithReadyActions(state: KernelState): number[] {
   const tenantIds: number[] = [];
   for (const at = state.tenants.ascend(); at.key !== undefined; at.next()) {
-    if (at.value.isFrozen || isAway(at.value)) continue;
+    if (at.value.isFrozen || isAway(at.value) || lacksActions(state, at.value)) continue;
     if ((rowsOf(state, at.value.tenantId, readyActionsTable)?.size ?? 0) > 0) tenantIds.push(at.value.tenantId);
   }
   return tenantIds;
@@ -56,7 +67,7 @@ export const tenantWokenBy = (effect: Effect): number | undefined =>
 export function countActions(state: KernelState): { readonly pending: number; readonly failed: number } {
   let [all, failed] = [0, 0];
   for (const at = state.tenants.ascend(); at.key !== undefined; at.next()) {
-    if (isAway(at.value)) continue;
+    if (isAway(at.value) || lacksActions(state, at.value)) continue;
     const size = rowsOf(state, at.value.tenantId, actionsTable)?.size ?? 0;
     all += size;
     if (size > 0) failed += rowsOf(state, at.value.tenantId, failedActionsTable)?.size ?? 0;

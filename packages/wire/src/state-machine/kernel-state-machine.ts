@@ -162,6 +162,7 @@ function applyValid(run: Run, commands: readonly Parsed[], when: When, session: 
     run.isHalted = isChained && isHalting(command, outcome, version);
     if (!run.isHalted && !run.isSystem) run.meter?.afterCommand(outcome.ok ? undefined : outcome.error);
   }
+  run.meter?.afterCommands();
   run.changedBytes += batch.changedBytes;
   run.state = batch.finish();
   for (; i < commands.length; i++) reject(run, callNotRun(), when);
