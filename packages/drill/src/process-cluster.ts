@@ -32,6 +32,8 @@ export interface ProcessClusterOptions {
   readonly environment?: (replica: number, bin: string) => Readonly<Record<string, string>>;
   /** Requires TLS and tokens. Clients connect with `access`. */
   readonly secure?: boolean;
+  /** Another cluster, whose CA and signing key this one shares and whose ports it avoids. */
+  readonly fleet?: ProcessCluster;
   readonly routes?: Routes;
   /** Aborts all waits. */
   readonly signal?: AbortSignal;
@@ -76,10 +78,10 @@ export class ProcessCluster implements StruckCluster {
 
   /** Writes configurations and formats the data directories; starts nothing. */
   static async create(options: ProcessClusterOptions): Promise<ProcessCluster> {
-    const { bin, directory, nodes, secure = false } = options;
+    const { bin, directory, nodes, fleet, secure = false } = options;
     const clusterId = randomBytes(16).toString('hex');
     mkdirSync(directory, { recursive: true });
-    const credentials = secure ? await createCredentials(bin, directory, clusterId) : null;
+    const credentials = secure ? await createCredentials(bin, directory, clusterId, fleet?.credentials ?? null) : null;
     const cluster = new ProcessCluster(options, clusterId, credentials);
     await cluster.choosePorts(nodes);
     for (let replica = 0; replica < nodes; replica++) await cluster.configure(replica);
@@ -271,7 +273,8 @@ export class ProcessCluster implements StruckCluster {
   }
 
   private async choosePorts(replicas: number): Promise<void> {
-    const taken = new Set(this.ports.flatMap(({ client, peer, admin }) => [client, peer, admin]));
+    const chosen = [...this.ports, ...(this.options.fleet?.ports ?? [])];
+    const taken = new Set(chosen.flatMap(({ client, peer, admin }) => [client, peer, admin]));
     const next = async (): Promise<number> => {
       let port = await freePort();
       while (taken.has(port)) port = await freePort();

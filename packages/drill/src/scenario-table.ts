@@ -6,6 +6,7 @@ import { bitRot, failedSync, fullDisk, slowDisk } from './scenarios/disk.ts';
 import { lostQuorum } from './scenarios/lost-quorum.ts';
 import { lostZone, threeZones } from './scenarios/lost-zone.ts';
 import { growAndShrink, lostMachine } from './scenarios/membership.ts';
+import { moveTenant } from './scenarios/move-tenant.ts';
 import {
   flappingLink,
   oneWayPartition,
@@ -88,6 +89,12 @@ export const scenarios = {
     'upgrade one node at a time from the build in --from',
   ),
   ...rigged('grow-and-shrink', growAndShrink, shortLog, 'add nodes, then remove as many, including the primary'),
+  ...rigged(
+    'move-tenant',
+    moveTenant,
+    { hasPartner: true },
+    'kill the command and both primaries while a tenant moves',
+  ),
   ...rigged('reconnect-storm', reconnectStorm, { proxies: 'clients' }, 'close the connections of 200 clients at once'),
   ...rigged('overload', overload, machine, 'send the primary more requests than it can queue'),
   ...rigged(

@@ -114,6 +114,7 @@ export async function runScenario(name: ScenarioName, options: ScenarioOptions):
   const rig = await Rig.create(scenarios[name].setup, options);
   try {
     rig.cluster.startAll();
+    rig.partner?.startAll();
     return await drillCluster(name, rig.cluster, { ...options, rig, tenantId: 1 });
   } finally {
     await rig.close();

@@ -1,10 +1,12 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { ClusterAccess } from '../cluster-access.ts';
 import { runCli } from './run-cli.ts';
 
 /** What the nodes and clients of a secure cluster need. */
 export interface Credentials {
+  /** The directory that `init` wrote. */
+  readonly directory: string;
   /** Configuration keys of every node. The nodes share a host name, and therefore a certificate. */
   readonly settings: Readonly<Record<string, string>>;
   readonly access: ClusterAccess;
@@ -12,13 +14,26 @@ export interface Credentials {
   readonly flags: readonly string[];
 }
 
-/** Creates a CA, a certificate, a signing key and an admin token below `directory`, as an operator would. */
-export async function createCredentials(bin: string, directory: string, clusterId: string): Promise<Credentials> {
+/**
+ * Creates a CA, a certificate, a signing key and an admin token below `directory`, as an operator would. With `fleet`,
+ * it reuses that CA and signing key.
+ */
+export async function createCredentials(
+  bin: string,
+  directory: string,
+  clusterId: string,
+  fleet: Credentials | null,
+): Promise<Credentials> {
   const out = resolve(directory, 'credentials');
-  await runCli(bin, ['init', '--hosts', '127.0.0.1,127.0.0.1,127.0.0.1', '--cluster-id', clusterId, '--out', out]);
+  const flags = ['--hosts', '127.0.0.1,127.0.0.1,127.0.0.1', '--cluster-id', clusterId, '--out', out];
+  await runCli(bin, ['init', ...flags, ...(fleet === null ? [] : ['--fleet', fleet.directory])]);
   const file = (name: string): string => resolve(out, name);
-  const token = readFileSync(file('admin.token'), 'utf8').trim();
+  // The token of `init` names one cluster, so its clients could not follow a tenant to another.
+  const grant = ['--role', 'admin', '--subject', 'admin', '--ttl', '30d'];
+  const token = (await runCli(bin, ['token', 'create', '--key', file('signing-key.pem'), ...grant])).trim();
+  writeFileSync(file('admin.token'), token);
   return {
+    directory: out,
     settings: {
       tlsCert: file('node-0.pem'),
       tlsKey: file('node-0-key.pem'),

@@ -29,6 +29,8 @@ export interface Setup extends Pick<Sizes, 'dataBytes'> {
   readonly preload?: boolean;
   /** Whether the nodes start with the build `from`. */
   readonly startsOlder?: boolean;
+  /** Whether the rig has a `partner`. */
+  readonly hasPartner?: boolean;
   /** The JavaScript of the nodes' module of functions. */
   readonly functions?: string;
   readonly settings?: ProcessClusterOptions['settings'];
@@ -47,11 +49,13 @@ const connectMsMax = 60_000;
 /** On a loaded machine, every node can miss the CLI's short status timeout. */
 const operateAttemptsMax = 10;
 
-type Parts = Pick<Rig, 'cluster' | 'network' | 'machines' | 'bin' | 'from' | 'dataBytes'>;
+type Parts = Pick<Rig, 'cluster' | 'partner' | 'network' | 'machines' | 'bin' | 'from' | 'dataBytes'>;
 
 /** A cluster that the drill owns, with the means to inject faults from outside its nodes. */
 export class Rig {
   readonly cluster: ProcessCluster;
+  /** A second cluster of the same size and fleet. */
+  readonly partner: ProcessCluster | null;
   readonly network: Network;
   readonly machines: Machines;
   readonly bin: string;
@@ -62,8 +66,9 @@ export class Rig {
   private readonly clients = new Set<Database>();
   private lastRowId = 0;
 
-  private constructor({ cluster, network, machines, bin, from, dataBytes }: Parts) {
+  private constructor({ cluster, partner, network, machines, bin, from, dataBytes }: Parts) {
     this.cluster = cluster;
+    this.partner = partner;
     this.network = network;
     this.machines = machines;
     this.bin = bin;
@@ -104,7 +109,15 @@ export class Rig {
         settings,
         ...(setup.nodeSettings && { nodeSettings: setup.nodeSettings }),
       });
-      return new Rig({ cluster, network, machines, bin, from, dataBytes });
+      const partner = setup.hasPartner
+        ? await ProcessCluster.create({
+            ...options,
+            directory: resolve(directory, 'partner'),
+            fleet: cluster,
+            settings: { ...settings, ...(cacheBytes !== undefined && { cacheBytes }) },
+          })
+        : null;
+      return new Rig({ cluster, partner, network, machines, bin, from, dataBytes });
     } catch (error) {
       network.close();
       throw error;
@@ -129,8 +142,7 @@ export class Rig {
   }
 
   /** Connects an SDK client beside those of the load. The rig closes it unless `disconnect` has. */
-  async connect(): Promise<Database> {
-    const { access, endpoints } = this.cluster;
+  async connect({ access, endpoints }: ProcessCluster = this.cluster): Promise<Database> {
     const db = await connect({ ...access, endpoints, connectTimeoutMs: connectMsMax, signal: this.halted });
     this.clients.add(db);
     return db;
@@ -156,7 +168,7 @@ export class Rig {
 
   async close(): Promise<void> {
     this.halting.abort();
-    await this.cluster.close();
+    await Promise.all([this.cluster.close(), this.partner?.close()]);
     this.network.close();
     await this.disconnect();
   }
