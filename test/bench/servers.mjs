@@ -29,8 +29,13 @@ export async function threeFreePorts() {
 /** Repeats `test` until it is true. It may fail while a server starts. */
 export const until = (what, test) => waitFor(what, async () => (await test().catch(() => false)) || undefined, patient);
 
+export const untilNewestProtocol = (cluster) =>
+  until('the newest protocol', async () =>
+    (await cluster.statuses()).every((row) => row.versionInForce === row.versionNewest),
+  );
+
 /** Copies a module of functions from this folder, so that the measured nodes serve it their own library. */
-function copyModule(directory, name) {
+export function copyModule(directory, name) {
   const source = readFileSync(new URL(name, import.meta.url), 'utf8');
   writeFileSync(join(directory, name), source.replace('@kimberlite/functions', 'kimberlite/functions'));
   return join(directory, name);
