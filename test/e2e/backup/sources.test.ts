@@ -10,9 +10,15 @@ import { behindProxy } from './proxy-fixture.ts';
 
 trackConcurrentTests();
 
-const routes = ['offer', 'log?after=0', 'checkpoint?from=0', 'segments', 'report?gaps=1'].map(
-  (name) => `/backup/${name}`,
-);
+const routes = [
+  'offer',
+  'log?after=0',
+  'checkpoint?from=0',
+  'segments',
+  'report?gaps=1',
+  'profile?tenant=1',
+  'tenant?tenant=1&cursor=zz',
+].map((name) => `/backup/${name}`);
 
 test.concurrent('a backup needs an admin token for all tenants, works over TLS, and refuses a node without a quorum', async () => {
   const space = workspace();
