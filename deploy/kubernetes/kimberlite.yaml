@@ -85,7 +85,8 @@ spec:
   selector: { matchLabels: { app: "kimberlite" } }
   template:
     metadata:
-      labels: { app: "kimberlite" }
+      # A node is a client of the clusters that its tenants have moved to.
+      labels: { app: "kimberlite", kimberlite-client: "true" }
       annotations:
         kubectl.kubernetes.io/default-container: kimberlite
     spec:

@@ -6,6 +6,7 @@ import { Kernel } from '../../kernel/test/kernel.ts';
 import { Fleet, proofHeader } from '../src/fleet/fleet.ts';
 import { formatForwarded, forwardedHeader, forwardedOf } from '../src/fleet/forwarded.ts';
 import { createProof } from '../src/fleet/node-proof.ts';
+import { RequestForwarder } from '../src/fleet/request-forwarder.ts';
 import { formatSource, forwardedSource, relaySource, sourceHeader } from '../src/network/client/source.ts';
 import { CallTokenChecker } from '../src/security/call-token-checker.ts';
 import { internalToken, ownRelayKey, vouchFor } from '../src/security/relay.ts';
@@ -72,6 +73,16 @@ it("takes a visitor's address only with a proof, and ignores malformed headers",
       expect([addressOf(valid.slice(0, length) + text), addressOf(valid, text)]).toEqual([undefined, undefined]);
     }),
   );
+});
+
+it('bounds the requests for each other cluster', () => {
+  const forwarder = new RequestForwarder({});
+  const ends = Array.from({ length: 1_025 }, () => new AbortController());
+  const refusals = ends.map(({ signal }) => forwarder.admit({ cluster: source }, signal));
+  expect(refusals.filter(Boolean)).toMatchObject([{ retryable: true }]);
+  expect(forwarder.admit({ cluster: other }, ends[1].signal)).toBeNull();
+  ends[0].abort();
+  expect(forwarder.admit({ cluster: source }, ends[1].signal)).toBeNull();
 });
 
 it("lets another cluster's relay act only for the tenant that it gave up, and only while its runs can last", () => {

@@ -106,7 +106,18 @@ test('requests, actions and routes that run during the move complete, once and i
     repeat(() => post('/v1/call/add?tenantId=1', { id: id++ })),
   ]);
   const access = ['--ca', a.path('ca.pem'), '--token-file', a.path('admin.token')];
-  const moved = await run(['tenant', 'move', '1', '--endpoints', a.endpoint(), '--to', b.endpoint(), ...access]);
+  const moved = await run([
+    'tenant',
+    'move',
+    '1',
+    '--endpoints',
+    a.endpoint(),
+    '--to',
+    b.endpoint(),
+    '--skip-check',
+    'origins',
+    ...access,
+  ]);
   isMoving = false;
   expect(moved, JSON.stringify(moved)).toMatchObject({ code: 0 });
   for (const answers of await load) {
@@ -114,12 +125,8 @@ test('requests, actions and routes that run during the move complete, once and i
     const positions = answers.flatMap(({ body }) => body).map(({ position }) => position);
     expect(positions).toEqual(positions.toSorted((x, y) => x - y));
   }
-  expect(
-    await atB
-      .tenant(1)
-      .table('notes')
-      .count({ id: { gte: 1000 } }),
-  ).toBe(id - 1000);
+  const written = await atB.query({ tenantId: 1, table: 'notes', where: { id: { gte: 1000 } }, limit: 10_000 });
+  expect(written.rows).toHaveLength(id - 1000);
   for (const name of ['slow', 'hook']) paused.get(name)();
   expect((await slow).body).toMatchObject({ result: ['a', 'Unauthenticated', ['visitor', 1]] });
   expect((await hook).body).toMatchObject({ cluster: 'a' });

@@ -46,7 +46,7 @@ const switchWait = { totalMs: 10_000, firstMs: 20, longestMs: 250 } as const;
 const marginMs = 2_000;
 /** An endpoint that has failed is tried last for this long. */
 const avoidMs = 10_000;
-/** Each request holds a connection. The limit is per cluster, so that one that hangs does not affect the others. */
+/** The requests for one other cluster, so that one that hangs leaves most of the node's capacity to other tenants. */
 const runningMax = 1_024;
 /** Idle connections close before a node or a proxy would close them under a request. */
 const agentOptions = { keepAlive: true, timeout: 4_000 } as const;
@@ -66,13 +66,9 @@ function pathOf({ request: { url: path = '/' }, url, moved }: MovedRequest): str
   return `${name}?${parameters}`;
 }
 
-function failureAnswer(moved: ErrorReport, { why, mayHaveRun }: Failure): Answer {
+function failureReport(moved: ErrorReport, { why, mayHaveRun }: Failure): ErrorReport {
   const message = `${moved.message}. This node could not complete the request there: ${why}`;
-  return errorAnswer({
-    ...moved,
-    message,
-    ...(mayHaveRun ? { code: 'Timeout', outcome: 'unknown' } : { retryable: true }),
-  });
+  return { ...moved, message, ...(mayHaveRun ? { code: 'Timeout', outcome: 'unknown' } : { retryable: true }) };
 }
 
 /** Passes requests on to their tenant's cluster with the caller's own credentials, which a redirect would lose. */
@@ -97,17 +93,22 @@ export class RequestForwarder {
     // During the switch, the two clusters point at each other.
     if (hops >= hopsMax || (hops > 0 && phase !== 'released' && phase !== 'moved'))
       return { ...errorAnswer({ ...moved, retryable: true }), headers: { [forwardedHeader]: 'refused' } };
+    const crowded = this.admit(moved, given.signal);
+    if (crowded !== null) return errorAnswer(crowded);
+    const answered = await this.sendUntilServed(given);
+    return answered.ok ? this.relay(answered.value, response) : errorAnswer(failureReport(moved, answered.error));
+  }
+
+  /** Counts a request for another cluster until `ended` fires, or returns its refusal. */
+  admit(moved: ErrorReport, ended: AbortSignal): ErrorReport | null {
     const { cluster } = moved;
     const running = this.running.get(cluster) ?? 0;
     if (running >= runningMax)
-      return failureAnswer(moved, { why: `${runningMax} requests are waiting for it`, mayHaveRun: false });
+      return failureReport(moved, { why: `${runningMax} requests are waiting for it`, mayHaveRun: false });
+    if (ended.aborted) return null;
     this.running.set(cluster, running + 1);
-    try {
-      const answered = await this.sendUntilServed(given);
-      return answered.ok ? await this.relay(answered.value, response) : failureAnswer(moved, answered.error);
-    } finally {
-      this.running.set(cluster, (this.running.get(cluster) ?? 1) - 1);
-    }
+    ended.addEventListener('abort', () => this.running.set(cluster, (this.running.get(cluster) ?? 1) - 1));
+    return null;
   }
 
   close(): void {

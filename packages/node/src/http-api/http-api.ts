@@ -18,6 +18,7 @@ import {
   type Answer,
   endpointsHeader,
   errorAnswer,
+  type ErrorReport,
   lengthOf,
   nameEndpoints,
   refusal,
@@ -27,7 +28,7 @@ import { call, callPath, type CallTarget, callTargetOf, invokeWith } from './cal
 import { callAction } from './call-action.ts';
 import { ClaimSupport } from './claim-support.ts';
 import { type ClientKey, ClientPool, type ClientPoolOptions, type Lease } from './client-pool.ts';
-import type { CommandQueue } from './command-queue.ts';
+import type { Job } from './command-queue.ts';
 import { exec } from './exec.ts';
 import { HttpCallers, type HttpCallersOptions } from './http-callers.ts';
 import { bodyBytesTotalMax, requestsMax, timeoutMsMax } from './limits.ts';
@@ -67,7 +68,7 @@ interface Admitted {
   readonly caller: Caller | undefined;
   readonly share: Share;
   /** The tenants that its commands or its query have turned out to be for. */
-  readonly tenants: Set<number | undefined>;
+  readonly tenants: Set<number>;
 }
 
 /** One request, from its headers until its response has been sent or its connection has closed. */
@@ -352,14 +353,11 @@ export class HttpApi {
     return answer;
   }
 
-  private queueFor({ key, tenants }: Admitted, { queue }: Lease): Pick<CommandQueue, 'run'> {
-    const lanes = { queue, fleet: this.options.fleet, lease: (lane: string) => this.pool.lease({ lane, ...key }) };
-    return {
-      run: (job) => {
-        for (const { tenantId } of job.commands) tenants.add(tenantId);
-        return runInLanes(job, lanes);
-      },
-    };
+  /** Notes a tenant of a request. The first decides whether the request counts as one for another cluster. */
+  private reach({ signal }: Exchange, { tenants }: Admitted, tenantId: number): ErrorReport | null {
+    const moved = tenants.size === 0 ? this.options.fleet.movedError(tenantId) : undefined;
+    tenants.add(tenantId);
+    return moved === undefined ? null : this.forwarder.admit(moved, signal);
   }
 
   private perform(
@@ -374,12 +372,14 @@ export class HttpApi {
     const { request, signal, budget, resize } = exchange;
     const { client, sender } = lease;
     const { timeoutMs } = work;
-    const reached = (tenantId: number): void => void admitted.tenants.add(tenantId);
+    const reached = (tenantId: number): ErrorReport | null => this.reach(exchange, admitted, tenantId);
     if (work.purpose === 'query') return query(body, { client, reached, role, budget, resize, signal, timeoutMs });
     const key = request.headers['idempotency-key']?.toString();
     if (work.purpose === 'call')
       return call(body, key, { invoke: invokeWith(client, work.target, timeoutMs, token), budget, resize });
-    const queue = this.queueFor(admitted, lease);
+    const leaseLane = (lane: string) => this.pool.lease({ lane, ...admitted.key });
+    const lanes = { reached, queue: lease.queue, fleet: this.options.fleet, lease: leaseLane };
+    const queue = { run: (job: Job) => runInLanes(job, lanes) };
     const deadlineMs = performance.now() + timeoutMs;
     const supportsClaims = (): Promise<boolean | null> => this.claims.ask(client, deadlineMs, () => this.isStopping);
     return exec(body, key, { sender, queue, role, budget, resize, deadlineMs, supportsClaims, counted: share.counted });

@@ -7,6 +7,8 @@ import { type CommandQueue, type Job, timedOut } from './command-queue.ts';
 
 export interface LanesOptions {
   readonly fleet: Fleet;
+  /** Called with the tenant of each command before any runs. Returns a refusal, or null. */
+  readonly reached: (tenantId: number) => ErrorReport | null;
   /** For the tenants that stay. */
   readonly queue: CommandQueue;
   /** Leases another client with the same token. */
@@ -24,8 +26,15 @@ function laneOf(fleet: Fleet, { tenantId }: EncodedCommand): string | undefined 
  * Runs a job of which some tenants may be moving or have moved. Their commands use clients of their own, so that a fence or an
  * unreachable cluster delays no other request. A client keeps no order between clusters, so each stretch awaits the one before.
  */
-export async function runInLanes(job: Job, { fleet, queue, lease }: LanesOptions): Promise<ErrorReport | null> {
+export async function runInLanes(
+  job: Job,
+  { fleet, reached, queue, lease }: LanesOptions,
+): Promise<ErrorReport | null> {
   const { commands } = job;
+  for (const { tenantId } of commands) {
+    const refused = reached(tenantId);
+    if (refused !== null) return refused;
+  }
   for (let from = 0, to = 0; from < commands.length; from = to) {
     const first = commands[from] as EncodedCommand;
     const lane = laneOf(fleet, first);

@@ -2,7 +2,7 @@ import { isNatural, type Role } from '@kimberlite/base';
 import { type CallOptions, type Database, KimberliteError, type QueryInput } from '@kimberlite/client';
 import { isRecord } from '@kimberlite/kernel';
 import type { Steps } from '../network/client/input-scheduler.ts';
-import { type Answer, errorAnswer, jsonAnswer, lengthOf, refusal, reportOf } from './answers.ts';
+import { type Answer, errorAnswer, type ErrorReport, jsonAnswer, lengthOf, refusal, reportOf } from './answers.ts';
 import { tooManyResponses } from './exec-response.ts';
 import { largeLengthOf } from './large-json.ts';
 import { parseBody, roleProblem, sizeProblem } from './read-body.ts';
@@ -12,8 +12,8 @@ export interface QueryOptions extends CallOptions {
   readonly client: Database;
   /** Of a verified token. */
   readonly role: Role | undefined;
-  /** Called with the tenant of the query. */
-  readonly reached: (tenantId: number) => void;
+  /** Called with the tenant of the query. Returns a refusal, or null. */
+  readonly reached: (tenantId: number) => ErrorReport | null;
   readonly budget: ResponseBudget;
   /** Sets the size with which the budget counts this response. */
   readonly resize: (bytes: number) => void;
@@ -32,7 +32,8 @@ export function* query(body: Buffer, options: QueryOptions): Steps<Promise<Answe
   const tooLarge = sizeProblem(parsed.value);
   if (tooLarge !== null) return Promise.resolve(errorAnswer(tooLarge));
   const { tenantId } = parsed.value;
-  if (isNatural(tenantId)) options.reached(tenantId);
+  const refused = isNatural(tenantId) ? options.reached(tenantId) : null;
+  if (refused !== null) return Promise.resolve(errorAnswer(refused));
   yield largeLengthOf(parsed.value);
   return send(parsed.value as unknown as QueryInput, options);
 }
