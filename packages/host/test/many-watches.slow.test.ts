@@ -28,7 +28,6 @@ class Rig {
     feed: this.machine,
     state: () => this.state,
     keepsUp: () => true,
-    currentRole: () => null,
     versionOf: (connection) => (connection === 2 ? 2 : 3),
     send: (_, message) => this.receive(message),
     schedule: () => {

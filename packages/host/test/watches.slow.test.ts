@@ -25,7 +25,6 @@ let state: State;
 let op: number;
 let isTrusted: boolean;
 let keepsUp: boolean;
-let role: 'primary' | 'backup' | null;
 let waitingBytes: number;
 let scheduled: number;
 let sent: (ServerMessage & { to: number })[];
@@ -64,7 +63,7 @@ function received(): unknown[] {
 
 beforeEach(() => {
   [state, op, scheduled, waitingBytes] = [machine.initial(), 0, 0, 0];
-  [isTrusted, keepsUp, role, sent, timers] = [true, true, null, [], []];
+  [isTrusted, keepsUp, sent, timers] = [true, true, [], []];
   watches = new Watches({
     segments: { readUs: 0, hold: () => () => {} },
     hasher: sha256Hasher,
@@ -76,7 +75,6 @@ beforeEach(() => {
     feed: machine,
     state: () => (isTrusted ? state : null),
     keepsUp: () => keepsUp,
-    currentRole: () => role,
     versionOf: () => 2,
     send: (to, message) => sent.push({ ...message, to }),
     schedule: () => {
@@ -171,25 +169,6 @@ test('an untrusted state sends no changes, and an untrusted or lagging replica s
   for (let i = 0; i < 3; i++) watches.check();
   expect(received()).toEqual([[1, 'elsewhere']]);
 });
-
-test.each([
-  ['primary', 2, 5],
-  ['backup', 4, null],
-] as const)(
-  'a watch from a later position waits while the replica lags, and ends on a current %s',
-  (current, checks, oldest) => {
-    watch(1, 4);
-    watch(2, 900);
-    for (let i = 0; i < 10; i++) watches.check();
-    run(insert(1), insert(2));
-    expect(received()).toEqual([[1, 5, [2]]]);
-    role = current;
-    for (let i = 1; i < checks; i++) watches.check();
-    expect(received()).toEqual([]);
-    watches.check();
-    expect(sent).toMatchObject([{ to: 2, reason: 'gone', oldest, message: expect.stringContaining('900 is not of') }]);
-  },
-);
 
 test('a watch whose filter names a renamed column ends at the next review, with the reason', () => {
   const filter = encodeChangeFilter({ tenantId: 1, table: 't', where: { text: 'a' } });

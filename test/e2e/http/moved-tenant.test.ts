@@ -208,6 +208,14 @@ test('a watch from a position of the other cluster gets Resync', async () => {
   });
 });
 
+test('an import raises the positions of the tenant that it creates', async () => {
+  const access = ['--ca', a.path('ca.pem'), '--token-file', a.path('admin.token')];
+  const { position } = await atB.query({ tenantId: 1, table: 'notes', limit: 1 });
+  const stdin = JSON.stringify({ type: 'CreateTenant', tenantId: 3, name: 'imported' });
+  expect(await run(['import', '-', '--endpoints', a.endpoint(), ...access], { stdin })).toMatchObject({ code: 0 });
+  expect((await atA.query({ tenantId: 3, table: '$tables' })).position).toBeGreaterThan(position);
+});
+
 test('a started action that ran at the switch finishes in the new cluster, without repeating its insert', async () => {
   await until('it has finished', async () => (await rows(atB, 1, '$actions')).length === 0);
   expect(attempts.filter(([id]) => id === 30)).toEqual([

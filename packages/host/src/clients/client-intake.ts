@@ -33,7 +33,7 @@ import { type AppliedEffectsOptions, runAppliedEffects } from './applied-effects
 import { covers, queriesAheadMax, type TokenCheck, tokenCheckOf } from './call-tokens.ts';
 import { Connections } from './connections.ts';
 import type { HostOptions } from '../host-options.ts';
-import { currentRole, trackCatchUpProgress } from '../monitors/catch-up-progress.ts';
+import { trackCatchUpProgress } from '../monitors/catch-up-progress.ts';
 import { RequestTimer } from '../monitors/request-timer.ts';
 import type { AppliedOp, ConnectionId, Ports } from '../ports.ts';
 import { LongQueries } from './long-queries.ts';
@@ -141,7 +141,6 @@ export class ClientIntake<State> {
       segments: options.segments,
       shares: () => replica()?.shares,
       keepsUp: trackCatchUpProgress(replica),
-      currentRole: () => currentRole(replica()),
       versionOf: (connection) => this.connections.versionOf(connection),
       send: (connection, message) => this.connections.send(connection, message),
       schedule: () => this.scheduleFlush(),

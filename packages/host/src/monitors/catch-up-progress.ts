@@ -1,12 +1,4 @@
-import { hearsOthers, isCaughtUp, isLeading, type Replica, whyNotServing } from '@kimberlite/vsr';
-import type { CurrentRole } from '../watches/unreached-watches.ts';
-
-export function currentRole<State>(replica: Replica<State> | undefined): CurrentRole {
-  if (replica === undefined || !isCaughtUp(replica) || !hearsOthers(replica)) return null;
-  if (whyNotServing(replica) !== null) return 'backup';
-  // An earlier primary may have committed the inherited ops.
-  return isLeading(replica, replica.now) && replica.applied >= replica.replication.inherited ? 'primary' : null;
-}
+import { hearsOthers, isCaughtUp, type Replica } from '@kimberlite/vsr';
 
 /**
  * Returns a function that reports whether the replica has kept up since its last call: it is in contact with its group,

@@ -24,7 +24,6 @@ import type { LivePorts } from './live-member.ts';
 import { LiveSets } from './live-sets.ts';
 import { ProgressReport } from './progress.ts';
 import { TopicWatches } from './topic-watches.ts';
-import { type CurrentRole, UnreachedWatches } from './unreached-watches.ts';
 import type { Watch, WatchOutlet } from './watch.ts';
 import { WatchMemory } from './watch-memory.ts';
 
@@ -59,7 +58,6 @@ export interface WatchesOptions<State> {
   readonly shares: () => TimeShares | undefined;
   /** Whether this replica keeps up with the cluster's commits. Called once per interval. */
   readonly keepsUp: () => boolean;
-  readonly currentRole: () => CurrentRole;
   /** The protocol version of a connection. */
   readonly versionOf: (connection: ConnectionId) => number;
   /** Queues a message for the end of the event-loop iteration. */
@@ -87,7 +85,6 @@ export class Watches<State> {
   private readonly congested = new Set<ConnectionId>();
   /** The topics that wait for a lost segment. */
   private readonly stalled = new Set<string>();
-  private readonly unreached = new UnreachedWatches<State>();
   private review: Working<void> | null = null;
   /** The position at which a review would find nothing to do, or null. */
   private reviewedPosition: number | null = null;
@@ -185,8 +182,6 @@ export class Watches<State> {
     this.memory.add(topic, heapBytes);
     this.members.set(topic, (this.members.get(topic) ?? new Set<Watch<State>>()).add(watch));
     this.count += 1;
-    const state = this.options.state();
-    if (call === null && (state === null || after > this.options.feed.position(state))) this.unreached.add(watch);
     if (call === null) this.join(watch);
     else this.live.add(watch, call, request, caller);
     this.arm();
@@ -238,7 +233,6 @@ export class Watches<State> {
     watch.sweep?.delete(watch);
     watch.status = 'closed';
     this.live.delete(watch);
-    this.unreached.delete(watch);
     // The topic removes a sweep that has become empty.
     this.wake(watch.reader.topic);
   }
@@ -361,7 +355,6 @@ export class Watches<State> {
     const state = this.options.state();
     if (state === null) this.live.abandonRounds();
     this.laggingIntervals = this.options.keepsUp() && state !== null ? 0 : this.laggingIntervals + 1;
-    if (state !== null) this.endUnreached(this.options.feed.position(state));
     const codeVersion = this.options.feed.liveCalls?.codeVersion() ?? 0;
     if (codeVersion !== this.codeVersion) this.reviewedPosition = null;
     this.codeVersion = codeVersion;
@@ -375,15 +368,6 @@ export class Watches<State> {
     this.options.ports.metrics.gauge('watches', this.count);
     this.options.schedule();
     this.arm();
-  }
-
-  private endUnreached(position: number): void {
-    const role = this.options.currentRole();
-    for (const watch of this.unreached.check(position, role)) {
-      const message = `position ${watch.place.through} is not of this cluster, which has only reached ${position}`;
-      // Without a position to resume from, the client asks the other replicas before it gives up.
-      this.end(watch, 'gone', role === 'primary' ? position : null, message);
-    }
   }
 
   private *dismissAll(): Working<void> {
