@@ -164,7 +164,8 @@ export class TenantLoad {
     const ticks = await this.tenant.table('ticks').query({ at: position, limit: 10_000 });
     assert.equal(rows.length, this.timers, 'timers are missing');
     const totals = { runs: 0, missed: 0 };
-    for (const { timer, dueAt, runs, missed } of rows) {
+    for (const { timer, dueAt, runs: tries, failures, missed } of rows) {
+      const runs = tries - failures;
       const id = Number(timer);
       assert.equal(ticks.rows[id].count, runs, `the effects of timer ${id} differ from its runs`);
       assert.equal(runs + missed, (Number(dueAt) / 1000 - this.#firstDueAt.get(id)) / timerEveryMs);
