@@ -59,7 +59,10 @@ test.each([
   user.follow({ watch: 2, after: 1e15 });
   watch(3, { topic: 'news' });
   watch(4, {}, { credit: 1 });
-  for (let i = 5; i < 300; i++) version > 3 && i % 2 ? user.join(i, {}) : watch(i, { table: 'vault' });
+  for (let i = 5; i < 300; i++) {
+    if (version > 3 && i % 2 === 1) user.join(i, {});
+    else watch(i, { table: 'vault' });
+  }
   cluster.write(begin, put('ada', 10));
   cluster.hosts.run(2_000);
   user.messages.length = 0;
