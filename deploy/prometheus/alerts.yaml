@@ -365,7 +365,7 @@ groups:
           summary: "A tenant's move stopped at its switch {{ $value | humanizeDuration }} ago, and no cluster may be serving it"
           runbook_url: deploy/runbook.md#a-move-is-stuck
       - alert: KimberliteTenantMoveSlow
-        expr: max by (phase) (kimberlite_tenant_move_seconds{phase!="released"} and on (instance) kimberlite_replica_caught_up == 1) > 7200
+        expr: max(kimberlite_tenant_move_seconds{phase!="released"} and on (instance) kimberlite_replica_caught_up == 1) by (phase) > 7200
         labels: { severity: ticket }
         annotations:
           summary: "A tenant has been {{ $labels.phase }} for {{ $value | humanizeDuration }}"

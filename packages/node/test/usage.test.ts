@@ -80,7 +80,7 @@ test('a write is logged with the search that ran ahead of it', () => {
     yield;
     spend(20, 4);
   }
-  for (const _ of meter.searching(1, search())) spend(100, 100);
+  for (const steps = meter.searching(1, search()); !steps.next().done; ) spend(100, 100);
   meter.beginRequest('client', []);
   meter.beforeCommand(1);
   spend(15, 0);
@@ -158,7 +158,7 @@ test("the log keeps a tenant's slowest calls, and noisy tenants hide no other", 
   vi.advanceTimersByTime(slowLog.intervalMs);
   expect(lines[0].omitted).toBe(46);
   expect(lines.splice(0).map(({ tookMs }) => tookMs)).toEqual([100, 99, 98, 97, 96]);
-  for (const _ of ids(2)) {
+  for (let second = 0; second < 2; second++) {
     for (const id of ids(30)) for (const ms of ids(10, 500)) call(id, ms);
     call(99, 50);
     vi.advanceTimersByTime(slowLog.intervalMs);

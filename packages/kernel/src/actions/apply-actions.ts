@@ -118,9 +118,9 @@ const doublingsMax = 30;
 function fail(draft: Draft, action: StartedAction, lastError: string, isFinal: boolean): void {
   const { attempts, backoffMs } = action.row;
   // The freeze may have caused the failure, so it does not count.
-    if (!isFinal && draft.tenant(action.tenantId)?.isFrozen === true)
-      return wait(draft, action, { lastError }, backoffMs);
-    const failures = action.row.failures + 1;
+  if (!isFinal && draft.tenant(action.tenantId)?.isFrozen === true)
+    return wait(draft, action, { lastError }, backoffMs);
+  const failures = action.row.failures + 1;
   if (isFinal || failures >= attempts) {
     const set = { state: 'failed', holder: null, dueAt: null, failures, lastError } as const;
     return updateAction(draft, action, set, after(draft, failedActionKeptMs));
