@@ -108,8 +108,10 @@ export class TenantLoad {
   }
 
   async #offer() {
-    for (let dueAt = performance.now(); this.#isRunning; await sleep(tickMs)) {
+    let dueAt = performance.now();
+    while (this.#isRunning) {
       for (const now = performance.now(); dueAt <= now; dueAt += 1000 / this.rate) void this.#record(dueAt);
+      await sleep(tickMs);
     }
   }
 
