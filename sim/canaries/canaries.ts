@@ -13,6 +13,7 @@ import { liveness } from './liveness.ts';
 import { lostHeads } from './lost-head.ts';
 import { membership } from './membership.ts';
 import { model } from './model.ts';
+import { moves } from './moves.ts';
 import { published } from './published.ts';
 import { relations } from './relations.ts';
 import { segments } from './segments.ts';
@@ -34,6 +35,7 @@ export const canaries: readonly Canary[] = [
   ...relations,
   ...calls,
   ...actions,
+  ...moves,
   ...liveQueries,
   ...availability,
   ...model,

@@ -6,10 +6,17 @@ import { type RunResult, type RunStats, runSeed } from './run.ts';
 import { type CampaignSummary, Tally } from './statistics.ts';
 import { digestText } from './trace.ts';
 
+interface RunFailure {
+  readonly kind: string;
+  readonly message: string;
+  /** Set if the seed has passed with one cluster, and failed in its additional run that moves tenants. */
+  readonly moves?: true;
+}
+
 /** The summary of one run in a campaign. */
 export interface RunReport {
   readonly seed: number;
-  readonly failure: { readonly kind: string; readonly message: string } | null;
+  readonly failure: RunFailure | null;
   readonly traceHash: string;
   /** Null if the run did not finish. */
   readonly stats: RunStats | null;
@@ -42,6 +49,11 @@ export interface CampaignOptions {
    * @default chosen by each seed
    */
   readonly watchers?: number;
+  /**
+   * Whether every run moves tenants between two clusters.
+   * @default false
+   */
+  readonly moves?: boolean;
 }
 
 /** Executes runs, at most `width` of them at once. */
@@ -55,7 +67,7 @@ export interface SimulationReport {
   readonly seed: number;
   readonly runs: number;
   readonly passed: number;
-  readonly failures: readonly { readonly seed: number; readonly kind: string; readonly message: string }[];
+  readonly failures: readonly (RunFailure & { readonly seed: number })[];
   readonly simulatedSeconds: number;
   readonly wallSeconds: number;
   /** A digest of all trace hashes in seed order, as 16 hex digits. It does not depend on `jobs`. */
@@ -106,13 +118,20 @@ const sameRun = (a: RunResult, b: RunResult): boolean =>
 /** Seeds divisible by this also compare the cost of a call in a healthy cluster and in one with a backup down. */
 export const compareEvery = 500;
 
-/** Whether the seed chooses both the cluster size and the faults. */
-const isDrawn = ({ nodes, faults }: CampaignOptions): boolean => nodes === undefined && faults === undefined;
+/** Seeds divisible by this run once more, with tenants that move between two clusters. */
+const movesEvery = 20;
+
+/** Whether the seed chooses freely among all cluster sizes and faults. */
+const isDrawn = ({ nodes, faults, moves }: CampaignOptions): boolean =>
+  moves !== true && nodes === undefined && faults === undefined;
 
 /** Executes one run of a campaign. */
 export function executeRun(seed: number, options: CampaignOptions, hasher?: Hasher): RunReport {
   const report = executeFaults(seed, options, hasher);
-  if (report.failure !== null || seed % compareEvery !== 0 || !isDrawn(options)) return report;
+  if (report.failure !== null || !isDrawn(options)) return report;
+  const ofMoves = seed % movesEvery === 0 ? executeFaults(seed, { moves: true, ...options }, hasher).failure : null;
+  if (ofMoves !== null) return { ...report, failure: { moves: true, ...ofMoves } };
+  if (seed % compareEvery !== 0) return report;
   const { failure } = runDegraded(seed, hasher);
   // Always report `performance`: the seed's fault run passed, so there is nothing to replay or shrink.
   return failure === null ? report : { ...report, failure: { kind: 'performance', message: failure.message } };
@@ -123,6 +142,7 @@ function executeFaults(seed: number, options: CampaignOptions, hasher?: Hasher):
     ...(options.nodes === undefined ? {} : { nodes: options.nodes }),
     ...(options.faults === undefined ? {} : { faults: options.faults }),
     ...(options.watchers === undefined ? {} : { watchers: options.watchers }),
+    ...(options.moves === true && { moves: true }),
   };
   const startedMs = performance.now();
   const { traceHash, stats, failure, ...rest } = runSeed(seed, runOptions, hasher);
@@ -180,7 +200,7 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
   const startedMs = performance.now();
   const wallSeconds = (): number => (performance.now() - startedMs) / 1000;
   const isOver = (): boolean => signal?.aborted === true || (minutes !== undefined && wallSeconds() > minutes * 60);
-  const failures: { seed: number; kind: string; message: string }[] = [];
+  const failures: SimulationReport['failures'][number][] = [];
   const chain = new TraceChain();
   const tally = new Tally();
   let begun = 0;
@@ -194,7 +214,8 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
       simulatedSeconds += stats.simulatedSeconds;
       tally.add(seed, stats, report.wallSeconds);
     }
-    if (failure !== null) failures.push({ seed, kind: failure.kind, message: failure.message });
+    if (failure !== null)
+      failures.push({ seed, kind: failure.kind, message: failure.message, ...(failure.moves && { moves: true }) });
     onProgress?.({ runs, of, failed: failures.length, simulatedSeconds, wallSeconds: wallSeconds(), last: report });
   };
   const lane = async (): Promise<void> => {
@@ -226,9 +247,9 @@ export async function simulate(options: SimulationOptions): Promise<SimulationRe
 }
 
 /** The command line that replays one run of a campaign. */
-export function replayCommand(seed: number, { nodes, faults, watchers }: CampaignOptions): string {
+export function replayCommand(seed: number, { nodes, faults, watchers, moves }: CampaignOptions): string {
   const ofNodes = nodes === undefined ? '' : ` --nodes ${nodes}`;
   const ofFaults = faults === undefined ? '' : ` --faults ${faults.join(',')}`;
   const ofWatchers = watchers === undefined ? '' : ` --watchers ${watchers}`;
-  return `kimberlite sim --seed ${seed} --runs 1${ofNodes}${ofFaults}${ofWatchers}`;
+  return `kimberlite sim --seed ${seed} --runs 1${ofNodes}${ofFaults}${ofWatchers}${moves === true ? ' --moves' : ''}`;
 }

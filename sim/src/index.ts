@@ -54,6 +54,7 @@ export { checkWorld, worldBounds, type World } from './explorer/world.ts';
 export { type KnownWorld, knownWorlds } from './explorer/worlds.ts';
 export { type CoverageMark, coverageMarks } from './coverage-marks.ts';
 export { describeAction, type FaultAction } from './nemesis/action.ts';
+export { faultsWithoutMoves } from './moves/moves-plan.ts';
 export { type RunPlan } from './plan.ts';
 export { type Judge, type MessageVerdict, type Ploy, type Scenario, type Stage } from './nemesis/scenario.ts';
 export { type FaultKind, faultKinds, type Plants, type RunOptions } from './options.ts';

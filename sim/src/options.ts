@@ -58,6 +58,11 @@ export interface RunOptions {
    * @default true
    */
   readonly actions?: boolean;
+  /**
+   * Adds a second cluster, and moves tenants there and back.
+   * @default false
+   */
+  readonly moves?: boolean;
   /** Overrides choices that the seed would make. The plan of an earlier run fixes all of them. */
   readonly plan?: Partial<RunPlan>;
   /** Faults to inject instead of random ones. */

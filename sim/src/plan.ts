@@ -1,4 +1,5 @@
 import { type RandomState, randomChance, randomInt, randomPick } from '@kimberlite/base';
+import type { MovesPlan } from './moves/moves-plan.ts';
 import { drawFaults } from './nemesis/draw.ts';
 import { type FaultKind, faultTraits } from './nemesis/kinds.ts';
 import type { RunOptions } from './options.ts';
@@ -54,6 +55,8 @@ export interface RunPlan {
   readonly acknowledgedMin: number;
   /** A run with fewer virtual seconds in total fails as `hollow`. */
   readonly simulatedSecondsMin: number;
+  /** Set if tenants move to a second cluster and back. */
+  readonly moves?: MovesPlan;
 }
 
 const secondsMin = 9;

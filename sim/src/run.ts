@@ -31,28 +31,31 @@ export function runSeed(seed: number, options: RunOptions = {}, hasher?: Hasher)
 }
 
 function runPhases(harness: Harness, options: RunOptions): void {
-  const { cluster, workload, nemesis } = harness;
+  const { cluster, workload, nemesis, fleet } = harness;
   if (!startCluster(harness)) return reportStall(harness, 'a healthy cluster did not start');
   for (const watcher of harness.watchers) watcher.start(simTenant);
   for (const client of harness.liveClients) client.start();
   harness.viewChangesBefore = cluster.progress.counts.viewChanges;
+  fleet?.start();
   const scenario = runFaultPhase(harness, options.ploy);
   if (cluster.failure !== null) return;
   if (options.endsWhenCalm === true) return cluster.notifyEnded({ history: workload.history, replicas: [] });
   nemesis.stop();
   scenario?.stage.excuse();
-  runLivenessPhase(harness);
+  fleet?.bringBack();
+  if (cluster.failure === null) runLivenessPhase(harness);
+  if (cluster.failure === null) fleet?.end();
   if (cluster.failure === null) expectNotHollow(harness, scenario);
 }
 
 /** Formats and boots every machine, and waits until the workload has created its tables. */
 function startCluster(harness: Harness): boolean {
-  const { cluster, workload } = harness;
-  formatAll(cluster, () => {
-    cluster.machines.forEach((_, index) => cluster.boot(index));
-  });
+  const { fleet, workload } = harness;
+  for (const cluster of fleet?.clusters ?? [harness.cluster]) {
+    formatAll(cluster, () => cluster.machines.forEach((_, index) => cluster.boot(index)));
+  }
   workload.start();
-  return harness.within(startSecondsMax, () => workload.ready);
+  return harness.within(startSecondsMax, () => workload.ready && fleet?.isUpgraded !== false);
 }
 
 /** A run in which too little happened proves nothing, so it fails as `hollow`. */

@@ -24,7 +24,13 @@ function judge(log, ...calls): string[] {
   const failures: string[] = [];
   const onEntry = (listener) =>
     log.forEach(([command, outcome], op) =>
-      listener({ request: { op, timestamp: op * 1_000 }, commands: [command], outcomes: [outcome], effects: [] }),
+      listener({
+        request: { op, timestamp: op * 1_000 },
+        position: op + 1,
+        commands: [command],
+        outcomes: [outcome],
+        effects: [],
+      }),
     );
   const checker = serializability({}, { onEntry }, (kind, message) => void failures.push(`${kind}: ${message}`));
   for (const call of calls) checker.programEnded(call);

@@ -48,7 +48,12 @@ const rejected = (code: string) => ({ ok: false, position: 1, error: { code } })
 /** The failures for this call, if the log holds only a rejected delete from the empty table. */
 function judge(call: object): readonly string[] {
   const failures: string[] = [];
-  const entry = { commands: [remove(1)], outcomes: [rejected('RowNotFound')], effects: [] } as unknown as LedgerEntry;
+  const entry = {
+    position: 1,
+    commands: [remove(1)],
+    outcomes: [rejected('RowNotFound')],
+    effects: [],
+  } as unknown as LedgerEntry;
   const checker = stock({ onEntry: (listener) => listener(entry) }, (kind) => void failures.push(kind));
   checker.stockAnswered?.(call as StockCall);
   return [...new Set(failures)];

@@ -1,6 +1,6 @@
 import type { Call } from '../clients/history.ts';
 import type { Checker, Fail } from './checker.ts';
-import type { Ledger } from './ledger.ts';
+import type { LedgerView } from './ledger.ts';
 import { answerOf } from './operations.ts';
 
 interface Marked {
@@ -24,7 +24,7 @@ export interface Positions {
 
 const none: readonly number[] = [];
 
-export function trackPositions(ledger: Ledger): Positions {
+export function trackPositions(ledger: LedgerView): Positions {
   const positions = new Map<string, number[]>();
   ledger.onEntry(({ commands, position }) => {
     commands.forEach((command, index) => {
@@ -45,7 +45,7 @@ export function trackPositions(ledger: Ledger): Positions {
  *
  * Catches early acks (pitfall 20), retries applied twice (42) and false not-applied results (67).
  */
-export function calls(ledger: Ledger, positions: Positions, fail: Fail): Checker {
+export function calls(ledger: LedgerView, positions: Positions, fail: Fail): Checker {
   const check = (call: Call): void => {
     const answer = answerOf(call);
     if (answer === null || call.type === 'get') return;

@@ -1,7 +1,7 @@
 import type { WriteToLog } from '@kimberlite/kernel';
 import { leaseTable } from '../workloads/leases.ts';
 import type { Checker, Fail } from './checker.ts';
-import type { Ledger, LedgerEntry } from './ledger.ts';
+import type { LedgerView, LedgerEntry } from './ledger.ts';
 
 interface Lease {
   /** Position at which it was taken. */
@@ -26,7 +26,7 @@ const isExpired = (effect: unknown): effect is WriteToLog =>
  * has a greater token. A lease expires exactly once, at the first timer that fires at or after its expiry time. None
  * remains when the cluster is idle.
  */
-export function expiry(ledger: Ledger, fail: Fail): Checker {
+export function expiry(ledger: LedgerView, fail: Fail): Checker {
   const leases = new Map<number, Lease>();
   let token = 0;
 

@@ -1,6 +1,6 @@
 import { idempotencyAgeMaxUs, idempotencyWindowMin, isCrowdedOut, type Outcome, validate } from '@kimberlite/kernel';
 import type { Checker, Fail } from './checker.ts';
-import type { Ledger, LedgerEntry } from './ledger.ts';
+import type { LedgerView, LedgerEntry } from './ledger.ts';
 
 interface Remembered {
   readonly command: string;
@@ -50,7 +50,7 @@ const isHeldBack = ({ outcomes }: LedgerEntry, index: number): boolean =>
  * outcome with `isReplay` set, and a different command with the same key gets DuplicateIdempotencyId. No other command
  * gets either result. An outcome that is not a replay reports its own position, op and timestamp.
  */
-export function idempotency(ledger: Ledger, fail: Fail): Checker {
+export function idempotency(ledger: LedgerView, fail: Fail): Checker {
   const windows = new Map<string, Map<string, Remembered>>();
 
   const remember = (window: string, id: string, remembered: Remembered): void => {

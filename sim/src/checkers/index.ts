@@ -27,7 +27,7 @@ import { Disks } from './durable-bytes.ts';
 import { Prepares } from './prepares.ts';
 import { projections } from './projections.ts';
 import { readConfirmation, readOrder } from './reads.ts';
-import { Reference } from './reference.ts';
+import { documentReads, Reference } from './reference.ts';
 import { Relations } from './relations.ts';
 import { replacement } from './replacement.ts';
 import { replay } from './replay.ts';
@@ -45,8 +45,16 @@ import { simTenant } from '../workloads/workload.ts';
 /**
  * Creates every checker. There is deliberately no switch to disable one (pitfall 44). Some also keep the records that
  * the others query: all prepares, the committed ops, the executions and the requests.
+ *
+ * The models of the workloads expect a tenant's whole history in this cluster's log. If tenants move, `acrossMoves` creates
+ * them instead.
  */
-export function createCheckers(world: World, fail: Fail): readonly Checker[] {
+export function createCheckers(
+  world: World,
+  fail: Fail,
+  acrossMoves?: (ledger: Ledger, reference: Reference) => readonly Checker[],
+): readonly Checker[] {
+  const models = (create: () => readonly Checker[]): readonly Checker[] => (acrossMoves === undefined ? create() : []);
   const groups = new Groups(world);
   const disks = new Disks(world.storage);
   const prepares = new Prepares(world, groups, fail);
@@ -57,7 +65,7 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
   const received = trackReceivedRequests();
   const requests = new Requests(received, prepares, commits, ledger, fail);
   const reference = new Reference(world, ledger, fail);
-  const relations = new Relations(world, ledger, fail, reference.readable);
+  const related = models(() => relatedTables(world, ledger, fail, reference.readable));
   const known = { groups, disks, prepares, commits };
   // Created first, so that its listeners check a new epoch before any other checker uses it.
   const epochChecker = epochs(world, known, fail);
@@ -75,8 +83,7 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
     pipelineBound(fail),
     commits.checker,
     timestamps(groups, prepares, commits, ledger, fail),
-    idempotency(ledger, fail),
-    expiry(ledger, fail),
+    ...models(() => [idempotency(ledger, fail), expiry(ledger, fail), documentReads(reference, fail)]),
     erasure(world, ledger, fail),
     segments(world, fail),
     ledger.checker,
@@ -88,25 +95,37 @@ export function createCheckers(world: World, fail: Fail): readonly Checker[] {
     replies(world, groups, received, commits, ledger, requests, fail),
     stateReports(world.flips, ledger, fail),
     divergence(world, fail),
-    calls(ledger, positions, fail),
-    logOrder(ledger, positions, operations, fail),
-    issueOrder(fail),
-    callOrder(world, ledger, fail),
+    ...models(() => [
+      calls(ledger, positions, fail),
+      logOrder(ledger, positions, operations, fail),
+      issueOrder(fail),
+      callOrder(world, ledger, fail),
+    ]),
     requests.checker,
     sessionTables(requests, fail),
     onDisks(world, known, fail),
     replay(world, disks, prepares, commits, fail),
-    linearizability(operations, fail),
-    watches(ledger, simTenant, fail),
-    projections(world, simTenant, fail),
-    constraints(world, ledger, simTenant, fail, reference.readable),
-    jobs(ledger, fail),
-    stock(ledger, fail),
-    serializability(world, ledger, fail, reference.readable),
-    relations.checker,
-    liveQueries(relations, fail),
-    topics(ledger, fail),
-    timers(ledger, fail),
-    actions(world, ledger, fail),
+    ...models(() => [
+      linearizability(operations, fail),
+      watches(ledger, simTenant, fail),
+      projections(world, simTenant, fail),
+      constraints(world, ledger, simTenant, fail, reference.readable),
+      jobs(ledger, fail),
+      stock(ledger, fail),
+      serializability(world, ledger, fail, reference.readable),
+      ...related,
+      topics(ledger, fail),
+      timers(ledger, fail),
+      actions(world, ledger, fail),
+    ]),
+    ...(acrossMoves?.(ledger, reference) ?? []),
   ];
+}
+
+/** The checkers that share the model of the related tables. */
+export function relatedTables(
+  ...[world, ledger, fail, readable]: ConstructorParameters<typeof Relations>
+): readonly Checker[] {
+  const relations = new Relations(world, ledger, fail, readable);
+  return [relations.checker, liveQueries(relations, fail)];
 }

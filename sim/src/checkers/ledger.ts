@@ -1,5 +1,5 @@
 import { bytesEqual, protocolVersion, stateHashInterval } from '@kimberlite/base';
-import { type Effect, isCrowdedOut, type KernelState, type Outcome, stateHash } from '@kimberlite/kernel';
+import { type Command, type Effect, isCrowdedOut, type KernelState, type Outcome, stateHash } from '@kimberlite/kernel';
 import { type AppliedRequest, firstVersion } from '@kimberlite/vsr';
 import { createKernelStateMachine, decodeCommands, decodeOutcomes, isHaltedReply } from '@kimberlite/wire';
 import type { Flips } from '../nemesis/memory-flips.ts';
@@ -26,6 +26,9 @@ export interface LedgerEntry {
   /** The whole state's hash; only for ops at which replicas report it. */
   readonly stateHash: string | null;
 }
+
+/** What the models of the workloads read: a cluster's ledger, or a tenant's across its moves. */
+export type LedgerView = Pick<Ledger, 'entries' | 'at' | 'onEntry'>;
 
 /** An execution and its index in the ledger. */
 interface IndexedExecution {
@@ -57,9 +60,15 @@ export function replyOf({ request, applied: { reply, storedReply } }: Execution)
   return request.version === firstVersion ? storedReply : (restoreReply?.(storedReply) ?? storedReply);
 }
 
-const skipped = { type: 'Skipped' } as const;
+export const skipped = { type: 'Skipped' } as const;
 
 const isNotRun = (outcome: Outcome | undefined): boolean => outcome?.ok === false && isCrowdedOut(outcome.error);
+
+/** The position jumps at the steps that bring a tenant into a cluster. */
+function mayJump([first]: readonly unknown[]): boolean {
+  const command = first as Command | null | undefined;
+  return command?.type === 'MoveTenant' && (command.step === 'store' || command.step === 'activate');
+}
 
 function entryOf(execution: Execution, index: number, before: number): LedgerEntry {
   const { replica, request } = execution;
@@ -78,7 +87,7 @@ function entryOf(execution: Execution, index: number, before: number): LedgerEnt
       ? commands.map((command, i) => (isNotRun(outcomes[i]) ? skipped : command))
       : commands,
     outcomes,
-    position: before + 1,
+    position: mayJump(commands) ? Math.max(before + 1, state.position) : before + 1,
     positionAfter: state.position,
     digest: state.digest,
     budgetBytes: state.budgetBytes,
@@ -97,7 +106,7 @@ export class Ledger {
   private readonly flips: Flips;
   private readonly nowUs: () => number;
   private readonly fail: Fail;
-  private readonly atPosition: LedgerEntry[] = [];
+  private readonly atPosition = new Map<number, LedgerEntry>();
   /**
    * By once-corrupted replica that restored a checkpoint ahead of the ledger: the restored state and its executions
    * since. They are checked when the ledger catches up.
@@ -142,7 +151,7 @@ export class Ledger {
 
   /** The entry whose commands include that position. */
   at(position: number): LedgerEntry | undefined {
-    return this.atPosition[position];
+    return this.atPosition.get(position);
   }
 
   lastOf(op: number): LedgerEntry | undefined {
@@ -199,7 +208,7 @@ export class Ledger {
   private onRestored(replica: number, state: KernelState): void {
     this.deferred.delete(replica);
     this.rebuilt.delete(replica);
-    const entry = state.position === 0 ? undefined : this.atPosition[state.position];
+    const entry = state.position === 0 ? undefined : this.atPosition.get(state.position);
     const isAhead = state.position > (this.entries.at(-1)?.positionAfter ?? 0);
     if (isAhead && this.flips.wasEver(replica)) {
       // The checkpoint may contain the corruption, so the replica is muted until the ledger catches up.
@@ -230,7 +239,10 @@ export class Ledger {
     const { op } = entry.request;
     const count = entry.outcomes.length;
     // A body that cannot be read is one rejected command.
-    if (entry.positionAfter !== before + count || (entry.commands.length > 0 && count !== entry.commands.length)) {
+    if (
+      entry.positionAfter !== entry.position + count - 1 ||
+      (entry.commands.length > 0 && count !== entry.commands.length)
+    ) {
       const moved = `moves the position from ${before} to ${entry.positionAfter}`;
       this.fail('state-hash', `${describe(entry.request)} ${moved}`);
     }
@@ -240,7 +252,7 @@ export class Ledger {
     }
     entries.push(entry);
     if (!this.firstOf.has(op)) this.firstOf.set(op, entry.index);
-    for (let position = entry.position; position <= entry.positionAfter; position++) atPosition[position] = entry;
+    for (let position = entry.position; position <= entry.positionAfter; position++) atPosition.set(position, entry);
     for (const listener of this.listeners) listener(entry);
     this.checkDeferred(entry);
     const { ahead } = this;

@@ -3,7 +3,7 @@ import type { Checker, Fail } from './checker.ts';
 import type { Positions } from './calls.ts';
 import { answerOf, type LogicalOperation } from './operations.ts';
 import { registerModel, type RegisterState } from './register.ts';
-import type { Ledger } from './ledger.ts';
+import type { LedgerView } from './ledger.ts';
 
 /** The highest position acknowledged to any client, over time. */
 class Acknowledged {
@@ -43,7 +43,7 @@ interface Placed {
  * checker does that, without using positions.
  */
 export function logOrder(
-  ledger: Ledger,
+  ledger: LedgerView,
   positions: Positions,
   operationsOf: (history: History) => readonly LogicalOperation[],
   fail: Fail,

@@ -11,7 +11,7 @@ export type Readable = (state: KernelState) => KernelState;
 const textOf = (rows: readonly Row[]): string => JSON.stringify(rows.map(toJson));
 
 /**
- * Executes the ledger on a state that is never stored, and so has no cache. Replies, states and answers must equal the
+ * Executes the ledger on a state that is never stored, and so has no cache. Replies and states must equal the
  * replicas'. This finds a fault that all replicas share, and covers a single node.
  */
 export class Reference {
@@ -30,7 +30,6 @@ export class Reference {
     this.fail = fail;
     this.checker = {
       name: 'cache',
-      documentsRead: (read) => this.checkAnswer(read),
       executed: ({ applied }) => void this.readable(applied.state),
     };
   }
@@ -38,7 +37,7 @@ export class Reference {
   readonly readable: Readable = (state) => (this.archive.isEmpty ? state : (this.at(state.position) ?? state));
 
   /** Undefined if no request has ended at this position. */
-  private at(position: number): KernelState | undefined {
+  at(position: number): KernelState | undefined {
     while (this.state.position < position) {
       const entry = this.ledger.entries[this.executed];
       if (entry === undefined) break;
@@ -52,17 +51,21 @@ export class Reference {
     }
     return this.byPosition.get(position);
   }
+}
 
-  private checkAnswer({ query: asked, answer: { position, rows } }: DocumentRead): void {
+/** Answers about the documents equal those of the reference state at their position. */
+export function documentReads(reference: Pick<Reference, 'at'>, fail: Fail): Checker {
+  const documentsRead = ({ query: asked, answer: { position, rows } }: DocumentRead): void => {
     // A query of the past must show what the state held then, without any help from the history.
     const { at, ...present } = asked;
-    const state = this.at(at !== undefined && 'position' in at ? at.position : position);
+    const state = reference.at(at !== undefined && 'position' in at ? at.position : position);
     const expected = state && query(state, present);
     if (expected?.ok === true && textOf(expected.value.rows) === textOf(rows)) return;
     if (at !== undefined && state === undefined) return;
-    this.fail(
+    fail(
       'cache',
       `the answer at position ${position} differs from that of a state without a cache: ${JSON.stringify(asked)}`,
     );
-  }
+  };
+  return { name: 'cache', documentsRead };
 }

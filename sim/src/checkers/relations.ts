@@ -25,6 +25,7 @@ import type { Ledger, LedgerEntry } from './ledger.ts';
 import type { Readable } from './reference.ts';
 import { hasKey, predictView, type Tables } from './project-reads.ts';
 import { byKey, predictExpiries, predictSteps, type Setting } from './project-writes.ts';
+import { Timeline } from './timeline.ts';
 
 /** The members of a logged command that the checker uses. */
 interface Logged {
@@ -78,7 +79,10 @@ export class Relations {
   private readonly fail: Fail;
   private readonly onDelete = new Map<Link, OnDelete>();
   /** By position: the tables after it, and its timestamp. */
-  private readonly states: { readonly tables: Tables; readonly timestamp: number }[] = [{ tables: {}, timestamp: 0 }];
+  private readonly states = new Timeline<{ readonly tables: Tables; readonly timestamp: number }>({
+    tables: {},
+    timestamp: 0,
+  });
   private readonly copy = new Map<string, readonly Cells[]>();
   /** By table: the digest of the rows that were last compared, and the model's rows then. */
   private readonly compared = new Map<string, { readonly digest: string; readonly rows: unknown }>();
@@ -103,12 +107,12 @@ export class Relations {
 
   /** The end of the log. */
   get position(): number {
-    return this.states.length - 1;
+    return this.states.end;
   }
 
   /** Undefined if no replica has executed the position. */
   tablesAt(position: number): Tables | undefined {
-    return this.states[position]?.tables;
+    return this.states.at(position)?.tables;
   }
 
   private expectSame(kind: FailureKind, what: () => string, is: unknown, should: unknown): void {
@@ -116,16 +120,16 @@ export class Relations {
     if (isText !== shouldText) this.fail(kind, `${what()} ${isText}; expected ${shouldText}`);
   }
 
-  private onEntry({ request: { timestamp }, commands, outcomes, effects }: LedgerEntry): void {
+  private onEntry({ request: { timestamp }, position: first, commands, outcomes, effects }: LedgerEntry): void {
     for (const [index, outcome] of outcomes.entries()) {
-      const position = this.states.length;
-      const before = this.tablesAt(position - 1) ?? {};
+      const position = first + index;
+      const before = this.states.last.tables;
       const tables = this.apply(before, commands[index] ?? {}, outcome, {
         onDelete: this.onDelete,
         position,
         timestamp,
       });
-      this.states.push({ tables, timestamp });
+      this.states.add(position, { tables, timestamp });
       if (this.onDelete.size === 0) continue;
       const changes = (effects as readonly Effect[]).filter(
         (effect): effect is WriteToLog =>
@@ -198,7 +202,7 @@ export class Relations {
   private onCall(call: ProjectCall): void {
     const position = call.type === 'query' ? call.position : call.outcome.position;
     const what = (verb: string) => (): string => `${JSON.stringify(call.steps)} at position ${position} ${verb}`;
-    const state = this.states[position];
+    const state = this.states.at(position);
     if (state === undefined) return this.fail('relations', what('is beyond the log')());
     if (call.type === 'query')
       return this.expectSame('queries', what('finds'), call.seen, predictView(state.tables, call.steps));

@@ -37,6 +37,11 @@ export function isErased({ outcomes }: Pick<LedgerEntry, 'outcomes'>, body: Uint
   return sent.ok && textOf(sent.value.map(lasting)) === textOf(outcomes.map(lasting));
 }
 
+const dropsTenant = (command: Command | null): boolean =>
+  command?.type === 'MoveTenant'
+    ? command.step === 'finish' || command.step === 'discard'
+    : command?.type === 'DeleteTenant';
+
 /**
  * Replies match the log. An outcome is that of the client's own request as executed, and comes from a replica that has
  * executed it and has been primary in this boot (pitfalls 6, 7, 40, 58). Evictions and checksum mismatches are reported
@@ -55,7 +60,7 @@ export function replies(
 
   let lastDeletionOp = 0;
   ledger.onEntry(({ commands, request }) => {
-    if (commands.some((command) => (command as Command | null)?.type === 'DeleteTenant')) lastDeletionOp = request.op;
+    if (commands.some((command) => dropsTenant(command as Command | null))) lastDeletionOp = request.op;
   });
 
   const isSameReply = (entry: LedgerEntry, body: Uint8Array): boolean => {

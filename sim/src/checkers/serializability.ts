@@ -32,6 +32,7 @@ import {
   type TenantModel,
   write,
 } from './program-model.ts';
+import { Timeline } from './timeline.ts';
 
 /** The members of a logged command that the checker uses. It never looks at `reads`. */
 interface Logged {
@@ -67,7 +68,9 @@ function returnedTrace(outcome: Outcome): Trace | null {
 class Serializability {
   private readonly fail: Fail;
   /** By position: each tenant after it. */
-  private readonly states: ReadonlyMap<number, TenantModel>[] = [new Map()];
+  private readonly states = new Timeline<ReadonlyMap<number, TenantModel>>(new Map());
+  /** The position of the current command. */
+  private position = 0;
   private tenants = new Map<number, TenantModel>();
   /** By tenant: the rows according to the changes that the kernel has reported. */
   private readonly stored = new Map(programTenants.map((tenantId) => [tenantId, new Map<number, Item>()]));
@@ -98,8 +101,9 @@ class Serializability {
 
   onEntry(entry: LedgerEntry): void {
     for (const [index, outcome] of entry.outcomes.entries()) {
+      this.position = entry.position + index;
       this.onCommand(entry, entry.commands[index] ?? {}, outcome);
-      this.states.push(this.tenants);
+      this.states.add(this.position, this.tenants);
     }
     const sent = (entry.effects as readonly Effect[]).flatMap((effect) =>
       effect.type === 'SendMessage' && effect.inbox === programInbox ? Number(effect.message) : [],
@@ -119,7 +123,7 @@ class Serializability {
   }
 
   private onCommand(entry: LedgerEntry, command: Logged, outcome: Outcome): void {
-    const position = this.states.length;
+    const { position } = this;
     const { timestamp } = entry.request;
     const { tenantId = 0, type, runs = [] } = command;
     if (type !== 'TimerFired' && !programTenants.includes(tenantId)) return;
@@ -157,7 +161,7 @@ class Serializability {
   }
 
   private onCommit(tenantId: number, trace: Trace, timestamp: number, isMutation: boolean): void {
-    const position = this.states.length;
+    const { position } = this;
     const { program, salt, timer } = trace;
     const first = this.commits.get(program.id);
     if (first !== undefined)
@@ -180,7 +184,7 @@ class Serializability {
     const timers = new Map(this.modelOf(tenantId).timers);
     const pending = timers.get(name);
     if (pending?.step.program.id !== programId || pending.dueAt > timestamp) {
-      const what = `timer ${name} of tenant ${tenantId} commits at position ${this.states.length}`;
+      const what = `timer ${name} of tenant ${tenantId} commits at position ${this.position}`;
       return this.fail('serializability', `${what}, but it is not due: it has run already, was replaced or is early`);
     }
     const { step, dueAt, untilMs } = pending;
@@ -200,7 +204,7 @@ class Serializability {
 
   /** A timer that waits for a retry keeps its due time. Most are replaced before the end of the run would show that one is missing. */
   onState(state: KernelState): void {
-    if (state.position !== this.states.length - 1) return;
+    if (state.position !== this.states.end) return;
     for (const [tenantId, { timers }] of this.tenants) {
       for (const [timer, { dueAt, isDelayed, mayHaveFailed }] of timers) {
         if (!isDelayed || mayHaveFailed) continue;
@@ -222,7 +226,7 @@ class Serializability {
     const seenAt = end.type === 'read' ? position : position - 1;
     if (seenAt < floor && !isShared)
       return this.fail('serializability', what(`began after position ${floor} was acknowledged`)());
-    const state = this.states[seenAt];
+    const state = this.states.at(seenAt);
     if (state === undefined) return this.fail('serializability', what('is beyond the log')());
     if (end.type === 'outcome' && end.outcome.ok)
       return this.expectSame(what('returns'), { position, trace: end.trace }, this.commits.get(program.id) ?? null);

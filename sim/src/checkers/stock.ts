@@ -15,6 +15,7 @@ import {
   type StockQuery,
   type Verdict,
 } from './stock-model.ts';
+import { Timeline } from './timeline.ts';
 
 const schemaTypes: ReadonlySet<unknown> = new Set(['CreateTable', 'AlterTable', 'CreateIndex']);
 
@@ -45,7 +46,7 @@ function changesAt({ effects }: LedgerEntry, position: number): readonly Change[
  */
 export function stock(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
   /** By position: the rows after it. */
-  const states: Rows[] = [[]];
+  const states = new Timeline<Rows>([]);
   const predictions = new Map<number, Prediction>();
   const usedKeys = new Set<string>();
 
@@ -54,8 +55,8 @@ export function stock(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
       fail(kind, `${what()} ${JSON.stringify(is)}; expected ${JSON.stringify(should)}`);
   };
 
-  const onLogged = (entry: LedgerEntry, command: StockCommand, outcome: Outcome, before: Rows): Rows => {
-    const position = states.length;
+  const onLogged = (entry: LedgerEntry, command: StockCommand, outcome: Outcome, position: number): Rows => {
+    const before = states.last;
     const what = (verb: string) => (): string => `${JSON.stringify(command)} at position ${position} ${verb}`;
     const { idempotencyId } = command;
     // The `idempotency` checker judges the outcome of a key's second use.
@@ -74,8 +75,8 @@ export function stock(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
   ledger.onEntry((entry) => {
     entry.outcomes.forEach((outcome, index) => {
       const command: StockCommand = entry.commands[index] ?? {};
-      const before = states.at(-1) ?? [];
-      states.push(writesStock(command) ? onLogged(entry, command, outcome, before) : before);
+      const position = entry.position + index;
+      states.add(position, writesStock(command) ? onLogged(entry, command, outcome, position) : states.last);
     });
   });
 
@@ -83,7 +84,7 @@ export function stock(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
     if (!outcome.ok && outcome.error.code === 'DuplicateIdempotencyId') return;
     const { position } = outcome;
     const what = (verb: string) => (): string => `a client sent ${JSON.stringify(command)}, and ${verb}`;
-    const { rows: _given, ...given } = predict(states[position - 1] ?? [], command, position);
+    const { rows: _given, ...given } = predict(states.at(position - 1) ?? [], command, position);
     const { rows: _logged, ...logged } = predictions.get(position) ?? { rows: [] };
     expectSame('writes', what(`the log at position ${position} has a command that does`), logged, given);
     expectSame('writes', what('received'), withoutPart(verdictOf(outcome)), withoutPart(given.verdict));
@@ -95,7 +96,7 @@ export function stock(ledger: Pick<Ledger, 'onEntry'>, fail: Fail): Checker {
       return fail('at-least', `a read of at least position ${level.position} is answered from position ${position}`);
     }
     const what = (): string => `the ${level.type} read ${JSON.stringify(query)} at position ${position} finds`;
-    const rows = states[position];
+    const rows = states.at(position);
     if (rows === undefined) return fail('queries', `${what()} a state that no replica has executed`);
     expectSame('queries', what, answer.rows, predictAnswer(rows, query as StockQuery));
   };

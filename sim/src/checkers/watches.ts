@@ -1,7 +1,7 @@
 import { type Effect, type Row, showRow, toJson } from '@kimberlite/kernel';
 import { type Feed, filtered, type ReceivedBatch } from '../clients/watcher.ts';
 import type { Checker, Fail } from './checker.ts';
-import type { Ledger } from './ledger.ts';
+import type { LedgerView } from './ledger.ts';
 
 type ReceivedChange = Pick<ReceivedBatch['changes'][number], 'position' | 'change' | 'before' | 'after'>;
 
@@ -19,7 +19,7 @@ const isInFilter = (row: Row | null): boolean => String(row?.['value']).startsWi
  * A watcher receives every committed change once, in log order, and nothing else, whichever replicas serve it. It has
  * every change up to each position that is reported as complete. A filter selects the changes of rows that match before or after.
  */
-export function watches(ledger: Ledger, tenantId: number, fail: Fail): Checker {
+export function watches(ledger: LedgerView, tenantId: number, fail: Fail): Checker {
   const due = { changes: [] as Due[], filtered: [] as Due[] };
   ledger.onEntry(({ effects }) => {
     for (const effect of effects as readonly Effect[]) {

@@ -99,7 +99,7 @@ export class LiveClient {
   private hold(position: number): void {
     const call = ++this.lastId;
     this.held.set(call, { position, sinceUs: this.options.scheduler.nowUs });
-    this.driver.input({ type: 'hold', call, written: { tenantId, position }, waitMs: holdMsMax });
+    this.driver.input({ type: 'hold', call, tenantId, written: { tenantId, position }, waitMs: holdMsMax });
   }
 
   private follow(slot: number): void {
@@ -117,7 +117,7 @@ export class LiveClient {
     const [old, watch] = [this.slots[slot], ++this.lastId];
     this.slots[slot] = { watch, query, isUnsupported: false };
     report({ type: 'added', watch, steps, after, isSingle });
-    driver.input(isSingle ? { type: 'watch', watch, body, after } : { type: 'live', watch, tenantId, body });
+    driver.input(isSingle ? { type: 'watch', watch, tenantId, body, after } : { type: 'live', watch, tenantId, body });
     if (!isSingle) driver.input({ type: 'live-start', watch, after });
     if (old === undefined) return;
     report({ type: 'removed', watch: old.watch });

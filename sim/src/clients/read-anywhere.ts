@@ -41,6 +41,7 @@ export function readAnywhere(options: Omit<PlainClientOptions, 'hasher' | 'giveU
       const answer = decodeQueryAnswer(message.reply.body);
       assert(answer.ok, 'a node sends answers its own codec reads');
       if (answer.value.ok) return answered(answer.value.value);
+      if (answer.value.error.code === 'TenantMoved') return;
       assert(level.type === 'local', 'only a local read may see a state from before its table');
     };
     const connection = links.dial(index, randomInt(random, 0, machines() - 1), {

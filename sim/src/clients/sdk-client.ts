@@ -1,5 +1,6 @@
 import { assert, type ClientId, features, type Hasher, randomU32 } from '@kimberlite/base';
 import { type CallResult, type ClientSession, createClientSession, type SessionInput } from '@kimberlite/client';
+import { createRouter, type RouterInput, type RouterOutput } from '@kimberlite/client/internal';
 import type { CommandInput, KernelError, Outcome, Query } from '@kimberlite/kernel';
 import type { ReadLevel } from '@kimberlite/vsr';
 import {
@@ -12,11 +13,10 @@ import {
   encodeQueryCall,
   type QueryCall,
 } from '@kimberlite/wire';
-import type { ClientLinks } from './client-links.ts';
 import { type ClusterClient, type CommandEnd, mustRepeat, type QueryEnd } from './cluster-client.ts';
 import { shuffled } from '../random.ts';
 import type { Scheduled, Scheduler } from '../environment/scheduler.ts';
-import { endpointOf, SessionLinks } from './session-links.ts';
+import { endpointOf, type Reachable, SessionLinks } from './session-links.ts';
 
 /** A command that has an outcome of its own, or a linearizable read of the present. */
 export interface SettledCall {
@@ -30,16 +30,22 @@ export interface SettledCall {
   readonly position: number;
 }
 
+type Router = ReturnType<typeof createRouter>;
+export type Reroute = Extract<RouterOutput, { readonly type: 'reroute' }>;
+
 export interface SdkClientOptions {
   readonly scheduler: Scheduler;
-  readonly links: ClientLinks;
+  readonly links: Reachable;
   readonly codec: Codec;
   readonly hasher: Hasher;
   /** The number of initial endpoints. The client learns of other replicas from the nodes. */
   readonly nodes: number;
+  /** Keeps the client at this cluster. By default it starts at the first one, and follows tenants that move. */
+  readonly site?: number;
   readonly index: number;
   readonly giveUpUs: number;
   readonly settled?: (call: SettledCall) => void;
+  readonly rerouted?: (reroute: Reroute) => void;
 }
 
 /** Error codes that the client itself produces. Every other code is a rejection by the state machine. */
@@ -57,8 +63,10 @@ const clientCodes: ReadonlySet<string> = new Set([
 
 /** The SDK's session over simulated links. The scheduler takes the place of its sockets and timers. */
 export class SdkClient implements ClusterClient {
+  /** The session, in a run with two clusters. */
+  router: Router | null = null;
   private readonly options: SdkClientOptions;
-  private session: ClientSession | null = null;
+  private session: ClientSession | Router | null = null;
   private boots = 0;
   private nextCall = 1;
   private readonly connections: SessionLinks;
@@ -76,13 +84,15 @@ export class SdkClient implements ClusterClient {
   }
 
   start(): void {
-    const { scheduler, codec, hasher, nodes, index } = this.options;
+    const { scheduler, codec, hasher, nodes, site, index } = this.options;
     this.boots += 1;
     const random = scheduler.random(`sdk client ${index} boot ${this.boots}`);
-    const everyone = Array.from({ length: nodes }, (_, node) => endpointOf(node));
+    const everyone = Array.from({ length: nodes }, (_, node) => endpointOf(node, site));
     const hex = Array.from({ length: 4 }, () => randomU32(random).toString(16).padStart(8, '0')).join('');
     const endpoints = shuffled(random, everyone);
-    this.session = createClientSession({ endpoints, client: hex as ClientId, codec, hasher, random, nearest: true });
+    const options = { endpoints, client: hex as ClientId, codec, hasher, random, nearest: true };
+    this.router = site === undefined && Array.isArray(this.options.links) ? createRouter(options) : null;
+    this.session = this.router ?? createClientSession(options);
     this.input({ type: 'tick' });
   }
 
@@ -94,10 +104,11 @@ export class SdkClient implements ClusterClient {
         : this.session?.acceptsCompact() === true
           ? encodeCompactCommand(command)
           : null;
+    const tenantId = 'tenantId' in command ? command.tenantId : 0;
     const isMutation = command.type === 'Invoke';
     const settled = this.issue(isMutation ? 'mutation' : 'command', command);
     this.call(
-      (call) => ({ type: 'command', call, packed: compact ?? encodeCommand(command), timeoutMs, isMutation }),
+      (call) => ({ type: 'command', call, packed: compact ?? encodeCommand(command), timeoutMs, isMutation, tenantId }),
       (result) => {
         const end: CommandEnd = result === null ? { type: 'unknown' } : endOfCommand(result);
         assert(!isMutation || !mustRepeat(end), 'the session repeats a mutation until it has run');
@@ -112,7 +123,7 @@ export class SdkClient implements ClusterClient {
     const packed = 'table' in query ? this.packQuery(query) : encodeQueryCall(query);
     const settled = level.type === 'linearizable' && !('at' in query) ? this.issue('read', query) : undefined;
     this.call(
-      (call) => ({ type: 'query', call, packed, level, timeoutMs }),
+      (call) => ({ type: 'query', call, packed, level, timeoutMs, tenantId: query.tenantId }),
       (result) => {
         if (result?.type === 'answer') settled?.(result.answer.position);
         if (result?.type === 'answer') done({ type: 'answer', op: result.op, answer: result.answer });
@@ -177,10 +188,11 @@ export class SdkClient implements ClusterClient {
     });
   }
 
-  private input(input: SessionInput): void {
-    const { session } = this;
+  input(input: RouterInput): void {
+    const { session, router } = this;
     if (session === null) return;
-    for (const output of session.step(input, this.options.scheduler.nowUs / 1000)) {
+    const nowMs = this.options.scheduler.nowUs / 1000;
+    for (const output of input.type === 'locate' ? (router?.step(input, nowMs) ?? []) : session.step(input, nowMs)) {
       switch (output.type) {
         case 'connect':
         case 'disconnect':
@@ -193,6 +205,9 @@ export class SdkClient implements ClusterClient {
           settle?.(output.result);
           break;
         }
+        case 'reroute':
+          this.options.rerouted?.(output);
+          break;
         case 'welcomed':
           break;
       }
@@ -200,7 +215,7 @@ export class SdkClient implements ClusterClient {
     if (this.session === session) this.scheduleTick(session);
   }
 
-  private scheduleTick(session: ClientSession): void {
+  private scheduleTick(session: ClientSession | Router): void {
     if (this.ticking !== null) return;
     const delayMs = session.tickInMs();
     if (delayMs === null) return;
@@ -220,6 +235,10 @@ function endOfCommand(result: CallResult): CommandEnd {
   assert(result.type === 'failure', 'a command is not answered like a query');
   const { code, message, outcome, position } = result.failure;
   if (clientCodes.has(code)) return { type: outcome };
+  // The `moves` checker judges whether the tenant was frozen. For the workloads, the command is as good as never sent.
+  if (code === 'TenantFrozen') return { type: 'not-applied' };
+  // A later call has overtaken it after an aborted move.
+  if (code === 'TenantMoved' && position === undefined) return { type: outcome };
   assert(position !== undefined, () => `a rejection has a position: ${code} ${message}`);
   return { type: 'outcome', op: null, outcome: { ok: false, position, error: errorOf(result.failure) } };
 }

@@ -1,28 +1,35 @@
-import { type ClientId, type RandomState, randomU32 } from '@kimberlite/base';
+import { type ClientId, type Hasher, type RandomState, randomU32 } from '@kimberlite/base';
 import { type WatchInput, type WatchOutput, WatchSession } from '@kimberlite/client';
+import { createWatchRouter } from '@kimberlite/client/internal';
 import type { Codec } from '@kimberlite/wire';
 import type { Scheduled, Scheduler } from '../environment/scheduler.ts';
 import { shuffled } from '../random.ts';
-import type { ClientLinks } from './client-links.ts';
-import { endpointOf, SessionLinks } from './session-links.ts';
+import { type Reroute, SdkClient } from './sdk-client.ts';
+import { endpointOf, type Reachable, SessionLinks } from './session-links.ts';
 
 export interface WatchDriverOptions {
   readonly scheduler: Scheduler;
-  readonly links: ClientLinks;
+  readonly links: Reachable;
   readonly codec: Codec;
+  readonly hasher: Hasher;
   readonly nodes: number;
   /** The client number, by which faults select its connections. */
   readonly index: number;
 }
 
-export type WatchResult = Exclude<WatchOutput, { readonly type: 'connect' | 'disconnect' | 'send' }>;
+export type WatchResult = Exclude<WatchOutput, { readonly type: 'connect' | 'disconnect' | 'send' | 'locate' }>;
+
+/** Keeps the number of a driver's session for calls apart from those of all other clients. */
+const locatorOffset = 5_000;
 
 /** The SDK's watch session over simulated links. The scheduler takes the place of its sockets and timers. */
 export class WatchDriver {
   /** Endpoints tried since a replica last sent a result. */
   readonly tried = new Set<string>();
   private readonly scheduler: Scheduler;
-  private readonly session: WatchSession;
+  private readonly session: WatchSession | ReturnType<typeof createWatchRouter>;
+  /** Finds a tenant that has moved. Null in a run with one cluster. */
+  private readonly locator: SdkClient | null;
   private readonly connections: SessionLinks;
   private readonly onResult: (result: WatchResult) => void;
   private ticking: { readonly scheduled: Scheduled; readonly atUs: number } | null = null;
@@ -36,21 +43,30 @@ export class WatchDriver {
     const endpoints = shuffled(random, everyone);
     this.scheduler = scheduler;
     this.onResult = onResult;
-    this.session = new WatchSession({ endpoints, client, codec, random, cluster: null, nearest: true });
+    const rerouted = (reroute: Reroute): void => this.input(reroute);
+    this.locator = Array.isArray(links)
+      ? new SdkClient({ ...options, index: locatorOffset + index, giveUpUs: 0, rerouted })
+      : null;
+    this.locator?.start();
+    const settings = { endpoints, client, codec, random, cluster: null, nearest: true };
+    this.session = this.locator?.router ? createWatchRouter(settings, this.locator.router) : new WatchSession(settings);
     this.connections = new SessionLinks(links, index, (input) => this.input(input), true);
   }
 
   stop(): void {
     this.input({ type: 'close' });
+    this.locator?.stop();
     this.cancelTick();
   }
 
-  input(input: WatchInput): void {
-    for (const output of this.session.step(input, this.scheduler.nowUs / 1000)) {
+  input(input: WatchInput | Reroute): void {
+    // Only a router gets a `reroute`.
+    for (const output of this.session.step(input as WatchInput, this.scheduler.nowUs / 1000)) {
       if (output.type === 'connect') this.tried.add(output.endpoint);
       if (output.type === 'changes' || output.type === 'live-round') this.tried.clear();
       if (output.type === 'connect' || output.type === 'disconnect' || output.type === 'send')
         this.connections.execute(output);
+      else if (output.type === 'locate') this.scheduler.after(0, () => this.locator?.input(output));
       else this.onResult(output);
     }
     this.scheduleTick();

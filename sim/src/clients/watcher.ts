@@ -49,7 +49,7 @@ export class Watcher {
 
   start(tenantId: number): void {
     const body = encodeChangeFilter({ tenantId, ...filters[this.options.feed] });
-    this.driver.input({ type: 'watch', watch: 1, after: 0, body });
+    this.driver.input({ type: 'watch', watch: 1, after: 0, body, tenantId });
   }
 
   private onResult(result: WatchResult): void {

@@ -1,5 +1,6 @@
 import {
   assert,
+  type ClusterId,
   crc32,
   type Hasher,
   type RandomState,
@@ -38,7 +39,7 @@ import { SimClock } from './clock.ts';
 import { SimDisk } from './disk.ts';
 import { DownReports } from './down-reports.ts';
 import { Flips } from '../nemesis/memory-flips.ts';
-import { simCluster } from './format-machines.ts';
+import { secondCluster, simCluster } from './format-machines.ts';
 import type { Call } from '../clients/history.ts';
 import { Machine, type MachineOutlets } from './machine.ts';
 import { SimNetwork } from './network.ts';
@@ -47,7 +48,7 @@ import { Progress } from '../progress.ts';
 import { randomHex128 } from '../random.ts';
 import { drawUpgradePath, Releases } from './releases.ts';
 import type { RunObserver } from '../report/observer.ts';
-import { Scheduler } from './scheduler.ts';
+import { JoinedScheduler, Scheduler } from './scheduler.ts';
 import { SegmentArchive } from './segment-archive.ts';
 import { StoredPacks } from './stored-packs.ts';
 import type { DocumentRead } from '../workloads/documents.ts';
@@ -81,6 +82,8 @@ export interface ClusterSetup {
   readonly runsActions?: boolean;
   /** The token that a client presents. Without one, it is unrestricted. */
   readonly credentialsOf?: ((client: number) => Credentials | undefined) | undefined;
+  /** Makes this the second cluster of a run. It shares the first one's time and trace, and reports its failures there. */
+  readonly beside?: Cluster;
   readonly createCheckers: (world: World, fail: Fail) => readonly Checker[];
 }
 
@@ -89,6 +92,7 @@ export interface ClusterSetup {
  * first failure is kept. The caller checks `failure` after each event.
  */
 export class Cluster {
+  readonly id: ClusterId;
   readonly scheduler: Scheduler;
   readonly trace: Trace;
   readonly network: SimNetwork;
@@ -138,8 +142,10 @@ export class Cluster {
     this.founded = setup.nodes;
     this.groups = [foundingGroup(setup.nodes)];
     this.runObserver = setup.options.observer;
-    this.scheduler = new Scheduler(setup.seed);
-    this.trace = createTrace(setup.options.recordTrace ?? false);
+    const { beside } = setup;
+    this.id = beside === undefined ? simCluster : secondCluster;
+    this.scheduler = beside === undefined ? new Scheduler(setup.seed) : new JoinedScheduler(beside.scheduler);
+    this.trace = beside?.trace ?? createTrace(setup.options.recordTrace ?? false);
     this.random = this.scheduler.random('cluster');
     this.hasher = setup.hasher ?? sha256Hasher;
     this.cacheRandom = this.scheduler.random('caches');
@@ -160,7 +166,7 @@ export class Cluster {
     const { versions } = codec;
     const nowUs = (): number => scheduler.nowUs;
     const packs = (replica: number): StoredPacks => this.packsOf(replica);
-    const world = { nodes: setup.nodes, cluster: simCluster, hasher, versions, storage, packs, archive, nowUs, flips };
+    const world = { nodes: setup.nodes, cluster: this.id, hasher, versions, storage, packs, archive, nowUs, flips };
     const fail: Fail = (kind, message) => this.fail(kind, message);
     this.observer = new Observer(archive, (superblock) => setup.createCheckers({ ...world, superblock }, fail));
     this.network = new SimNetwork({
@@ -238,19 +244,25 @@ export class Cluster {
     return highest;
   }
 
+  private endpointOf(replica: number): string {
+    return endpointOf(replica, this.setup.beside === undefined ? 0 : 1);
+  }
+
   /** The client endpoint of every machine. */
-  private get members(): readonly MemberAddress[] {
-    return this.machines.map(({ replica }) => ({ replica, endpoint: endpointOf(replica), adminUrl: null }));
+  get members(): readonly MemberAddress[] {
+    return this.machines.map(({ replica }) => ({ replica, endpoint: this.endpointOf(replica), adminUrl: null }));
   }
 
   fail(kind: FailureKind, message: string): void {
     if (this.failure !== null) return;
     this.failure = { kind, message, atUs: this.scheduler.nowUs };
+    if (this.setup.beside !== undefined) return this.setup.beside.fail(kind, `in cluster 1, ${message}`);
     this.runObserver?.failed(this.failure);
     this.note('FAILURE', `${kind}: ${message}`);
   }
 
   note(kind: string, text: string): void {
+    if (this.setup.beside !== undefined) return this.setup.beside.note('phase', `cluster 1: ${kind} ${text}`);
     this.trace.event(this.scheduler.nowUs, kind, digestText(text), () => text);
     this.runObserver?.noted(kind, text);
   }
@@ -288,7 +300,7 @@ export class Cluster {
       randomInt(this.random, 0, 1_000_000_000),
       (ports) =>
         (host = new Host({
-          cluster: simCluster,
+          cluster: this.id,
           replica: index as ReplicaId,
           replicaCount: this.founded,
           hasher: this.hasher,
@@ -314,7 +326,7 @@ export class Cluster {
           scrubSeconds: this.setup.scrubSeconds ?? scrubSecondsDefault,
           members: () => this.members,
           describe: () => ({
-            endpoint: endpointOf(index),
+            endpoint: this.endpointOf(index),
             adminUrl: null,
             dataDir: `sim-${index}`,
             pid: index,

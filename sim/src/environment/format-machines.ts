@@ -14,6 +14,7 @@ import type { Cluster } from './cluster.ts';
 // Formats empty directories as `kimberlite format`, `kimberlite recover` and adding a member do.
 
 export const simCluster = '51000000000000000000000000000051' as ClusterId;
+export const secondCluster = '52000000000000000000000000000052' as ClusterId;
 
 /** The delay before a failed format is retried. */
 const formatAgainUs = 300_000;
@@ -27,7 +28,7 @@ export function formatAll(cluster: Cluster, done: () => void): void {
   const superblock = encodeDurableState(initialDurableState(checkpointInterval));
   let waiting = machines.length;
   for (const { disk, replica } of machines) {
-    formatLog({ disk, hasher, crc32, cluster: simCluster, replica, superblock, geometry }, (result) => {
+    formatLog({ disk, hasher, crc32, cluster: cluster.id, replica, superblock, geometry }, (result) => {
       if (!result.ok) return cluster.fail('fatal', `replica ${replica} cannot be formatted: ${result.error.message}`);
       waiting -= 1;
       if (waiting === 0) done();
@@ -72,7 +73,7 @@ function formatEmpty(cluster: Cluster, index: number, durable: DurableState, don
   assert(machine !== undefined && machine.power === 'off', 'the new machine does not run yet');
   const { disk, replica } = machine;
   const superblock = encodeDurableState(durable);
-  formatLog({ disk, hasher: cluster.hasher, crc32, cluster: simCluster, replica, superblock, geometry }, (result) => {
+  formatLog({ disk, hasher: cluster.hasher, crc32, cluster: cluster.id, replica, superblock, geometry }, (result) => {
     if (result.ok) return done();
     // The new disk may have faults too. The operator starts over.
     disk.wipe();

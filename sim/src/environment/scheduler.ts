@@ -123,3 +123,32 @@ export class Scheduler {
     heap[at] = last;
   }
 }
+
+/** Shares the time and events of another scheduler, but has random streams of its own. */
+export class JoinedScheduler extends Scheduler {
+  private readonly main: Scheduler;
+
+  constructor(main: Scheduler) {
+    super(digestText(`${main.seed} joined`));
+    this.main = main;
+  }
+
+  override get nowUs(): number {
+    return this.main.nowUs;
+  }
+  override get steps(): number {
+    return this.main.steps;
+  }
+  override get pending(): number {
+    return this.main.pending;
+  }
+  override after(delayUs: number, run: () => void): Scheduled {
+    return this.main.after(delayUs, run);
+  }
+  override step(limitUs?: number): boolean {
+    return this.main.step(limitUs);
+  }
+  override runUntil(timeUs: number, stop?: () => boolean): boolean {
+    return this.main.runUntil(timeUs, stop);
+  }
+}

@@ -69,9 +69,10 @@ export async function reportFirstFailure(
 ): Promise<void> {
   const [failure] = report.failures;
   if (failure === undefined) return;
-  const { seed } = failure;
-  const replay = replayCommand(seed, campaign);
+  const { seed, moves } = failure;
+  const failing = { ...campaign, ...(moves && { moves }) };
+  const replay = replayCommand(seed, failing);
   // This kind compares two clusters, so it has no schedule to shrink.
   if (failure.kind === 'performance') reporter.note(`replay: ${replay}`);
-  else await reportFailure(reporter, { seed, options: campaign, execute: executeSeed, replay }, options);
+  else await reportFailure(reporter, { seed, options: failing, execute: executeSeed, replay }, options);
 }

@@ -89,8 +89,8 @@ export async function reportFailure(reporter: Reporter, run: FailingRun, options
   reporter.note(`seed ${run.seed}: ${failure.kind}: ${failure.message}`);
   reporter.note(`replay: ${run.replay}`);
   reporter.note(`trace ${original.result.traceHash}`);
-  // The schedule replaces these three options. The others, such as an injected bug, still apply.
-  const { nodes: _nodes, faults: _faults, seconds: _seconds, ...rest } = run.options;
+  // The schedule replaces these four options. The others, such as an injected bug, still apply.
+  const { nodes: _nodes, faults: _faults, seconds: _seconds, moves: _moves, ...rest } = run.options;
   const execute: Execute = (seed, pinned) => run.execute(seed, { ...rest, ...pinned });
   const shrunk = await shrinkWithProgress(reporter, original.result, execute, options);
   const smallest = recordRun(shrunk.candidate.seed, optionsOf(shrunk.candidate), execute);

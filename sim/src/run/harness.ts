@@ -8,9 +8,12 @@ import { readAnywhere } from '../clients/read-anywhere.ts';
 import { SdkClient, type SettledCall } from '../clients/sdk-client.ts';
 import type { WatchDriverOptions } from '../clients/watch-driver.ts';
 import { type Feed, Watcher } from '../clients/watcher.ts';
-import { Cluster } from '../environment/cluster.ts';
+import { Cluster, type ClusterSetup } from '../environment/cluster.ts';
 import { simCluster } from '../environment/format-machines.ts';
 import { Scheduler } from '../environment/scheduler.ts';
+import { Fleet } from '../moves/fleet.ts';
+import { FleetCheckers } from '../moves/fleet-checkers.ts';
+import { withMoves } from '../moves/moves-plan.ts';
 import { Nemesis } from '../nemesis/nemesis.ts';
 import type { RunOptions } from '../options.ts';
 import { planRun, type RunPlan } from '../plan.ts';
@@ -39,6 +42,8 @@ export class Harness {
   readonly liveClients: readonly LiveClient[];
   readonly workload: Workload;
   readonly nemesis: Nemesis;
+  /** Null unless tenants move. */
+  readonly fleet: Fleet | null;
   /** Called after every event and every injected fault. */
   afterEvent: (() => void) | null = null;
   /** View changes during startup, which the statistics leave out. */
@@ -48,17 +53,18 @@ export class Harness {
   private readonly eventsMax: number;
 
   constructor(seed: number, options: RunOptions, hasher: Hasher | undefined) {
-    const setup = { seed, options, createCheckers, ...(hasher === undefined ? {} : { hasher }) };
     this.eventsMax = options.eventsMax ?? Number.POSITIVE_INFINITY;
-    this.plan = withStorage(
+    const drawn = withStorage(
       new Scheduler(seed).random('storage plan'),
       planRun(new Scheduler(seed).random('plan'), options),
       options,
     );
+    this.plan = options.moves === true ? withMoves(new Scheduler(seed).random('moves plan'), drawn, options) : drawn;
     const { plan } = this;
     const random = new Scheduler(seed).random('functions');
+    // The SDK locates a tenant with a query that the runtime of functions answers, which every real node has.
     const hasFunctions =
-      (plan.workload.programRate ?? plan.workload.projectRate ?? plan.workload.actionRate) !== undefined;
+      (plan.moves ?? plan.workload.programRate ?? plan.workload.projectRate ?? plan.workload.actionRate) !== undefined;
     const createStateMachine = (reads: () => SegmentReads) => {
       const { scheduler } = this.cluster;
       return machineWithPrograms({
@@ -69,8 +75,12 @@ export class Harness {
         isCalm: () => !this.workload.running,
       });
     };
-    this.cluster = new Cluster({
-      ...setup,
+    const checkers = plan.moves && new FleetCheckers(plan.workload);
+    const setup: ClusterSetup = {
+      seed,
+      options,
+      ...(hasher && { hasher }),
+      createCheckers: checkers?.create ?? createCheckers,
       createStateMachine: hasFunctions ? createStateMachine : undefined,
       runsActions: plan.workload.actionRate !== undefined,
       nodes: plan.nodes,
@@ -78,16 +88,17 @@ export class Harness {
       scrubSeconds: plan.scrubSeconds ?? busyScrubSeconds,
       cachesBytes: plan.cachesBytes,
       upgrades: plan.faults.includes('upgrade'),
-    });
-    const { cluster } = this;
+    };
+    const cluster = (this.cluster = new Cluster(setup));
+    const second = plan.moves && new Cluster({ ...setup, options: {}, beside: cluster });
     const { scheduler, links, codec, hasher: clusterHasher } = cluster;
     const machines = (): number => cluster.nodes;
     const { nodes, giveUpUs } = plan;
-    const connected = { scheduler, links, codec, hasher: clusterHasher, nodes };
+    const connected = { scheduler, links: second ? [links, second.links] : links, codec, hasher: clusterHasher, nodes };
     this.liveClients = this.createLiveClients(connected);
     this.clients = plan.clients.map((kind, index) => {
       const shared = { ...connected, index, giveUpUs };
-      if (kind === 'plain') return new PlainClient({ ...shared, machines, cluster: simCluster });
+      if (kind === 'plain') return new PlainClient({ ...shared, links, machines, cluster: simCluster });
       const live = this.liveClients.find((each) => each.index === index);
       const settled = (call: SettledCall): void => {
         cluster.notifyCallSettled(call);
@@ -124,6 +135,7 @@ export class Harness {
       plan,
       script: options.script,
     });
+    this.fleet = second && checkers ? new Fleet(this, second, checkers) : null;
   }
 
   /** In runs with the related tables, the first SDK clients have live queries. */
@@ -142,11 +154,12 @@ export class Harness {
 
   /** Runs until `reached` holds, the run fails or `seconds` of virtual time pass. Returns true in the first case. */
   within(seconds: number, reached: () => boolean): boolean {
-    const { cluster, nemesis } = this;
+    const { cluster, fleet } = this;
     const { scheduler } = cluster;
     const until = scheduler.nowUs + seconds * 1_000_000;
     let done = reached();
     while (!done && cluster.failure === null) {
+      const nemesis = fleet !== null && fleet.nemesis.nextAtUs < this.nemesis.nextAtUs ? fleet.nemesis : this.nemesis;
       if (!scheduler.step(Math.min(until, nemesis.nextAtUs))) {
         if (nemesis.nextAtUs > until) {
           // Advance the clock to the deadline even if no event is due there.

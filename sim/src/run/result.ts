@@ -31,6 +31,8 @@ export interface RunStats {
   readonly simulatedSeconds: number;
   /** Whether disk damage exceeded what the protocol tolerates, and if so whether the cluster continued. */
   readonly exceeded: 'no' | 'went-on' | 'stopped';
+  /** If tenants move: how often each step of a move, and each mishap of a mover, occurred. */
+  readonly moves?: Readonly<Record<string, number>>;
 }
 
 export interface RunResult {
@@ -79,6 +81,7 @@ export function resultOf(seed: number, harness: Harness): RunResult {
       events: cluster.scheduler.steps,
       simulatedSeconds: cluster.scheduler.nowUs / 1_000_000,
       exceeded: !nemesis.budget.exceeded ? 'no' : harness.stopped ? 'stopped' : 'went-on',
+      ...(harness.fleet && { moves: harness.fleet.counts }),
     },
     stateHashes: cluster.states.map((state) => state.machine.stateHash(state.state)),
     plan,

@@ -1,5 +1,6 @@
 import { err, type Result } from '@kimberlite/base';
 import type { Failure } from '../checkers/checker.ts';
+import { type MovesPlan, movingTenantsMax } from '../moves/moves-plan.ts';
 import type { FaultAction } from '../nemesis/action.ts';
 import { faultKinds } from '../options.ts';
 import { brokenWays, type RunPlan } from '../plan.ts';
@@ -73,6 +74,14 @@ const workloadShape: Shape<WorkloadOptions> = objectOf<WorkloadOptions>({
   projections: optional(flag),
 });
 
+const movesShape: Shape<MovesPlan> = objectOf<MovesPlan>({
+  tenants: listOf(whole, movingTenantsMax),
+  faults: listOf(oneOf(faultKinds), faultKinds.length),
+  partBytes: whole,
+  clockLeadUs: whole,
+  mishapRate: number,
+});
+
 const planShape: Shape<RunPlan> = objectOf<RunPlan>({
   nodes: whole,
   faults: listOf(oneOf(faultKinds), faultKinds.length),
@@ -94,6 +103,7 @@ const planShape: Shape<RunPlan> = objectOf<RunPlan>({
   exceeds: flag,
   acknowledgedMin: whole,
   simulatedSecondsMin: number,
+  moves: optional(movesShape),
 });
 
 const scheduleShape: Shape<Schedule> = objectOf<Schedule>({

@@ -17,6 +17,7 @@ export interface DocumentOptions {
 }
 
 const tenantId = 100_004;
+export { tenantId as documentTenant };
 const target = { tenantId, table: 'documents' } as const;
 /** A long common prefix leaves a branch room for few keys, so that a small table has several levels. */
 const pathPrefix = '/folder'.repeat(120);

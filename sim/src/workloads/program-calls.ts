@@ -35,6 +35,8 @@ interface Made {
   readonly program: Program;
   /** The highest position that any of these calls had received when this one began. */
   readonly floor: number;
+  /** The same for the calls of its tenant. Tenants on different clusters have unrelated positions. */
+  readonly tenantFloor: number;
   /** Whether another call has the same idempotency key. */
   readonly isShared: boolean;
 }
@@ -116,7 +118,8 @@ export class ProgramCalls {
   private readonly options: ProgramCallsOptions;
   private readonly random: RandomState;
   private readonly programs: Programs;
-  private floor = 0;
+  /** By tenant. */
+  private readonly floors = new Map<number, number>();
   /** Calls whose idempotency key is yet to be used again. */
   private readonly keyed: Pick<Made, 'tenantId' | 'program'>[] = [];
 
@@ -200,13 +203,15 @@ export class ProgramCalls {
     this.write(client, tenantId, remove, () => this.overlap(calls, 1, isActive, done));
   }
 
-  private begin(made: Omit<Made, 'floor'>, done: () => void): Finish {
+  private begin(made: Omit<Made, 'floor' | 'tenantFloor'>, done: () => void): Finish {
     const { scheduler, ended } = this.options;
-    const begun = { floor: this.floor, invokedUs: scheduler.nowUs, ...made };
+    const { floors } = this;
+    const tenantFloor = floors.get(made.tenantId) ?? 0;
+    const begun = { floor: Math.max(0, ...floors.values()), tenantFloor, invokedUs: scheduler.nowUs, ...made };
     return (end) => {
       const call = { end, returnedUs: scheduler.nowUs, ...begun };
       const position = end.type === 'read' ? end.position : end.type === 'outcome' ? end.outcome.position : 0;
-      this.floor = Math.max(this.floor, position);
+      floors.set(made.tenantId, Math.max(floors.get(made.tenantId) ?? 0, position));
       if (end.type === 'unknown') this.unanswered.push(call);
       ended(call);
       done();
@@ -237,7 +242,7 @@ export class ProgramCalls {
     this.call(client, { tenantId, program, isShared }, done);
   }
 
-  private call(client: ClusterClient, made: Omit<Made, 'floor' | 'kind'>, done: () => void): void {
+  private call(client: ClusterClient, made: Omit<Made, 'floor' | 'tenantFloor' | 'kind'>, done: () => void): void {
     const { tenantId, program, isShared } = made;
     const command = { ...invoke(tenantId, program), ...(isShared && { idempotencyId: `program-${program.id}` }) };
     const finish = this.begin({ kind: 'mutation', ...made }, done);

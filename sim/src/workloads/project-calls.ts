@@ -3,6 +3,7 @@ import { decodeValue, encodeValue } from '@kimberlite/client/internal';
 import type { CommandInput, KernelError, Outcome, Query } from '@kimberlite/kernel';
 import type { Fail } from '../checkers/checker.ts';
 import type { ClusterClient } from '../clients/cluster-client.ts';
+import { epochUs } from '../environment/clock.ts';
 import { isPassing, submitMutation } from './function-calls.ts';
 import { pageOf, type Seen } from './project-functions.ts';
 import { drawProjectSchema, drawSchemaChange, projectTenant as tenantId, taskCounts } from './project-schema.ts';
@@ -42,6 +43,7 @@ export class ProjectCalls {
   readonly setup: Setup;
   private readonly options: ProjectCallsOptions;
   private readonly steps: ProjectSteps;
+  private readonly positions: number[] = [];
   /** The lowest and the highest position of an acknowledged write. */
   private written: { readonly first: number; readonly last: number } | null = null;
 
@@ -87,6 +89,7 @@ export class ProjectCalls {
   private answered(steps: readonly ProjectStep[], outcome: Outcome): void {
     const { position } = outcome;
     const { first = position, last = position } = this.written ?? {};
+    this.positions.push(position);
     this.written = { first: Math.min(first, position), last: Math.max(last, position) };
     this.options.answered({ type: 'command', steps, outcome });
   }
@@ -115,7 +118,7 @@ export class ProjectCalls {
     const query = this.steps.query();
     // A projection has no history.
     const hasPast = isPast && written !== null && query.table !== taskCounts.projection;
-    const at = hasPast ? { position: randomInt(options.random, written.first, written.last) } : undefined;
+    const at = hasPast ? { position: this.pastPosition(written.first, written.last) } : undefined;
     const asked: Query = { tenantId, ...query, ...(at && { at }) };
     client.ask(asked, (end) => {
       if (end.type === 'failed') this.failed(asked, end.error);
@@ -126,6 +129,12 @@ export class ProjectCalls {
       }
       done();
     });
+  }
+
+  /** Once positions have jumped to the time of day, most of those between two writes are not of the tenant's history. */
+  private pastPosition(first: number, last: number): number {
+    const { random } = this.options;
+    return last < epochUs / 2 ? randomInt(random, first, last) : randomPick(random, this.positions);
   }
 
   private view(client: ClusterClient, done: () => void): void {

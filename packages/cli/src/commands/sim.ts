@@ -1,4 +1,10 @@
-import { type CampaignOptions, type FaultKind, faultKinds, type SimulationReport } from '@kimberlite/sim';
+import {
+  type CampaignOptions,
+  type FaultKind,
+  faultKinds,
+  faultsWithoutMoves,
+  type SimulationReport,
+} from '@kimberlite/sim';
 import {
   type ApplicationReport,
   executeSeed,
@@ -27,6 +33,7 @@ interface Flags {
   readonly nodes?: number;
   readonly faults?: readonly FaultKind[];
   readonly watchers?: number;
+  readonly moves?: boolean;
   readonly jobs?: number;
   readonly json?: boolean;
   readonly machine?: string;
@@ -74,6 +81,7 @@ export function addSim(program: Command, context: Context): void {
       wholeNumber('--watchers', 0, 100),
     )
     .option('--faults <list>', 'inject these comma-separated kinds of fault (default: chosen by the seed)', parseFaults)
+    .option('--moves', 'move tenants between two clusters in every run')
     .option('--jobs <n>', 'run this many seeds in parallel (default: one per core)', wholeNumber('--jobs', 1, jobsMax))
     .option(
       '--shrink <seconds>',
@@ -85,13 +93,13 @@ export function addSim(program: Command, context: Context): void {
       new Option(
         '--machine <module>',
         'simulate this state machine until a run fails (default: 20 runs, or 1 with --seed)',
-      ).conflicts(['watchers', 'jobs', 'replay', 'out']),
+      ).conflicts(['watchers', 'moves', 'jobs', 'replay', 'out']),
     )
     .addOption(
       new Option(
         '--functions <module>',
         "check this module's invariants until a run fails (default: 20 runs, or 1 with --seed)",
-      ).conflicts(['machine', 'watchers', 'jobs', 'replay', 'out']),
+      ).conflicts(['machine', 'watchers', 'moves', 'jobs', 'replay', 'out']),
     )
     .option('--replay <file>', 'replay the schedule file of a failed run')
     .option(
@@ -119,7 +127,7 @@ export function addSim(program: Command, context: Context): void {
 
 async function act(context: Context, flags: Flags): Promise<ExitCode> {
   const { terminal, directory } = context;
-  const { nodes, faults, watchers, out } = flags;
+  const { nodes, faults, watchers, moves, out } = flags;
   const reporter = terminalReporter(terminal);
   if (flags.replay !== undefined) {
     const { failed, verdict } = replayFailure(reporter, flags.replay, executeSeed, { directory, out });
@@ -154,10 +162,13 @@ async function act(context: Context, flags: Flags): Promise<ExitCode> {
     else printFunctionsReport(terminal, report);
     return report.ok ? 0 : 1;
   }
+  const unsuited = moves && faults?.find((kind) => faultsWithoutMoves.includes(kind));
+  if (unsuited) throw new UsageFailure(`--moves cannot inject the fault "${unsuited}". Remove it from --faults.`);
   const campaign: CampaignOptions = {
     ...(nodes === undefined ? {} : { nodes }),
     ...(faults === undefined ? {} : { faults }),
     ...(watchers === undefined ? {} : { watchers }),
+    ...(moves && { moves }),
   };
   const report = await runCampaign(campaign, flags, reporter, signal);
   await reportFirstFailure(reporter, report, campaign, { directory, out, shrinkSeconds: flags.shrink, signal });

@@ -1,0 +1,212 @@
+import { type RandomState, randomChance, randomInt, randomPick, unreachable } from '@kimberlite/base';
+import {
+  abortMove,
+  type MoveAnswer,
+  type MoveOutcome,
+  type MoveRequest,
+  moveStatus,
+  moveTenant,
+} from '@kimberlite/kernel';
+import type { Cluster } from '../environment/cluster.ts';
+import { randomHex128 } from '../random.ts';
+import { documentTenant } from '../workloads/documents.ts';
+import { type Answered, MoverLinks } from './mover-links.ts';
+import type { MovesPlan } from './moves-plan.ts';
+import type { TenantLedger } from './tenant-ledger.ts';
+
+export interface OperatorOptions {
+  readonly clusters: readonly [Cluster, Cluster];
+  readonly ledger: TenantLedger;
+  readonly plan: MovesPlan;
+  readonly count: (what: string) => void;
+}
+
+const pauseUsMax = {
+  betweenMoves: 1_000_000,
+  beforeResume: 400_000,
+  betweenFreezes: 10_000_000,
+  frozen: 300_000,
+} as const;
+/** A killed mover's last command may arrive during a later move. */
+const lateCommandUsMax = 3_000_000;
+/** The documents are far larger than the other tenants. */
+const documentPartFactor = 16;
+const moversMax = 3;
+/** A fence that ends too soon lets writes pass between the last part and the release. */
+const shortFence = { rate: 0.3, ms: [1, 10, 100] } as const;
+const abortRate = 0.25;
+/** Copying takes most of a move's steps, and would otherwise get most of its mishaps. */
+const copyingMishapFactor = 0.05;
+const unfinishedPhases: ReadonlySet<unknown> = new Set(['leaving', 'released', 'arriving']);
+
+const isCopying = (request: MoveRequest): boolean =>
+  request.type === 'command' ? ['store', 'confirm'].includes(request.command.step) : request.type !== 'record';
+
+/** Moves one tenant there and back with the shipped mover, which it kills, resumes, duplicates and aborts. It also freezes it. */
+export class Operator {
+  lastNote = '';
+  private readonly options: OperatorOptions;
+  private readonly cluster: Cluster;
+  private readonly random: RandomState;
+  private readonly sites: readonly [MoverLinks, MoverLinks];
+  /** The cluster that the current move starts from. */
+  private from = 0;
+  private started = 0;
+  private running = 0;
+  private isCalm = false;
+  private isBack = false;
+  private isFreezing = false;
+
+  constructor(options: OperatorOptions) {
+    const { clusters, ledger } = options;
+    const linksTo = (cluster: Cluster): MoverLinks => new MoverLinks(clusters, cluster, ledger.tenantId);
+    this.options = options;
+    this.cluster = clusters[0];
+    this.random = this.cluster.scheduler.random(`operator of tenant ${ledger.tenantId}`);
+    this.sites = [linksTo(clusters[0]), linksTo(clusters[1])];
+  }
+
+  get isDone(): boolean {
+    return this.isBack && !this.isFreezing;
+  }
+
+  start(): void {
+    for (const { client } of this.sites) client.start();
+    this.within(pauseUsMax.betweenMoves, () => this.nextMove());
+    this.within(pauseUsMax.betweenFreezes, () => this.freeze());
+  }
+
+  /** Ends the mishaps. The tenant moves on until it has been away, and is back in the first cluster. */
+  calm(): void {
+    this.isCalm = true;
+  }
+
+  private within(usMax: number, run: () => void): void {
+    this.cluster.scheduler.after(randomInt(this.random, 1, this.isCalm ? usMax / 10 : usMax), run);
+  }
+
+  private note(text: string): void {
+    this.lastNote = `tenant ${this.options.ledger.tenantId} from cluster ${this.from}: ${text}`;
+    this.cluster.note('move', this.lastNote);
+  }
+
+  private get partBytes(): number {
+    const { plan, ledger } = this.options;
+    return plan.partBytes * (ledger.tenantId === documentTenant ? documentPartFactor : 1);
+  }
+
+  private site(number: number): MoverLinks {
+    return this.sites[number === 0 ? 0 : 1];
+  }
+
+  private nextMove(): void {
+    const { exists, home, arrivals, tenantId } = this.options.ledger;
+    // A late command can leave the beginning of a move that no mover continues.
+    const isTidy = this.options.clusters.every(
+      ({ primary }) => primary !== null && !unfinishedPhases.has(moveStatus(primary.state, tenantId)?.phase),
+    );
+    this.from = home;
+    this.isBack = this.isCalm && (!exists || (home === 0 && arrivals.size > 0 && isTidy));
+    if (this.isBack) return;
+    if (exists) this.startMover(false);
+    else this.within(pauseUsMax.betweenMoves, () => this.nextMove());
+  }
+
+  private startMover(aborts = !this.isCalm && randomChance(this.random, abortRate)): void {
+    const { random } = this;
+    const { ledger, plan, count } = this.options;
+    const [number, startsAlone] = [++this.started, ++this.running === 1];
+    const mover = (aborts ? abortMove : moveTenant)({
+      tenantId: ledger.tenantId,
+      move: randomHex128(random),
+      source: this.site(this.from).address,
+      target: this.site(1 - this.from).address,
+      ...(!this.isCalm && randomChance(random, shortFence.rate) && { fenceMs: randomPick(random, shortFence.ms) }),
+    });
+    const note = (text: string): void => this.note(`${aborts ? 'aborter' : 'mover'} ${number} ${text}`);
+    const step = (answer: MoveAnswer): void => {
+      const { done, value } = mover.next(answer);
+      if (done === true) {
+        note(`ends with ${JSON.stringify(value)}`);
+        count(value.type === 'failed' ? `failed: ${value.reason}` : value.type);
+        return this.onEnded(value, startsAlone && number === this.started);
+      }
+      const mishapRate = this.isCalm ? 0 : plan.mishapRate * (isCopying(value) ? copyingMishapFactor : 1);
+      const mishap = randomChance(random, mishapRate) ? randomPick(random, ['killed', 'duplicated'] as const) : null;
+      if (mishap !== null) count(mishap);
+      if (mishap === 'duplicated' && this.running < moversMax) this.startMover();
+      if (mishap !== 'killed') return this.execute(value, note, step);
+      note('is killed');
+      if (value.type === 'command') this.sendLate(value, note);
+      this.onEnded(null, false);
+    };
+    step({ type: 'done' });
+  }
+
+  private sendLate(request: MoveRequest, note: (text: string) => void): void {
+    const { from } = this;
+    this.within(
+      randomPick(this.random, [10, lateCommandUsMax]),
+      () => this.isCalm || this.execute(request, note, () => {}, from),
+    );
+  }
+
+  private execute(request: MoveRequest, note: (text: string) => void, answered: Answered, from = this.from): void {
+    const links = this.site('at' in request && request.at === 'target' ? 1 - from : from);
+    switch (request.type) {
+      case 'record':
+        return links.record(answered);
+      case 'part':
+        return links.part(request, this.partBytes, answered);
+      case 'command':
+        return links.command(request.command, (answer) => {
+          const what = `${request.command.step} ${answer.type}`;
+          this.options.count(what);
+          note(
+            `of move ${request.command.move.slice(0, 8)}: ${what}${answer.type === 'rejected' ? `: ${answer.error.message}` : ''}`,
+          );
+          answered(answer);
+        });
+      case 'wait':
+        return void this.cluster.scheduler.after(request.ms * 1000, () => answered({ type: 'done' }));
+      case 'progress':
+        return answered({ type: 'done' });
+      default:
+        return unreachable(request);
+    }
+  }
+
+  /** Only a mover that ran alone ends a move, since another one may have begun it again. */
+  private onEnded(outcome: MoveOutcome | null, wasAlone: boolean): void {
+    const { cluster } = this;
+    if (outcome?.type === 'failed' && (outcome.reason === 'mismatch' || outcome.reason === 'undecided'))
+      cluster.fail('moves', this.lastNote);
+    if (--this.running > 0) return;
+    if (!wasAlone || outcome === null || outcome.type === 'failed')
+      return this.within(pauseUsMax.beforeResume, () => this.startMover());
+    const { home } = this.options.ledger;
+    if ((outcome.type === 'moved') === (home === this.from))
+      cluster.fail('moves', `${this.lastNote}, but cluster ${home} owns it`);
+    this.within(pauseUsMax.betweenMoves, () => this.nextMove());
+  }
+
+  private freeze(): void {
+    if (this.isCalm) return;
+    this.isFreezing = true;
+    this.setFrozen(true, () => this.within(pauseUsMax.frozen, () => this.unfreeze()));
+  }
+
+  private unfreeze(): void {
+    this.setFrozen(false, ({ type }) => {
+      this.isFreezing = type !== 'applied' && this.options.ledger.exists;
+      if (this.isFreezing) this.within(pauseUsMax.frozen, () => this.unfreeze());
+      else this.within(pauseUsMax.betweenFreezes, () => this.freeze());
+    });
+  }
+
+  private setFrozen(frozen: boolean, answered: Answered): void {
+    const { home, tenantId } = this.options.ledger;
+    this.options.count(frozen ? 'freeze' : 'unfreeze');
+    this.site(home).command({ type: 'FreezeTenant', tenantId, frozen }, answered);
+  }
+}
