@@ -55,8 +55,8 @@ function onClientQuery<S>(r: Replica<S>, query: ClientQuery): void {
 }
 
 function onPositionQuery<S>(r: Replica<S>, query: ClientQuery, position: number): void {
-  if (r.machine.position(r.state) >= position || r.machine.isServedElsewhere?.(r.state, query.body) === true)
-    return answer(r, query, captureState(r));
+  if (r.machine.position(r.state) >= position) return answer(r, query, captureState(r));
+  if (r.machine.isServedElsewhere?.(r.state, query.body) === true) return answer(r, query, captureState(r));
   if (r.shutdown.stopping) return refuseQuery(r, query, 'stopping');
   if (r.reading.positionQueries.size >= queryQueueMax) return refuseQuery(r, query, 'overloaded');
   r.reading.positionQueries.set(r.reading.querySequence++, { query, position, deadlineUs: deadline(r) });
