@@ -2,7 +2,10 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { decodeCommands, decodeQueryAnswer, encodeCommands, encodeQueryAnswer } from '../src/index.ts';
 import * as browserEngine from '../src/encoding/browser-msgpack-engine.ts';
-import { decodeFunctionAnswer } from '../src/client/function-bodies.ts';
+import { decodeChanges, encodeCallResult } from '../src/client/changes.ts';
+import { decodeText } from '../src/encoding/browser-decode-text.ts';
+import { decodeText as decodeOnNode } from '../src/encoding/decode-text.ts';
+import { decodeCallResults, decodeFunctionAnswer } from '../src/client/function-bodies.ts';
 import { unpack as unpackInBrowser } from '../src/encoding/browser-unpack-message.ts';
 import { pack, unpack } from '../src/encoding/msgpack.ts';
 
@@ -92,4 +95,31 @@ it('the answer of a function decodes as any other, and no value makes its decode
     expect(decodeFunctionAnswer(body)).toEqual(decodeQueryAnswer(body));
   }
   fc.assert(fc.property(value, (sent) => !decodeFunctionAnswer(pack([0, 0, sent, 0, -1, 0, 0])).ok));
+});
+
+it('a browser decodes the same texts as Node', () => {
+  const piece = fc.constantFrom(
+    [0x61],
+    [0xef, 0xbb, 0xbf],
+    [0xed, 0xa0],
+    [0x80],
+    [0xc0],
+    [0xc3],
+    [0xf0, 0x9f, 0x98],
+    [0xf4, 0x90],
+  );
+  const agree = (pieces) => {
+    const bytes = Uint8Array.from([0xff, ...pieces.flat(), 0x80]);
+    expect(decodeText(bytes, 1, bytes.length - 1)).toBe(decodeOnNode(bytes, 1, bytes.length - 1));
+  };
+  fc.assert(fc.property(fc.array(piece, { maxLength: 4 }), agree), { seed: 1, numRuns: 1_000 });
+});
+
+it('the small decoder of live results agrees with that of changes, and never throws', () => {
+  for (const body of [encodeCallResult(7, { json: '1' }), encodeCallResult(2 ** 50, { error: '{}' }), new Uint8Array()])
+    expect(decodeCallResults(body).value).toEqual(
+      decodeChanges(body).value.map(({ position, after }) => ({ position, after })),
+    );
+  const decodes = (sent) => [sent, [0, sent], [0, [sent]]].every((body) => 'ok' in decodeCallResults(pack(body)));
+  fc.assert(fc.property(value, decodes), { seed: 1 });
 });

@@ -1,5 +1,6 @@
 import { redactTokens } from '@kimberlite/base';
 import type { Authorities } from '../transport/authority-source.ts';
+import { trusting } from '../transport/ca-and-dns.ts';
 import { platform } from '../transport/platform.ts';
 import { type ChangingAuthorities, type Platform, safely } from '../transport/socket.ts';
 import { type Token, TokenSource } from './token-source.ts';
@@ -67,30 +68,12 @@ export async function openAccess(
   options: AccessOptions,
 ): Promise<Access> {
   const { token, tls } = options;
-  const invalid = invalidFor(caller);
   const here = await platform();
-  const ca = tls === undefined ? undefined : readAuthorities(tls, here, invalid);
+  const [trustingDial, authorities] = trusting(here, tls, invalidFor(caller));
   const requiresTls = checkToken(caller, endpoints, options);
-  // A browser never calls the function, so one that reads a file does not keep it from connecting.
-  const [authorities, fixed] = typeof ca === 'function' ? [here.followAuthorities?.(ca), undefined] : [undefined, ca];
-  const trusting = authorities?.dialling(here.dial) ?? here.dial;
   const dial = safely((endpoint, listener) => {
     if (requiresTls && !hasTls(endpoint)) throw new Error('this client connects only to wss:// endpoints');
-    return trusting(endpoint, listener, fixed);
+    return trustingDial(endpoint, listener);
   }, here.defer);
   return { platform: { ...here, dial }, tokens: new TokenSource(token), requiresTls, authorities };
-}
-
-function readAuthorities(
-  tls: TlsOptions,
-  { parseAuthorities }: Platform,
-  invalid: (problem: string) => TypeError,
-): string | (() => unknown) | undefined {
-  if (typeof tls !== 'object' || tls === null || Object.keys(tls).some((name) => name !== 'ca')) {
-    throw invalid("tls must be an object whose only option is ca, such as { ca: readFileSync('ca.pem') }");
-  }
-  if (tls.ca === undefined || typeof tls.ca === 'function') return tls.ca;
-  const parsed = parseAuthorities?.(tls.ca);
-  if (parsed?.ok !== false) return parsed?.value;
-  throw invalid(`tls.ca is ${parsed.error}`);
 }

@@ -1,5 +1,3 @@
-import { decodeUtf8 } from '@kimberlite/base';
-
 /** Unverified claims. They only decide when to refresh, and whether the session can continue. */
 export interface TokenHints {
   /** Equal for tokens that a node treats as one identity. */
@@ -12,7 +10,7 @@ export interface TokenHints {
 /** A token's unverified claims. Throws if it is not a JWT. */
 function claimsOf(token: string) {
   const payload = atob((token.split('.')[1] ?? '').replaceAll('-', '+').replaceAll('_', '/'));
-  return JSON.parse(decodeUtf8(Uint8Array.from(payload, (byte) => byte.charCodeAt(0))) ?? '');
+  return JSON.parse(new TextDecoder().decode(Uint8Array.from(payload, (byte) => byte.charCodeAt(0))));
 }
 
 /** The token's unverified `sub` claim, or null. */

@@ -81,22 +81,6 @@ export class TokenSource implements Credentials {
     return this.isPatient && (this.isProblemTemporary() || /expired/.test(`${this.problem}`));
   }
 
-  /** Waits for a usable credential, or for the reason why there is none. */
-  acquire(): Promise<Result<Credential, string>> {
-    return new Promise((resolve) => {
-      const check = (): void => {
-        const problem = this.request();
-        const credential = this.current();
-        if (credential !== null) resolve(ok(credential));
-        else if (problem !== null) resolve(err(problem));
-        else return;
-        unsubscribe();
-      };
-      const unsubscribe = this.subscribe(check);
-      check();
-    });
-  }
-
   accepted(credential: Credential): void {
     if (credential !== this.current()) return;
     this.#refusedMs = null;
@@ -194,4 +178,20 @@ export class TokenSource implements Credentials {
       for (const listener of this.#listeners) listener();
     });
   }
+}
+
+/** Waits for a usable credential, or for the reason why there is none. */
+export function acquire(tokens: TokenSource): Promise<Result<Credential, string>> {
+  return new Promise((resolve) => {
+    const check = (): void => {
+      const problem = tokens.request();
+      const credential = tokens.current();
+      if (credential !== null) resolve(ok(credential));
+      else if (problem !== null) resolve(err(problem));
+      else return;
+      unsubscribe();
+    };
+    const unsubscribe = tokens.subscribe(check);
+    check();
+  });
 }

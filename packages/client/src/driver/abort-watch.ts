@@ -1,8 +1,8 @@
 /** A call's link in the list of the calls that share its signal. A list costs far less per call than a set. */
 export class AbortLink {
-  readonly call: number;
-  readonly watched: Watched;
-  previous: AbortLink | null;
+  declare readonly call: number;
+  declare readonly watched: Watched;
+  declare previous: AbortLink | null;
   next: AbortLink | null = null;
 
   constructor(call: number, watched: Watched) {

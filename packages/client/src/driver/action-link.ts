@@ -1,4 +1,4 @@
-import type { CallFailure } from '../session/failure.ts';
+import { type CallFailure, closedText } from '../session/failure.ts';
 import type { CallResult } from '../session/session-types.ts';
 import type { Platform, Socket } from '../transport/socket.ts';
 
@@ -70,7 +70,7 @@ export class ActionLink {
     });
   }
 
-  async close(code: CallFailure['code'] = 'Closed', why = 'The client was closed.'): Promise<void> {
+  async close(code: CallFailure['code'] = 'Closed', why: string = closedText): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
     clearInterval(this.#timer);

@@ -1,5 +1,4 @@
 import { seedRandom } from '@kimberlite/base';
-import { createSessionCodec } from '@kimberlite/wire/client';
 import type { Access } from '../access/access.ts';
 import { abortedText, closedFailure, failure, KimberliteError } from '../session/failure.ts';
 import type { ClientTiming } from '../session/limits.ts';
@@ -34,11 +33,11 @@ type Settled = Exclude<CallResult, { type: 'failure' }>;
 type CallInput = Extract<SessionInput, { type: 'command' | 'query' }>;
 
 class Waiter {
-  readonly settle: (result: CallResult) => void;
-  readonly abortLink: AbortLink | null;
+  declare readonly settle: (result: CallResult) => void;
+  declare readonly abortLink: AbortLink | null;
   /** The tenant whose live queries the result may wait for. Null for a call that may overtake other calls. */
-  readonly tenantId: number | undefined | null;
-  readonly untilMs: number;
+  declare readonly tenantId: number | undefined | null;
+  declare readonly untilMs: number;
   /** Set while the result waits for the client's live queries. */
   held: CallResult | null = null;
 
@@ -101,7 +100,7 @@ export class Driver {
     this.#sessionOptions = () => ({
       endpoints,
       client: randomClientId(),
-      codec: createSessionCodec({ crc32 }),
+      codec: dialect.createCodec({ crc32 }),
       hasher,
       random: seedRandom(crypto.getRandomValues(new Uint32Array(1))[0] as number),
       timing,
@@ -146,10 +145,13 @@ export class Driver {
 
   /**
    * Resolves with true at the first welcome from any endpoint, or false after a failed login or the timeout. The
-   * timeout excludes time in which the process stalled, and up to `lookupMs` of waiting for DNS.
+   * timeout excludes time in which the process stalled, and what `excusedMs` returns for each part of the wait.
    */
-  open(timeoutMs: number, lookupMs: number, signal: AbortSignal | undefined): Promise<boolean> {
-    let lookupLeftMs = lookupMs;
+  open(
+    timeoutMs: number,
+    excusedMs: ((waitMs: number) => number) | null,
+    signal: AbortSignal | undefined,
+  ): Promise<boolean> {
     const stalls = new StallDetector(2 * checkMs);
     let nowMs = performance.now();
     stalls.lostMs(nowMs);
@@ -165,11 +167,7 @@ export class Driver {
       const aborted = (): void => end(false);
       const check = (): void => {
         nowMs = performance.now();
-        untilMs += stalls.lostMs(nowMs);
-        if (lookupLeftMs > 0 && this.look().endpoints.some(this.#platform.awaitsDns)) {
-          lookupLeftMs -= checkMs;
-          untilMs += checkMs;
-        }
+        untilMs += stalls.lostMs(nowMs) + (excusedMs?.(checkMs) ?? 0);
         if (nowMs >= untilMs) return end(false);
         timer = setTimeout(check, Math.min(untilMs - nowMs, checkMs));
       };

@@ -3,7 +3,7 @@ import { type Access, type AccessOptions, openAccess } from '../access/access.ts
 import { failure, KimberliteError } from '../session/failure.ts';
 import type { ClientTiming } from '../session/limits.ts';
 import type { Notice } from '../session/session-types.ts';
-import { awaitsDnsText, lookupWaitMaxMs } from '../transport/socket.ts';
+import { dnsAllowance, withLocalTroubles } from '../transport/ca-and-dns.ts';
 import { durationRule, isDuration, isSignal, signalRule } from './call-options.ts';
 import type { Driver } from './driver.ts';
 
@@ -93,12 +93,10 @@ export async function openDriver<D extends Driver>(
   const driver = create(options.followMoves === false ? access : { ...access, movedPlatform: access.platform }, timing);
   if (!waits) return driver;
   const { platform: here, tokens } = driver.access;
-  const lookupMs = options.connectTimeoutMs === undefined ? lookupWaitMaxMs : 0;
-  const welcomed = await driver.open(connectTimeoutMs, lookupMs, signal);
+  const excusedMs = options.connectTimeoutMs === undefined ? dnsAllowance(here, endpoints) : null;
+  const welcomed = await driver.open(connectTimeoutMs, excusedMs, signal);
   if (welcomed) return driver;
-  const unresolved = endpoints.filter(here.awaitsDns).map((endpoint) => `${endpoint}: ${awaitsDnsText}`);
-  const caProblem = access.authorities?.isEmpty ? access.authorities.problem : null;
-  const troubles = caProblem === null ? [...unresolved, ...driver.look().troubles] : [caProblem];
+  const troubles = withLocalTroubles(driver.look().troubles, access, endpoints);
   const tokenProblem =
     tokens.current() === null
       ? (tokens.problem ??

@@ -5,10 +5,13 @@ import type { ClientTiming } from '../session/limits.ts';
 import { tableDialect } from '../session/dialect.ts';
 import { ReturnedSizes } from '../session/returned-sizes.ts';
 import type { Notice } from '../session/session-types.ts';
+import { acceptedForms } from '../session/session.ts';
 import { Driver } from './driver.ts';
 
 /** Adds the encoders of commands and queries on tables. A client that only calls functions leaves them out of its bundle. */
 export class TableDriver extends Driver {
+  readonly #forms = acceptedForms(this.router.home);
+
   constructor(
     access: Access,
     endpoints: readonly string[],
@@ -20,7 +23,7 @@ export class TableDriver extends Driver {
 
   /** Whether the cluster checks the `types` of a call. */
   get acceptsTypes(): boolean {
-    return this.router.home.acceptsTypes();
+    return this.#forms.acceptsTypes();
   }
 
   private get shapesVersion(): number {
@@ -29,17 +32,17 @@ export class TableDriver extends Driver {
 
   /** Null if the read must be sent as a query. */
   encodeGet(tenantId: number, table: string, key: object, select?: readonly string[]): Uint8Array | null {
-    return this.router.home.acceptsShapes() && this.acceptsTypes ? encodeShapedGet(tenantId, table, key, select) : null;
+    return this.#forms.acceptsShapes() && this.acceptsTypes ? encodeShapedGet(tenantId, table, key, select) : null;
   }
 
   /** Null if the query needs `validateQuery` first, or MessagePack. */
   encodeShortQuery(query: unknown): Uint8Array | null {
-    return this.router.home.acceptsShapes() ? encodeShapedQuery(query, this.shapesVersion) : null;
+    return this.#forms.acceptsShapes() ? encodeShapedQuery(query, this.shapesVersion) : null;
   }
 
   /** The same for a command. */
   encodeShort(command: object, id?: string, takesWhere = true): Uint8Array | null {
-    return this.router.home.acceptsShapes() ? encodeShapedCommand(command, id, takesWhere, this.shapesVersion) : null;
+    return this.#forms.acceptsShapes() ? encodeShapedCommand(command, id, takesWhere, this.shapesVersion) : null;
   }
 }
 

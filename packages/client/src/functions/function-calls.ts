@@ -1,4 +1,4 @@
-import { isNatural, isWellFormed, tokenLengthMax, utf8Length } from '@kimberlite/base';
+import { encodeUtf8, isNatural, tokenLengthMax } from '@kimberlite/base';
 import { idempotencyIdBytesMax, isName } from '@kimberlite/kernel';
 import { encodeQueryCall, invokeEncoder, pack } from '@kimberlite/wire/client';
 import type { ReadOptions, WriteOptions } from '../calls/call-types.ts';
@@ -22,6 +22,11 @@ const tenantsMax = 10_000;
 
 const invalid = (message: string): KimberliteError => new KimberliteError(invalidOption(message));
 
+// These two keep the general forms out of a browser bundle.
+const isWellFormed = (text: string): boolean => !/\p{Cs}/u.test(text);
+const isTooLong = (key: string): boolean =>
+  3 * key.length > idempotencyIdBytesMax && encodeUtf8(key).length > idempotencyIdBytesMax;
+
 /** An ignored `idempotencyId` would let a retry commit twice. */
 function checkOptions(options: FunctionOptions): void {
   if (typeof options !== 'object' || options === null) throw invalid('options: must be an object');
@@ -31,7 +36,7 @@ function checkOptions(options: FunctionOptions): void {
   }
   const { idempotencyKey: key } = options;
   if (key === undefined) return;
-  if (typeof key !== 'string' || key === '' || !isWellFormed(key) || utf8Length(key) > idempotencyIdBytesMax)
+  if (typeof key !== 'string' || key === '' || !isWellFormed(key) || isTooLong(key))
     throw invalid(`idempotencyKey: must be well-formed text of 1 to ${idempotencyIdBytesMax} bytes`);
 }
 

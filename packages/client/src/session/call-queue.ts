@@ -1,7 +1,8 @@
 import { assert, commandsPerRequestMax, requestBodyBytesMax } from '@kimberlite/base';
-import { batchOverheadBytes, compactItemBytesMax, isCompact } from '@kimberlite/wire/client';
+import { batchOverheadBytes, isCompact } from '@kimberlite/wire/client';
 import type { Call } from './call-records.ts';
 import { isLarge } from './crowded-out.ts';
+import type { Dialect } from './dialect.ts';
 import type { ReturnedSizes } from './returned-sizes.ts';
 
 const sweepMin = 1024;
@@ -12,6 +13,7 @@ const waits = (call: Call): boolean => call.at === null && !call.settled;
 export class CallQueue {
   /** Absent in a client without tables, whose commands return no rows. */
   readonly sizes: ReturnedSizes | undefined;
+  readonly #compactBytes: Dialect['compactBytes'];
   #items: Call[] = [];
   #at = 0;
   /** The length at which settled calls are next removed. */
@@ -19,7 +21,8 @@ export class CallQueue {
   /** The calls of a request with mutations. It follows what fits an op, because a request that does not fit costs a round trip. */
   #callsMax: number = commandsPerRequestMax;
 
-  constructor(sizes: ReturnedSizes | undefined) {
+  constructor(sizes: ReturnedSizes | undefined, compactBytes: Dialect['compactBytes']) {
+    this.#compactBytes = compactBytes;
     this.sizes = sizes;
   }
 
@@ -63,7 +66,7 @@ export class CallQueue {
       // The first call's chain is counted with the second. A list of one has a shorter header, which leaves space for it.
       const chainBytes = hasMutation ? ([0, 2][calls.length] ?? 1) : 0;
       bytes += call.packed.length + chainBytes;
-      compactBytes += compactItemBytesMax(call.packed) + chainBytes;
+      compactBytes += (this.#compactBytes?.(call.packed) ?? 0) + chainBytes;
       hasCompact ||= isCompact(call.packed);
       if ((hasCompact ? compactBytes : bytes) > requestBodyBytesMax) break;
       call.replyShare = this.sizes?.shareOf(call) ?? call.ordinaryShare;
@@ -72,7 +75,7 @@ export class CallQueue {
       calls.push(call);
       if (isLarge(call)) break;
     }
-    assert(calls.length > 0, 'every command fits into a request of its own');
+    assert(calls.length > 0, 'a command fits a request');
     return calls;
   }
   /** Records that only the first `ran` of a request's `sent` calls fitted into their op. */

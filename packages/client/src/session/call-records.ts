@@ -11,27 +11,27 @@ export const linearizable: Level = { type: 'linearizable' };
 
 /** One call of the SDK: a command or a query, until it is settled. */
 export class Call {
-  readonly id: CallId;
+  declare readonly id: CallId;
   /** The tenant that it follows to another cluster, or 0. */
-  readonly tenantId: number;
-  type: 'command' | 'query';
-  packed: Uint8Array;
+  declare readonly tenantId: number;
+  declare type: 'command' | 'query';
+  declare packed: Uint8Array;
   /** It may yet become a query. Until that is decided, it holds its place in the queue and is not sent. */
-  isUndecided: boolean;
+  declare isUndecided: boolean;
   /** While it is a command, it is chained, and sent again until it has run. */
-  readonly isMutation: boolean;
-  readonly level: Level;
-  readonly deadlineMs: number;
+  declare readonly isMutation: boolean;
+  declare readonly level: Level;
+  declare readonly deadlineMs: number;
   /** No later command is sent until this call is answered. */
-  readonly isBarrier: boolean;
+  declare readonly isBarrier: boolean;
   /** A weak read that goes to the active link, even if another replica is nearer. */
-  readonly isPinned: boolean;
+  declare readonly isPinned: boolean;
   /** The `replyShare` for rows of an ordinary size. */
-  readonly ordinaryShare: number;
+  declare readonly ordinaryShare: number;
   /** Identifies the table whose rows it returns. */
-  readonly returnsFrom: string | undefined;
+  declare readonly returnsFrom: string | undefined;
   /** Scaled when the call is batched. */
-  replyShare: number;
+  declare replyShare: number;
   /** The request or query that carries it; null while it is in the queue. */
   at: Request | QueryInFlight | null = null;
   settled = false;
@@ -95,12 +95,12 @@ export interface Request {
 
 /** A query that was taken from the queue. */
 export class QueryInFlight {
-  readonly query: number;
-  readonly call: Call;
+  declare readonly query: number;
+  declare readonly call: Call;
   /** The query runs after this request and before any later one; 0 if it need not wait. */
-  after: RequestNumber;
+  declare after: RequestNumber;
   /** The highest op that the client had seen when it first sent the query. */
-  readonly seenOp: number;
+  declare readonly seenOp: number;
   /** It is awaited on the active link. */
   onWire = false;
   /** The link to a nearer replica on which it is awaited instead. */

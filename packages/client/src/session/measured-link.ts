@@ -12,21 +12,21 @@ const samplesMax = 8;
 
 /** A connection from its dial to its end, with the distance and health of its replica. */
 export class MeasuredLink {
-  readonly number: ConnectionNumber;
-  readonly endpoint: string;
-  readonly dialledMs: number;
+  declare readonly number: ConnectionNumber;
+  declare readonly endpoint: string;
+  declare readonly dialledMs: number;
   /** When it was dialled, opened, or last received a frame. */
-  receivedMs: number;
+  declare receivedMs: number;
   /** Null until the handshake has completed. */
   welcome: Welcome | null = null;
   /** The replica at the other end; null before the welcome. */
   replica: ReplicaId | null = null;
   /** The negotiated protocol version. A node may run an older release than this client. */
-  version: number;
+  declare version: number;
   /** What its hello carried. */
   credential: Credential | undefined;
   /** When the hello or the latest status request was sent. */
-  askedMs: number;
+  declare askedMs: number;
   /** A status request is unanswered. */
   isAsked = false;
   /** The latest round trips: that of the handshake, then those of status requests. */

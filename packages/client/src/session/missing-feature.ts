@@ -1,15 +1,16 @@
-import { type Feature, features, isInForce, releaseOfVersion } from '@kimberlite/base';
+import { features, releaseOfVersion } from '@kimberlite/base';
 import type { ChangeFilter, ClientCommand } from '@kimberlite/kernel';
 import { type MissingFeature, needsVersion, newestFeature, unpack } from '@kimberlite/wire/client';
 import type { Call } from './call-records.ts';
-import type { CallFailure } from './failure.ts';
+import { type CallFailure, failure } from './failure.ts';
+import { functionsVersion, watchProgressVersion } from './feature-versions.ts';
 import { awaitsUpgrade, isVersion1ColumnProblem } from './released-wording.ts';
 
 // An older release rejects a newer feature as if it were a mistake, and its wording cannot change. The SDK recognizes
 // these rejections and names the release that is needed. The error's code stays.
 
-export const lacking = (name: string, feature: Feature, nodeVersion: number): MissingFeature | null =>
-  isInForce(feature, nodeVersion) ? null : needsVersion(name, features[feature]);
+export const lacking = (name: string, version: number, nodeVersion: number): MissingFeature | null =>
+  nodeVersion >= version ? null : needsVersion(name, version);
 
 /** Whether any member of `value`, at any depth, passes the test. */
 const has = (value: unknown, test: (name: string, member: unknown) => boolean): boolean =>
@@ -48,7 +49,7 @@ export function findFeature(call: Call, problem: CallFailure, nodeVersion: numbe
     const feature = schemaFeature(sent, problem);
     return feature ? needsVersion(`${problem.message}; ${feature}`, features['rich-queries']) : null;
   }
-  if (Array.isArray(sent)) return lacking('a function', 'functions', nodeVersion);
+  if (Array.isArray(sent)) return lacking('a function', functionsVersion, nodeVersion);
   const command = (call.type === 'query' ? { type: 'Query', query: sent } : sent) as ClientCommand;
   const found = newestFeature(command);
   return found && (found.version > nodeVersion || awaitsUpgrade(problem.message, nodeVersion)) ? found : null;
@@ -58,13 +59,23 @@ export function findFeature(call: Call, problem: CallFailure, nodeVersion: numbe
 export function missingWatchFeature(body: Uint8Array, nodeVersion: number): MissingFeature | null {
   const unpacked = unpack(body);
   if (!unpacked.ok) return null;
-  if (Array.isArray(unpacked.value)) return lacking('a live call', 'functions', nodeVersion);
+  if (Array.isArray(unpacked.value)) return lacking('a live call', functionsVersion, nodeVersion);
   const { topic, inbox, ...query } = unpacked.value as ChangeFilter;
   const found =
     (topic ?? inbox)
       ? needsVersion('a subscription', features.subscriptions)
       : newestFeature({ type: 'Query', query } as ClientCommand);
   return found && found.version > nodeVersion ? found : null;
+}
+
+/** The limit of nodes before protocol version 3. */
+const olderWatchesMax = 1_024;
+
+/** Explains a refused watch if the node's release allows fewer than the client has. */
+export function olderWatchLimit(watches: number, nodeVersion: number): CallFailure | null {
+  if (nodeVersion >= watchProgressVersion || watches <= olderWatchesMax) return null;
+  const why = `This node allows ${olderWatchesMax} watches per client. Close some, or upgrade it to release 0.3.0.`;
+  return failure('Overloaded', 'not-applied', why);
 }
 
 export const withMissingFeature = (problem: CallFailure, { version, message }: MissingFeature): CallFailure => ({

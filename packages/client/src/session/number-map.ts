@@ -1,9 +1,9 @@
 class Entry<T> {
-  readonly key: number;
-  readonly value: T;
+  declare readonly key: number;
+  declare readonly value: T;
   /** The next entry in the same bucket. */
   chained: Entry<T> | null = null;
-  older: Entry<T> | null;
+  declare older: Entry<T> | null;
   newer: Entry<T> | null = null;
 
   constructor(key: number, value: T, older: Entry<T> | null) {

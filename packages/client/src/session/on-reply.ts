@@ -1,6 +1,6 @@
 import { type RequestNumber, type SessionNumber, unreachable } from '@kimberlite/base';
 import type { Outcome } from '@kimberlite/kernel';
-import { decodeOutcomes, isHaltedReply } from '@kimberlite/wire/client';
+import { isHaltedReply } from '@kimberlite/wire/client';
 import type { Call, Request } from './call-records.ts';
 import type { Link } from './connections.ts';
 import { isCrowdedOut, mayRepeat } from './crowded-out.ts';
@@ -49,7 +49,7 @@ function onOutcome(state: SessionState, link: Link, reply: Extract<Reply, { type
   state.flight.noteOp(reply.op);
   state.links.answered(nowMs - request.sentMs);
   state.refusals.wrote();
-  const outcomes = decodeOutcomes(reply.body);
+  const outcomes = state.dialect.decodeOutcomes(reply.body);
   const calls = outcomes.ok ? answeredCalls(request, outcomes.value.length) : [];
   if (!outcomes.ok || outcomes.value.length !== calls.length) {
     const text = `cannot decode the reply: ${outcomes.ok ? 'the number of outcomes does not match the request' : outcomes.error.message}`;

@@ -2,6 +2,7 @@ import { assert, requestBodyBytesMax } from '@kimberlite/base';
 import { batchOverheadBytes } from '@kimberlite/wire/client';
 import { CallQueue } from './call-queue.ts';
 import { Call, type QueryInFlight, type Request } from './call-records.ts';
+import type { Dialect } from './dialect.ts';
 import { type CallFailure, failure } from './failure.ts';
 import { pendingBytesMax, pendingCallsMax } from './limits.ts';
 import { NumberMap } from './number-map.ts';
@@ -23,8 +24,8 @@ export class PendingCalls {
   #bytes = 0;
   readonly #emit: (output: SessionOutput) => void;
 
-  constructor(emit: (output: SessionOutput) => void, sizes?: ReturnedSizes) {
-    this.queue = new CallQueue(sizes);
+  constructor(emit: (output: SessionOutput) => void, sizes?: ReturnedSizes, compactBytes?: Dialect['compactBytes']) {
+    this.queue = new CallQueue(sizes, compactBytes);
     this.#emit = emit;
   }
 
@@ -86,7 +87,7 @@ export class PendingCalls {
   remove(call: Call): void {
     call.settled = true;
     const pending = this.#live.take(call.id);
-    assert(pending === call, 'a call that is not settled is pending');
+    assert(pending === call, 'the call is pending');
     if (call.at === null) this.#count(call, -1);
     this.#bytes -= call.packed.length;
   }

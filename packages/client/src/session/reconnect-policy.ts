@@ -78,7 +78,7 @@ export class ReconnectPolicy {
     forwarding = false,
     requiresTls = false,
   ) {
-    assert(endpoints.length > 0, 'a client knows at least one endpoint');
+    assert(endpoints.length > 0, 'a client has endpoints');
     this.#timing = timing;
     this.#random = random;
     this.#forwarding = forwarding;

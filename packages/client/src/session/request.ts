@@ -1,15 +1,15 @@
 import { assert, type Hasher, type RequestNumber } from '@kimberlite/base';
-import { chainCommand } from '@kimberlite/wire/client';
 import type { Call, Request } from './call-records.ts';
 
 /** Makes a request's body and its checksum. */
 export interface Sealer {
+  readonly chain: (packed: Uint8Array) => Uint8Array;
   readonly join: (packed: readonly Uint8Array[]) => Uint8Array;
   readonly hasher: Hasher;
 }
 
-const bodyOf = (calls: readonly Call[], { join }: Sealer): Uint8Array =>
-  join(calls.map(({ packed, isMutation }) => (isMutation ? chainCommand(packed) : packed)));
+const bodyOf = (calls: readonly Call[], { chain, join }: Sealer): Uint8Array =>
+  join(calls.map(({ packed, isMutation }) => (isMutation ? chain(packed) : packed)));
 
 export function makeRequest(number: RequestNumber, calls: readonly Call[], sealer: Sealer): Request {
   const body = bodyOf(calls, sealer);
@@ -38,7 +38,7 @@ export const certainlyNotAdmitted = (request: Request): boolean => request.onWir
  * request without calls left goes on as an empty batch.
  */
 export function rebuild(request: Request, sealer: Sealer): void {
-  assert(certainlyNotAdmitted(request), 'a number that may have been admitted keeps its body');
+  assert(certainlyNotAdmitted(request), 'the request was not admitted');
   const calls = request.calls.filter((call) => !call.settled);
   if (calls.length === request.calls.length) return;
   setCalls(request, calls, sealer);

@@ -1,14 +1,15 @@
-import { type ClusterId, features } from '@kimberlite/base';
+import type { ClusterId } from '@kimberlite/base';
 import { encodeQueryCall } from '@kimberlite/wire/client';
 import { Call, linearizable } from './call-records.ts';
 import { type Dialect, tableDialect } from './dialect.ts';
 import { abortedText, type CallFailure, closedFailure, failure } from './failure.ts';
+import { definitionsVersion } from './feature-versions.ts';
 import { tickMs } from './limits.ts';
 import { PendingCalls } from './pending-calls.ts';
 import { ReturnedSizes } from './returned-sizes.ts';
 import { SessionGroup } from './session-group.ts';
 import type { CallId, CallResult, SessionInput, SessionOptions, SessionOutput, SessionView } from './session-types.ts';
-import { Session } from './session.ts';
+import { acceptedForms, Session } from './session.ts';
 import type { Locate, Reroute } from './watch-types.ts';
 
 export type RouterInput = SessionInput | Locate;
@@ -237,7 +238,7 @@ export class Router {
     if (result.type !== 'answer' || session === this.sessionOf(tenantId)) return;
     this.#routes.set(tenantId, session);
     // Calls are encoded for the first cluster, which may never get enough of them to be asked for its version.
-    this.home.state.version.learn(features.definitions);
+    this.home.state.version.learn(definitionsVersion);
     const { endpoints } = session.look();
     const message = `tenant ${tenantId} has moved to ${endpoints}`;
     const notice = { code: 'TenantMoved', message, position: result.answer.position, tenantId, endpoints };
@@ -266,10 +267,7 @@ export class Router {
 export function createRouter(options: SessionOptions, follows = true) {
   const router = new Router(options, follows, tableDialect, new ReturnedSizes());
   const { home } = router;
-  return Object.assign(router, {
-    acceptsCompact: (): boolean => home.acceptsCompact(),
-    acceptsShapes: (): boolean => home.acceptsShapes(),
-    acceptsTypes: (): boolean => home.acceptsTypes(),
+  return Object.assign(router, acceptedForms(home), {
     look: (): SessionView => ({ ...home.look(), pending: router.pending }),
   });
 }

@@ -1,7 +1,8 @@
-import { assert, isInForce, sessionNumber, type SessionNumber } from '@kimberlite/base';
+import { assert, sessionNumber, type SessionNumber } from '@kimberlite/base';
 import type { ClientMessage } from '@kimberlite/wire/client';
 import type { Call, QueryInFlight, Request } from './call-records.ts';
 import type { Connections } from './connections.ts';
+import { cancelQueryVersion } from './feature-versions.ts';
 import { requestsGatheringMax, requestsInFlightMax } from './limits.ts';
 import type { PendingCalls } from './pending-calls.ts';
 import { noRequest, type RequestsInFlight } from './requests-in-flight.ts';
@@ -80,7 +81,7 @@ export class Sender {
   cancel({ query, onWire, near }: QueryInFlight): void {
     this.#flight.queries.take(query);
     if (onWire) this.#cancelled.push(query);
-    if (near !== null && isInForce('cancel-query', near.version)) near.send([{ type: 'cancel-query', query }]);
+    if (near !== null && near.version >= cancelQueryVersion) near.send([{ type: 'cancel-query', query }]);
   }
 
   /** Drops the unsent messages. */
@@ -194,11 +195,11 @@ export class Sender {
     const { active } = this.#links;
     if (this.#cancelled.length > 0) {
       const queries = this.#cancelled.splice(0);
-      if (isInForce('cancel-query', active?.version ?? 0))
+      if ((active?.version ?? 0) >= cancelQueryVersion)
         for (const query of queries) this.#outbox.push({ type: 'cancel-query', query });
     }
     if (this.#outbox.length === 0) return;
-    assert(active !== null, 'outgoing messages need an active connection');
+    assert(active !== null, 'a connection is active');
     active.send(this.#outbox);
     this.#outbox = [];
   }

@@ -42,9 +42,9 @@ export function createSessionState(
   const timing = { ...defaultTiming, ...options.timing };
   const { endpoints, random, forwarding, requiresTls } = options;
   const policy = new ReconnectPolicy(endpoints, timing, random, forwarding, requiresTls);
-  const flight = new RequestsInFlight(timing, { hasher: options.hasher, join: dialect.join });
+  const flight = new RequestsInFlight(timing, { hasher: options.hasher, ...dialect });
   const links = new Connections(options, policy, timing, flight, emit);
-  const calls = new PendingCalls(emit, sizes);
+  const calls = new PendingCalls(emit, sizes, dialect.compactBytes);
   return {
     options,
     dialect,

@@ -1,5 +1,6 @@
-import { isInForce, unreachable } from '@kimberlite/base';
+import { unreachable } from '@kimberlite/base';
 import { abortedText, closedFailure, closedText } from './failure.ts';
+import { compactRequestsVersion, leadingStatusVersion, shapedCallsVersion } from './feature-versions.ts';
 import { expire, giveUp, requireToken } from './give-up.ts';
 import { idleTickMs, restTickMs, stallMs, tickMs, waitTickMs } from './limits.ts';
 import { tableDialect, type Dialect } from './dialect.ts';
@@ -9,6 +10,7 @@ import { ReturnedSizes } from './returned-sizes.ts';
 import { noSession } from './sender.ts';
 import { createSessionState, restartSending, type SessionState } from './session-state.ts';
 import type { ClientSession, SessionInput, SessionOptions, SessionOutput, SessionView } from './session-types.ts';
+import type { VersionRequests } from './version-in-force.ts';
 
 const empty: readonly SessionOutput[] = [];
 /** The part of the silence timeout after which the client asks whether its node still leads. */
@@ -20,8 +22,9 @@ const askShare = 0.6;
  * A failed command is `not-applied` only if every transmission of its request number was refused. Otherwise the same
  * request is sent again until its outcome is known or the caller gives up.
  */
-export class Session implements ClientSession {
+export class Session {
   readonly state: SessionState;
+  readonly #versionRequests: VersionRequests | undefined;
   readonly #near: NearReads;
   #outputs: SessionOutput[] = [];
   #advancedMs = 0;
@@ -29,6 +32,7 @@ export class Session implements ClientSession {
 
   constructor(options: SessionOptions, dialect: Dialect, sizes?: ReturnedSizes) {
     this.state = createSessionState(options, dialect, sizes, (output) => this.#outputs.push(output));
+    this.#versionRequests = dialect.VersionRequests && new dialect.VersionRequests();
     this.#near = new NearReads(this.state);
   }
 
@@ -50,18 +54,6 @@ export class Session implements ClientSession {
     if (links.toPrimary() === null) return idleTickMs;
     const hasWork = links.lacksMembers() || links.seeksShortcut() || this.#near.needsTicks(this.#advancedMs);
     return hasWork ? restTickMs : null;
-  }
-
-  acceptsCompact(): boolean {
-    return this.state.version.acceptsCompact;
-  }
-
-  acceptsTypes(): boolean {
-    return this.state.version.acceptsTypes;
-  }
-
-  acceptsShapes(): boolean {
-    return this.state.version.acceptsShapes;
   }
 
   /** Whether the primary is connected, and has not fallen silent since a call. */
@@ -99,7 +91,7 @@ export class Session implements ClientSession {
     switch (input.type) {
       case 'command':
       case 'query':
-        state.version.noteCall();
+        this.#versionRequests?.noteCall();
         return state.calls.take(input, nowMs + (input.timeoutMs ?? state.timing.callTimeoutMs));
       case 'decide':
         return state.calls.decide(input.call, input.query);
@@ -146,7 +138,7 @@ export class Session implements ClientSession {
     const isFailing = checkActive(state, nowMs);
     if (links.maintain(nowMs, isFailing, isFailing && flight.hasWeakQuery())) restartSending(state);
     sender.loseLate(nowMs);
-    if (state.version.shouldAsk(links.active?.version ?? 0, nowMs)) links.askStatus(nowMs);
+    if (this.#versionRequests?.shouldAsk(state.version, links.active?.version ?? 0, nowMs)) links.askStatus(nowMs);
     this.#near.pump(nowMs);
     if (!state.refusals.isPaused(nowMs) && !links.isDraining()) sender.pump(nowMs);
   }
@@ -179,7 +171,7 @@ function checkActive({ links, refusals, timing, sender, flight, listenedMs }: Se
   if (silentMs <= askShare * silenceMs) return false;
   // Asking a slow primary whether it still leads costs far less than dialling the other nodes.
   const isDue = nowMs - active.askedMs > (active.leadingMs < active.askedMs ? silenceMs : timing.deadLinkMs / 2);
-  if (isDue && isInForce('leading-status', active.version)) links.askStatus(nowMs);
+  if (isDue && active.version >= leadingStatusVersion) links.askStatus(nowMs);
   // A confirmation from before the wait says nothing about it.
   if (active.leadingMs > Math.max(waitingMs, nowMs - timing.deadLinkMs)) return false;
   return silentMs > silenceMs && listenedMs >= timing.silenceMs;
@@ -190,6 +182,16 @@ function refuseClosed(input: SessionInput): readonly SessionOutput[] {
   return [{ type: 'settled', call: input.call, result: { type: 'failure', failure: closedFailure() } }];
 }
 
+/** The forms of calls that a session's cluster accepts. They are no methods, because a client of functions does not ask. */
+export const acceptedForms = ({ state: { version } }: Session): AcceptedForms => ({
+  acceptsCompact: () => version.known >= compactRequestsVersion,
+  acceptsShapes: () => version.known >= shapedCallsVersion,
+  acceptsTypes: () => version.acceptsTypes,
+});
+export type AcceptedForms = Pick<ClientSession, 'acceptsCompact' | 'acceptsShapes' | 'acceptsTypes'>;
+
 /** Creates a session without sockets or timers, for simulators and custom transports. Applications use `connect`. */
-export const createClientSession = (options: SessionOptions): ClientSession =>
-  new Session(options, tableDialect, new ReturnedSizes());
+export const createClientSession = (options: SessionOptions): ClientSession => {
+  const session = new Session(options, tableDialect, new ReturnedSizes());
+  return Object.assign(session, acceptedForms(session));
+};

@@ -1,4 +1,5 @@
-import { backoffMs, features, protocolVersionOldest } from '@kimberlite/base';
+import { backoffMs, protocolVersionOldest } from '@kimberlite/base';
+import { definitionsVersion } from './feature-versions.ts';
 
 /** Calls after which a status request is worth its cost. A client that makes fewer never asks. */
 const callsBeforeAsking = 8;
@@ -14,41 +15,37 @@ export class VersionInForce {
   known: number = protocolVersionOldest;
   /** A welcome sets it too. The short forms of calls can wait for a status, but the first typed call needs its check. */
   acceptsTypes = false;
+
+  learn(version: number): void {
+    // Later versions change nothing that this client sends.
+    this.known = Math.max(this.known, Math.min(version, definitionsVersion));
+    this.learnTypes(version);
+  }
+
+  learnTypes(version: number): void {
+    this.acceptsTypes ||= version >= definitionsVersion;
+  }
+
+  /** The version that a node must support to read this client's calls. */
+  get needed(): number {
+    return this.acceptsTypes ? definitionsVersion : this.known;
+  }
+}
+
+/** Decides when to ask for the version, which allows shorter forms of calls. */
+export class VersionRequests {
   #calls = 0;
   #callsWhenAsked = 0;
   #asked = 0;
   #nextAskMs = 0;
 
-  get acceptsCompact(): boolean {
-    return this.known >= features['compact-requests'];
-  }
-
-  get acceptsShapes(): boolean {
-    return this.known >= features['shaped-calls'];
-  }
-
   noteCall(): void {
     this.#calls++;
   }
 
-  learn(version: number): void {
-    // Later versions change nothing that this client sends.
-    this.known = Math.max(this.known, Math.min(version, features.definitions));
-    this.learnTypes(version);
-  }
-
-  learnTypes(version: number): void {
-    this.acceptsTypes ||= version >= features.definitions;
-  }
-
-  /** The version that a node must support to read this client's calls. */
-  get needed(): number {
-    return this.acceptsTypes ? features.definitions : this.known;
-  }
-
   /** Whether to request the status now, on a connection of this version. True counts as a request. */
-  shouldAsk(negotiated: number, nowMs: number): boolean {
-    if (this.known >= Math.min(negotiated, features.definitions)) return false;
+  shouldAsk({ known }: VersionInForce, negotiated: number, nowMs: number): boolean {
+    if (known >= Math.min(negotiated, definitionsVersion)) return false;
     if (this.#calls - this.#callsWhenAsked < callsBeforeAsking || nowMs < this.#nextAskMs) return false;
     this.#callsWhenAsked = this.#calls;
     this.#nextAskMs = nowMs + backoffMs(askAgainMs, this.#asked++, { doublingsMax: askDoublingsMax });

@@ -1,7 +1,6 @@
-import { backoffMs, type ClusterId, isInForce, randomInt, speaks, watchesPerConnectionMax } from '@kimberlite/base';
+import { backoffMs, type ClusterId, randomInt, speaks, watchesPerConnectionMax } from '@kimberlite/base';
 import {
   type ClientMessage,
-  decodeChanges,
   type MemberAddress,
   type ServerMessage,
   type WatchedChange,
@@ -9,6 +8,7 @@ import {
 import { permissionDenied } from './denial.ts';
 import { type Dialect, tableDialect } from './dialect.ts';
 import { type CallFailure, failure } from './failure.ts';
+import { liveRoundsVersion, watchProgressVersion } from './feature-versions.ts';
 import { type ClientTiming, defaultTiming, idleTickMs, watchMessagesMax } from './limits.ts';
 import { MeasuredLink } from './measured-link.ts';
 import { withMissingFeature } from './missing-feature.ts';
@@ -24,9 +24,6 @@ import type { Reroute, WatchId, WatchInput, WatchOutput, WatchSessionOptions } f
 const tooMany = `A client can have at most ${watchesPerConnectionMax} open watches. Close or share some, or connect another client.`;
 
 const movingText = 'the tenant is moving';
-
-/** The limit of nodes before protocol version 3. */
-const olderWatchesMax = 1_024;
 
 class Link extends MeasuredLink {
   /** Why it is dropped at the end of the frame. Dropping it for each ended watch would take a reconnect per watch. */
@@ -323,7 +320,7 @@ export class Watches {
 
   #askAll({ version }: Link): void {
     for (const [number, watch] of this.#watches) this.#ask(number, watch);
-    const upgraded = this.#live.connected(isInForce('live-rounds', version));
+    const upgraded = this.#live.connected(version >= liveRoundsVersion);
     for (const watch of upgraded) this.#fail(watch, resync('the node was upgraded', null));
   }
 
@@ -411,7 +408,7 @@ export class Watches {
   #onChanges(link: Link, message: Extract<ServerMessage, { type: 'changes' }>, nowMs: number): void {
     const watch = this.#watches.get(message.watch);
     if (watch === undefined) return;
-    const decoded = decodeChanges(message.body);
+    const decoded = this.#dialect.decodeChanges(message.body);
     if (!decoded.ok) return this.#drop(link, decoded.error.message, nowMs);
     watch.misses = 0;
     watch.credit -= 1;
@@ -420,7 +417,7 @@ export class Watches {
     const through = message.through ?? lastComplete(watch.unfinished);
     if (through === null) return this.#grant(message.watch, watch);
     // An older node does not report schema changes, so any command may have been one.
-    if (!isInForce('watch-progress', link.version)) this.#reportAltered(message.watch);
+    if (link.version < watchProgressVersion) this.#reportAltered(message.watch);
     const changes = complete(watch, through);
     if (changes.length === 0 && watch.isQuiet) this.#grant(message.watch, watch);
     else this.#deliver(message.watch, watch, changes);
@@ -480,11 +477,7 @@ export class Watches {
     }
     if (ended.reason === 'gone') return this.#fail(ended.watch, resync(ended.message, ended.oldest));
     if (missing !== null) return this.#fail(ended.watch, withMissingFeature(refused, missing));
-    if (!isInForce('watch-progress', link.version) && this.#watches.size > olderWatchesMax) {
-      const why = `This node allows ${olderWatchesMax} watches per client. Close some, or upgrade it to release 0.3.0.`;
-      return this.#fail(ended.watch, failure('Overloaded', 'not-applied', why));
-    }
-    this.#fail(ended.watch, refused);
+    this.#fail(ended.watch, this.#dialect.olderWatchLimit?.(this.#watches.size, link.version) ?? refused);
   }
 
   /** If another cluster answers at every endpoint, this one was restored, and its positions no longer apply. */

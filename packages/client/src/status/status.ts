@@ -1,6 +1,7 @@
 import type { ClusterId } from '@kimberlite/base';
 import { clusterHealth, type StatusRow } from '@kimberlite/wire/client';
 import { type Access, type AccessOptions, openAccess } from '../access/access.ts';
+import { acquire } from '../access/token-source.ts';
 import { unauthenticatedPrefix } from './status-request.ts';
 import { isUnauthenticated, type Survey, survey } from './status-survey.ts';
 
@@ -76,7 +77,7 @@ export async function statusWith(
   timeoutMs = 1_000,
 ): Promise<ClusterStatus> {
   const { tokens } = access;
-  const first = await tokens.acquire();
+  const first = await acquire(tokens);
   if (!first.ok) {
     const unanswered = endpoints.map((endpoint) => ({ endpoint, trouble: unauthenticatedPrefix + first.error }));
     return summarise({ rows: [], troubles: new Map(), unanswered });
@@ -86,7 +87,7 @@ export async function statusWith(
   if (refusal === undefined || !tokens.canRefresh) return status;
   if (status.cluster !== null) tokens.accepted(first.value);
   tokens.refused(first.value, refusal.trouble);
-  const second = await tokens.acquire();
+  const second = await acquire(tokens);
   if (!second.ok || second.value === first.value) return status;
   return summarise(await survey(access, second.value, endpoints, timeoutMs));
 }

@@ -1,15 +1,8 @@
-import {
-  crc32,
-  type Crc32,
-  isInForce,
-  ownVersions,
-  type Result,
-  unreachable,
-  type VersionRange,
-} from '@kimberlite/base';
+import { crc32, type Crc32, type features, ownVersions, type Result, type VersionRange } from '@kimberlite/base';
 import { packCalls, unpackCallReplies } from '../compact/call-frames.ts';
 import { isCompact } from '../compact/marker.ts';
 import { packFrameBody } from '../encoding/msgpack.ts';
+import { parse, parseTersely } from '../encoding/schema.ts';
 import { handshakeVersion, openFrame, sealFrame } from '../frame.ts';
 import type { WireError } from '../wire-error.ts';
 import type { ClientMessage, ServerMessage } from './client-message.ts';
@@ -38,41 +31,39 @@ export interface ClientCodecOptions {
 }
 
 function clientWeight(message: ClientMessage): number {
-  switch (message.type) {
-    case 'request':
-      return fieldsBytesMax + message.request.body.length;
-    case 'query':
-      return fieldsBytesMax + message.query.body.length;
-    case 'watch':
-      return fieldsBytesMax + message.body.length;
-    case 'hello':
-    case 'status':
-    case 'watch-more':
-    case 'unwatch':
-    case 'live-next':
-    case 'cancel-query':
-      return fieldsBytesMax;
-    default:
-      return unreachable(message);
-  }
+  const carrier = message.type === 'request' ? message.request : message.type === 'query' ? message.query : message;
+  return fieldsBytesMax + ('body' in carrier ? carrier.body.length : 0);
 }
 
 /** A handshake message can be read in every version (see `frame.ts`). `status` counts as one, because it has no fields. */
 const isClientHandshake = ({ type }: ClientMessage): boolean => type === 'hello' || type === 'status';
 
 export const createClientCodec = (options: ClientCodecOptions = {}): ClientCodec =>
-  codecOf(serverMessageSchema, options);
+  codecOf(serverMessageSchema, options, parse, gatherQueries);
 
 /** For the SDK's sessions. Its status rows have only the fields that those read, which keeps a browser bundle small. */
-export const createSessionCodec = (options: ClientCodecOptions): ClientCodec => codecOf(sessionMessageSchema, options);
+export const createSessionCodec = (options: ClientCodecOptions): ClientCodec =>
+  codecOf(sessionMessageSchema, options, parse, gatherQueries);
 
-function codecOf(schema: typeof serverMessageSchema, options: ClientCodecOptions): ClientCodec {
+/** Smaller still. A node with functions takes call frames, so batches of queries in MessagePack would gain nothing. */
+export const createFunctionsCodec = (options: ClientCodecOptions): ClientCodec =>
+  codecOf(sessionMessageSchema, options, parseTersely, (messages) => messages);
+
+/** Repeated here, so that a browser bundle leaves out `features`. */
+const callFramesVersion: (typeof features)['call-frames'] = 2;
+
+function codecOf(
+  schema: typeof serverMessageSchema,
+  options: ClientCodecOptions,
+  check: typeof parse,
+  gather: typeof gatherQueries,
+): ClientCodec {
   const { crc32: checksum = crc32, versions = ownVersions } = options;
   const { newest } = versions;
   const clientFrame = (messages: readonly ClientMessage[], version = newest): Uint8Array => {
     const spoken = messages.every(isClientHandshake) ? handshakeVersion : version;
-    const calls = isInForce('call-frames', spoken) ? packCalls(messages) : null;
-    return sealFrame('client', spoken, calls ?? packFrameBody(gatherQueries(messages)), checksum);
+    const calls = spoken >= callFramesVersion ? packCalls(messages) : null;
+    return sealFrame('client', spoken, calls ?? packFrameBody(gather(messages)), checksum);
   };
   return {
     versions,
@@ -83,9 +74,9 @@ function codecOf(schema: typeof serverMessageSchema, options: ClientCodecOptions
       const opened = openFrame(frame, { kind: 'server', crc32: checksum, versions });
       if (!opened.ok) return opened;
       const { version, body } = opened.value;
-      if (version === handshakeVersion) return parseWith(serverHandshakeSchema, body);
-      if (isInForce('call-frames', version) && isCompact(body)) return unpackCallReplies(body);
-      return spread(parseWith(schema, body), spreadAnswers);
+      if (version === handshakeVersion) return parseWith(serverHandshakeSchema, body, check);
+      if (version >= callFramesVersion && isCompact(body)) return unpackCallReplies(body);
+      return spread(parseWith(schema, body, check), spreadAnswers);
     },
   };
 }

@@ -38,7 +38,7 @@ function parseMessage<T>(schema: Schema<T>, value: unknown): Result<T, string> {
  * so that no frame costs more than a full one of valid messages.
  */
 export function parseClientFrame<T>(schema: Schema<T>, body: Uint8Array): Result<readonly T[], WireError> {
-  if (body.length <= smallFrameBytesMax) return parseWith(schema, body);
+  if (body.length <= smallFrameBytesMax) return parseWith(schema, body, parse);
   const header = listHeader(body);
   if (header === null || header.count > messagesPerFrameMax) {
     return wireError('shape', `a frame must be a list of at most ${messagesPerFrameMax} messages`);

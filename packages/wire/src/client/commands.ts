@@ -1,7 +1,6 @@
 import {
   assert,
   commandsPerRequestMax,
-  concatBytes,
   err,
   features,
   ok,
@@ -29,7 +28,7 @@ import { isCompact } from '../compact/marker.ts';
 import { pack, unpack, unpackViews } from '../encoding/msgpack.ts';
 import { readCompactGet } from '../version-2/read-calls.ts';
 import { type WireError, wireError } from '../wire-error.ts';
-import { joinPacked } from './function-bodies.ts';
+import { chainPacked, joinPacked } from './function-bodies.ts';
 import { cutExpandedBody, describeCall, isExpandedBody, readExpandedBody } from '../compact/expanded-body.ts';
 
 // A request's body is a msgpack array of commands, or compact (see compact/request-body.ts). Each command can be packed
@@ -47,15 +46,12 @@ export function encodeCommand(command: Command | CommandInput): Uint8Array {
   return pack(command);
 }
 
-/** The MessagePack header of a list with one item. */
-const chainHeader = Uint8Array.of(0x91);
-
 /**
  * Chains a command from `encodeShapedCommand` or `encodeCommand` to the one before it in its request: if that one meets a
  * shared limit, this one is rejected too. In MessagePack it is a list of one command. It needs protocol version 3.
  */
 export const chainCommand = (packed: Uint8Array): Uint8Array =>
-  isShaped(packed) ? chainedCall(packed) : concatBytes([chainHeader, packed]);
+  isShaped(packed) ? chainedCall(packed) : chainPacked(packed);
 
 const isChained = (command: BodyCommand): boolean =>
   command instanceof Unvalidated && Array.isArray(command.value) && command.value.length === 1;

@@ -3,6 +3,7 @@ import type { KernelError } from '@kimberlite/kernel';
 import { unpack } from '../encoding/unpack-message.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 import type { TypedAnswer } from './answers.ts';
+import type { WatchedChange } from './changes.ts';
 import { isKernelError } from './outcomes.ts';
 
 // The forms of bodies that calls to functions use. They are apart from those for tables, which a browser bundle then leaves out.
@@ -14,6 +15,24 @@ export function joinPacked(packed: readonly Uint8Array[]): Uint8Array {
     count < 16 ? Uint8Array.of(0x90 | count) : Uint8Array.of(0xdc, count >> 8, count & 0xff),
     ...packed,
   ]);
+}
+
+/** The MessagePack header of a list with one item. */
+const chainHeader = Uint8Array.of(0x91);
+
+/** As `chainCommand`, for a command in MessagePack. */
+export const chainPacked = (packed: Uint8Array): Uint8Array => concatBytes([chainHeader, packed]);
+
+/** As `decodeChanges`, for a body from `encodeCallResult`. A change has only its `position` and `after`. */
+export function decodeCallResults(body: Uint8Array): Result<readonly WatchedChange[], WireError> {
+  if (body.length === 0) return ok([]);
+  const value = unpack(body);
+  if (!value.ok) return value;
+  const change = Array.isArray(value.value) && value.value[1]?.[0];
+  const [position, , , , , , row] = Array.isArray(change) ? change : [];
+  return isNatural(position) && Array.isArray(row)
+    ? ok([{ position, after: { json: row[0], error: row[1] } } as unknown as WatchedChange])
+    : wireError('shape', 'malformed query result');
 }
 
 /** As `decodeQueryAnswer`, for an answer whose only cell is the function's result. */

@@ -2,11 +2,11 @@
 export { answerDigest, validate, validateChangeFilter, validateQuery, withSqlNulls } from '@kimberlite/kernel';
 export { decodeQueryAnswer, type TypedAnswer } from './answers.ts';
 export { decodeChanges, encodeChangeFilter, type WatchedChange } from './changes.ts';
-export { type ClientCodec, createClientCodec, createSessionCodec } from './client-codec.ts';
+export { type ClientCodec, createClientCodec, createFunctionsCodec, createSessionCodec } from './client-codec.ts';
 export type * from './client-message.ts';
 export { replicaUrl } from './client-url.ts';
 export { clusterHealth } from './cluster-health.ts';
-export { decodeFunctionAnswer, joinPacked } from './function-bodies.ts';
+export { chainPacked, decodeCallResults, decodeFunctionAnswer, joinPacked } from './function-bodies.ts';
 export { keyQuery } from '../compact/key-query.ts';
 export { invokeEncoder, machineCallEncoder } from '../compact/machine-calls.ts';
 export { encodeShapedCommand, encodeShapedGet, encodeShapedQuery } from '../compact/shaped-calls.ts';
@@ -20,6 +20,6 @@ export {
   joinCommands,
 } from './commands.ts';
 export { type MissingFeature, needsVersion, newestFeature } from './missing-feature.ts';
-export { decodeOutcomes, isHaltedReply } from './outcomes.ts';
+export { decodeKernelOutcomes, decodeOutcomes, isHaltedReply } from './outcomes.ts';
 export { pack, unpack } from '../encoding/msgpack.ts';
 export { encodeQueryCall, type QueryCall } from './query-call.ts';

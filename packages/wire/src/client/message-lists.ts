@@ -1,6 +1,6 @@
 import { frameBytesMax, ok, type Result } from '@kimberlite/base';
 import { unpack } from '../encoding/unpack-message.ts';
-import { parse, type Schema } from '../encoding/schema.ts';
+import type { parse, Schema } from '../encoding/schema.ts';
 import { frameHeaderBytes } from '../frame.ts';
 import { messagesPerFrameMax, valuesPerFrameMax } from '../limits.ts';
 import { type WireError, wireError } from '../wire-error.ts';
@@ -9,7 +9,11 @@ import { countMessages } from './query-batches.ts';
 // A frame of a client connection carries a list of messages. Both ends parse and split such lists alike.
 
 /** Parses the messages of a frame, up to the first invalid one. */
-export function parseWith<T>(schema: Schema<T>, body: Uint8Array): Result<readonly T[], WireError> {
+export function parseWith<T>(
+  schema: Schema<T>,
+  body: Uint8Array,
+  check: typeof parse,
+): Result<readonly T[], WireError> {
   const unpacked = unpack(body, valuesPerFrameMax);
   if (!unpacked.ok) return unpacked;
   const { value } = unpacked;
@@ -18,7 +22,7 @@ export function parseWith<T>(schema: Schema<T>, body: Uint8Array): Result<readon
   }
   const messages: T[] = [];
   for (const message of value) {
-    const parsed = parse(schema, message);
+    const parsed = check(schema, message);
     if (!parsed.ok) return wireError('shape', `message ${messages.length + 1}: ${parsed.error}`);
     messages.push(parsed.value);
   }

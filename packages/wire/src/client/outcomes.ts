@@ -7,7 +7,7 @@ import {
   replyTooLarge,
   type StoredOutcome,
 } from '@kimberlite/kernel';
-import { outcomesOfRun } from '../compact/outcome-run.ts';
+import { outcomesOfCodes, outcomesOfRun } from '../compact/outcome-run.ts';
 import { pack } from '../encoding/msgpack.ts';
 import { unpack } from '../encoding/unpack-message.ts';
 import { type WireError, wireError } from '../wire-error.ts';
@@ -102,11 +102,17 @@ export function unpackedOutcome(value: unknown): Outcome | null {
 export { isKernelError };
 
 /** Decodes the outcomes in a reply. Never throws. */
-export function decodeOutcomes(body: Uint8Array): Result<readonly Outcome[], WireError> {
+export const decodeOutcomes = (body: Uint8Array): Result<readonly Outcome[], WireError> =>
+  decodeWith(body, outcomesOfRun);
+
+/** The same without the replies of machines, which a browser bundle then leaves out. */
+export const decodeKernelOutcomes: typeof decodeOutcomes = (body) => decodeWith(body, outcomesOfCodes);
+
+function decodeWith(body: Uint8Array, readRun: typeof outcomesOfRun): Result<readonly Outcome[], WireError> {
   const value = unpack(isHaltedReply(body) ? body.subarray(1) : body);
   if (!value.ok) return value;
   if (!Array.isArray(value.value)) return wireError('shape', 'a reply body is not a list of outcomes');
-  const run = outcomesOfRun(value.value);
+  const run = readRun(value.value);
   if (run !== null) return ok(run);
   const outcomes: Outcome[] = [];
   for (const item of value.value as readonly unknown[]) {

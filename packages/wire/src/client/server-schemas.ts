@@ -30,7 +30,7 @@ const bytes = custom<Uint8Array>('bytes', isBytes);
 const address = nullable(text(addressLengthMax));
 const messageText = text(messageTextLengthMax);
 
-const zone = text(zoneLengthMax);
+const zone = /* @__PURE__ */ text(zoneLengthMax);
 
 const member = object({
   replica: replica<MemberAddress['replica']>(),
@@ -38,7 +38,7 @@ const member = object({
   adminUrl: address,
 });
 const members = list(member, replicasMax);
-const replicas = list(replica<number>(), replicasMax);
+const replicas = /* @__PURE__ */ list(/* @__PURE__ */ replica<number>(), replicasMax);
 const watchNumbers = list(natural, watchesPerConnectionMax);
 const commandIndexes = list(natural, commandsPerRequestMax, 1);
 
@@ -248,4 +248,4 @@ const sessionRow = object(
 );
 export const sessionMessageSchema = union([...serverMessages(sessionRow), answerBatch]) as typeof serverMessageSchema;
 
-prove<Describes<typeof framed, ServerMessage | AnswerBatch>>(true);
+/* @__PURE__ */ prove<Describes<typeof framed, ServerMessage | AnswerBatch>>(true);

@@ -89,7 +89,7 @@ export class ByteReader {
 
 let last = {
   buffer: null as ArrayBufferLike | null,
-  bytes: new Uint8Array(0) as Uint8Array,
+  bytes: /* @__PURE__ */ new Uint8Array(0) as Uint8Array,
   data: floatBits as DataView,
 };
 

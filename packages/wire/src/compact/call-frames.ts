@@ -132,7 +132,7 @@ export function packCallReplies(messages: readonly ServerMessage[]): Uint8Array 
   return frames.finish();
 }
 
-const queryBodies = new SlabWriter();
+const queryBodies = /* @__PURE__ */ new SlabWriter();
 const linearizable: Level = { type: 'linearizable' };
 const local: Level = { type: 'local' };
 

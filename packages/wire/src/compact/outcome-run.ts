@@ -46,17 +46,22 @@ const resultOfLine = (line: string): object =>
 /** The outcomes of an unpacked reply. Null if it is not a well-formed run. */
 export function outcomesOfRun(fields: readonly unknown[]): readonly Outcome[] | null {
   const [first, op, timestamp, results] = fields;
+  if (typeof results !== 'string') return outcomesOfCodes(fields);
   if (fields.length !== 4 || !isNatural(first) || !isNatural(op) || !isNatural(timestamp)) return null;
-  if (typeof results === 'string') {
-    return results.split('\n', commandsPerRequestMax).map((line, i) => ({
-      ok: true,
-      position: first + i,
-      op,
-      timestamp,
-      isReplay: false,
-      result: resultOfLine(line) as never,
-    }));
-  }
+  return results.split('\n', commandsPerRequestMax).map((line, i) => ({
+    ok: true,
+    position: first + i,
+    op,
+    timestamp,
+    isReplay: false,
+    result: resultOfLine(line) as never,
+  }));
+}
+
+/** The same for a reply that is not a machine's. */
+export function outcomesOfCodes(fields: readonly unknown[]): readonly Outcome[] | null {
+  const [first, op, timestamp, results] = fields;
+  if (fields.length !== 4 || !isNatural(first) || !isNatural(op) || !isNatural(timestamp)) return null;
   if (!(results instanceof Uint8Array)) return null;
   const outcomes: Outcome[] = [];
   for (let at = 0; at < results.length; ) {

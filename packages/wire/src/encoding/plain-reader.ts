@@ -1,4 +1,5 @@
-import { assert, decodeUtf8 } from '@kimberlite/base';
+import { assert } from '@kimberlite/base';
+import { decodeText } from './decode-text.ts';
 import { msgpackDepthMax } from '../limits.ts';
 
 /** Reads one value, and throws unless it is plain MessagePack. The result is msgpackr's, but texts keep a leading U+FEFF. */
@@ -21,7 +22,7 @@ export function readPlain(bytes: Uint8Array, copiesBytes: boolean, valuesMax = I
   }
 
   function text(length: number): string {
-    const decoded = decodeUtf8(bytes, skip(length), at);
+    const decoded = decodeText(bytes, skip(length), at);
     assert(decoded !== undefined, 'text is not well-formed');
     return decoded;
   }

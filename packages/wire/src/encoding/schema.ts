@@ -97,10 +97,11 @@ export const prove = <Proof extends true>(proof: Proof): Proof => proof;
 
 class Mismatch {
   readonly path: (string | number)[] = [];
-  readonly expected: string;
+  /** Null for a field that should be absent. */
+  readonly rule: Rule | null;
 
-  constructor(expected: string) {
-    this.expected = expected;
+  constructor(rule: Rule | null) {
+    this.rule = rule;
   }
 
   under(name: string | number): this {
@@ -117,8 +118,9 @@ const isMembers = (value: unknown): value is Members =>
 /** Characters of an unknown field's name that an error repeats. */
 const shownNameLengthMax = 64;
 
-function readObject({ fields, unknownFields }: ObjectRule, value: unknown): unknown {
-  if (!isMembers(value)) return new Mismatch('an object');
+function readObject(shape: ObjectRule, value: unknown): unknown {
+  if (!isMembers(value)) return new Mismatch(shape);
+  const { fields, unknownFields } = shape;
   const result: Record<string, unknown> = {};
   for (const name in fields) {
     const rule = fields[name] as Rule;
@@ -129,14 +131,15 @@ function readObject({ fields, unknownFields }: ObjectRule, value: unknown): unkn
   }
   if (unknownFields === 'drop') return result;
   for (const name in value) {
-    if (!Object.hasOwn(fields, name)) return new Mismatch('absent').under(name.slice(0, shownNameLengthMax));
+    if (!Object.hasOwn(fields, name)) return new Mismatch(null).under(name.slice(0, shownNameLengthMax));
   }
   return result;
 }
 
-function readList({ item, min, max }: Extract<Rule, { kind: 'list' }>, value: unknown): unknown {
+function readList(rule: Extract<Rule, { kind: 'list' }>, value: unknown): unknown {
+  const { item, min, max } = rule;
   if (!Array.isArray(value) || value.length < min || value.length > max) {
-    return new Mismatch(`a list of ${min} to ${max} items`);
+    return new Mismatch(rule);
   }
   const result: unknown[] = [];
   for (const each of value) {
@@ -157,23 +160,19 @@ function read(rule: Rule, value: unknown): unknown {
     case 'integer':
       return typeof value === 'number' && Number.isInteger(value) && value >= rule.min && value <= rule.max
         ? value
-        : new Mismatch(`an integer from ${rule.min} to ${rule.max}`);
+        : new Mismatch(rule);
     case 'number':
-      return typeof value === 'number' && Number.isFinite(value) && value >= rule.min
-        ? value
-        : new Mismatch(`a finite number of at least ${rule.min}`);
+      return typeof value === 'number' && Number.isFinite(value) && value >= rule.min ? value : new Mismatch(rule);
     case 'boolean':
-      return typeof value === 'boolean' ? value : new Mismatch('true or false');
+      return typeof value === 'boolean' ? value : new Mismatch(rule);
     case 'hex128':
-      return typeof value === 'string' && /^[0-9a-f]{32}$/.test(value) ? value : new Mismatch('32 hex digits');
+      return typeof value === 'string' && /^[0-9a-f]{32}$/.test(value) ? value : new Mismatch(rule);
     case 'text':
-      return typeof value === 'string' && fits(value, rule.codePointsMax)
-        ? value
-        : new Mismatch(`a text of at most ${rule.codePointsMax} characters`);
+      return typeof value === 'string' && fits(value, rule.codePointsMax) ? value : new Mismatch(rule);
     case 'literal':
-      return value === rule.value ? value : new Mismatch(rule.value);
+      return value === rule.value ? value : new Mismatch(rule);
     case 'oneOf':
-      return rule.values.find((each) => each === value) ?? rule.fallback ?? new Mismatch(rule.values.join(' or '));
+      return rule.values.find((each) => each === value) ?? rule.fallback ?? new Mismatch(rule);
     case 'nullable':
       return value === null ? null : read(rule.rule, value);
     case 'optional':
@@ -186,17 +185,59 @@ function read(rule: Rule, value: unknown): unknown {
       const type = isMembers(value) ? value['type'] : undefined;
       return typeof type === 'string' && Object.hasOwn(rule.options, type)
         ? readObject(rule.options[type] as ObjectRule, value)
-        : new Mismatch(Object.keys(rule.options).join(' or ')).under('type');
+        : new Mismatch(rule).under('type');
     }
     case 'custom':
-      return rule.test(value) ? value : new Mismatch(rule.description);
+      return rule.test(value) ? value : new Mismatch(rule);
     default:
       return unreachable(rule);
   }
 }
 
+function expected(rule: Rule | null): string {
+  switch (rule?.kind) {
+    case undefined:
+      return 'absent';
+    case 'integer':
+      return `an integer from ${rule.min} to ${rule.max}`;
+    case 'number':
+      return `a finite number of at least ${rule.min}`;
+    case 'boolean':
+      return 'true or false';
+    case 'hex128':
+      return '32 hex digits';
+    case 'text':
+      return `a text of at most ${rule.codePointsMax} characters`;
+    case 'literal':
+      return rule.value;
+    case 'oneOf':
+      return rule.values.join(' or ');
+    case 'nullable':
+    case 'optional':
+      return expected(rule.rule);
+    case 'list':
+      return `a list of ${rule.min} to ${rule.max} items`;
+    case 'object':
+      return 'an object';
+    case 'union':
+      return Object.keys(rule.options).join(' or ');
+    case 'custom':
+      return rule.description;
+    default:
+      return unreachable(rule);
+  }
+}
+
+/** As `parse`, but a problem has only its path, so that a browser bundle can leave out the texts. */
+export function parseTersely<T>(schema: Schema<T>, value: unknown): Result<T, string> {
+  const parsed = read(schema, value);
+  return parsed instanceof Mismatch ? err(`${parsed.path.join('.')} is malformed`) : ok(parsed as T);
+}
+
 /** Returns a checked copy of unpacked data, or the first problem with its path. */
 export function parse<T>(schema: Schema<T>, value: unknown): Result<T, string> {
   const parsed = read(schema, value);
-  return parsed instanceof Mismatch ? err(`${parsed.path.join('.')}: must be ${parsed.expected}`) : ok(parsed as T);
+  return parsed instanceof Mismatch
+    ? err(`${parsed.path.join('.')}: must be ${expected(parsed.rule)}`)
+    : ok(parsed as T);
 }
