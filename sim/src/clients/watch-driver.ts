@@ -66,7 +66,7 @@ export class WatchDriver {
       if (output.type === 'changes' || output.type === 'live-round') this.tried.clear();
       if (output.type === 'connect' || output.type === 'disconnect' || output.type === 'send')
         this.connections.execute(output);
-      else if (output.type === 'locate') this.scheduler.after(0, () => this.locator?.input(output));
+      else if (output.type === 'locate') this.locator?.input(output);
       else this.onResult(output);
     }
     this.scheduleTick();
