@@ -118,7 +118,7 @@ const sameRun = (a: RunResult, b: RunResult): boolean =>
 /** Seeds divisible by this also compare the cost of a call in a healthy cluster and in one with a backup down. */
 export const compareEvery = 500;
 
-/** Seeds divisible by this run once more, with tenants that move between two clusters. */
+/** One seed in this many runs once more, with tenants that move between two clusters. */
 const movesEvery = 20;
 
 /** Whether the seed chooses freely among all cluster sizes and faults. */
@@ -129,7 +129,8 @@ const isDrawn = ({ nodes, faults, moves }: CampaignOptions): boolean =>
 export function executeRun(seed: number, options: CampaignOptions, hasher?: Hasher): RunReport {
   const report = executeFaults(seed, options, hasher);
   if (report.failure !== null || !isDrawn(options)) return report;
-  const ofMoves = seed % movesEvery === 0 ? executeFaults(seed, { moves: true, ...options }, hasher).failure : null;
+  const ofMoves =
+    seed % movesEvery === movesEvery / 2 ? executeFaults(seed, { moves: true, ...options }, hasher).failure : null;
   if (ofMoves !== null) return { ...report, failure: { moves: true, ...ofMoves } };
   if (seed % compareEvery !== 0) return report;
   const { failure } = runDegraded(seed, hasher);
