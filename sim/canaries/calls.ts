@@ -16,7 +16,7 @@ export const calls: readonly Canary[] = [
     ...inPrograms,
     id: '87.1',
     name: 'the session does not chain its mutations, so later calls pass one that runs again',
-    patches: [client('isMutation ? chainCommand(packed) : packed', 'packed')],
+    patches: [client('isMutation ? chain(packed) : packed', 'packed')],
     caughtBy: { kind: 'call-order' },
     world: ordinary,
   },
