@@ -23,10 +23,6 @@ const slowTurnMsMax = 150;
 const quickRunsMin = 3;
 /** Slow handlers wait for the backups to apply an op of this length, but only so long after the last of them. */
 const longOp = { msMin: 30, sinceHandlerMsMax: 500 } as const;
-/** A commit is late from this delay beyond the usual. Costly work then waits twice the delay, but still starts once in `holdMsMax`. */
-const lateCommit = { msMin: 75, holdMsMax: 1_000 } as const;
-/** The usual time is that of the quickest commit, plus this for each later one, so that it follows a slower disk or network. */
-const usualCommitRiseMs = 0.5;
 
 interface Use {
   usedMs: number;
@@ -61,10 +57,6 @@ export class TimeShares {
   /** Slow callers wait until then, however many they are. */
   private slowUntilMs = 0;
   private halvedAtMs = 0;
-  private usualCommitMs = Number.POSITIVE_INFINITY;
-  private congestedUntilMs = 0;
-  /** When each tenant's last large bulk op was prepared, if that was recently. */
-  private bulkStartsMs = new Map<number, number>();
 
   /** If false, no caller has to wait. */
   get hasSlowCallers(): boolean {
@@ -115,32 +107,12 @@ export class TimeShares {
     this.slowUntilMs = Math.max(this.slowUntilMs, untilMs);
   }
 
-  /**
-   * Records the time from an op's prepare to its commit, while several tenants write. A late commit shows that the replicas are
-   * short of time, as during a checkpoint, which no estimate of a request's work can tell.
-   */
-  noteCommit(tookMs: number, nowMs: number): void {
-    this.usualCommitMs = Math.min(tookMs, this.usualCommitMs + usualCommitRiseMs);
-    const lateMs = tookMs - this.usualCommitMs;
-    if (lateMs < lateCommit.msMin) return;
-    const untilMs = nowMs + Math.min(2 * lateMs, lateCommit.holdMsMax);
-    this.congestedUntilMs = Math.max(this.congestedUntilMs, untilMs);
-    this.slowUntilMs = Math.max(this.slowUntilMs, Math.min(untilMs, this.pausedUntilMs + lateCommit.holdMsMax));
-  }
-
-  /** If false, no caller and no bulk write has to wait. */
-  holdsAny(nowMs: number): boolean {
-    return this.hasSlowCallers || nowMs < this.congestedUntilMs;
-  }
-
   /** Records that the primary has prepared a large op of the tenant's bulk writes. */
   startBulk(tenantId: number, nowMs: number): void {
-    for (const [id, atMs] of this.bulkStartsMs) if (nowMs >= atMs + lateCommit.holdMsMax) this.bulkStartsMs.delete(id);
-    this.bulkStartsMs.set(tenantId, nowMs);
     const tenant = this.tenants.get(tenantId);
     if (tenant === undefined || !this.slow.has(tenantId)) return;
     // Bulk requests with mutations are not held back, and a stream of them must not starve the slow callers.
-    if (this.isSlowTurn(tenantId, nowMs)) return;
+    if (this.holdsBulk(tenantId, nowMs)) return;
     tenant.turn = 'bulk';
     tenant.turnEndsMs = nowMs + bulkTurnMsMax;
   }
@@ -155,13 +127,8 @@ export class TimeShares {
     }
   }
 
-  /** Whether the tenant's bulk writes must wait after a late commit, or for a slow handler of that tenant. */
+  /** Whether the tenant's bulk writes must wait for a slow handler of that tenant. */
   holdsBulk(tenantId: number, nowMs: number): boolean {
-    const startMs = nowMs < this.congestedUntilMs ? this.bulkStartsMs.get(tenantId) : undefined;
-    return (startMs !== undefined && nowMs < startMs + lateCommit.holdMsMax) || this.isSlowTurn(tenantId, nowMs);
-  }
-
-  private isSlowTurn(tenantId: number, nowMs: number): boolean {
     const tenant = this.tenants.get(tenantId);
     return tenant !== undefined && !isBulkTurn(tenant) && nowMs < tenant.turnEndsMs;
   }
@@ -194,9 +161,6 @@ export class TimeShares {
     copy.pausedUntilMs = this.pausedUntilMs;
     copy.slowUntilMs = this.slowUntilMs;
     copy.halvedAtMs = this.halvedAtMs;
-    copy.usualCommitMs = this.usualCommitMs;
-    copy.congestedUntilMs = this.congestedUntilMs;
-    copy.bulkStartsMs = new Map(this.bulkStartsMs);
     for (const [tenantId, { callers, ...tenant }] of this.tenants) {
       const copies = new Map([...callers].map(([caller, use]) => [caller, { ...use }]));
       copy.tenants.set(tenantId, { ...tenant, callers: copies });

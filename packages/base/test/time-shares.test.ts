@@ -108,26 +108,3 @@ test('a bulk op that was not held back does not take the turn of a waiting slow 
   shares.startBulk(1, 120);
   expect(shares.waitMs(1, 'slow', 125)).toBe(0);
 });
-
-test('a late commit holds recent bulk writers and slow callers, but only for a second after their last run', () => {
-  const shares = new TimeShares();
-  shares.noteHandler(3, 'slow', 40, 40);
-  shares.startBulk(1, 50);
-  shares.noteCommit(9.5, 60);
-  shares.noteCommit(110, 200);
-  expect([shares.holdsBulk(1, 399), shares.holdsBulk(1, 400), shares.holdsBulk(2, 200)]).toEqual([true, false, false]);
-  expect([shares.waitMs(3, 'slow', 200), shares.waitMs(3, 'quick', 200)]).toEqual([200, 0]);
-  shares.noteCommit(5_000, 300);
-  expect([shares.clone().holdsBulk(1, 1_049), shares.holdsBulk(1, 1_050)]).toEqual([true, false]);
-  expect(shares.waitMs(3, 'slow', 300)).toBe(750);
-});
-
-test('commits that stay slow become the usual ones', () => {
-  const shares = new TimeShares();
-  shares.noteCommit(1, 0);
-  const held = Array.from({ length: 100 }, (_, i) => {
-    shares.noteCommit(100, i * 1_000);
-    return shares.holdsAny(i * 1_000);
-  });
-  expect([held[0], held[99]]).toEqual([true, false]);
-});

@@ -34,8 +34,6 @@ export function commitByAcks<S>(r: Replica<S>): void {
   while (commit < r.head && sizeOf(r.replication.acks.get(commit + 1) ?? 0) >= r.quorums.replication) {
     commit++;
     r.replication.acks.delete(commit);
-    const sent = r.now < r.intake.sharedUntilUs ? r.replication.sent.get(commit) : undefined;
-    if (sent !== undefined) r.shares.noteCommit((r.now - sent.firstUs) / 1000, r.now / 1000);
     r.replication.sent.delete(commit);
   }
   if (commit === r.commit) return;

@@ -68,7 +68,7 @@ export function withoutResting<S>(
   const isGroupFenced = (group: number): boolean => (r.machine.fencedUntilUs?.(r.state, group) ?? 0) > timestamp;
   const isFenced = ({ load }: WeighedRequest): boolean =>
     load !== undefined && (load.groups?.some(isGroupFenced) ?? isGroupFenced(load.group));
-  if (!r.shares.holdsAny(r.now / 1000) && count + running.size === 0 && !queue.some(isFenced))
+  if (!r.shares.hasSlowCallers && count + running.size === 0 && !queue.some(isFenced))
     return { ready: queue, resting: [] };
   const clients = new Set<string>();
   const ready: WeighedRequest[] = [];
