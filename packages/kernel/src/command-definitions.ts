@@ -29,7 +29,9 @@ export interface CommandDefinition<Type extends LoggedCommand['type'] = LoggedCo
    */
   readonly members: Readonly<Record<number, readonly Member<Type>[]>>;
   /** `custom` needs a rule in wire's `access/rules.ts`. `internal` is for commands that only the primary issues. */
-  readonly access: Type extends CommandType ? Access<Extract<'table' | 'topic' | 'projection', Member<Type>>> | 'custom' : 'internal';
+  readonly access: Type extends CommandType
+    ? Access<Extract<'table' | 'topic' | 'projection', Member<Type>>> | 'custom'
+    : 'internal';
   /** The idempotency window that remembers it. `cluster` is for a command that has no tenant or must outlive it. */
   readonly idempotency: 'cluster' | 'none' | ('tenantId' extends Member<Type> ? 'tenant' : never);
   /** Whether it can grow the state, and is therefore rejected when the budget is full. A Transaction's parts decide for it. */
