@@ -12,7 +12,7 @@ export interface Preflight {
   readonly tenantId: number;
   readonly source: MoveCluster;
   readonly target: MoveCluster;
-  /** The endpoints that clients are told. */
+  /** The endpoints to which clients are redirected. */
   readonly advertised: readonly string[];
   readonly skipped: readonly CheckName[];
   readonly signal: AbortSignal;
