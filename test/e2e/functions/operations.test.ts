@@ -58,6 +58,9 @@ test('three nodes outlast faulty handlers and modules, and report them', async (
           .filter((line) => line.includes(text)),
       )
       .map((line) => JSON.parse(line));
+  // The log of slow calls names functions too.
+  const failures = (name: string, among = replicas) =>
+    logged(`"function":"${name}"`, among).filter(({ msg }) => msg !== 'a call was slow');
   const status = async (): Promise<StatusDocument> =>
     JSON.parse((await cli(['status', '--json', ...cluster.flags])).out);
   const hangUp = async (replica: number, result: string): Promise<void> => {
@@ -69,14 +72,14 @@ test('three nodes outlast faulty handlers and modules, and report them', async (
   const [spun, other] = await Promise.allSettled([api.spin({}), api.label({})]);
   expect(spun).toMatchObject({ reason: { code: 'FunctionFailed' } });
   expect(other).toMatchObject({ value: { result: 'one' } });
-  expect(logged('"function":"spin"')[0]).toMatchObject({ tenantId: 1, site: `${path}:7` });
+  expect(failures('spin')[0]).toMatchObject({ tenantId: 1, site: `${path}:7` });
   // A busy machine may cause one failover, but the call must not visit every node.
-  expect(replicas.filter((replica) => logged('"function":"spin"', [replica]).length > 0).length).toBeLessThan(3);
+  expect(replicas.filter((replica) => failures('spin', [replica]).length > 0).length).toBeLessThan(3);
 
   await api.stray({});
   await until('both stray errors are logged', () => logged('a timer or promise').length >= 2);
   await expect(api.fail({})).rejects.toMatchObject({ code: 'FunctionFailed' });
-  expect(logged('"function":"fail"')[0]).toMatchObject({ error: 'PLANTED', site: `${path}:9` });
+  expect(failures('fail')[0]).toMatchObject({ error: 'PLANTED', site: `${path}:9` });
 
   saveLabel('export const = PLANTED');
   for (const replica of replicas) await hangUp(replica, 'reload failed');
