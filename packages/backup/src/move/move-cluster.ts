@@ -71,3 +71,13 @@ export async function moveRecord(
   const { rows } = await client.query({ tenantId: 0, table: '$moves', where: { tenantId } }, options);
   return (rows[0] as MoveStatus | undefined) ?? null;
 }
+
+/** Null if the cluster does not serve the tenant. */
+export async function tenantSize(
+  { client }: MoveCluster,
+  tenantId: number,
+): Promise<{ readonly usedBytes: number; readonly historyBytes: number } | null> {
+  const select = ['usedBytes', 'historyBytes'];
+  const [row] = (await client.query({ tenantId: 0, table: '$tenants', where: { tenantId }, select })).rows;
+  return row === undefined ? null : { usedBytes: Number(row['usedBytes']), historyBytes: Number(row['historyBytes']) };
+}

@@ -15,6 +15,7 @@ import type {
 import { fail, isAccessCode, type Reporter, reportOf } from '@kimberlite/tooling';
 import { type Client, moveRecord } from './move-cluster.ts';
 import type { TenantParts } from './tenant-parts.ts';
+import type { Throttle } from './throttle.ts';
 
 /** Covers a failover. The mover then repeats the step or reads the records again. */
 const callTimeoutMs = 10_000;
@@ -36,6 +37,7 @@ export interface DriverOptions {
   /** Only an abort runs without the target. */
   readonly clients: { readonly source: Client; readonly target: Client | null };
   readonly parts: TenantParts;
+  readonly throttle: Throttle;
   readonly reporter: Reporter;
   /** Stops the mover, but not while it is switching. */
   readonly stop: AbortSignal;
@@ -114,7 +116,7 @@ export class MoveDriver {
         const client = clients[request.at];
         if (client === null && this.stage === 'switching') throw targetNeeded(tenantId);
         if (client === null) return { type: 'unknown' };
-        if (request.type === 'command') return this.submit(client, request.command);
+        if (request.type === 'command') return this.submit(request.at, client, request.command);
         return { type: 'record', record: await moveRecord(client, tenantId, { signal, timeoutMs: callTimeoutMs }) };
       }
       case 'part':
@@ -134,14 +136,16 @@ export class MoveDriver {
     }
   }
 
-  private async submit(client: Client, command: MoveTenant): Promise<MoveAnswer> {
+  private async submit(at: MoveSide, client: Client, command: MoveTenant): Promise<MoveAnswer> {
     const { figures } = this;
     if (command.step === 'fence' && command.forMs > 0) {
       figures.fences += 1;
       this.fencedAtMs = performance.now();
     }
+    const sentMs = performance.now();
     const { result } = await client.exec(command, { signal: this.stopped.signal, timeoutMs: callTimeoutMs });
     if (command.step === 'store') figures.bytes += command.part.length;
+    if (command.step === 'store' || command.step === 'confirm') await this.rest(at, performance.now() - sentMs);
     if (
       this.fencedAtMs !== null &&
       (command.step === 'activate' || (command.step === 'fence' && command.forMs === 0))
@@ -152,6 +156,14 @@ export class MoveDriver {
     // An erasure can remove the result from a reply that is sent again.
     const record = (result as { readonly move?: MoveStatus | null } | undefined)?.move;
     return record === undefined ? { type: 'unknown' } : { type: 'applied', record };
+  }
+
+  /** Only the first pass rests: the later ones must be short, and are. */
+  private async rest(at: MoveSide, tookMs: number): Promise<void> {
+    if (this.stage !== 'copying' || this.read?.isCurrent !== false) return;
+    const copy = { bytes: this.figures.bytes, pendingChanges: this.read.pendingChanges };
+    const restMs = this.options.throttle.restMs(at, tookMs, copy);
+    if (restMs > 0) await sleep(restMs, undefined, { signal: this.stopped.signal });
   }
 
   private noteSilence(at: MoveSide, problem: string, forMs: number): void {

@@ -3,7 +3,7 @@ import { CliFailure, type Endpoints, fail, isAccessCode, reportOf, statusOf } fr
 import { requestProfile, SourceError } from '../network/node-requests.ts';
 import { Sources } from '../network/sources.ts';
 import { type CheckName, type CheckProblem, compareNodes, type NodeFacts } from './checks.ts';
-import { type MoveCluster, moveRecord } from './move-cluster.ts';
+import { type MoveCluster, moveRecord, tenantSize } from './move-cluster.ts';
 
 /** Covers a failover. */
 const profileWaitMs = 5000;
@@ -83,20 +83,14 @@ async function endpointProblems({ source, target, advertised }: Preflight): Prom
   }
 }
 
-/** Null if the cluster does not serve the tenant. */
-async function tenantBytes({ client }: MoveCluster, tenantId: number): Promise<number | null> {
-  const { rows } = await client.query({ tenantId: 0, table: '$tenants', where: { tenantId }, select: ['usedBytes'] });
-  return rows[0] === undefined ? null : Number(rows[0]['usedBytes']);
-}
-
 /** Rejects, with all problems, unless the target can take the tenant and its clients. */
 export async function checkMove(options: Preflight): Promise<void> {
   const { tenantId, source, target, skipped } = options;
-  const [bytes, taken] = await Promise.all([tenantBytes(source, tenantId), tenantBytes(target, tenantId)]);
+  const [size, taken] = await Promise.all([tenantSize(source, tenantId), tenantSize(target, tenantId)]);
   // Another command has released it meanwhile.
   const phase = (await moveRecord(source.client, tenantId))?.phase;
   if (phase === 'released' || phase === 'moved') return;
-  if (bytes === null)
+  if (size === null)
     throw fail('TenantNotFound', `The source does not serve tenant ${tenantId}.`, 'See `kimberlite tenant list`.');
   const copy = await moveRecord(target.client, tenantId);
   if (taken !== null)
@@ -113,7 +107,7 @@ export async function checkMove(options: Preflight): Promise<void> {
   const unreachable = skipped.includes('endpoints') ? [] : await endpointProblems(options);
   const problems = [
     ...unreachable.map((message): CheckProblem => ({ check: 'endpoints', message })),
-    ...compareNodes(from, to, bytes - (copy?.usedBytes ?? 0)).filter(({ check }) => !skipped.includes(check)),
+    ...compareNodes(from, to, size.usedBytes - (copy?.usedBytes ?? 0)).filter(({ check }) => !skipped.includes(check)),
   ];
   if (problems.length === 0) return;
   const lines = problems.map(({ check, message }) => `${check}: ${message}`);

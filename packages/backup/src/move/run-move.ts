@@ -10,10 +10,11 @@ import {
 } from '@kimberlite/kernel';
 import { CliFailure, type Endpoints, fail, reportOf, UsageFailure } from '@kimberlite/tooling';
 import type { CheckName } from './checks.ts';
-import { type MoveCluster, moveRecord, openCluster } from './move-cluster.ts';
+import { type MoveCluster, moveRecord, openCluster, tenantSize } from './move-cluster.ts';
 import { type DriverOptions, MoveDriver, type MoveFigures } from './move-driver.ts';
 import { checkMove, endpointsForClients, refuseDowngrade } from './preflight.ts';
 import { TenantParts } from './tenant-parts.ts';
+import { Throttle } from './throttle.ts';
 
 export interface MoveOptions extends Pick<DriverOptions, 'tenantId' | 'reporter' | 'stop' | 'insist'> {
   /** `resume` is like `move`, but never begins one. */
@@ -122,9 +123,11 @@ async function drive(
 ): Promise<MoveReport> {
   const { action, isTargetLost } = options;
   const parts = new TenantParts(source.endpoints, source.id, plan.tenantId);
+  const { usedBytes = 0, historyBytes = 0 } = (await tenantSize(source, plan.tenantId)) ?? {};
   const driver = new MoveDriver({
     ...options,
     parts,
+    throttle: new Throttle(usedBytes + historyBytes),
     clients: { source: source.client, target: target?.client ?? null },
   });
   // A target that answers decides, whatever the operator believes.

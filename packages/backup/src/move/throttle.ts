@@ -1,0 +1,28 @@
+import type { MoveSide } from '@kimberlite/kernel';
+
+/** A step is compared with the fastest of this many, so that a cluster's distance and the kind of data do not count as load. */
+const comparedSteps = 64;
+/** The copy rests for this many times a step's delay, up to a limit that a failover would otherwise exceed. */
+const restFactor = 2;
+const restMsMax = 1000;
+/** A copy that has sent this many times the tenant's size is chasing its writes, and needs its full speed. */
+const tenantSizesMax = 2;
+
+/** Slows a copy down while either cluster is busy, so that their clients come first. */
+export class Throttle {
+  private readonly recentMs: Record<MoveSide, number[]> = { source: [], target: [] };
+  private readonly bytesMax: number;
+
+  /** `tenantBytes` includes the tenant's history. */
+  constructor(tenantBytes: number) {
+    this.bytesMax = tenantSizesMax * tenantBytes;
+  }
+
+  /** How long to rest after a step of the copy. */
+  restMs(at: MoveSide, tookMs: number, copy: { readonly bytes: number; readonly pendingChanges: number }): number {
+    const recentMs = this.recentMs[at];
+    if (recentMs.push(tookMs) > comparedSteps) recentMs.shift();
+    if (copy.pendingChanges > 0 || copy.bytes > this.bytesMax) return 0;
+    return Math.min(restFactor * (tookMs - Math.min(...recentMs)), restMsMax);
+  }
+}
