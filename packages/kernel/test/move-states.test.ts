@@ -125,6 +125,18 @@ describe('a move', () => {
     expect(tries).toEqual(['digest', 'phase', 'clock']);
   });
 
+  test("is not activated before its newest key's time, whichever time the step names", () => {
+    const [a, b] = clusters();
+    const used = { ...add, idempotencyId: 'used' };
+    a.timestamp += 1_000;
+    a.run(used);
+    const released = { ...release(a, b), timestamp: 0 };
+    const early = b.step('activate', released);
+    expect([b.run(used).ok, early]).toEqual([false, 'clock']);
+    b.timestamp = a.timestamp;
+    expect([b.step('activate', released), b.run(used).isReplay]).toEqual([null, true]);
+  });
+
   test('is cancelled after its release only with a discarded copy', () => {
     const [a, b] = clusters();
     const released = release(a, b);

@@ -6,6 +6,7 @@ import { tenantNotFound } from '../rejections/reject-schema.ts';
 import { markArrival } from '../restore/arrival.ts';
 import { changeTenant } from '../state/change-tenant.ts';
 import type { Draft } from '../state/draft.ts';
+import { tenantKey } from '../values/key.ts';
 import { movedProblem } from './gates.ts';
 import { findMove, linkedMove, type MoveRecord, putMove, removeMove } from './move-record.ts';
 import { moveStatus } from './move-status.ts';
@@ -126,6 +127,11 @@ const release: Step<'release'> = (draft, command, record) => {
   return announce(draft, tenantId);
 };
 
+function newestOutcomeUs({ idempotency }: Draft, tenantId: number): number {
+  const at = idempotency.get(tenantKey(tenantId))?.outcomes.descend();
+  return at?.key === undefined ? 0 : at.value.timestamp;
+}
+
 const activate: Step<'activate'> = (draft, command, record) => {
   const { tenantId, copy, digest, position, timestamp } = command;
   const arrival = lastArrival(record);
@@ -133,8 +139,10 @@ const activate: Step<'activate'> = (draft, command, record) => {
   if (!isIn(record, command, 'arriving') || record?.copy !== copy) return conflict(command, record);
   const problem = digestProblem(tenantId, record.digest, digest);
   if (problem !== undefined) return problem;
-  if (draft.timestamp < timestamp) {
-    const behindMs = Math.ceil((timestamp - draft.timestamp) / 1000);
+  // An operator may have typed `timestamp`, and a served tenant must have no outcome from the future.
+  const earliestUs = Math.max(timestamp, newestOutcomeUs(draft, tenantId));
+  if (draft.timestamp < earliestUs) {
+    const behindMs = Math.ceil((earliestUs - draft.timestamp) / 1000);
     return moveConflict(tenantId, 'clock', `this cluster's time is ${behindMs} ms before the release`);
   }
   const unlinked = finishCopy(draft, tenantId);
