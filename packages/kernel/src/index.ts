@@ -33,6 +33,7 @@ export { eraseOutcome } from './state/erase-outcomes.ts';
 export { withLaterRevocations } from './restore/later-revocations.ts';
 export type * from './move/move-types.ts';
 export { heldUntil, isAway, movedProblem } from './move/gates.ts';
+export { hasReclaimableHistory } from './commands/reclaim.ts';
 export { findMove } from './move/move-record.ts';
 export { moveStatus } from './move/move-status.ts';
 export { moveDigest } from './move/move-digest.ts';

@@ -4,6 +4,7 @@ import {
   decode,
   encode,
   eraseOutcome,
+  hasReclaimableHistory,
   keepsSize,
   moveStatus,
   nextExpiry,
@@ -89,6 +90,13 @@ function expectForwarded(at, to) {
     expect(at.ask({ ...counters, ...asked }).error).toMatchObject(moved);
   expect([at.state.digest, nextExpiry(at.state), at.rows({ table: '$tenants' })]).toEqual([digest, null, []]);
   at.expectSound();
+}
+
+/** Gives the tenant more history than is outside the budget. */
+function fillHistory(a) {
+  const rewrite = (i) => ({ type: 'Upsert', ...counters, row: { id: 1, n: 0, text: String(i % 2).repeat(250_000) } });
+  a.run({ type: 'SetRetention', tenantId: 1, retainSeconds: 60 });
+  for (let i = 0; a.state.changeBytes < 68_000_000; i++) a.run(rewrite(i));
 }
 
 describe('a move', () => {
@@ -212,14 +220,31 @@ describe('a move', () => {
 
   test('keeps the history of a fenced tenant from being reclaimed', () => {
     const [a, b] = clusters();
-    const rewrite = (i) => ({ type: 'Upsert', ...counters, row: { id: 1, n: 0, text: String(i % 2).repeat(250_000) } });
-    a.run({ type: 'SetRetention', tenantId: 1, retainSeconds: 60 });
-    for (let i = 0; a.state.changeBytes < 68_000_000; i++) a.run(rewrite(i));
+    fillHistory(a);
     const { changeBytes } = a.state;
     a.run(command('begin', b.peer), command('fence', { forMs: 10 }), { type: 'SetBudget', budgetBytes: 1 });
     expect(a.state.changeBytes).toBe(changeBytes);
     a.step('cancel');
     expect(a.state.changeBytes).toBeLessThan(changeBytes);
+  });
+
+  test('does not take the history of other tenants in place of its own', () => {
+    const [a, b] = clusters();
+    const other = { tenantId: 2, table: 'counters' };
+    a.run(
+      { type: 'CreateTenant', tenantId: 2, name: 'two' },
+      { type: 'CreateTable', ...other, columns: { id: 'int' }, primaryKey: ['id'] },
+    );
+    fillHistory(a);
+    const { position } = a.run(command('begin', b.peer), command('fence', { forMs: 10 }));
+    a.run(
+      { type: 'SetBudget', budgetBytes: a.state.usedBytes + 100_000 },
+      { type: 'Insert', ...other, row: { id: 1 } },
+    );
+    expect(a.read(other, position)).toMatchObject({ type: 'changes', changes: [{ after: { id: 1 } }] });
+    expect(hasReclaimableHistory(a.state)).toBe(false);
+    a.run({ type: 'SetBudget', budgetBytes: 2 ** 30 }, command('cancel'));
+    expect(hasReclaimableHistory(a.state)).toBe(true);
   });
 
   test('spares the replies of calls in flight from erasure for a while', () => {

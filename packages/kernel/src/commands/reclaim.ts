@@ -4,8 +4,9 @@ import { changeBytesMax, outcomeOverheadBytes, reclaimedIdsPerOp, reclaimSliceBy
 import type { Draft } from '../state/draft.ts';
 import { changeWindow } from '../state/idempotency.ts';
 import { guaranteedBytes, type IdempotencyWindow, oldestOutcome, removeOutcome } from '../state/idempotency-window.ts';
-import { effectiveBudgetBytes, reclaimableBytes, spentIn } from '../state/state.ts';
+import { effectiveBudgetBytes, type KernelState, reclaimableBytes, spentIn } from '../state/state.ts';
 import { isCompared } from '../move/gates.ts';
+import { linkedMove } from '../move/move-record.ts';
 
 // From protocol version 2, history and idempotency keys may use whatever part of the budget the rows leave free. They give it
 // back when rows need it, so they never cause a write to be refused: history first, and the largest holder first.
@@ -26,9 +27,30 @@ function largest<V extends { readonly tenantId: number }>(
   return found;
 }
 
+type Histories = Pick<KernelState, 'moves' | 'changes' | 'changeBytes' | 'timestamp'>;
+
+/** The history of the tenants that a move compares. */
+function comparedBytes({ moves, changes, timestamp }: Histories): number {
+  let bytes = 0;
+  for (const at = moves.ascend(); at.key !== undefined; at.next()) {
+    if (isCompared({ move: linkedMove(at.value) }, timestamp)) bytes += changes.get(at.key)?.version2Bytes ?? 0;
+  }
+  return bytes;
+}
+
+/**
+ * The history that may be trimmed. Compared history takes none of the other tenants' `changeBytesMax`. Otherwise they would lose
+ * each change as soon as it is stored.
+ */
+const spareHistoryBytes = (state: Histories): number =>
+  state.changeBytes <= changeBytesMax ? 0 : Math.max(0, state.changeBytes - comparedBytes(state) - changeBytesMax);
+
+/** Whether a ReclaimHistory can free anything. */
+export const hasReclaimableHistory = (state: Histories): boolean => spareHistoryBytes(state) > 0;
+
 /** Returns false if there was none to reclaim. */
 function reclaimHistory(draft: Draft, bytes: number): boolean {
-  const overBytes = draft.changeBytes - changeBytesMax;
+  const overBytes = spareHistoryBytes(draft);
   const log = overBytes > 0 ? largest(draft, draft.changes, ({ version2Bytes }) => version2Bytes) : undefined;
   if (log === undefined) return false;
   // At most half at once, so that a large shortage is shared with the next largest logs.
@@ -59,7 +81,10 @@ export function reclaim(draft: Draft): void {
   const excessBytes = draft.usedBytes + reclaimableBytes(draft) - effectiveBudgetBytes(draft);
   if (excessBytes <= 0) return;
   const bytes = Math.max(excessBytes, reclaimSliceBytes);
-  if (!reclaimHistory(draft, bytes) && draft.spareOutcomeBytes > 0) reclaimIds(draft, bytes);
+  if (reclaimHistory(draft, bytes) || draft.spareOutcomeBytes === 0) return;
+  // Keys do not pay for the history that the other tenants keep beside the compared history.
+  const heldBytes = Math.max(0, comparedBytes(draft) - changeBytesMax);
+  if (draft.usedBytes + draft.spareOutcomeBytes + heldBytes > effectiveBudgetBytes(draft)) reclaimIds(draft, bytes);
 }
 
 /** Logs that one ReclaimHistory trims. The primary proposes another if that was not enough. */

@@ -6,7 +6,7 @@ import { tenantKey } from '../values/key.ts';
 // What a move or a freeze keeps a tenant from doing.
 
 /** Whether the cluster holds the tenant's data without serving it. */
-export const isAway = ({ move }: TenantState): boolean => move !== null && move.phase !== 'leaving';
+export const isAway = ({ move }: Pick<TenantState, 'move'>): boolean => move !== null && move.phase !== 'leaving';
 
 /** `TenantMoved`, if another cluster serves the tenant or is about to. */
 export function movedProblem({ moves }: Pick<KernelState, 'moves'>, tenantId: number): KernelError | undefined {
@@ -22,5 +22,5 @@ export function heldUntil(tenant: TenantState | undefined): number {
 }
 
 /** Whether the tenant's history and outcomes must stay as they are, because two clusters compare them. */
-export const isCompared = (tenant: TenantState | undefined, timestamp: number): boolean =>
+export const isCompared = (tenant: Pick<TenantState, 'move'> | undefined, timestamp: number): boolean =>
   tenant?.move != null && (isAway(tenant) || (tenant.move.fencedUntil ?? 0) > timestamp);

@@ -2,8 +2,8 @@ import type { Checksum } from '@kimberlite/base';
 import {
   budgetGrowthBytes,
   budgetUseBytes,
-  changeBytesMax,
   type ClientCommand,
+  hasReclaimableHistory,
   heapGrowthBytes,
   keepsSize,
   type KernelState,
@@ -79,8 +79,8 @@ export function kernelHeapModel(admitted: AdmittedCommands): HeapModel<KernelSta
     growth: growthBy(heapGrowthBytes),
     budgetGrowth: growthBy(budgetGrowthBytes),
     hasBulkWrite: (request) => admitted.contentOf(request).commands.some(isBulkWrite),
-    reclaim: ({ changeBytes }, limitBytes) =>
-      changeBytes > changeBytesMax ? encodeCommands([{ type: 'ReclaimHistory', limitBytes }]) : null,
+    reclaim: (state, limitBytes) =>
+      hasReclaimableHistory(state) ? encodeCommands([{ type: 'ReclaimHistory', limitBytes }]) : null,
     dropCaches: () => admitted.clear(),
   };
 }
