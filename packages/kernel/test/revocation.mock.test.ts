@@ -14,6 +14,7 @@ import {
   validate,
 } from '../src/index.ts';
 import { Kernel } from './kernel.ts';
+import { Copying, newSource, Side, valuesOf } from './move-copy/copying.ts';
 
 vi.mock('../src/limits.ts', async (original) => ({
   ...(await original<object>()),
@@ -76,6 +77,18 @@ test('a full list is pruned after the grace period, a few entries at a time, and
   });
   expect(sizes).toEqual([7, 3, 3, 3]);
   expect(listed(kernel).map(({ value }) => value)).toEqual(['0', '9', 'new']);
+});
+
+test('expired revocations do not keep a tenant from moving', () => {
+  const [source, target] = [newSource(), new Side()];
+  for (let i = 0; i < 8; i++) {
+    source.do('RevokeTokens', { tokenId: `source ${i}`, ...(i > 0 && { expiresAt: 1 }) });
+    target.do('RevokeTokens', { tokenId: `target ${i}`, expiresAt: 1 });
+  }
+  target.timestamp += 2 * revocationGraceUs;
+  new Copying(source, target).finish();
+  expect(valuesOf(target.state.revocations.entries).length).toBe(3);
+  expect(isRevoked(target.state, token('source 0'))).toBe(true);
 });
 
 test('a full budget or heap does not prevent a revocation', () => {

@@ -10,7 +10,7 @@ import { firstPrunable, putRevocation, removeRevocation, revocationKey } from '.
  * Nodes check a token's expiry by the wall clock, and log time can be ahead of it. Pruning at `expiresAt` could therefore
  * make a revoked token valid again, so entries are pruned late, and only from a long list.
  */
-function prune(draft: Draft): void {
+export function pruneRevocations(draft: Draft): void {
   for (let i = 0; i < revocationsPrunedPerCommand && draft.revocations.entries.size > revocationsKept; i++) {
     const key = firstPrunable(draft.revocations, draft.timestamp);
     if (key === undefined) return;
@@ -24,7 +24,7 @@ export function applyRevokeTokens(draft: Draft, command: RevokeTokens): KernelEr
   assert(value !== undefined, 'a validated revocation names a token or a subject');
   const earlier = draft.revocations.entries.get(revocationKey(kind, value));
   // Pruning frees a place, so the command is never rejected after it has changed the state.
-  prune(draft);
+  pruneRevocations(draft);
   if (earlier === undefined && draft.revocations.entries.size >= revocationsMax) {
     return tooManyRevocations(revocationsMax);
   }

@@ -5,6 +5,7 @@ import { readEntity, readVersion1Outcome } from '../codec/decode.ts';
 import { PackedReader, type Plain } from '../codec/packed.ts';
 import { newPartialState } from '../codec/partial-state.ts';
 import { noteId } from '../commands/generated-columns.ts';
+import { pruneRevocations } from '../commands/revoke-tokens.ts';
 import { removeRow } from '../commands/write-row.ts';
 import { parentKeys, relinkParents } from '../constraints/links.ts';
 import type { KernelError } from '../error.ts';
@@ -161,6 +162,7 @@ class ItemStore {
     const expiresAt = givenExpiry === null || ownExpiry === null ? null : Math.max(givenExpiry, ownExpiry);
     if (givenAt > ownAt || expiresAt !== ownExpiry)
       putRevocation(draft, draft.position, [kind, value, Math.max(givenAt, ownAt), expiresAt]);
+    pruneRevocations(draft);
     return true;
   }
 
