@@ -85,7 +85,7 @@ const groups: readonly { readonly title: string; readonly entries: readonly Entr
       },
       {
         name: 'call',
-        summary: 'call a mutation or a query function',
+        summary: 'call a mutation, a query function or an action',
         load: async () => (await import('./commands/call.ts')).addCall,
       },
       {

@@ -17,7 +17,7 @@ scenarios: ${Object.keys(scenarios).join(', ')}
   --rounds N           inject this many faults (default ${roundsDefault})
   --nodes N            start 3 or 5 nodes (default 3; kill-two needs 5)
   --acknowledged N     wait for N writes and N reads before and after each fault (default ${acknowledgedMinDefault})
-  --workload NAME      select ${workloads.join(' or ')} (default plain); mixed uses transactions, watches, timers and locks too
+  --workload NAME      select ${workloads.join(' or ')} (default plain); mixed uses transactions, watches, expiry and locks too
   --clients N          run this many SDK clients (default 4)
   --concurrency N      keep this many calls in flight per client (default 8)
   --pause-ms N         pause a process for at least this long

@@ -73,7 +73,7 @@ export function addDrill(program: Command, context: Context): void {
       'plot it, and fail if writes stall for a second',
       'kimberlite drill kill-primary --report drill.html --max-gap-ms 1000',
     ],
-    ['also check transactions, watches, timers and locks', 'kimberlite drill kill-primary --workload mixed'],
+    ['also check transactions, watches, expiry and locks', 'kimberlite drill kill-primary --workload mixed'],
     ['kill two of five nodes at once, and keep all files', 'kimberlite drill kill-two --nodes 5 --out /tmp/drill'],
     ['test the running dev cluster', 'kimberlite drill kill-primary --endpoints ws://127.0.0.1:7001'],
     [
@@ -98,7 +98,7 @@ function addLoadOptions(command: Command): void {
       wholeNumber('--acknowledged', 1, 1_000_000),
     )
     .addOption(
-      new Option('--workload <name>', 'select the workload; mixed also checks transactions, watches, timers and locks')
+      new Option('--workload <name>', 'select the workload; mixed also checks transactions, watches, expiry and locks')
         .choices(workloads)
         .default('plain'),
     )

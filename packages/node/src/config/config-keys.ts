@@ -349,7 +349,7 @@ const definitions = {
   cacheBytes: optional(type.integer('bytes', cacheBytesMin, 1024 * gibibyte), {
     help: 'bytes of data that this node caches in memory (default: half of its memory beyond 400 MiB)',
     details: 'see [Memory](../operations/memory.md)',
-    defaultText: 'Half of the memory beyond 400 MiB, from 16 MiB to four times the heap',
+    defaultText: 'About half of the memory beyond 400 MiB, from 16 MiB to four times the heap',
     report: asIs,
   }),
   scrubSeconds: defaulted(type.integer('seconds', 1, yearSeconds), {
