@@ -40,7 +40,7 @@ export function hexInto(text: string, target: Uint8Array, offset: number): void 
   for (let i = 0; i < text.length; i += 2) {
     const high = nibble(text.charCodeAt(i));
     const low = nibble(text.charCodeAt(i + 1));
-    assert(high >= 0 && low >= 0, 'hex text has only the digits 0 to 9 and a to f');
+    assert(high >= 0 && low >= 0, 'hex text has only 0-9a-f');
     target[offset + i / 2] = (high << 4) | low;
   }
 }

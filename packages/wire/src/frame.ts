@@ -57,7 +57,7 @@ function u32At(bytes: Uint8Array, at: number): number {
 
 /** Writes the header in front of a body that is in place already, at `frameHeaderBytes`. */
 export function sealFrame(kind: FrameKind, version: number, frame: Uint8Array, crc32: Crc32): Uint8Array {
-  assert(frame.length >= frameHeaderBytes, 'a frame is at least as long as its header');
+  assert(frame.length >= frameHeaderBytes, 'a frame has a header');
   assert(frame.length <= frameBytesMax, () => `a frame of ${frame.length} bytes exceeds the limit of ${frameBytesMax}`);
   putU32(frame, 0, magic);
   putU32(frame, 8, version | (kindCodes[kind] << 16));

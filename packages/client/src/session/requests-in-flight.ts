@@ -103,7 +103,7 @@ export class RequestsInFlight {
   }
 
   forget(request: Request): void {
-    assert(this.requests.get(request.number) === request, 'a request is forgotten once');
+    assert(this.requests.get(request.number) === request, 'the request is pending');
     this.requests.take(request.number);
     // Starting from zero keeps rounding errors from adding up.
     this.#replyShares = this.requests.size === 0 ? 0 : this.#replyShares - request.replyShare;

@@ -23,7 +23,7 @@ export class SlabWriter {
   }
 
   finish(): Uint8Array {
-    assert(this.#at <= this.#bytes.length, 'a result fits the size that was given for it');
+    assert(this.#at <= this.#bytes.length, 'the result fits');
     const result = new Uint8Array(this.#buffer, this.#start, this.#at - this.#start);
     this.#start = this.#at;
     if (this.#bytes.length > slabBytes) this.#replaceSlab(0);
