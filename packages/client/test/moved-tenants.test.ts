@@ -63,6 +63,22 @@ test('tenants share a connection to their new cluster, outlive the old one, and 
   expect([fleet.links.size, fleet.router.tickInMs()]).toEqual([0, null]);
 });
 
+test('a cluster that a tenant has left is dialled again only for a call', () => {
+  const fleet = new ScriptedFleet();
+  fleet.move(1, 'a', 'b');
+  fleet.move(1, 'b', 'c');
+  fleet.call(1);
+  fleet.run(200);
+  fleet.dialled = [];
+  fleet.clusters.a.isDown = fleet.clusters.b.isDown = true;
+  fleet.run(2_000);
+  expect(fleet.dialled).toEqual([]);
+  fleet.clusters.a.isDown = false;
+  fleet.call(2);
+  fleet.run(200);
+  expect(fleet.applied).toMatchObject([{ at: 'c' }, { at: 'a' }]);
+});
+
 test('parked calls time out, abort and close, and hold back no other tenant', () => {
   const fleet = new ScriptedFleet();
   fleet.release(1, 'a', 'b');

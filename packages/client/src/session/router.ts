@@ -62,10 +62,11 @@ function recall({ state }: Session, call: Call): void {
 export class Router {
   /** The session with the cluster whose endpoints the application gave. */
   readonly home: Session;
+  /** The session for each tenant that the router has followed. */
+  readonly routes: Map<number, Session> = new Map();
   readonly #sessions = new SessionGroup<SessionInput, SessionOutput, Session>();
   readonly #open: (cluster?: Pick<SessionOptions, 'cluster' | 'endpoints'>) => Session;
   readonly #follows: boolean;
-  readonly #routes = new Map<number, Session>();
   readonly #searches = new Map<number, Search>();
   readonly #parked = new PendingCalls((output) => this.#outputs.push(output));
   /** Each tenant's latest call that has ended while earlier ones were pending. */
@@ -86,7 +87,7 @@ export class Router {
 
   /** The session with the cluster that last served the tenant. */
   sessionOf(tenantId = 0): Session {
-    return this.#routes.get(tenantId) ?? this.home;
+    return this.routes.get(tenantId) ?? this.home;
   }
 
   isMoving(tenantId = 0): boolean {
@@ -235,8 +236,10 @@ export class Router {
   #finish(tenantId: number, session: Session, result: CallResult): void {
     this.#searches.delete(tenantId);
     this.#outputs.unshift({ type: 'reroute', tenantId, result });
+    const serving = result.type === 'answer' ? session : this.sessionOf(tenantId);
+    for (const each of this.#sessions.all) each.isSpare = each !== serving;
     if (result.type !== 'answer' || session === this.sessionOf(tenantId)) return;
-    this.#routes.set(tenantId, session);
+    this.routes.set(tenantId, session);
     // Calls are encoded for the first cluster, which may never get enough of them to be asked for its version.
     this.home.state.version.learn(definitionsVersion);
     const { endpoints } = session.look();

@@ -24,6 +24,11 @@ const askShare = 0.6;
  */
 export class Session {
   readonly state: SessionState;
+  /**
+   * Whether it dials only for a call. A cluster that a tenant has left may be retired, or may refuse the token, which all sessions
+   * would then stop using.
+   */
+  declare isSpare?: boolean;
   readonly #versionRequests: VersionRequests | undefined;
   readonly #near: NearReads;
   #outputs: SessionOutput[] = [];
@@ -48,7 +53,7 @@ export class Session {
 
   tickInMs(): number | null {
     const { calls, links, welcomed } = this.state;
-    if (this.#closed) return null;
+    if (this.#closed || this.#isResting()) return null;
     if (links.scout !== null || !welcomed) return tickMs;
     if (calls.size > 0) return onlyAwaitsReplies(this.state, this.#advancedMs) ? waitTickMs : tickMs;
     if (links.toPrimary() === null) return idleTickMs;
@@ -134,6 +139,7 @@ export class Session {
     flight.advance();
     flight.roundTripMs = links.active?.roundTripMs ?? 0;
     if (links.retireOutdated(nowMs)) sender.loseWire();
+    if (this.#isResting()) return links.closeAll();
     if (calls.size === 0) links.releaseQuiet();
     const isFailing = checkActive(state, nowMs);
     if (links.maintain(nowMs, isFailing, isFailing && flight.hasWeakQuery())) restartSending(state);
@@ -141,6 +147,10 @@ export class Session {
     if (this.#versionRequests?.shouldAsk(state.version, links.active?.version ?? 0, nowMs)) links.askStatus(nowMs);
     this.#near.pump(nowMs);
     if (!state.refusals.isPaused(nowMs) && !links.isDraining()) sender.pump(nowMs);
+  }
+
+  #isResting(): boolean | undefined {
+    return this.isSpare && !this.state.calls.size && !this.state.links.active;
   }
 
   #close(): void {
