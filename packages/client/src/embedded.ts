@@ -68,6 +68,14 @@ export function callsOf(client: Database, tenantId: number): FunctionCalls {
   return functionCalls(driver, tenantId);
 }
 
+/**
+ * Sends a tenant's next calls to the enclosing node again. The cluster that the client had followed it to may be retired, or may have
+ * forgotten it.
+ */
+export function returnHome(client: Database, tenantId: number): void {
+  internals.get(client)?.driver.router.routes.delete(tenantId);
+}
+
 /** Calls a function with an input that was parsed from JSON. */
 export function callFunction(
   client: Database,

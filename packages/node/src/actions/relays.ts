@@ -1,6 +1,6 @@
 import { err, ok, visitorAt } from '@kimberlite/base';
 import { type Database, KimberliteError } from '@kimberlite/client';
-import { callsOf } from '@kimberlite/client/embedded';
+import { callsOf, returnHome } from '@kimberlite/client/embedded';
 import { describeThrown } from '../containment/places.ts';
 import type { Fleet } from '../fleet/fleet.ts';
 import type { OpenLocal } from '../network/client/local-socket.ts';
@@ -55,6 +55,7 @@ export class Relays {
     if (this.isClosed) throw new Error('the node has stopped');
     const client = this.clients.get(tenantId % relaysMax) ?? relayClient(this.options.openLocal, this.options.fleet);
     this.clients.set(tenantId % relaysMax, client);
+    if (this.options.fleet.hasArrived(tenantId)) returnHome(client, tenantId);
     return client;
   }
 }

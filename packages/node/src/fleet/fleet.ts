@@ -52,6 +52,12 @@ export class Fleet {
     return problem && { ...problem, outcome: 'not-applied' };
   }
 
+  /** Whether this cluster serves a tenant that came from another. */
+  hasArrived(tenantId: number): boolean {
+    const record = this.recordOf(tenantId);
+    return record?.phase === 'arrived' || (record?.phase === 'leaving' && record.arrival !== null);
+  }
+
   /** How a client of this node dials another cluster. `isEncrypted` is true if its caller came over TLS. */
   access(isEncrypted: boolean, relayKey?: string): MovedAccess {
     const { config, identity } = this.options;

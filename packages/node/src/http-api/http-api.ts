@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Caller, err, ok, type Result } from '@kimberlite/base';
 import { defaultTiming } from '@kimberlite/client';
+import { returnHome } from '@kimberlite/client/embedded';
 import type { Credentials, Logger } from '@kimberlite/host';
 import type { ActionCallers } from '../actions/action-callers.ts';
 import type { NodeMetrics } from '../admin/metrics.ts';
@@ -372,7 +373,10 @@ export class HttpApi {
     const { request, signal, budget, resize } = exchange;
     const { client, sender } = lease;
     const { timeoutMs } = work;
-    const reached = (tenantId: number): ErrorReport | null => this.reach(exchange, admitted, tenantId);
+    const reached = (tenantId: number): ErrorReport | null => {
+      if (this.options.fleet.hasArrived(tenantId)) returnHome(client, tenantId);
+      return this.reach(exchange, admitted, tenantId);
+    };
     if (work.purpose === 'query') return query(body, { client, reached, role, budget, resize, signal, timeoutMs });
     const key = request.headers['idempotency-key']?.toString();
     if (work.purpose === 'call')
