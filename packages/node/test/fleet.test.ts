@@ -85,6 +85,12 @@ it('bounds the requests for each other cluster', () => {
   expect(forwarder.admit({ cluster: source }, ends[1].signal)).toBeNull();
 });
 
+it('answers 503 to a call that was overtaken during an aborted move, whose error names no cluster', async () => {
+  const moved = { code: 'TenantMoved', message: 'overtaken', retryable: true, outcome: 'not-applied' };
+  const given = { moved, request: { headers: {} }, signal: new AbortController().signal, timeoutMs: 100 };
+  expect(await new RequestForwarder({ fleet: { recordOf: () => {} } }).forward(given)).toMatchObject({ status: 503 });
+});
+
 it("lets another cluster's relay act only for the tenant that it gave up, and only while its runs can last", () => {
   const fleet = fleetWith();
   const arrived = { phase: 'arrived', cluster: source, timestamp: Date.now() * 1000 };

@@ -87,6 +87,8 @@ export class RequestForwarder {
   async forward(given: MovedRequest): Promise<Answer | null> {
     const { request, response, moved } = given;
     const { fleet } = this.options;
+    // The node's client gives this error without endpoints to a call that was overtaken during an aborted move.
+    if (moved['endpoints'] === undefined) return errorAnswer(moved);
     nameEndpoints(response, moved);
     const hops = forwardedOf(request, fleet)?.hops ?? 0;
     const phase = fleet.recordOf(Number(moved['tenantId']))?.phase;
