@@ -19,5 +19,5 @@ export { generateKeyFile, readKeyFile } from './store/key-file.ts';
 export { isStore, isUrl, parseS3Url, s3Url, type StoreAccess } from './store/location.ts';
 export { type CheckName, checkNames } from './move/checks.ts';
 export { moveRecord, openCluster } from './move/move-cluster.ts';
-export { refuseDowngrade } from './move/preflight.ts';
+export { checkRedirect, refuseDowngrade } from './move/preflight.ts';
 export { runMove } from './move/run-move.ts';

@@ -199,6 +199,20 @@ test.each([
   ]);
 });
 
+test('clients are not sent to an endpoint of another cluster, or to endpoints that are all down', async () => {
+  await fill(40);
+  const down = `wss://127.0.0.1:${await freeBasePort(1)}`;
+  const advertising = (command, urls, ...flags) => tenant(a, command, 40, ...to(b), '--advertise', urls, ...flags);
+  for (const command of ['move', 'redirect']) {
+    expect(await advertising(command, [b.endpoints[0], a.endpoints[1]])).toMatchObject(
+      failure('TargetNotReady', a.endpoints[1]),
+    );
+    expect(await advertising(command, [down])).toMatchObject(failure('TargetNotReady', '--skip-check endpoints'));
+    expect(await advertising(command, [down, b.endpoints[0]])).toMatchObject({ exit: 0 });
+  }
+  expect(await advertising('redirect', [down], '--skip-check', 'endpoints')).toMatchObject({ endpoints: [down] });
+});
+
 test('an interrupt stops the copy, but not the switch', async () => {
   await fill(20);
   const interruptAt = (at, stop = new AbortController()) =>

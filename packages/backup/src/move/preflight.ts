@@ -8,13 +8,16 @@ import { type MoveCluster, moveRecord, tenantSize } from './move-cluster.ts';
 /** Covers a failover. */
 const profileWaitMs = 5000;
 
-export interface Preflight {
+interface Redirect {
   readonly tenantId: number;
   readonly source: MoveCluster;
   readonly target: MoveCluster;
   /** The endpoints to which clients are redirected. */
   readonly advertised: readonly string[];
   readonly skipped: readonly CheckName[];
+}
+
+export interface Preflight extends Redirect {
   readonly signal: AbortSignal;
 }
 
@@ -66,26 +69,59 @@ async function factsOf(
   return facts;
 }
 
-async function endpointProblems({ source, target, advertised }: Preflight): Promise<readonly string[]> {
-  if (advertised.some(isLocal) && !endpointsForClients(source).some(isLocal))
-    return [`Clients on other machines cannot reach ${advertised.find(isLocal)}. Pass their endpoints as --advertise.`];
+/** Who answers at one endpoint. Null if nothing does. */
+async function clusterAt({ id, endpoints }: MoveCluster, url: string): Promise<'target' | 'other' | null> {
   try {
-    const { cluster } = await statusOf({ ...target.endpoints, urls: advertised });
-    return cluster === target.id
-      ? []
-      : [`${advertised.join(',')} is cluster ${cluster}, not the target. Correct --advertise.`];
+    return (await statusOf({ ...endpoints, urls: [url] })).cluster === id ? 'target' : 'other';
   } catch (error) {
     const { code } = reportOf(error);
-    if (code !== 'ConnectFailed' && !isAccessCode(code)) throw error;
-    return [
-      `The target does not answer at ${advertised.join(',')}. Check --advertise, and the names in its certificates.`,
-    ];
+    // The target has already accepted this token.
+    if (isAccessCode(code)) return 'other';
+    if (code !== 'ConnectFailed') throw error;
+    return null;
   }
 }
 
+/** Asks each endpoint separately, because a survey reports only one cluster. Some may be down, as nodes can be. */
+async function endpointProblems({ source, target, advertised }: Redirect): Promise<readonly string[]> {
+  if (advertised.some(isLocal) && !endpointsForClients(source).some(isLocal))
+    return [`Clients on other machines cannot reach ${advertised.find(isLocal)}. Pass their endpoints as --advertise.`];
+  const answers = await Promise.all(advertised.map((url) => clusterAt(target, url)));
+  if (answers.every((answer) => answer === null))
+    return [
+      `The target does not answer at ${advertised.join(',')}. Check --advertise, and the names in its certificates.`,
+    ];
+  return advertised
+    .filter((_, i) => answers[i] === 'other')
+    .map((url) => `${url} belongs to another cluster than the target. Correct --to or --advertise.`);
+}
+
+/** Rejects if `found` or the endpoints have a problem that the operator has not skipped. */
+async function refuseProblems(options: Redirect, found: readonly CheckProblem[]): Promise<void> {
+  const { tenantId, skipped } = options;
+  const unreachable = skipped.includes('endpoints') ? [] : await endpointProblems(options);
+  const problems = [
+    ...unreachable.map((message): CheckProblem => ({ check: 'endpoints', message })),
+    ...found.filter(({ check }) => !skipped.includes(check)),
+  ];
+  if (problems.length === 0) return;
+  const lines = problems.map(({ check, message }) => `${check}: ${message}`);
+  throw new CliFailure(
+    {
+      code: 'TargetNotReady',
+      message: [`The target is not ready for tenant ${tenantId}:`, ...lines].join('\n'),
+      problems,
+    },
+    `Correct that, or accept it with --skip-check ${[...new Set(problems.map(({ check }) => check))].join(',')}.`,
+  );
+}
+
+/** Rejects unless the advertised endpoints lead clients to the target. */
+export const checkRedirect = (options: Redirect): Promise<void> => refuseProblems(options, []);
+
 /** Rejects, with all problems, unless the target can take the tenant and its clients. */
 export async function checkMove(options: Preflight): Promise<void> {
-  const { tenantId, source, target, skipped } = options;
+  const { tenantId, source, target } = options;
   const [size, taken] = await Promise.all([tenantSize(source, tenantId), tenantSize(target, tenantId)]);
   // Another command has released it meanwhile.
   const phase = (await moveRecord(source.client, tenantId))?.phase;
@@ -104,19 +140,5 @@ export async function checkMove(options: Preflight): Promise<void> {
     throw fail('MoveConflict', problem, 'Resume or abort that move first.');
   }
   const [from, to] = await Promise.all([factsOf(source, options), factsOf(target, options)]);
-  const unreachable = skipped.includes('endpoints') ? [] : await endpointProblems(options);
-  const problems = [
-    ...unreachable.map((message): CheckProblem => ({ check: 'endpoints', message })),
-    ...compareNodes(from, to, size.usedBytes - (copy?.usedBytes ?? 0)).filter(({ check }) => !skipped.includes(check)),
-  ];
-  if (problems.length === 0) return;
-  const lines = problems.map(({ check, message }) => `${check}: ${message}`);
-  throw new CliFailure(
-    {
-      code: 'TargetNotReady',
-      message: [`The target is not ready for tenant ${tenantId}:`, ...lines].join('\n'),
-      problems,
-    },
-    `Correct that, or accept it with --skip-check ${[...new Set(problems.map(({ check }) => check))].join(',')}.`,
-  );
+  await refuseProblems(options, compareNodes(from, to, size.usedBytes - (copy?.usedBytes ?? 0)));
 }

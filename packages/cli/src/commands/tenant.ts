@@ -1,8 +1,8 @@
-import { moveRecord, openCluster, refuseDowngrade } from '@kimberlite/backup';
+import { checkRedirect, moveRecord, openCluster, refuseDowngrade } from '@kimberlite/backup';
 import { isInForce } from '@kimberlite/base';
 import { isOutgoing, type MoveStatus } from '@kimberlite/kernel';
 import { askWhole, fail, listTenants, type Reader, statusOf, UsageFailure, withClient } from '@kimberlite/tooling';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import {
   type ClusterOptions,
   type Context,
@@ -15,6 +15,8 @@ import {
 import { rowsTable } from '../rows-table.ts';
 import { line } from '../terminal.ts';
 import { defineMove, type DestinationFlags, loginAt, withDestination } from './tenant-move.ts';
+
+type RedirectFlags = DestinationFlags & { readonly skipCheck?: 'endpoints' };
 
 export function addTenant(program: Command, context: Context): void {
   const tenant = program
@@ -43,7 +45,8 @@ export function addTenant(program: Command, context: Context): void {
     ' 7 --to wss://c.internal:7001',
   )
     .description("Change where the old cluster sends a moved tenant's clients. The target must serve the tenant.")
-    .action((id: number, flags: DestinationFlags) => redirect(context, id, flags));
+    .addOption(new Option('--skip-check <name>', 'redirect although this check fails').choices(['endpoints']))
+    .action((id: number, flags: RedirectFlags) => redirect(context, id, flags));
   example(add('forget', "stop redirecting a moved tenant's clients"), ' 7')
     .description('Remove the record of a moved tenant. Clients that still use the old cluster then get TenantNotFound.')
     .action((id: number, flags: ClusterOptions) => forget(context, id, flags));
@@ -115,16 +118,21 @@ async function forget(context: Context, tenantId: number, flags: ClusterOptions)
   report(context, flags, { tenantId }, `This cluster no longer redirects the clients of tenant ${tenantId}.`);
 }
 
-async function redirect(context: Context, tenantId: number, flags: DestinationFlags): Promise<void> {
+async function redirect(context: Context, tenantId: number, flags: RedirectFlags): Promise<void> {
   if (flags.to === undefined) throw new UsageFailure("Missing --to. Give it the endpoints of the tenant's cluster.");
   const endpoints = flags.advertise ?? flags.to;
   refuseDowngrade(endpointsOf(context, flags), [...flags.to, ...endpoints]);
-  const { id: cluster, client } = await openCluster('target', loginAt(context, flags, flags.to));
-  const { rows } = await client
+  const target = await openCluster('target', loginAt(context, flags, flags.to));
+  const { rows } = await target.client
     .query({ tenantId: 0, table: '$tenants', where: { tenantId } })
-    .finally(() => client.close());
+    .finally(() => target.client.close());
   if (rows.length === 0) throw fail('TenantNotFound', `The target does not serve tenant ${tenantId}.`, 'Check --to.');
-  await changeRedirect(context, tenantId, flags, { step: 'redirect', cluster, endpoints });
+  const source = await openCluster('source', endpointsOf(context, flags));
+  const skipped = flags.skipCheck === undefined ? [] : [flags.skipCheck];
+  await checkRedirect({ tenantId, source, target, advertised: endpoints, skipped }).finally(() =>
+    source.client.close(),
+  );
+  await changeRedirect(context, tenantId, flags, { step: 'redirect', cluster: target.id, endpoints });
   report(
     context,
     flags,
