@@ -195,7 +195,7 @@ test.each([
   await notes.insert({ id: -1 });
   expect([await listed(a, id), await listed(b, id)]).toMatchObject([
     { phase },
-    phase === 'moved' ? { rows: 11 } : undefined,
+    phase === 'moved' ? { rows: 11 } : { phase: 'discarded' },
   ]);
 });
 
@@ -211,6 +211,14 @@ test('clients are not sent to an endpoint of another cluster, or to endpoints th
     expect(await advertising(command, [down, b.endpoints[0]])).toMatchObject({ exit: 0 });
   }
   expect(await advertising('redirect', [down], '--skip-check', 'endpoints')).toMatchObject({ endpoints: [down] });
+});
+
+test('the list shows a redirect that an aborted move has left, until it is forgotten', async () => {
+  await killedBefore(41, 'fence');
+  await tenant(a, 'move', 41, '--abort', ...tokenOf(b));
+  expect(await listed(b, 41)).toMatchObject({ phase: 'discarded', rows: 0, destination: a.endpoints });
+  await tenant(b, 'forget', 41);
+  expect(await listed(b, 41)).toBeUndefined();
 });
 
 test('an interrupt stops the copy, but not the switch', async () => {

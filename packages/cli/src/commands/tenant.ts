@@ -58,11 +58,15 @@ function report(context: Context, { json }: ClusterOptions, fields: object, text
   else line(context.terminal.out, text);
 }
 
+/** The target of an aborted move keeps sending the tenant's calls to the source, including CreateTenant. */
+const hasDestination = (move: MoveStatus): boolean =>
+  isOutgoing(move) || (move.phase === 'discarded' && move.cluster !== null);
+
 async function listing(client: Reader, hasMoves: boolean) {
   const served = new Map((await listTenants(client)).rows.map((row) => [Number(row['tenantId']), row]));
   const records = hasMoves ? (await askWhole(client, { tenantId: 0, table: '$moves' })).rows : [];
   const shown = (records as unknown as readonly MoveStatus[]).filter(
-    (move) => isOutgoing(move) || move.phase === 'arriving',
+    (move) => hasDestination(move) || move.phase === 'arriving',
   );
   const moves = new Map(shown.map((move) => [move.tenantId, move]));
   return [...new Set([...served.keys(), ...moves.keys()])]
@@ -76,7 +80,7 @@ async function listing(client: Reader, hasMoves: boolean) {
         usedBytes: row?.['usedBytes'] ?? move?.usedBytes,
         frozen: row?.['frozen'] === true,
         phase: move?.phase ?? 'serving',
-        destination: move !== undefined && isOutgoing(move) ? move.endpoints : null,
+        destination: move !== undefined && hasDestination(move) ? move.endpoints : null,
       };
     });
 }
