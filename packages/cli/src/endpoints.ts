@@ -17,6 +17,9 @@ export interface EndpointFlags {
   readonly endpoints?: string;
   readonly tokenFile?: string;
   readonly ca?: string;
+  /** The flags that errors name, if they are not `--token-file` and `--ca`. */
+  readonly tokenFlag?: string;
+  readonly caFlag?: string;
 }
 
 export const endpointsHelp =
@@ -75,10 +78,11 @@ export function resolveEndpoints(flags: EndpointFlags, env: Environment, directo
 
   const text = flags.tokenFile === undefined ? variable(env, 'KIMBERLITE_TOKEN') : undefined;
   const fixed = text === undefined ? undefined : checkToken(text, 'KIMBERLITE_TOKEN');
-  const tokenFile = file('--token-file', flags.tokenFile) ?? fallback('KIMBERLITE_TOKEN_FILE', 'admin.token');
+  const tokenFile =
+    file(flags.tokenFlag ?? '--token-file', flags.tokenFile) ?? fallback('KIMBERLITE_TOKEN_FILE', 'admin.token');
   const token = fixed === undefined ? tokenFile && tokenReader(tokenFile) : () => fixed;
 
-  const caFile = file('--ca', flags.ca) ?? fallback('KIMBERLITE_CA', 'ca.pem');
+  const caFile = file(flags.caFlag ?? '--ca', flags.ca) ?? fallback('KIMBERLITE_CA', 'ca.pem');
   if (caFile === undefined && (token === undefined || !urls.some(hasTls))) return { urls, token, tls: undefined };
   const plain = urls.find((url) => !hasTls(url));
   if (plain === undefined) return { urls, token, tls: caFile === undefined ? {} : { ca: authorityReader(caFile) } };

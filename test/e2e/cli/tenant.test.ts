@@ -221,6 +221,16 @@ test('the list shows a redirect that an aborted move has left, until it is forgo
   expect(await listed(b, 41)).toBeUndefined();
 });
 
+test('an unreadable file or directory is reported with its own flag', async () => {
+  for (const flag of ['--to-ca', '--to-token-file'])
+    expect((await tenant(a, 'move', 99, '--to', b.endpoints, flag, 'absent')).error.message).toContain(`read ${flag} `);
+  for (const args of [
+    ['init', ...hosts, '--out', 'c'],
+    ['rotate', 'ca', '--dir', 'b'],
+  ])
+    expect(await run(...args, '--fleet', 'absent')).toMatchObject(failure('CannotRead', '--fleet'));
+});
+
 test('an interrupt stops the copy, but not the switch', async () => {
   await fill(20);
   const interruptAt = (at, stop = new AbortController()) =>

@@ -13,6 +13,7 @@ import {
 import { type Command, Option } from 'commander';
 import { type Context, examples, printJson, wholeNumber, withJson } from '../context.ts';
 import { type DirectoryFlags, withDirectory } from '../directory-flags.ts';
+import { fleetDirectory } from '../init/fleet.ts';
 import { line } from '../terminal.ts';
 
 type RotateFlags = DirectoryFlags & StepOptions & { readonly fleet?: string };
@@ -71,7 +72,7 @@ async function takeStep(context: Context, credentialOf: CredentialOf, flags: Rot
     warn: (text) => line(context.terminal.err, escapeControls(text)),
   };
   const own = new Rotation(credentialOf(directory), directory);
-  const fleet = flags.fleet === undefined ? null : new ClusterDirectory(resolve(context.directory, flags.fleet));
+  const fleet = flags.fleet === undefined ? null : fleetDirectory(resolve(context.directory, flags.fleet));
   const rotation = fleet === null ? own : new Rotation(fleetCredential(own, fleet), directory);
   const result = await new NextStep(messages, rotation, login, flags).run();
   if (flags.json === true) printJson(context, { ok: true, ...result });

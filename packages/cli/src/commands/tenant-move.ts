@@ -34,12 +34,13 @@ export const withDestination = (command: Command): Command =>
 
 export function loginAt(context: Context, flags: DestinationFlags, urls: readonly string[]): Endpoints {
   const { toCa: ca, toTokenFile: tokenFile } = flags;
-  return endpointsOf(context, {
+  const login = {
     ...flags,
     endpoints: urls.join(),
-    ...(ca !== undefined && { ca }),
-    ...(tokenFile !== undefined && { tokenFile }),
-  });
+    ...(ca !== undefined && { ca, caFlag: '--to-ca' }),
+    ...(tokenFile !== undefined && { tokenFile, tokenFlag: '--to-token-file' }),
+  };
+  return endpointsOf(context, login);
 }
 
 function parseCheck(name: string): string {

@@ -4,9 +4,12 @@ import { readOldCluster } from '../restore/old-cluster.ts';
 import type { ClusterKeys } from './cluster-files.ts';
 import type { ConfigValues } from './node-config.ts';
 
+export const fleetDirectory = (path: string): ClusterDirectory =>
+  new ClusterDirectory(path, 'Give --fleet the directory that `kimberlite init` wrote for a cluster of the fleet.');
+
 /** What a new cluster takes from another of its fleet, so that both accept the same clients. */
 export function readFleet(path: string, clusterId: string): { keys: ClusterKeys; settings: ConfigValues } {
-  const directory = new ClusterDirectory(path);
+  const directory = fleetDirectory(path);
   // With one CA, only the id in their certificates keeps the clusters' peers apart.
   if (directory.clusterId === clusterId)
     throw new UsageFailure(`--cluster-id is that of ${path}. Each cluster of a fleet needs its own.`);

@@ -7,9 +7,9 @@ import { readCredential } from './read-keys.ts';
 
 export const configName = (replica: number): string => `node-${replica}.yaml`;
 
-const advice = 'Run this in the directory that `kimberlite init` wrote, or pass --dir.';
+const dirAdvice = 'Run this in the directory that `kimberlite init` wrote, or pass --dir.';
 
-function readConfigs(path: string): readonly NodeConfig[] {
+function readConfigs(path: string, advice: string): readonly NodeConfig[] {
   let names: readonly string[];
   try {
     names = readdirSync(path).filter((name) => /^node-\d\.yaml$/.test(name));
@@ -30,9 +30,10 @@ export class ClusterDirectory {
   /** Ordered by replica. */
   readonly configs: readonly [NodeConfig, ...NodeConfig[]];
 
-  constructor(path: string) {
+  /** `advice` ends the error for a path that is no such directory. */
+  constructor(path: string, advice = dirAdvice) {
     this.path = resolve(path);
-    const [first, ...rest] = readConfigs(this.path);
+    const [first, ...rest] = readConfigs(this.path, advice);
     if (first === undefined) throw fail('ConfigInvalid', `${this.path} has no node-N.yaml.`, advice);
     const other = rest.find(({ clusterId }) => clusterId !== first.clusterId);
     if (other !== undefined) {
