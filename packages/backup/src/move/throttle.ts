@@ -2,6 +2,8 @@ import type { MoveSide } from '@kimberlite/kernel';
 
 /** A step is compared with the fastest of this many, so that a cluster's distance and the kind of data do not count as load. */
 const comparedSteps = 64;
+/** The first steps count as delay in full: the nodes are still compiling their code, so none is a fair comparison. */
+const firstSteps = 16;
 /** The copy rests for this many times a step's delay, up to a limit that a failover would otherwise exceed. */
 const restFactor = 2;
 const restMsMax = 1000;
@@ -23,6 +25,7 @@ export class Throttle {
     const recentMs = this.recentMs[at];
     if (recentMs.push(tookMs) > comparedSteps) recentMs.shift();
     if (copy.pendingChanges > 0 || copy.bytes > this.bytesMax) return 0;
-    return Math.min(restFactor * (tookMs - Math.min(...recentMs)), restMsMax);
+    const fastestMs = recentMs.length > firstSteps ? Math.min(...recentMs) : 0;
+    return Math.min(restFactor * (tookMs - fastestMs), restMsMax);
   }
 }
