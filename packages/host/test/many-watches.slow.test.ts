@@ -16,11 +16,13 @@ class Rig {
   isScheduled = false;
   isCongested = false;
   messages = 0;
+  nowUs = 0;
   readonly clients = new Map();
   readonly watches = new Watches({
     segments: { readUs: 0, hold: () => () => {} },
     hasher: (bytes) => createHash('md5').update(bytes).digest('hex'),
     ports: {
+      clock: { read: () => ({ monotonicUs: this.nowUs }) },
       clients: { send: () => {}, waitingBytes: () => (this.isCongested ? 1e9 : 0), close: () => {} },
       timers: { set: () => {}, cancel: () => {}, defer: () => {} },
       metrics: { count: () => {}, gauge: () => {} },
@@ -67,10 +69,11 @@ class Rig {
   }
 
   /** Returns the number of event-loop iterations. */
-  settle(): number {
+  settle(otherWorkUs = 0): number {
     let iterations = 0;
     for (; this.isScheduled; iterations++) {
       if (iterations > 100_000) throw new Error('the watches never become idle');
+      this.nowUs += otherWorkUs;
       this.runSlice();
     }
     return iterations;
@@ -336,4 +339,16 @@ test.each(range(12))('every watch gets exactly its changes, whenever it joins, s
     if (ended === null) expect(through).toBe(rig.state.position);
     else expect(inChannel.some(({ position }) => position > through && position <= floor)).toBe(true);
   }
+});
+
+test('watches get more time in long iterations, up to a limit', () => {
+  const [short, long, stalled] = [0, 50_000, 5_000_000].map((otherWorkUs) => {
+    const rig = new Rig();
+    for (const group of range(7)) rig.open({ table: 't', where: { group } }, { credit: 1e6 });
+    rig.run(fill(4000));
+    for (const group of range(3)) rig.run(regroup(group));
+    return rig.settle(otherWorkUs);
+  });
+  expect(long).toBeLessThan(short / 3);
+  expect(stalled).toBeGreaterThan(short / 6);
 });

@@ -68,6 +68,7 @@ beforeEach(() => {
     segments: { readUs: 0, hold: () => () => {} },
     hasher: sha256Hasher,
     ports: {
+      clock: { read: () => ({ monotonicUs: 0 }) },
       clients: { send: () => {}, waitingBytes: () => waitingBytes, close: () => {} },
       timers: { set: (timer) => timers.push(timer), cancel: () => {}, defer: () => {} },
       metrics: { count: () => {}, gauge: () => {} },

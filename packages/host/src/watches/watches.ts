@@ -30,6 +30,12 @@ import { WatchMemory } from './watch-memory.ts';
 /** Work per event-loop iteration and per round-robin slot, in units of about a microsecond. */
 const sliceWork = 6_144;
 const slotWork = 1_024;
+/**
+ * Work that an iteration left over gets half as long as the other work took meanwhile, up to this limit. Otherwise long iterations
+ * of writes would starve the live queries that those writes wait for.
+ */
+const sliceWorkMax = 32_768;
+const waitedShare = 0.5;
 /** Work to end one watch. */
 const endWork = 8;
 /** Watches of one connection that a review handles without a pause. */
@@ -94,6 +100,8 @@ export class Watches<State> {
   private readonly memory: WatchMemory;
   private laggingIntervals = 0;
   private isArmed = false;
+  /** When the last slice ended, if it left work. */
+  private waitingSinceUs: number | null = null;
 
   private readonly outlet: WatchOutlet<State> = {
     canSend: ({ credit, connection }) => credit > 0 && !this.isCongested(connection),
@@ -248,17 +256,23 @@ export class Watches<State> {
 
   /** Does one event-loop iteration's share of the pending work. */
   runSlice(): void {
+    const { waitingSinceUs } = this;
+    this.waitingSinceUs = null;
     if (this.busy.size === 0) return;
+    const { clock } = this.options.ports;
+    const waitedUs = waitingSinceUs === null ? 0 : clock.read().monotonicUs - waitingSinceUs;
+    const workMax = Math.min(Math.max(sliceWork, waitedShare * waitedUs), sliceWorkMax);
     const state = this.options.state();
     if (state === null) this.live.abandonRounds();
     let work = 0;
     // Without a state, only a review can run. The topics keep their work.
     for (const slot of state === null ? [null] : this.busy) {
-      if (work >= sliceWork) break;
+      if (work >= workMax) break;
       this.busy.delete(slot);
       work += 1 + (slot === null || state === null ? this.continueReview() : this.continueSlot(slot, state));
     }
     this.live.keepCaptured();
+    if (work >= workMax && this.busy.size > 0) this.waitingSinceUs = clock.read().monotonicUs;
     if (state === null ? this.review !== null : this.busy.size > 0) this.options.schedule();
   }
 
