@@ -10,12 +10,13 @@ const fewerCollections = '--heap-growing-percent=300';
 const youngRequests = '--no-allocation-site-pretenuring';
 
 /**
- * Options by V8's major version. The others optimize a function after fewer calls: most of the request path runs once per op,
- * so by default it stays unoptimized for thousands of ops. V8 prints an error for an option that it does not know, so later
- * versions keep their defaults.
+ * Options by V8's major version. The others compile a function after fewer calls: most of the request path runs once per op,
+ * so by default it is interpreted for thousands of ops. Version 11 gets only baseline code early, because its one optimizer is
+ * slow: after a failover or a move, it would take the cores that the backlog needs. V8 prints an error for an option that it
+ * does not know, so later versions keep their defaults.
  */
 const optionsByVersion: Readonly<Record<string, readonly string[]>> = {
-  11: [fewerCollections, youngRequests, '--interrupt-budget=8000'],
+  11: [fewerCollections, youngRequests, '--always-sparkplug'],
   12: [fewerCollections],
   13: [fewerCollections, '--invocation-count-for-maglev=50', '--invocation-count-for-turbofan=500'],
 };
