@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, openSync, closeSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterAccess } from './cluster-access.ts';
 import { compareHashes, type HashesAtOp, isDiverged } from './hashes.ts';
@@ -53,6 +54,13 @@ interface Member extends Ports {
   readonly logFile: string;
   process: ChildProcess | null;
 }
+
+/**
+ * Gives each node its share of the cores for V8's helper threads, up to Node's default of four. With more threads than cores, a
+ * garbage collection waits for helpers that are not running, and can outlast the heartbeat timeout.
+ */
+const threadsFlag = (nodes: number): string =>
+  `--v8-pool-size=${Math.min(Math.max(Math.floor(availableParallelism() / nodes), 1), 4)}`;
 
 const loopback = (port: number): string => `127.0.0.1:${port}`;
 
@@ -152,7 +160,7 @@ export class ProcessCluster implements StruckCluster {
     if (this.closed) throw new Error('the cluster is closed');
     if (member.process !== null) throw new Error(`node ${replica} is already running`);
     const log = openSync(member.logFile, 'a');
-    const child = spawn(process.execPath, [bin, 'start', '--config', member.config], {
+    const child = spawn(process.execPath, [threadsFlag(this.options.nodes), bin, 'start', '--config', member.config], {
       stdio: ['ignore', log, log, 'ipc'],
       env: { ...nodeEnvironment(), ...this.options.environment?.(replica, bin) },
     });
