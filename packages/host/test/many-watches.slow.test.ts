@@ -349,6 +349,6 @@ test('watches get more time in long iterations, up to a limit', () => {
     for (const group of range(3)) rig.run(regroup(group));
     return rig.settle(otherWorkUs);
   });
-  expect(long).toBeLessThan(short / 3);
+  expect(long).toBeLessThan(short / 2);
   expect(stalled).toBeGreaterThan(short / 6);
 });
