@@ -158,7 +158,7 @@ export class MoveDriver {
     return record === undefined ? { type: 'unknown' } : { type: 'applied', record };
   }
 
-  /** Only the first pass rests: the later ones must be short, and are. */
+  /** Only the first pass rests, because the later ones must catch up before the fence. */
   private async rest(at: MoveSide, tookMs: number): Promise<void> {
     if (this.stage !== 'copying' || this.read?.isCurrent !== false) return;
     const copy = { bytes: this.figures.bytes, pendingChanges: this.read.pendingChanges };

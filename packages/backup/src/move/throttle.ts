@@ -4,7 +4,7 @@ import type { MoveSide } from '@kimberlite/kernel';
 const comparedSteps = 64;
 /** The first steps count as delay in full: the nodes are still compiling their code, so none is a fair comparison. */
 const firstSteps = 16;
-/** The copy rests for this many times a step's delay, up to a limit that a failover would otherwise exceed. */
+/** The copy rests for this many times a step's delay. The limit keeps a failover from causing a long rest. */
 const restFactor = 2;
 const restMsMax = 1000;
 /** A copy that has sent this many times the tenant's size is chasing its writes, and needs its full speed. */
