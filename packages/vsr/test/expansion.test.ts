@@ -142,6 +142,31 @@ test('the calls of a caller that has used less time come first', () => {
   expect(commit()).toEqual(['11', '21', '22', '12', '13']);
 });
 
+test('a call passes the backlog of another group that has used as little time', () => {
+  const { send, commit } = primary(costing(1, 1));
+  for (const client of '1111111112') send(client);
+  expect(commit()).toEqual(['11', '12', '13', '14', '15', '21', '16', '17', '18', '19']);
+});
+
+test("a client's calls keep their order when they are of several groups", () => {
+  const groupOf = (body) => (textOf(body) === '19' ? 2 : Number(textOf(body)[0]));
+  const weigh = (_, { body }) => ({ group: groupOf(body), work: 0, isBulk: false, needsExpansion: true });
+  const { send, commit } = primary({ weigh });
+  send('1111111112');
+  expect(commit().map((body) => body.slice(0, 2))).toEqual([
+    '11',
+    '12',
+    '13',
+    '14',
+    '21',
+    '15',
+    '16',
+    '17',
+    '18',
+    '19',
+  ]);
+});
+
 test('a request is halted if it was sent without knowing that its predecessor was', () => {
   const halted = [];
   const node = alone({

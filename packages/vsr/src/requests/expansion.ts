@@ -86,14 +86,31 @@ export function withoutResting<S>(
   return { ready, resting };
 }
 
-/** An expansion may end before its last request, so the clients whose callers have used less time come first. */
+/** The requests of a group that may go ahead of another group's when their ranks are equal. */
+const requestsPerTurn = 4;
+
+/**
+ * An expansion may end before its last request, so the clients whose callers have used less time come first. Groups of equal rank
+ * take turns: while ops commit slowly, a group can have a long backlog although it has used little time.
+ */
 export function leastUsedFirst<S>(r: Replica<S>, batch: readonly WeighedRequest[]): readonly WeighedRequest[] {
-  const ranks = new Map<string, number>();
-  for (const request of batch) {
-    if (!ranks.has(request.client))
-      ranks.set(request.client, r.shares.rank(request.load?.group ?? 0, senderKey(request), r.now / 1000));
-  }
-  return ranks.size < 2 ? batch : batch.toSorted((a, b) => (ranks.get(a.client) ?? 0) - (ranks.get(b.client) ?? 0));
+  const clients = new Map<string, { readonly rank: number; turn: number }>();
+  const counts = new Map<number, number>();
+  const places = batch.map((request) => {
+    const group = request.load?.group ?? 0;
+    const count = counts.get(group) ?? 0;
+    counts.set(group, count + 1);
+    let client = clients.get(request.client);
+    if (client === undefined) {
+      client = { rank: r.shares.rank(group, senderKey(request), r.now / 1000), turn: 0 };
+      clients.set(request.client, client);
+    }
+    // A client's requests keep their order, also across groups.
+    client.turn = Math.max(client.turn, Math.floor(count / requestsPerTurn));
+    return { request, rank: client.rank, turn: client.turn };
+  });
+  if (clients.size < 2) return batch;
+  return places.sort((a, b) => a.rank - b.rank || a.turn - b.turn).map(({ request }) => request);
 }
 
 function charger<S>(r: Replica<S>): NonNullable<ProposedOp['spent']> {
