@@ -4,9 +4,9 @@
 //     [--warm-up 20] [--after 10] [--directory DIR] [--keep]
 //
 // The clients share the calls and the live queries, and know only the old cluster. Each timer calls a mutation every second. Each
-// cluster has another tenant with the same kinds of calls. A call's wait counts from when it was due, and a write's includes the
-// update of its client's live queries. The script exits with 1 if a call or a check fails, or if a wait passes its limit during the
-// move or in the seconds after it.
+// cluster has another tenant with the same kinds of calls, from a second process. A call's wait counts from when it was due, and a
+// write's includes the update of its client's live queries. The script exits with 1 if a call or a check fails, or if a wait passes
+// its limit during the move or in the seconds after it.
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,6 +18,7 @@ import { ProcessCluster } from '@kimberlite/drill';
 import { cpuSeconds, memoryMiB, readArguments, shipped } from '../e2e/fuzz/processes.mjs';
 import { checkpoint } from './large-table.mjs';
 import { TenantLoad } from './move-load.mjs';
+import { forkLoads } from './move-others.mjs';
 import { latencyFigures } from './offered-load.mjs';
 import { copyModule, range, until, untilNewestProtocol } from './servers.mjs';
 
@@ -35,11 +36,12 @@ try {
   const source = await createCluster('old');
   const target = await createCluster('new', source);
   await Promise.all(clusters.map(untilNewestProtocol));
-  const loads = await createLoads(source, target);
+  const observers = await Promise.all(clusters.map(open));
+  const loads = await createLoads(source, target, observers);
   for (const { load } of loads) await load.start();
   await sleep(options.warmUp * 1000);
   const before = await nodeFigures();
-  const move = await moveTenant(source, target, [loads[1].load.db, loads[2].load.db]);
+  const move = await moveTenant(source, target, observers);
   await sleep(options.after * 1000);
   await Promise.all(loads.map(({ load }) => load.stop()));
   reportNodes(before, await nodeFigures());
@@ -64,19 +66,19 @@ async function createCluster(name, fleet) {
   return cluster;
 }
 
-async function createLoads(source, target) {
+async function createLoads(source, target, observers) {
   const beganAt = performance.now();
   const clients = await Promise.all(range(options.clients).map(() => open(source)));
-  const other = async (name, cluster, tenantId) => {
-    const db = await open(cluster);
-    await db.exec({ type: 'SetBudget', budgetBytes: 2 ** 30 + 500 * options.rows });
-    const load = new TenantLoad([db], { tenantId, rows: 1000, rate: options.otherRate, live: 10, timers: 1 });
-    return { name, load, limitMs: waitMsMax.other };
-  };
+  for (const db of observers) await db.exec({ type: 'SetBudget', budgetBytes: 2 ** 30 + 500 * options.rows });
+  const otherAt = ({ endpoints, access }, i) => ({
+    login: { endpoints, token: access.token(), tls: { ca: access.tls.ca() } },
+    options: { tenantId: 2 + i, rows: 1000, rate: options.otherRate, live: 10, timers: 1 },
+  });
+  const others = forkLoads([source, target].map(otherAt), ending.signal);
   const loads = [
     { name: 'moving tenant', load: new TenantLoad(clients, { ...options, tenantId: 1 }), limitMs: waitMsMax.moving },
-    await other('other tenant, old cluster', source, 2),
-    await other('other tenant, new cluster', target, 3),
+    { name: 'other tenant, old cluster', load: others[0], limitMs: waitMsMax.other },
+    { name: 'other tenant, new cluster', load: others[1], limitMs: waitMsMax.other },
   ];
   for (const { load } of loads) await load.fill();
   await checkpoint(clients[0], source);
