@@ -350,5 +350,5 @@ test('watches get more time in long iterations, up to a limit', () => {
     return rig.settle(otherWorkUs);
   });
   expect(long).toBeLessThan(short / 2);
-  expect(stalled).toBeGreaterThan(short / 6);
+  expect(stalled).toBeGreaterThan(short / 4);
 });

@@ -32,9 +32,10 @@ const sliceWork = 6_144;
 const slotWork = 1_024;
 /**
  * Work that an iteration left over gets half as long as the other work took meanwhile, up to this limit. Otherwise long iterations
- * of writes would starve the live queries that those writes wait for.
+ * of writes would starve the live queries that those writes wait for. After the slowest handler, the limit still fits the
+ * heartbeat timeout.
  */
-const sliceWorkMax = 32_768;
+const sliceWorkMax = 20_480;
 const waitedShare = 0.5;
 /** Work to end one watch. */
 const endWork = 8;
