@@ -29,7 +29,7 @@ class RemoteLoad {
 /** Each tenant is `{ login, options }`, for `connect` and `TenantLoad`. The process ends with its parent, or when `signal` aborts. */
 export function forkLoads(tenants, signal) {
   const child = fork(script, { serialization: 'advanced' });
-  const exited = once(child, 'exit').then(([code]) => ({ exit: code }));
+  const exited = once(child, 'exit').then(([code, killedBy]) => ({ exit: code ?? killedBy }));
   signal.addEventListener('abort', () => child.kill());
   child.send(tenants);
   let last = Promise.resolve();

@@ -115,7 +115,7 @@ async function nodeFigures() {
       return of(`${['old', 'new'][i]} ${status.role}`, cluster.pid(replica), status.view);
     }),
   );
-  return [...(await Promise.all(nodes)), of('clients', process.pid, 0)];
+  return [...(await Promise.all(nodes)), of('moving clients', process.pid, 0)];
 }
 
 function reportNodes(before, after) {

@@ -148,6 +148,13 @@ test('a call passes the backlog of another group that has used as little time', 
   expect(commit()).toEqual(['11', '12', '13', '14', '15', '21', '16', '17', '18', '19']);
 });
 
+test("the backlogs follow each group's first calls, and stay in one piece", () => {
+  const { send, commit } = primary();
+  send('1'.repeat(9) + '2'.repeat(9));
+  const clients = commit().map((body) => body[0]);
+  expect(clients.join('')).toBe('111122221111122222');
+});
+
 test("a client's calls keep their order when they are of several groups", () => {
   const groupOf = (body) => (textOf(body) === '19' ? 2 : Number(textOf(body)[0]));
   const weigh = (_, { body }) => ({ group: groupOf(body), work: 0, isBulk: false, needsExpansion: true });

@@ -86,12 +86,13 @@ export function withoutResting<S>(
   return { ready, resting };
 }
 
-/** The requests of a group that may go ahead of another group's when their ranks are equal. */
-const requestsPerTurn = 4;
+/** The requests of each group that go ahead of the other groups' backlogs. */
+const leadingRequests = 4;
 
 /**
- * An expansion may end before its last request, so the clients whose callers have used less time come first. Groups of equal rank
- * take turns: while ops commit slowly, a group can have a long backlog although it has used little time.
+ * An expansion may end before its last request, so the clients whose callers have used less time come first. Among equal ranks,
+ * so do each group's first requests: while ops commit slowly, a group can have a long backlog although it has used little time. The
+ * rest keep their order, because each change of group costs the state machine time.
  */
 export function leastUsedFirst<S>(r: Replica<S>, batch: readonly WeighedRequest[]): readonly WeighedRequest[] {
   const clients = new Map<string, { readonly rank: number; turn: number }>();
@@ -106,7 +107,7 @@ export function leastUsedFirst<S>(r: Replica<S>, batch: readonly WeighedRequest[
       clients.set(request.client, client);
     }
     // A client's requests keep their order, also across groups.
-    client.turn = Math.max(client.turn, Math.floor(count / requestsPerTurn));
+    client.turn = Math.max(client.turn, count < leadingRequests ? 0 : 1);
     return { request, rank: client.rank, turn: client.turn };
   });
   if (clients.size < 2) return batch;
