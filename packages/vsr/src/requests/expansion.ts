@@ -95,7 +95,7 @@ const leadingRequests = 4;
  * rest keep their order, because each change of group costs the state machine time.
  */
 export function leastUsedFirst<S>(r: Replica<S>, batch: readonly WeighedRequest[]): readonly WeighedRequest[] {
-  const clients = new Map<string, { readonly rank: number; turn: number }>();
+  const clients = new Map<string, { readonly rank: number; tier: number }>();
   const counts = new Map<number, number>();
   const places = batch.map((request) => {
     const group = request.load?.group ?? 0;
@@ -103,15 +103,15 @@ export function leastUsedFirst<S>(r: Replica<S>, batch: readonly WeighedRequest[
     counts.set(group, count + 1);
     let client = clients.get(request.client);
     if (client === undefined) {
-      client = { rank: r.shares.rank(group, senderKey(request), r.now / 1000), turn: 0 };
+      client = { rank: r.shares.rank(group, senderKey(request), r.now / 1000), tier: 0 };
       clients.set(request.client, client);
     }
-    // A client's requests keep their order, also across groups.
-    client.turn = Math.max(client.turn, count < leadingRequests ? 0 : 1);
-    return { request, rank: client.rank, turn: client.turn };
+    // Tier 0 leads, and tier 1 is the backlog. A client's tier never falls, so its requests keep their order across groups.
+    client.tier = Math.max(client.tier, count < leadingRequests ? 0 : 1);
+    return { request, rank: client.rank, tier: client.tier };
   });
   if (clients.size < 2) return batch;
-  return places.sort((a, b) => a.rank - b.rank || a.turn - b.turn).map(({ request }) => request);
+  return places.sort((a, b) => a.rank - b.rank || a.tier - b.tier).map(({ request }) => request);
 }
 
 function charger<S>(r: Replica<S>): NonNullable<ProposedOp['spent']> {
