@@ -30,7 +30,10 @@ afterEach(async () => {
 });
 
 type Bounds = Partial<
-  Pick<ClientNetworkOptions, 'connectionsMax' | 'queueBytesMax' | 'queueBytesTotalMax' | 'request'>
+  Pick<
+    ClientNetworkOptions,
+    'connectionsMax' | 'descriptorsMax' | 'primary' | 'queueBytesMax' | 'queueBytesTotalMax' | 'request'
+  >
 >;
 
 async function server(bounds: Bounds = {}, steps: () => Iterable<number> = () => []) {
@@ -50,7 +53,7 @@ async function server(bounds: Bounds = {}, steps: () => Iterable<number> = () =>
     descriptorsMax: Number.POSITIVE_INFINITY,
     budget: new SocketBudget('client', (bounds.connectionsMax ?? 10) + idleConnectionsMax, logger),
     forwarding: { open: () => err('there are no peers') },
-    isPrimary: () => true,
+    primary: () => 0,
     allowsActions: () => false,
     act: async () => null,
     request: (request, response) => request.pipe(response),
@@ -73,8 +76,8 @@ async function server(bounds: Bounds = {}, steps: () => Iterable<number> = () =>
 }
 
 /** A client of raw frames. `ended` resolves with how the connection ended. */
-function client(port: number, options: { headers?: Record<string, string>; origin?: string } = {}) {
-  const socket = new WebSocket(`ws://127.0.0.1:${port}`, { perMessageDeflate: false, ...options });
+function client(port: number, options: { headers?: Record<string, string>; origin?: string } = {}, path = '') {
+  const socket = new WebSocket(`ws://127.0.0.1:${port}${path}`, { perMessageDeflate: false, ...options });
   closing.push(() => socket.terminate());
   const frames: Buffer[] = [];
   socket.on('message', (data: Buffer) => frames.push(data));
@@ -99,6 +102,16 @@ const errorsIn = (frames: readonly Buffer[]): string[] =>
     const list: readonly ServerMessage[] = messages.ok ? messages.value : [];
     return list.flatMap((message) => (message.type === 'error' ? [message.code] : []));
   });
+
+it('a full backup keeps its last descriptors for tunnels to the primary', async () => {
+  const { port } = await server({ descriptorsMax: 8, primary: () => 1 });
+  await Promise.all([0, 1, 2].map(() => client(port).isOpen));
+  const full = /^http 503 the 8 file descriptors for clients are taken/;
+  expect(await client(port).ended).toMatch(full);
+  expect(await client(port, {}, '/?replica=2').ended).toMatch(full);
+  // The node admits this one, and only then finds that it has no route.
+  expect(await client(port, {}, '/?replica=1').ended).toMatch(/^http 502 there are no peers/);
+});
 
 it('an offer to upgrade to HTTP/2 is served over HTTP/1.1, and the connection stays usable', async () => {
   const { port } = await server();

@@ -42,7 +42,7 @@ export function createHttpApi(node: NodeAssembly, access: OriginCheck, budget: S
     subjectLimits: () => node.settings.subjectLimits,
     callWaitMs: (caller) => node.host.callWaitMs(caller),
     openStream: (isEncrypted, isRelay) => node.clients.openLocal(isEncrypted, isRelay),
-    capacityProblem: () => node.clients.capacityProblem('serve'),
+    capacityProblem: () => node.clients.capacityProblem(),
     versionInForce: () => node.host.status()?.versionInForce ?? 0,
     unreadBytesMax: node.config.clientQueueBytesTotal,
     logger: node.logger,
@@ -68,7 +68,7 @@ export function createClientNetwork(node: NodeAssembly, access: OriginCheck, bud
     budget,
     request: (request, response) => node.api.serve(request, response),
     forwarding: node.peers.forwarding,
-    isPrimary: () => node.host.status()?.role === 'primary',
+    primary: () => node.host.status()?.primary,
     allowsActions: () => allowsClientPortActions(node.settings.current),
     act: async (route, meant) =>
       route === credentialsPath

@@ -64,7 +64,8 @@ export interface ClientNetworkOptions {
   readonly descriptorsMax: number;
   readonly budget: SocketBudget;
   readonly forwarding: Pick<PeerForwarding, 'open'>;
-  readonly isPrimary: () => boolean;
+  /** The primary of the latest view that this node knows. */
+  readonly primary: () => number | undefined;
   readonly allowsActions: () => boolean;
   readonly act: Act;
   readonly actionCallers: ActionCallers;
@@ -232,8 +233,8 @@ export class ClientNetwork implements Clients {
   }
 
   /** Refuses the upgrade and returns false unless it is allowed and there is capacity for it. */
-  private admit(upgrade: Upgrade, purpose: 'serve' | 'forward'): boolean {
-    const full = this.capacityProblem(purpose);
+  private admit(upgrade: Upgrade, forwardTo?: ReplicaId): boolean {
+    const full = this.capacityProblem(forwardTo);
     // HTTP requests that are still running need local connections to reach the next primary.
     if (this.stopped && !isLocal(upgrade.socket))
       this.refuse(upgrade, 503, 'stopping', 'this node is stopping; use another one');
@@ -245,14 +246,15 @@ export class ClientNetwork implements Clients {
     return false;
   }
 
-  /** Why there is no capacity for one more connection, or null. */
-  capacityProblem(purpose: 'serve' | 'forward'): string | null {
-    const { connectionsMax, descriptorsMax, isPrimary, visitors } = this.options;
-    const served = this.served.size + (purpose === 'serve' ? 1 : 0);
-    const forwarded = this.tunnels.size + (purpose === 'forward' ? 1 : 0);
-    // Each client of a backup may go on to need a tunnel, which it opens before it closes its first connection.
-    // Without a reserve for that, a full backup would hold clients of which none can write.
-    const reserve = purpose === 'serve' && !isPrimary() ? served + 2 : 0;
+  /** Why there is no capacity to serve one more connection, or to forward it to a replica. Null if there is. */
+  capacityProblem(forwardTo?: ReplicaId): string | null {
+    const { connectionsMax, descriptorsMax, replica, visitors } = this.options;
+    const primary = this.options.primary() ?? null;
+    const served = this.served.size + (forwardTo === undefined ? 1 : 0);
+    const forwarded = this.tunnels.size + (forwardTo === undefined ? 0 : 1);
+    // Each client of a backup may go on to need a tunnel to the primary, which it opens before it closes its first connection.
+    // Only such a tunnel may use the reserve for that. Otherwise a full backup would hold clients of which none can write.
+    const reserve = primary === replica || primary === forwardTo ? 0 : served + 2;
     // Only its target knows whether a forwarded client has logged in, and applies both limits to it.
     if (Math.max(served, this.options.authenticator.isRequired ? 0 : forwarded) > connectionsMax) {
       return `the limit of ${connectionsMax} connections is reached; close unused clients or raise clientsMax on this node`;
@@ -269,7 +271,7 @@ export class ClientNetwork implements Clients {
   }
 
   private forward(to: ReplicaId, upgrade: Upgrade, source: Source): void {
-    if (!this.admit(upgrade, 'forward')) return;
+    if (!this.admit(upgrade, to)) return;
     const { budget, forwarding, metrics } = this.options;
     const { socket } = upgrade;
     const target = forwarding.open(to, upgrade, formatSource(source));
@@ -296,7 +298,7 @@ export class ClientNetwork implements Clients {
     if (isAction && cluster === undefined) {
       return this.refuse(upgrade, 403, 'bad-url', `${actionPath} is for the kimberlite command; connect clients to /`);
     }
-    if (!this.admit(upgrade, 'serve')) return;
+    if (!this.admit(upgrade)) return;
     this.sockets.handleUpgrade(request, socket, head, (webSocket) => {
       if (!this.options.authenticator.isRequired) this.takeSlot(socket);
       if (isAction) this.addAction(webSocket, request);
@@ -378,7 +380,7 @@ export class ClientNetwork implements Clients {
     const { visitors, budget } = this.options;
     if (this.served.has(raw)) return null;
     const isVisitor = credentials?.caller.isVisitor === true;
-    const full = this.capacityProblem('serve') ?? (isVisitor ? visitors.connect(source.address, raw) : null);
+    const full = this.capacityProblem() ?? (isVisitor ? visitors.connect(source.address, raw) : null);
     if (full !== null) return full;
     budget.established(raw);
     if (isVisitor) visitors.limitPartialFrames(socket, raw);
