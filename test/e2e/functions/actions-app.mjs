@@ -1,7 +1,7 @@
 // The module of actions.test.ts, which copies it and adds label.mjs and page.js.
 import { spawn } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
-import { action, defineFunctions, mutation, route, z } from 'kimberlite/functions';
+import { action, defineFunctions, mutation, query, reject, route, z } from 'kimberlite/functions';
 import { label } from './label.mjs';
 
 const kept = [];
@@ -43,6 +43,11 @@ export default defineFunctions({
     if (text === 'poison') process.exit(4);
     await call('note', text);
   }),
+  decline: action(z.array(z.string()), async ({ call }, [name, text]) => {
+    await call(name, text).catch(() => {});
+    return reject('Declined');
+  }),
+  echo: query(z.string(), (_, text) => text),
   jotAll: mutation(z.array(z.string()), ({ tx }, texts) => {
     for (const text of texts) tx.start('jot', text, { attempts: 1 });
   }),

@@ -120,6 +120,20 @@ test('the CLI awaits an action, whose token opens a route until it is revoked', 
   await until('the route refuses the token', async () => (await get('/me', bob)).status === 401);
 });
 
+test('an action that rejects reports not-applied only if none of its mutations has committed', async () => {
+  const outcomeAfter = async (name: string) => (await callOn(0, 'decline', [name, 'declined'])).error;
+  const rejected = (outcome: string) => ({ code: 'FunctionRejected', reason: 'Declined', outcome });
+  expect(await outcomeAfter('echo')).toMatchObject(rejected('not-applied'));
+  expect(await outcomeAfter('note')).toMatchObject(rejected('unknown'));
+  // The second insert of the note fails.
+  expect(await outcomeAfter('note')).toMatchObject(rejected('not-applied'));
+  expect(await api.decline(['note', 'declined again'])).toMatchObject({ ok: false, error: 'Declined' });
+  const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
+  const request = { method: 'POST', headers, body: '["note", "declined at last"]' };
+  expect((await fetch(`${urlOf(0)}/v1/call/decline?tenantId=1`, request)).status).toBe(422);
+  expect((await rowsOf('notes')).filter(({ text }) => text.startsWith('declined'))).toHaveLength(3);
+});
+
 test('an action that awaits for ever, or leaves a rejection behind, costs no other', async () => {
   const before = await about(1);
   const bystander = callOn(1, 'mail', 'patient');

@@ -178,7 +178,6 @@ export class AdmittedCall {
   }
 
   failureOf(end: Exclude<RunEnd, { type: 'ok' }>): CallFailure {
-    const refused = { outcome: 'not-applied', retryable: false } as const;
     switch (end.type) {
       case 'rejected':
         return {
@@ -186,10 +185,17 @@ export class AdmittedCall {
           message: '',
           details: { json: end.json },
           position: end.seen.position,
-          ...refused,
+          outcome: end.mayHaveWritten ? 'unknown' : 'not-applied',
+          retryable: false,
         };
       case 'refused':
-        return { code: 'InvalidCommand', message: end.message, details: { fields: end.fields }, ...refused };
+        return {
+          code: 'InvalidCommand',
+          message: end.message,
+          details: { fields: end.fields },
+          outcome: 'not-applied',
+          retryable: false,
+        };
       case 'notRun':
         return { code: 'Overloaded', message: end.message, outcome: 'not-applied', retryable: true };
       case 'interrupted':

@@ -44,7 +44,7 @@ export interface Seen {
 
 export type RunEnd =
   | { readonly type: 'ok'; readonly json: string; readonly seen: Seen }
-  | { readonly type: 'rejected'; readonly json: string; readonly seen: Seen }
+  | { readonly type: 'rejected'; readonly json: string; readonly seen: Seen; readonly mayHaveWritten: boolean }
   /** The input does not match the schema. */
   | { readonly type: 'refused'; readonly message: string; readonly fields: unknown }
   /** With `isShared`, its process has ended with other runs in it, any of which may be the cause. */

@@ -60,7 +60,7 @@ const statuses: Readonly<Partial<Record<string, number>>> = {
 
 /** An unknown outcome has a status of its own, because HTTP clients and proxies repeat a request after 503. */
 export function statusOf({ code, outcome, retryable, scope }: ErrorReport): number {
-  if (outcome === 'unknown' && code !== 'FunctionFailed') return 504;
+  if (outcome === 'unknown' && code !== 'FunctionFailed' && code !== 'FunctionRejected') return 504;
   if (code === 'QuotaExceeded' && scope === 'rate') return 429;
   // A storage quota is retryable too, but waiting does not free it.
   const isTransient =

@@ -33,7 +33,10 @@ async function runAction(action: Action, text: string, run: RunContext): Promise
     returned = error;
   }
   const { result, failure } = encodeReturned(returned, 'query');
-  return { type: failure === undefined ? 'ok' : 'rejected', json: result, seen: run.seen };
+  const ended = { json: result, seen: run.seen };
+  return failure === undefined
+    ? { type: 'ok', ...ended }
+    : { type: 'rejected', mayHaveWritten: run.writes > 0, ...ended };
 }
 
 /** Runs the handlers of one module's actions and routes. */

@@ -27,6 +27,8 @@ function checkOptions(options: ActionCallOptions): void {
 export class RunContext {
   readonly context: ActionContext;
   seen: Seen = { position: 0, timestamp: 0 };
+  /** The calls of mutations that have committed, or still may. */
+  writes = 0;
   private readonly id: number;
   private readonly job: Job;
   private readonly functions: Functions;
@@ -95,7 +97,10 @@ export class RunContext {
     }
     const idempotencyKey = kind === 'query' ? undefined : this.keyOf(name, input, options.idempotencyKey);
     const token = 'token' in options ? (options.token ?? '') : undefined;
+    const writes = kind === 'query' ? 0 : 1;
+    this.writes += writes;
     const { result, isQuery } = (await this.ask({ type: 'call', name, input, idempotencyKey, token })) as CallReply;
+    if (result.type === 'failure' && result.failure.outcome === 'not-applied') this.writes -= writes;
     if (result.type !== 'failure') {
       const { position, timestamp } = result.type === 'answer' ? result.answer : result.outcome;
       if (position > this.seen.position) this.seen = { position, timestamp };
