@@ -47,6 +47,11 @@ export default defineFunctions({
     await call(name, text).catch(() => {});
     return reject('Declined');
   }),
+  declineEarly: action(z.string(), ({ call }, text) => {
+    void call('echo', text);
+    setImmediate(() => call('note', text).catch(() => {}));
+    return reject('Declined');
+  }),
   echo: query(z.string(), (_, text) => text),
   jotAll: mutation(z.array(z.string()), ({ tx }, texts) => {
     for (const text of texts) tx.start('jot', text, { attempts: 1 });

@@ -134,6 +134,10 @@ test('an action that rejects reports not-applied only if none of its mutations h
   expect((await rowsOf('notes')).filter(({ text }) => text.startsWith('declined'))).toHaveLength(3);
 });
 
+test('a mutation that starts after its action has rejected also makes the outcome unknown', async () => {
+  expect((await callOn(0, 'declineEarly', 'late')).error).toMatchObject({ reason: 'Declined', outcome: 'unknown' });
+});
+
 test('an action that awaits for ever, or leaves a rejection behind, costs no other', async () => {
   const before = await about(1);
   const bystander = callOn(1, 'mail', 'patient');

@@ -33,10 +33,10 @@ async function runAction(action: Action, text: string, run: RunContext): Promise
     returned = error;
   }
   const { result, failure } = encodeReturned(returned, 'query');
-  const ended = { json: result, seen: run.seen };
-  return failure === undefined
-    ? { type: 'ok', ...ended }
-    : { type: 'rejected', mayHaveWritten: run.writes > 0, ...ended };
+  if (failure === undefined) return { type: 'ok', json: result, seen: run.seen };
+  // Work that the handler has not awaited can call a mutation until the run has finished.
+  await run.finish();
+  return { type: 'rejected', json: result, seen: run.seen, mayHaveWritten: run.writes > 0 };
 }
 
 /** Runs the handlers of one module's actions and routes. */
