@@ -203,7 +203,7 @@ export const rejections: { readonly [Code in Exclude<KernelErrorCode, ClientErro
     ],
   },
   FunctionRejected: {
-    when: 'A [function](../guides/functions.md#rejections-and-errors) returned `reject(…)`. For a mutation the SDK resolves with `ok: false` instead.',
+    when: 'A [function](../guides/functions.md#rejections-and-errors) returned `reject(…)`. For a mutation or an action, the SDK resolves with `ok: false` instead. An action that may have written has the outcome `unknown`.',
     by: [ended('FunctionRejected', '{"code":"SoldOut"}')],
   },
   FunctionFailed: {

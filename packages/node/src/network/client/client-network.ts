@@ -253,7 +253,7 @@ export class ClientNetwork implements Clients {
     const served = this.served.size + (forwardTo === undefined ? 1 : 0);
     const forwarded = this.tunnels.size + (forwardTo === undefined ? 0 : 1);
     // Each client of a backup may go on to need a tunnel to the primary, which it opens before it closes its first connection.
-    // Only such a tunnel may use the reserve for that. Otherwise a full backup would hold clients of which none can write.
+    // Descriptors are reserved for those tunnels alone. Otherwise a full backup would hold clients that cannot write.
     const reserve = primary === replica || primary === forwardTo ? 0 : served + 2;
     // Only its target knows whether a forwarded client has logged in, and applies both limits to it.
     if (Math.max(served, this.options.authenticator.isRequired ? 0 : forwarded) > connectionsMax) {
