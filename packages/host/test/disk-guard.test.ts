@@ -1,5 +1,7 @@
 import { ok } from '@kimberlite/base';
+import { checkpointGrowth } from '@kimberlite/log';
 import { expect, test } from 'vitest';
+import { SpareSpace } from '../src/memory/spare-space.ts';
 import { type Commands, Hosts } from './hosts.ts';
 
 const plenty = 2 ** 40;
@@ -86,4 +88,18 @@ test('the guard is off before protocol version 4', () => {
   const { exec, fill } = start(3);
   fill(0, 1, 2);
   expect(exec([insert(10)])).toBe('outcome');
+});
+
+test('storing the changes does not lower the spare space, although it raises the reserve', () => {
+  const changedBytes = 30_000_000;
+  const spareBytes = (storedBytes: number) => {
+    const space = new SpareSpace({
+      disk: { free: (done) => done(ok(100_000_000 - storedBytes)) },
+      log: () => ({ usedBytes: () => storedBytes, reservedBytes: () => checkpointGrowth * storedBytes }),
+    });
+    const segments = { appliedBytes: changedBytes, adoptedBytes: storedBytes };
+    space.refresh({ applied: 1, now: 0, segments, group: { voters: [0, 1, 2] } } as never);
+    return space.bytes;
+  };
+  expect([spareBytes(0), spareBytes(changedBytes)]).toEqual([7_500_000, 7_500_000]);
 });

@@ -11,6 +11,8 @@ const skipped = whyNoMounts();
 const title = skipped === null ? 'full disks' : `full disks (skipped: ${skipped})`;
 /** Too little for a new segment, but enough for writes to existing files. */
 const leftBytes = 300_000;
+/** Smaller than 64 log files. With more free space than that, a node is in no hurry to reclaim deleted data. */
+const diskMebibytes = 72;
 
 const packBytes = (disk: string): number =>
   readdirSync(disk)
@@ -25,7 +27,7 @@ describe.skipIf(skipped !== null)(title, () => {
 
   beforeAll(async () => {
     mounts = new Mounts();
-    for (const replica of [0, 1, 2]) disks.push(mounts.small(`node-${replica}`, 96));
+    for (const replica of [0, 1, 2]) disks.push(mounts.small(`node-${replica}`, diskMebibytes));
     // No checkpoint may happen while a disk is full, because it would free space.
     fixture = await startTableCluster({ directory: mounts.directory, settings: { checkpointInterval: 2000 } });
   }, 120_000);
@@ -131,14 +133,15 @@ describe.skipIf(skipped !== null)(title, () => {
     await until('the packs hold the data', async () => {
       do refused = await insert();
       while (refused === undefined);
-      return count > 100 && disks.every((disk) => packBytes(disk) > count * 150_000);
+      return count > 50 && disks.every((disk) => packBytes(disk) > count * 150_000);
     });
     await Promise.all([insert(), large.delete({ id: 0 })]);
     expect(refused).toMatchObject({ code: 'DiskFull', outcome: 'not-applied', details: { scope: 'disk' } });
-    await Promise.all([...Array(count).keys()].filter((id) => id % 4 > 0).map((id) => large.delete({ id })));
+    const fullBytes = Math.max(...disks.map(packBytes));
+    await Promise.all([...Array(count).keys()].filter((id) => id % 8 > 0).map((id) => large.delete({ id })));
     await expect
       .poll(() => Math.max(...disks.map(packBytes)), { timeout: 30_000, interval: 250 })
-      .toBeLessThan(count * 100_000);
+      .toBeLessThan(fullBytes / 2);
     await until('growth resumes', async () => (await insert()) === undefined);
     expect([0, 1, 2].map((replica) => fixture.cluster.log(replica).split('the disk is full').length)).toEqual(
       fullBefore,

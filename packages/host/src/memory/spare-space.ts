@@ -1,4 +1,4 @@
-import type { Disk, Log } from '@kimberlite/log';
+import { checkpointGrowth, type Disk, type Log } from '@kimberlite/log';
 import type { Replica } from '@kimberlite/vsr';
 import { mebibyte } from './meter.ts';
 
@@ -50,7 +50,10 @@ export class SpareSpace {
       if (this.freeBytes === undefined) return;
       const marginBytes = Math.min(margin.bytesMax, margin.share * (this.freeBytes + log.usedBytes()));
       this.lowBytes = marginBytes / 2;
-      this.bytes = Math.max(0, Math.floor(this.freeBytes - log.reservedBytes() - unstoredBytes(replica) - marginBytes));
+      const changedBytes = unstoredBytes(replica);
+      // Once the changes are stored, the log keeps space for another checkpoint like theirs, and creates no file in it.
+      const reservedBytes = Math.max(log.reservedBytes(), checkpointGrowth * changedBytes);
+      this.bytes = Math.max(0, Math.floor(this.freeBytes - reservedBytes - changedBytes - marginBytes));
     });
   }
 }
