@@ -1,13 +1,11 @@
-/// <reference lib="es2024.arraybuffer" />
 import { constants, type PerformanceEntry, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Heap } from '@kimberlite/host';
+import { EarlyCollector, startCollection } from './early-collector.ts';
 import { oldSpaceLimitBytes } from './heap-limit.ts';
 import { memoryLimitBytes } from './memory-limit.ts';
 
-/** V8 starts an incremental collection when memory outside the heap grows by more than 64 MiB. */
-const triggerBytes = 65 * 1_048_576;
 /** How long an incremental collection may take before a blocking one replaces it: a base, and more for each MiB in use. */
 const incrementalBaseMs = 500;
 const incrementalMsPerMiB = 4;
@@ -25,24 +23,32 @@ export class ProcessHeap implements Heap {
   /** Bytes that survived the last major collection. */
   liveBytes = this.usedBytes();
   private readonly observer = new PerformanceObserver((list) => {
-    const sinceMs = this.waiting?.sinceMs ?? 0;
-    if (list.getEntries().some((entry) => isMajor(entry) && entry.startTime + entry.duration >= sinceMs))
-      this.collected();
+    const last = list.getEntries().findLast(isMajor);
+    if (last === undefined) return;
+    this.early.collected();
+    if (last.startTime + last.duration >= (this.waiting?.sinceMs ?? 0)) this.collected();
+  });
+  private readonly early = new EarlyCollector({
+    read: () => {
+      const statistics = getHeapStatistics();
+      return { heapBytes: statistics.used_heap_size, bufferBytes: statistics.external_memory };
+    },
+    collect: startCollection,
   });
   private waiting: {
     readonly sinceMs: number;
     readonly done: (liveBytes: number) => void;
     readonly timer: NodeJS.Timeout;
-    /** Held until the collection ends. It is never written, so it takes no physical memory. */
-    readonly trigger: ArrayBuffer;
   } | null = null;
 
   start(): void {
     this.observer.observe({ entryTypes: ['gc'] });
+    this.early.start();
   }
 
   close(): void {
     this.observer.disconnect();
+    this.early.close();
     clearTimeout(this.waiting?.timer);
     this.waiting = null;
   }
@@ -59,9 +65,8 @@ export class ProcessHeap implements Heap {
   collect(done: (liveBytes: number) => void): void {
     const timeoutMs = incrementalBaseMs + (incrementalMsPerMiB * this.usedBytes()) / 1_048_576;
     const timer = setTimeout(() => this.collectBlocking(), timeoutMs).unref();
-    // V8 maps a resizable buffer itself. It is then missing from `bufferBytes`, and takes no free space from the allocator.
-    const trigger = new ArrayBuffer(triggerBytes, { maxByteLength: triggerBytes });
-    this.waiting = { sinceMs: performance.now(), done, timer, trigger };
+    this.waiting = { sinceMs: performance.now(), done, timer };
+    startCollection();
   }
 
   private collectBlocking(): void {

@@ -1,0 +1,81 @@
+/// <reference lib="es2024.arraybuffer" />
+import { MessageChannel } from 'node:worker_threads';
+
+// V8 starts a full collection once buffers have grown by 64 MiB, or the heap has reached its limit. It then hurries: the main thread
+// marks on each further allocation, which can stall a node long enough to lose its view. A collection that starts earlier is left
+// to the helper threads.
+
+const mebibyte = 1_048_576;
+/** Just above the growth of buffers at which V8 starts a collection. */
+const triggerBytes = 65 * mebibyte;
+/** The rest of V8's allowance is for what is allocated until the marking ends. */
+const bufferGrowthMax = 44 * mebibyte;
+/** The heap may double, or grow by this much. It counts only after a pause, so that it never makes collections frequent. */
+const heapGrowth = { bytesMin: 48 * mebibyte, afterMs: 20_000 } as const;
+/** Checks are rare while buffers grow by less than `idleBytes` between two. */
+const checks = { busyMs: 50, idleMs: 500, idleBytes: 131_072 } as const;
+
+/** Starts an incremental collection. `grownBytes` is at most the growth of buffers since the last. */
+export function startCollection(grownBytes = 0): void {
+  const sizeBytes = Math.max(mebibyte, triggerBytes - grownBytes);
+  // V8 maps a resizable buffer itself, so it takes neither physical memory nor free space from the allocator.
+  const trigger = new ArrayBuffer(sizeBytes, { maxByteLength: sizeBytes });
+  // A transfer to a closed port frees it at once. While it counts, V8 would hurry.
+  const { port1 } = new MessageChannel();
+  port1.close();
+  port1.postMessage(null, [trigger]);
+}
+
+export interface EarlyCollectorOptions {
+  /** Both include garbage. */
+  readonly read: () => { readonly heapBytes: number; readonly bufferBytes: number };
+  readonly collect: (grownBytes: number) => void;
+}
+
+/** Starts each full collection shortly before V8 would. */
+export class EarlyCollector {
+  private readonly options: EarlyCollectorOptions;
+  /** The lowest readings since the last collection. Its garbage is freed gradually. */
+  private lowest = { heapBytes: Number.POSITIVE_INFINITY, bufferBytes: Number.POSITIVE_INFINITY };
+  private collectedAtMs = performance.now();
+  private lastBufferBytes = 0;
+  private isCollecting = false;
+  private timer: NodeJS.Timeout | undefined;
+
+  constructor(options: EarlyCollectorOptions) {
+    this.options = options;
+  }
+
+  start(): void {
+    this.check();
+  }
+
+  close(): void {
+    clearTimeout(this.timer);
+  }
+
+  /** Call it after every full collection. */
+  collected(): void {
+    this.lowest = { heapBytes: Number.POSITIVE_INFINITY, bufferBytes: Number.POSITIVE_INFINITY };
+    this.collectedAtMs = performance.now();
+    this.isCollecting = false;
+  }
+
+  private check(): void {
+    const { heapBytes, bufferBytes } = this.options.read();
+    const { lowest } = this;
+    lowest.heapBytes = Math.min(lowest.heapBytes, heapBytes);
+    lowest.bufferBytes = Math.min(lowest.bufferBytes, bufferBytes);
+    const grownBytes = bufferBytes - lowest.bufferBytes;
+    const hasHeapGrown =
+      heapBytes - lowest.heapBytes >= Math.max(heapGrowth.bytesMin, lowest.heapBytes) &&
+      performance.now() - this.collectedAtMs >= heapGrowth.afterMs;
+    if (!this.isCollecting && (grownBytes >= bufferGrowthMax || hasHeapGrown)) {
+      this.isCollecting = true;
+      this.options.collect(grownBytes);
+    }
+    const isIdle = Math.abs(bufferBytes - this.lastBufferBytes) < checks.idleBytes;
+    this.lastBufferBytes = bufferBytes;
+    this.timer = setTimeout(() => this.check(), isIdle ? checks.idleMs : checks.busyMs).unref();
+  }
+}
