@@ -14,7 +14,7 @@ function start() {
   const read = vi.fn(() => use);
   const collector = new EarlyCollector({ read, collect: (grownBytes) => started.push(grownBytes / mebibyte) });
   collector.start();
-  const grow = (what: keyof typeof use, mebibytes: number, forMs = 500) => {
+  const grow = (what: keyof typeof use, mebibytes: number, forMs = 1000) => {
     use[what] += mebibytes * mebibyte;
     vi.advanceTimersByTime(forMs);
     return started.splice(0);
@@ -24,9 +24,14 @@ function start() {
 
 test('one collection starts before buffers have grown by 64 MiB from their lowest point', () => {
   const { collector, grow } = start();
-  expect([43, 2, 10].map((mebibytes) => grow('bufferBytes', mebibytes))).toEqual([[], [45], []]);
+  expect([0, 0, 43, 2, 10].map((mebibytes) => grow('bufferBytes', mebibytes))).toEqual([[], [], [], [45], []]);
   collector.collected();
   expect([0, -50, 43, 1].map((mebibytes) => grow('bufferBytes', mebibytes))).toEqual([[], [], [], [44]]);
+});
+
+test('buffers that grow quickly are left to V8', () => {
+  const { grow } = start();
+  expect([grow('bufferBytes', 50, 1900), grow('bufferBytes', 0)]).toEqual([[], [50]]);
 });
 
 test('a heap that has doubled starts a collection, but not soon after the last', () => {

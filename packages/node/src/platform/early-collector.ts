@@ -8,8 +8,11 @@ import { MessageChannel } from 'node:worker_threads';
 const mebibyte = 1_048_576;
 /** Just above the growth of buffers at which V8 starts a collection. */
 const triggerBytes = 65 * mebibyte;
-/** The rest of V8's allowance is for what is allocated until the marking ends. */
-const bufferGrowthMax = 44 * mebibyte;
+/**
+ * The rest of V8's allowance is for what is allocated until the marking ends. A bulk load that gets here sooner would use that up
+ * as well, and gain nothing from more collections.
+ */
+const bufferGrowth = { bytes: 44 * mebibyte, afterMs: 2000 } as const;
 /** The heap may double, or grow by this much. It counts only after a pause, so that it never makes collections frequent. */
 const heapGrowth = { bytesMin: 48 * mebibyte, afterMs: 20_000 } as const;
 /** Checks are rare while buffers grow by less than `idleBytes` between two. */
@@ -67,10 +70,11 @@ export class EarlyCollector {
     lowest.heapBytes = Math.min(lowest.heapBytes, heapBytes);
     lowest.bufferBytes = Math.min(lowest.bufferBytes, bufferBytes);
     const grownBytes = bufferBytes - lowest.bufferBytes;
+    const sinceMs = performance.now() - this.collectedAtMs;
+    const haveBuffersGrown = grownBytes >= bufferGrowth.bytes && sinceMs >= bufferGrowth.afterMs;
     const hasHeapGrown =
-      heapBytes - lowest.heapBytes >= Math.max(heapGrowth.bytesMin, lowest.heapBytes) &&
-      performance.now() - this.collectedAtMs >= heapGrowth.afterMs;
-    if (!this.isCollecting && (grownBytes >= bufferGrowthMax || hasHeapGrown)) {
+      heapBytes - lowest.heapBytes >= Math.max(heapGrowth.bytesMin, lowest.heapBytes) && sinceMs >= heapGrowth.afterMs;
+    if (!this.isCollecting && (haveBuffersGrown || hasHeapGrown)) {
       this.isCollecting = true;
       this.options.collect(grownBytes);
     }
