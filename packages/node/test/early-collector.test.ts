@@ -2,10 +2,14 @@ import { constants, PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics } from 'node:v8';
 import { afterEach, expect, test, vi } from 'vitest';
 import { EarlyCollector, startCollection } from '../src/platform/early-collector.ts';
+import { ProcessHeap } from '../src/platform/process-heap.ts';
 
 const mebibyte = 2 ** 20;
 
-afterEach(() => vi.useRealTimers());
+afterEach(() => {
+  vi.useRealTimers();
+  vi.unstubAllGlobals();
+});
 
 function start() {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
@@ -55,6 +59,16 @@ test('it checks often only while buffers change, and stops when closed', () => {
   expect(checksInTenSeconds(0.2)).toBe(0);
 });
 
+test('startCollection does not fail for lack of address space', () => {
+  const allocate = vi.fn(function fail() {
+    throw new RangeError('Array buffer allocation failed');
+  });
+  vi.stubGlobal('ArrayBuffer', allocate);
+  startCollection();
+  vi.unstubAllGlobals();
+  expect(allocate).toHaveBeenCalledOnce();
+});
+
 test('startCollection causes a full collection, and its trigger does not stay allocated', async () => {
   let collections = 0;
   const observer = new PerformanceObserver((list) => {
@@ -76,5 +90,22 @@ test('startCollection causes a full collection, and its trigger does not stay al
       .toBe(true);
   } finally {
     observer.disconnect();
+  }
+}, 30_000);
+
+test('a measurement does not take the result of a collection that had already started', async () => {
+  const heap = new ProcessHeap();
+  const measure = () => new Promise<number>((resolve) => heap.collect(resolve));
+  heap.start();
+  try {
+    const held = [Array.from({ length: 2_000_000 }, (_, i) => ({ i }))];
+    const heldBytes = await measure();
+    heap['early'].isCollecting = true;
+    startCollection();
+    await new Promise((resolve) => setTimeout(resolve, 10));
+    held.pop();
+    expect(await measure()).toBeLessThan(heldBytes - 30 * mebibyte);
+  } finally {
+    heap.close();
   }
 }, 30_000);

@@ -21,8 +21,15 @@ const checks = { busyMs: 50, idleMs: 500, idleBytes: 131_072 } as const;
 /** Starts an incremental collection. `grownBytes` is at most the growth of buffers since the last. */
 export function startCollection(grownBytes = 0): void {
   const sizeBytes = Math.max(mebibyte, triggerBytes - grownBytes);
-  // V8 maps a resizable buffer itself, so it takes neither physical memory nor free space from the allocator.
-  const trigger = new ArrayBuffer(sizeBytes, { maxByteLength: sizeBytes });
+  let trigger: ArrayBuffer;
+  try {
+    // V8 maps a resizable buffer itself, so it takes neither physical memory nor free space from the allocator.
+    trigger = new ArrayBuffer(sizeBytes, { maxByteLength: sizeBytes });
+  } catch (error) {
+    // The address space is limited. V8 still collects by itself.
+    if (error instanceof RangeError) return;
+    throw error;
+  }
   // A transfer to a closed port frees it at once. While it counts, V8 would hurry.
   const { port1 } = new MessageChannel();
   port1.close();
@@ -37,12 +44,13 @@ export interface EarlyCollectorOptions {
 
 /** Starts each full collection shortly before V8 would. */
 export class EarlyCollector {
+  /** Whether a collection that it started has yet to end. */
+  isCollecting = false;
   private readonly options: EarlyCollectorOptions;
   /** The lowest readings since the last collection. Its garbage is freed gradually. */
   private lowest = { heapBytes: Number.POSITIVE_INFINITY, bufferBytes: Number.POSITIVE_INFINITY };
   private collectedAtMs = performance.now();
   private lastBufferBytes = 0;
-  private isCollecting = false;
   private timer: NodeJS.Timeout | undefined;
 
   constructor(options: EarlyCollectorOptions) {

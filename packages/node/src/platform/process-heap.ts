@@ -25,8 +25,13 @@ export class ProcessHeap implements Heap {
   private readonly observer = new PerformanceObserver((list) => {
     const last = list.getEntries().findLast(isMajor);
     if (last === undefined) return;
+    const { waiting } = this;
     this.early.collected();
-    if (last.startTime + last.duration >= (this.waiting?.sinceMs ?? 0)) this.collected();
+    if (waiting?.followsAnother === true) {
+      waiting.followsAnother = false;
+      waiting.timer.refresh();
+      startCollection();
+    } else if (last.startTime + last.duration >= (waiting?.sinceMs ?? 0)) this.collected();
   });
   private readonly early = new EarlyCollector({
     read: () => {
@@ -39,6 +44,8 @@ export class ProcessHeap implements Heap {
     readonly sinceMs: number;
     readonly done: (liveBytes: number) => void;
     readonly timer: NodeJS.Timeout;
+    /** A collection that was already running may keep what has become garbage since its start. */
+    followsAnother: boolean;
   } | null = null;
 
   start(): void {
@@ -65,7 +72,7 @@ export class ProcessHeap implements Heap {
   collect(done: (liveBytes: number) => void): void {
     const timeoutMs = incrementalBaseMs + (incrementalMsPerMiB * this.usedBytes()) / 1_048_576;
     const timer = setTimeout(() => this.collectBlocking(), timeoutMs).unref();
-    this.waiting = { sinceMs: performance.now(), done, timer };
+    this.waiting = { sinceMs: performance.now(), done, timer, followsAnother: this.early.isCollecting };
     startCollection();
   }
 
