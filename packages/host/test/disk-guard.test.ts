@@ -1,5 +1,4 @@
 import { ok } from '@kimberlite/base';
-import { checkpointGrowth } from '@kimberlite/log';
 import { expect, test } from 'vitest';
 import { SpareSpace } from '../src/memory/spare-space.ts';
 import { type Commands, Hosts } from './hosts.ts';
@@ -90,16 +89,17 @@ test('the guard is off before protocol version 4', () => {
   expect(exec([insert(10)])).toBe('outcome');
 });
 
-test('storing the changes does not lower the spare space, although it raises the reserve', () => {
-  const changedBytes = 30_000_000;
-  const spareBytes = (storedBytes: number) => {
+test('the spare space excludes the reserve that storing the changes will raise, up to the size of the state', () => {
+  const spareBytes = (stateBytes: number) => {
     const space = new SpareSpace({
-      disk: { free: (done) => done(ok(100_000_000 - storedBytes)) },
-      log: () => ({ usedBytes: () => storedBytes, reservedBytes: () => checkpointGrowth * storedBytes }),
+      disk: { free: (done) => done(ok(100_000_000)) },
+      log: () => ({ usedBytes: () => 0, reservedBytes: (storedBytes = 0) => storedBytes }),
     });
-    const segments = { appliedBytes: changedBytes, adoptedBytes: storedBytes };
-    space.refresh({ applied: 1, now: 0, segments, group: { voters: [0, 1, 2] } } as never);
+    const segments = { appliedBytes: 30_000_000, adoptedBytes: 0 };
+    const machine = { sizeBytes: () => stateBytes };
+    space.refresh({ applied: 1, now: 0, segments, machine, group: { voters: [0, 1, 2] } } as never);
     return space.bytes;
   };
-  expect([spareBytes(0), spareBytes(changedBytes)]).toEqual([7_500_000, 7_500_000]);
+  // The margin takes 25 MB, and the changes themselves 30 MB.
+  expect([plenty, 1_000_000].map(spareBytes)).toEqual([15_000_000, 44_000_000]);
 });

@@ -1,4 +1,3 @@
-export { checkpointGrowth } from './checkpoint/checkpoint-files.ts';
 export { type LogMark, logMarks } from './coverage.ts';
 export type * from './disk.ts';
 export { type FormatOptions, formatLog } from './format-log.ts';

@@ -110,8 +110,11 @@ export interface Log {
   ) => void;
   /** Bytes of all files. */
   readonly usedBytes: () => number;
-  /** Free space that the next checkpoint and compaction are expected to need. The log does not grow into it. */
-  readonly reservedBytes: () => number;
+  /**
+   * Free space that the next checkpoint and compaction are expected to need. The log does not grow into it. With `storedBytes`, it is
+   * at least what that will be once a checkpoint has added so many bytes.
+   */
+  readonly reservedBytes: (storedBytes?: number) => number;
   /** Whether preallocating the next file ran out of space. Appends continue until the current file is full. */
   readonly isLowOnSpace: () => boolean;
   /** Whether an append is waiting for free disk space. Reads and in-place writes continue. */
@@ -354,8 +357,8 @@ export class OpenLog implements Log {
     return superblockBytes + this.files.usedBytes() + this.checkpoints.usedBytes() + this.packed.packs.usedBytes();
   }
 
-  reservedBytes(): number {
-    return this.checkpoints.reserveBytes() + this.packed.reserveBytes();
+  reservedBytes(storedBytes = 0): number {
+    return this.checkpoints.reserveBytes() + this.packed.reserveBytes(storedBytes);
   }
 
   isLowOnSpace(): boolean {

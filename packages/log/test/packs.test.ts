@@ -219,8 +219,10 @@ describe('reclaiming', () => {
     const p = new PackBench();
     p.checkpoint(tree(range(50), 20_000));
     expect(p.log.reservedBytes()).toBeLessThan(320_000);
+    const expectedBytes = p.log.reservedBytes(10 * 20_000);
     p.checkpoint(tree(range(60), 20_000));
     expect(p.log.reservedBytes()).toBeGreaterThan(550_000);
+    expect(Math.abs(p.log.reservedBytes() - expectedBytes)).toBeLessThan(20_000);
   });
 
   it('reads a surplus copy before it removes the other', () => {

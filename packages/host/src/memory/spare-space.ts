@@ -1,4 +1,4 @@
-import { checkpointGrowth, type Disk, type Log } from '@kimberlite/log';
+import type { Disk, Log } from '@kimberlite/log';
 import type { Replica } from '@kimberlite/vsr';
 import { mebibyte } from './meter.ts';
 
@@ -7,9 +7,11 @@ const margin = { share: 1 / 4, bytesMax: 1024 * mebibyte } as const;
 /** How often an idle replica with enough space reads it. */
 const idleIntervalUs = 5_000_000;
 
+const copies = <State>({ group }: Replica<State>): number => (group.voters.length === 1 ? 2 : 1);
+
 /** A high estimate of the changes that no checkpoint has stored yet. A sole voter stores them twice. */
-export const unstoredBytes = <State>({ segments, group }: Replica<State>): number =>
-  (segments.appliedBytes - segments.adoptedBytes) * (group.voters.length === 1 ? 2 : 1);
+export const unstoredBytes = <State>(replica: Replica<State>): number =>
+  (replica.segments.appliedBytes - replica.segments.adoptedBytes) * copies(replica);
 
 export interface SpareSpaceOptions {
   readonly disk: Pick<Disk, 'free'>;
@@ -51,8 +53,9 @@ export class SpareSpace {
       const marginBytes = Math.min(margin.bytesMax, margin.share * (this.freeBytes + log.usedBytes()));
       this.lowBytes = marginBytes / 2;
       const changedBytes = unstoredBytes(replica);
-      // Once the changes are stored, the log keeps space for another checkpoint like theirs, and creates no file in it.
-      const reservedBytes = Math.max(log.reservedBytes(), checkpointGrowth * changedBytes);
+      // Storing the changes raises the log's reserve. Repeated writes to one row count each time, so the state's size is a limit.
+      const stateBytes = (replica.machine.sizeBytes?.(replica.state) ?? changedBytes) * copies(replica);
+      const reservedBytes = log.reservedBytes(Math.min(changedBytes, stateBytes));
       this.bytes = Math.max(0, Math.floor(this.freeBytes - reservedBytes - changedBytes - marginBytes));
     });
   }

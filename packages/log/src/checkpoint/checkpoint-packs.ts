@@ -66,12 +66,12 @@ export class CheckpointPacks {
     this.scrub = new PackScrub(this.packs, this.roots, () => (this.hasAdvanced ? 'space' : 'repair'));
   }
 
-  /** Free space for the next checkpoint, estimated from the last, and for compacting one pack. */
-  reserveBytes(): number {
+  /** Free space for the next checkpoint, estimated from the last, and for compacting one pack. See `Log.reservedBytes`. */
+  reserveBytes(storedBytes = 0): number {
     const { packs } = this;
     const writtenBytes = packs.addedBytes - (this.beganAtBytes ?? packs.addedBytes);
-    const checkpointBytes = Math.max(0, Math.ceil(this.lastBytes * checkpointGrowth) - writtenBytes);
-    return checkpointBytes + Math.min(packs.files.sizeBytes, packs.packBytes());
+    const checkpointBytes = Math.max(storedBytes * checkpointGrowth, this.lastBytes * checkpointGrowth - writtenBytes);
+    return Math.ceil(checkpointBytes) + Math.min(packs.files.sizeBytes + storedBytes, packs.packBytes());
   }
 
   /** Calls `start` once the next checkpoint would not outrun reclaiming. The replica slows its writes if that takes long. */
