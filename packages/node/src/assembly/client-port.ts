@@ -68,7 +68,10 @@ export function createClientNetwork(node: NodeAssembly, access: OriginCheck, bud
     budget,
     request: (request, response) => node.api.serve(request, response),
     forwarding: node.peers.forwarding,
-    primary: () => node.host.status()?.primary,
+    primary: () => {
+      const status = node.host.status();
+      return status?.primary === node.config.replica && status.role !== 'primary' ? undefined : status?.primary;
+    },
     allowsActions: () => allowsClientPortActions(node.settings.current),
     act: async (route, meant) =>
       route === credentialsPath

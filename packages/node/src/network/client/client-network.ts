@@ -64,7 +64,7 @@ export interface ClientNetworkOptions {
   readonly descriptorsMax: number;
   readonly budget: SocketBudget;
   readonly forwarding: Pick<PeerForwarding, 'open'>;
-  /** The primary of the latest view that this node knows. */
+  /** The primary of the latest view that this node knows. Undefined if that is this node, and it does not act as one yet. */
   readonly primary: () => number | undefined;
   readonly allowsActions: () => boolean;
   readonly act: Act;
