@@ -84,6 +84,8 @@ function printReport({ out, err, colors }: Terminal, report: JsonCallReport): vo
   const { code, message, outcome, details } = report.error;
   const more = code === 'FunctionRejected' && details !== null ? `: ${JSON.stringify(details)}` : '';
   line(err, `${colors.red('error:')} ${code}: ${escapeControls(message + more)}`);
-  if (outcome === 'unknown')
-    line(err, colors.yellow('The outcome is unknown: the call may still take effect. Check before retrying.'));
+  if (outcome !== 'unknown') return;
+  const doubt =
+    code === 'FunctionRejected' ? 'mutations that it called may have committed' : 'the call may still take effect';
+  line(err, colors.yellow(`The outcome is unknown: ${doubt}. Check before retrying.`));
 }
