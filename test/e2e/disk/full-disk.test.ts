@@ -137,11 +137,10 @@ describe.skipIf(skipped !== null)(title, () => {
     });
     await Promise.all([insert(), large.delete({ id: 0 })]);
     expect(refused).toMatchObject({ code: 'DiskFull', outcome: 'not-applied', details: { scope: 'disk' } });
-    const fullBytes = Math.max(...disks.map(packBytes));
     await Promise.all([...Array(count).keys()].filter((id) => id % 8 > 0).map((id) => large.delete({ id })));
     await expect
       .poll(() => Math.max(...disks.map(packBytes)), { timeout: 30_000, interval: 250 })
-      .toBeLessThan(fullBytes / 2);
+      .toBeLessThan(count * 100_000);
     await until('growth resumes', async () => (await insert()) === undefined);
     expect([0, 1, 2].map((replica) => fixture.cluster.log(replica).split('the disk is full').length)).toEqual(
       fullBefore,
