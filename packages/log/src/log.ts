@@ -111,8 +111,8 @@ export interface Log {
   /** Bytes of all files. */
   readonly usedBytes: () => number;
   /**
-   * Free space that the next checkpoint and compaction are expected to need. The log does not grow into it. With `storedBytes`, it is
-   * at least what that will be once a checkpoint has added so many bytes.
+   * Free space that the next checkpoint and compaction are expected to need. The log does not grow into it.
+   * `storedBytes` looks ahead: the result then also covers the reserve after a checkpoint of that size.
    */
   readonly reservedBytes: (storedBytes?: number) => number;
   /** Whether preallocating the next file ran out of space. Appends continue until the current file is full. */

@@ -9,11 +9,11 @@ const mebibyte = 1_048_576;
 /** Just above the growth of buffers at which V8 starts a collection. */
 const triggerBytes = 65 * mebibyte;
 /**
- * The rest of V8's allowance is for what is allocated until the marking ends. A bulk load that gets here sooner would use that up
- * as well, and gain nothing from more collections.
+ * The growth of buffers that starts a collection. It leaves 20 MiB for allocations during the marking. Growth within `afterMs` of
+ * the last collection, as in a bulk load, is left to V8, because an early start does not shorten its stalls.
  */
 const bufferGrowth = { bytes: 44 * mebibyte, afterMs: 2000 } as const;
-/** The heap may double, or grow by this much. It counts only after a pause, so that it never makes collections frequent. */
+/** A collection also starts once the heap has doubled and grown by `bytesMin`, but no sooner than `afterMs` after the last. */
 const heapGrowth = { bytesMin: 48 * mebibyte, afterMs: 20_000 } as const;
 /** Checks are rare while buffers grow by less than `idleBytes` between two. */
 const checks = { busyMs: 50, idleMs: 500, idleBytes: 131_072 } as const;
@@ -30,7 +30,7 @@ export function startCollection(grownBytes = 0): void {
     if (error instanceof RangeError) return;
     throw error;
   }
-  // A transfer to a closed port frees it at once. While it counts, V8 would hurry.
+  // A transfer to a closed port frees it at once. As long as it is allocated, V8 is past its limit and hurries.
   const { port1 } = new MessageChannel();
   port1.close();
   port1.postMessage(null, [trigger]);
