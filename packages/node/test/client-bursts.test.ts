@@ -62,6 +62,26 @@ describe('the time for inputs', () => {
     expect(done).toEqual([...names, 'A1 last']);
   });
 
+  test.each([
+    ['a caller', (i) => `A${i}`, 'Ax'],
+    ['a tenant', (i) => `${i}1`, 'B1'],
+  ])('%s without a backlog does not wait for a round of the backlogs', async (_, nameOf, light) => {
+    const { add, pass, done } = scheduler();
+    for (let i = 0; i < 10; i++) add(nameOf(i), Array(100).fill(1));
+    for (let i = 0; i < 3; i++) await pass(0);
+    add(light, [1]);
+    await pass(0);
+    expect(done).toEqual([light]);
+  });
+
+  test.each([1, 0])('a flood of new callers whose inputs take %i ms leaves time for a backlog', async (ms) => {
+    const { add, pass, done } = scheduler();
+    add('A1', Array(iterationMs + 1).fill(1));
+    for (let i = 0; i < 2 * inputsPerIteration; i++) add(`A${String.fromCodePoint(256 + i)}`, [ms]);
+    await pass(0);
+    expect(done).toContain('A1');
+  });
+
   test('is bounded in an iteration, and shared between tenants before their callers', async () => {
     const { add, pass, done, inputs } = scheduler();
     for (let caller = 0; caller < 10; caller++) add(`A${caller}`, Array(100).fill(1));

@@ -1,5 +1,6 @@
 import type { Caller } from '@kimberlite/base';
 import { subjectKey } from '@kimberlite/host';
+import { Turns } from './turns.ts';
 
 /** Inputs started in one event-loop iteration. This also bounds the replies that one commit sends. */
 export const inputsPerIteration = 256;
@@ -7,6 +8,11 @@ export const inputsPerIteration = 256;
 export const iterationMs = 5;
 /** Time that one caller gets before the next. */
 const slotMs = 1;
+/**
+ * For this much of an iteration's time, callers and tenants without a backlog go first. A round of the backlogs can take many
+ * iterations, and on a busy node each is long.
+ */
+const newcomersMs = iterationMs / 2;
 /** A step on fewer bytes is short whatever they hold. If it takes long, the process was stalled. */
 export const largeStepBytes = 16_384;
 /** After a large step, its caller rests for this multiple of the time beyond `iterationMs`. */
@@ -72,8 +78,8 @@ interface Lane {
 interface Tenant {
   readonly key: unknown;
   readonly lanes: Map<unknown, Lane>;
-  /** The lanes that can run, in round-robin order. */
-  readonly ready: Set<Lane>;
+  /** The lanes that can run. */
+  readonly ready: Turns<Lane>;
   /** No large step of any of its callers starts before this time. */
   restUntilMs: number;
 }
@@ -90,8 +96,8 @@ export class InputScheduler {
   totalMs = 0;
   private readonly options: InputSchedulerOptions;
   private readonly tenants = new Map<unknown, Tenant>();
-  /** The tenants with a lane that can run, in round-robin order. */
-  private readonly ready = new Set<Tenant>();
+  /** The tenants with a lane that can run. */
+  private readonly ready = new Turns<Tenant>();
   /** What this iteration has used. Null until it has run a step; after that, the next iteration is scheduled. */
   private used: { inputs: number; ms: number } | null = null;
   private isWorking = false;
@@ -134,27 +140,27 @@ export class InputScheduler {
   private laneOf(account: Account): Lane {
     let tenant = this.tenants.get(account.tenant);
     if (tenant === undefined) {
-      tenant = { key: account.tenant, lanes: new Map(), ready: new Set(), restUntilMs: 0 };
+      tenant = { key: account.tenant, lanes: new Map(), ready: new Turns(), restUntilMs: 0 };
       this.tenants.set(account.tenant, tenant);
     }
     let lane = tenant.lanes.get(account.caller);
     if (lane === undefined) {
       lane = { key: account.caller, tenant, holder: account.holder, first: null, last: null };
       tenant.lanes.set(account.caller, lane);
-      this.makeReady(lane);
+      tenant.ready.add(lane, true);
+      this.ready.add(tenant, tenant.lanes.size === 1);
     }
     return lane;
   }
 
-  private makeReady(lane: Lane): void {
-    lane.tenant.ready.add(lane);
-    this.ready.add(lane.tenant);
-  }
-
   /** Queues the lane behind the others, or removes it if it is empty. */
   private requeue(lane: Lane): void {
-    if (lane.first !== null) return this.makeReady(lane);
     const { tenant } = lane;
+    if (lane.first !== null) {
+      tenant.ready.add(lane);
+      this.ready.add(tenant);
+      return;
+    }
     tenant.lanes.delete(lane.key);
     if (tenant.lanes.size === 0) this.tenants.delete(tenant.key);
   }
@@ -165,12 +171,10 @@ export class InputScheduler {
     const used = (this.used ??= { inputs: 0, ms: 0 });
     this.isWorking = true;
     try {
-      // A tenant that is added again is visited again.
-      for (const tenant of this.ready) {
-        if (used.inputs >= inputsPerIteration || used.ms >= iterationMs) break;
-        this.ready.delete(tenant);
-        const lane = tenant.ready.values().next().value as Lane;
-        tenant.ready.delete(lane);
+      while (this.ready.size > 0 && used.inputs < inputsPerIteration && used.ms < iterationMs) {
+        const prefersNew = used.ms < newcomersMs && used.inputs < inputsPerIteration / 2;
+        const tenant = this.ready.take(prefersNew);
+        const lane = tenant.ready.take(prefersNew);
         const pause = this.runSlot(lane, used);
         if (typeof pause !== 'number') void pause.then(() => this.wake(lane));
         else if (pause > 0) this.rest(lane, pause);
