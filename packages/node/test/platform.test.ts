@@ -140,6 +140,23 @@ describe('timers', () => {
     expect(fired).toEqual(['heartbeat-timeout']);
   });
 
+  it.each([
+    [0, 25],
+    [7, 65],
+    [500, 125],
+  ])('after an audit slice that was %i ms late, start the next in %i ms', (lateMs, nextMs) => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    const timers = new NodeTimers(() => timers.set('audit', 25));
+    const platform = vi.spyOn(globalThis, 'setTimeout');
+    timers.set('audit', 25);
+    const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 25 + lateMs);
+    vi.advanceTimersByTime(26);
+    const delaysMs = platform.mock.calls.map(([, ms]) => ms);
+    for (const spy of [clock, platform]) spy.mockRestore();
+    expect(delaysMs).toEqual([25, nextMs]);
+  });
+
   it('run background work with the next other work, or alone after a short wait', () => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());

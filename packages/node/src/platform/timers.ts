@@ -7,6 +7,8 @@ const backgroundTimers: readonly HostTimer[] = ['ping', 'audit', 'scrub'];
 export const backgroundSlackMs = 75;
 /** Shorter delays pace work that is under way, and get no slack. */
 const backgroundDelayMsMin = 250;
+/** The audit yields to a busy event loop: its next slice waits this multiple of the time by which the last was late, up to a limit. */
+const auditYield = { factor: 8, lateMsMin: 2, msMax: 100 } as const;
 
 interface Armed {
   timeout: NodeJS.Timeout | undefined;
@@ -33,6 +35,7 @@ export class NodeTimers implements Timers {
   private readonly fired: (timer: HostTimer) => void;
   private readonly allowances = new Map<HostTimer, readonly Allowance[]>();
   private closed = false;
+  private auditYieldMs = 0;
   /** No background timer is due before this time. */
   private backgroundDueMs = Number.POSITIVE_INFINITY;
 
@@ -40,8 +43,9 @@ export class NodeTimers implements Timers {
     this.fired = fired;
   }
 
-  readonly set = (timer: HostTimer, delayMs: number): void => {
+  readonly set = (timer: HostTimer, wantedMs: number): void => {
     if (this.closed) return;
+    const delayMs = timer === 'audit' && wantedMs < backgroundDelayMsMin ? wantedMs + this.auditYieldMs : wantedMs;
     const nowMs = performance.now();
     const dueMs = nowMs + delayMs;
     const before = this.armed.get(timer);
@@ -82,6 +86,10 @@ export class NodeTimers implements Timers {
     if (this.armed.get(timer) !== armed) return;
     if (this.allowances.size > 0 && this.delay(timer, armed)) return;
     this.armed.delete(timer);
+    if (timer === 'audit') {
+      const lateMs = Math.max(0, performance.now() - armed.dueMs - auditYield.lateMsMin);
+      this.auditYieldMs = Math.min(auditYield.factor * lateMs, auditYield.msMax);
+    }
     this.fired(timer);
     this.fireBackground();
   };
