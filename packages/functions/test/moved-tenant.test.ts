@@ -37,6 +37,24 @@ test.each([
   expect(replies()).toEqual([[outcome, 'ok'], ['ok', outcome], ['ok']]);
 });
 
+test('revocations wait for a fence, so that they cannot outdate the copy', () => {
+  const cluster = new Cluster();
+  const revoke = cluster.hosts.addClient(5);
+  const repliesAfter = (subject) => {
+    revoke([{ type: 'RevokeTokens', subject }]);
+    cluster.hosts.run(100);
+    return repliesOf(cluster, 5);
+  };
+  cluster.write(begin);
+  expect(repliesAfter('ada')).toEqual(['ok']);
+  cluster.write(step('fence', { forMs: 1_000 }));
+  const copied = release(stateOf(cluster));
+  expect(repliesAfter('bo')).toEqual(['ok']);
+  cluster.write(copied);
+  cluster.hosts.run(100);
+  expect([moveStatus(stateOf(cluster), 1).phase, repliesOf(cluster, 5)]).toEqual(['released', ['ok', 'ok']]);
+});
+
 test.each([
   [4, 'moved'],
   [3, 'invalid'],

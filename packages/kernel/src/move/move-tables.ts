@@ -6,7 +6,7 @@ import { digestEntity, part, tablePlain } from '../state/entry-digest.ts';
 import { type MoveTableKind, moveTableColumns, moveTableKinds } from '../state/internal-tables.ts';
 import { RowRecord } from '../state/row-record.ts';
 import type { KernelState, TableState } from '../state/state.ts';
-import { intKey, keyPart, namedKey } from '../values/key.ts';
+import { intKey, keyPart, namedKey, tenantKey } from '../values/key.ts';
 
 // A move keeps its working data in hidden tables of tenant 0. Checkpoints, audits and savepoints therefore cover it, and the tenant's
 // quotas and the guard of its runs do not. The rows are outside the budget, because a full cluster is a reason to move a tenant.
@@ -22,6 +22,15 @@ export const findMoveTable = (
   kind: MoveTableKind,
   tenantId: number,
 ): TableState | undefined => tables.get(namedKey(0, kind + tenantId));
+
+/** The tenants in the phase `leaving`. It finds them by their journals, because a cluster can have very many finished moves. */
+export function leavingTenants({ tables }: Pick<KernelState, 'tables'>): number[] {
+  const prefix = `${tenantKey(0)}$journal`;
+  const found: number[] = [];
+  for (const at = tables.ascend(prefix); at.key?.startsWith(prefix) === true; at.next())
+    found.push(Number.parseInt(at.key.slice(prefix.length), 10));
+  return found;
+}
 
 /**
  * Whether the tenant's data is of different ages, and may violate its constraints. Such a copy always has a table of fragments, which

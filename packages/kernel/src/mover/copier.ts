@@ -16,7 +16,7 @@ import { settle } from './settle.ts';
 const caughtUpPartsMax = 4;
 /** A longer round shows that the fence has ended, or that the copy has started again. */
 const fencedPartsMax = 16;
-/** Writes that were prepared before the fence, and revocations, can each outdate a round. */
+/** Writes and revocations that were prepared before the fence can outdate a round. */
 const fencedRoundsMax = 3;
 /** How often the journal is trimmed, unless its entries fill whole parts. */
 const confirmEveryParts = 4;

@@ -1,6 +1,6 @@
 import { removeTenant } from '../commands/apply-schema.ts';
 import { type MoveRecord, removeMove } from '../move/move-record.ts';
-import { dropMoveTables } from '../move/move-tables.ts';
+import { dropMoveTables, leavingTenants } from '../move/move-tables.ts';
 import { changeTenant } from '../state/change-tenant.ts';
 import { Draft } from '../state/draft.ts';
 import type { KernelState } from '../state/state.ts';
@@ -12,9 +12,6 @@ function recordsOf({ moves }: KernelState): MoveRecord[] {
   for (const at = moves.ascend(); at.key !== undefined; at.next()) records.push(at.value);
   return records;
 }
-
-export const leavingTenants = (state: KernelState): number[] =>
-  recordsOf(state).flatMap(({ tenantId, phase }) => (phase === 'leaving' ? [tenantId] : []));
 
 /** For a restore. The target of a leaving tenant may serve it by now, so the operator must decide which copy takes writes. */
 export function withLeavingFrozen(state: KernelState): KernelState {

@@ -84,7 +84,7 @@ export interface ProposedOp {
 export interface RequestLoad {
   /** Groups, such as tenants, share the primary's queue and pipeline. */
   readonly group: number;
-  /** All groups that it has commands of, if there are several. */
+  /** All groups whose fences it must wait for, if there are several. */
   readonly groups?: readonly number[];
   /** The work, where 1 is as much as one op should carry: a few tens of milliseconds. */
   readonly work: number;

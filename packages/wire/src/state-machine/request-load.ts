@@ -1,4 +1,11 @@
-import { bulkWorkMax, type ClientCommand, type Invoke, type KernelState, WorkEstimate } from '@kimberlite/kernel';
+import {
+  bulkWorkMax,
+  type ClientCommand,
+  type Invoke,
+  type KernelState,
+  leavingTenants,
+  WorkEstimate,
+} from '@kimberlite/kernel';
 import type { RequestLoad } from '@kimberlite/vsr';
 import type { RequestContent } from './admitted-commands.ts';
 
@@ -34,7 +41,9 @@ export function requestLoad(state: KernelState, { commands, bytes, heapBytes }: 
       : estimate.needsSearch
         ? { group, work, isBulk, needsSearch: true }
         : { group, work, isBulk };
-  return commands.every((command) => groupOf(command) === group)
+  // A revocation is part of every moving tenant's copy, so a steady flow of them would outdate each before its release.
+  const leaving = commands.some(({ type }) => type === 'RevokeTokens') ? leavingTenants(state) : [];
+  return leaving.length === 0 && commands.every((command) => groupOf(command) === group)
     ? load
-    : { groups: [...new Set(commands.map(groupOf))], ...load };
+    : { groups: [...new Set([...commands.map(groupOf), ...leaving])], ...load };
 }
