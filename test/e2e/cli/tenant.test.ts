@@ -221,6 +221,12 @@ test('the list shows a redirect that an aborted move has left, until it is forgo
   expect(await listed(b, 41)).toBeUndefined();
 });
 
+test('an abort can be repeated, but fails for a tenant that does not exist', async () => {
+  await fill(42);
+  expect(await tenant(a, 'move', 42, ...to(b), '--abort')).toMatchObject({ outcome: 'aborted' });
+  expect(await tenant(a, 'move', 98, ...to(b), '--abort')).toMatchObject(failure('NoMove', 'Tenant 98'));
+});
+
 test('an unreadable file or directory is reported with its own flag', async () => {
   for (const flag of ['--to-ca', '--to-token-file'])
     expect((await tenant(a, 'move', 99, '--to', b.endpoints, flag, 'absent')).error.message).toContain(`read ${flag} `);

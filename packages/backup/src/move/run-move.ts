@@ -66,6 +66,7 @@ export async function runMove(options: MoveOptions): Promise<MoveReport> {
     target = await openTarget(options, to, record);
     if (target?.id === source.id)
       throw fail('SameCluster', `--endpoints and --to are both cluster ${source.id}.`, 'Give --to another cluster.');
+    if (action === 'abort' && found === null && target !== null) await requireTenant(tenantId, source, target);
     const advertised = record?.endpoints ?? options.advertised ?? to;
     if (action !== 'abort' && options.advertised !== undefined && options.advertised.join() !== advertised.join())
       throw fail(
@@ -90,6 +91,16 @@ export async function runMove(options: MoveOptions): Promise<MoveReport> {
   } finally {
     await Promise.all([source.client.close(), target?.client.close()]);
   }
+}
+
+/** An abort may be repeated, and may only have a copy left to delete. A mistyped id must not look like a success. */
+async function requireTenant(tenantId: number, source: MoveCluster, target: MoveCluster): Promise<void> {
+  if ((await tenantSize(source, tenantId)) === null && (await moveRecord(target.client, tenantId)) === null)
+    throw fail(
+      'NoMove',
+      `Tenant ${tenantId} is not on this cluster, and has no move.`,
+      'See `kimberlite tenant list`.',
+    );
 }
 
 /** Null if an abort must do without it. */
