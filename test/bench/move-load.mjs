@@ -14,12 +14,29 @@ const timerEveryMs = 1000;
 const retriedKeys = 200;
 const randomBelow = (limit) => Math.floor(Math.random() * limit);
 
+/** Keeps waits as plain numbers. With an object for each, the collections of this process would add to the waits. */
+class Waits {
+  #dueAts = [];
+  #waitsMs = [];
+
+  add(dueAt) {
+    this.#dueAts.push(dueAt);
+    this.#waitsMs.push(performance.now() - dueAt);
+  }
+
+  list() {
+    return this.#dueAts.map((dueAt, i) => ({ dueAt, waitMs: this.#waitsMs[i] }));
+  }
+}
+
 export class TenantLoad {
-  /** Of each call, in order: `dueAt`, and `waitMs` once it has ended. */
+  /** After `stop`, the `dueAt` and `waitMs` of each call. */
   calls = [];
   /** The same for deposits, until a live query shows them. */
   shown = [];
   errors = [];
+  #waits = { calls: new Waits(), shown: new Waits() };
+  #started = 0;
   #inFlight = 0;
   #isRunning = true;
   #balances = new Map();
@@ -73,6 +90,8 @@ export class TenantLoad {
   async stop() {
     this.#isRunning = false;
     await waitFor('the last calls', async () => this.#inFlight === 0 || undefined, patient);
+    this.calls = this.#waits.calls.list();
+    this.shown = this.#waits.shown.list();
   }
 
   /** Throws unless each acknowledged call and each timer's run took effect once, and every live query is current. */
@@ -92,8 +111,7 @@ export class TenantLoad {
       if (status === 'failed') this.errors.push(error);
       if (status !== 'ready') return;
       if (!(rows[0]?.balance >= live.balance)) return this.errors.push(new Error(`live query ${id} went back`));
-      for (const dueAt of live.dueAts.splice(0, rows[0].balance - live.balance))
-        this.shown.push({ dueAt, waitMs: performance.now() - dueAt });
+      for (const dueAt of live.dueAts.splice(0, rows[0].balance - live.balance)) this.#waits.shown.add(dueAt);
       live.balance = rows[0].balance;
     });
     return live;
@@ -116,11 +134,10 @@ export class TenantLoad {
   }
 
   async #record(dueAt) {
-    const call = { dueAt, waitMs: Number.POSITIVE_INFINITY };
     this.#inFlight += 1;
-    await this.#call(this.calls.push(call), dueAt).catch((error) => this.errors.push(error));
+    await this.#call(++this.#started, dueAt).catch((error) => this.errors.push(error));
     this.#inFlight -= 1;
-    call.waitMs = performance.now() - dueAt;
+    this.#waits.calls.add(dueAt);
   }
 
   /** Half of the calls read, a quarter insert with a key, and a quarter call a mutation. */
