@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { query, z } from '../src/index.ts';
+import { Definitions } from '../src/runtime/live-definitions.ts';
 import { Cluster, moduleOf, put } from './live-cluster.ts';
 
 const reader = { version: 4, role: 'read' };
@@ -42,6 +43,36 @@ test('a round runs only the members whose reads have changed, and is not sent if
     [1, 3],
   ]);
   expect(cluster.runs.map(({ name }) => name)).toEqual(['tens', 'secret', 'tens', 'secret']);
+});
+
+test('a round does not visit the members that are unchanged', () => {
+  const cluster = new Cluster();
+  const ann = cluster.user('ann', reader);
+  for (let i = 0; i < 200; i++) ann.join(i, { where: { owner: `user ${i}` } });
+  cluster.hosts.run(100);
+  const checks = vi.spyOn(Definitions.prototype, 'differIn');
+  onTestFinished(() => checks.mockRestore());
+  cluster.write(put('user 7', 1));
+  expect(ann.rounds().map((shown) => shown[7])).toEqual([[], [1]]);
+  expect(checks.mock.calls.length).toBeLessThan(5);
+});
+
+test('the next round runs all members that a new table or module has outdated', () => {
+  const cluster = new Cluster();
+  const ann = cluster.user('ann', reader);
+  for (const [i, name] of [{}, 'sum', 'sum', 'broken', 'broken'].entries()) ann.join(i, name);
+  cluster.write(put('ann', 1));
+  const runsOfNextRound = () => {
+    ann.post({ type: 'live-next', set: 1, after: positionOf(cluster) + 1, credit: 1 });
+    cluster.runs.length = 0;
+    cluster.write(put('eve', 1, 2));
+    return cluster.runs.map(({ name }) => name).sort();
+  };
+  const columns = [{ name: 'id', type: 'int', nullable: false }];
+  cluster.write({ type: 'CreateTable', tenantId: 1, table: 'hidden', columns, primaryKey: ['id'] });
+  expect(runsOfNextRound()).toEqual(['broken', 'broken']);
+  load(cluster, {});
+  expect(runsOfNextRound()).toEqual(['broken', 'broken', 'sum', 'sum']);
 });
 
 test('a requested round skips the pause, waits for its position, and is sent although nothing has changed', () => {

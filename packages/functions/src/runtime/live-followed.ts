@@ -33,6 +33,8 @@ export abstract class Followed implements LiveCall<KernelState> {
   protected readonly runner: FunctionRunner;
   /** The time of the current run's own work. */
   protected runMs = 0;
+  /** The runner's `loads` when the last finished run began. Null for a call that runs no function. */
+  protected loads: number | null = null;
   private readonly heapBytes: number;
   private checksum: Checksum | null = null;
   private definitions: Definitions | null = null;
@@ -96,6 +98,7 @@ export abstract class Followed implements LiveCall<KernelState> {
     const body = checksum === this.checksum ? null : (asChange?.() ?? answer);
     this.checksum = checksum;
     const needsRetry = !isAnswered && error.code !== 'FunctionNotFound';
-    return { body, reader: changeDetector(tenantId, filters, this.heapBytes), needsRetry, tookMs };
+    const basis = JSON.stringify([this.loads, names]);
+    return { body, reader: changeDetector(tenantId, filters, this.heapBytes), needsRetry, tookMs, basis };
   }
 }

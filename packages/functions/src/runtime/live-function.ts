@@ -28,8 +28,7 @@ export class FollowedFunction extends Followed {
   private readonly follower: Follower;
   /** Whether its results are sent as changes. */
   private readonly isSingle: boolean;
-  /** The runner's `loads` when the last finished run began. */
-  private loads = 0;
+  protected override loads = 0;
   /** The current run, or one that was started ahead with that of another call. */
   private started: { readonly run: StartedRun; readonly position: number; readonly loads: number } | null = null;
 

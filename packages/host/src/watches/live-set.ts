@@ -2,6 +2,7 @@ import { backoffMs, livePauseMs, nextInTurns, SegmentUnavailable } from '@kimber
 import { queryRunMsMax } from '@kimberlite/vsr';
 import type { LiveCall, LiveRun } from '@kimberlite/wire';
 import type { ConnectionId } from '../ports.ts';
+import { LiveBases } from './live-bases.ts';
 import type { LiveMember, LivePorts } from './live-member.ts';
 import { LiveRound } from './live-round.ts';
 
@@ -38,6 +39,7 @@ export class LiveSet<State> {
   /** The rounds that the client can still take. */
   credit: number;
   private readonly ports: LivePorts<State>;
+  private readonly bases = new LiveBases<State>();
   /** No round starts before this position, so results never go back in time. */
   private floor = 0;
   /** The position of the last round that the client was sent, and the one that it waits for. */
@@ -65,6 +67,7 @@ export class LiveSet<State> {
   delete(member: LiveMember<State>): void {
     this.members.delete(member);
     this.stale.delete(member);
+    this.bases.delete(member);
     member.call.postpone();
   }
 
@@ -142,7 +145,8 @@ export class LiveSet<State> {
     if (this.round !== null) return this.round;
     this.floor = this.ports.position(newest);
     this.hasNewMember = false;
-    return (this.round = new LiveRound(newest, this.floor, this.members, nowMs));
+    const isRestValid = this.ports.isSwept(this.identity.topic, this.floor) && !this.bases.isAnyOutdated(newest);
+    return (this.round = new LiveRound(newest, this.floor, isRestValid ? this.stale : this.members, nowMs));
   }
 
   private advance(
@@ -177,6 +181,7 @@ export class LiveSet<State> {
     const { watch } = member;
     if (!this.ports.replaceReader(watch, run.reader)) return;
     this.stale.delete(member);
+    this.bases.set(member, run.basis);
     member.mustRun = false;
     watch.place = { through: round.position, taken: 0 };
     if (run.body !== null) this.send(watch.number, run.body, round.position);

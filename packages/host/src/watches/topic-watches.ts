@@ -47,6 +47,12 @@ export class TopicWatches<State> {
     return this.sweeps.size === 0 && !this.isBusy;
   }
 
+  isSweptThrough(position: number): boolean {
+    if (this.joining.length > 0 || this.placing.length > 0) return false;
+    for (const { place } of this.sweeps) if (place.through < position) return false;
+    return true;
+  }
+
   add(watch: Watch<State>): void {
     watch.status = 'joining';
     this.joining.push(watch);

@@ -136,6 +136,7 @@ export class Watches<State> {
       isCongested: (connection) => this.isCongested(connection),
       activate: (topic) => this.activate(topic),
       wake: (topic) => this.wake(topic),
+      isSwept: (topic, position) => this.byTopic.get(topic)?.isSweptThrough(position) ?? true,
       isStalled: (topic) => this.stalled.has(topic),
       needReview: () => {
         this.reviewedPosition = null;

@@ -70,6 +70,8 @@ export interface LiveRun<State> {
   readonly needsRetry: boolean;
   /** The time of its own work in all slices. */
   readonly tookMs: number;
+  /** What `isOutdated` will compare. Calls with the same basis that are valid for one state become outdated together. */
+  readonly basis?: string;
 }
 
 /** One slice of a run. */

@@ -1,0 +1,37 @@
+import type { LiveMember } from './live-member.ts';
+
+/**
+ * The members of a set by the `basis` of their last run. Each round leaves all members valid for one state, so those with the same
+ * basis become outdated together.
+ */
+export class LiveBases<State> {
+  private readonly groups = new Map<unknown, Set<LiveMember<State>>>();
+  private readonly basisOf = new Map<LiveMember<State>, unknown>();
+
+  /** Call it after each run. */
+  set(member: LiveMember<State>, basis: unknown = member): void {
+    if (this.basisOf.get(member) === basis) return;
+    this.delete(member);
+    this.basisOf.set(member, basis);
+    this.groups.set(basis, (this.groups.get(basis) ?? new Set<LiveMember<State>>()).add(member));
+  }
+
+  delete(member: LiveMember<State>): void {
+    const basis = this.basisOf.get(member);
+    const group = this.groups.get(basis);
+    this.basisOf.delete(member);
+    if (group?.delete(member) === true && group.size === 0) this.groups.delete(basis);
+  }
+
+  /** It ignores the members that must run anyway, whose last run may be from an earlier round's definitions. */
+  isAnyOutdated(state: State): boolean {
+    for (const group of this.groups.values()) {
+      for (const { mustRun, call } of group) {
+        if (mustRun) continue;
+        if (call.isOutdated(state)) return true;
+        break;
+      }
+    }
+    return false;
+  }
+}
