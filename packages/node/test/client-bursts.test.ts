@@ -82,6 +82,20 @@ describe('the time for inputs', () => {
     expect(done).toContain('A1');
   });
 
+  test.each([1, 3, 5])(
+    'new callers leave time for a backlog of their tenant, beside %i other tenants',
+    async (others) => {
+      const { add, pass, done } = scheduler();
+      for (let i = 0; i < others; i++) add(`${i}1`, Array(2_000).fill(others === 1 ? iterationMs : 1));
+      add('A1', Array(10).fill(1));
+      for (let i = 0, sent = 0; i < 300; i++) {
+        while (sent < done.length + 2 && sent < 2 * i) add(`A${String.fromCodePoint(256 + sent++)}`, [0.1]);
+        await pass(0);
+      }
+      expect(done).toContain('A1');
+    },
+  );
+
   test('is bounded in an iteration, and shared between tenants before their callers', async () => {
     const { add, pass, done, inputs } = scheduler();
     for (let caller = 0; caller < 10; caller++) add(`A${caller}`, Array(100).fill(1));

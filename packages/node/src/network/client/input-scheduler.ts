@@ -8,11 +8,6 @@ export const inputsPerIteration = 256;
 export const iterationMs = 5;
 /** Time that one caller gets before the next. */
 const slotMs = 1;
-/**
- * For this much of an iteration's time, callers and tenants without a backlog go first. A round of the backlogs can take many
- * iterations, and on a busy node each is long.
- */
-const newcomersMs = iterationMs / 2;
 /** A step on fewer bytes is short whatever they hold. If it takes long, the process was stalled. */
 export const largeStepBytes = 16_384;
 /** After a large step, its caller rests for this multiple of the time beyond `iterationMs`. */
@@ -172,9 +167,8 @@ export class InputScheduler {
     this.isWorking = true;
     try {
       while (this.ready.size > 0 && used.inputs < inputsPerIteration && used.ms < iterationMs) {
-        const prefersNew = used.ms < newcomersMs && used.inputs < inputsPerIteration / 2;
-        const tenant = this.ready.take(prefersNew);
-        const lane = tenant.ready.take(prefersNew);
+        const tenant = this.ready.take();
+        const lane = tenant.ready.take();
         const pause = this.runSlot(lane, used);
         if (typeof pause !== 'number') void pause.then(() => this.wake(lane));
         else if (pause > 0) this.rest(lane, pause);
@@ -221,6 +215,8 @@ export class InputScheduler {
     const tookMs = nowMs - startedMs;
     used.ms += tookMs;
     this.totalMs += tookMs;
+    this.ready.charge(tookMs);
+    lane.tenant.ready.charge(tookMs);
     if (tookMs >= slotMs && lane.holder !== undefined) this.options.used?.(lane.holder, tookMs);
     return awaited ?? restMs;
   }

@@ -1,9 +1,19 @@
+/** The time that newcomers may take ahead of their turn, before the member that has waited longest gets one. */
+const aheadMsMax = 1;
+/** The least that a turn counts for, so that very short ones are bounded too. */
+const turnMsMin = 1 / 64;
+
 const firstOf = <T>(set: ReadonlySet<T>): T | undefined => set.values().next().value;
 
-/** A round-robin queue that can also serve its newcomers ahead of the members that have had a turn. */
+/**
+ * A round-robin queue that serves newcomers first, for about half of the time. A round of the members with a backlog can take many
+ * event-loop iterations, and on a busy node each is long.
+ */
 export class Turns<T> {
   private readonly all = new Set<T>();
   private readonly newcomers = new Set<T>();
+  /** Since the last regular turn. Null if that was the latest. */
+  private aheadMs: number | null = null;
 
   get size(): number {
     return this.all.size;
@@ -16,10 +26,18 @@ export class Turns<T> {
   }
 
   /** Removes and returns the next member. The queue must not be empty. */
-  take(prefersNew: boolean): T {
-    const member = (prefersNew ? firstOf(this.newcomers) : undefined) ?? (firstOf(this.all) as T);
+  take(): T {
+    const oldest = firstOf(this.all) as T;
+    const aheadMs = this.aheadMs ?? 0;
+    const member = (aheadMs < aheadMsMax ? firstOf(this.newcomers) : undefined) ?? oldest;
+    this.aheadMs = member === oldest ? null : aheadMs;
     this.all.delete(member);
     this.newcomers.delete(member);
     return member;
+  }
+
+  /** Counts the time of the latest turn. */
+  charge(tookMs: number): void {
+    if (this.aheadMs !== null) this.aheadMs += Math.max(tookMs, turnMsMin);
   }
 }
