@@ -147,14 +147,18 @@ describe('timers', () => {
   ])('after an audit slice that was %i ms late, start the next in %i ms', (lateMs, nextMs) => {
     vi.useFakeTimers();
     onTestFinished(() => void vi.useRealTimers());
-    const timers = new NodeTimers(() => timers.set('audit', 25));
-    const platform = vi.spyOn(globalThis, 'setTimeout');
-    timers.set('audit', 25);
-    const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 25 + lateMs);
-    vi.advanceTimersByTime(26);
-    const delaysMs = platform.mock.calls.map(([, ms]) => ms);
-    for (const spy of [clock, platform]) spy.mockRestore();
-    expect(delaysMs).toEqual([25, nextMs]);
+    // A peer's frame can fire it before the platform's timer does.
+    for (const fire of [() => vi.advanceTimersByTime(26), (timers) => timers.fireIfDue('audit')]) {
+      const timers = new NodeTimers(() => timers.set('audit', 25));
+      const platform = vi.spyOn(globalThis, 'setTimeout');
+      timers.set('audit', 25);
+      const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 25 + lateMs);
+      fire(timers);
+      const delaysMs = platform.mock.calls.map(([, ms]) => ms);
+      for (const spy of [clock, platform]) spy.mockRestore();
+      timers.close();
+      expect(delaysMs).toEqual([25, nextMs]);
+    }
   });
 
   it('run background work with the next other work, or alone after a short wait', () => {

@@ -15,6 +15,8 @@ interface Armed {
   /** When the platform's timeout expires. It is earlier than `dueMs` if the timer was postponed since. */
   wakeMs: number;
   dueMs: number;
+  /** Whether it may wait `backgroundSlackMs` longer. */
+  readonly hasSlack: boolean;
   /** Set once `allowDelay` has postponed it. */
   isDelayed?: true;
 }
@@ -60,9 +62,9 @@ export class NodeTimers implements Timers {
       return;
     }
     clearTimeout(before?.timeout);
-    const armed: Armed = { timeout: undefined, wakeMs: dueMs, dueMs };
+    const isBackground = wantedMs >= backgroundDelayMsMin && backgroundTimers.includes(timer);
+    const armed: Armed = { timeout: undefined, wakeMs: dueMs, dueMs, hasSlack: isBackground };
     this.armed.set(timer, armed);
-    const isBackground = delayMs >= backgroundDelayMsMin && backgroundTimers.includes(timer);
     if (isBackground) this.backgroundDueMs = Math.min(this.backgroundDueMs, dueMs);
     // `setTimeout` waits at least a millisecond, which would dominate work that continues in the next iteration.
     if (delayMs > 0)
@@ -86,13 +88,17 @@ export class NodeTimers implements Timers {
     if (this.armed.get(timer) !== armed) return;
     if (this.allowances.size > 0 && this.delay(timer, armed)) return;
     this.armed.delete(timer);
-    if (timer === 'audit') {
-      const lateMs = Math.max(0, performance.now() - armed.dueMs - auditYield.lateMsMin);
+    this.run(timer, armed);
+    this.fireBackground();
+  };
+
+  private run(timer: HostTimer, { dueMs, hasSlack }: Armed): void {
+    if (timer === 'audit' && !hasSlack) {
+      const lateMs = Math.max(0, performance.now() - dueMs - auditYield.lateMsMin);
       this.auditYieldMs = Math.min(auditYield.factor * lateMs, auditYield.msMax);
     }
     this.fired(timer);
-    this.fireBackground();
-  };
+  }
 
   /** For the next `forMs`, a timeout waits `delayMs` longer than it was set to. That ends early if it fires all the same. */
   allowDelay(timer: HostTimer, delayMs: number, forMs: number): void {
@@ -126,7 +132,7 @@ export class NodeTimers implements Timers {
     const handle = this.armed.get(timer);
     if (handle === undefined || performance.now() < handle.dueMs) return false;
     this.cancel(timer);
-    this.fired(timer);
+    this.run(timer, handle);
     return true;
   }
 
