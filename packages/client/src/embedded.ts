@@ -91,6 +91,7 @@ export interface EncodedCommand {
   readonly replyShare: number;
   readonly isQuery: boolean;
   readonly hasId: boolean;
+  readonly isRevocation?: boolean;
   /** The tenant that it follows to another cluster, or 0. */
   readonly tenantId: number;
 }
@@ -113,6 +114,7 @@ function encoded(packed: Uint8Array, command: CommandInput): Result<EncodedComma
     replyShare: isQuery ? rowShare : replyShare(command),
     isQuery,
     hasId,
+    isRevocation: command.type === 'RevokeTokens',
     tenantId: routedTenant(command),
   });
 }

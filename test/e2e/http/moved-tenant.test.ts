@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import https from 'node:https';
 import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { createAuthority } from '@kimberlite/auth/certificates';
 import { action, defineFunctions, mutation, query, route, z } from '@kimberlite/functions';
 import { connectFunctions } from '@kimberlite/client/functions';
@@ -223,6 +224,19 @@ test('a started action that ran at the switch finishes in the new cluster, witho
     [30, 'b'],
   ]);
   expect(await rows(atB, 1, 'notes', { id: { in: [30, 31] } })).toHaveLength(2);
+});
+
+test("a revocation that waits for a fence does not delay its token's other commands", async () => {
+  const move = { type: 'MoveTenant', tenantId: 50, move: randomId() };
+  await createNotes(atA, 50);
+  await atA.exec({ ...move, step: 'begin', cluster: b.id, endpoints: b.endpoints() });
+  await atA.exec({ ...move, step: 'fence', forMs: 5_000 });
+  const revoked = post('/v1/exec', { type: 'RevokeTokens', subject: 'eve' });
+  await sleep(200);
+  expect((await post('/v1/exec', put(50, 2))).status).toBe(200);
+  expect(await Promise.race([revoked, sleep(50, 'waiting')])).toBe('waiting');
+  await atA.exec({ ...move, step: 'cancel' });
+  expect((await revoked).status).toBe(200);
 });
 
 test('an unfinished move, or an unreachable or untrusted cluster, gives 503 with the endpoints', async () => {

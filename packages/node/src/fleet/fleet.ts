@@ -1,7 +1,7 @@
 import type { IncomingMessage } from 'node:http';
 import { clusterUri } from '@kimberlite/base';
 import type { MovedAccess } from '@kimberlite/client/embedded';
-import { findMove, type KernelState, movedProblem } from '@kimberlite/kernel';
+import { findMove, type KernelState, leavingTenants, movedProblem } from '@kimberlite/kernel';
 import type { NodeConfig } from '../config/config.ts';
 import { authModeOf } from '../config/security-config.ts';
 import type { ErrorReport } from '../http-api/answers.ts';
@@ -50,6 +50,11 @@ export class Fleet {
     const state = this.options.state();
     const problem = state === null || tenantId === undefined ? undefined : movedProblem(state, tenantId);
     return problem && { ...problem, outcome: 'not-applied' };
+  }
+
+  get hasLeavingTenant(): boolean {
+    const state = this.options.state();
+    return state !== null && leavingTenants(state).length > 0;
   }
 
   /** Whether this cluster serves a tenant that came from another. */

@@ -15,8 +15,9 @@ export interface LanesOptions {
   readonly lease: (lane: string) => Promise<Result<Lease, string>>;
 }
 
-/** Undefined for a tenant that stays in this cluster. */
-function laneOf(fleet: Fleet, { tenantId }: EncodedCommand): string | undefined {
+/** Undefined for a command that no move affects. */
+function laneOf(fleet: Fleet, { tenantId, isRevocation }: EncodedCommand): string | undefined {
+  if (isRevocation === true && fleet.hasLeavingTenant) return 'revocations';
   const record = fleet.recordOf(tenantId);
   if (record === undefined || record.phase === 'arrived') return undefined;
   return record.phase === 'moved' ? `cluster ${record.cluster}` : `tenant ${tenantId}`;
@@ -39,7 +40,8 @@ export async function runInLanes(
     const first = commands[from] as EncodedCommand;
     const lane = laneOf(fleet, first);
     const continues = (next: EncodedCommand): boolean =>
-      next.tenantId === first.tenantId || (lane ?? laneOf(fleet, next)) === undefined;
+      (next.tenantId === first.tenantId && next.isRevocation === first.isRevocation) ||
+      (lane ?? laneOf(fleet, next)) === undefined;
     while (to < commands.length && continues(commands[to] as EncodedCommand)) to += 1;
     const stretch = to - from === commands.length ? job : { ...job, commands: commands.slice(from, to) };
     const own = lane === undefined ? null : await lease(lane);
