@@ -57,15 +57,36 @@ test('a round does not visit the members that are unchanged', () => {
   expect(checks.mock.calls.length).toBeLessThan(5);
 });
 
+test('a round waits for a sweep that takes several slices', () => {
+  const cluster = new Cluster();
+  cluster.write(transfer(1));
+  const ann = cluster.user('ann', reader);
+  ann.join(0, 'secret', 'ann');
+  ann.join(1, 'secret', 'bob');
+  cluster.hosts.run(100);
+  const filler = (from) => Array.from({ length: 250 }, (_, i) => put(`user ${from + i}`, 0));
+  const fillers = Array.from({ length: 12 }, (_, i) => ({
+    type: 'Transaction',
+    tenantId: 1,
+    commands: filler(250 * i),
+  }));
+  cluster.write(put('ann', 98), ...fillers, put('bob', 2));
+  expect(ann.rounds()).toEqual([
+    [99, 1],
+    [98, 2],
+  ]);
+});
+
 test('the next round runs all members that a new table or module has outdated', () => {
   const cluster = new Cluster();
   const ann = cluster.user('ann', reader);
   for (const [i, name] of [{}, 'sum', 'sum', 'broken', 'broken'].entries()) ann.join(i, name);
   cluster.write(put('ann', 1));
   const runsOfNextRound = () => {
-    ann.post({ type: 'live-next', set: 1, after: positionOf(cluster) + 1, credit: 1 });
-    cluster.runs.length = 0;
     cluster.write(put('eve', 1, 2));
+    cluster.runs.length = 0;
+    ann.post({ type: 'live-next', set: 1, after: positionOf(cluster), credit: 1 });
+    cluster.hosts.run(10);
     return cluster.runs.map(({ name }) => name).sort();
   };
   const columns = [{ name: 'id', type: 'int', nullable: false }];

@@ -103,6 +103,8 @@ export class LiveSets<State> {
     if (set === undefined) return;
     set.credit += credit;
     set.want(after);
+    // Commits of other tenants leave the sweeps behind, and the round would then visit every member.
+    this.ports.wake(set.identity.topic);
     this.enqueue(set);
   }
 
