@@ -24,7 +24,13 @@ export function commonVersion(a: VersionRange, b: VersionRange): number | null {
 }
 
 /** The first release that supports each protocol version. */
-export const releaseOfVersion: Readonly<Record<number, string>> = { 1: '0.1.0', 2: '0.2.0', 3: '0.3.0', 4: '0.4.0' };
+export const releaseOfVersion: Readonly<Record<number, string>> = {
+  1: '0.1.0',
+  2: '0.2.0',
+  3: '0.3.0',
+  4: '0.4.0',
+  5: '0.5.0',
+};
 
 /** Formats a range for messages. */
 export const describeVersions = ({ oldest, newest }: VersionRange): string =>
