@@ -32,11 +32,14 @@ const flags = {
   target: { reach: '--to and --to-ca', token: '--to-token-file' },
 } as const;
 
+/** A cluster whose disks or memory are nearly full reports this, and still commits every step but `receive` and `store`. */
+const onlyGrowthIsStopped = ({ problem }: StatusDocument): boolean => problem?.endsWith('so data cannot grow') === true;
+
 /** Waits through a failover. */
 async function writableStatus(endpoints: Endpoints): Promise<StatusDocument> {
   for (const untilMs = performance.now() + connectTimeoutMs; ; await sleep(pollMs)) {
     const status = await statusOf(endpoints);
-    if (status.canCommit) return status;
+    if (status.canCommit || onlyGrowthIsStopped(status)) return status;
     if (performance.now() > untilMs) throw fail('ConnectFailed', `${status.problem}.`, 'See `kimberlite status`.');
   }
 }
