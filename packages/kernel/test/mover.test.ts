@@ -123,6 +123,19 @@ test('an abort does not take a missing record as proof that the target never ser
   expect(fleet.write()).toBe(1);
 });
 
+test.each([
+  ['release', { type: 'aborted', isCopyLeft: true }, 0],
+  ['activate', { type: 'failed', reason: 'rejected' }, undefined],
+])('an abort before %s reports a target that has no space to discard the copy', (step, outcome, serving) => {
+  const fleet = new Fleet();
+  fleet.finish(fleet.start(moveTenant, 0, 1), isStep(step));
+  const run = fleet.start(abortMove, 0, 1);
+  fleet.finish(run, isStep('discard'));
+  run.next = run.mover.next({ type: 'rejected', error: { code: 'DiskFull', message: 'the disk is full' } });
+  expect(fleet.finish(run)).toMatchObject(outcome);
+  expect(fleet.write()).toBe(serving);
+});
+
 test('a mover that an abort has overtaken removes its copy, and does not begin again', () => {
   const fleet = new Fleet();
   const run = fleet.start(moveTenant, 0, 1);

@@ -227,6 +227,35 @@ test('an abort can be repeated, but fails for a tenant that does not exist', asy
   expect(await tenant(a, 'move', 98, ...to(b), '--abort')).toMatchObject(failure('NoMove', 'Tenant 98'));
 });
 
+test('an abort says that the target serves the tenant, whichever records remain', async () => {
+  const abort = (id, ...flags) => tenant(a, 'move', id, ...to(b), '--abort', ...flags);
+  const step = async ({ db }, tenantId, step, { withCopy = false } = {}) => {
+    const [{ move, copy }] = (await db.query({ tenantId: 0, table: '$moves', where: { tenantId } })).rows;
+    await db.exec({ type: 'MoveTenant', tenantId, move, step, ...(withCopy && { copy }) });
+  };
+  await fill(43);
+  await tenant(a, 'move', 43, ...to(b));
+  for (const cluster of [a, b]) {
+    await step(cluster, 43, 'forget');
+    expect(await abort(43)).toMatchObject(failure('TenantMoved', `already moved to ${b.endpoints}`));
+  }
+
+  // The source serves its old copy, as it does after a restore.
+  await killedBefore(44, 'finish');
+  await step(a, 44, 'cancel', { withCopy: true });
+  expect(await abort(44)).toMatchObject(failure('TenantMoved', 'this cluster has a copy too'));
+
+  await killedBefore(45, 'finish');
+  await step(b, 45, 'forget');
+  expect(await abort(45, '--target-lost')).toMatchObject(failure('TenantMoved', 'already serves tenant 45'));
+  expect(await listed(a, 45)).toMatchObject({ phase: 'released' });
+
+  // An unrelated tenant with the same id must not keep a move from being aborted.
+  await killedBefore(46, 'receive');
+  await createNotes(b.db, 46);
+  expect(await abort(46)).toMatchObject({ exit: 0, outcome: 'aborted' });
+});
+
 test('an unreadable file or directory is reported with its own flag', async () => {
   for (const flag of ['--to-ca', '--to-token-file'])
     expect((await tenant(a, 'move', 99, '--to', b.endpoints, flag, 'absent')).error.message).toContain(`read ${flag} `);

@@ -95,7 +95,8 @@ export async function runMove(options: MoveOptions): Promise<MoveReport> {
 
 /** An abort may be repeated, and may only have a copy left to delete. A mistyped id must not look like a success. */
 async function requireTenant(tenantId: number, source: MoveCluster, target: MoveCluster): Promise<void> {
-  if ((await tenantSize(source, tenantId)) === null && (await moveRecord(target.client, tenantId)) === null)
+  const found = [tenantSize(source, tenantId), tenantSize(target, tenantId), moveRecord(target.client, tenantId)];
+  if ((await Promise.all(found)).every((each) => each === null))
     throw fail(
       'NoMove',
       `Tenant ${tenantId} is not on this cluster, and has no move.`,
@@ -126,6 +127,29 @@ async function openTarget(
   return null;
 }
 
+/** The mover goes by the records of the move, which a restore or `forget` may have removed although the target serves the tenant. */
+async function checkAbort(
+  { tenantId, reporter }: MoveOptions,
+  source: MoveCluster,
+  target: MoveCluster,
+  outcome: MoveOutcome,
+): Promise<MoveOutcome> {
+  const isUndecided = outcome.type === 'failed' && outcome.reason === 'undecided';
+  const isAborted = outcome.type === 'aborted' && outcome.isCopyLeft !== true;
+  if (!(isUndecided || isAborted) || (await tenantSize(target, tenantId)) === null) return outcome;
+  const serves = `The target already serves tenant ${tenantId}`;
+  if (isUndecided) throw fail('TenantMoved', `${serves}, but has no record of this move.`, fixes.undecided);
+  if ((await tenantSize(source, tenantId)) === null) return { type: 'moved' };
+  if ((await moveRecord(target.client, tenantId))?.phase === 'arrived')
+    throw fail(
+      'TenantMoved',
+      `${serves}, and this cluster has a copy too.`,
+      'If this cluster was restored to before the switch, delete its copy, and point clients at the target.',
+    );
+  reporter.note(`The target serves a tenant ${tenantId} of its own, which no recorded move has brought there.`);
+  return outcome;
+}
+
 async function drive(
   options: MoveOptions,
   source: MoveCluster,
@@ -145,6 +169,7 @@ async function drive(
   const mover =
     action === 'abort' ? abortMove(plan, { isTargetLost: isTargetLost && target === null }) : moveTenant(plan);
   let outcome: MoveOutcome = await driver.run(mover);
+  if (action === 'abort' && target !== null) outcome = await checkAbort(options, source, target, outcome);
   if (isTargetLost && outcome.type === 'failed' && outcome.reason === 'undecided')
     outcome = await driver.run(abortMove(plan, { isTargetLost }));
   if (outcome.type === 'failed') {

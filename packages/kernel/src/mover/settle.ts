@@ -1,6 +1,18 @@
 import { assert } from '@kimberlite/base';
 import type { MoveStatus } from '../move/move-types.ts';
-import { decide, failed, isOutgoing, type MovePlan, type Mover, otherMove, recordAt, rejectedBy } from './requests.ts';
+import {
+  decide,
+  failed,
+  isOutgoing,
+  type MoveName,
+  type MoveOutcome,
+  type MovePlan,
+  type Mover,
+  type Moving,
+  otherMove,
+  recordAt,
+  rejectedBy,
+} from './requests.ts';
 
 /**
  * Ends a move that the source has released. The target either activates the copy or has discarded it, and both are final.
@@ -53,8 +65,14 @@ export function* discardCopy(plan: MovePlan, move?: string): Mover {
   // Proves that the source has not released this copy, and never will.
   const cancelled = yield* decide('source', record, { step: 'cancel' });
   if (cancelled.type === 'rejected') return { type: 'aborted', isCopyLeft: true };
-  yield* decide('target', record, { step: 'discard' });
-  return { type: 'aborted' };
+  const refusal = yield* discard(record);
+  return refusal === null ? { type: 'aborted' } : { type: 'aborted', isCopyLeft: true };
+}
+
+/** Returns the target's refusal, such as for a full disk. A conflict is none: the copy is activated or gone. */
+function* discard(name: MoveName): Moving<MoveOutcome | null> {
+  const answer = yield* decide('target', name, { step: 'discard' });
+  return answer.type === 'rejected' && answer.error.code !== 'MoveConflict' ? rejectedBy('target', answer.error) : null;
 }
 
 /**
@@ -78,6 +96,6 @@ export function* abortMove(plan: MovePlan, { isTargetLost = false }: { readonly 
   yield { type: 'progress', stage: 'switching' };
   if (isTargetLost) return yield* takeBack(source);
   const target = yield* recordAt('target');
-  if (target?.move === source.move) yield* decide('target', source, { step: 'discard' });
-  return yield* settle(source, plan.source.cluster);
+  const refusal = target?.move === source.move ? yield* discard(source) : null;
+  return refusal ?? (yield* settle(source, plan.source.cluster));
 }
