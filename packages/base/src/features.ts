@@ -108,6 +108,8 @@ export const features = {
   segments: 4,
   /** A tenant can be frozen, and moved to another cluster. `$moves` lists the moves. */
   'tenant-moves': 4,
+  /** A subject can be revoked for one tenant, and a move stores its source's revoked subjects that way. */
+  'tenant-revocations': 5,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

@@ -196,7 +196,11 @@ export const commandDefinitions = {
   },
   // Timers can use up the rate quota, and the tenant must still be able to cancel them.
   Cancel: { ...delivery, members: { 2: [...ofTenant, 'timer'] }, addsData: false, isRateLimited: false },
-  RevokeTokens: { ...clusterAdmin, members: { 2: [...ofCluster, 'tokenId', 'subject', 'expiresAt'] }, addsData: false },
+  RevokeTokens: {
+    ...clusterAdmin,
+    members: { 2: [...ofCluster, 'tokenId', 'subject', 'expiresAt'], 5: ['forTenant'] },
+    addsData: false,
+  },
   // The commands that follow a claim count towards the rate instead.
   ClaimKey: {
     ...alone,

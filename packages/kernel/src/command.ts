@@ -494,6 +494,8 @@ export interface RevokeTokens extends Idempotent {
   readonly tokenId?: string;
   /** Revokes the tokens with this `sub` claim that were issued up to the op's timestamp. At most 256 UTF-8 bytes. */
   readonly subject?: string;
+  /** Limits `subject` to the tokens that reach this tenant. Needs protocol version 5. @default every tenant */
+  readonly forTenant?: number;
   /**
    * When the last affected token expires, in microseconds since 1970. The entry may be pruned afterwards. Repeating a
    * revocation never lowers it. @default never

@@ -91,6 +91,19 @@ test('expired revocations do not keep a tenant from moving', () => {
   expect(isRevoked(target.state, token('source 0'))).toBe(true);
 });
 
+test('the subjects of many arriving tenants share their entries before the list fills', () => {
+  const [source, target] = [newSource(), new Side()];
+  for (const subject of ['a', 'b']) source.do('RevokeTokens', { subject });
+  for (let forTenant = 2; forTenant < 6; forTenant++) target.do('RevokeTokens', { subject: 'a', forTenant });
+  new Copying(source, target).finish();
+  const scopes = valuesOf(target.state.revocations.entries).map(({ cells }) => cells[1].split('/')[1]);
+  expect(scopes.sort()).toEqual(['1', '2', '3', '4', '5', 'all']);
+  const next = new Side();
+  new Copying(target, next).finish();
+  for (const { state } of [target, next])
+    for (const subject of ['a', 'b']) expect(isRevoked(state, { ...token(null, subject), tenantId: 1 })).toBe(true);
+});
+
 test('a full budget or heap does not prevent a revocation', () => {
   const kernel = new Kernel();
   const command = revoke({ tokenId: 'a', idempotencyId: 'once' });

@@ -80,6 +80,26 @@ test("a cluster that has refused the token does not end the watches of the clien
   }
 });
 
+test("a revoked token stays revoked, and the target's own user of that name is unaffected", async () => {
+  const [atA, atB] = await Promise.all([a.connect(), b.connect()]);
+  await Promise.all([createNotes(atA, 4), createNotes(atB, 5)]);
+  const users = ['ada', 'bob', 'cai'].flatMap((subject) => [4, 5].map((tenantId) => ({ subject, tenantId })));
+  const tokens = await Promise.all(users.map((user) => a.token({ role: 'read', ...user })));
+  const access = ['--endpoints', a.endpoint(), '--ca', a.path('ca.pem'), '--token-file', a.path('admin.token')];
+  for (const flags of [['ada'], ['bob', '--tenant', '4'], ['cai', '--tenant', '3']])
+    expect(await run(['token', 'revoke', '--subject', ...flags, ...access])).toMatchObject({ code: 0 });
+  await move('4', a, b);
+  const logins = tokens.map((token) =>
+    b.connect({ token }).then(
+      () => 'ok',
+      ({ code }) => code,
+    ),
+  );
+  expect(await Promise.all(logins)).toEqual(['Unauthenticated', 'ok', 'Unauthenticated', 'ok', 'ok', 'ok']);
+  const { rows } = await atB.query({ tenantId: 0, table: '$revocations' });
+  expect(rows.map(({ kind }) => kind)).toEqual(['subjectHash', 'subjectHash']);
+});
+
 test('a token that is limited to tables follows', async () => {
   const db = await a.connect({ token: await a.token({ role: 'read', tenantId: 2, tables: ['notes'] }) });
   expect((await db.query({ tenantId: 2, table: 'notes' })).rows).toEqual([]);

@@ -20,6 +20,8 @@ export interface MoveCluster {
   readonly side: MoveSide;
   readonly id: string;
   readonly endpoints: Endpoints;
+  /** The protocol version in force. */
+  readonly version: number;
   readonly nodes: readonly AnsweredRow[];
   /** The origins of all members' admin ports. */
   readonly dashboards: readonly string[];
@@ -55,7 +57,7 @@ export async function openCluster(side: MoveSide, endpoints: Endpoints): Promise
       throw fail('UpgradeNeeded', problem, 'Finish upgrading all of its nodes.');
     }
     const dashboards = replicas.flatMap(({ adminUrl }) => (adminUrl === null ? [] : new URL(adminUrl).origin));
-    return { side, id, endpoints, nodes, dashboards, client: await connectTo(endpoints) };
+    return { side, id, endpoints, version, nodes, dashboards, client: await connectTo(endpoints) };
   } catch (error) {
     const { code, message } = reportOf(error);
     if (isAccessCode(code))

@@ -1,5 +1,6 @@
+import { features, isInForce } from '@kimberlite/base';
 import { isLoopback } from '@kimberlite/node';
-import { CliFailure, type Endpoints, fail, isAccessCode, reportOf, statusOf } from '@kimberlite/tooling';
+import { askWhole, CliFailure, type Endpoints, fail, isAccessCode, reportOf, statusOf } from '@kimberlite/tooling';
 import { requestProfile, SourceError } from '../network/node-requests.ts';
 import { Sources } from '../network/sources.ts';
 import { type CheckName, type CheckProblem, compareNodes, type NodeFacts } from './checks.ts';
@@ -119,6 +120,22 @@ async function refuseProblems(options: Redirect, found: readonly CheckProblem[])
 /** Rejects unless the advertised endpoints lead clients to the target. */
 export const checkRedirect = (options: Redirect): Promise<void> => refuseProblems(options, []);
 
+/** An older target cannot store a subject's hash, and would reject the part that has it. */
+async function requireRevocations({ tenantId, source, target }: Preflight): Promise<void> {
+  if (isInForce('tenant-revocations', target.version) || !isInForce('tenant-revocations', source.version)) return;
+  const { rows } = await askWhole(source.client, {
+    tenantId: 0,
+    table: '$revocations',
+    where: { kind: 'subjectHash' },
+  });
+  if (!rows.some(({ value }) => ['all', String(tenantId)].includes(String(value).split('/')[1] ?? ''))) return;
+  throw fail(
+    'UpgradeNeeded',
+    `The target runs protocol version ${target.version}, but the revocations of tenant ${tenantId} need ${features['tenant-revocations']}.`,
+    'Finish upgrading all of its nodes.',
+  );
+}
+
 /** Rejects, with all problems, unless the target can take the tenant and its clients. */
 export async function checkMove(options: Preflight): Promise<void> {
   const { tenantId, source, target } = options;
@@ -139,6 +156,7 @@ export async function checkMove(options: Preflight): Promise<void> {
     const problem = `The target is in an unfinished move of tenant ${tenantId} with ${copy.endpoints.join(',')}.`;
     throw fail('MoveConflict', problem, 'Resume or abort that move first.');
   }
+  await requireRevocations(options);
   const [from, to] = await Promise.all([factsOf(source, options), factsOf(target, options)]);
   await refuseProblems(options, compareNodes(from, to, size.usedBytes - (copy?.usedBytes ?? 0)));
 }

@@ -7,12 +7,15 @@ import { Sources } from '../network/sources.ts';
 /** Reads a leaving tenant's parts from the source's nodes. Consecutive parts share a stream, in which the node reads ahead. */
 export class TenantParts {
   private readonly tenantId: number;
+  private readonly hidesSubjects: boolean;
   private readonly sources: Sources;
   private open: { readonly parts: AsyncGenerator<PartRead>; readonly node: SourceNode; cursor: string | null } | null =
     null;
   private knowsNodes = false;
 
-  constructor(endpoints: Endpoints, cluster: string, tenantId: number) {
+  /** `hidesSubjects` asks for revoked subjects as hashes. */
+  constructor(endpoints: Endpoints, cluster: string, tenantId: number, hidesSubjects = false) {
+    this.hidesSubjects = hidesSubjects;
     this.tenantId = tenantId;
     // The mover retries by itself, after it has checked that the move is still under way.
     const onStuck = (reasons: string): never => {
@@ -62,7 +65,12 @@ export class TenantParts {
     needsPrimary: boolean,
     signal: AbortSignal,
   ): AsyncGenerator<PartRead> {
-    const parameters = { tenant: this.tenantId, cursor: cursor ?? undefined, primary: Number(needsPrimary) };
+    const parameters = {
+      tenant: this.tenantId,
+      cursor: cursor ?? undefined,
+      primary: Number(needsPrimary),
+      hashed: this.hidesSubjects ? 1 : undefined,
+    };
     let head: backupProtocol.PartHead | undefined;
     for await (const frames of requestFrames(node, backupProtocol.paths.tenant, parameters, signal)) {
       for (const frame of frames) {

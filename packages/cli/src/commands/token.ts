@@ -33,10 +33,13 @@ interface RevokeFlags extends ClusterOptions {
   readonly id?: readonly string[];
   readonly subject?: readonly string[];
   readonly file?: readonly string[];
+  readonly tenant?: number;
 }
 
 /** `expiresAt` is in microseconds since 1970. */
-type Revocation = { readonly tokenId: string; readonly expiresAt?: number } | { readonly subject: string };
+type Revocation =
+  | { readonly tokenId: string; readonly expiresAt?: number }
+  | { readonly subject: string; readonly forTenant?: number };
 
 const example = {
   create: [
@@ -78,6 +81,11 @@ export function addToken(program: Command, context: Context): void {
     .description('Revoke tokens on all nodes and end their connections. This needs the admin role for all tenants.')
     .option('--id <id>', 'revoke the token with this id (its jti claim); repeatable', repeated)
     .option('--subject <name>', 'revoke all tokens issued to this subject so far; repeatable', repeated)
+    .option(
+      '--tenant <id>',
+      'limit --subject to this tenant (default: all)',
+      wholeNumber('--tenant', 1, Number.MAX_SAFE_INTEGER),
+    )
     .option('--file <file>', 'revoke the token in this file; repeatable', repeated)
     .action((flags: RevokeFlags) => revokeTokens(context, flags));
   const keygen = token
@@ -120,15 +128,18 @@ function revocationOfFile(path: string): Revocation {
   return Number.isSafeInteger(expiresAt) ? { tokenId, expiresAt } : { tokenId };
 }
 
-function revocationsOf(context: Context, { id, subject, file }: RevokeFlags): readonly Revocation[] {
+function revocationsOf(context: Context, { id, subject, file, tenant }: RevokeFlags): readonly Revocation[] {
   const [values, ...others] = [id, subject, file].filter((given) => given !== undefined);
   if (values === undefined || values.includes('') || others.length > 0)
     throw new UsageFailure('Name what to revoke with exactly one of --id, --subject and --file.');
+  if (tenant !== undefined && subject === undefined) throw new UsageFailure('--tenant needs --subject.');
   if (file !== undefined) return file.map((name) => revocationOfFile(resolve(context.directory, name)));
   if (values.some((value) => readUnverifiedHolder(value) !== null)) {
     throw new UsageFailure('Expected an id or subject, not a whole token. Save the token to a file and use --file.');
   }
-  return values.map((value) => (id === undefined ? { subject: value } : { tokenId: value }));
+  return values.map((value) =>
+    id === undefined ? { subject: value, ...(tenant !== undefined && { forTenant: tenant }) } : { tokenId: value },
+  );
 }
 
 /** A node sends nothing more to a revoked token, not even the reply to its revocation. */
@@ -143,7 +154,7 @@ function explainLogout(error: unknown): never {
 
 const describeRevocation = (revocation: Revocation): string =>
   'subject' in revocation
-    ? `all tokens issued to ${JSON.stringify(revocation.subject)} so far`
+    ? `all tokens issued to ${JSON.stringify(revocation.subject)} so far${revocation.forTenant === undefined ? '' : ` for tenant ${revocation.forTenant}`}`
     : `token ${JSON.stringify(revocation.tokenId)}`;
 
 async function revokeTokens(context: Context, flags: RevokeFlags): Promise<void> {

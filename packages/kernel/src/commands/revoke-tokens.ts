@@ -2,9 +2,18 @@ import { assert } from '@kimberlite/base';
 import type { RevokeTokens } from '../command.ts';
 import type { KernelError } from '../error.ts';
 import { revocationsKept, revocationsMax, revocationsPrunedPerCommand } from '../limits.ts';
+import { movedProblem } from '../move/gates.ts';
 import { tooManyRevocations } from '../rejections/reject-quota.ts';
 import type { Draft } from '../state/draft.ts';
-import { firstPrunable, putRevocation, removeRevocation, revocationKey } from '../state/revocations.ts';
+import {
+  firstPrunable,
+  hashOfSubject,
+  putRevocation,
+  removeRevocation,
+  type Revocation,
+  revocationKey,
+  scopedSubject,
+} from '../state/revocations.ts';
 
 /**
  * Nodes check a token's expiry by the wall clock, and log time can be ahead of it. Pruning at `expiresAt` could therefore
@@ -18,10 +27,20 @@ export function pruneRevocations(draft: Draft): void {
   }
 }
 
+function entryName({ tokenId, subject, forTenant }: RevokeTokens): readonly [Revocation['cells'][0], string] {
+  if (tokenId !== undefined) return ['tokenId', tokenId];
+  assert(subject !== undefined, 'a validated revocation names a token or a subject');
+  return forTenant === undefined
+    ? ['subject', subject]
+    : ['subjectHash', scopedSubject(hashOfSubject(subject), forTenant)];
+}
+
 export function applyRevokeTokens(draft: Draft, command: RevokeTokens): KernelError | undefined {
-  const kind = command.tokenId === undefined ? 'subject' : 'tokenId';
-  const { [kind]: value, expiresAt = null } = command;
-  assert(value !== undefined, 'a validated revocation names a token or a subject');
+  const { forTenant, expiresAt = null } = command;
+  // An entry here would not reach the cluster that serves the tenant.
+  const moved = forTenant === undefined ? undefined : movedProblem(draft, forTenant);
+  if (moved !== undefined) return moved;
+  const [kind, value] = entryName(command);
   const earlier = draft.revocations.entries.get(revocationKey(kind, value));
   // Pruning frees a place, so the command is never rejected after it has changed the state.
   pruneRevocations(draft);

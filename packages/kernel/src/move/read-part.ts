@@ -6,9 +6,9 @@ import type { KernelError } from '../error.ts';
 import { foreignCursor, partUnavailable } from '../rejections/reject-copy.ts';
 import { changeLogPlain, outcomePlain } from '../state/entry-digest.ts';
 import { type IdempotencyWindow, oldestOutcome } from '../state/idempotency-window.ts';
-import { revocationPlain, type Revocations } from '../state/revocations.ts';
 import { findTenant, type KernelState } from '../state/state.ts';
 import { intKey, tenantKey } from '../values/key.ts';
+import { readRevocations } from './copy-revocations.ts';
 import { lastSequence } from './journal.ts';
 import { carriedTenant, moveDigest } from './move-digest.ts';
 import { findMoveTable } from './move-tables.ts';
@@ -100,33 +100,17 @@ function readHistory(out: PartWriter, log: ChangeLog | undefined): boolean {
   return true;
 }
 
-/** Revocations are not ordered by position, so each pass looks through all for those that are newer than the pass before. */
-function readRevocations(out: PartWriter, { entries, position }: Revocations): boolean {
-  const { cursor } = out;
-  while (cursor.revokedThrough < position) {
-    if (cursor.revocationKey === '') cursor.revokingThrough = position;
-    for (const at = entries.ascend(cursor.revocationKey); at.key !== undefined; at.next()) {
-      if (at.value.version <= cursor.revokedThrough) continue;
-      cursor.revocationKey = at.key;
-      if (out.isFull) return false;
-      out.begin('revocation').plain(revocationPlain(at.value));
-      out.end(partWork.revocation);
-    }
-    cursor.revocationKey = '';
-    cursor.revokedThrough = cursor.revokingThrough;
-  }
-  return true;
-}
-
 /**
  * Reads the next part of a leaving tenant's copy, from any state that is not behind the cursor. The part ends after about `bytesMax`,
- * and always fits a request. It throws only `SegmentUnavailable`.
+ * and always fits a request. With `hidesSubjects` it has no revoked subject's name, which needs protocol version 5 at the target.
+ * It throws only `SegmentUnavailable`.
  */
 export function readPart(
   state: KernelState,
   tenantId: number,
   from: string | null,
   bytesMax = partBytesDefault,
+  hidesSubjects = false,
 ): Result<PartRead, KernelError> {
   const cursor = from === null ? firstCursor() : parseCursor(from);
   if (cursor === undefined) return err(foreignCursor(tenantId));
@@ -147,7 +131,7 @@ export function readPart(
     tables.readScan() &&
     readOutcomes(out, state.idempotency.get(tenantKey(tenantId))) &&
     readHistory(out, state.changes.get(tenantKey(tenantId))) &&
-    readRevocations(out, state.revocations);
+    readRevocations(out, state.revocations, tenantId, hidesSubjects);
   const isCurrent = hasAll && !tables.isBuilding;
   return ok({
     ...out.finish(from, isCurrent),

@@ -5,7 +5,6 @@ import { readEntity, readVersion1Outcome } from '../codec/decode.ts';
 import { PackedReader, type Plain } from '../codec/packed.ts';
 import { newPartialState } from '../codec/partial-state.ts';
 import { noteId } from '../commands/generated-columns.ts';
-import { pruneRevocations } from '../commands/revoke-tokens.ts';
 import { removeRow } from '../commands/write-row.ts';
 import { parentKeys, relinkParents } from '../constraints/links.ts';
 import type { KernelError } from '../error.ts';
@@ -20,9 +19,9 @@ import { part as parts } from '../state/entry-digest.ts';
 import { addOutcome, findOutcome, guaranteedBytes, oldestOutcome, removeOutcome } from '../state/idempotency-window.ts';
 import { changeWindow } from '../state/idempotency.ts';
 import { decodeOutcome } from '../state/outcome-record.ts';
-import { parseRevocation, putRevocation, revocationKey } from '../state/revocations.ts';
 import { effectiveBudgetBytes, type TableState } from '../state/state.ts';
 import { intKey, tenantKey } from '../values/key.ts';
+import { storeRevocation } from './copy-revocations.ts';
 import { copiedTablesMax } from './journal.ts';
 import { moveDigest, tablesOf } from './move-digest.ts';
 import { dropMoveTables, movePlaces, ownMoveTable, putMoveRow } from './move-tables.ts';
@@ -79,7 +78,7 @@ class ItemStore {
       case itemKinds.change:
         return this.changes !== undefined && storeCopiedChange(draft, this.changes, reader);
       case itemKinds.revocation:
-        return this.revocation(reader.plain());
+        return storeRevocation(draft, tenantId, reader.plain());
       case itemKinds.fragment:
         return this.fragment(listOf(reader.plain()));
       default:
@@ -149,20 +148,6 @@ class ItemStore {
         removeOutcome(window, oldest, this.draft.edit);
       }
     });
-    return true;
-  }
-
-  /** The later time and the later expiry win. An entry that adds nothing is left alone, or two opposite moves would never end. */
-  private revocation(plain: Plain): boolean {
-    const { draft } = this;
-    const cells = parseRevocation(plain)?.cells;
-    if (cells === undefined) return false;
-    const [kind, value, givenAt, givenExpiry] = cells;
-    const [, , ownAt = -1, ownExpiry = 0] = draft.revocations.entries.get(revocationKey(kind, value))?.cells ?? [];
-    const expiresAt = givenExpiry === null || ownExpiry === null ? null : Math.max(givenExpiry, ownExpiry);
-    if (givenAt > ownAt || expiresAt !== ownExpiry)
-      putRevocation(draft, draft.position, [kind, value, Math.max(givenAt, ownAt), expiresAt]);
-    pruneRevocations(draft);
     return true;
   }
 

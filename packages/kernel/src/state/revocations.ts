@@ -1,6 +1,7 @@
-import { type Caller, isNatural } from '@kimberlite/base';
+import { type Caller, encodeUtf8, isNatural, sha256Hasher } from '@kimberlite/base';
 import type { Plain } from '../codec/packed.ts';
 import type { Edit, OrderedMap } from '../collections/ordered-map.ts';
+import type { Cursor } from '../collections/sorted-map.ts';
 import { revocationGraceUs } from '../limits.ts';
 import { isRevocable } from '../validation/validate-revocation.ts';
 import { intKey, keyPart } from '../values/key.ts';
@@ -8,7 +9,24 @@ import type { Lanes, StoredRow } from '../values/value.ts';
 import { Digest } from './digest.ts';
 import { digestEntity, part } from './entry-digest.ts';
 
-type Kind = 'tokenId' | 'subject';
+/** The value of a `subjectHash` entry is a `scopedSubject`. It names no user, so it may leave the cluster with its tenant. */
+type Kind = 'tokenId' | 'subject' | 'subjectHash';
+
+/** The tenant whose tokens an entry revokes. */
+type Scope = Caller['tenantId'];
+
+export const hashOfSubject = (subject: string): string => sha256Hasher(encodeUtf8(subject));
+
+export const scopedSubject = (hash: string, scope: Scope): string => `${hash}/${scope}`;
+
+const scopedSubjectForm = /^[0-9a-f]{32}\/(?:all|[1-9]\d{0,15})$/;
+
+/** The hash of the subject that an entry revokes for this tenant. Undefined for a token id, or an entry of another tenant. */
+export function subjectHashFor([kind, value]: Revocation['cells'], tenantId: number): string | undefined {
+  if (kind !== 'subjectHash') return kind === 'subject' ? hashOfSubject(value) : undefined;
+  const [hash, scope] = value.split('/');
+  return scope === 'all' || scope === String(tenantId) ? hash : undefined;
+}
 
 /** Has the form of a row, so that `$revocations` reads the map without copying it. */
 export interface Revocation extends StoredRow, Lanes {
@@ -85,7 +103,9 @@ export function firstPrunable({ expiring }: Revocations, timestamp: number): str
 export function parseRevocation(plain: Plain): Pick<Revocation, 'version' | 'cells'> | undefined {
   if (!Array.isArray(plain) || plain.length !== 5) return undefined;
   const [version, kind, value, revokedAt, expiresAt] = plain as readonly Plain[];
-  if ((kind !== 'tokenId' && kind !== 'subject') || !isRevocable(value) || !isNatural(version)) return undefined;
+  if (!isRevocable(value) || !isNatural(version)) return undefined;
+  if (kind !== 'tokenId' && kind !== 'subject' && (kind !== 'subjectHash' || !scopedSubjectForm.test(value)))
+    return undefined;
   if (!isNatural(revokedAt) || !(expiresAt === null || isNatural(expiresAt))) return undefined;
   return { version, cells: [kind, value, revokedAt, expiresAt] };
 }
@@ -102,10 +122,29 @@ export function readRevocation(into: Holder & { readonly position: number }, key
 /** Whether a RevokeTokens command covers this token. An entry applies until it is pruned, even after its `expiresAt`. */
 export function isRevoked(
   { revocations: { entries } }: { readonly revocations: Revocations },
-  { tokenId, subject, issuedAtMs }: Pick<Caller, 'tokenId' | 'subject' | 'issuedAtMs'>,
+  { tokenId, subject, issuedAtMs, tenantId }: Pick<Caller, 'tokenId' | 'subject' | 'issuedAtMs' | 'tenantId'>,
 ): boolean {
   if (entries.size === 0) return false;
   if (tokenId !== null && entries.has(revocationKey('tokenId', tokenId))) return true;
-  const revokedAt = subject === null ? undefined : entries.get(revocationKey('subject', subject))?.cells[2];
-  return revokedAt !== undefined && issuedAtMs * 1000 <= revokedAt;
+  if (subject === null) return false;
+  const covers = (entry: Revocation | undefined): boolean => entry !== undefined && issuedAtMs * 1000 <= entry.cells[2];
+  return (
+    covers(entries.get(revocationKey('subject', subject))) || hashedEntries(entries, subject, tenantId).some(covers)
+  );
+}
+
+const firstHashedKey = revocationKey('subjectHash', '');
+
+/** The `subjectHash` entries that apply to a token. One for all tenants reaches each of them, so every entry of its subject does. */
+function hashedEntries(entries: Revocations['entries'], subject: string, scope: Scope): (Revocation | undefined)[] {
+  const isHashed = (at: Cursor<Revocation>): boolean => at.key !== undefined && at.value.cells[0] === 'subjectHash';
+  // Most clusters have none, and need not hash the subject of each call.
+  if (!isHashed(entries.ascend(firstHashedKey))) return [];
+  const hash = hashOfSubject(subject);
+  if (scope !== 'all')
+    return [scope, 'all' as const].map((each) => entries.get(revocationKey('subjectHash', scopedSubject(hash, each))));
+  const found: Revocation[] = [];
+  const at = entries.ascend(revocationKey('subjectHash', hash));
+  for (; isHashed(at) && at.value.cells[1].startsWith(hash); at.next()) found.push(at.value);
+  return found;
 }

@@ -160,6 +160,7 @@ export class Copying {
   cursor: string | null = null;
   digest: string | null = null;
   parts = 0;
+  hidesSubjects = true;
   readonly move = String(++moves).padStart(32, '0');
   readonly copy: number;
   private readonly began: number;
@@ -176,7 +177,7 @@ export class Copying {
   }
 
   read(bytesMax?: number) {
-    const read = this.source.retried(() => readPart(this.source.state, 1, this.cursor, bytesMax));
+    const read = this.source.retried(() => readPart(this.source.state, 1, this.cursor, bytesMax, this.hidesSubjects));
     if (!read.ok) throw new Error(read.error.message);
     return read.value;
   }

@@ -192,11 +192,11 @@ test("a logged run's guard ignores the journal, which notes the run's rows", () 
 
 test('the later revocation and the later expiry win', () => {
   const [source, target] = [newSource(), new Side()];
-  target.do('RevokeTokens', { subject: 'a' });
-  const a = source.do('RevokeTokens', { subject: 'a', expiresAt: 5 }).timestamp;
-  source.do('RevokeTokens', { subject: 'b', expiresAt: 9 });
+  target.do('RevokeTokens', { tokenId: 'a' });
+  const a = source.do('RevokeTokens', { tokenId: 'a', expiresAt: 5 }).timestamp;
+  source.do('RevokeTokens', { tokenId: 'b', expiresAt: 9 });
   target.timestamp = 2 * source.timestamp;
-  const b = target.do('RevokeTokens', { subject: 'b', expiresAt: 7 }).timestamp;
+  const b = target.do('RevokeTokens', { tokenId: 'b', expiresAt: 7 }).timestamp;
   const copying = new Copying(source, target);
   copying.catchUp(1);
   const c = source.do('RevokeTokens', { tokenId: 'c' }).timestamp;

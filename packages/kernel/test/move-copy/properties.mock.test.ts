@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { readPart } from '../../src/move/read-part.ts';
+import { isRevoked } from '../../src/state/revocations.ts';
 import { commands } from '../arbitrary.ts';
 import { someCommand } from '../histories/commands.ts';
 import { Draw } from '../histories/draw.ts';
@@ -60,7 +61,13 @@ test('a tenant moves under every kind of command', { timeout }, () => {
       disturb(copying, draw);
     }
     copying.finish();
-    const revoked = ({ state }) => valuesOf(state.revocations.entries).map(({ cells }) => cells);
+    const revoked = ({ state }) =>
+      valuesOf(source.state.revocations.entries).flatMap(({ cells: [kind, value, revokedAt] }) =>
+        [-1, 1].map((ms) => {
+          const token = { tokenId: null, subject: null, [kind]: value, tenantId: 1 };
+          return isRevoked(state, { issuedAtMs: revokedAt / 1000 + ms, ...token });
+        }),
+      );
     expect(revoked(copying.target)).toEqual(revoked(source));
   });
   fc.assert(moved, { seed, numRuns: 15 * times, endOnFailure: true });

@@ -112,10 +112,20 @@ export function backupRoutes(parts: NodeParts, guard: AdminGuard): readonly Admi
       replyJson(response, 200, await profileOf(parts, source.value.replica.state as KernelState, tenant));
       return null;
     }),
-    route(parts, paths.tenant, ['tenant', 'primary'], async (response, { tenant = 0, primary }, query) => {
-      const request = { tenantId: tenant, cursor: query.get('cursor'), needsPrimary: primary === 1 };
-      return noTenants ?? streamed(response, (stream) => streamTenant(host, stream, request));
-    }),
+    route(
+      parts,
+      paths.tenant,
+      ['tenant', 'primary', 'hashed'],
+      async (response, { tenant = 0, primary, hashed }, query) => {
+        const request = {
+          tenantId: tenant,
+          cursor: query.get('cursor'),
+          needsPrimary: primary === 1,
+          hidesSubjects: hashed === 1,
+        };
+        return noTenants ?? streamed(response, (stream) => streamTenant(host, stream, request));
+      },
+    ),
     route(parts, paths.report, ['backupAgeMs', 'archiveAgeMs', 'gaps'], async (response, report) => {
       record(report);
       replyJson(response, 200, { ok: true });

@@ -1,0 +1,105 @@
+import { isInForce } from '@kimberlite/base';
+import type { Plain } from '../codec/packed.ts';
+import { pruneRevocations } from '../commands/revoke-tokens.ts';
+import { revocationsMax } from '../limits.ts';
+import { Digest } from '../state/digest.ts';
+import type { Draft } from '../state/draft.ts';
+import {
+  parseRevocation,
+  putRevocation,
+  type Revocation,
+  revocationKey,
+  revocationPlain,
+  type Revocations,
+  scopedSubject,
+  subjectHashFor,
+} from '../state/revocations.ts';
+import { type PartWriter, partWork } from './part-writer.ts';
+
+// A revocation that names no tenant may cover a token of the moving one, so it must travel. Its subject may also be another
+// tenant's user, or a different user at the target. It therefore travels as a hash, and applies there only to the moved tenant.
+
+type Cells = Revocation['cells'];
+
+/** Each arriving tenant repeats its source's subjects. From this many entries on they share one, so that the list does not fill. */
+const scopedEntriesMax = revocationsMax / 2;
+
+/** The target logs the cursor, so that must not hold a subject either. No key starts with `#`. */
+const bookmarkOf = ({ a, b, c, d }: Revocation): string => `#${new Digest(a, b, c, d).hex()}`;
+
+/** The key from which a pass continues. If the marked entry has been pruned or renewed, the pass starts again. */
+function keyAt(entries: Revocations['entries'], place: string): string {
+  if (!place.startsWith('#')) return place;
+  const { a } = Digest.fromHex(place.slice(1));
+  for (const at = entries.ascend(); at.key !== undefined; at.next())
+    if ((at.value.a | 0) === a && bookmarkOf(at.value) === place) return at.key;
+  return '';
+}
+
+/** What the tenant's copy gets of an entry. Undefined if the entry is another tenant's. */
+function carried(cells: Cells, tenantId: number, hidesSubjects: boolean): Cells | undefined {
+  const [kind, , revokedAt, expiresAt] = cells;
+  if (kind === 'tokenId' || (kind === 'subject' && !hidesSubjects)) return cells;
+  const hash = subjectHashFor(cells, tenantId);
+  return hash === undefined ? undefined : ['subjectHash', scopedSubject(hash, tenantId), revokedAt, expiresAt];
+}
+
+/**
+ * Adds the revocations that the copy lacks, and returns whether all fitted. They are not ordered by position, so each pass looks
+ * through all for those that are newer than the pass before.
+ */
+export function readRevocations(
+  out: PartWriter,
+  { entries, position }: Revocations,
+  tenantId: number,
+  hidesSubjects: boolean,
+): boolean {
+  const { cursor } = out;
+  while (cursor.revokedThrough < position) {
+    if (cursor.revocationKey === '') cursor.revokingThrough = position;
+    for (const at = entries.ascend(keyAt(entries, cursor.revocationKey)); at.key !== undefined; at.next()) {
+      const { version } = at.value;
+      const cells = version > cursor.revokedThrough ? carried(at.value.cells, tenantId, hidesSubjects) : undefined;
+      if (cells === undefined) continue;
+      if (out.isFull) {
+        cursor.revocationKey = hidesSubjects ? bookmarkOf(at.value) : at.key;
+        return false;
+      }
+      out.begin('revocation').plain(revocationPlain({ version, cells }));
+      out.end(partWork.revocation);
+    }
+    cursor.revocationKey = '';
+    cursor.revokedThrough = cursor.revokingThrough;
+  }
+  return true;
+}
+
+/** The entry that a copied revocation joins. Undefined if a part may not hold it. */
+function entryName(draft: Draft, tenantId: number, cells: Cells): readonly [Cells[0], string] | undefined {
+  const [kind, value] = cells;
+  if (kind === 'tokenId' || !isInForce('tenant-revocations', draft.version))
+    return kind === 'subjectHash' ? undefined : [kind, value];
+  const hash = subjectHashFor(cells, tenantId);
+  if (hash === undefined) return undefined;
+  const { entries } = draft.revocations;
+  const own = scopedSubject(hash, tenantId);
+  const fits = entries.size < scopedEntriesMax || entries.has(revocationKey('subjectHash', own));
+  return ['subjectHash', fits ? own : scopedSubject(hash, 'all')];
+}
+
+/**
+ * Returns false if the item is invalid. The later time and the later expiry win. An entry that adds nothing is left alone, or two
+ * opposite moves would never end.
+ */
+export function storeRevocation(draft: Draft, tenantId: number, plain: Plain): boolean {
+  const cells = parseRevocation(plain)?.cells;
+  const name = cells && entryName(draft, tenantId, cells);
+  if (cells === undefined || name === undefined) return false;
+  const [, , givenAt, givenExpiry] = cells;
+  const [, , ownAt = -1, ownExpiry = 0] = draft.revocations.entries.get(revocationKey(...name))?.cells ?? [];
+  const expiresAt = givenExpiry === null || ownExpiry === null ? null : Math.max(givenExpiry, ownExpiry);
+  if (givenAt > ownAt || expiresAt !== ownExpiry)
+    putRevocation(draft, draft.position, [...name, Math.max(givenAt, ownAt), expiresAt]);
+  pruneRevocations(draft);
+  return true;
+}
