@@ -42,3 +42,28 @@ it('notes a column that --decimal turns into text', async () => {
     'Column "price" is text because "1,5" on line 2 does not fit --decimal.',
   ]);
 });
+
+it.each([
+  ['id,v\n1,19.582.027\n2,7.012.044', '19.582.027'],
+  ['id;v\n1;1.250\n2;19.582.027', '19.582.027'],
+  ['id;v\n1;19,582,027', '19,582,027'],
+  ['id;v\n1;1,95,82,027', '1,95,82,027'],
+])('notes that it drops the marks of a possible identifier in %j', async (content, written) => {
+  const { rows, notes } = await read(content);
+  expect(rows.map(({ v }) => v)).toContain(19_582_027);
+  expect(notes).toEqual([
+    expect.stringMatching(
+      `^Column "v" reads "${written}" on line \\d as the number 19582027; --types can keep it as text`,
+    ),
+  ]);
+  expect((await read(content, '--types v=text')).rows.map(({ v }) => v)).toContain(written);
+});
+
+it.each([
+  ['id;v\n1;19.582.027\n2;1.002,5', ''],
+  ['id;amount\n1;19.582.027', ''],
+  ['id;v\n1;19.582.027', '--decimal ,'],
+  ['id;v\n1;19.582.027', '--types v=int'],
+])('has no such note for %j %s, which is known to hold numbers', async (content, flags) => {
+  expect((await read(content, flags)).notes).toEqual([]);
+});

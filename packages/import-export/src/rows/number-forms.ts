@@ -8,6 +8,8 @@ import { cite, type Doubt, type Sample } from './value-failure.ts';
 const address = /^(?:(?:25[0-5]|2[0-4]\d|[01]?\d?\d)(?:\.|$)){4}$/;
 /** Items of similar length, as in `101,102,103` or `10,20,300`. Most amounts have a shorter first group or a `0` after a mark. */
 const evenGroups = /^(?:\d{3}(?:[.,][1-9]\d\d)+|\d\d(?:,[1-9]\d)+,[1-9]\d\d)$/;
+/** Identity and account numbers, such as `19.582.027`, are often written like this. */
+const severalGroups = /[.,]\d+[.,]/;
 const versionShape = /^\d+(?:\.(?:0|[1-9]\d{0,2}))?$/;
 const accountingSign = /^\(|-$/;
 
@@ -22,6 +24,9 @@ export class NumberForms {
   private grouped: Sample | null = null;
   private mayBeGroupedList = true;
   private mayBeAddress = true;
+  /** The first number with several thousands separators, and whether any number has a fraction, which no identifier does. */
+  private identifier: (Sample & { readonly plain: string }) | null = null;
+  private hasFraction = false;
   /** The first number with a decimal comma, and the lengths of the fractions. */
   private comma: Sample | null = null;
   private commaDigits = 0;
@@ -50,7 +55,9 @@ export class NumberForms {
     if (isAccounting) this.accounting ??= { line, field };
     this.hasOrdinary ||= !isAccounting || fraction !== '' || /[.,]/.test(text);
     const isGrouped = text.includes(this.decimal === '.' ? ',' : '.');
+    this.hasFraction ||= fraction !== '';
     if (isGrouped) {
+      if (this.identifier === null && severalGroups.test(text)) this.identifier = { line, field, plain };
       this.grouped ??= { line, field };
       this.mayBeAddress &&= address.test(text);
       this.mayBeGroupedList &&= address.test(text) || evenGroups.test(text);
@@ -116,12 +123,16 @@ export class NumberForms {
 
   /** Notes on a column that is stored as numbers. */
   notes(header: string, isMarkGiven: boolean): readonly string[] {
-    const { accounting, comma } = this;
-    const mayBeList =
-      comma !== null && this.hasMixedDigits && !this.provesComma && !isMarkGiven && !namesAmount(header);
+    const { accounting, comma, identifier } = this;
+    const isGuess = !isMarkGiven && !namesAmount(header);
+    const mayBeList = isGuess && comma !== null && this.hasMixedDigits && !this.provesComma;
+    const mayBeIdentifier = isGuess && identifier !== null && !this.hasFraction;
     return [
       ...(accounting === null ? [] : [`reads ${cite(accounting)} as a negative number; --types can keep it as text`]),
       ...(mayBeList ? [`reads ${cite(comma)} as one number; --types can keep lists as text`] : []),
+      ...(mayBeIdentifier
+        ? [`reads ${cite(identifier)} as the number ${identifier.plain}; --types can keep it as text`]
+        : []),
     ];
   }
 }
