@@ -203,7 +203,8 @@ describe('migrate', () => {
         table('t', { n: 'int?' }, { references: reference('cascade') }),
         [{ dropReferences: ['r'], addReferences: reference('setNull') }],
       ],
-    ])('does not undo what alterTable has done: %s', async (_, older, alterations) => {
+    ])('does not undo what alterTable has done: %s', async (name, older, alterations) => {
+      const isIrreversible = ['a widened column', 'a column that has taken its name'].includes(name);
       for (const options of [{}, { version: 1 }]) {
         const tenant = await node.newTenant();
         await tenant.migrate(older, options);
@@ -211,7 +212,8 @@ describe('migrate', () => {
         const altered = await tenant.tables();
         const left = { ...nothing, kept: expect.arrayContaining([expect.stringContaining('change ')]) };
         expect(await tenant.migrate(older, { ...options, extraColumns: 'keep' })).toEqual(left);
-        if ('version' in options) expect(await tenant.migrate(older, options)).toEqual(left);
+        // No release has accepted a type that it cannot convert back from a caller without `version` or 'keep'.
+        if ('version' in options || !isIrreversible) expect(await tenant.migrate(older, options)).toEqual(left);
         else await expect(tenant.migrate(older)).rejects.toMatchObject({ code: 'InvalidCommand' });
         expect(await tenant.tables()).toEqual(altered);
       }
@@ -238,6 +240,49 @@ describe('migrate', () => {
         kept: { length: 1 },
       });
       expect((await tenant.migrate(checked)).changes).toHaveLength(1);
+    });
+
+    describe('after a reference and a check were dropped by hand', () => {
+      const strict = table('t', { n: 'int?' }, { references: reference('cascade'), checks: check(0) });
+      const loose = table('t', { n: 'int?' });
+      const drop = { dropReferences: ['r'], dropChecks: ['c'] };
+
+      test.each([{ version: 1 }, { version: 1, extraColumns: 'keep' }])('%o enforces them again', async (options) => {
+        const tenant = await node.newTenant();
+        await tenant.migrate(strict, options);
+        await tenant.alterTable('t', drop);
+        expect(await tenant.migrate(strict, options)).toEqual({
+          ...nothing,
+          changes: [expect.any(String), expect.any(String)],
+        });
+        await expect(tenant.table('t').insert({ id: 1, n: 9 })).rejects.toMatchObject({ code: 'ReferenceViolation' });
+        await expect(tenant.table('t').insert({ id: 0 })).rejects.toMatchObject({ code: 'CheckViolation' });
+      });
+
+      test('the application starts although rows violate one, and is told why', async () => {
+        const tenant = await node.newTenant();
+        await tenant.migrate(strict, { version: 1 });
+        await tenant.alterTable('t', drop);
+        await tenant.table('t').insert({ id: 1, n: 9 });
+        expect(await tenant.migrate(strict, { version: 1 })).toEqual({
+          changes: [expect.stringContaining('add check t.c')],
+          refused: [],
+          kept: [expect.stringMatching(/^add reference t\.r .*ReferenceViolation/)],
+        });
+      });
+
+      test.each([
+        ['a higher version', loose, { version: 2 }],
+        ['a higher version without the table', table('other', {}), { version: 2 }],
+        ['a new step', loose, { version: 1, steps: [{ name: 'drop', table: 't', dropChecks: ['c'] }] }],
+      ])('a rollback from %s leaves them', async (_, newer, options) => {
+        const tenant = await node.newTenant();
+        const older = [strict, table('other', {})];
+        await tenant.migrate(older, { version: 1 });
+        await tenant.alterTable('t', drop);
+        await tenant.migrate(newer, options);
+        expect(await tenant.migrate(older, { version: 1 })).toMatchObject({ ...nothing, kept: { length: 2 } });
+      });
     });
 
     test('does not let it bring back a renamed column', async () => {

@@ -30,7 +30,7 @@ export interface MigrateOptions extends CallOptions {
   readonly dryRun?: boolean;
   /**
    * What to do if a table has a column that its definition lacks, or other signs of a newer version of the application: a
-   * step that `steps` lacks, or a setting that has replaced the definition's, also through `alterTable`. `'keep'` leaves them, so that an older
+   * step that `steps` lacks, or a setting with which a migration has replaced the definition's. `'keep'` leaves them, so that an older
    * version can start after a newer one.
    * @default 'refuse'
    */
@@ -51,8 +51,8 @@ export interface Migration {
   /** The changes that `migrate` does not make, each with its remedy. Empty except in a dry run. */
   readonly refused: readonly string[];
   /**
-   * The changes that were left out because they would undo those of a newer version, or because the definition can use the
-   * column as it is. Absent if there are none.
+   * The changes that were left out: those that would undo `alterTable` or a newer version, those of a column that the definition
+   * can use as it is, and a dropped constraint that the rows no longer allow. Absent if there are none.
    */
   readonly kept?: readonly string[];
 }
@@ -165,9 +165,16 @@ async function awaitAlterations(
   return busy.length > 0;
 }
 
+/** Whether the cluster has refused the work for a reason that a retry would meet again. */
+const isRefusal = (error: unknown): error is KimberliteError =>
+  error instanceof KimberliteError &&
+  (error.code === 'PermissionDenied' || (error.position !== null && !error.retryable));
+
 /** Applies the plans of one call, and collects what it has changed. */
 class Migrator {
   readonly changes: string[] = [];
+  /** The texts of the optional stages that were refused, with the reasons, by the stage's id. */
+  readonly left = new Map<string, string>();
   private readonly migrating: Migrating;
   private readonly runner: StageRunner;
   private readonly attempts = new Map<string, number>();
@@ -181,6 +188,7 @@ class Migrator {
   async apply({ stages }: Plan, { log }: Catalogue): Promise<boolean> {
     for (const stage of stages) {
       const id = fingerprintOf(stage.entry ?? stage.works);
+      if (this.left.has(id)) continue;
       const attempts = (this.attempts.get(id) ?? 0) + 1;
       this.attempts.set(id, attempts);
       if (attempts > attemptsPerStageMax) {
@@ -190,8 +198,9 @@ class Migrator {
       try {
         if (await this.runner.run(stage, stage.entry && findEntry(log, stage.entry))) this.changes.push(...stage.texts);
       } catch (error) {
-        if (attempts === attemptsPerStageMax || !(await this.hasLostRace(stage, error))) throw error;
-        return false;
+        if (attempts < attemptsPerStageMax && (await this.hasLostRace(stage, error))) return false;
+        if (stage.isOptional !== true || !isRefusal(error)) throw error;
+        this.left.set(id, `${stage.texts.join(', ')}: ${error.code}: ${error.message}`);
       }
       if (stage.entry !== undefined) return false;
     }
@@ -239,6 +248,7 @@ export async function migrate(
     const builds = wanted.flatMap(({ indexes }) => indexes).filter(({ index }) => !ready.has(index));
     for (const { index } of builds)
       await untilBuilt(database, { tenantId, kind: 'index', name: index }, call, deadlineOf(call));
-    return { ...summaryOf(plan), changes: migrator.changes };
+    const kept = [...plan.kept, ...migrator.left.values()];
+    return { ...summaryOf({ ...plan, kept }), changes: migrator.changes };
   }
 }

@@ -116,6 +116,17 @@ function replacedLater(planning: Planning, table: string, steps: readonly Step[]
   return new Set(positions.flatMap(([id, position]) => (position > since ? Number(id) : [])));
 }
 
+/** A newer application shows in a higher version on any of the caller's tables, or in a step that came after the caller's version. */
+function isLatestVersion(planning: Planning, table: string, steps: readonly Step[]): boolean {
+  const { log, version, wanted } = planning;
+  if (version === undefined) return false;
+  const since = findEntry(log, { table, kind: 'version', name: String(version) })?.$version ?? Infinity;
+  return (
+    wanted.every(({ create }) => recordedVersion(planning, create.table) <= version) &&
+    unknownSteps(planning, table, steps).every(({ $version }) => $version < since)
+  );
+}
+
 function beginTable(planning: Planning, wanted: WantedTable, row: Row | undefined): PlannedTable {
   const { create } = wanted;
   const { table, primaryKey } = create;
@@ -129,7 +140,8 @@ function beginTable(planning: Planning, wanted: WantedTable, row: Row | undefine
     record(planning, { table, kind: 'version', name }, { state: 'done' });
   const { plan, indexes } = outdated === null ? planning : { plan: emptyPlan(), indexes: new Map(planning.indexes) };
   const replaced = replacedLater(planning, table, steps);
-  const comparison = { create, shape, indexes, log, plan, steps, keepsNewer, version, replaced };
+  const isLatest = replaced.size > 0 && isLatestVersion(planning, table, steps);
+  const comparison = { create, shape, indexes, log, plan, steps, keepsNewer, version, isLatest, replaced };
   return { wanted, comparison, isNew: row === undefined, pending, outdated };
 }
 

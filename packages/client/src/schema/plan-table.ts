@@ -30,6 +30,8 @@ import {
 export interface Comparison extends TablePlanning {
   readonly keepsNewer: boolean;
   readonly version: number | undefined;
+  /** Whether the caller's version and the log rule out a rollback. It is determined only if `replaced` is not empty. */
+  readonly isLatest: boolean;
   /** The ids of the settings that a later change than the caller has replaced or removed, whatever made it. */
   readonly replaced: ReadonlySet<number>;
 }
@@ -72,11 +74,8 @@ function leaveLaterChange(
   const byMigration = wasReplaced(comparison, what, to);
   if (!byMigration && !ids.some((id) => replaced.has(id))) return false;
   const text = `change ${what} from ${from} to ${to}`;
-  if (byMigration ? keepsNewer : mayBeOlder(comparison)) plan.kept.push(text);
-  else
-    plan.refused.push(
-      `${text}: that would undo an earlier ${byMigration ? 'migration' : 'change of the table'}; ${olderVersionFix}`,
-    );
+  if (keepsNewer || !byMigration) plan.kept.push(text);
+  else plan.refused.push(`${text}: that would undo an earlier migration; ${olderVersionFix}`);
   return true;
 }
 
@@ -226,8 +225,12 @@ function planConstraint(
   if (from !== undefined) {
     if (!leaveLaterChange(comparison, what, from, to, [id]))
       planReplacement(comparison, what, from, to, { ...add, ...drop });
-  } else if (replaced.has(id) && mayBeOlder(comparison)) plan.kept.push(`add ${what} ${to}`);
-  else plan.stages.push(commandStage(`add ${what} ${to}`, alteration(comparison, add)));
+    return;
+  }
+  const stage = commandStage(`add ${what} ${to}`, alteration(comparison, add));
+  if (!replaced.has(id) || !mayBeOlder(comparison)) plan.stages.push(stage);
+  else if (comparison.isLatest) plan.stages.push({ isOptional: true, ...stage });
+  else plan.kept.push(...stage.texts);
 }
 
 /** Constraints that the definition does not mention stay, as indexes do. */
