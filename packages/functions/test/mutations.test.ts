@@ -1,3 +1,4 @@
+import { toDate } from '@kimberlite/client/internal';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { namedKey } from '../../kernel/src/values/key.ts';
@@ -200,6 +201,20 @@ test("an idempotency key gives the first outcome without a run, and is each user
   const send = (name, who) => codes(primary.send([call(name, {}, { idempotencyId: 'k' })], user(who)))[0];
   const results = [send('order', 'ada'), send('order', 'ada'), send('order', 'bob'), send('add', 'ada')];
   expect([results, primary.runs.length]).toEqual([[1, 1, 2, 'DuplicateIdempotencyId'], 2]);
+});
+
+test('a retry matches a first attempt whose SDK dropped the microseconds of its dates', () => {
+  const [coarse, precise, other] = [0, 456, 457].map((us) => ({ at: [toDate(5_000 + us), toDate(-5_000 + us)] }));
+  const keyed = (input, idempotencyId) => call('order', input, { idempotencyId });
+  const primary = shop(9);
+  const send = (...calls) => codes(primary.send(calls));
+  expect([...send(keyed(coarse, 'a')), ...send(keyed(precise, 'a'), keyed(coarse, 'a'))]).toEqual([1, 1, 1]);
+  expect(send(keyed(coarse, 'one op'), keyed(precise, 'one op'))).toEqual([2, 2]);
+  // A rejection is remembered too.
+  expect([...send(keyed(precise, 'b')), ...send(keyed(precise, 'b'))]).toEqual(['TooMany', 'TooMany']);
+  expect(primary.runs).toHaveLength(3);
+  const different = [keyed(other, 'b'), keyed({ at: [toDate(6_456), precise.at[1]] }, 'a')];
+  expect(send(...different)).toEqual(['DuplicateIdempotencyId', 'DuplicateIdempotencyId']);
 });
 
 test('tokens without a subject share idempotency keys only within their role', () => {

@@ -67,6 +67,10 @@ function tag(value: unknown, depth: number): unknown {
 /** Throws a `TypeError` for a function, a symbol, an instance of another class, or a value that contains itself. */
 export const encodeValue = (value: unknown): string => (value === undefined ? '' : JSON.stringify(tag(value, 0)));
 
+/** The text that release 0.3.0 gave the same value. Nothing inside a string matches, because its quotes are escaped. */
+export const withoutMicroseconds = (text: string): string =>
+  text.replaceAll(/(\{"\$":"date","v":-?\d+),"us":\d+\}/g, '$1}');
+
 /** A bigint takes quadratic time to parse. This many digits take well under a millisecond. */
 const bigintDigitsMax = 4_096;
 

@@ -1,4 +1,5 @@
 import { assert, type Caller, encodeUtf8, isInForce, type SegmentUnavailable } from '@kimberlite/base';
+import { withoutMicroseconds } from '@kimberlite/client/internal';
 import type { DueCall, Fork, Invoke, KernelState, ParsedCommand, Recording, TimerRun } from '@kimberlite/kernel';
 import { type ProposedOp, type ProposedRequest, systemClient } from '@kimberlite/vsr';
 import type { Body, KernelStateMachine } from '@kimberlite/wire';
@@ -35,6 +36,16 @@ function holderOf({ caller, callers }: ProposedRequest, { token }: Invoke, index
 }
 
 /**
+ * Logs a retry with the fingerprint of its first attempt, if that differs only in lacking microseconds.
+ * @param inOp The fingerprint with which an earlier run of this op has taken the key.
+ */
+function matchCoarseAttempt(fork: Fork, ran: Ran, inOp: string | undefined): void {
+  const { call, key, coarseFingerprint: fingerprint } = ran;
+  if (key === undefined || fingerprint === undefined) return;
+  if (inOp === fingerprint || fork.remembers(call.tenantId, key.id, fingerprint)) ran.key = { id: key.id, fingerprint };
+}
+
+/**
  * Runs the mutations of one op in order on a fork, and gives the bodies to log in their place. Nothing is encoded until the
  * sandbox has ended, because encoders keep state that a termination could leave half written.
  */
@@ -56,8 +67,8 @@ export class Expansion {
   private readonly machine: KernelStateMachine;
   /** The tenants that the op calls functions of. */
   private readonly tenants = new Set<number>();
-  /** The idempotency keys that the op's runs take, each after its tenant. */
-  private readonly keys = new Set<string>();
+  /** The idempotency keys that the op's runs take, each after its tenant, with their fingerprints. */
+  private readonly keys = new Map<string, string | undefined>();
   /** For each request that has been started, when that was, and the time of its longest handler. */
   private readonly times: { readonly startedMs: number; longestMs: number }[] = [];
 
@@ -97,7 +108,9 @@ export class Expansion {
     const id = owner === null ? key : hash(...owner, key);
     // A later attempt of an action may compute another input, and must still get the first outcome.
     const fingerprint = isInternal(holder) ? hash(name) : hash(name, input);
-    return { call, ending: notRun, recording: null, key: { id, fingerprint } };
+    const ran = { call, ending: notRun, recording: null, key: { id, fingerprint } };
+    const coarse = isInternal(holder) ? input : withoutMicroseconds(input);
+    return coarse === input ? ran : { coarseFingerprint: hash(name, coarse), ...ran };
   }
 
   /** Without `mayRunTimers`, due mutations stay due. */
@@ -206,13 +219,15 @@ export class Expansion {
     const key = ran.key && `${tenantId} ${ran.key.id}`;
     const needsNoRun = (key !== undefined && this.keys.has(key)) || fork.needsNoRun(tenantId, ran.key?.id);
     if (needsNoRun || !this.hasTime(fork, startMsMax.call)) {
+      if (key !== undefined) matchCoarseAttempt(fork, ran, this.keys.get(key));
       fork.skip(1);
       return needsNoRun;
     }
     fork.record(tenantId, (recording) => this.runCall(ran, recording).failure === undefined);
     const { recording, ending } = ran;
     if (recording === null) fork.forgetRun();
-    else if (key !== undefined && isRemembered(ending) && recording.rejection?.retryable !== true) this.keys.add(key);
+    else if (key !== undefined && isRemembered(ending) && recording.rejection?.retryable !== true)
+      this.keys.set(key, ran.key?.fingerprint);
     return ending !== notRun;
   }
 

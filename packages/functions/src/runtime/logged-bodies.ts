@@ -28,7 +28,9 @@ import { type Call, type Ending, type FunctionRunner, notRun } from './runner.ts
 /** A call to a mutation, and what is known of its run. */
 export interface Ran {
   readonly call: Call;
-  readonly key?: { readonly id: string; readonly fingerprint: string };
+  key?: { readonly id: string; readonly fingerprint: string };
+  /** The fingerprint of the same call from an SDK of release 0.3.0, which sends no microseconds. Absent if it is the key's. */
+  readonly coarseFingerprint?: string;
   ending: Ending;
   /** Null if the ending does not depend on any rows. */
   recording: Recording | null;

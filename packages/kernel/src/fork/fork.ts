@@ -8,7 +8,7 @@ import { forkBranch } from '../collections/ordered-map.ts';
 import type { ClientCommand, Parsed, TimerRun } from '../command.ts';
 import { callNotRun } from '../rejections/reject-call.ts';
 import { Draft } from '../state/draft.ts';
-import { recall } from '../state/idempotency.ts';
+import { commandHash, markedHash, recall } from '../state/idempotency.ts';
 import type { KernelState } from '../state/state.ts';
 import { intOfKey, utf8Key } from '../values/key.ts';
 import { Recording } from './recording.ts';
@@ -138,6 +138,14 @@ export class Fork {
     const tenant = draft.tenant(tenantId);
     if (tenant === undefined || tenant.isFrozen || isAway(tenant) || rateWaitUs(draft, tenantId) > 0) return true;
     return idempotencyId !== undefined && recall(draft, tenantId, utf8Key(idempotencyId)) !== undefined;
+  }
+
+  /** Whether the key's outcome is that of a call with this fingerprint. */
+  remembers(tenantId: number, idempotencyId: string, fingerprint: string): boolean {
+    const known = recall(this.draft, tenantId, utf8Key(idempotencyId));
+    if (known === undefined) return false;
+    const hash = commandHash({ type: 'Transaction', tenantId, if: [], commands: [], fingerprint });
+    return known.commandHash === markedHash(hash).hex();
   }
 
   /** Records one transaction. Its writes stay in the fork if `run` returns true, which it must not do after a rejected write. */
