@@ -3,6 +3,7 @@ import { NodeAssembly } from './assembly/node-assembly.ts';
 import { formatInMemory } from './format-node.ts';
 import { functionSourceOf } from './functions/node-functions.ts';
 import { loadMachine } from './machine/load-machine.ts';
+import { logModuleWarnings } from './modules/load-module.ts';
 import type { RunningNode, StartOptions } from './running-node.ts';
 import { loadSecurityFiles } from './security/node-security.ts';
 import { openDataDirectory } from './storage/data-directory.ts';
@@ -22,6 +23,7 @@ export async function startNode(options: StartOptions): Promise<RunningNode> {
   if (!inMemory) refuseUnfinishedRestore(config.dataDir);
   const directory = await (inMemory ? formatInMemory(config) : openDataDirectory(config.dataDir));
   const node = new NodeAssembly(options, directory, securityFiles, program, functions);
+  if (program !== null) logModuleWarnings(node.logger, program);
   try {
     await listen(node);
     await node.replayGuard?.check();

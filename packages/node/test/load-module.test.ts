@@ -197,6 +197,43 @@ it('accepts a missing name that the module never uses, as 0.3.0 did', async () =
   expect((await loadModule(project(files)('app.js'))).exports['default']).toBe(1);
 });
 
+const optional = {
+  'settings.json': '{ "currency": "EUR" }',
+  'settings.cjs': 'exports.currency = "EUR";',
+  'settings.ts': 'export const currency = "EUR";',
+  'barrel.js': `export * from './settings.json';`,
+};
+
+it.each([
+  ['./settings.json', '((given = 50) => given)(size)'],
+  ['./barrel.js', '((given = 50) => given)(size)'],
+  ['./settings.cjs', 'size ?? 50'],
+  ['./settings.ts', 'size === undefined ? 50 : size'],
+  ['./settings.ts', `typeof size === 'number' ? size : 50`],
+  ['node:os', 'size?.() ?? 50'],
+])('warns of an optional name that %s lacks in %s', async (from, use) => {
+  const at = project({ ...optional, 'app.ts': `\nimport { size } from '${from}'; export default ${use};` });
+  const { exports, warnings } = await loadModule(at('app.ts'));
+  expect(exports['default']).toBe(50);
+  expect(warnings).toEqual([`"${from}" does not export "size", so it is undefined (${at('app.ts')}:2)`]);
+});
+
+it.each([
+  [`import { users } from './users.js'; export const orders = { parent: users };`, 'orders.ts:1'],
+  [`import * as all from './users.js'; export const orders = { parent: all.users };`, 'users.ts'],
+])('warns of the cycle in %s, and names it if the load then fails', async (orders, place) => {
+  const at = project({
+    'users.ts': `import { orders } from './orders.js'; export const users = { children: [orders] };`,
+    'orders.ts': orders,
+    'app.ts': `export { users as default } from './users.js';`,
+    'fails.ts': `import { users } from './users.js'; users.children[0].parent.children;`,
+  });
+  const warning = `an import cycle reads "users" before its initialization, so it is undefined (${at(place)})`;
+  const { exports, warnings } = await loadModule(at('app.ts'));
+  expect([exports['default'], warnings]).toEqual([{ children: [{ parent: undefined }] }, [warning]]);
+  await expect(loadModule(at('fails.ts'))).rejects.toThrow(warning);
+});
+
 it.each(['export const a = ;', 'export const a = (;', 'exports.a = ;'])(
   'names the line of %j in JavaScript',
   async (line) => {

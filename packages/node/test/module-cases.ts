@@ -23,16 +23,16 @@ export const moduleCases: Record<string, Record<string, string>> = {
     'a.cjs': 'exports.a = 1',
     'app.js': `import { valueOf } from './a.cjs'; () => valueOf;`,
   },
-  'refuses a missing name of JSON': {
-    'a.json': '{}',
-    'app.js': `import { a } from './a.json' with { type: 'json' }; () => a;`,
+  'refuses a missing name whose test is of another variable': {
+    ...one,
+    'app.js': `import { b } from './a.js'; (b) => b ?? 1; () => 1 ?? b;`,
   },
   'refuses a missing name in a cycle': {
     'a.js': `import { m } from './app.js'; () => m;`,
     'app.js': `import './a.js'; export * from 'counter';`,
   },
-  'refuses a constant before its initialization': {
-    'a.js': `import { limit } from './app.js'; export const copy = limit;`,
+  'refuses a member of a constant before its initialization': {
+    'a.js': `import { limit } from './app.js'; export const copy = limit.max;`,
     'app.js': `import './a.js'; export const limit = 1;`,
   },
   'refuses an assignment to an import': { ...one, 'app.js': `import { a } from './a.js'; a = 2;` },

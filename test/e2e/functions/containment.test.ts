@@ -142,6 +142,17 @@ test('a module that exits while it reloads is refused', async () => {
   await api().flushes({});
 });
 
+test('a reload logs an optional setting that is missing, and succeeds', async () => {
+  writeFileSync(pathOf('settings.json'), '{}');
+  writeFileSync(pathOf('app.ts'), `import { size } from './settings.json'; () => size ?? 50; ${app}`);
+  onTestFinished(() => writeFileSync(pathOf('app.ts'), app));
+  hangUp(cluster);
+  expect(await logged(cluster, 'an import of the module')).toMatchObject({
+    problem: expect.stringContaining('"size"'),
+  });
+  expect(await warningsOf(cluster)).toEqual([]);
+});
+
 test('a kill during a handler gets no function refused, and no listener or server delays a stop', async () => {
   const calls = Promise.allSettled(Array.from({ length: 10 }, () => api().slow({})));
   await until('the handler runs', () => existsSync(pathOf('is-slow')));
@@ -166,7 +177,7 @@ test('a function in which V8 has died is refused until a reload', async () => {
 
   writeFileSync(pathOf('app.ts'), app.replace(hugeAllocation, '1'));
   hangUp(cluster);
-  await logged(cluster, 'reloaded the functions');
+  await until('the reload has ended', async () => JSON.stringify(await warningsOf(cluster)) === '[]');
   await api().huge({});
   expect(await warningsOf(cluster)).toEqual([]);
   expect(existsSync(join(cluster.directory, 'node-0', 'crashed-functions'))).toBe(false);

@@ -2,6 +2,7 @@ import {
   checkSecurityFiles,
   type ConfigProblem,
   explainProblems,
+  type LoadedModule,
   loadConfig,
   loadFunctions,
   loadMachine,
@@ -13,11 +14,18 @@ import { besideModule } from '../beside-module.ts';
 import { type Context, examples, printJson, withJson } from '../context.ts';
 import { line } from '../terminal.ts';
 
+const warningsOf = (key: 'functions' | 'machine', { warnings = [] }: Pick<LoadedModule, 'warnings'>): ConfigProblem[] =>
+  warnings.map((warning) => ({
+    severity: 'warning',
+    key,
+    message: `has an undefined import: ${warning}`,
+    fix: 'Correct the import, unless the module expects that.',
+  }));
+
 async function checkFunctions(context: Context, path: string | undefined): Promise<readonly ConfigProblem[]> {
   if (path === undefined) return [];
   try {
-    await besideModule(context, () => loadFunctions(path));
-    return [];
+    return warningsOf('functions', await besideModule(context, () => loadFunctions(path)));
   } catch (error) {
     if (!(error instanceof ModuleError)) throw error;
     return [
@@ -34,8 +42,7 @@ async function checkFunctions(context: Context, path: string | undefined): Promi
 /** Only a warning, because scripts check the files of a machine's nodes on hosts that lack the module. */
 async function checkMachine(context: Context, path: string | undefined): Promise<readonly ConfigProblem[]> {
   try {
-    if (path !== undefined) await besideModule(context, () => loadMachine(path));
-    return [];
+    return path === undefined ? [] : warningsOf('machine', await besideModule(context, () => loadMachine(path)));
   } catch (error) {
     if (!(error instanceof StartError)) throw error;
     const fix = 'The node will not start unless the module loads on its host.';

@@ -5,7 +5,7 @@ import type { NodeMetrics } from '../admin/metrics.ts';
 import { enter, Owner } from '../containment/application-code.ts';
 import { applicationSandbox } from '../containment/application-sandbox.ts';
 import type { Refusals } from '../containment/refusals.ts';
-import { ModuleError } from '../modules/load-module.ts';
+import { logModuleWarnings, ModuleError } from '../modules/load-module.ts';
 import { truncateUtf8 } from '../network/truncate-utf8.ts';
 import { nodeHasher } from '../platform/checksums.ts';
 import type { Reloaded, StartOptions } from '../running-node.ts';
@@ -74,6 +74,7 @@ export class NodeFunctions {
     if (source.functions !== undefined) this.use(source.functions);
     if ('path' in source) {
       this.module = { path: source.path, hash: source.hash };
+      logModuleWarnings(logger, source);
       refusals.start(source.hash, [...this.owners.values()]);
     }
     metrics.watchLabelled('functions_module', 'hash', () => (this.module === null ? [] : [[this.module.hash, 1]]));
@@ -121,6 +122,7 @@ export class NodeFunctions {
       this.module = { path, hash };
       this.warning = null;
       this.logger.write('info', 'reloaded the functions', { hash, previous });
+      logModuleWarnings(this.logger, loaded);
       return { hash, problem: null, files };
     } catch (error) {
       const problem = truncateUtf8(error instanceof Error ? error.message : 'unknown error', problemBytesMax);

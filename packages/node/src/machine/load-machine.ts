@@ -12,7 +12,7 @@ import { guard, installPurityGuard, temporaryGuard } from './purity-guard.ts';
 import { type CodeVersions, versionField } from './state-mark-file.ts';
 
 /** A machine's module, imported and checked. */
-export interface LoadedMachine extends Program {
+export interface LoadedMachine extends Program, Pick<LoadedModule, 'warnings'> {
   /** All exports of the module. */
   readonly exports: Readonly<Record<string, unknown>>;
   readonly code: CodeVersions;
@@ -21,7 +21,7 @@ export interface LoadedMachine extends Program {
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** Node imports JavaScript itself, and only the named file is hashed, because stored state marks carry that hash. */
-async function importModule(path: string): Promise<Pick<LoadedModule, 'exports' | 'hash'>> {
+async function importModule(path: string): Promise<Pick<LoadedModule, 'exports' | 'hash' | 'warnings'>> {
   if (isTypeScript(path)) return loadModule(path, 'the machine');
   if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) {
     throw new StartError(`the machine ${path} is not a file; give the path of its JavaScript or TypeScript module`);
@@ -63,7 +63,7 @@ function checkInitial(program: Program, source: string): void {
 /** Imports the operator's module, which runs with all rights of this process. Rejects with a `StartError` if it is unusable. */
 export async function loadMachine(path: string): Promise<LoadedMachine> {
   installPurityGuard();
-  const { exports, hash } = await importModule(path);
+  const { exports, hash, warnings } = await importModule(path);
   const problem = problemOfMachine(exports['default']);
   if (problem !== null) {
     throw new StartError(
@@ -72,7 +72,7 @@ export async function loadMachine(path: string): Promise<LoadedMachine> {
   }
   const machine = exports['default'] as AnyMachine;
   checkInitial({ machine, guard }, path);
-  return { machine, guard, exports, code: codeVersionsOf(hash, machine) };
+  return { machine, guard, exports, warnings, code: codeVersionsOf(hash, machine) };
 }
 
 /** Prepares a valid definition that the calling process has imported itself. Throws a `StartError` if `initial` fails. */

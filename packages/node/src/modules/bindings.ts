@@ -11,8 +11,11 @@ interface Binding {
   readonly identity: unknown;
 }
 
-/** The names of a package or a CommonJS file are `pending` until it has run. A `type` is missing, but may be a type's name. */
-type Resolution = Binding | 'missing' | 'type' | 'ambiguous' | 'pending';
+/**
+ * The names of a package or a CommonJS file are `pending` until it has run. A `type` is missing, but may be a type's name. A key that
+ * a JSON file lacks is `absent`.
+ */
+type Resolution = Binding | 'missing' | 'absent' | 'type' | 'ambiguous' | 'pending';
 
 /** The names that one search has asked each module for. Re-exports may form a cycle. */
 type Asked = Map<Bindings, Set<string>>;
@@ -56,11 +59,14 @@ export class FileBindings implements Bindings {
   hasRun = false;
   private readonly file: string;
   private readonly compiled: Compiled;
+  private readonly warnings: Set<string>;
   private readonly members: Namespace = Object.create(null, { [Symbol.toStringTag]: { value: 'Module' } });
   private isComplete = false;
   private assignedNames: readonly string[] | undefined;
 
-  constructor(file: string, compiled: Compiled) {
+  /** `warnings` collects the imports that are undefined, where Node would refuse the module. Release 0.3.0 ran such modules. */
+  constructor(file: string, compiled: Compiled, warnings: Set<string>) {
+    this.warnings = warnings;
     this.file = file;
     this.compiled = compiled;
   }
@@ -70,12 +76,26 @@ export class FileBindings implements Bindings {
     const imports: Namespace = {};
     for (const [local, wanted] of this.compiled.links.imports) {
       let read: (() => unknown) | undefined;
-      Object.defineProperty(imports, local, { get: () => (read ??= this.bind(wanted))() });
+      const get = this.undefinedIfEarly(() => (read ??= this.bind(wanted))(), local, `${this.file}:${wanted.line}`);
+      Object.defineProperty(imports, local, { get });
     }
     return imports;
   }
 
-  /** Throws a `SyntaxError` if the file imports or re-exports a name that is known not to exist. */
+  /** Reading a variable throws only before its initialization, which an importer can meet only in a cycle. */
+  private undefinedIfEarly(read: () => unknown, name: string, place: string): () => unknown {
+    return () => {
+      try {
+        return read();
+      } catch (error) {
+        if (!(error instanceof ReferenceError)) throw error;
+        this.warnings.add(`an import cycle reads "${name}" before its initialization, so it is undefined (${place})`);
+        return undefined;
+      }
+    };
+  }
+
+  /** Throws a `SyntaxError` if the file imports or re-exports a name that is known not to exist, unless that is optional. */
   check(): void {
     const { imports, exports } = this.compiled.links;
     for (const wanted of [...imports.values(), ...exports.values()])
@@ -85,14 +105,19 @@ export class FileBindings implements Bindings {
   private bind(wanted: Import): () => unknown {
     const found = this.demand(wanted);
     if (found === 'pending') throw new ReferenceError(`Cannot access '${wanted.name}' before initialization`);
-    return found === 'type' ? () => undefined : found.read;
+    return found === 'undefined' ? () => undefined : found.read;
   }
 
-  private demand(wanted: Import): Binding | 'pending' | 'type' {
+  private demand(wanted: Import): Binding | 'pending' | 'undefined' {
     const found = this.follow(wanted, new Map());
-    if (typeof found === 'object' || found === 'pending' || (found === 'type' && wanted.mayBeType)) return found;
-    const problem = found === 'ambiguous' ? 'has conflicting star exports for' : 'does not export';
-    throw new SyntaxError(`"${wanted.specifier}" ${problem} "${wanted.name}" (${this.file}:${wanted.line})`);
+    if (typeof found === 'object' || found === 'pending') return found;
+    if (found === 'type' && wanted.mayBeType) return 'undefined';
+    const verb = found === 'ambiguous' ? 'has conflicting star exports for' : 'does not export';
+    const [problem, place] = [`"${wanted.specifier}" ${verb} "${wanted.name}"`, `(${this.file}:${wanted.line})`];
+    const isOptional = found === 'absent' || (found !== 'ambiguous' && this.compiled.links.optional.has(wanted));
+    if (!isOptional) throw new SyntaxError(`${problem} ${place}`);
+    this.warnings.add(`${problem}, so it is undefined ${place}`);
+    return 'undefined';
   }
 
   private follow({ specifier, name }: Pick<Import, 'specifier' | 'name'>, asked: Asked): Resolution {
@@ -118,6 +143,7 @@ export class FileBindings implements Bindings {
     if (all.includes('ambiguous') || new Set(found.map(({ identity }) => identity)).size > 1) return 'ambiguous';
     if (found[0] !== undefined) return found[0];
     if (all.includes('pending')) return 'pending';
+    if (all.includes('absent')) return 'absent';
     return all.includes('type') || mayExportType(name) ? 'type' : 'missing';
   }
 
@@ -128,7 +154,8 @@ export class FileBindings implements Bindings {
     if (name !== 'default') {
       const exists = name in Object.prototype ? Object.hasOwn(members, name) : name in members;
       const isDeclared = exists || (this.assignedNames ??= commonJsNames(this.compiled.body)).includes(name);
-      return isDeclared ? { read: () => members[name], identity: members } : 'missing';
+      if (isDeclared) return { read: () => members[name], identity: members };
+      return this.file.endsWith('.json') ? 'absent' : 'missing';
     }
     if ((members['__esModule'] || this.compiled.isEsModule) && name in members) return memberOf(members, name);
     return this.compiled.links.exports.size > 0 ? 'missing' : memberOf(this.module, 'exports');
@@ -159,7 +186,10 @@ export class FileBindings implements Bindings {
       const found = name === null ? 'pending' : this.resolve(name, new Map());
       if (found === 'pending') this.isComplete = false;
       else if (name !== null && typeof found === 'object' && !(name in members))
-        Object.defineProperty(members, name, { get: found.read, enumerable: true });
+        Object.defineProperty(members, name, {
+          get: this.undefinedIfEarly(found.read, name, this.file),
+          enumerable: true,
+        });
     }
     return this.isComplete ? Object.preventExtensions(members) : members;
   }

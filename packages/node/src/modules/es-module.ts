@@ -41,6 +41,8 @@ export class Links {
   readonly imports = new Map<string, Import>();
   /** A variable of the module, or what it re-exports, by exported name. */
   readonly exports = new Map<string, string | Import>();
+  /** The imports that the module tests for being undefined, as in `size ?? 50`. */
+  readonly optional = new Set<Import>();
   /** The specifiers of `export *`. */
   readonly stars: string[] = [];
   /** The import in `export default name`. */
@@ -58,6 +60,20 @@ class TypelessParser extends Parser {
 const syntax = { ecmaVersion: 'latest', sourceType: 'module', ranges: true, locations: true } as const;
 const nameOf = (node: Identifier | Literal): string => (node.type === 'Identifier' ? node.name : String(node.value));
 const isNode = (value: unknown): value is AnyNode => typeof (value as Partial<AnyNode> | null)?.type === 'string';
+
+const isNothing = (node: AnyNode): boolean =>
+  (node.type === 'Identifier' && node.name === 'undefined') || (node.type === 'Literal' && node.raw === 'null');
+
+/** The operand that a node tests for having a value, if any. */
+function testedBy(node: AnyNode): AnyNode | undefined {
+  if (node.type === 'LogicalExpression') return node.left;
+  if (node.type === 'IfStatement' || node.type === 'ConditionalExpression') return node.test;
+  if (node.type === 'UnaryExpression') return ['!', 'typeof'].includes(node.operator) ? node.argument : undefined;
+  if (node.type === 'MemberExpression') return node.optional ? node.object : undefined;
+  if (node.type === 'CallExpression') return node.optional ? node.callee : undefined;
+  if (node.type !== 'BinaryExpression') return undefined;
+  return isNothing(node.right) ? node.left : isNothing(node.left) ? node.right : undefined;
+}
 
 class Rewriter {
   readonly links = new Links();
@@ -182,6 +198,9 @@ class Rewriter {
     const [statements, shorthands, callees] = [new Set<number>(), new Set<number>(), new Set<object>()];
     const pending: AnyNode[] = [this.program];
     for (let node = pending.pop(); node !== undefined && this.uses.size > 0; node = pending.pop()) {
+      const tested = testedBy(node);
+      const optional = tested?.type === 'Identifier' && this.uses.has(tested) && this.links.imports.get(tested.name);
+      if (optional) this.links.optional.add(optional);
       if (node.type === 'ExpressionStatement') statements.add(node.start);
       else if (node.type === 'Property' && node.shorthand) shorthands.add(node.start);
       else if (node.type === 'CallExpression') callees.add(node.callee);

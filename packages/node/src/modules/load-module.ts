@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import type { Logger } from '@kimberlite/host';
 import { Owner, runAs } from '../containment/application-code.ts';
 import { nodeHasher } from '../platform/checksums.ts';
 import { StartError } from '../start-error.ts';
@@ -17,6 +18,13 @@ export interface LoadedModule {
   readonly files: readonly string[];
   /** Lets another process load the same version. */
   readonly texts: ModuleTexts;
+  /** The imports that were undefined during the load, each with its file. */
+  readonly warnings?: readonly string[] | undefined;
+}
+
+/** Logs the warnings of a module that a node has taken into use. */
+export function logModuleWarnings(logger: Logger, { warnings = [] }: Pick<LoadedModule, 'warnings'>): void {
+  for (const problem of warnings) logger.write('warn', 'an import of the module is undefined', { problem });
 }
 
 /** A module cannot be used. The message gives the file and line, if they are known. */
@@ -78,9 +86,11 @@ export async function loadModule(path: string, subject = 'the module', texts?: M
   try {
     const exports = await loadAs(subject === 'the machine' ? subject : 'the functions module', () => graph.load(entry));
     const hash = nodeHasher(Buffer.from(JSON.stringify(graph.sources))).slice(0, 12);
-    return { exports, hash, files: [...graph.files], texts: graph.texts };
+    return { exports, hash, files: [...graph.files], texts: graph.texts, warnings: [...graph.warnings] };
   } catch (error) {
     const files = [...graph.files];
-    throw new ModuleError(`${subject} ${path} cannot be imported: ${explain(error, files)}`, files);
+    // An undefined import may be the cause.
+    const problems = [explain(error, files), ...graph.warnings].join('; ');
+    throw new ModuleError(`${subject} ${path} cannot be imported: ${problems}`, files);
   }
 }

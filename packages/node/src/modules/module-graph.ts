@@ -46,6 +46,7 @@ export class ModuleGraph {
   readonly files = new Set<string>();
   /** The text of each file, before that of its imports, in the order of running. */
   readonly sources: string[] = [];
+  readonly warnings = new Set<string>();
   readonly texts: Map<string, { readonly file: string; readonly source: string }>;
   private readonly instances = new Map<string, Instance>();
   private readonly packages = new Map<string, Package>();
@@ -92,7 +93,7 @@ export class ModuleGraph {
     this.files.add(file);
     noteApplicationFile(file);
     const compiled = compile(source, file);
-    const bindings = new FileBindings(file, compiled);
+    const bindings = new FileBindings(file, compiled, this.warnings);
     const main = this.instantiate(file, compiled, bindings);
     const instance: Instance = {
       file,
