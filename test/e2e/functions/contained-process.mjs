@@ -12,6 +12,7 @@ containApplication({
   report: ({ owner, message, stack }) => process.send({ fault: { name: owner?.name, message, stack } }),
   end,
   warn: end,
+  ...JSON.parse(process.argv[2]),
 });
 process.on('SIGTERM', () => process.exit(0)).on('disconnect', () => process.exit(0));
 

@@ -1,6 +1,6 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../support/ports.ts';
 import { until } from '../../support/wait.ts';
 
@@ -17,8 +17,12 @@ interface Reply {
   readonly thrown?: string;
 }
 
-function startContained() {
-  const child = fork(new URL('contained-process.mjs', import.meta.url), { execArgv: [], silent: true });
+/** The short limit keeps the tests of endless callbacks quick. */
+function startContained(options: object = { endlessMs: 100 }) {
+  const child = fork(new URL('contained-process.mjs', import.meta.url), [JSON.stringify(options)], {
+    execArgv: [],
+    silent: true,
+  });
   const faults: Fault[] = [];
   let errors = '';
   child.stderr?.on('data', (text) => {
@@ -183,6 +187,38 @@ test('the trapped methods work as before', async () => {
   const code = `return JSON.stringify([[1, 2, 3].fill(0, 1), [...[7].keys()], Array.from('ab', (c, i) => c + i), 'a b c'.split(/ /, 2),
     'x'.repeat(4e7).split('y').length, Object.keys(Array.prototype)])`;
   expect(await run('ordinary', code)).toEqual({ value: '[[1,0,0],[0],["a0","b1"],["a","b"],1,[]]' });
+});
+
+describe('with the default limit', () => {
+  let contained: ReturnType<typeof startContained>;
+  beforeAll(() => {
+    contained = startContained({});
+  });
+  afterAll(() => void contained.child.kill('SIGKILL'));
+
+  const work =
+    '() => { for (const start = process.cpuUsage(); process.cpuUsage(start).user < 250_000; ); shared.done = true; }';
+
+  test.each([
+    ['a timer', `setTimeout(${work})`],
+    ['code after I/O', `require("node:fs/promises").stat(".").then(${work})`],
+    ['a listener of a signal', `process.once("SIGHUP", ${work}); setTimeout(() => process.emit("SIGHUP"))`],
+  ])('%s that takes long runs to its end', async (name, code) => {
+    await contained.run(name, `shared.done = false; ${code}`);
+    await until('it ends', async () => {
+      const { value } = await contained.run(null, 'return shared.done');
+      return value === true || contained.faultsOf(name).length > 0;
+    });
+    expect(contained.faultsOf(name)).toEqual([]);
+  });
+
+  test('an endless loop that fills the memory is terminated early, and its function then has a short limit', async () => {
+    await contained.run('fills', 'setTimeout(() => { for (const all = []; ; ) all.push(Buffer.alloc(1e6, 1)); })');
+    expect((await contained.firstFault('fills'))?.message).toContain('100 ms without a pause, was filling the memory');
+    await contained.run('fills', `setTimeout(${spin})`);
+    await until('it is terminated again', () => contained.faultsOf('fills').length === 2);
+    expect(contained.faultsOf('fills')[1]?.message).toMatch(/more than (30|100) ms/);
+  });
 });
 
 describe('in a process that ends', () => {

@@ -3,7 +3,7 @@ import { installAllocationTraps } from './allocation-traps.ts';
 import { currentTask, type Owner, type Resource, runAs, taskKey } from './application-code.ts';
 import { installExitTraps } from './exit-traps.ts';
 import { LateBudget } from './late-budget.ts';
-import { isTermination, LateCallbacks } from './late-callbacks.ts';
+import { endlessMsDefault, isTermination, LateCallbacks } from './late-callbacks.ts';
 import { adopt } from './late-resources.ts';
 import { describeThrown, isApplicationPlace, placesOf } from './places.ts';
 import { containProcessListeners } from './process-listeners.ts';
@@ -22,6 +22,8 @@ export interface ContainOptions {
   /** Receives each uncaught error of the node itself, and must end the process. */
   readonly end: (error: unknown) => void;
   readonly warn: (message: string) => void;
+  /** The CPU time after which a late callback counts as endless. @default 5000 */
+  readonly endlessMs?: number;
 }
 
 const stackOverflow = 'Maximum call stack size exceeded';
@@ -74,7 +76,8 @@ export function containApplication(options: ContainOptions): void {
     runAs(null, () => options.report(fault, error));
   };
   const resourceOptions = { budget: new LateBudget(), report };
-  const late = new LateCallbacks(resourceOptions.budget, watchdog);
+  const { endlessMs = endlessMsDefault } = options;
+  const late = new LateCallbacks(resourceOptions.budget, watchdog, endlessMs);
   watchdog.interrupted = late.interrupted;
   watchdog.start((error) =>
     options.warn(`endless loops in timers and promises will not be terminated: ${describeThrown(error).message}`),
@@ -82,7 +85,7 @@ export function containApplication(options: ContainOptions): void {
   catchErrors(options);
   installExitTraps();
   installAllocationTraps();
-  containProcessListeners(report);
+  containProcessListeners(report, endlessMs);
   createHook({
     init: (_id, type, _trigger, resource: Resource) => {
       const task = currentTask();

@@ -1,3 +1,4 @@
+import { getHeapStatistics } from 'node:v8';
 import { activity, kinds, publishActivity, publishOwner, words } from './activity.ts';
 import { currentTask, isInsideCall, type Owner, runAs, type Task } from './application-code.ts';
 import type { LateBudget } from './late-budget.ts';
@@ -7,9 +8,13 @@ import { sampleMs, type Watchdog } from './watchdog.ts';
 // A late callback has no code of the node beneath it on the stack, so it can be terminated without harm to the replica. The limits
 // count this thread's CPU time, so that a paused or starved process terminates no harmless callback.
 
-/** How long one task's callbacks may run in one iteration of the event loop. A primary that is silent for 200 ms is replaced. */
-export const lateMsMax = 100;
-/** For this long after a termination, the owner has the shorter limit. */
+/** One task's callbacks count as endless if they run for this long in one iteration of the event loop. A file's top level has as long. */
+export const endlessMsDefault = 5_000;
+/** The limit of an owner that has had a termination, and of a callback that fills the memory. A primary that is silent for 200 ms is replaced. */
+const suspectMsMax = 100;
+/** A callback fills the memory if it grows the process by this much, or takes half of the free heap. */
+const growthBytesMax = 256 * 1_048_576;
+/** For this long after a termination, the owner has an even shorter limit. */
 const probation = { lastsMs: 60_000, limitMs: 30 } as const;
 /** The limit while a module or package loads. A package whose load was terminated stays broken until a restart. */
 export const loadingMsMax = 15_000;
@@ -38,18 +43,31 @@ interface Usage {
   retries: number;
   /** The thread's CPU time at the last interrupt. */
   cpuMs: number;
+  /** The size of the process at which the task counts as filling the memory. */
+  readonly rssBytesMax: number;
 }
+
+/** The first interrupt follows the watchdog's second sample. */
+const newUsage = (): Usage => ({
+  runningMs: sampleMs,
+  loadingMs: 0,
+  retries: 0,
+  cpuMs: threadCpuMs(),
+  rssBytesMax: process.memoryUsage.rss() + Math.min(growthBytesMax, getHeapStatistics().total_available_size / 2),
+});
 
 /** Times the application's late callbacks, and terminates those that keep the event loop from turning. */
 export class LateCallbacks {
   private readonly budget: LateBudget;
   private readonly watchdog: Watchdog;
+  private readonly endlessMs: number;
   private readonly usages = new Map<Task, Usage>();
   private running: Task | undefined;
   private startedMs = 0;
   private isTurnOpen = false;
 
-  constructor(budget: LateBudget, watchdog: Watchdog) {
+  constructor(budget: LateBudget, watchdog: Watchdog, endlessMs: number) {
+    this.endlessMs = endlessMs;
     this.budget = budget;
     this.watchdog = watchdog;
   }
@@ -63,7 +81,7 @@ export class LateCallbacks {
     if (this.running?.owner.failLoad === null) this.budget.charge(nowMs - this.startedMs);
     this.running = task;
     this.startedMs = nowMs;
-    publishActivity(task === undefined ? kinds.node : kinds.late, task?.owner.id ?? 0, lateMsMax);
+    publishActivity(task === undefined ? kinds.node : kinds.late, task?.owner.id ?? 0, suspectMsMax);
     if (this.isTurnOpen || task === undefined) return;
     runAs(null, () => setImmediate(this.closeTurn));
     this.isTurnOpen = true;
@@ -81,19 +99,20 @@ export class LateCallbacks {
     if (task === undefined || isInsideCall() || !hasStackLeft()) return;
     const { owner } = task;
     publishOwner(owner.id);
-    // The first interrupt follows the watchdog's second sample.
-    const usage = this.usages.get(task) ?? { runningMs: sampleMs, loadingMs: 0, retries: 0, cpuMs: threadCpuMs() };
+    const usage = this.usages.get(task) ?? newUsage();
     this.usages.set(task, usage);
     const frames = this.interruptedFrames();
     const isLoading = owner.failLoad !== null || loadingFrame.test(frames);
-    const limitMs = isLoading ? loadingMsMax : limitOf(owner);
+    const isFilling = process.memoryUsage.rss() > usage.rssBytesMax;
+    const limitMs = isLoading ? loadingMsMax : limitOf(owner, isFilling ? suspectMsMax : this.endlessMs);
     const account = isLoading ? 'loadingMs' : 'runningMs';
     usage[account] += takeElapsedMs(usage, frames);
     if (usage[account] < limitMs) return;
     activity[words.isUrgent] = 1;
     if (unsafeFrame.test(frames) && ++usage.retries <= retriesMax) return;
     this.usages.delete(task);
-    const error = new Error(`it ran for more than ${limitMs} ms without a pause and was terminated`);
+    const also = isFilling && !isLoading ? ', was filling the memory' : '';
+    const error = new Error(`it ran for more than ${limitMs} ms without a pause${also} and was terminated`);
     error.stack = `${error.message}\n${frames}`;
     this.terminate(task, error);
   };
@@ -132,8 +151,11 @@ function hasStackLeft(): boolean {
   }
 }
 
-const limitOf = ({ terminatedAtMs }: Owner): number =>
-  performance.now() - terminatedAtMs < probation.lastsMs ? probation.limitMs : lateMsMax;
+/** Only an owner's first termination waits for `firstMs`, so a recurring fault stalls the node once until the next reload. */
+export function limitOf({ terminatedAtMs }: Owner, firstMs: number): number {
+  if (terminatedAtMs === Number.NEGATIVE_INFINITY) return firstMs;
+  return performance.now() - terminatedAtMs < probation.lastsMs ? probation.limitMs : suspectMsMax;
+}
 
 /** What to charge for the time since the last interrupt. A long gap is a garbage collection, or a system call. */
 function takeElapsedMs(usage: Usage, frames: string): number {

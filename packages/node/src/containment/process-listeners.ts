@@ -1,7 +1,7 @@
 import { syncBuiltinESMExports } from 'node:module';
 import { currentTask, type Owner, runAs, type Task } from './application-code.ts';
 import { applicationSandbox } from './application-sandbox.ts';
-import { isTermination, lateMsMax } from './late-callbacks.ts';
+import { isTermination, limitOf } from './late-callbacks.ts';
 
 // Node calls the listeners of `process` from the node's own callbacks. So each one that the application adds runs in a sandbox, and
 // the application can remove only its own.
@@ -11,7 +11,7 @@ type Listener = (...args: unknown[]) => unknown;
 type Wrapper = Listener & { readonly listener: Listener };
 type Report = (owner: Owner, error: unknown) => void;
 
-/** A logger may flush its files at the exit, when the node no longer serves. */
+/** A logger may flush its files when the node stops or exits, but must not delay that for long. */
 const exitMsMax = 1_000;
 /** The events on which a node stops. */
 const stopEvents: readonly unknown[] = ['SIGINT', 'SIGTERM', 'disconnect'];
@@ -28,13 +28,14 @@ function intercept(name: string, forApplication: (task: Task, args: unknown[], o
   });
 }
 
-function containAdding(report: Report): void {
+function containAdding(report: Report, endlessMs: number): void {
   const sandbox = applicationSandbox();
   const call = (task: Task, event: unknown, run: () => void): void => {
-    const limitMs = event === 'exit' ? exitMsMax : lateMsMax;
+    const limitMs = event === 'exit' || stopEvents.includes(event) ? exitMsMax : limitOf(task.owner, endlessMs);
     const { exitCode } = process;
     try {
       if (runAs(task, () => sandbox.run(run, limitMs)) === 'done') return;
+      task.owner.terminatedAtMs = performance.now();
       report(
         task.owner,
         new Error(`a listener of ${String(event)} ran for more than ${limitMs} ms and was terminated`),
@@ -75,8 +76,8 @@ function remove(event: unknown, found: readonly Wrapper[]): void {
 }
 
 /** Call it before loading the application's module. */
-export function containProcessListeners(report: Report): void {
-  containAdding(report);
+export function containProcessListeners(report: Report, endlessMs: number): void {
+  containAdding(report, endlessMs);
   for (const name of ['off', 'removeListener']) {
     intercept(name, (_task, [event, given]) => {
       const found = applicationListeners(event).filter((wrapper) => wrapper === given || wrapper.listener === given);
