@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { signatures } from '../src/computed/signatures.ts';
 import {
   answerTypes,
@@ -272,4 +272,29 @@ test.each([
   { type: 'DeleteWhere', where: {}, computed: { c: 1 } },
 ])('%j needs protocol version 4', (command) => {
   expect([3, 4].map((version) => validateInVersion({ ...t, ...command }, version).ok)).toEqual([false, true]);
+});
+
+const multiplied = { multiply: ['n', 2] };
+
+test.each([
+  { type: 'Query', computed: { c: { add: [1, multiplied] } } },
+  { type: 'Query', with: { children: { computed: { c: multiplied } } } },
+  { type: 'Query', aggregates: { n: 'count', c: multiplied } },
+  { type: 'UpdateWhere', where: {}, assign: { n: multiplied } },
+  { type: 'DeleteWhere', where: {}, computed: { c: multiplied } },
+])('an operator of a later version is an unknown name in %j', (command) => {
+  const { since } = signatures.multiply;
+  onTestFinished(() => void Object.assign(signatures.multiply, { since }));
+  Object.assign(signatures.multiply, { since: 5 });
+  const text = JSON.stringify({ ...t, ...command });
+  const check = (given: string, version: number) => JSON.stringify(validateInVersion(JSON.parse(given), version));
+  expect(check(text, 4).replaceAll('multiply', 'unknown')).toBe(check(text.replace('multiply', 'unknown'), 4));
+  expect([4, 5].map((version) => JSON.parse(check(text, version)).ok)).toEqual([false, true]);
+});
+
+test('protocol version 4 has the operators of release 0.4.0, and no others', () => {
+  const released = Object.entries(signatures).flatMap(([name, { since }]) => (since <= 4 ? name : []));
+  expect(released.join(' ')).toBe(
+    'add subtract multiply divide quotient remainder round toFixed concat coalesce if eq ne lt lte gt gte and or not cast datePart',
+  );
 });

@@ -2,7 +2,7 @@ import { computedColumnsMax } from '../limits.ts';
 import type { Aggregates, Computed, Query } from '../query/query-types.ts';
 import { VisitLimit } from '../query/where-tree.ts';
 import { isRecord } from '../values/canonical-json.ts';
-import { constantType, type OperatorName, signatures, type TermType } from './signatures.ts';
+import { constantType, isOperator, type OperatorName, signatures, type TermType } from './signatures.ts';
 
 // Reads expressions as they were written. They need not be valid. The SDK loads this file too.
 
@@ -13,9 +13,13 @@ export interface WrittenOperation {
 }
 
 /** Undefined for a name, a constant or a count. */
-export function operationOf(expression: unknown): WrittenOperation | undefined {
+export const operationOf = (expression: unknown): WrittenOperation | undefined =>
+  operationIn(expression, Number.POSITIVE_INFINITY);
+
+/** Like `operationOf`, but an operator of a later protocol version is an unknown name, as it is for the release of `version`. */
+export function operationIn(expression: unknown, version: number): WrittenOperation | undefined {
   if (!isRecord(expression)) return undefined;
-  const operator = Object.keys(expression).find((name): name is OperatorName => Object.hasOwn(signatures, name));
+  const operator = Object.keys(expression).find((name) => isOperator(name, version));
   if (operator === undefined) return undefined;
   const given = expression[operator];
   const items: readonly unknown[] = operator === 'not' ? [given] : Array.isArray(given) ? given : [];

@@ -9,6 +9,8 @@ export type OperatorName = keyof Operands<unknown>;
 export type TermType = ColumnType | 'null';
 
 export interface Signature {
+  /** The first protocol version that accepts the operator. */
+  readonly since: number;
   /** The least and greatest number of operands, without the setting. */
   readonly arity: readonly [number, number];
   /** A last item of the list that is not an expression: one of these words, or a whole number in this range. */
@@ -59,48 +61,60 @@ const many = Number.POSITIVE_INFINITY;
 const placesMax = 38;
 const dateParts: readonly DatePart[] = ['year', 'month', 'day', 'weekday', 'hour', 'minute'];
 
-const division: Signature = { arity: [2, 2], takes: 'two numbers', result: numberType };
+const division: Signature = { since: 4, arity: [2, 2], takes: 'two numbers', result: numberType };
 const comparison: Signature = {
+  since: 4,
   arity: [2, 2],
   takes: 'two values of one type',
   result: (types) => commonType(types) && 'bool',
 };
 const logic: Signature = {
+  since: 4,
   arity: [1, many],
   takes: 'one or more bools',
   result: (types) => (allAmong(types, 'bool', 'json') ? 'bool' : undefined),
 };
 
+/** Rejections list the operators in this order, so a new one goes last. */
 export const signatures: Readonly<Record<OperatorName, Signature>> = {
-  add: { arity: [2, many], takes: 'two or more numbers, or a timestamp and microseconds', result: sumType },
+  add: { since: 4, arity: [2, many], takes: 'two or more numbers, or a timestamp and microseconds', result: sumType },
   subtract: {
+    since: 4,
     arity: [2, 2],
     takes: 'two numbers, two timestamps, or a timestamp and microseconds',
     result: (types) => (types.every((type) => type === 'timestamp') ? 'int' : sumType(types)),
   },
-  multiply: { arity: [2, many], takes: 'two or more numbers', result: numberType },
-  divide: { arity: [2, 2], takes: 'two numbers', result: (types) => numberType([...types, 'float']) },
+  multiply: { since: 4, arity: [2, many], takes: 'two or more numbers', result: numberType },
+  divide: { since: 4, arity: [2, 2], takes: 'two numbers', result: (types) => numberType([...types, 'float']) },
   quotient: division,
   remainder: division,
   round: {
+    since: 4,
     arity: [1, 1],
     setting: { min: -placesMax, max: placesMax },
     takes: 'a number and its decimal places',
     result: numberType,
   },
   toFixed: {
+    since: 4,
     arity: [1, 1],
     setting: { min: 0, max: placesMax },
     takes: 'a number and its decimal places',
     result: (types) => numberType(types) && 'text',
   },
   concat: {
+    since: 4,
     arity: [1, many],
     takes: 'texts, numbers, bools or UUIDs',
     result: (types) => (types.every((type) => canCast(type, 'text')) ? 'text' : undefined),
   },
-  coalesce: { arity: [2, many], takes: 'two or more values of one type', result: commonType },
-  if: { arity: [3, many], takes: 'pairs of a bool and a result, then a default of the same type', result: choiceType },
+  coalesce: { since: 4, arity: [2, many], takes: 'two or more values of one type', result: commonType },
+  if: {
+    since: 4,
+    arity: [3, many],
+    takes: 'pairs of a bool and a result, then a default of the same type',
+    result: choiceType,
+  },
   eq: comparison,
   ne: comparison,
   lt: comparison,
@@ -109,20 +123,26 @@ export const signatures: Readonly<Record<OperatorName, Signature>> = {
   gte: comparison,
   and: logic,
   or: logic,
-  not: { arity: [1, 1], takes: 'a bool', result: (types) => logic.result(types, undefined) },
+  not: { since: 4, arity: [1, 1], takes: 'a bool', result: (types) => logic.result(types, undefined) },
   cast: {
+    since: 4,
     arity: [1, 1],
     setting: { words: ['int', 'float', 'decimal', 'text', 'bool', 'timestamp', 'uuid'] },
     takes: 'a value and a type that it converts to',
     result: ([from = 'null'], to) => (canCast(from, to as TermType) ? (to as TermType) : undefined),
   },
   datePart: {
+    since: 4,
     arity: [1, 1],
     setting: { words: dateParts },
     takes: 'a timestamp and the name of a part',
     result: (types) => (allAmong(types, 'timestamp', 'json') ? 'int' : undefined),
   },
 };
+
+/** Whether a name is that of an operator which protocol `version` accepts. */
+export const isOperator = (name: string, version: number): name is OperatorName =>
+  Object.hasOwn(signatures, name) && version >= signatures[name as OperatorName].since;
 
 export function constantType(value: unknown): TermType {
   if (typeof value === 'number') return Number.isSafeInteger(value) ? 'int' : 'float';

@@ -1,6 +1,6 @@
 import { nestingMax, ok, type Result } from '@kimberlite/base';
-import { operationOf, type WrittenOperation } from '../computed/expression-tree.ts';
-import { type Signature, signatures } from '../computed/signatures.ts';
+import { operationIn, type WrittenOperation } from '../computed/expression-tree.ts';
+import { isOperator, type Signature, signatures } from '../computed/signatures.ts';
 import type { KernelError } from '../error.ts';
 import { computedColumnsMax, expressionTermsMax, withRelationsMax } from '../limits.ts';
 import type { Computed, Expression } from '../query/query-types.ts';
@@ -102,14 +102,13 @@ export function checkExpression(value: unknown, path: string, scope: QueryScope,
   if (typeof value !== 'object' || value === null) return checkConstant(value, path) as Checked;
   if (depth >= nestingMax) return broken(path, 'is nested too deeply; give a part its own computed column');
   const members: Unknowns = isRecord(value) ? value : {};
-  const operation = operationOf(members);
+  const operation = operationIn(members, scope.version);
   if (operation !== undefined) return checkOperation(members, operation, path, scope, depth);
   if ('count' in members) return checkCount(members, path, scope, depth);
-  if (Object.keys(members).join() !== 'value')
-    return broken(
-      path,
-      `must be a column, a constant, or an object with one of: value, count, ${Object.keys(signatures).join(', ')}`,
-    );
+  if (Object.keys(members).join() !== 'value') {
+    const known = Object.keys(signatures).filter((name) => isOperator(name, scope.version));
+    return broken(path, `must be a column, a constant, or an object with one of: value, count, ${known.join(', ')}`);
+  }
   const constant = checkConstant(members['value'], `${path}.value`);
   return constant.ok ? ok({ value: constant.value } as Expression) : constant;
 }

@@ -10,7 +10,7 @@ import { checkColumnPath } from './validate-column-path.ts';
 import { checkMembers, checkName, checkTenantId, checkWhole, invalid, type Unknowns } from './validate-value.ts';
 import { checkWhere } from './validate-where.ts';
 import { checkWithTypes } from './validate-types.ts';
-import { operationOf } from '../computed/expression-tree.ts';
+import { operationIn, operationOf } from '../computed/expression-tree.ts';
 import { withCountsComputed } from '../computed/with-counts.ts';
 import { checkComputed, checkExpression, type QueryScope, queryScope, tooManyRelations } from './validate-computed.ts';
 import { checkSearch } from './validate-search.ts';
@@ -218,7 +218,7 @@ function groupingProblem(value: Unknowns, scope: QueryScope, into: Mutable<Query
   if (groupBy.value.length > 0) into.groupBy = groupBy.value;
   if (value['aggregates'] !== undefined) {
     const aggregates = checkAggregates(value['aggregates'], groupBy.value.map(groupName), version, (given, path) =>
-      isInForce('computed-columns', version) && operationOf(given) ? checkExpression(given, path, scope) : undefined,
+      operationIn(given, version) ? checkExpression(given, path, scope) : undefined,
     );
     if (!aggregates.ok) return aggregates.error;
     if (groupBy.value.length === 0 && Object.values(aggregates.value).every(operationOf))
