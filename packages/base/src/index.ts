@@ -11,6 +11,7 @@ export * from './versions.ts';
 export * from './prepare.ts';
 export * from './random.ts';
 export * from './recovered.ts';
+export type { Lenient, Omittable } from './released-types.ts';
 export * from './result.ts';
 export * from './segment.ts';
 export * from './sha256.ts';

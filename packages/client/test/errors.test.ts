@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { type KernelError, validate } from '@kimberlite/kernel';
 import { describe, expect, it } from 'vitest';
 import { Kernel } from '../../kernel/test/kernel.ts';
+import { KimberliteError } from '../src/session/failure.ts';
 import { before, failures, type Provoked, rejections } from './error-catalogue.ts';
 
 // This test generates the page: UPDATE_ERRORS=1 npx vitest run packages/client/test/errors.test.ts
@@ -74,4 +75,18 @@ describe('errors', () => {
     if (process.env['UPDATE_ERRORS'] === '1') writeFileSync(page, written());
     expect(readFileSync(page, 'utf8')).toBe(written());
   });
+});
+
+it('a subclass of KimberliteError can assign its own fields', () => {
+  const fields = [{ path: 'name', message: 'is missing' }];
+  const from = { code: 'InvalidCommand', message: '', outcome: 'not-applied', retryable: false } as const;
+  class FormError extends KimberliteError {
+    constructor() {
+      super({ details: { fields }, ...from });
+      Object.assign(this, { fields: { name: 'is missing' } });
+    }
+  }
+  expect(new FormError().fields).toEqual({ name: 'is missing' });
+  expect(new KimberliteError({ details: { fields }, ...from }).fields).toEqual(fields);
+  expect(new KimberliteError(from).fields).toEqual([]);
 });

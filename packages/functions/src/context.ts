@@ -1,3 +1,4 @@
+import type { Omittable } from '@kimberlite/base';
 import type { CallTiming, Known, TableDefinition } from '@kimberlite/client/internal';
 import type { Row } from '@kimberlite/kernel';
 import type { MutationTable, QueryTable, UntypedMutationTable, UntypedQueryTable } from './table-types.ts';
@@ -41,6 +42,12 @@ export interface MutationContext extends QueryContext {
   readonly now: Date;
 }
 
+/** The {@link MutationContext} that a node passes to a handler. */
+export interface HandlerContext extends MutationContext {
+  /** Unlike a fake transaction, it omits no method. */
+  readonly tx: Required<MutationTransaction>;
+}
+
 /** Reads one snapshot of a tenant. An error of any method fails the call, even if the handler catches it. */
 export interface QueryTransaction {
   /** Returns a handle whose types follow from the definition. */
@@ -72,8 +79,21 @@ export interface StartOptions {
   readonly at?: Date | string | number;
 }
 
+/** The methods of a {@link MutationTransaction} for started actions. A fake transaction may omit them. */
+interface ActionControls {
+  /**
+   * Starts an action if the call commits. It runs at least once, also through failovers, and is retried if it fails.
+   * @returns The id that all its attempts share, which is its key in `$actions`.
+   */
+  start(action: string, input?: unknown, options?: StartOptions): { readonly runId: string };
+  /** Gives a failed action all its attempts again, or ends the wait of a pending one. Returns whether it did either. */
+  retryAction(runId: string): { readonly retried: boolean };
+  /** Removes a started action, and returns whether it existed. A running attempt is aborted within seconds. */
+  cancelAction(runId: string): { readonly cancelled: boolean };
+}
+
 /** Reads and writes a tenant, and sees its own writes. An error of any method fails the call, even if the handler catches it. */
-export interface MutationTransaction {
+export interface MutationTransaction extends Omittable<ActionControls> {
   /** Returns a handle whose types follow from the definition. */
   table<D extends TableDefinition>(definition: Known<D>): MutationTable<D>;
   /** Returns an untyped handle for a table or projection. */
@@ -94,13 +114,4 @@ export interface MutationTransaction {
   ): { readonly dueAt: number; readonly skipped: boolean };
   /** Removes a timer, and returns whether it was pending. */
   cancel(timer: string): { readonly cancelled: boolean };
-  /**
-   * Starts an action if the call commits. It runs at least once, also through failovers, and is retried if it fails.
-   * @returns The id that all its attempts share, which is its key in `$actions`.
-   */
-  start(action: string, input?: unknown, options?: StartOptions): { readonly runId: string };
-  /** Gives a failed action all its attempts again, or ends the wait of a pending one. Returns whether it did either. */
-  retryAction(runId: string): { readonly retried: boolean };
-  /** Removes a started action, and returns whether it existed. A running attempt is aborted within seconds. */
-  cancelAction(runId: string): { readonly cancelled: boolean };
 }

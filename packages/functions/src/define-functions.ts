@@ -1,6 +1,6 @@
 import { isName } from '@kimberlite/kernel';
 import type { z } from 'zod';
-import type { MutationContext, PublicContext, QueryContext } from './context.ts';
+import type { HandlerContext, PublicContext, QueryContext } from './context.ts';
 import {
   type Calls,
   type FunctionOptions,
@@ -85,7 +85,7 @@ export function mutation<
   Public extends boolean = false,
 >(
   input: Schema,
-  handler: ((context: PublicContext<MutationContext, Public>, input: z.output<Schema>) => Returned) &
+  handler: ((context: PublicContext<HandlerContext, Public>, input: z.output<Schema>) => Returned) &
     Synchronous<Returned>,
   options: FunctionOptions<Role, Public> = {},
 ): Mutation<z.input<Schema>, Returned, NoInfer<Role>> {
@@ -98,7 +98,7 @@ export function mutation<
     ...access,
   };
 }
-mutation.use = middlewareFor<MutationDefiner<MutationContext, never>['use']>(mutation, composeSync);
+mutation.use = middlewareFor<MutationDefiner<HandlerContext, never>['use']>(mutation, composeSync);
 
 /**
  * Defines a function that reads from one snapshot. Clients can follow its result with `live`.

@@ -1,3 +1,4 @@
+import type { Omittable } from '@kimberlite/base';
 import type { z } from 'zod';
 import type { ActionContext, RouteContext } from './action-types.ts';
 import type { MutationContext, QueryContext } from './context.ts';
@@ -134,5 +135,20 @@ export interface Types<Input, Returned> {
   readonly rejection: Extract<Returned, Rejection>;
 }
 
+// Programs of release 0.3.0 read `input` and call `handler` on any member of `Functions`. The parameters of a method are bivariant, so
+// every `Action` and `Route` fits these two types, and the reverse.
+
+/** An {@link Action} in {@link Functions}. */
+export interface ListedAction extends Omit<Action, 'handler'> {
+  /** Needs an `ActionContext`. */
+  handler(context: ActionContext | MutationContext, input: never): unknown;
+}
+
+/** A {@link Route} in {@link Functions}. It has no `input`, so test `kind` before you read that. */
+export interface ListedRoute extends Omit<Route, 'handler'>, Omittable<Pick<Action, 'input'>>, Pick<Action, 'types'> {
+  /** Needs a `RouteContext`. */
+  handler(context: RouteContext | MutationContext, request: Request): Response | Promise<Response>;
+}
+
 /** The default export of a module of functions, by name. */
-export type Functions = Readonly<Record<string, Mutation | Query | Action | Route>>;
+export type Functions = Readonly<Record<string, Mutation | Query | ListedAction | ListedRoute>>;

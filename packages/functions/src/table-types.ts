@@ -9,10 +9,11 @@ import type {
   KeyOf,
   None,
   Only,
-  OrderNames,
+  OrderIn,
   ResultOf,
   RowInput,
   Selected,
+  SelectIn,
   SelectNames,
   TableDefinition,
   TableQueryInput,
@@ -43,8 +44,8 @@ export interface QueryTable<D extends TableDefinition> {
   query<
     const G extends Grouping<Computing<D, C>> = never,
     const A extends AggregatesOf<Computing<D, C>> = None,
-    const S extends SelectNames<Computing<D, C, W>, G, A> | '*' = '*',
-    const O extends OrderNames<Computing<D, C, W>, G, A> = never,
+    const S extends SelectIn<D, C, W, G, A> = '*',
+    const O extends OrderIn<D, C, W, G, A> = never,
     const W = None,
     const C = None,
   >(

@@ -1,3 +1,4 @@
+import type { Omittable } from '@kimberlite/base';
 import type { Token } from '../access/token-source.ts';
 import type { TenantClientOptions } from '../driver/open-driver.ts';
 import type {
@@ -132,10 +133,8 @@ export interface ConnectFunctionsOptions extends TenantClientOptions {
   readonly waitForConnection?: boolean | undefined;
 }
 
-/** A client that only calls functions, returned by {@link connectFunctions}. It reconnects and follows failovers automatically. */
-export interface FunctionsClient<App = AnyFunctions> extends AsyncDisposable {
-  /** The functions by name, as `Tenant.functions` returns them. */
-  readonly api: FunctionsApi<App>;
+/** The members of a {@link FunctionsClient} that a user interface needs. A fake client may omit them. */
+interface ClientControls<App> {
   /** The state of the connection. */
   readonly connection: Store<ConnectionState>;
   /**
@@ -170,6 +169,12 @@ export interface FunctionsClient<App = AnyFunctions> extends AsyncDisposable {
    * if the client has had live queries, or if the results are another user's.
    */
   hydrate(preloaded: string): void;
+}
+
+/** A client that only calls functions, returned by {@link connectFunctions}. It reconnects and follows failovers automatically. */
+export interface FunctionsClient<App = AnyFunctions> extends AsyncDisposable, Omittable<ClientControls<App>> {
+  /** The functions by name, as `Tenant.functions` returns them. */
+  readonly api: FunctionsApi<App>;
   /** Closes the connections and ends all live queries. Pending calls fail with `Closed`. */
   close(): Promise<void>;
 }

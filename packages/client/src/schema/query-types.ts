@@ -1,3 +1,4 @@
+import type { Lenient } from '@kimberlite/base';
 import type { Constant, Nulls, Operation, RelatedCount, TextSearch, TimeGroup } from '@kimberlite/kernel';
 import type { WhereInput } from '../calls/typed-rows.ts';
 import type {
@@ -181,6 +182,19 @@ export type SelectNames<D extends TableDefinition, G = never, A = None> = [G | k
   ? Selectable<D> | Paths<D, TypeName>
   : GroupName<G> | (keyof A & string);
 
+// In both types, the first member adds no name. The compiler can resolve it while `W` is a type parameter.
+
+/** What `select` may name in a query with the computed columns `C` and the `with` `W`. */
+export type SelectIn<D extends TableDefinition, C, W, G, A> =
+  | SelectNames<Computing<D, C>, G, A>
+  | SelectNames<Computing<D, C, W>, G, A>
+  | '*';
+
+/** What `orderBy` may name in a query with the computed columns `C` and the `with` `W`. */
+export type OrderIn<D extends TableDefinition, C, W, G, A> =
+  | OrderNames<Computing<D, C>, G, A>
+  | OrderNames<Computing<D, C, W>, G, A>;
+
 type ComputedIn<Q> = 'computed' extends keyof Q ? NonNullable<Q['computed']> : None;
 
 /** The table of the level `Q` of a `with`, with that level's computed columns. */
@@ -198,7 +212,7 @@ export interface RelatedRowQuery<D extends TableDefinition, Q = None> {
    */
   readonly select?: readonly (SelectNames<LevelOf<D, Q>> | '*')[];
   /** Adds related rows to these in turn. */
-  readonly with?: WithOf<D, NestedOf<Q>>;
+  readonly with?: CheckedWith<D, NestedOf<Q>>;
 }
 
 /** What to return of the rows that refer to a row. */
@@ -228,6 +242,9 @@ export type WithOf<D extends TableDefinition, W = None> = [RelationNames<D>] ext
             ? RelatedRowsQuery<TableAt<D, N>, Member<W, N>>
             : RelatedRowQuery<TableAt<D, N>, Member<W, N>>);
     };
+
+/** The {@link WithOf} for `W`. If that is a type parameter, its computed columns are not checked. */
+type CheckedWith<D extends TableDefinition, W> = Lenient<W, WithOf<D, W>, WithOf<D>>;
 
 /** The columns and paths that `S` names. */
 export type Selected<D extends TableDefinition, S, Int> = [Extract<S, `${string}.${string}`>] extends [never]
@@ -281,7 +298,7 @@ export interface TypedQuery<D extends TableDefinition, G = never, A = never, S =
   /** Conditions on the groups. They name the result's columns. */
   readonly having?: NoInfer<HavingOf<Computing<D, C>, G, A>>;
   /** Adds related rows to each row; see {@link WithOf}. A grouped query cannot have it. */
-  readonly with?: Checked<W, NoInfer<[G | keyof A] extends [never] ? WithOf<D, W> : never>>;
+  readonly with?: Checked<W, NoInfer<[G | keyof A] extends [never] ? CheckedWith<D, W> : never>>;
   /**
    * The columns to return. May include `*`, `$version`, `$expiresAt` and paths through references.
    * @default all columns of the table

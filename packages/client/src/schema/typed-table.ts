@@ -1,3 +1,4 @@
+import type { Omittable } from '@kimberlite/base';
 import type { MomentInput } from '@kimberlite/kernel';
 import type { QueryResult, ReadOptions, ScanOptions } from '../calls/call-types.ts';
 import type { Loaded, LoadOptions } from '../calls/load.ts';
@@ -12,9 +13,10 @@ import type {
   AggregatesOf,
   Grouping,
   GuardOf,
-  OrderNames,
+  OrderIn,
   ResultOf,
   Selected,
+  SelectIn,
   SelectNames,
   TypedQuery,
 } from './query-types.ts';
@@ -45,17 +47,7 @@ interface Page extends Past {
   readonly explain?: boolean;
 }
 
-/**
- * A handle for a defined table, returned by `Tenant.table`. Timestamps are Dates, conditions follow SQL's null rules,
- * and an `undefined` field of a row is absent. A failed call rejects with a `KimberliteError`.
- * @typeParam Int How int columns are returned: `bigint` for a client with `ints: 'bigint'`.
- */
-export interface TypedTable<D extends TableDefinition, Int = number> extends TableWrites<Defined<D, Int>, 'client'> {
-  /** The id of the tenant that owns the table. */
-  readonly tenantId: number;
-  /** The name of the table. */
-  readonly name: string;
-
+interface Loading<D extends TableDefinition> {
   /**
    * Inserts any number of rows, in order, in batches that fit a request. **It is not atomic.** If a batch fails, the earlier
    * ones stay, and the error's `details.loaded` is their number of rows.
@@ -67,6 +59,20 @@ export interface TypedTable<D extends TableDefinition, Int = number> extends Tab
       | AsyncIterable<Writing<InsertOf<D>, Given>>,
     options?: LoadOptions & Expiry<Date>,
   ): Promise<Loaded>;
+}
+
+/**
+ * A handle for a defined table, returned by `Tenant.table`. Timestamps are Dates, conditions follow SQL's null rules,
+ * and an `undefined` field of a row is absent. A failed call rejects with a `KimberliteError`.
+ * @typeParam Int How int columns are returned: `bigint` for a client with `ints: 'bigint'`.
+ */
+export interface TypedTable<D extends TableDefinition, Int = number>
+  extends TableWrites<Defined<D, Int>, 'client'>,
+    Omittable<Loading<D>> {
+  /** The id of the tenant that owns the table. */
+  readonly tenantId: number;
+  /** The name of the table. */
+  readonly name: string;
 
   /** Returns the row with this primary key, or null if there is none. */
   get<S extends SelectNames<D> | '*' = '*'>(
@@ -82,8 +88,8 @@ export interface TypedTable<D extends TableDefinition, Int = number> extends Tab
   query<
     const G extends Grouping<Computing<D, C>> = never,
     const A extends AggregatesOf<Computing<D, C>> = None,
-    const S extends SelectNames<Computing<D, C, W>, G, A> | '*' = '*',
-    const O extends OrderNames<Computing<D, C, W>, G, A> = never,
+    const S extends SelectIn<D, C, W, G, A> = '*',
+    const O extends OrderIn<D, C, W, G, A> = never,
     const W = None,
     const C = None,
   >(
@@ -95,8 +101,8 @@ export interface TypedTable<D extends TableDefinition, Int = number> extends Tab
   scan<
     const G extends Grouping<Computing<D, C>> = never,
     const A extends AggregatesOf<Computing<D, C>> = None,
-    const S extends SelectNames<Computing<D, C, W>, G, A> | '*' = '*',
-    const O extends OrderNames<Computing<D, C, W>, G, A> = never,
+    const S extends SelectIn<D, C, W, G, A> = '*',
+    const O extends OrderIn<D, C, W, G, A> = never,
     const W = None,
     const C = None,
   >(
@@ -108,8 +114,8 @@ export interface TypedTable<D extends TableDefinition, Int = number> extends Tab
   live<
     const G extends Grouping<Computing<D, C>> = never,
     const A extends AggregatesOf<Computing<D, C>> = None,
-    const S extends SelectNames<Computing<D, C, W>, G, A> | '*' = '*',
-    const O extends OrderNames<Computing<D, C, W>, G, A> = never,
+    const S extends SelectIn<D, C, W, G, A> = '*',
+    const O extends OrderIn<D, C, W, G, A> = never,
     const W = None,
     const C = None,
   >(
@@ -146,8 +152,8 @@ export interface TypedReadingTable<D extends TableDefinition, Int = number> exte
   query<
     const G extends Grouping<Computing<D, C>> = never,
     const A extends AggregatesOf<Computing<D, C>> = None,
-    const S extends SelectNames<Computing<D, C, W>, G, A> | '*' = '*',
-    const O extends OrderNames<Computing<D, C, W>, G, A> = never,
+    const S extends SelectIn<D, C, W, G, A> = '*',
+    const O extends OrderIn<D, C, W, G, A> = never,
     const W = None,
     const C = None,
   >(
@@ -158,8 +164,8 @@ export interface TypedReadingTable<D extends TableDefinition, Int = number> exte
   scan<
     const G extends Grouping<Computing<D, C>> = never,
     const A extends AggregatesOf<Computing<D, C>> = None,
-    const S extends SelectNames<Computing<D, C, W>, G, A> | '*' = '*',
-    const O extends OrderNames<Computing<D, C, W>, G, A> = never,
+    const S extends SelectIn<D, C, W, G, A> = '*',
+    const O extends OrderIn<D, C, W, G, A> = never,
     const W = None,
     const C = None,
   >(

@@ -1,3 +1,4 @@
+import type { Lenient } from '@kimberlite/base';
 import type { FieldError, KernelErrorCode } from '@kimberlite/kernel';
 
 /** Codes for failures other than a rejection of the command or query itself. */
@@ -68,6 +69,7 @@ export const closedFailure = (): CallFailure => failure('Closed', 'not-applied',
  *   if (!(error instanceof KimberliteError && error.code === 'DuplicateKey')) throw error;
  * }
  */
+// oxlint-disable-next-line typescript/no-unsafe-declaration-merging -- the static block defines the merged member.
 export class KimberliteError extends Error {
   override readonly name = 'KimberliteError';
   /** The kind of failure. Codes are stable across releases. */
@@ -93,9 +95,16 @@ export class KimberliteError extends Error {
     this.details = from.details ?? {};
   }
 
-  /** What a function's schema has refused in its input. It is empty for any other error. */
-  get fields(): readonly FieldError[] {
-    return (this.details['fields'] ?? []) as readonly FieldError[];
+  static {
+    Object.defineProperty(this.prototype, 'fields', {
+      configurable: true,
+      get(this: KimberliteError): unknown {
+        return this.details['fields'] ?? [];
+      },
+      set(this: KimberliteError, value: unknown): void {
+        Object.defineProperty(this, 'fields', { value, configurable: true, enumerable: true, writable: true });
+      },
+    });
   }
 
   /** Returns the error as the CLI's `--json` prints it, with `details` merged into the top level. */
@@ -103,4 +112,10 @@ export class KimberliteError extends Error {
     const { code, message, outcome, retryable } = this;
     return { ...this.details, code, message, outcome, retryable };
   }
+}
+
+// Release 0.3.0 had no `fields`, so a subclass may declare its own, of any type, as a property or an accessor.
+export interface KimberliteError {
+  /** What a function's schema has refused in its input. It is empty for any other error. */
+  readonly fields: Lenient<this, readonly FieldError[], unknown>;
 }

@@ -1,4 +1,4 @@
-import type { ClientId, ClusterId, Hasher, RandomState } from '@kimberlite/base';
+import type { ClientId, ClusterId, Hasher, Omittable, RandomState } from '@kimberlite/base';
 import type { Outcome } from '@kimberlite/kernel';
 import type { ClientCodec, MemberAddress, TypedAnswer } from '@kimberlite/wire/client';
 import type { Credentials } from './credentials.ts';
@@ -148,18 +148,22 @@ export interface SessionView {
   readonly troubles: readonly string[];
 }
 
-/** The client protocol as a pure state machine. The caller provides sockets and time. */
-export interface ClientSession {
-  /** Handles one input and returns the resulting outputs. `nowMs` must never decrease. */
-  readonly step: (input: SessionInput, nowMs: number) => readonly SessionOutput[];
-  /** Returns the milliseconds until a `tick` is due, or null if none is needed. */
-  readonly tickInMs: () => number | null;
+/** The forms of calls that the cluster accepts. */
+interface AcceptedForms {
   /** Returns whether the cluster is known to accept calls in compact form. Once true, it stays true. */
   readonly acceptsCompact: () => boolean;
   /** Whether commands from `encodeShapedCommand` may be sent. Once true, it stays true. */
   readonly acceptsShapes: () => boolean;
   /** Whether calls may carry `types`. Once true, it stays true. */
   readonly acceptsTypes: () => boolean;
+}
+
+/** The client protocol as a pure state machine. The caller provides sockets and time. */
+export interface ClientSession extends Omittable<AcceptedForms> {
+  /** Handles one input and returns the resulting outputs. `nowMs` must never decrease. */
+  readonly step: (input: SessionInput, nowMs: number) => readonly SessionOutput[];
+  /** Returns the milliseconds until a `tick` is due, or null if none is needed. */
+  readonly tickInMs: () => number | null;
   /** Returns a snapshot of the session. */
   readonly look: () => SessionView;
 }

@@ -121,6 +121,17 @@ function overloadsOf(checker: Checker, name: string, nodes: readonly ast.Node[])
   return documented.length === 0 ? all.slice(0, 1) : documented.toSorted((a, b) => examples(b) - examples(a));
 }
 
+/** An argument of `Omittable` or `Lenient`. Those exist for released programs, so the reference shows the argument instead. */
+function argumentOf(wrapper: string, index: number, node: ast.Node): ast.TypeNode | undefined {
+  const isReference = ast.isTypeReferenceNode(node) || ast.isExpressionWithTypeArguments(node);
+  return isReference && node.getText().startsWith(`${wrapper}<`) ? node.typeArguments?.[index] : undefined;
+}
+
+const declaredMembers = (nodes: readonly (ast.Node | undefined)[]): ast.Node[] =>
+  nodes.flatMap((node) =>
+    node && (ast.isClassDeclaration(node) || ast.isInterfaceDeclaration(node)) ? [...node.members] : [],
+  );
+
 function membersOf(checker: Checker, members: readonly ast.Node[]): Pick<Declaration, 'fields' | 'methods'> {
   const fields: Field[] = [];
   const callables = new Map<string, ast.Node[]>();
@@ -134,11 +145,12 @@ function membersOf(checker: Checker, members: readonly ast.Node[]): Pick<Declara
     if (callableOf(member) !== undefined) callables.set(text, [...(callables.get(text) ?? []), member]);
     else if (type !== undefined && !text.startsWith('[')) {
       const doc = docstringOf(member);
+      const shown = argumentOf('Lenient', 1, type) ?? type;
       fields.push({
         name: text + (postfixToken?.getText() ?? ''),
-        type: type.getText(),
+        type: shown.getText(),
         doc,
-        uses: typesIn(checker, [type]),
+        uses: typesIn(checker, [shown]),
       });
     }
   }
@@ -183,13 +195,21 @@ export function declarationOf(checker: Checker, { name, declarations }: Declared
     if (node.members.some(ast.isIndexSignatureDeclaration)) {
       return { ...plain, code: upTo(node.end), uses: typesIn(checker, [node]) };
     }
-    const bases = (node.heritageClauses ?? []).filter(({ token }) => token === ast.SyntaxKind.ExtendsKeyword);
+    const listed = (node.heritageClauses ?? [])
+      .filter(({ token }) => token === ast.SyntaxKind.ExtendsKeyword)
+      .flatMap(({ types }) => [...types]);
+    const bases = listed.filter((base) => argumentOf('Omittable', 0, base) === undefined);
+    const inlined = listed.map((base) =>
+      typesIn(checker, [argumentOf('Omittable', 0, base)])[0]?.declarations[0]?.resolve(),
+    );
     const head = upTo(node.members.pos - 1)
       .replace(/\s+implements .*/s, '')
+      .replace(/(,|\s+extends)\s+Omittable<.*/s, '')
       .trim();
     const code = bases.length > 0 || node.typeParameters !== undefined ? head : null;
-    const extended = bases.flatMap(({ types }) => [...types].flatMap((base) => typesIn(checker, [base]).slice(0, 1)));
-    return { ...plain, code, ...membersOf(checker, node.members), bases: extended, uses: typesIn(checker, bases) };
+    const extended = bases.flatMap((base) => typesIn(checker, [base]).slice(0, 1));
+    const members = membersOf(checker, declaredMembers([...nodes, ...inlined]));
+    return { ...plain, code, ...members, bases: extended, uses: typesIn(checker, bases) };
   }
   const type = ast.isVariableDeclaration(node) ? node.type : undefined;
   return { ...plain, code: type === undefined ? null : `const ${upTo(type.end)}`, uses: typesIn(checker, [type]) };
