@@ -47,6 +47,45 @@ test('an export names and leaves out a unique index that has failed, so that it 
   expect(err).toContain('index "by_v"');
 });
 
+/** An export whose last two rows have these names, under a unique index that ignores case. */
+function unitsExport(count: number, ...last: string[]): string {
+  const at = { tenantId: 1, table: 't' };
+  const names = [...Array.from({ length: count - last.length }, (_, i) => `unit ${i}`), ...last];
+  const commands = [
+    { type: 'CreateTenant', tenantId: 1, name: 'one' },
+    { type: 'CreateTable', ...at, columns: { id: 'int', name: 'text' }, primaryKey: ['id'] },
+    ...names.map((name, id) => ({ type: 'Upsert', ...at, row: { id, name } })),
+    { type: 'CreateIndex', ...at, index: 'by_name', columns: ['name'], unique: true, ignoreCase: true },
+  ];
+  return commands.map((command) => JSON.stringify(command)).join('\n');
+}
+
+// The larger index is built in the background.
+test.each([2, 1_100])(
+  '%i rows with texts that 0.3.0 told apart import, and so does their next export',
+  async (count) => {
+    let file = unitsExport(count, '\u00b5m', '\u03bcm');
+    for (let round = 0; round < 2; round++) {
+      const { code, err } = await cli(['import', '-'], { stdin: file });
+      expect([code, err]).toEqual([0, expect.stringContaining('Index "by_name" keeps rows')]);
+      expect(await rows()).toHaveLength(count);
+      expect(await rows('$indexes')).toMatchObject([{ state: 'ready', unique: true, ignoreCase: true }]);
+      await exec({ type: 'Insert', table: 't', row: { id: -1, name: 'so' } });
+      await expect(exec({ type: 'Insert', table: 't', row: { id: -2, name: '\u017fO' } })).rejects.toThrow(
+        'UniqueViolation',
+      );
+      await exec({ type: 'Delete', table: 't', key: { id: -1 } });
+      file = (await cli(['export'])).out;
+      await exec({ type: 'DeleteTenant' });
+    }
+  },
+);
+
+test.each([2, 1_100])('%i rows with duplicates under both foldings still fail to import', async (count) => {
+  const { code, err } = await cli(['import', '-'], { stdin: unitsExport(count, 'km', 'KM') });
+  expect([code, err]).toEqual([1, expect.stringContaining('unique index "by_name"')]);
+});
+
 test('a json default that is a string stays one, even if it reads as an array or object', async () => {
   const defaults = { a: '[1]', b: [1], c: '{}', d: {} };
   const columns = Object.entries(defaults).map(([name, value]) => [name, { type: 'json', default: value }]);

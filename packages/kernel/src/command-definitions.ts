@@ -109,7 +109,13 @@ export const commandDefinitions = {
   // Index names belong to the tenant, and a drop does not say which table it affects.
   CreateIndex: {
     ...tenantAdmin,
-    members: { 1: [...ofTable, 'index', 'columns', 'unique'], 2: ['ifNotExists'], 3: ['ignoreCase'], 4: ['search'] },
+    members: {
+      1: [...ofTable, 'index', 'columns', 'unique'],
+      2: ['ifNotExists'],
+      3: ['ignoreCase'],
+      4: ['search'],
+      5: ['partialFolding'],
+    },
     addsData: true,
   },
   CreateProjection: {

@@ -157,6 +157,8 @@ export interface CreateIndex extends Creating {
   readonly ignoreCase?: boolean;
   /** Indexes the words of the columns, for a query's `search`. Needs protocol version 4. */
   readonly search?: boolean;
+  /** With `ignoreCase`, accepts existing rows that release 0.3.0 told apart, such as `µm` and `μm`. Needs protocol version 5. */
+  readonly partialFolding?: boolean;
 }
 
 export interface DropIndex extends Dropping {

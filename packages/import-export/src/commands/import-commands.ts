@@ -31,6 +31,7 @@ import { createTenant } from './create-tenant.ts';
 import { definitionConflict } from './definition-conflict.ts';
 import { FileTables } from './file-tables.ts';
 import { TimerImport } from './import-timers.ts';
+import { createWithPartialFolding, partialFoldingNote, rebuildWithPartialFolding } from './partial-folding.ts';
 
 /** Commands in flight. They still take effect in order. */
 const inFlightMax = 1_024;
@@ -250,12 +251,19 @@ class Import {
     const makes = tenantOf(command, ['CreateTenant']);
     // An older cluster may refuse the first form of a CreateTenant, and with it the other commands of its request.
     if (makes !== undefined) await this.settle(0);
-    const send = makes !== undefined ? createTenant : isDefinition ? define : executeOne;
+    const send = makes !== undefined ? createTenant : isDefinition ? this.define : executeOne;
     const row = isLeftOut ? Promise.resolve(nothing) : send(client, command, options);
     this.waiting.push({ item, row, makes });
     // Rows must not reach a table before it is known to be the right one.
     await this.settle(isDefinition || makes !== undefined ? 0 : inFlightMax - 1);
   }
+
+  private readonly define: typeof define = async (client, command, options) => {
+    const first = await define(client, command, options);
+    const second = await createWithPartialFolding(client, command, first, options);
+    if (second !== null) this.reporter.note(partialFoldingNote(String(derivedOf(command)?.name)));
+    return second ?? first;
+  };
 
   /** Later lines may rely on the new schema, so they wait until the cluster has checked the rows. */
   private async alter(
@@ -285,7 +293,15 @@ class Import {
   async awaitBuilds(client: Database, signal: AbortSignal, imported: string): Promise<void> {
     for (const derived of this.building) {
       this.reporter.progress(() => `${imported} imported; building the ${derived.kind} ${derived.name}`);
-      await untilBuilt(client, derived, { signal }).catch((error: unknown) => explainFailedBuild(error, imported));
+      await untilBuilt(client, derived, { signal })
+        .catch(async (error: unknown) => {
+          const hasFailed = reportOf(error).code === 'StateTransitionFailed';
+          if (!hasFailed || !(await rebuildWithPartialFolding(client, derived, { signal: graceAfter(signal) })))
+            throw error;
+          await untilBuilt(client, derived, { signal });
+          this.reporter.note(partialFoldingNote(derived.name));
+        })
+        .catch((error: unknown) => explainFailedBuild(error, imported));
     }
   }
 

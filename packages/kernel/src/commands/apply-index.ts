@@ -88,7 +88,8 @@ export function applyCreateIndex(draft: Draft, command: CreateIndex): Failure {
   const places = indexPlaces(table, command);
   if (!isPlaces(places)) return places;
   if (ignoreCase && !places.some((place) => table.columns[place]?.type === 'text')) return noTextToFold(table, name);
-  const added = rekeyingProblem(table) ?? addIndex(draft, table, { name, places, unique, ignoreCase, search });
+  const settings = { name, places, unique, ignoreCase, search };
+  const added = rekeyingProblem(table) ?? addIndex(draft, table, settings, command.partialFolding);
   if ('code' in added) return added;
   draft.result = added;
   return undefined;
@@ -105,6 +106,7 @@ export function addIndex(
     ignoreCase,
     search,
   }: Pick<IndexState, 'name' | 'places' | 'unique' | 'ignoreCase' | 'search'>,
+  partialFolding = false,
 ): { readonly indexedRows: number; readonly state: 'ready' | 'building' } | KernelError {
   const { tenantId } = table;
   const key = namedKey(tenantId, name);
@@ -118,7 +120,7 @@ export function addIndex(
     places,
     unique,
     ignoreCase,
-    folding: foldingToStore({ ignoreCase }, draft.version),
+    folding: partialFolding ? undefined : foldingToStore({ ignoreCase }, draft.version),
     search,
     created: draft.position,
     ...newlyDerived,

@@ -93,7 +93,11 @@ function checkCreateIndex(value: Unknowns, base: Base): Checked {
   if (typeof ignoreCase !== 'boolean') return invalid('ignoreCase', ['flag', ignoreCase]);
   if (search && (unique || ignoreCase))
     return invalid(unique ? 'unique' : 'ignoreCase', ['rule', 'does not apply to a text index; remove it']);
-  const settings = { unique, ...(ignoreCase && { ignoreCase }), ...(search && { search }) };
+  const { partialFolding = false } = value;
+  if (typeof partialFolding !== 'boolean') return invalid('partialFolding', ['flag', partialFolding]);
+  if (partialFolding && !ignoreCase) return invalid('partialFolding', ['rule', 'needs ignoreCase; remove it']);
+  const folding = { ...(ignoreCase && { ignoreCase }), ...(partialFolding && { partialFolding }) };
+  const settings = { unique, ...folding, ...(search && { search }) };
   return ok({ type: 'CreateIndex', ...at.value, index: index.value, columns: columns.value, ...settings, ...base });
 }
 

@@ -1,0 +1,49 @@
+import type { Database, Derived } from '@kimberlite/client';
+import { type ExecRow, executeOne } from '@kimberlite/tooling';
+import { isObject } from '../files/json-source.ts';
+
+// Release 0.3.0 told apart some texts that `ignoreCase` now counts as equal, such as "µm" and "μm". An upgraded cluster keeps such
+// rows under its unique index, and an export does not show the index's age. So an index that finds duplicates is tried with that
+// release's folding, which gives it the state that an upgrade would.
+
+interface Options {
+  readonly signal: AbortSignal;
+}
+
+const isUniqueIgnoringCase = (index: unknown): index is Readonly<Record<string, unknown>> =>
+  isObject(index) && index['unique'] === true && index['ignoreCase'] === true;
+
+export const partialFoldingNote = (index: string): string =>
+  `Index "${index}" keeps rows that differ only in case, which release 0.3.0 told apart. It rejects new duplicates.`;
+
+/** Repeats a CreateIndex that has found duplicates at once. Returns null if the rejection stands. */
+export async function createWithPartialFolding(
+  client: Database,
+  command: unknown,
+  first: ExecRow,
+  options: Options,
+): Promise<ExecRow | null> {
+  if (first.ok || first.error.code !== 'UniqueViolation' || !isUniqueIgnoringCase(command)) return null;
+  const second = await executeOne(client, { ...command, partialFolding: true }, options);
+  return second.ok ? second : null;
+}
+
+/** Replaces an index whose background build has found duplicates. Returns false if the failure stands. */
+export async function rebuildWithPartialFolding(
+  client: Database,
+  { tenantId, kind, name: index }: Derived,
+  options: Options,
+): Promise<boolean> {
+  if (kind !== 'index') return false;
+  const [row] = (await client.query({ tenantId, table: '$indexes', where: { index } }, options)).rows;
+  if (!isUniqueIgnoringCase(row) || !String(row['problem']).startsWith('unique index')) return false;
+  const { table, columns } = row;
+  const settings = { unique: true, ignoreCase: true, partialFolding: true };
+  const create = { type: 'CreateIndex', tenantId, table, index, columns, ...settings };
+  // Only a cluster that accepts the command reports the name as taken.
+  const probe = await executeOne(client, create, options);
+  if (probe.ok || probe.error.code !== 'IndexAlreadyExists') return false;
+  // They are sent together, so that an import which is killed leaves an index for its resume to check.
+  const sent = [{ type: 'DropIndex', tenantId, index }, create].map((each) => executeOne(client, each, options));
+  return (await Promise.all(sent)).every(({ ok }) => ok);
+}
