@@ -110,6 +110,8 @@ export const features = {
   'tenant-moves': 4,
   /** A subject can be revoked for one tenant, and a move stores its source's revoked subjects that way. */
   'tenant-revocations': 5,
+  /** The `types` of a call may let a number stand for a timestamp, and the reverse, in a table that has never been altered. */
+  'loose-timestamps': 5,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

@@ -1,10 +1,12 @@
+import { isInForce, protocolVersion } from '@kimberlite/base';
 import type { KernelError } from '../error.ts';
 import { columnRenamed, unexpectedType } from '../rejections/reject-definition.ts';
 import type { Draft } from '../state/draft.ts';
 import type { KernelState, TableState } from '../state/state.ts';
-import { columnTypes, type ExpectedTypes } from '../values/column-types.ts';
+import { type ExpectedTypes, hasType } from '../values/column-types.ts';
 import { namedKey } from '../values/key.ts';
 import type { Column } from '../values/value.ts';
+import { isUnaltered } from './replaced-settings.ts';
 import { renamedId } from './setting-ids.ts';
 
 // Checks the `types` of a call at its position, because a table can change between any two calls of a client.
@@ -16,7 +18,8 @@ function wasRenamed({ replaced }: TableState, name: string): boolean {
 
 /** A missing table or column passes, unless the column has another name now. The call itself fails if it needs one. */
 export function typesProblem(
-  schema: Pick<KernelState, 'tables' | 'projections'> & Partial<Pick<Draft, 'table'>>,
+  schema: Pick<KernelState, 'tables' | 'projections'> &
+    Partial<Pick<Draft, 'table'>> & { readonly version?: number | undefined },
   tenantId: number,
   types: ExpectedTypes,
 ): KernelError | undefined {
@@ -30,8 +33,11 @@ export function typesProblem(
       const place = table.places.get(column);
       if (place !== undefined) {
         const { type } = table.columns[place] as Column;
-        if ((((expected[column] as number) >> columnTypes.indexOf(type)) & 1) === 0)
-          return unexpectedType(table, column, type);
+        const set = expected[column] as number;
+        if (hasType(set, type, false)) continue;
+        const isLoose =
+          isInForce('loose-timestamps', schema.version ?? protocolVersion) && (!stored || isUnaltered(stored));
+        if (!hasType(set, type, isLoose)) return unexpectedType(table, column, type);
       } else if (stored !== undefined && wasRenamed(stored, column)) return columnRenamed(table, column);
     }
   }

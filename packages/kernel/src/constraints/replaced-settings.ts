@@ -50,3 +50,7 @@ export function showReplaced({ replaced, columns, created }: TableState): Readon
   }
   return Object.fromEntries(shown);
 }
+
+/** Whether the table still has every setting that it ever had, so that no definition of it can be outdated. */
+export const isUnaltered = (table: TableState): boolean =>
+  table.replaced.length === 0 && (!table.columns.some(isDropped) || Object.keys(showReplaced(table)).length === 0);

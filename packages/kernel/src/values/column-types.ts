@@ -23,5 +23,13 @@ export const isColumnType = (value: unknown): value is ColumnType => columnTypes
 export const typeSet = (...types: readonly ColumnType[]): number =>
   types.reduce((set, type) => set | (1 << columnTypes.indexOf(type)), 0);
 
+/** In a set, it adds `timestamp`, `int` and `float` for a table that has never been altered: all three can hold microseconds. */
+export const asMicroseconds = 0x8000;
+
+/** Whether a set includes the type of a column. */
+export const hasType = (set: number, type: ColumnType, isUnaltered: boolean): boolean =>
+  ((set >> columnTypes.indexOf(type)) & 1) === 1 ||
+  (isUnaltered && (set & asMicroseconds) !== 0 && (type === 'timestamp' || type === 'int' || type === 'float'));
+
 /** By table and column, the set of types with which a call has its intended meaning. Typed tables send it. */
 export type ExpectedTypes = Readonly<Record<string, Readonly<Record<string, number>>>>;
