@@ -12,7 +12,7 @@ import type {
 } from '@kimberlite/wire';
 import type { SubjectLimits } from './clients/subject-limits.ts';
 import type { Ports } from './ports.ts';
-import type { DamageStatus } from './monitors/scrub-schedule.ts';
+import type { DamageStatus, ScrubPositions } from './monitors/scrub-schedule.ts';
 
 /** Options for `Host`. */
 export interface HostOptions<State> {
@@ -42,6 +42,8 @@ export interface HostOptions<State> {
    * @default 86400
    */
   readonly scrubSeconds?: number;
+  /** Without it, each boot begins a new pass of the scrub. */
+  readonly scrubPositions?: ScrubPositions;
   /**
    * Bounds the pages of the state that stay in memory. A function receives the size of the segment table at the boot.
    * @default 256 MiB

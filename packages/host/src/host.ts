@@ -26,6 +26,7 @@ import { ClockMonitor, clockWarnings } from './monitors/clock-monitor.ts';
 import { DivergenceLog } from './monitors/divergence-log.ts';
 import { EffectRunner } from './effect-runner.ts';
 import { ErasureMonitor } from './monitors/erasure-monitor.ts';
+import { PackCheck } from './monitors/pack-check.ts';
 import { QuorumHealth } from './monitors/quorum-health.ts';
 import { MemoryGuards } from './memory/memory-guards.ts';
 import { SpareSpace } from './memory/spare-space.ts';
@@ -62,6 +63,7 @@ export class Host<State> {
   private readonly effects: EffectRunner<State>;
   private readonly diskSpace: DiskSpaceMonitor;
   private readonly scrub: ScrubSchedule;
+  private readonly packCheck: PackCheck;
   private replica: Replica<State> | undefined;
   private log: Log | undefined;
   private timing: Partial<Timing>;
@@ -89,7 +91,7 @@ export class Host<State> {
     this.timing = options.timing ?? {};
     this.divergence = new DivergenceLog(options.ports);
     this.erasure = new ErasureMonitor(options.ports);
-    this.quorumHealth = new QuorumHealth(options);
+    this.quorumHealth = new QuorumHealth(options, (replica) => this.packCheck.completeness(replica));
     this.sync = new SyncProgress(options.ports.journal);
     this.warningLog = new WarningLog(options.ports.journal);
     const { heap, clock, disk } = options.ports;
@@ -136,11 +138,13 @@ export class Host<State> {
     this.scrub = new ScrubSchedule({
       ports: options.ports,
       seconds: options.scrubSeconds ?? scrubSecondsDefault,
+      positions: options.scrubPositions,
       log,
       checkpoints: () => this.replica?.durable.checkpoints ?? [],
       unusedAbove: () => unusedAbove(this.replica),
       post,
     });
+    this.packCheck = new PackCheck({ log, scrub: this.scrub, post });
     this.effects = new EffectRunner({
       host: options,
       log,
@@ -374,7 +378,8 @@ export class Host<State> {
   private warnings(): readonly StatusWarning[] {
     const own = this.options.warnings?.() ?? [];
     if (this.replica === undefined) return own;
-    return [...own, ...(this.memory?.warnings(this.replica) ?? []), ...clockWarnings(this.replica)];
+    const memory = this.memory?.warnings(this.replica) ?? [];
+    return [...own, ...memory, ...clockWarnings(this.replica), ...this.packCheck.warnings(this.replica)];
   }
 
   /** Hands over, refuses new work, syncs and closes the log. Safe to call more than once. */
@@ -478,6 +483,7 @@ export class Host<State> {
     for (let next = 0; next < this.queue.length; next++) {
       const event = this.queue[next] as Event;
       const { applied, head } = replica;
+      this.packCheck.observe(replica, event);
       const effects = step(replica, this.guardMemory(replica, event), this.ports.clock.read());
       if (replica.applied > applied) this.noteApplied(replica);
       if (event.type === 'message') this.quorumHealth.observe(replica, event.message);
@@ -516,8 +522,17 @@ export class Host<State> {
     this.quorumHealth.contacts(replica, replica.now);
     if (this.memory !== undefined && this.phase === 'running') this.spareSpace.refresh(replica);
     this.memory?.monitor(replica);
+    this.reportShortDisk(replica);
     this.segments.countReads();
     this.warningLog.update(this.warnings());
+  }
+
+  /** What is held for peers goes well before the disk counts as nearly full, so that it causes no warning or refusal. */
+  private reportShortDisk({ checkpointing }: Replica<State>): void {
+    const { bytes = Number.POSITIVE_INFINITY, lowBytes } = this.spareSpace;
+    const isShort = bytes <= 2 * lowBytes || this.log?.isLowOnSpace() === true;
+    if (isShort !== checkpointing.isDiskShort)
+      this.ports.timers.defer(() => this.post({ type: 'disk-short', isShort }));
   }
 
   private onRemoved(): void {
@@ -540,9 +555,15 @@ export class Host<State> {
     else this.log.close(finish);
   }
 
-  /** Another process wrote into a file of the data directory. */
+  /** Looks for missing and short packs, and repairs them. Until then, the replica does not count as a healthy copy. */
+  checkPacks(): void {
+    if (this.phase === 'running') this.packCheck.start();
+  }
+
+  /** Another process wrote into a file of the data directory, or removed a pack. */
   fileModified(file: string): void {
     if (this.phase !== 'failed') this.scrub.hurry(file);
+    this.checkPacks();
   }
 
   /** Stops the replica for good: it handles no more events, so it acknowledges nothing more. */

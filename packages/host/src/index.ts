@@ -12,7 +12,7 @@ export type * from './ports.ts';
 export { isFitForPrimary } from './placement/fitness.ts';
 export { placementTickMs, PrimaryPlacement } from './placement/primary-placement.ts';
 export { toleratedLosses } from './monitors/tolerated-losses.ts';
-export { scrubSecondsDefault } from './monitors/scrub-schedule.ts';
+export { type ScrubPositions, scrubSecondsDefault } from './monitors/scrub-schedule.ts';
 export { upgradeWaitMessage, upgradeWaitUs } from './clients/premature-requests.ts';
 export {
   CallRates,

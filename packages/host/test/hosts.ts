@@ -1,5 +1,5 @@
 import { assert, clusterId, crc32, ownVersions, replicaId, seedRandom } from '@kimberlite/base';
-import { type Heap, Host, type Ports } from '@kimberlite/host';
+import { type Heap, Host, type Ports, type ScrubPositions } from '@kimberlite/host';
 import { formatLog, type Geometry } from '@kimberlite/log';
 import { encodeDurableState, initialDurableState, type MessageType } from '@kimberlite/vsr';
 import {
@@ -32,6 +32,7 @@ interface HostsOptions {
   /** How far a replica's wall clock is ahead. */
   readonly clockErrorMs?: (replica: number) => number;
   readonly checkpointInterval?: number;
+  readonly scrubPositions?: ScrubPositions;
   readonly geometry?: Geometry;
   readonly stateMachine?: (replica: number) => ReturnType<typeof createKernelStateMachine>;
   readonly heap?: (replica: number, later: (work: () => void) => void) => Heap;
@@ -184,6 +185,7 @@ export class Hosts {
       codec: options.old?.includes(replica) ? createCodec({ hasher, versions: { oldest: 1, newest: 1 } }) : codec,
       stateMachine: options.stateMachine?.(replica) ?? createKernelStateMachine(),
       cacheBytes: options.cacheBytes,
+      scrubPositions: options.scrubPositions,
       seed: replica + 1,
       nonce: String(replica).repeat(32),
       members: () => [],

@@ -101,7 +101,7 @@ describe('hosts with segments on disk', () => {
     expect(hosts.host().segments.status()).toEqual(before);
   });
 
-  test('a slow state sync ends while the peers keep replacing and reclaiming every segment', () => {
+  test('one slow state sync suffices while the peers keep replacing and reclaiming every segment', () => {
     const hosts = stored(3, { checkpointInterval: 16 });
     const [late] = hosts.backups;
     const { stateSync } = hosts.host(late).inspect();
@@ -123,10 +123,31 @@ describe('hosts with segments on disk', () => {
     write(70);
     hosts.drops = () => false;
     write(140);
-    const [first, second = first] = targets;
-    // The second sync covers the ops between the first one's checkpoint and the replica's own log.
-    expect([targets.size, second - first >= 3 * 16, stateSync.syncing]).toEqual([2, true, null]);
+    expect([targets.size, stateSync.syncing]).toEqual([1, null]);
     expect(new Set(hosts.all.map((host) => host.status()?.stateHash)).size).toBe(1);
+  });
+
+  test('a replica holds nothing for a state sync while its disk is short', () => {
+    const heap = () => ({ limitBytes: 2 ** 32, usedBytes: () => 0, collect: () => {} });
+    const hosts = stored(3, { checkpointInterval: 16, heap });
+    const [late] = hosts.backups;
+    const write = (): void => {
+      for (let id = 0; id < 64; id++) {
+        hosts.send([{ type: 'Upsert', ...table, row: { id, text: `${hosts.nowMs}` } }]);
+        expect(hosts.replies(20)).toMatchObject([{ type: 'outcome' }]);
+      }
+    };
+    hosts.drops = (from, to) => from === late || to === late;
+    write();
+    hosts.drops = (_from, _to, type) => type === 'segments';
+    write();
+    const { op } = hosts.host(late).statusRow().stateSync;
+    const { checkpointing } = hosts.host().inspect();
+    expect(checkpointing.trimmed).toBeLessThanOrEqual(op);
+    const disk = hosts.disks[hosts.primary];
+    disk.faults.capacityBytes = 2 * disk.usedBytes();
+    write();
+    expect(checkpointing.trimmed).toBeGreaterThan(op);
   });
 
   test('a state sync reports the bytes that it has fetched, to clients that know the field', () => {

@@ -22,6 +22,7 @@ export {
 export type { Log } from './log.ts';
 export type { LogError } from './log-error.ts';
 export { type OpenedLog, type OpenOptions, openLog } from './recovery/open.ts';
+export { parseScrubPosition, type ScrubPosition } from './integrity/scrub-position.ts';
 export type { Found, ScrubStep } from './integrity/scrub-step.ts';
 export { recoverLog, type SlotSource, type Wanted } from './recovery/recovery.ts';
 export { type Superblock, type SuperblockCopy, superblockPayloadBytesMax, type Trim } from './format/superblock.ts';

@@ -25,7 +25,8 @@ import type { SegmentStore } from './packs/segment-store.ts';
 import type { LostPrepares } from './recovery/lost-prepares.ts';
 import { decodeRecord } from './format/record.ts';
 import { superblockBytes, type Superblock } from './format/superblock.ts';
-import type { ScrubStep } from './integrity/scrub-step.ts';
+import type { ScrubPosition } from './integrity/scrub-position.ts';
+import type { Found, ScrubStep } from './integrity/scrub-step.ts';
 import { Scrubber } from './integrity/scrubber.ts';
 import { SuperblockWrites } from './write/superblock-writes.ts';
 import { Erasure } from './write/erasure.ts';
@@ -108,6 +109,12 @@ export interface Log {
     done: (step: ScrubStep) => void,
     unusedAbove?: () => number,
   ) => void;
+  /** Makes the scrub continue from a step's position, before its first call. */
+  readonly resumeScrub: (position: ScrubPosition) => void;
+  /** Completes with true if a pack has vanished or shrunk since it was opened. Its lost segments no longer count as stored. */
+  readonly checkPackSizes: (done: (isChanged: boolean) => void) => void;
+  /** Does now what the scrub does after the packs: repairs known damage, and reports the segments that `checkpoints` lack. */
+  readonly repairPacks: (checkpoints: readonly CheckpointRef[], done: (found: readonly Found[]) => void) => void;
   /** Bytes of all files. */
   readonly usedBytes: () => number;
   /**
@@ -351,6 +358,19 @@ export class OpenLog implements Log {
   ): void {
     this.assertOpen();
     if (this.state === 'open') this.scrubber.step(checkpoints, unusedAbove, done);
+  }
+
+  resumeScrub(position: ScrubPosition): void {
+    this.scrubber.resume(position);
+  }
+
+  checkPackSizes(done: (isChanged: boolean) => void): void {
+    const { files, jobs } = this.packed.packs;
+    if (this.state === 'open') jobs.run(files.checkSizes(), done);
+  }
+
+  repairPacks(checkpoints: readonly CheckpointRef[], done: (found: readonly Found[]) => void): void {
+    if (this.state === 'open') this.packed.scrub.repairAll(checkpoints, done);
   }
 
   usedBytes(): number {

@@ -96,7 +96,7 @@ it("ignores the node's own changes, links and other files, and watches the files
   expect(await check()).toEqual([expect.stringContaining('41.wal was removed')]);
 });
 
-it('checks many packs in rotation', async () => {
+it('checks many packs in rotation, and leaves a removed one to be repaired', async () => {
   const { path, disk, check } = await watched();
   for (let sequence = 1; sequence <= 40; sequence++) {
     await succeeds((done) => disk.create('unfinished-pack', 0, done));
@@ -104,5 +104,7 @@ it('checks many packs in rotation', async () => {
   }
   changes.removed(join(path, packFile(40)));
   expect(await check()).toEqual([]);
-  expect(await check()).toEqual([expect.stringContaining(`${packFile(40)} was removed`)]);
+  await check();
+  await check();
+  expect(await check()).toEqual([`scrub ${packFile(40)}`]);
 });

@@ -63,6 +63,7 @@ export { offeredVersion } from './upgrade/state.ts';
 export { type Feature, features, isInForce } from '@kimberlite/base';
 export * from './protocol/segmented-states.ts';
 export { keepAlive } from './failure-detection/handlers.ts';
+export { type Completeness, completenessOf } from './segments/check.ts';
 export { holdState } from './segments/retention.ts';
 export type * from './protocol/segmented-states.ts';
 export { type ReplaySegments, runSteps, segmentsInMemory, type Steps, walkSegments } from './replay-segments.ts';

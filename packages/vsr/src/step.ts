@@ -1,6 +1,7 @@
 import { epochOf, replicasMax, unreachable } from '@kimberlite/base';
 import { considerErasure } from './checkpoint/erasure.ts';
 import { onCheckpointTimer, onCheckpointWritten } from './checkpoint/handlers.ts';
+import { renewHold } from './checkpoint/holds.ts';
 import { onPing, onPong, sendPings } from './clock/handlers.ts';
 import { readClock } from './clock/read-clock.ts';
 import { onAuditTimer } from './divergence/audit-handlers.ts';
@@ -42,6 +43,7 @@ import { proposeSystemOp } from './requests/due-commands.ts';
 import { dropWaiting } from './requests/admission.ts';
 import { onClientRequests, onDueTimer, onRestTimer } from './requests/handlers.ts';
 import { considerAdoption } from './segments/adoption.ts';
+import { considerSegmentCheck, requestSegmentCheck } from './segments/check.ts';
 import { considerConfirmation } from './segments/confirm-base.ts';
 import { needSegment } from './segments/fetch.ts';
 import {
@@ -61,6 +63,7 @@ import {
   onCheckpointReceiving,
   onSyncTimer,
 } from './state-sync/fetch-handlers.ts';
+import { followHeldPeer, onDiskShort, releaseIdleHolds } from './state-sync/hold-handlers.ts';
 import { onCheckpointPartRead, onContinueTimer } from './state-sync/load-handlers.ts';
 import { onRequestCheckpoint, onRequestCheckpointPart, onRequestSegments } from './state-sync/serve-handlers.ts';
 import { onSuperblockWritten } from './superblock/handlers.ts';
@@ -86,6 +89,8 @@ export function step<S>(replica: Replica<S>, event: Event, clock: ClockReading):
   checkDivergence(replica);
   considerAdoption(replica);
   considerErasure(replica);
+  considerSegmentCheck(replica);
+  releaseIdleHolds(replica);
   replica.segments.states?.trim();
   watchWaiting(replica);
   checkInvariants(replica);
@@ -133,8 +138,12 @@ function onEvent<S>(r: Replica<S>, event: Event): void {
       return needSegment(r, event.name, false);
     case 'segments-damaged':
       return onSegmentsDamaged(r, event);
+    case 'check-segments':
+      return requestSegmentCheck(r);
     case 'disk-full':
       return onDiskFull(r, event.full);
+    case 'disk-short':
+      return onDiskShort(r, event.isShort);
     case 'replace-member':
       return onReplaceMember(r, event.replica, event.ticket);
     case 'change-members':
@@ -177,6 +186,7 @@ function onMessage<S>(r: Replica<S>, m: Message, incarnation: number): void {
     case 'heartbeat-ok':
       return onHeartbeatOk(r, m);
     case 'ping':
+      followHeldPeer(r, m);
       return onPing(r, m);
     case 'pong':
       return onPong(r, m);
@@ -189,10 +199,12 @@ function onMessage<S>(r: Replica<S>, m: Message, incarnation: number): void {
     case 'request-start-view':
       return onRequestStartView(r, m);
     case 'request-headers':
+      renewHold(r, m.from);
       return onRequestHeaders(r, m);
     case 'headers':
       return onHeaders(r, m);
     case 'request-prepare':
+      renewHold(r, m.from);
       return onRequestPrepare(r, m);
     case 'repair-prepare':
       return onRepairPrepare(r, m);

@@ -102,9 +102,9 @@ function check(directory, more = []) {
   return { code, stdout, document };
 }
 
-/** What peers said of themselves is no part of the log: a damaged file is forgotten (its unit test), and nothing is lost. */
+/** The peer history and the scrub's position are no part of the log. A node ignores a damaged one, and loses no data. */
 function isOfTheLog(file) {
-  return file !== 'peers.json';
+  return file !== 'peers.json' && file !== 'scrub.json';
 }
 
 function kindOf(file) {

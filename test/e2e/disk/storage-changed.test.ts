@@ -1,4 +1,4 @@
-import { readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { checkpointFile, fileName } from '@kimberlite/log';
 import { expect, onTestFinished, test } from 'vitest';
@@ -46,6 +46,27 @@ test('a node repairs files that were modified, and a busy primary whose files ar
     return cluster.pid(primary) === undefined;
   });
   expect(fixture.cluster.log(primary)).toMatch(/headers-00000001.wal was removed.*kimberlite recover/);
+  expect(await missing(fixture)).toEqual([]);
+}, 240_000);
+
+test('a node repairs missing packs at once, while it runs and when it starts', async () => {
+  const { fixture, cluster, pathOf } = await start(3);
+  for (let id = 0; id < 48; id++) expect(await write(fixture, id, id)).toBe(null);
+  await cluster.converged();
+  const removePacks = (): void => {
+    for (const file of readdirSync(pathOf(2))) if (file.endsWith('.pack')) rmSync(pathOf(2, file), { force: true });
+  };
+  const repaired = async (): Promise<void> => {
+    await until('segments are fetched', async () => (await cluster.status(2))?.damageRepaired > 0);
+    await expect.poll(() => problemsOf(pathOf(2)), { timeout: 60_000 }).toEqual([]);
+  };
+  removePacks();
+  await repaired();
+
+  await cluster.signal(2, 'SIGKILL');
+  removePacks();
+  cluster.start(2);
+  await repaired();
   expect(await missing(fixture)).toEqual([]);
 }, 240_000);
 

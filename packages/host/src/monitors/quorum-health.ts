@@ -1,5 +1,6 @@
 import {
   clockDisagreesWith,
+  type Completeness,
   type HeartbeatOkMessage,
   intakeProblem,
   membersOf,
@@ -27,6 +28,7 @@ const awaitsDisk = <S>({ wal }: Replica<S>, op: number): boolean =>
 /** Derives a replica's health from the messages it exchanges. It only observes: no protocol decision depends on it. */
 export class QuorumHealth<State> {
   private readonly options: Pick<HostOptions<State>, 'ports' | 'connections'>;
+  private readonly completeness: (r: Replica<State>) => Completeness;
   /** When each open connection was first seen. Its handshake counts as a round trip. */
   private readonly connectedUs = new Map<number, number>();
   /** The latest heartbeat answer of each backup and standby. */
@@ -43,8 +45,12 @@ export class QuorumHealth<State> {
   /** The head of the log at a heartbeat, kept until it is on disk. A backup whose disk hangs still applies ops. */
   private storing = { op: 0, sinceUs: 0 };
 
-  constructor(options: Pick<HostOptions<State>, 'ports' | 'connections'>) {
+  constructor(
+    options: Pick<HostOptions<State>, 'ports' | 'connections'>,
+    completeness: (r: Replica<State>) => Completeness,
+  ) {
     this.options = options;
+    this.completeness = completeness;
   }
 
   /** Call after the replica has handled the message. */
@@ -67,7 +73,7 @@ export class QuorumHealth<State> {
     const { limitBytes: heapLimitBytes = 0, memoryLimitBytes = 0 } = this.options.ports.heap ?? {};
     return {
       contacts: this.contacts(r, r.now),
-      isCaughtUp: this.isCaughtUp(r, r.now),
+      isCaughtUp: this.isCaughtUp(r, r.now) && this.completeness(r) === 'complete',
       heapLimitBytes,
       memoryLimitBytes,
       diskSpareBytes,
@@ -92,7 +98,11 @@ export class QuorumHealth<State> {
 
   report(r: Replica<State>, nowUs: number, growthProblem: string | null): ReplicaHealth {
     const contacts = this.contacts(r, nowUs);
-    const own = { contacts, lag: this.lag(r), isCaughtUp: this.isCaughtUp(r, nowUs) };
+    const completeness = this.completeness(r);
+    // Clients stay with a replica that no peer can complete, because no other replica could serve them better.
+    const awaitsSegments =
+      (completeness === 'checking' || completeness === 'fetching') && membersOf(r.group).length > 1;
+    const own = { contacts, lag: this.lag(r), isCaughtUp: this.isCaughtUp(r, nowUs) && !awaitsSegments };
     const voters = contacts.filter((peer) => r.group.voters.includes(peer));
     if (!isPrimary(r)) {
       const hearsPrimary = r.status === 'normal' && isRecent(r.detector.primaryHeardUs ?? undefined, nowUs);
@@ -105,7 +115,7 @@ export class QuorumHealth<State> {
       return answer?.view === r.view && isRecent(r.members.heard.get(peer)?.atUs, nowUs) ? [answer] : [];
     });
     const problem = writeProblem(r, answers, nowUs) ?? growthProblem;
-    const writes = { problem, canLose: problem === null ? canLose(r, answers) : 0 };
+    const writes = { problem, canLose: problem === null ? canLose(r, answers, completeness === 'complete') : 0 };
     const electors = voters.filter((peer) => {
       const joined = this.joined.get(peer);
       return joined?.view === r.view && isRecent(joined.atUs, nowUs);
@@ -161,7 +171,7 @@ function writeProblem<S>(r: Replica<S>, answers: readonly HeartbeatOkMessage[], 
 }
 
 /** A version 1 backup sends no vitals: its applied op stands for its lag, and its connections are presumed to work. */
-function canLose<S>(r: Replica<S>, answers: readonly HeartbeatOkMessage[]): number {
+function canLose<S>(r: Replica<S>, answers: readonly HeartbeatOkMessage[], isComplete: boolean): number {
   const current = answers.filter(
     (answer) =>
       acknowledges(answer) &&
@@ -171,6 +181,6 @@ function canLose<S>(r: Replica<S>, answers: readonly HeartbeatOkMessage[]): numb
   );
   const reaches = (a: number, b: number): boolean =>
     current.find(({ from }) => from === a)?.vitals?.contacts.includes(b) ?? true;
-  const working = [r.self, ...current.map(({ from }) => from)];
+  const working = [...(isComplete ? [r.self] : []), ...current.map(({ from }) => from)];
   return toleratedLosses(working, r.quorums.viewChange, (a, b) => reaches(a, b) && reaches(b, a));
 }

@@ -1,5 +1,5 @@
 import { type Checksum, type CheckpointRef, op as toOp, type RecoveredLog, unreachable } from '@kimberlite/base';
-import type { Found, Log, ScrubStep } from '@kimberlite/log';
+import type { Found, Log, ScrubPosition, ScrubStep } from '@kimberlite/log';
 import type { Event, Replica } from '@kimberlite/vsr';
 import type { Ports } from '../ports.ts';
 
@@ -37,9 +37,17 @@ export interface DamageStatus {
   readonly damageRepaired: number;
 }
 
+/** Keeps the scrub's position across restarts. */
+export interface ScrubPositions {
+  readonly load: () => ScrubPosition | null;
+  /** Called after every step. It may delay or drop the write. */
+  readonly save: (position: ScrubPosition | null) => void;
+}
+
 export interface ScrubScheduleOptions {
   readonly ports: Pick<Ports, 'journal' | 'timers' | 'metrics'>;
   readonly seconds: number;
+  readonly positions: ScrubPositions | undefined;
   readonly log: () => Log | undefined;
   readonly checkpoints: () => readonly CheckpointRef[];
   /** See `Log.scrub`. */
@@ -83,6 +91,8 @@ export class ScrubSchedule {
       this.prepares.set(op, id);
       this.count(1, 0);
     }
+    const position = this.options.positions?.load() ?? null;
+    if (position !== null) this.options.log()?.resumeScrub(position);
     // Opening the log has just read all of it.
     this.wait(this.hurriedPasses > 0 ? pauseMinMs : Math.min(firstPauseMs, this.options.seconds * 1000));
   }
@@ -94,6 +104,14 @@ export class ScrubSchedule {
     // The pass under way may be past the damage already.
     this.hurriedPasses = 2;
     if (this.isWaiting) this.wait(pauseMinMs);
+  }
+
+  /** Repairs the packs and finds missing segments now, without reading the segments that are there. */
+  repairPacks(): void {
+    const { log, checkpoints } = this.options;
+    log()?.repairPacks(checkpoints(), (found) => {
+      if (!this.stopped) for (const damage of found) this.onFound(damage);
+    });
   }
 
   /** The `scrub` timer has fired. */
@@ -109,8 +127,9 @@ export class ScrubSchedule {
     this.options.ports.timers.cancel('scrub');
   }
 
-  private scrubbed({ readBytes, found, passEnded, lowestOp }: ScrubStep): void {
+  private scrubbed({ readBytes, found, passEnded, lowestOp, position }: ScrubStep): void {
     if (this.stopped) return;
+    this.options.positions?.save(position);
     this.passBytes += readBytes;
     this.settleSegments(passEnded);
     for (const damage of found) this.onFound(damage);

@@ -5,6 +5,7 @@ import type { Goal } from '../packs/compaction-plan.ts';
 import type { Job } from '../packs/jobs.ts';
 import type { Pack } from '../packs/pack.ts';
 import type { Packs } from '../packs/packs.ts';
+import type { ScrubPosition } from './scrub-position.ts';
 import type { Found } from './scrub-step.ts';
 
 /** Bytes checked per step. */
@@ -42,11 +43,28 @@ export class PackScrub {
 
   /** Repairs the damage that any read has found since the last call, without waiting for the end of the pass. */
   repairNewDamage(checkpoints: readonly CheckpointRef[], done: (found: readonly Found[]) => void): void {
+    const isNew = [...this.packs.files.packs.values()].some((pack) => pack.isDamaged && !this.attempted.has(pack));
+    if (!isNew) return done(this.repaired.splice(0));
+    this.repairAll(checkpoints, done);
+  }
+
+  /** Rewrites the packs with known damage, and reports the segments that are missing. It may overlap a step. */
+  repairAll(checkpoints: readonly CheckpointRef[], done: (found: readonly Found[]) => void): void {
     const { files, jobs } = this.packs;
-    const damaged = [...files.packs.values()].filter((pack) => pack.isDamaged && !this.attempted.has(pack));
-    if (damaged.length === 0) return done(this.repaired.splice(0));
-    for (const pack of damaged) this.attempted.add(pack);
+    for (const pack of files.packs.values()) if (pack.isDamaged) this.attempted.add(pack);
     jobs.run(this.repair(checkpoints, 'repair'), done, () => done([]));
+  }
+
+  position(): ScrubPosition {
+    const [file = 0, lastPack = this.packs.files.lastSequence] = [this.left?.at(-1), this.left?.[0]];
+    return { at: 'packs', file, piece: this.entry, lastPack };
+  }
+
+  resume({ file, piece, lastPack }: ScrubPosition): void {
+    this.left = [...this.packs.files.packs.keys()]
+      .filter((each) => each >= file && each <= lastPack)
+      .sort((a, b) => b - a);
+    this.entry = this.left.at(-1) === file ? piece : 0;
   }
 
   step(checkpoints: readonly CheckpointRef[], done: (step: PackScrubStep) => void): void {
@@ -55,11 +73,11 @@ export class PackScrub {
 
   private *checkNext(checkpoints: readonly CheckpointRef[]): Job<PackScrubStep> {
     const { files } = this.packs;
-    this.left ??= [...files.packs.keys()].reverse();
+    this.left ??= [...files.packs.keys()].sort((a, b) => b - a);
     for (; this.left.length > 0; this.left.pop(), this.entry = 0) {
       const pack = files.packs.get(this.left.at(-1) as number);
       const first = this.entry;
-      if (pack === undefined || first >= pack.count) continue;
+      if (pack === undefined || pack.isGone || first >= pack.count) continue;
       this.entry = yield* checkPack(files, pack, first, windowBytes);
       const end = this.entry === pack.count ? pack.sizeBytes : pack.start(this.entry);
       return { readBytes: end - pack.start(first), found: [], isLast: false };

@@ -8,6 +8,7 @@ import type { GroupCommit } from '../write/group-commit.ts';
 import type { Geometry, LogIdentity } from '../format/layout.ts';
 import type { LocationIndex } from '../location-index.ts';
 import type { LostPrepares } from '../recovery/lost-prepares.ts';
+import type { ScrubPosition } from './scrub-position.ts';
 import type { SuperblockWrites } from '../write/superblock-writes.ts';
 
 /** Damage found by the scrubber. `mended` means that the log repaired it from local data. */
@@ -54,6 +55,8 @@ export interface ScrubStep {
   readonly passEnded: boolean;
   /** The start of the log. Damaged prepares below it need no repair any more. */
   readonly lowestOp: number;
+  /** Where the pass continues. Null if a restart should begin a new one. */
+  readonly position: ScrubPosition | null;
 }
 
 export interface ScrubberOptions extends MarkPort {

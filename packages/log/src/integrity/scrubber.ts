@@ -4,6 +4,7 @@ import { blockBytes, type FileKind, fileName, headerRecordBytes } from '../forma
 import { createNumberedFile } from '../write/preallocation.ts';
 import { scrubCheckpoint } from './scrub-checkpoint.ts';
 import { scrubHeaders } from './scrub-headers.ts';
+import type { ScrubPosition } from './scrub-position.ts';
 import { scrubFreeSpace, scrubRecords, windowBytes } from './scrub-segment.ts';
 import {
   type Found,
@@ -59,6 +60,46 @@ export class Scrubber {
     );
   }
 
+  /** Continues the pass of an earlier boot. Call it before the first step. */
+  resume(position: ScrubPosition): void {
+    const { at, file, piece } = position;
+    switch (at) {
+      case 'checkpoint':
+        this.cursor = { at, op: file, part: piece };
+        return;
+      case 'packs':
+        this.cursor = { at };
+        return this.scrub.packed.scrub.resume(position);
+      case 'segment':
+        this.cursor = { at, sequence: file, offset: 0 };
+        return;
+      case 'headers':
+        this.cursor = { at, sequence: file, slot: 0 };
+        return;
+      default:
+        return unreachable(at);
+    }
+  }
+
+  private position(): ScrubPosition | null {
+    const { cursor } = this;
+    switch (cursor.at) {
+      case 'superblock':
+        return null;
+      case 'checkpoint':
+        return { at: 'checkpoint', file: cursor.op, piece: cursor.part, lastPack: 0 };
+      case 'packs':
+        return this.scrub.packed.scrub.position();
+      case 'segment':
+      case 'headers':
+        return { at: cursor.at, file: cursor.sequence, piece: 0, lastPack: 0 };
+      case 'free':
+        return { at: 'headers', file: this.scrub.files.highestOf('headers') + 1, piece: 0, lastPack: 0 };
+      default:
+        return unreachable(cursor);
+    }
+  }
+
   /** After this, no callback runs. */
   stop(): void {
     this.stopped = true;
@@ -88,7 +129,7 @@ export class Scrubber {
       const found = [...lost.takeUnreported((op) => commit.isPending(op)), ...scrubbed];
       this.busy = false;
       if (found.length > 0) mark?.('scrub-found-damage');
-      done({ readBytes, found, passEnded, lowestOp: index.lowest });
+      done({ readBytes, found, passEnded, lowestOp: index.lowest, position: this.position() });
     });
   }
 

@@ -83,6 +83,21 @@ export class PackFiles implements PackOptions {
     }
   }
 
+  /** Stops counting on the segments of packs that are gone or cut short. Returns whether it found new such damage. */
+  *checkSizes(): Job<boolean> {
+    let isChanged = false;
+    yield* pause(this.disk);
+    for (const pack of [...this.packs.values()]) {
+      const size = yield* attempt<number>((done) => this.disk.size(pack.file, done));
+      if (pack.isGone || !this.includes(pack)) continue;
+      if (size.ok ? size.value >= pack.sizeBytes : size.error.code !== 'missing') continue;
+      isChanged = true;
+      if (size.ok) pack.noteCut(size.value);
+      else pack.isGone = true;
+    }
+    return isChanged;
+  }
+
   /** Reads a pack into memory if the disk cannot read synchronously. */
   *makeReadable(pack: Pack): Job {
     if (this.disk.readNow !== undefined || this.role === 'checker') return;
@@ -112,7 +127,8 @@ export class PackFiles implements PackOptions {
   /** Every copy: the intact ones newest first, then the damaged ones. */
   find(name: Checksum): Place[] {
     const places = name === gapName ? [] : this.table.find(name);
-    return places.every(isIntact) ? places : places.sort((a, b) => Number(isIntact(b)) - Number(isIntact(a)));
+    if (places.every(isIntact)) return places;
+    return places.filter(({ pack }) => !pack.isGone).sort((a, b) => Number(isIntact(b)) - Number(isIntact(a)));
   }
 
   has(name: Checksum): boolean {

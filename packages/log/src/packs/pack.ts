@@ -17,6 +17,8 @@ export class Pack {
   readonly damaged = new Set<number>();
   /** The offset of a damaged frame, or of the index if that or the file's size is wrong. */
   malformedAt: number | null = null;
+  /** Another process has removed the file. An open descriptor may still read it, but a restart would not. */
+  isGone = false;
   /** The records, if the disk has no `readNow`. */
   records: Uint8Array | null = null;
 
@@ -30,7 +32,13 @@ export class Pack {
   }
 
   get isDamaged(): boolean {
-    return this.malformedAt !== null || this.damaged.size > 0;
+    return this.isGone || this.malformedAt !== null || this.damaged.size > 0;
+  }
+
+  /** Records that the file ends after `sizeBytes`. */
+  noteCut(sizeBytes: number): void {
+    this.malformedAt ??= this.start(this.count);
+    for (let entry = this.count - 1; entry >= 0 && this.start(entry + 1) > sizeBytes; entry--) this.damaged.add(entry);
   }
 
   name(entry: number): Checksum {
@@ -56,4 +64,4 @@ export interface Place {
   readonly entry: number;
 }
 
-export const isIntact = ({ pack, entry }: Place): boolean => !pack.damaged.has(entry);
+export const isIntact = ({ pack, entry }: Place): boolean => !pack.isGone && !pack.damaged.has(entry);

@@ -75,7 +75,7 @@ function replicaProblem({ status, divergence, operatorProblem, health, stateSync
   if (health === undefined || health.isCaughtUp) return null;
   return health.lag > 0
     ? `is catching up: ${health.lag} committed ops are not applied`
-    : 'cannot confirm that it is up to date';
+    : 'cannot confirm that it is up to date and has all of its data';
 }
 
 /** An open connection proves nothing: a firewall may drop its packets in one direction or both. */

@@ -43,6 +43,7 @@ export function hostOptionsOf(
       if (!inMemory) claimForMachine(node.directory.path, program?.machine.name ?? null, isEmpty);
     },
     scrubSeconds,
+    scrubPositions: node.scrubPositions,
     cacheBytes:
       node.config.cacheBytes ??
       ((tableBytes) =>

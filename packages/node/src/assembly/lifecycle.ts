@@ -32,6 +32,7 @@ export function run(node: NodeAssembly): RunningNode {
     node.host.start(() => {
       node.identity.checkConfig();
       if (node.fatal !== null) return;
+      node.host.checkPacks();
       // Dial only now, because the handshake must report what the data directory holds.
       node.peers.dial();
       node.zones.start();
@@ -94,7 +95,7 @@ async function stop(node: NodeAssembly): Promise<void> {
   node.closing.abort();
   const closed = Promise.all([node.clients.stop(), node.peers.close(), node.admin.stop()]);
   await Promise.race([closed, expire(closeMaxMs)]);
-  await Promise.all([saved, node.wipedPeerCheck.close(), node.replayGuard?.close()]);
+  await Promise.all([saved, node.wipedPeerCheck.close(), node.scrubPositions.close(), node.replayGuard?.close()]);
   await node.directory.close();
   node.logger.write('info', 'stopped', {});
 }

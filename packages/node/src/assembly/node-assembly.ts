@@ -47,6 +47,7 @@ import type { StartOptions } from '../running-node.ts';
 import { NodeSecurity, type SecurityFiles } from '../security/node-security.ts';
 import { Visitors } from '../security/visitors.ts';
 import type { DataDirectory } from '../storage/data-directory.ts';
+import { ScrubPositionFile } from '../storage/scrub-position-file.ts';
 import { NodeUsage } from '../usage/node-usage.ts';
 import { ZoneKeeper } from '../zones/zone-keeper.ts';
 import { createActionCallers, createAppActions } from './action-parts.ts';
@@ -82,6 +83,7 @@ export class NodeAssembly {
   /** The name of the application's machine. Undefined for tables. */
   readonly machineName: string | undefined;
   readonly wipedPeerCheck: WipedPeerCheck;
+  readonly scrubPositions: ScrubPositionFile;
   readonly timers: NodeTimers;
   readonly descriptors: DescriptorPlan;
   readonly identity: ClusterIdentity;
@@ -155,6 +157,7 @@ export class NodeAssembly {
     });
     this.timers = new NodeTimers((timer) => this.host.timerFired(timer));
     this.wipedPeerCheck = new WipedPeerCheck(inMemory ? null : config.dataDir, this.logger, config.replicas.length);
+    this.scrubPositions = new ScrubPositionFile(inMemory ? null : directory.path, this.logger);
     this.descriptors = planDescriptors(config.clientsMax + (authModeOf(config) === 'require' ? unauthenticatedMax : 0));
     this.security = new NodeSecurity(securityFiles, {
       config,

@@ -7,7 +7,7 @@ import type { Completion, Disk } from '@kimberlite/log';
 export interface StorageListener {
   /** A restart would not find what this node writes. Called once; the disk refuses all changes from then on. */
   readonly lost: (error: Error) => void;
-  /** Another process wrote into the file. The scrub can find and repair the effects. */
+  /** Another process wrote into the file, or removed it if it is a pack. The scrub can find and repair the effects. */
   readonly modified: (file: string) => void;
 }
 
@@ -135,7 +135,13 @@ export class StorageWatch {
     const now = await statFile(path);
     // The node may have removed or renamed it meanwhile.
     if (now === 'unknown' || this.files.get(name) !== file || this.stopped) return null;
-    if (now === 'gone') return `${path} was removed or renamed`;
+    if (now === 'gone' && !isPack(name)) return `${path} was removed or renamed`;
+    // No write goes into a finished pack, so nothing is acknowledged into a lost one.
+    if (now === 'gone') {
+      this.files.delete(name);
+      listener.modified(name);
+      return null;
+    }
     if (!isSameInode(now, stats)) return `${path} was replaced`;
     // The log does not open with such a file. The scrub restores the size of the other kinds.
     if (now.size !== stats.size && name.endsWith('.wal')) {

@@ -1,6 +1,7 @@
 import { isSoleVoter } from '../core/role.ts';
 import { checkpointsKept } from '../protocol/durable-codec.ts';
 import type { Replica } from '../replica.ts';
+import { limitedByHolds } from './holds.ts';
 import { setRefs, trimTo } from './retention.ts';
 
 // Once a quorum has a checkpoint, the previous checkpoint and the log up to the new one are redundant. Compaction
@@ -28,7 +29,7 @@ export function considerCompaction<S>(r: Replica<S>): void {
   else finishCompaction(r);
 }
 
-/** Trims the log once the superblock no longer names the older checkpoint. */
+/** Trims the log once the superblock no longer names the older checkpoint. It runs again when a hold ends. */
 export function finishCompaction<S>(r: Replica<S>): void {
   const c = r.checkpointing;
   if (c.compaction !== 'naming') return;
@@ -40,7 +41,9 @@ export function finishCompaction<S>(r: Replica<S>): void {
   }
   const [durable, older] = r.durable.checkpoints;
   if (older !== undefined || durable?.checksum !== newest.checksum) return;
-  c.compaction = 'none';
+  // The state may have been dropped during a hold, and its rebuild needs the log.
+  const op = limitedByHolds(r, Math.min(newest.header.op, r.applied));
+  if (op >= newest.header.op) c.compaction = 'none';
   r.mark('log-compacted');
-  trimTo(r, Math.max(c.trimmed, newest.header.op));
+  trimTo(r, op);
 }

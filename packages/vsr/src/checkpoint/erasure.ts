@@ -31,7 +31,10 @@ export function considerErasure<S>(r: Replica<S>): void {
   if (c.writing !== null && !isNew(c.writing)) return;
   if (!releaseForErasure(r, requested.op)) return;
   if (r.repair.scrub.checkpoint !== null && !isNew(r.repair.scrub.checkpoint.ref)) abandonCheckpointRepair(r);
-  c.served = c.served.filter(({ ref }) => isNew(ref));
+  c.holds = c.holds.flatMap((hold) => {
+    const refs = hold.refs.filter(isNew);
+    return refs.length > 0 || hold.op >= requested.op ? [{ ...hold, refs }] : [];
+  });
   c.erasable = requested;
   trimTo(r, Math.max(c.trimmed, requested.op));
 }

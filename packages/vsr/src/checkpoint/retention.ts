@@ -3,28 +3,10 @@ import { isDurableAt } from '../log/entries.ts';
 import { checkpointsKept } from '../protocol/durable-codec.ts';
 import type { Replica } from '../replica.ts';
 import { flush } from '../superblock/flush.ts';
+import { heldRefs, limitedByHolds } from './holds.ts';
 import { lowestKept, markOfRef, setStable } from './state.ts';
 
 // Decides which checkpoints are kept and how far the log is trimmed.
-
-/** A peer that requests no part for this long has finished or abandoned its fetch. */
-const servedUs = 10_000_000;
-const servedMax = 2;
-
-export const isRecentlyServed =
-  <S>(r: Replica<S>) =>
-  ({ atUs }: { readonly atUs: number }): boolean =>
-    r.now - atUs < servedUs;
-
-/** Finds and pins a checkpoint for a peer. The superblock must name it, or have named it when the fetch began. */
-export function serveRef<S>(r: Replica<S>, checksum: string): CheckpointRef | null {
-  const c = r.checkpointing;
-  const named = r.durable.checkpoints.find((ref) => ref.checksum === checksum);
-  const ref = named ?? c.served.find((known) => known.ref.checksum === checksum)?.ref ?? null;
-  if (ref === null) return null;
-  c.served = [{ ref, atUs: r.now }, ...c.served.filter((known) => known.ref.checksum !== checksum)].slice(0, servedMax);
-  return ref;
-}
 
 /**
  * Deletes a checkpoint that waits for its op on a full disk. The op may never become durable, and the file occupies the
@@ -96,9 +78,8 @@ export function trimLog<S>(r: Replica<S>, files: boolean): void {
   // Trim only with two checkpoints. With one, recovering from damage to it would need a peer.
   const kept = r.durable.checkpoints.length < checkpointsKept ? 0 : lowestKept(r.durable.checkpoints, r.durable.stable);
   // Stop at the last regular checkpoint, so that extra ones do not remove ops that slightly lagging peers need.
-  const low = Math.min(kept, c.schedule.op);
-  if (low <= c.trimmed && !files) return;
-  trimTo(r, Math.max(low, c.trimmed));
+  const low = limitedByHolds(r, Math.min(kept, c.schedule.op));
+  if (low > c.trimmed || files) trimTo(r, low);
 }
 
 /** Tells a full disk which checkpoints are wanted. Until a trim does, the file of an abandoned transfer stops all reclaiming. */
@@ -116,11 +97,10 @@ export function trimTo<S>(r: Replica<S>, op: number): void {
 
 /** Checkpoints that the superblock names or is about to name, and those in transfer. The log retains them by op. */
 function wantedRefs<S>(r: Replica<S>): readonly CheckpointRef[] {
-  const { refs, written, writing, served } = r.checkpointing;
+  const { refs, written, writing } = r.checkpointing;
   const target = r.stateSync.syncing?.target ?? null;
   const wanted = new Map<string, CheckpointRef>();
-  const recent = served.filter(isRecentlyServed(r)).map(({ ref }) => ref);
-  for (const ref of [...namedBySuperblock(r), ...refs, ...recent, written, target]) {
+  for (const ref of [...namedBySuperblock(r), ...refs, ...heldRefs(r), written, target]) {
     if (ref !== null) wanted.set(ref.checksum, ref);
   }
   // The file may already have its final name although the completion event has not arrived.

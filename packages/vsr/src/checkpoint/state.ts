@@ -12,6 +12,19 @@ export interface Capture<S> extends CheckpointContent<S> {
   readonly appliedBytes: number;
 }
 
+/** What a replica keeps for a peer, from the start of that peer's state sync until it has caught up. */
+export interface Hold {
+  readonly peer: number;
+  /** The checkpoints that the peer may be fetching. Empty once it has installed one. */
+  readonly refs: readonly CheckpointRef[];
+  /** The log after this op is kept. */
+  readonly op: number;
+  /** The op of the peer's latest state report, which changes while it applies ops. */
+  readonly reportedOp: number;
+  /** When the peer last fetched or applied something. */
+  readonly atUs: number;
+}
+
 export interface Checkpointing<S> {
   /** Ops between two regular checkpoints of a small state (see `schedule.ts`). Never changes. */
   readonly interval: number;
@@ -38,7 +51,7 @@ export interface Checkpointing<S> {
   coveredTo: number;
   /** Regular checkpoints passed since `stable` last changed. */
   passedSinceStable: number;
-  /** `wanted`: waiting for a stable checkpoint. `naming`: waiting for the superblock to name only that checkpoint. */
+  /** `wanted`: waiting for a stable checkpoint. `naming`: waiting for the superblock to name only that one, and for holds. */
   compaction: 'none' | 'wanted' | 'naming';
   /** The last applied op that requested a compaction. */
   compactedAt: number;
@@ -49,8 +62,10 @@ export interface Checkpointing<S> {
   spareRequest: { readonly view: number; readonly after: number } | null;
   /** Each replica's latest checkpoint reports, newest first. */
   reported: readonly (readonly CheckpointMark[])[];
-  /** Checkpoints that peers are fetching. They are kept until the peers finish or move to a newer one. */
-  served: readonly { readonly ref: CheckpointRef; readonly atUs: number }[];
+  /** At most one for each peer. */
+  holds: readonly Hold[];
+  /** The disk has no space to spare for holds. */
+  isDiskShort: boolean;
   /** The local log starts after this op. Earlier ops may be deleted. */
   trimmed: number;
   /** The primary's `trimmed`, from its last heartbeat. */
@@ -88,7 +103,8 @@ export function createCheckpointing<S>(options: {
     erasure: noErasure,
     erasable: noErasure.requested,
     spareRequest: null,
-    served: [],
+    holds: [],
+    isDiskShort: false,
     reported: Array.from({ length: replicasMax }, () => []),
     // A checkpoint fetched without a known quorum does not show where the log starts, so also use `missingTo`.
     trimmed: isWhole ? 0 : Math.max(lowestKept(refs, stable), missingTo),

@@ -87,8 +87,12 @@ export type Event =
   | { readonly type: 'segment-lost'; readonly name: Checksum }
   /** The scrubber found that this checkpoint lacks a segment. */
   | { readonly type: 'segments-damaged'; readonly ref: CheckpointRef; readonly root: Checksum }
+  /** The disk may have lost segments that no read has met yet. */
+  | { readonly type: 'check-segments' }
   /** Log writes have started or stopped waiting for disk space. */
   | { readonly type: 'disk-full'; readonly full: boolean }
+  /** The disk has begun or ceased to lack the space for what peers in state sync need. */
+  | { readonly type: 'disk-short'; readonly isShort: boolean }
   /** The operator guarantees that the replica's machine is permanently gone. Answered by `member-replaced`. */
   | { readonly type: 'replace-member'; readonly replica: number; readonly ticket: number }
   /** The operator requests a membership change. Answered by `members-changed`. */

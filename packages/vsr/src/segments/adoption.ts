@@ -21,6 +21,8 @@ export function considerAdoption<S>(r: Replica<S>): void {
   if (!isKept(r, next.ref.checksum)) return;
   if (s.base !== null) s.retired = [...s.retired, { generation: s.generation, ...s.base }];
   s.base = { ref: next.ref, root: next.root };
+  if (s.fetch.checksNextBase) s.fetch.check = 'due';
+  s.fetch.checksNextBase = false;
   updateHeld(r);
   startAdoption(r, next, 0);
 }

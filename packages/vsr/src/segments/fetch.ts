@@ -70,7 +70,8 @@ const isInUse = <S>(r: Replica<S>, { ref, root }: Rooted): boolean =>
 export function beginWalk<S>(r: Replica<S>, { ref, root }: Rooted, isForLoading: boolean): void {
   const f = r.segments.fetch;
   if (f.walk !== null) abandonWalk(r);
-  f.walk = { ref, root, id: ++f.walks, isForLoading, phase: 'due', unobtainable: new Set() };
+  const isOfBase = !isForLoading && root === r.segments.base?.root;
+  f.walk = { ref, root, id: ++f.walks, isForLoading, isOfBase, phase: 'due', unobtainable: new Set() };
   updateHeld(r);
 }
 
@@ -78,6 +79,7 @@ export function beginWalk<S>(r: Replica<S>, { ref, root }: Rooted, isForLoading:
 export function abandonWalk<S>(r: Replica<S>): void {
   const f = r.segments.fetch;
   if (f.walk?.isForLoading === false) noteIncomplete(r, f.walk);
+  if (f.check === 'walking' || f.loss !== null) f.check = 'due';
   f.walk = null;
   f.wanted.clear();
   updateHeld(r);

@@ -73,6 +73,7 @@ export function onSegmentsListed<S>(r: Replica<S>, id: number, missing: readonly
   const { walk } = f;
   if (walk?.id !== id) return;
   f.walk = { ...walk, phase: 'fetching' };
+  if (walk.isOfBase && missing.length > 0) f.loss ??= 'fetching';
   for (const name of missing) {
     const need = f.needs.get(name);
     if (need !== undefined && walk.root === base?.root) f.needs.set(name, { ...need, isCurrent: true });
@@ -85,6 +86,11 @@ export function onSegmentsListed<S>(r: Replica<S>, id: number, missing: readonly
 function endWalk<S>(r: Replica<S>, walk: Walk, missing: Checksum | null): void {
   const { fetch: f, base } = r.segments;
   f.walk = null;
+  if (f.check === 'walking') f.check = 'none';
+  if (walk.isOfBase) {
+    f.loss = missing === null ? null : 'unobtainable';
+    f.walkedUs = r.now;
+  }
   if (walk.isForLoading) onLoadingWalked(r, walk.root, missing);
   // Later checkpoints inherit the unchanged segments of this one.
   else if (missing !== null && base !== null && base.root !== walk.root) noteIncomplete(r, base);

@@ -36,6 +36,7 @@ export function replaceBase<S>(r: Replica<S>, opened: (Rooted & { readonly state
   s.adoptedBytes = s.appliedBytes;
   s.fetch.needs.clear();
   s.fetch.incomplete = [];
+  if (s.fetch.check === 'walking' || s.fetch.loss !== null) s.fetch.check = 'due';
   updateHeld(r);
 }
 

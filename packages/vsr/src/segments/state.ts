@@ -52,6 +52,8 @@ export interface Walk extends Rooted {
   readonly id: number;
   /** The checkpoint is being loaded, which waits for the result. */
   readonly isForLoading: boolean;
+  /** The checkpoint was the base when the walk began, so the result shows whether the replica is a complete copy. */
+  readonly isOfBase: boolean;
   /** `due`: the disk should be asked for more names. `listing`: it has been. `fetching`: nothing has changed since its answer. */
   readonly phase: 'due' | 'listing' | 'fetching';
   /** The names that no peer has supplied. */
@@ -76,6 +78,14 @@ export interface SegmentFetch {
   erasedUntilUs: number;
   walk: Walk | null;
   walks: number;
+  /** The progress of a requested walk of the base. */
+  check: 'none' | 'due' | 'walking';
+  /** Another check is due once the state has adopted its next base. */
+  checksNextBase: boolean;
+  /** What walks of the base have found since the last one that found it complete. See `Completeness`. */
+  loss: 'fetching' | 'unobtainable' | null;
+  /** When the last walk of the base ended. */
+  walkedUs: number;
   /** Checkpoints that lack a segment, and wait for their walk. */
   damaged: readonly Rooted[];
   /** The checksums of the latest checkpoints that state sync could not complete. */
@@ -149,6 +159,10 @@ export const createSegmentState = <S>(port: ReplicaSegments<S> | null): SegmentS
     erasedUntilUs: 0,
     walk: null,
     walks: 0,
+    check: 'none',
+    checksNextBase: false,
+    loss: null,
+    walkedUs: 0,
     damaged: [],
     incomplete: [],
   },

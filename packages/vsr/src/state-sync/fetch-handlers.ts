@@ -61,9 +61,8 @@ export function onSyncTimer<S>(r: Replica<S>): void {
   }
   if (s.phase === 'manifest') requestManifest(r, s);
   if (s.phase === 'fetching') requestAgain(r, s);
-  // Allocating the file or fetching segments takes long. Keep reminding the peers so that they retain the checkpoint.
-  if (s.phase === 'opening' || r.stateSync.loading?.segments === 'fetching')
-    broadcast(r, { type: 'request-checkpoint', from: r.self });
+  // Any phase can take long, so keep reminding the peers to hold the checkpoint and the log after it.
+  broadcast(r, { type: 'request-checkpoint', from: r.self });
   if (s.phase === 'ready') installReady(r);
   armTimer(r, 'sync', jittered(r, r.timing.repairTimeoutMs));
 }

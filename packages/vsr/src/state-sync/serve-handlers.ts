@@ -1,5 +1,5 @@
 import { checkpointParts, type CheckpointRef, type Checksum } from '@kimberlite/base';
-import { isRecentlyServed, serveRef } from '../checkpoint/retention.ts';
+import { holdChosen, holdOffered } from '../checkpoint/holds.ts';
 import { send } from '../core/send.ts';
 import { mayHaveDiverged } from '../divergence/state.ts';
 import type {
@@ -10,12 +10,10 @@ import type {
 import type { Replica } from '../replica.ts';
 
 export function onRequestCheckpoint<S>(r: Replica<S>, m: RequestCheckpointMessage): void {
-  const { damaged, stable, served } = r.checkpointing;
-  r.checkpointing.served = served.filter(isRecentlyServed(r)).map(({ ref }) => ({ ref, atUs: r.now }));
-  if (mayHaveDiverged(r)) return;
-  const offers = r.durable.checkpoints
-    .filter(({ checksum }) => !damaged.has(checksum))
-    .map((ref) => ({ ref, stable: stable !== null && isStable(ref, stable) }));
+  const { damaged, stable } = r.checkpointing;
+  const refs = mayHaveDiverged(r) ? [] : r.durable.checkpoints.filter(({ checksum }) => !damaged.has(checksum));
+  holdOffered(r, m.from, refs);
+  const offers = refs.map((ref) => ({ ref, stable: stable !== null && isStable(ref, stable) }));
   if (offers.length > 0) send(r, m.from, { type: 'checkpoint-offer', from: r.self, offers });
 }
 
@@ -24,7 +22,7 @@ const isStable = (ref: CheckpointRef, stable: { readonly op: number; readonly ch
   ref.header.op === stable.op && ref.checksum === stable.checksum;
 
 export function onRequestCheckpointPart<S>(r: Replica<S>, m: RequestCheckpointPartMessage): void {
-  const ref = mayHaveDiverged(r) ? null : serveRef(r, m.checksum);
+  const ref = mayHaveDiverged(r) ? null : holdChosen(r, m.from, m.checksum);
   const isPart = ref !== null && m.part <= checkpointParts(ref.contentBytes);
   if (!isPart) {
     return send(r, m.from, { type: 'checkpoint-part', from: r.self, checksum: m.checksum, part: m.part, bytes: null });

@@ -1,0 +1,61 @@
+import type { Log } from '@kimberlite/log';
+import { type Completeness, completenessOf, type Event, type Replica } from '@kimberlite/vsr';
+import type { StatusWarning } from '@kimberlite/wire';
+import type { ScrubSchedule } from './scrub-schedule.ts';
+
+export interface PackCheckOptions {
+  readonly log: () => Pick<Log, 'checkPackSizes'> | undefined;
+  readonly scrub: Pick<ScrubSchedule, 'repairPacks' | 'segmentLost'>;
+  readonly post: (event: Event) => void;
+}
+
+const messages: Readonly<Partial<Record<Completeness, string>>> = {
+  fetching:
+    'part of the stored state is missing or damaged, and is being fetched from peers; do not stop another node until this warning ends',
+  unobtainable:
+    'part of the stored state is missing or damaged, and no peer has supplied it; start the nodes that are down; if that does not help, restore the newest backup',
+};
+
+/** Looks for missing and short packs without waiting for the scrub, and tells whether the replica is a complete copy. */
+export class PackCheck {
+  private readonly options: PackCheckOptions;
+  private isReadingSizes = false;
+  private isWantedAgain = false;
+  /** Nothing lists the packs that a directory had before the boot, so the first check follows the checkpoints in any case. */
+  private isFirst = true;
+
+  constructor(options: PackCheckOptions) {
+    this.options = options;
+  }
+
+  start(): void {
+    const { log, scrub, post } = this.options;
+    this.isWantedAgain = this.isReadingSizes;
+    if (this.isReadingSizes) return;
+    this.isReadingSizes = true;
+    log()?.checkPackSizes((isChanged) => {
+      if (isChanged || this.isFirst) {
+        post({ type: 'check-segments' });
+        scrub.repairPacks();
+      }
+      this.isReadingSizes = this.isFirst = false;
+      if (this.isWantedAgain) this.start();
+    });
+  }
+
+  /** Counts what a walk of the base has found as damage. Call it before the replica handles the event. */
+  observe<State>({ segments: { fetch } }: Replica<State>, event: Event): void {
+    if (event.type !== 'missing-segments-listed' || fetch.walk?.id !== event.walk || !fetch.walk.isOfBase) return;
+    for (const name of event.missing) this.options.scrub.segmentLost(name);
+  }
+
+  completeness<State>(replica: Replica<State>): Completeness {
+    const known = completenessOf(replica);
+    return known === 'complete' && this.isReadingSizes && this.isFirst ? 'checking' : known;
+  }
+
+  warnings<State>(replica: Replica<State>): readonly StatusWarning[] {
+    const message = messages[completenessOf(replica)];
+    return message === undefined ? [] : [{ code: 'segments-missing', message }];
+  }
+}

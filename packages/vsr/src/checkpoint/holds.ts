@@ -1,0 +1,41 @@
+import type { CheckpointRef } from '@kimberlite/base';
+import type { Replica } from '../replica.ts';
+import type { Hold } from './state.ts';
+
+// A peer in state sync needs one checkpoint and the log after it until it has caught up. Without a hold, writes would trim both
+// during any long sync, and the peer would start again.
+
+export function setHold<S>(r: Replica<S>, hold: Hold): void {
+  const c = r.checkpointing;
+  if (!c.isDiskShort) c.holds = [hold, ...c.holds.filter(({ peer }) => peer !== hold.peer)];
+}
+
+export const holdFor = <S>(r: Replica<S>, peer: number): Hold | undefined =>
+  r.checkpointing.holds.find((hold) => hold.peer === peer);
+
+/** Holds the log, and the offered checkpoints unless the peer is fetching one already. */
+export function holdOffered<S>(r: Replica<S>, peer: number, offered: readonly CheckpointRef[]): void {
+  const known = holdFor(r, peer);
+  const refs = known === undefined || known.refs.length === 0 ? offered : known.refs;
+  setHold(r, { peer, refs, op: known?.op ?? r.checkpointing.trimmed, reportedOp: known?.reportedOp ?? 0, atUs: r.now });
+}
+
+/** Finds the checkpoint that a peer has chosen, and holds only that one. It must be held or named in the superblock. */
+export function holdChosen<S>(r: Replica<S>, peer: number, checksum: string): CheckpointRef | null {
+  const ref = [...r.durable.checkpoints, ...heldRefs(r)].find((each) => each.checksum === checksum);
+  if (ref === undefined) return null;
+  setHold(r, { peer, refs: [ref], op: ref.header.op, reportedOp: holdFor(r, peer)?.reportedOp ?? 0, atUs: r.now });
+  return ref;
+}
+
+export function renewHold<S>(r: Replica<S>, peer: number): void {
+  const hold = holdFor(r, peer);
+  if (hold !== undefined) setHold(r, { ...hold, atUs: r.now });
+}
+
+export const heldRefs = <S>(r: Replica<S>): readonly CheckpointRef[] =>
+  r.checkpointing.holds.flatMap(({ refs }) => refs);
+
+/** The highest op up to `op` that the log may be trimmed to. */
+export const limitedByHolds = <S>({ checkpointing: { holds, trimmed } }: Replica<S>, op: number): number =>
+  Math.max(trimmed, Math.min(op, ...holds.map((hold) => hold.op)));

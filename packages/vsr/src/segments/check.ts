@@ -1,0 +1,38 @@
+import type { Replica } from '../replica.ts';
+import { beginWalk, requestSegments } from './fetch.ts';
+
+// Finds out whether the disk has every segment of the base. The walk that does so also fetches what is missing.
+
+/** The pause before segments that no peer has supplied are requested again. A peer may have returned. */
+const recheckUs = 10_000_000;
+
+/**
+ * Whether the replica is a complete copy of the state. `fetching`: segments are missing, and peers are asked for them.
+ * `unobtainable`: no peer has supplied some.
+ */
+export type Completeness = 'complete' | 'checking' | 'fetching' | 'unobtainable';
+
+export function completenessOf<S>({ segments: { fetch } }: Replica<S>): Completeness {
+  return fetch.loss ?? (fetch.check === 'none' ? 'complete' : 'checking');
+}
+
+export function requestSegmentCheck<S>({ segments, checkpointing }: Replica<S>): void {
+  segments.fetch.check = 'due';
+  // The checkpoint in progress may have skipped a segment that was stored then, and that the base does not have.
+  if (checkpointing.writing !== null || segments.adoptable !== null) segments.fetch.checksNextBase = true;
+}
+
+/** Runs after every event. */
+export function considerSegmentCheck<S>(r: Replica<S>): void {
+  const { fetch: f, base } = r.segments;
+  const isDue = f.check === 'due' || (f.loss === 'unobtainable' && r.now - f.walkedUs >= recheckUs);
+  if (!isDue || f.walk !== null || !r.execution.stateLoaded || r.shutdown.stopped) return;
+  if (base === null) {
+    f.check = 'none';
+    f.loss = null;
+    return;
+  }
+  f.check = 'walking';
+  beginWalk(r, base, false);
+  requestSegments(r);
+}
