@@ -1,5 +1,5 @@
-import type { FaultKind, WorkloadOptions } from '@kimberlite/sim';
-import { type Canary, faults, kernel, log, plain, type World } from './canary.ts';
+import { type FaultKind, slowSyncRun, type WorkloadOptions } from '@kimberlite/sim';
+import { type Canary, faults, kernel, log, plain, vsr, type World } from './canary.ts';
 
 // Segments, packs and the cache (pitfalls 94 to 98).
 
@@ -26,6 +26,9 @@ const paged = (nodes: number, fault: FaultKind, workload: Partial<WorkloadOption
 const common = { ...plain, world: paged(3, 'slow-reads'), seedsMax: 10 } as const;
 /** No peer disagrees with a single node, so only the state without a cache can. */
 const alone = { ...common, world: paged(1, 'slow-reads'), caughtBy: { kind: 'cache' } } as const;
+
+const { ploy: scenario, ...slowSync } = slowSyncRun;
+const syncing = { ...plain, world: { type: 'run', scenario, ...slowSync }, seedsMax: 3 } as const;
 
 export const segments: readonly Canary[] = [
   {
@@ -75,5 +78,26 @@ export const segments: readonly Canary[] = [
     name: 'reclaiming merges packs, but drops no segment',
     patches: [log('round.run(goal)', "round.run('merge')")],
     caughtBy: { kind: 'segments', message: 'above the bound' },
+  },
+  {
+    ...syncing,
+    id: '24a.1',
+    name: 'peers keep the checkpoint of a state sync, but trim the log after it',
+    patches: [vsr('Math.min(op, ...holds.map((hold) => hold.op))', 'op')],
+    caughtBy: { kind: 'liveness', message: 'syncs again' },
+  },
+  {
+    ...syncing,
+    id: '24a.2',
+    name: 'peers keep the log of a state sync, but reclaim its checkpoint',
+    patches: [vsr('...refs, ...heldRefs(r),', '...refs,')],
+    caughtBy: { kind: 'liveness', message: 'syncs again' },
+  },
+  {
+    ...syncing,
+    id: '24a.3',
+    name: 'peers keep the log after the replica has caught up',
+    patches: [vsr('const checkpointOp = checkpoint?.op ?? 0;', 'const checkpointOp = 0;')],
+    caughtBy: { kind: 'liveness', message: 'does not trim' },
   },
 ];

@@ -1,6 +1,7 @@
 import { assert, type Hasher } from '@kimberlite/base';
 import { runDegraded } from './degraded.ts';
 import { type CoverageMark, coverageMarks } from './coverage-marks.ts';
+import { slowSyncRun } from './nemesis/slow-sync.ts';
 import type { FaultKind, RunOptions } from './options.ts';
 import { type RunResult, type RunStats, runSeed } from './run.ts';
 import { type CampaignSummary, Tally } from './statistics.ts';
@@ -121,6 +122,9 @@ export const compareEvery = 500;
 /** One seed in this many runs once more, with tenants that move between two clusters. */
 const movesEvery = 20;
 
+/** One seed in this many also runs a slow state sync under writes. */
+const slowSyncEvery = 100;
+
 /** Whether the seed chooses freely among all cluster sizes and faults. */
 const isDrawn = ({ nodes, faults, moves }: CampaignOptions): boolean =>
   moves !== true && nodes === undefined && faults === undefined;
@@ -132,9 +136,12 @@ export function executeRun(seed: number, options: CampaignOptions, hasher?: Hash
   const ofMoves =
     seed % movesEvery === movesEvery / 2 ? executeFaults(seed, { moves: true, ...options }, hasher).failure : null;
   if (ofMoves !== null) return { ...report, failure: { moves: true, ...ofMoves } };
+  // These report `performance`: the seed's fault run passed, so there is nothing to replay or shrink.
+  const ofSync = seed % slowSyncEvery === slowSyncEvery - 1 ? runSeed(seed, slowSyncRun, hasher).failure : null;
+  if (ofSync !== null)
+    return { ...report, failure: { kind: 'performance', message: `slow sync: ${ofSync.kind}: ${ofSync.message}` } };
   if (seed % compareEvery !== 0) return report;
   const { failure } = runDegraded(seed, hasher);
-  // Always report `performance`: the seed's fault run passed, so there is nothing to replay or shrink.
   return failure === null ? report : { ...report, failure: { kind: 'performance', message: failure.message } };
 }
 

@@ -72,7 +72,7 @@ export async function reportFirstFailure(
   const { seed, moves } = failure;
   const failing = { ...campaign, ...(moves && { moves }) };
   const replay = replayCommand(seed, failing);
-  // This kind compares two clusters, so it has no schedule to shrink.
+  // This kind comes from a seed's additional runs, which have no schedule to shrink.
   if (failure.kind === 'performance') reporter.note(`replay: ${replay}`);
   else await reportFailure(reporter, { seed, options: failing, execute: executeSeed, replay }, options);
 }
