@@ -48,8 +48,23 @@ function paramsOf({ segments }: Pattern, given: readonly string[]): Record<strin
   return given.length === segments.length ? params : null;
 }
 
-/** Handlers use parameters as file names, so none may be an absolute path or have a `..` step. */
-const leavesDirectory = (value: string): boolean => /^[/\\]/.test(value) || value.split(/[/\\]/).includes('..');
+/** Starts at a root, a drive or a `file:` URL. */
+const absolute = /^([/\\]|[a-z][:|]([/\\?#]|$)|file:)/i;
+
+/** The value as the URL parser reads it: without tabs, line breaks, and spaces or controls at its ends, and with `%2e` for a dot. */
+function asUrlPath(value: string): string {
+  const text = value.replaceAll(/[\t\n\r]/g, '');
+  let [start, end] = [0, text.length];
+  while (start < end && text.charAt(start) <= ' ') start += 1;
+  while (start < end && text.charAt(end - 1) <= ' ') end -= 1;
+  const [path = ''] = text.slice(start, end).split(/[?#]/, 1);
+  return path.replaceAll(/%2e/gi, '.');
+}
+
+/** Handlers use parameters as file names, so none may be absolute or have a `..` step, either as a path or as a URL. */
+const leavesDirectory = (value: string, hasDrives: boolean): boolean =>
+  (hasDrives && /^[a-z]:/i.test(value)) ||
+  [value, asUrlPath(value)].some((path) => absolute.test(path) || path.split(/[/\\]/).includes('..'));
 
 /** Null if the path is malformed. */
 function decode(path: string): readonly string[] | null {
@@ -65,11 +80,18 @@ export type RouteMatch =
   | { readonly name: string; readonly params: Readonly<Record<string, string>> }
   | { readonly allowed: readonly string[] };
 
+export interface RouterOptions {
+  /** Whether a name such as `d:x` is a path on another drive, as on Windows. Elsewhere it is an ordinary parameter. */
+  readonly hasDrives?: boolean;
+}
+
 /** Finds the most specific route for a request. */
 export class Router {
   private readonly routes: readonly (Pattern & { readonly name: string })[];
+  private readonly hasDrives: boolean;
 
-  constructor(patterns: readonly (readonly [name: string, pattern: string])[]) {
+  constructor(patterns: readonly (readonly [name: string, pattern: string])[], options: RouterOptions = {}) {
+    this.hasDrives = options.hasDrives ?? false;
     this.routes = patterns
       .map(([name, pattern]) => ({ name, ...parse(pattern) }))
       .sort((a, b) => (rankOf(a) < rankOf(b) ? -1 : 1));
@@ -84,7 +106,7 @@ export class Router {
     const allowed = new Set<string>();
     for (const route of this.routes) {
       const params = given && paramsOf(route, given);
-      if (params === null || Object.values(params).some(leavesDirectory)) continue;
+      if (params === null || Object.values(params).some((value) => leavesDirectory(value, this.hasDrives))) continue;
       if ([method, 'ALL'].includes(route.method) || (method === 'HEAD' && route.method === 'GET'))
         return { name: route.name, params };
       allowed.add(route.method);

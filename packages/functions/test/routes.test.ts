@@ -1,3 +1,4 @@
+import { posix, win32 } from 'node:path';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { action, defineFunctions, route, z } from '../src/index.ts';
@@ -35,13 +36,58 @@ it('refuses equal routes and invalid options', () => {
   expect(() => action(z.null(), handler, { timeout: 1 })).toThrow('timeout is not an option');
 });
 
-it('never throws for a pattern or a path, and gives no parameter that leaves a directory', () => {
+it('never throws for a pattern or a path', () => {
   const piece = fc.constantFrom('/', '/', 'a', ':b', '*', '..', '%2F', '%5C', '%2e', '%', ' ');
   const path = fc.array(piece, { maxLength: 6 }).map((pieces) => `/${pieces.join('')}`);
-  const staysInside = (pattern: string, asked: string) => {
+  const matches = (pattern: string, asked: string) => {
     const valid = ['ALL /*', `GET ${pattern}`].filter((each) => problemOfPattern(each) === null);
-    for (const value of Object.values(routerOf(valid).match('GET', asked).params ?? {}))
-      expect(value).not.toMatch(/^[/\\]|(^|[/\\])\.\.($|[/\\])/);
+    expect(() => routerOf(valid).match('GET', asked)).not.toThrow();
   };
-  fc.assert(fc.property(path, path, staysInside), { seed: 1, numRuns: 3000 });
+  fc.assert(fc.property(path, path, matches), { numRuns: 3000 });
 });
+
+/** What `:name` and `*` receive for a value. Empty if it is refused. */
+function paramsFor(value: string, hasDrives = false): string[] {
+  const router = new Router(
+    [
+      ['one', 'GET /one/:name'],
+      ['tree', 'GET /tree/*'],
+    ],
+    { hasDrives },
+  );
+  const paths = [`/one/${encodeURIComponent(value)}`, `/tree/${value.split('/').map(encodeURIComponent).join('/')}`];
+  return paths.flatMap((path) => Object.values(router.match('GET', path).params ?? {}));
+}
+
+it.each([false, true])('gives no parameter that leaves a directory, with drives: %s', (hasDrives) => {
+  const dots = ['.', '..', '%2e', '%2E'];
+  const others = [...'/\\\t\n\r \0?#%:|aC', '%2f', 'C:', 'd:', 'file:', 'FILE:'];
+  const text = fc.array(fc.constantFrom(...dots, ...dots, '/', ...others), { maxLength: 6 });
+  const staysInside = (pieces: string[]) => {
+    for (const value of paramsFor(pieces.join(''), hasDrives)) {
+      const outside = [
+        ...['file:///app/dist/', 'https://site.test/app/dist/'].flatMap((base) =>
+          [`./${value}`, `./${value}/index.html`].filter((url) => !new URL(url, base).href.startsWith(base)),
+        ),
+        ...[posix.join, posix.resolve].filter((use) => !`${use('/app/dist', value)}/`.startsWith('/app/dist/')),
+        ...(hasDrives ? [win32.join, win32.resolve] : [win32.join]).filter(
+          (use) => !`${use('C:\\app\\dist', value)}\\`.toLowerCase().startsWith('c:\\app\\dist\\'),
+        ),
+      ];
+      // A value such as `user:7` is a whole URL, and names no file.
+      const alone = URL.canParse(value, 'file:///app/dist/') ? new URL(value, 'file:///app/dist/') : null;
+      if (alone?.protocol === 'file:' && !alone.href.startsWith('file:///app/dist/')) outside.push(alone.href);
+      if (outside.length > 0) throw new Error(`${JSON.stringify(value)} leaves through ${outside.join()}`);
+    }
+  };
+  fc.assert(fc.property(text, staysInside), { numRuns: 20_000 });
+});
+
+it.each([
+  ...['100%', '50% off.pdf', '%41', 'a%2eb', '%2Fhome', 'my file.txt', ' a ', 'a\tb', 'ü/é', 'a\\b', 'why?..', 'c#'],
+  ...['.', '.env', '...', 'a..b', '..a', 'a/./b', '12:30', 'u:42', 'user:ada', 'a|b', 'https://site.test/a?b=c'],
+])('passes %j on as a parameter', (value) => expect(paramsFor(value)).toEqual([value, value]));
+
+it.each(['C:\\key.pem', 'c:/key.pem', 'C:', 'file:///etc/hosts'])('refuses the parameter %j on any system', (value) =>
+  expect(paramsFor(value)).toEqual([]),
+);

@@ -133,6 +133,7 @@ export class NodeActions {
     this.actionNames = own.flatMap(([name, { kind }]) => (kind === 'action' ? name : []));
     this.router = new Router(
       own.flatMap(([name, each]) => (each.kind === 'route' ? [[name, each.pattern] as const] : [])),
+      { hasDrives: process.platform === 'win32' },
     );
     const launch: Launch = (events) =>
       'path' in source
