@@ -114,3 +114,11 @@ export function readUnverifiedToken(token: string): Caller | null {
 
 /** Like `readUnverifiedToken`, but also for a provider's token whose grant only the nodes can map. */
 export const readUnverifiedHolder = (token: string): Holder | null => readUnverified(token, parseHolder);
+
+/** The holder of any JWT that has a subject. Only the subject and the issuer are read. */
+export function readUnverifiedSubject(token: string): Holder | null {
+  const holder = readUnverified(token, (payload) =>
+    parseHolder({ iss: childOf(payload, 'iss'), sub: childOf(payload, 'sub'), iat: 0, exp: secondsMax }),
+  );
+  return holder?.subject == null ? null : holder;
+}

@@ -14,7 +14,7 @@ import type { ProviderKeys } from './provider-keys.ts';
 import { quote } from './quote.ts';
 
 export type { RoleRule, TenantRule } from './claim-mapping.ts';
-export { readUnverifiedHolder } from './claims.ts';
+export { readUnverifiedHolder, readUnverifiedSubject } from './claims.ts';
 export type { TokenUse } from './key-usage.ts';
 export { fingerprintOf, parsePublicKeys } from './keys.ts';
 export { type FetchedKeys, ProviderKeys } from './provider-keys.ts';

@@ -68,6 +68,31 @@ beforeEach(async () => {
   api = db.tenant(tenantId).functions();
 });
 
+test("a node without authentication believes the subject of an identity provider's token", async () => {
+  const part = (value) => Buffer.from(JSON.stringify(value)).toString('base64url');
+  const tokenFor = (claims) => `${part({ alg: 'RS256' })}.${part({ iss: 'https://id.test/', ...claims })}.signature`;
+  const [ada, bob] = [tokenFor({ sub: 'ada', iat: 1, exp: 2 }), tokenFor({ sub: 'bob' })];
+  const client = await connect({ endpoints: [db.endpoint], token: ada });
+  onTestFinished(() => client.close());
+  const own = client.tenant(tenantId).functions();
+  handler = ({ call }, text) => call('add', text);
+  await own.add('connection');
+  await own.add('call', { token: bob });
+  await own.act('action');
+  await post('/v1/call/add', 'http', { authorization: `Bearer ${bob}` });
+  await post('/v1/call/add', 'no subject', { authorization: `Bearer ${tokenFor({})}` });
+  expect(await api.list()).toEqual([
+    'connection by ada',
+    'call by bob',
+    'action by ada',
+    'http by bob',
+    'no subject by anonymous',
+  ]);
+  handler = ({ caller }) => Response.json(caller);
+  const seen = await (await post('/web/me', {}, { authorization: `Bearer ${ada}` })).json();
+  expect(seen).toEqual({ id: 'ada', role: 'admin', issuer: 'https://id.test/' });
+});
+
 describe('an awaited action', () => {
   test('follows earlier calls, calls internal functions as its caller, and shows in live queries', async () => {
     const ada = await apiOf({ subject: 'ada' });

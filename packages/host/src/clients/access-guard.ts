@@ -34,7 +34,7 @@ export interface Credentials {
    * client keeps it while authentication is being turned on.
    */
   readonly isVerified: boolean;
-  /** True if the node mapped the grant from a provider's claims. Such a token has a subject. */
+  /** True if the node has derived the grant of a provider's token. Such a token has a subject. */
   readonly isMapped?: boolean;
 }
 
@@ -77,7 +77,9 @@ export class AccessGuard<State> {
 
   /** Call it before the connection's first frame. */
   authenticated(connection: ConnectionId, credentials: Credentials): void {
-    this.identities.set(connection, identityOf(credentials));
+    // Earlier releases ignore an unverified token without a grant, and its client must keep its session through an upgrade.
+    if (credentials.isVerified || credentials.isMapped !== true)
+      this.identities.set(connection, identityOf(credentials));
     if (credentials.isVerified) this.callers.set(connection, credentials.caller);
     else this.unverified.set(connection, { ...credentials.caller, role: 'admin', tenantId: 'all', tables: null });
     if (this.version() !== this.checkedVersion) this.checkedVersion = null;

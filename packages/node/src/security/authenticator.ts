@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { readUnverifiedToken } from '@kimberlite/auth';
-import type { TokenRefusal, TokenVerifier } from '@kimberlite/auth/verifier';
+import { readUnverifiedSubject, type TokenRefusal, type TokenVerifier } from '@kimberlite/auth/verifier';
 import { type Caller, callerFields, err, ok, type Result } from '@kimberlite/base';
 import type { Credentials, Logger, Metrics } from '@kimberlite/host';
 import { LogThrottle } from '../logging/log-throttle.ts';
@@ -34,6 +34,16 @@ const missingToken: TokenRefusal = {
 export const bearerToken = ({ authorization = '' }: IncomingHttpHeaders): string | undefined =>
   /^Bearer +(\S+)$/i.exec(authorization)?.[1];
 
+/** A node without authentication believes any token's subject, also that of an identity provider's token without a grant. */
+function unverifiedLogin(token: string): Login {
+  const caller = readUnverifiedToken(token);
+  if (caller !== null) return { credentials: { caller, isVerified: false } };
+  const holder = readUnverifiedSubject(token);
+  if (holder === null) return {};
+  const unrestricted: Caller = { role: 'admin', tenantId: 'all', tables: null, ...holder };
+  return { credentials: { caller: unrestricted, isVerified: false, isMapped: true } };
+}
+
 /** Failed logins that are logged per second. Anyone can cause them, from any number of addresses. */
 const loggedFailuresMax = 10;
 
@@ -59,9 +69,7 @@ export class Authenticator {
     }
     if (verifier === null) {
       const issued = this.options.issuedTokens?.get(token);
-      if (issued !== undefined) return ok({ credentials: { caller: issued, isVerified: true } });
-      const caller = readUnverifiedToken(token);
-      return ok(caller === null ? {} : { credentials: { caller, isVerified: false } });
+      return ok(issued === undefined ? unverifiedLogin(token) : { credentials: { caller: issued, isVerified: true } });
     }
     return verifier.verify(token).then((verified) => {
       if (!verified.ok) return this.refuse(verified.error, address);
