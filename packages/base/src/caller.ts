@@ -26,6 +26,10 @@ export interface Caller extends Grant {
   readonly isPerCall?: true;
   /** Set if an action or a route calls: the role of its own caller, which handlers see. Such a call may reach every function. */
   readonly internalRole?: Role | 'timer' | 'visitor';
+  /** Set if an action or a route calls, and the token of its own caller lists tables: that list. */
+  readonly internalTables?: readonly string[];
+  /** Set if an action or a route calls, and its own caller has no subject. `subject` is then the id that handlers see. */
+  readonly lacksSubject?: true;
 }
 
 /** What a caller has in place of claims if a node vouches for it. */

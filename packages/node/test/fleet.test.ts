@@ -110,3 +110,17 @@ it("lets another cluster's relay act only for the tenant that it gave up, and on
   vi.setSystemTime(Date.now() + 600_000);
   expect(admits(of(1))).toBe(false);
 });
+
+it.each([undefined, source])("keeps the token of a run's caller, in a call from the cluster %s", (cluster) => {
+  const verdictOn = (holder) => {
+    const token = internalToken(1, { id: 'ada', role: 'call', issuer: null }, holder);
+    const check = { tokens: new Set([token]), verdicts: new Map() };
+    new CallTokenChecker({}, { mayActFor: () => true }).check(check, relaySource(ownRelayKey, cluster)).next();
+    return check.verdicts.get(token);
+  };
+  const claims = { subject: 'ada', tokenId: 'one', issuedAtMs: 7, expiresAtMs: Date.now() + 600_000, isPerCall: true };
+  const holder = { role: 'call', tenantId: 1, tables: ['page'], issuer: null, ...claims };
+  expect(verdictOn(holder)).toMatchObject({ value: { tables: null, internalTables: ['page'], ...claims } });
+  expect(verdictOn({ ...holder, subject: null })).toMatchObject({ value: { lacksSubject: true } });
+  expect(verdictOn({ ...holder, expiresAtMs: Date.now() })).toMatchObject({ error: { code: 'Unauthenticated' } });
+});

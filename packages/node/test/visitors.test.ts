@@ -1,9 +1,10 @@
 import { EventEmitter, once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { ok, visitorAt } from '@kimberlite/base';
-import { subjectLimitsDefault } from '@kimberlite/host';
+import { notPublicMessage, subjectLimitsDefault } from '@kimberlite/host';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
+import { HttpCallers } from '../src/http-api/http-callers.ts';
 import { bodyBytesMax, requestsMax } from '../src/http-api/limits.ts';
 import { SubjectQuotas } from '../src/http-api/subject-quotas.ts';
 import { addressOf, proxyList } from '../src/network/client/source.ts';
@@ -103,4 +104,12 @@ test("a call's token is verified once, and one that waits for its provider gets 
     expect([...verdicts]).toMatchObject([['good', { value: { subject: 'ada' } }]]);
   }
   expect(login).toHaveBeenCalledTimes(2);
+});
+
+test("a visitor's run loses its access when its tenant is no longer public", () => {
+  const visitors = visitorsOf();
+  const callers = new HttpCallers({ visitors, metrics, subjectLimits: () => subjectLimitsDefault });
+  const visitor = visitors.credentialsOf('192.0.2.1');
+  visitors.configure({ ...config, publicTenants: [1] });
+  expect([1, 2].map((tenantId) => callers.lapseOf(visitor, tenantId))).toEqual([null, notPublicMessage]);
 });

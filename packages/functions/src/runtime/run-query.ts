@@ -48,7 +48,7 @@ function callOf({ state, call: { tenantId, name, input }, caller, work }: AskedQ
     isInternal: isInternal(caller),
     isRevoked: isRevokedIn(state, caller),
     listsFields: true,
-    listed: caller?.tables,
+    listed: caller?.internalTables ?? caller?.tables,
     work,
   };
 }

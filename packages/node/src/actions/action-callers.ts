@@ -1,12 +1,12 @@
 import { createHash, randomUUID } from 'node:crypto';
-import { type Caller, err, ok, type Result, unreachable } from '@kimberlite/base';
+import { type Caller, err, ok, type Result, unreachable, withoutToken } from '@kimberlite/base';
 import type { CallFailure } from '@kimberlite/client';
 import type { CallResult } from '@kimberlite/client/internal';
 import type { Action, Route } from '@kimberlite/functions';
 import { callerOf, denialOf, readsAllTables } from '@kimberlite/functions/runtime';
 import { type Credentials, subjectKey } from '@kimberlite/host';
 import { type Answer, type ErrorReport, refusal } from '../http-api/answers.ts';
-import type { HttpCallers } from '../http-api/http-callers.ts';
+import type { HttpCallers, Identity } from '../http-api/http-callers.ts';
 import type { Share } from '../http-api/subject-quotas.ts';
 import { type RunHandle, tooManyRuns } from './action-runs.ts';
 import { waitMsMax } from './limits.ts';
@@ -32,7 +32,7 @@ export interface Arrival {
   readonly kind: 'action' | 'route';
   readonly name: string;
   readonly tenantId: number;
-  readonly credentials: Credentials | undefined;
+  readonly credentials: Identity | undefined;
   /** Those of the connection, if the call has a token of its own. They must cover the tenant. */
   readonly via?: Credentials | undefined;
   readonly address: string;
@@ -56,7 +56,14 @@ const holderOf = (credentials: Credentials | undefined): Caller | undefined =>
     ? { ...credentials.caller, role: 'admin', tenantId: 'all', tables: null }
     : credentials?.caller;
 
-/** The authorization point of actions and routes. No replica checks their callers again. */
+/** The caller as a run's calls name it. The tokens of a test database never lapse, so they get no expiry. */
+function runHolderOf(identity: Identity | undefined): Caller | undefined {
+  if (identity?.isVerified !== true || identity.caller.isVisitor === true) return holderOf(identity);
+  const { expiresAtMs } = identity.lapsed === undefined ? withoutToken : identity.caller;
+  return { ...identity.caller, expiresAtMs, isPerCall: true };
+}
+
+/** Admits the callers of actions and routes. The replica that serves a run's call checks its token again. */
 export class ActionCallers {
   readonly actions: NodeActions;
   private readonly options: ActionCallersOptions;
@@ -95,7 +102,10 @@ export class ActionCallers {
     }
     if (holder !== undefined && holder.isVisitor !== true && this.options.mayMissRevocations())
       return refuse(503, 'Overloaded', 'this node is catching up; try again shortly');
-    return ok(new AdmittedCall(this.actions, arrival, definition, share.value, this.options.movedError(tenantId)));
+    const lapsed = (): string | null =>
+      credentials === undefined ? null : this.options.callers().lapseOf(credentials, tenantId);
+    const moved = this.options.movedError(tenantId);
+    return ok(new AdmittedCall(this.actions, arrival, definition, share.value, lapsed, moved));
   }
 }
 
@@ -108,6 +118,7 @@ export class AdmittedCall {
   private readonly definition: Action | Route;
   private readonly share: Share;
   private readonly holder: Caller | undefined;
+  private readonly lapsed: () => string | null;
   private readonly account: Account;
   private reservedBytes = 0;
   private hasRun = false;
@@ -117,6 +128,7 @@ export class AdmittedCall {
     arrival: Arrival,
     definition: Action | Route,
     share: Share,
+    lapsed: () => string | null,
     moved: ErrorReport | undefined,
   ) {
     this.moved = moved;
@@ -124,7 +136,8 @@ export class AdmittedCall {
     this.arrival = arrival;
     this.definition = definition;
     this.share = share;
-    const holder = (this.holder = holderOf(arrival.credentials));
+    this.lapsed = lapsed;
+    const holder = (this.holder = runHolderOf(arrival.credentials));
     // Visitors choose their tenant, and must not crowd out its users.
     const tenant = holder?.isVisitor === true ? 'visitors' : arrival.tenantId;
     this.account = { tenant, caller: holder?.subject == null ? arrival.address : subjectKey(holder) };
@@ -147,8 +160,8 @@ export class AdmittedCall {
   /** The run keeps the caller's share until it ends. */
   run(input: Job['input'], key?: string, respond?: (part: ResponsePart) => void): RunHandle {
     const { name, tenantId, address } = this.arrival;
-    const { definition, account } = this;
-    const caller = callerOf(this.holder);
+    const { definition, account, holder, lapsed } = this;
+    const caller = callerOf(holder);
     const mayRepeat = key !== undefined;
     const runId = mayRepeat
       ? createHash('sha256')
@@ -159,7 +172,7 @@ export class AdmittedCall {
     this.hasRun = true;
     this.release();
     const job = { name, tenantId, caller, address, runId, attempt: 1, mayRepeat, input };
-    const handle = this.actions.runs.submit({ job, definition, account, ...(respond && { respond }) });
+    const handle = this.actions.runs.submit({ job, definition, account, holder, lapsed, ...(respond && { respond }) });
     void handle.ended.then(this.share.end);
     return handle;
   }
@@ -196,8 +209,10 @@ export class AdmittedCall {
           outcome: 'not-applied',
           retryable: false,
         };
-      case 'notRun':
-        return { code: 'Overloaded', message: end.message, outcome: 'not-applied', retryable: true };
+      case 'notRun': {
+        const { code = 'Overloaded', message } = end;
+        return { code, message, outcome: 'not-applied', retryable: code === 'Overloaded' };
+      }
       case 'interrupted':
       case 'failed': {
         // A handler's error can quote any row of the tenant.

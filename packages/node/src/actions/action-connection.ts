@@ -1,10 +1,11 @@
-import { err, ok, requestBodyBytesMax, type Result, tokenLengthMax, visitorAt } from '@kimberlite/base';
+import { err, ok, requestBodyBytesMax, type Result, tokenLengthMax, visitorAt, withoutToken } from '@kimberlite/base';
 import type { CallFailure } from '@kimberlite/client';
 import type { CallResult } from '@kimberlite/client/internal';
 import type { Credentials } from '@kimberlite/host';
 import { idempotencyIdBytesMax, isName } from '@kimberlite/kernel';
 import { z } from 'zod';
 import { type Answer, errorAnswer, type ErrorReport, refusal } from '../http-api/answers.ts';
+import type { Identity } from '../http-api/http-callers.ts';
 import type { Step } from '../network/client/input-scheduler.ts';
 import type { ActionCallers } from './action-callers.ts';
 import type { RunHandle } from './action-runs.ts';
@@ -45,6 +46,19 @@ function resultOf(answer: Answer): CallResult {
   const { code, message, outcome, retryable, ...details } = answer.error as ErrorReport;
   const known = (code === 'Unavailable' ? 'Overloaded' : code) as CallFailure['code'];
   return { type: 'failure', failure: { code: known, message, outcome, retryable, details } };
+}
+
+/** The SDK refreshes its token on other connections, and a refresh must lose no call. Everything but the expiry still applies. */
+function outlastingExpiry(identity: Identity): Identity {
+  const { caller, lapsed } = identity;
+  return {
+    ...identity,
+    caller: { ...caller, expiresAtMs: withoutToken.expiresAtMs },
+    lapsed: () => {
+      const reason = lapsed?.() ?? null;
+      return Date.now() < caller.expiresAtMs ? reason : null;
+    },
+  };
 }
 
 export interface ActionConnectionOptions {
@@ -92,18 +106,19 @@ export class ActionConnection {
   }
 
   /** The connection's token is checked for each call too, because the connection may outlast it. */
-  private async identify(own: string | undefined): Promise<Result<Credentials | undefined, Answer>> {
+  private async identify(own: string | undefined): Promise<Result<Identity | undefined, Answer>> {
     const { callers, address } = this.options;
     if (own === '') return ok({ caller: visitorAt(address), isVerified: true });
     const login = await callers.identify(own ?? this.login?.token, address);
-    const isUnreadable = own !== undefined && login.ok && login.value === undefined;
-    return isUnreadable ? err(refusal(401, 'Unauthenticated', 'the token is not a JWT')) : login;
+    if (!login.ok) return login;
+    if (own === undefined) return ok(login.value && outlastingExpiry(login.value));
+    return login.value === undefined ? err(refusal(401, 'Unauthenticated', 'the token is not a JWT')) : login;
   }
 
   /** Returns a refusal, or null. */
   private run(
     { id, name, tenantId, input, idempotencyKey, token }: Request,
-    credentials: Credentials | undefined,
+    credentials: Identity | undefined,
   ): Answer | null {
     const { callers, address } = this.options;
     const via = token === undefined ? undefined : this.options.credentials();

@@ -1,8 +1,10 @@
+import type { Caller } from '@kimberlite/base';
+import type { CallFailure } from '@kimberlite/client';
 import type { Action, Route } from '@kimberlite/functions';
 import { stoppingMessage } from '../http-api/answers.ts';
 import { expire } from '../platform/expire.ts';
 import type { ActionProcess, ProcessEvents } from './action-process.ts';
-import { heldBytesMax, runBytes, waitMsMax } from './limits.ts';
+import { heldBytesMax, runBytes, tokenCheckMs, waitMsMax } from './limits.ts';
 import type { FromExecutor, Job, Question, Reply, ResponsePart, RunEnd } from './messages.ts';
 import { type Account, FairQueue, Shares } from './shares.ts';
 import { Supervisor } from './supervisor.ts';
@@ -11,6 +13,10 @@ export interface RunRequest {
   readonly job: Job;
   readonly definition: Action | Route;
   readonly account: Account;
+  /** The run's caller, with `isPerCall` if its token was verified. Absent for a started action, and for an unrestricted caller. */
+  readonly holder?: Caller | undefined;
+  /** Returns why the caller has lost its access, or null. The run then ends. */
+  readonly lapsed?: () => string | null;
   /** Receives a route's response. */
   readonly respond?: (part: ResponsePart) => void;
 }
@@ -28,7 +34,7 @@ export interface RunHandle {
 export interface ActionRunsOptions extends Pick<ProcessEvents, 'uncaught' | 'ended'> {
   readonly runsMax: number;
   /** Never rejects. */
-  readonly answer: (job: Job, question: Question) => Promise<Reply>;
+  readonly answer: (request: RunRequest, question: Question) => Promise<Reply>;
   readonly observe: (request: RunRequest, end: RunEnd, tookMs: number) => void;
 }
 
@@ -47,9 +53,21 @@ const beginsPerIteration = 64;
 
 const bytesOf = ({ input }: Job): number => runBytes + (typeof input === 'string' ? input : input.body).length;
 
-function isTenantHeld(reply: Reply): boolean {
-  const result = reply.ok && typeof reply.value !== 'string' ? reply.value.result : null;
-  return result?.type === 'failure' && ['TenantFrozen', 'TenantMoved'].includes(result.failure.code);
+function failureOf(reply: Reply): CallFailure | null {
+  if (!reply.ok) return reply.error;
+  return typeof reply.value !== 'string' && reply.value.result.type === 'failure' ? reply.value.result.failure : null;
+}
+
+/** Why the run ends in place of getting this reply, or null. */
+function reasonToEnd({ account, holder }: RunRequest, asked: Question, reply: Reply): string | null {
+  const failure = failureOf(reply);
+  if (failure === null) return null;
+  // The handler of a started action must not see this error: it would use up an attempt, or give up its work.
+  if (account.tenant === 'started' && ['TenantFrozen', 'TenantMoved'].includes(failure.code))
+    return 'its tenant is frozen or has moved';
+  // The primary knows of a revocation before this node does.
+  const usesOwnToken = holder?.isPerCall === true && (asked.type === 'sign' || asked.token === undefined);
+  return usesOwnToken && failure.code === 'Unauthenticated' ? failure.message : null;
 }
 
 /** Admits, queues and times the runs of a node's actions and routes. */
@@ -60,6 +78,9 @@ export class ActionRuns {
   private readonly options: ActionRunsOptions;
   private readonly runs = new Map<number, Run>();
   private readonly queue = new FairQueue<Run>();
+  private readonly tokenChecks = setInterval(() => {
+    for (const run of this.runs.values()) if (run.begun !== null) this.keepsAccess(run);
+  }, tokenCheckMs).unref();
   private lastId = 0;
   private isScheduled = false;
   private isStopping = false;
@@ -116,6 +137,7 @@ export class ActionRuns {
     if (this.runs.size > 0 && graceMs > 0)
       await Promise.race([new Promise<void>((resolve) => (this.drained = resolve)), expire(graceMs)]);
     for (const id of this.runs.keys()) this.abort(id, 'its node has stopped');
+    clearInterval(this.tokenChecks);
     this.supervisor.replace(null);
   }
 
@@ -134,6 +156,7 @@ export class ActionRuns {
   }
 
   private begin(run: Run): void {
+    if (!this.keepsAccess(run)) return;
     const { id, job, account } = run;
     const { timeoutMs } = run.definition;
     clearTimeout(run.timer);
@@ -150,14 +173,23 @@ export class ActionRuns {
     const run = this.runs.get(message.run);
     if (run === undefined) return;
     if (message.type === 'ended') return this.end(run.id, message.end);
+    if (!this.keepsAccess(run)) return;
     if (message.type !== 'ask') return run.respond?.(message);
     const { question, asked } = message;
-    void this.options.answer(run.job, asked).then((reply) => {
-      // The handler of a started action must not see this error: it would use up an attempt, or give up its work.
-      if (run.account.tenant === 'started' && isTenantHeld(reply))
-        this.abort(run.id, 'its tenant is frozen or has moved');
+    void this.options.answer(run, asked).then((reply) => {
+      const reason = reasonToEnd(run, asked, reply);
+      if (reason !== null) this.abort(run.id, reason);
       else run.begun?.process.send({ type: 'reply', run: run.id, question, reply });
     });
+  }
+
+  /** Ends the run and returns false if its caller has lost its access. */
+  private keepsAccess({ id, begun, lapsed }: Run): boolean {
+    const message = lapsed?.() ?? null;
+    if (message === null) return true;
+    if (begun === null) this.end(id, { type: 'notRun', message, code: 'Unauthenticated' });
+    else this.abort(id, message);
+    return false;
   }
 
   private abort(id: number, message: string, type: 'interrupted' | 'failed' = 'interrupted'): void {

@@ -13,6 +13,8 @@ export const heldBytesMax = 128 * mebibyte;
 export const runBytes = 8192;
 /** How long a run may wait for its start. It is below a client's default timeout, so the client learns that nothing ran. */
 export const waitMsMax = 20_000;
+/** How often a silent run's token is checked. Any other run's is checked before each call and each part of its response. */
+export const tokenCheckMs = 500;
 
 /** The interval of the child's heartbeats, and of the node's checks. Counting checks excludes a stall of the node. */
 export const heartbeatMs = 250;

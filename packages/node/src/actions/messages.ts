@@ -52,7 +52,7 @@ export type RunEnd =
   /** The node has ended the run, through no fault of the application. */
   | { readonly type: 'interrupted'; readonly message: string }
   /** The handler was never called. */
-  | { readonly type: 'notRun'; readonly message: string };
+  | { readonly type: 'notRun'; readonly message: string; readonly code?: 'Unauthenticated' };
 
 /** What a handler asks of the node. */
 export type Question =

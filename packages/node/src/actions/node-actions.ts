@@ -59,7 +59,7 @@ export class NodeActions {
     this.options = options;
     const runOptions: ActionRunsOptions = {
       runsMax: config.actionsMax ?? actionsMaxDefault,
-      answer: (job, question) => relays.answer(job, question),
+      answer: (request, question) => relays.answer(request, question),
       observe: (request, end, tookMs) => this.observe(request, end, tookMs),
       uncaught: ({ message, stack }) =>
         functions.failures.late({ owner: undefined, message, stack }, 'the functions module'),

@@ -3,7 +3,7 @@ import type { Socket } from 'node:net';
 import { type Caller, err, ok, type Result } from '@kimberlite/base';
 import { defaultTiming } from '@kimberlite/client';
 import { returnHome } from '@kimberlite/client/embedded';
-import type { Credentials, Logger } from '@kimberlite/host';
+import type { Logger } from '@kimberlite/host';
 import type { ActionCallers } from '../actions/action-callers.ts';
 import type { NodeMetrics } from '../admin/metrics.ts';
 import { RequestForwarder } from '../fleet/request-forwarder.ts';
@@ -31,7 +31,7 @@ import { ClaimSupport } from './claim-support.ts';
 import { type ClientKey, ClientPool, type ClientPoolOptions, type Lease } from './client-pool.ts';
 import type { Job } from './command-queue.ts';
 import { exec } from './exec.ts';
-import { HttpCallers, type HttpCallersOptions } from './http-callers.ts';
+import { HttpCallers, type HttpCallersOptions, type Identity } from './http-callers.ts';
 import { bodyBytesTotalMax, requestsMax, timeoutMsMax } from './limits.ts';
 import { runInLanes } from './moved-commands.ts';
 import { query } from './query.ts';
@@ -275,7 +275,7 @@ export class HttpApi {
     exchange: Exchange,
     { name, tenantId }: CallTarget,
     timeoutMs: number,
-    credentials: Credentials | undefined,
+    credentials: Identity | undefined,
   ): Promise<Answer | null> {
     const { request, budget, resize } = exchange;
     const { actionCallers, visitors, inputs } = this.options;

@@ -1,12 +1,17 @@
 import { type Caller, err, ok, type Result } from '@kimberlite/base';
 import { type Credentials, notPublicMessage, revokedMessage } from '@kimberlite/host';
-import type { Authenticator } from '../security/authenticator.ts';
+import type { Authenticator, Login } from '../security/authenticator.ts';
 import { type Answer, refusal } from './answers.ts';
 import { type Share, SubjectQuotas, type SubjectQuotasOptions } from './subject-quotas.ts';
 
 export interface HttpCallersOptions extends SubjectQuotasOptions {
   readonly authenticator: Authenticator;
   readonly isRevoked: (caller: Caller) => boolean;
+}
+
+/** Credentials that can be checked again while their request runs. */
+export interface Identity extends Credentials {
+  readonly lapsed?: Login['lapsed'];
 }
 
 /** The function or route that a request is for. */
@@ -26,7 +31,7 @@ export class HttpCallers {
   }
 
   /** Undefined stands for an unrestricted caller. A bad token is refused, and never counts as a visitor. */
-  async identify(token: string | undefined, address: string): Promise<Result<Credentials | undefined, Answer>> {
+  async identify(token: string | undefined, address: string): Promise<Result<Identity | undefined, Answer>> {
     const visitor = token === undefined ? this.options.visitors.credentialsOf(address) : undefined;
     if (visitor !== undefined) return ok(visitor);
     const login = await this.options.authenticator.login(token, address);
@@ -36,9 +41,17 @@ export class HttpCallers {
         code === 'unauthenticated' ? refusal(401, 'Unauthenticated', message) : refusal(503, 'Unavailable', message),
       );
     }
-    const { credentials } = login.value;
+    const { credentials, lapsed } = login.value;
     const isRevoked = credentials?.isVerified === true && this.options.isRevoked(credentials.caller);
-    return isRevoked ? err(refusal(401, 'Unauthenticated', revokedMessage)) : ok(credentials);
+    return isRevoked
+      ? err(refusal(401, 'Unauthenticated', revokedMessage))
+      : ok(credentials && { lapsed, ...credentials });
+  }
+
+  /** Why a caller that was admitted to the tenant has lost its access, as far as this node knows, or null. */
+  lapseOf({ caller, isVerified, lapsed }: Identity, tenantId: number): string | null {
+    if (caller.isVisitor === true) return this.options.visitors.admits(tenantId) ? null : notPublicMessage;
+    return isVerified && this.options.isRevoked(caller) ? revokedMessage : (lapsed?.() ?? null);
   }
 
   /** Counts a request until its share ends. It checks the rights of a visitor, but not those of a token. */

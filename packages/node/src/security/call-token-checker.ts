@@ -23,6 +23,10 @@ interface Known {
 
 const refuse = (message: string): TokenVerdict => err({ code: 'Unauthenticated', message });
 
+/** A relay resends calls through a failover, so one can arrive long after its node has checked the token. */
+const unexpired = (caller: Caller): TokenVerdict =>
+  Date.now() < caller.expiresAtMs ? ok(caller) : refuse('the token has expired; get a new one');
+
 /** Verifies the tokens of single calls. It checks a signature once, and the expiry and the signing key at every use. */
 export class CallTokenChecker {
   private readonly authenticator: Pick<Authenticator, 'login'>;
@@ -54,10 +58,12 @@ export class CallTokenChecker {
     if (token === '') return ok(visitorAt(address));
     if (cluster !== undefined && relayKey !== undefined && token.startsWith(relayKey)) {
       const caller = foreignCaller(token.slice(relayKey.length), (tenantId) => this.fleet.mayActFor(cluster, tenantId));
-      return caller === null ? refuse(`the actions of cluster ${cluster} may no longer call this tenant`) : ok(caller);
+      return caller === null
+        ? refuse(`the actions of cluster ${cluster} may no longer call this tenant`)
+        : unexpired(caller);
     }
     const vouched = vouchedCaller(token, relayKey);
-    if (vouched !== null) return ok(vouched);
+    if (vouched !== null) return unexpired(vouched);
     const known = this.recent.get(token) ?? this.older.get(token);
     if (known !== undefined) return this.use(token, known);
     const login = this.authenticator.login(token, address);

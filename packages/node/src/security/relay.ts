@@ -31,11 +31,34 @@ export const relayClient = (openLocal: OpenLocal, fleet: Fleet): Database =>
 /** The `token` of a relay's call for this caller. */
 export const vouchFor = (caller: Caller): string => ownRelayKey + JSON.stringify(caller);
 
-const internal = { role: 'admin', tables: null, ...withoutToken } as const;
+const internal = { role: 'admin', tables: null } as const;
 
-/** The `token` for the calls of an action or a route. */
-export const internalToken = (tenantId: number, { id, role, issuer }: CallerOrVisitor): string =>
-  vouchFor({ tenantId, issuer, subject: id, internalRole: role, ...internal });
+/** What the serving replica needs to check a verified token, as it does the token of a single call. */
+const claimsOf = ({ subject, tokenId, issuedAtMs, expiresAtMs, tables }: Caller) => ({
+  isPerCall: true as const,
+  tokenId,
+  // Revoking the subject "anonymous" must not reach a token that only has that id.
+  issuedAtMs: subject === null ? Number.MAX_SAFE_INTEGER : issuedAtMs,
+  expiresAtMs,
+  ...(tables !== null && { internalTables: tables }),
+});
+
+/**
+ * The `token` for the calls of an action or a route. `holder` is absent for a started action, and for an unrestricted caller.
+ * `subject` is always the id, because release 0.4.0 derives idempotency keys from it.
+ */
+export function internalToken(tenantId: number, { id, role, issuer }: CallerOrVisitor, holder?: Caller): string {
+  const lacksSubject = holder === undefined ? id === 'anonymous' : holder.subject === null;
+  return vouchFor({
+    tenantId,
+    issuer,
+    subject: id,
+    internalRole: role,
+    ...internal,
+    ...(lacksSubject && { lacksSubject }),
+    ...(holder?.isPerCall === true ? claimsOf(holder) : withoutToken),
+  });
+}
 
 const foreignSchema = z.union([
   z.object({ isVisitor: z.literal(true), subject: z.string() }),
@@ -44,6 +67,12 @@ const foreignSchema = z.union([
     issuer: z.string().nullable(),
     subject: z.string().nullable(),
     internalRole: z.enum(['visitor', 'timer', 'read', 'call', 'write', 'admin']),
+    internalTables: z.array(z.string()).exactOptional(),
+    lacksSubject: z.literal(true).exactOptional(),
+    isPerCall: z.literal(true).exactOptional(),
+    tokenId: z.string().nullable(),
+    issuedAtMs: z.number(),
+    expiresAtMs: z.number(),
   }),
 ]);
 

@@ -1,0 +1,250 @@
+import { once } from 'node:events';
+import https from 'node:https';
+import { text } from 'node:stream/consumers';
+import { generateSigningKey, readUnverifiedToken } from '@kimberlite/auth';
+import { action, defineFunctions, mutation, query, route, z } from '@kimberlite/functions';
+import { Host } from '@kimberlite/host';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { ActionCallers } from '../../../packages/node/src/actions/action-callers.ts';
+import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
+import { until } from '../../support/wait.ts';
+
+// The runs of actions and routes against tokens that end, at a lagging node and at a current one, and against each other's
+// idempotency keys. The nodes run in this process, so each test supplies the handler.
+
+let handler;
+const open = { public: true };
+const functions = defineFunctions({
+  note: query(z.any(), ({ tx }) => tx.table('notes').get({ id: 1 }).text, open),
+  other: query(z.any(), () => 'other'),
+  add: mutation(z.int(), ({ tx }, id) => void tx.table('notes').insert({ id })),
+  echo: mutation(z.string(), (_, given) => given, { role: 'internal' }),
+  act: action(z.any(), (context, input) => handler(context, input), open),
+  page: route(
+    'POST /page',
+    async (context, request) => {
+      const result = await handler(context, await request.json());
+      return result instanceof Response ? result : Response.json({ result });
+    },
+    open,
+  ),
+});
+
+let cluster, db, notes, primary;
+
+beforeAll(async () => {
+  cluster = await SecureCluster.format(3);
+  cluster.functions = functions;
+  cluster.write('signing-key.pem', cluster.signingKey.privateKey);
+  const settings = { publicTenants: ['1'], authSigningKey: cluster.path('signing-key.pem'), failureTimeoutMs: '10000' };
+  for (const replica of cluster.replicas) await cluster.restart(replica, settings);
+  await cluster.settled();
+  db = await cluster.connect();
+  notes = await createNotes(db, 1);
+  await notes.insert({ id: 1, text: 'first' });
+  await until('a node names the primary', async () => {
+    primary = (await cluster.status()).replicas[0]?.primary;
+    return primary !== undefined;
+  });
+});
+afterAll(() => cluster.close());
+
+const tokenOf = (subject, more = {}) => cluster.token({ role: 'call', tenantId: 1, subject, ...more });
+const revoke = (token) => db.exec({ type: 'RevokeTokens', tokenId: readUnverifiedToken(token).tokenId });
+
+function begin(path, token, replica) {
+  const headers = { 'content-type': 'application/json', ...(token && { authorization: `Bearer ${token}` }) };
+  return https.request(cluster.endpoint(replica, 'https') + path, {
+    method: 'POST',
+    headers,
+    ca: cluster.ca,
+    agent: false,
+  });
+}
+
+async function request(path, input, token, replica = primary) {
+  const [response] = await once(begin(path, token, replica).end(JSON.stringify(input)), 'response');
+  return response;
+}
+
+const overHttp = (path) => async (token, input, replica) => {
+  const { result, error } = JSON.parse(await text(await request(path, input, token, replica)));
+  return error ?? result;
+};
+const ended = (call) =>
+  call.then(
+    ({ result }) => result,
+    (error) => error,
+  );
+const apiOf = async (options) => (await cluster.connect(options)).tenant(1).functions();
+
+/** Each resolves with the result or the error. */
+const ways = {
+  'a route': overHttp('/page'),
+  'an action over HTTP': overHttp('/v1/call/act?tenantId=1'),
+  'an action with a token per call': (token, input) => ended(db.tenant(1).functions().act(input, { token })),
+  "an action with the client's token": async (token, input) => ended((await apiOf({ token })).act(input)),
+};
+
+/** Begins a run that waits for its signal, and then tries to write. */
+async function waitingRun(way, token) {
+  const run = {};
+  handler = async ({ signal, call }) => {
+    run.signal = signal;
+    await once(signal, 'abort');
+    run.write = await call('add', 2).catch(({ code }) => code);
+  };
+  run.answer = ways[way](token, {});
+  const begun = until('the run has begun', () => run.signal !== undefined);
+  expect(await Promise.race([begun, run.answer])).toBeUndefined();
+  return run;
+}
+
+async function expectEnd(run) {
+  await until('the run has ended', () => run.write !== undefined, 20_000);
+  expect(run.write).toBe('Aborted');
+  expect(await run.answer).toMatchObject({ code: 'FunctionFailed', outcome: 'unknown' });
+}
+
+/** Drops the messages to a replica until the test ends. Its connections stay open, so it still passes calls to the primary. */
+function stopReplication(replica) {
+  const { receivePeer } = Host.prototype;
+  const spy = vi.spyOn(Host.prototype, 'receivePeer').mockImplementation(function (from, frame) {
+    if (this.inspect()?.self !== replica) receivePeer.call(this, from, frame);
+  });
+  onTestFinished(() => spy.mockRestore());
+}
+
+test('at a lagging node, a revoked token reads, writes and signs nothing', async () => {
+  const attempts = {
+    read: ({ call }) => call('note'),
+    preload: ({ call }) => call('_batch', [['note', '']]),
+    write: ({ call }) => call('add', 2),
+    sign: ({ signToken }) => signToken({ subject: 'eve' }),
+  };
+  const [bySubject, byId, withoutSubject] = await Promise.all(['eve', 'eva', undefined].map((name) => tokenOf(name)));
+  const [valid, validWithoutSubject] = await Promise.all([tokenOf('ada'), tokenOf(undefined)]);
+  const late = (primary + 1) % 3;
+  const localNote = () => overHttp('/v1/call/note?consistency=local')(bySubject, {}, late);
+  await until('the late node has the note', async () => (await localNote()) === 'first');
+  stopReplication(late);
+  for (const subject of ['eve', 'anonymous']) await db.exec({ type: 'RevokeTokens', subject });
+  await Promise.all([byId, withoutSubject].map(revoke));
+  await notes.upsert({ id: 1, text: 'second' });
+
+  handler = (context, attempt) => attempts[attempt](context);
+  const refused = { code: 'FunctionFailed', message: expect.stringContaining('revoked') };
+  const cells = [ways['a route'], ways['an action over HTTP']].flatMap((way) => [
+    ...[bySubject, byId, withoutSubject].flatMap((token) =>
+      Object.keys(attempts).map((attempt) => [way(token, attempt, late), refused]),
+    ),
+    ...[valid, validWithoutSubject, undefined].flatMap((token) => [
+      [way(token, 'read', late), 'second'],
+      [way(token, 'sign', late), expect.stringMatching(/^eyJ/)],
+    ]),
+  ]);
+  expect(await Promise.all(cells.map(([found]) => found))).toMatchObject(cells.map(([, wanted]) => wanted));
+  expect(await notes.get({ id: 2 })).toBeNull();
+  expect(await localNote()).toBe('first');
+});
+
+describe('a run ends', () => {
+  test.each(Object.keys(ways))('with the revocation of its token: %s', async (way) => {
+    const token = await tokenOf('ada');
+    const run = await waitingRun(way, token);
+    await revoke(token);
+    await expectEnd(run);
+  });
+
+  test('with the expiry of its token, unless the SDK can refresh that', async () => {
+    const runs = [];
+    for (const way of Object.keys(ways).toReversed())
+      runs.push(await waitingRun(way, await tokenOf(way, { ttlMs: 4000 })));
+    const [refreshable, ...others] = runs;
+    for (const run of others) await expectEnd(run);
+    expect(refreshable.signal.aborted).toBe(false);
+    await db.exec({ type: 'RevokeTokens', subject: "an action with the client's token" });
+    await expectEnd(refreshable);
+  });
+
+  test('with the removal of the signing key', async () => {
+    const { privateKey: key, publicKey } = generateSigningKey();
+    const trust = (keys) => {
+      cluster.write('auth-keys.pem', keys);
+      return Promise.all(cluster.nodes.map((node) => node.reload()));
+    };
+    await trust(cluster.signingKey.publicKey + publicKey);
+    const runs = [];
+    for (const way of Object.keys(ways)) runs.push(await waitingRun(way, await tokenOf('ada', { key })));
+    await trust(cluster.signingKey.publicKey);
+    for (const run of runs) await expectEnd(run);
+  });
+});
+
+test('a run does not begin if its token is revoked while its body arrives', async () => {
+  handler = vi.fn();
+  const token = await tokenOf('ada');
+  const admit = vi.spyOn(ActionCallers.prototype, 'admit');
+  onTestFinished(() => admit.mockRestore());
+  const sent = begin('/page', token, primary);
+  sent.write('{');
+  await until('the request is admitted', () => admit.mock.calls.length > 0);
+  await revoke(token);
+  const [response] = await once(sent.end('}'), 'response');
+  expect(response.statusCode).toBe(401);
+  expect(JSON.parse(await text(response)).error).toMatchObject({ code: 'Unauthenticated', outcome: 'not-applied' });
+  expect(handler).not.toHaveBeenCalled();
+});
+
+test('an action signs a token for a tenant that does not exist yet', async () => {
+  handler = ({ signToken }) => signToken({ subject: 'ada' });
+  const token = await overHttp('/v1/call/act')(await tokenOf('ada', { tenantId: 9 }), {});
+  expect(readUnverifiedToken(token)).toMatchObject({ subject: 'ada', tenantId: 9 });
+});
+
+test('an action goes on calling after the SDK has replaced its expired token', async () => {
+  const given = [];
+  const api = await apiOf({ token: async () => given[given.push(await tokenOf('ada', { ttlMs: 3000 })) - 1] });
+  handler = async ({ call }) => {
+    const { expiresAtMs } = readUnverifiedToken(given.at(-1));
+    await until('the token has expired', () => Date.now() > expiresAtMs);
+    return call('other');
+  };
+  expect(await ended(api.act({}))).toBe('other');
+});
+
+test.each([
+  ['revocation', {}, revoke],
+  [
+    'expiry',
+    { ttlMs: 3000 },
+    (token) => until('the token has expired', () => Date.now() >= readUnverifiedToken(token).expiresAtMs),
+  ],
+])('a stream sends nothing after the %s of its token', async (_, options, end) => {
+  let stream;
+  handler = () => new Response(new ReadableStream({ start: (controller) => void (stream = controller) }));
+  const token = await tokenOf('ada', options);
+  const response = await request('/page', {}, token);
+  let received = '';
+  response.on('data', (chunk) => (received += chunk)).on('error', () => {});
+  stream.enqueue('before');
+  await until('the first chunk has arrived', () => received !== '');
+  await end(token);
+  // The node may have cancelled the stream already.
+  if (stream.desiredSize > 0) stream.enqueue('after');
+  await until('the stream is cut', () => response.destroyed || received !== 'before');
+  expect([received, response.complete]).toEqual(['before', false]);
+});
+
+test.each(Object.keys(ways))("a preload keeps to the token's list, and other calls do not, in %s", async (way) => {
+  handler = async ({ call }) => {
+    const { results } = await call(
+      '_batch',
+      ['note', 'other'].map((name) => [name, '']),
+    );
+    return [...results.map((result) => result.code ?? 'ok'), await call('note').then(() => 'ok')];
+  };
+  const token = await tokenOf('ada', { tables: ['page', 'act', 'other'] });
+  expect(await ways[way](token, {})).toEqual(['PermissionDenied', 'ok', 'ok']);
+  expect(await ways[way](await tokenOf('ada'), {})).toEqual(['ok', 'ok', 'ok']);
+});
