@@ -26,9 +26,15 @@ export interface Caller extends Grant {
   readonly isPerCall?: true;
   /** Set if an action or a route calls: the role of its own caller, which handlers see. Such a call may reach every function. */
   readonly internalRole?: Role | 'timer' | 'visitor';
-  /** Set if an action or a route calls, and the token of its own caller lists tables: that list. */
+  /**
+   * Set if an action or a route calls, and the token of its own caller lists tables: that list.
+   * @internal
+   */
   readonly internalTables?: readonly string[];
-  /** Set if an action or a route calls, and its own caller has no subject. `subject` is then the id that handlers see. */
+  /**
+   * Set if an action or a route calls, and its own caller has no subject. `subject` is then the id that handlers see.
+   * @internal
+   */
   readonly lacksSubject?: true;
 }
 

@@ -34,13 +34,14 @@ export const vouchFor = (caller: Caller): string => ownRelayKey + JSON.stringify
 const internal = { role: 'admin', tables: null } as const;
 
 /** What the serving replica needs to check a verified token, as it does the token of a single call. */
-const claimsOf = ({ subject, tokenId, issuedAtMs, expiresAtMs, tables }: Caller) => ({
+const claimsOf = ({ tenantId, subject, tokenId, issuedAtMs, expiresAtMs, tables }: Caller) => ({
   isPerCall: true as const,
   tokenId,
   // Revoking the subject "anonymous" must not reach a token that only has that id.
   issuedAtMs: subject === null ? Number.MAX_SAFE_INTEGER : issuedAtMs,
   expiresAtMs,
   ...(tables !== null && { internalTables: tables }),
+  ...(tenantId === 'all' && { coversAllTenants: true }),
 });
 
 /**
@@ -88,5 +89,9 @@ export function foreignCaller(json: string, mayActFor: (tenantId: number) => boo
 }
 
 /** Null for any other token. */
-export const vouchedCaller = (token: string, relayKey: string | undefined): Caller | null =>
-  relayKey !== undefined && token.startsWith(relayKey) ? (JSON.parse(token.slice(relayKey.length)) as Caller) : null;
+export function vouchedCaller(token: string, relayKey: string | undefined): Caller | null {
+  if (relayKey === undefined || !token.startsWith(relayKey)) return null;
+  const named = JSON.parse(token.slice(relayKey.length)) as Caller & { readonly coversAllTenants?: true };
+  // Any tenant's revocation ends such a token. Its name has the run's tenant, because another cluster accepts no other.
+  return named.coversAllTenants === true ? { ...named, tenantId: 'all' } : named;
+}
