@@ -112,6 +112,8 @@ export const features = {
   'tenant-revocations': 5,
   /** The `types` of a call may let a number stand for a timestamp, and the reverse, in a table that has never been altered. */
   'loose-timestamps': 5,
+  /** Callers that handlers see under one id, such as `anonymous`, have separate idempotency keys in actions and routes. */
+  'separate-run-keys': 5,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

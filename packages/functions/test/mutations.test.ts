@@ -396,3 +396,35 @@ describe('a timer that calls a mutation', () => {
     ]);
   });
 });
+
+describe("the idempotency keys of a run's calls", () => {
+  const echo = defineFunctions({ echo: mutation(z.string(), (_, text) => text) });
+  const runOf = (subject, internalRole, more = {}) => ({ ...user(subject, 'admin'), internalRole, ...more });
+  const callers = [
+    runOf('anonymous', 'visitor'),
+    runOf('anonymous', 'call'),
+    runOf('anonymous', 'call', { lacksSubject: true }),
+    runOf('anonymous', 'admin', { lacksSubject: true }),
+    runOf('timer', 'timer'),
+    runOf('timer', 'call'),
+    runOf('ada', 'call'),
+  ];
+  const sendAll = (primary, round, idempotencyId = 'key') =>
+    callers.flatMap((caller, i) => primary.send([call('echo', `${round}${i}`, { idempotencyId })], caller));
+
+  test('are separate for callers that handlers see under one id', () => {
+    const primary = new Primary(echo, []);
+    const first = callers.map((_, i) => `a${i}`);
+    expect([sendAll(primary, 'a'), sendAll(primary, 'b')]).toEqual([first, first]);
+  });
+
+  test('are those of release 0.4.0 under protocol version 4, and still prevent a second commit after the upgrade', () => {
+    const primary = new Primary(echo, []);
+    const shared = ['a0', 'a0', 'a0', 'a0', 'a4', 'a4', 'a6'];
+    primary.version = 4;
+    expect(sendAll(primary, 'a')).toEqual(shared);
+    primary.version = 5;
+    expect(sendAll(primary, 'b')).toEqual(shared);
+    expect(sendAll(primary, 'c', 'new key')).toEqual(callers.map((_, i) => `c${i}`));
+  });
+});

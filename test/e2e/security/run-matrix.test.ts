@@ -41,6 +41,7 @@ beforeAll(async () => {
   await cluster.settled();
   db = await cluster.connect();
   notes = await createNotes(db, 1);
+  await createNotes(db, 2);
   await notes.insert({ id: 1, text: 'first' });
   await until('a node names the primary', async () => {
     primary = (await cluster.status()).replicas[0]?.primary;
@@ -123,19 +124,21 @@ test('at a lagging node, a revoked token reads, writes and signs nothing', async
     sign: ({ signToken }) => signToken({ subject: 'eve' }),
   };
   const [bySubject, byId, withoutSubject] = await Promise.all(['eve', 'eva', undefined].map((name) => tokenOf(name)));
+  const byTenant = await tokenOf('evi', { tenantId: 'all' });
   const [valid, validWithoutSubject] = await Promise.all([tokenOf('ada'), tokenOf(undefined)]);
   const late = (primary + 1) % 3;
   const localNote = () => overHttp('/v1/call/note?consistency=local')(bySubject, {}, late);
   await until('the late node has the note', async () => (await localNote()) === 'first');
   stopReplication(late);
   for (const subject of ['eve', 'anonymous']) await db.exec({ type: 'RevokeTokens', subject });
+  await db.exec({ type: 'RevokeTokens', subject: 'evi', forTenant: 2 });
   await Promise.all([byId, withoutSubject].map(revoke));
   await notes.upsert({ id: 1, text: 'second' });
 
   handler = (context, attempt) => attempts[attempt](context);
   const refused = { code: 'FunctionFailed', message: expect.stringContaining('revoked') };
   const cells = [ways['a route'], ways['an action over HTTP']].flatMap((way) => [
-    ...[bySubject, byId, withoutSubject].flatMap((token) =>
+    ...[bySubject, byId, withoutSubject, byTenant].flatMap((token) =>
       Object.keys(attempts).map((attempt) => [way(token, attempt, late), refused]),
     ),
     ...[valid, validWithoutSubject, undefined].flatMap((token) => [
@@ -247,4 +250,19 @@ test.each(Object.keys(ways))("a preload keeps to the token's list, and other cal
   const token = await tokenOf('ada', { tables: ['page', 'act', 'other'] });
   expect(await ways[way](token, {})).toEqual(['PermissionDenied', 'ok', 'ok']);
   expect(await ways[way](await tokenOf('ada'), {})).toEqual(['ok', 'ok', 'ok']);
+});
+
+// The tokens have no issuer, so only the subject and the role can tell their holders apart.
+test('callers that share an id do not share the idempotency keys of their runs', async () => {
+  const tokens = [
+    undefined,
+    await tokenOf('anonymous'),
+    await tokenOf(undefined),
+    await tokenOf(undefined, { role: 'admin' }),
+    await tokenOf('ada'),
+  ];
+  handler = async ({ call }, given) => (await call('echo', given, { idempotencyKey: 'cart' })).result;
+  // The later ways replay the outcomes of the first.
+  for (const [round, way] of ['a route', 'an action over HTTP', 'an action with a token per call'].entries())
+    for (const [i, token] of tokens.entries()) expect(await ways[way](token, `${i} ${round}`)).toBe(`${i} 0`);
 });

@@ -59,3 +59,14 @@ export function keyOwnerOf(holder: Caller | undefined): readonly unknown[] | nul
   if (isInternal(holder)) return ['internal', issuer, subject];
   return subject === null && role === 'admin' ? null : [issuer, subject ?? { role }];
 }
+
+/**
+ * The owner of a run's keys if `keyOwnerOf` would give other callers the same one, or else null. Handlers see the id `anonymous` for
+ * visitors and for tokens without a subject, and `timer` for timers. A token may have either as its subject.
+ */
+export function separateKeyOwnerOf(holder: Caller | undefined): readonly unknown[] | null {
+  if (holder?.internalRole === undefined) return null;
+  const { issuer, subject, internalRole: role, lacksSubject } = holder;
+  if (subject !== visitor.id && subject !== timerCaller.id) return null;
+  return ['run', issuer, lacksSubject === true || role === 'visitor' || role === 'timer' ? { role } : subject];
+}

@@ -3,7 +3,15 @@ import { withoutMicroseconds } from '@kimberlite/client/internal';
 import type { DueCall, Fork, Invoke, KernelState, ParsedCommand, Recording, TimerRun } from '@kimberlite/kernel';
 import { type ProposedOp, type ProposedRequest, systemClient } from '@kimberlite/vsr';
 import type { Body, KernelStateMachine } from '@kimberlite/wire';
-import { callerOf, isInternal, isRevokedIn, keyOwnerOf, readsAllTables, timerCaller } from './callers.ts';
+import {
+  callerOf,
+  isInternal,
+  isRevokedIn,
+  keyOwnerOf,
+  readsAllTables,
+  separateKeyOwnerOf,
+  timerCaller,
+} from './callers.ts';
 import { countCronTimes, nextCronTime } from './cron.ts';
 import { startBytesMax, startMsMax } from './limits.ts';
 import {
@@ -109,6 +117,8 @@ export class Expansion {
     // A later attempt of an action may compute another input, and must still get the first outcome.
     const fingerprint = isInternal(holder) ? hash(name) : hash(name, input);
     const ran = { call, ending: notRun, recording: null, key: { id, fingerprint } };
+    const separate = isInForce('separate-run-keys', this.op.version) ? separateKeyOwnerOf(holder) : null;
+    if (separate !== null) return { ...ran, key: { id: hash(...separate, key), fingerprint }, formerKey: ran.key };
     const coarse = isInternal(holder) ? input : withoutMicroseconds(input);
     return coarse === input ? ran : { coarseFingerprint: hash(name, coarse), ...ran };
   }
@@ -215,7 +225,11 @@ export class Expansion {
 
   /** Gives a call its position, and runs it if need be. Returns false if its client must send it again. */
   private settle(fork: Fork, ran: Ran): boolean {
-    const { tenantId } = ran.call;
+    const {
+      call: { tenantId },
+      formerKey,
+    } = ran;
+    if (formerKey !== undefined && fork.remembers(tenantId, formerKey.id, formerKey.fingerprint)) ran.key = formerKey;
     const key = ran.key && `${tenantId} ${ran.key.id}`;
     const needsNoRun = (key !== undefined && this.keys.has(key)) || fork.needsNoRun(tenantId, ran.key?.id);
     if (needsNoRun || !this.hasTime(fork, startMsMax.call)) {

@@ -31,6 +31,8 @@ export interface Ran {
   key?: { readonly id: string; readonly fingerprint: string };
   /** The fingerprint of the same call from an SDK of release 0.3.0, which sends no microseconds. Absent if it is the key's. */
   readonly coarseFingerprint?: string;
+  /** The key before protocol version 5, if it differs. An outcome that is stored under it still prevents a second commit. */
+  readonly formerKey?: { readonly id: string; readonly fingerprint: string };
   ending: Ending;
   /** Null if the ending does not depend on any rows. */
   recording: Recording | null;
