@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { repository } from '../../support/files.ts';
-import { Fixtures } from '../release/fixtures.ts';
+import { Fixtures, sectionsOf } from '../release/fixtures.ts';
 import type { Release } from '../release/releases.ts';
 
 /** By name. `guides/sdk.md#code2` is the third block of JavaScript or TypeScript in that page, and a file has its path. */
@@ -38,7 +38,4 @@ export function recordExamples({ commit }: Release): string {
   return entries.map(([name, text]) => `=== ${name.replace(/^(docs|packages)\//, '')}\n${text}`).join('');
 }
 
-export function examplesOf(release: Release): Examples {
-  const entries = new Fixtures(release).text('examples.txt').split(/^=== /m).slice(1);
-  return new Map(entries.map((entry) => [entry.slice(0, entry.indexOf('\n')), entry.slice(entry.indexOf('\n') + 1)]));
-}
+export const examplesOf = (release: Release): Examples => sectionsOf(new Fixtures(release).text('examples.txt'));

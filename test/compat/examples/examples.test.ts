@@ -6,16 +6,26 @@ import { repository } from '../../support/files.ts';
 import { clientOf } from '../../support/nodes.ts';
 import { startProcess } from '../../support/process.ts';
 import { releases } from '../release/releases.ts';
+import { applicationScenarios } from './application-scenarios.ts';
 import { examplesOf } from './documented.ts';
 import { moduleScenarios } from './module-scenarios.ts';
 import { createProject, plainNode, runScenario } from './run-scenario.ts';
 import { tableScenarios } from './table-scenarios.ts';
 
-/** By protocol version, the examples that show compiler errors or leave parts out. */
+/** By protocol version, the examples that show compiler errors, leave parts out, or need a browser or another library. */
 const incomplete: Readonly<Record<number, readonly string[]>> = {
   1: ['client/README.md#code0'],
   2: ['guides/schema.md#code1', 'guides/state-machines.md#code3'],
   3: ['README.md#code0', 'guides/schema.md#code2', 'guides/state-machines.md#code3'],
+  4: [
+    'README.md#code0',
+    'guides/actions.md#code1',
+    'guides/react.md#code0',
+    'guides/react.md#code7',
+    'guides/routes.md#code3',
+    'guides/schema.md#code2',
+    'guides/state-machines.md#code3',
+  ],
 };
 
 /** The mutation that the command reference invokes. */
@@ -40,7 +50,7 @@ describe.each(releases)('the examples of release $name', (release) => {
       return String(examples.get(name));
     });
 
-  for (const scenario of [...tableScenarios, ...moduleScenarios]) {
+  for (const scenario of [...tableScenarios, ...moduleScenarios, ...applicationScenarios]) {
     if (!scenario.protocols.includes(release.protocol)) continue;
     const sources = Object.entries({ 'main.tsx': scenario.main, ...scenario.files });
     const files = Object.fromEntries(sources.map(([name, text]) => [name, expand(text)]));
@@ -107,8 +117,15 @@ test("the releases' example applications compile", async () => {
   const settings = {
     extends: `./${releases.at(-1)?.id}/examples/tsconfig.json`,
     compilerOptions: { skipLibCheck: true },
+    exclude: ['**/*.test.ts'],
   };
-  const cwd = createProject({ 'tsconfig.json': JSON.stringify(settings), ...Object.fromEntries(files) });
+  // The starter's own project gets this from Vite.
+  const vite = 'interface ImportMeta { readonly env: Record<string, string | undefined> }';
+  const cwd = createProject({
+    'tsconfig.json': JSON.stringify(settings),
+    'vite.d.ts': vite,
+    ...Object.fromEntries(files),
+  });
   linkLibraries(cwd);
   const compiler = startProcess(process.execPath, [join(repository, 'node_modules/typescript/bin/tsc')], { cwd });
   expect([(await compiler.ended).code, compiler.out]).toEqual([0, '']);

@@ -14,10 +14,26 @@ const customer = `import { connectFunctions } from 'kimberlite/functions-client'
   const [token, render] = [undefined, show];
   <<README.md#code1>>`;
 
+const rolesAndTimers = (protocol: number, definitions: string): Scenario => ({
+  name: 'roles and timers of functions',
+  protocols: [protocol],
+  files: {
+    'app.ts': `${functions} const [input, handler] = [z.object({}), () => {}];
+        export default defineFunctions({ report: mutation(input, handler), ${definitions} });`,
+  },
+  module: ['functions', 'app.ts'],
+  main: `const [db, tenant] = await open();
+      const [tx, id] = [tenant, 1];
+      await <<guides/functions.md#code5>>
+      await assert.rejects(tenant.functions().expire({}));
+      show((await tenant.functions().restock({})).ok, (await tenant.table('$timers').query()).rows.length);`,
+  prints: [[true, 2]],
+});
+
 export const moduleScenarios: readonly Scenario[] = [
   {
     name: 'a state machine',
-    protocols: [2, 3],
+    protocols: [2, 3, 4],
     files: counter,
     module: ['machine', 'counter.ts'],
     main: `console.log = (value) => {
@@ -29,7 +45,7 @@ export const moduleScenarios: readonly Scenario[] = [
   },
   {
     name: 'the auction',
-    protocols: [2, 3],
+    protocols: [2, 3, 4],
     files: { 'auction.ts': '<<examples/auction/auction.ts>>' },
     module: ['machine', 'auction.ts'],
     main: `import { connectMachine } from 'kimberlite/machine-client';
@@ -41,7 +57,7 @@ export const moduleScenarios: readonly Scenario[] = [
   },
   {
     name: 'functions',
-    protocols: [3],
+    protocols: [3, 4],
     files: app,
     module: ['functions', 'app.ts'],
     main: `${stocked} const render = show; <<guides/functions.md#code1>>`,
@@ -57,24 +73,20 @@ export const moduleScenarios: readonly Scenario[] = [
       mount(() => { <<guides/functions.md#code3>> return value ?? status; });`,
     prints: [['loading'], [orders]],
   },
+  rolesAndTimers(3, '<<guides/functions.md#code2>>'),
+  rolesAndTimers(4, `expire: mutation(input, handler, { role: 'timer' }), <<guides/functions.md#code3>>`),
   {
-    name: 'roles and timers of functions',
-    protocols: [3],
-    files: {
-      'app.ts': `${functions} const [input, handler] = [z.object({}), () => {}];
-        export default defineFunctions({ report: mutation(input, handler), <<guides/functions.md#code2>> });`,
-    },
+    name: "the fields of a function's input",
+    protocols: [4],
+    files: app,
     module: ['functions', 'app.ts'],
-    main: `const [db, tenant] = await open();
-      const [tx, id] = [tenant, 1];
-      await <<guides/functions.md#code5>>
-      await assert.rejects(tenant.functions().expire({}));
-      show((await tenant.functions().restock({})).ok, (await tenant.table('$timers').query()).rows.length);`,
-    prints: [[true, 2]],
+    main: `${stocked} const [token, form, showProblem] = [undefined, { sku: 1 }, show];
+      <<guides/functions.md#code4>> <<guides/functions.md#code2>>`,
+    prints: [['sku', expect.any(String)]],
   },
   {
     name: 'the shop',
-    protocols: [3],
+    protocols: [3, 4],
     files: shop,
     module: ['functions', 'shop.ts'],
     main: `import './setup.js'; ${customer}`,
@@ -89,7 +101,7 @@ export const moduleScenarios: readonly Scenario[] = [
   },
   {
     name: 'tests of tables, functions and a machine',
-    protocols: [3],
+    protocols: [3, 4],
     cluster: 'none',
     files: { ...app, ...counter },
     main: '<<guides/testing.md#code0>> <<guides/testing.md#code1>> <<guides/testing.md#code2>>',

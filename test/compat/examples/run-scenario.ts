@@ -5,6 +5,7 @@ import { build } from 'esbuild';
 import { expect } from 'vitest';
 import { cliInProcess } from '../../support/cli.ts';
 import { clusterForTest } from '../../support/cluster.ts';
+import { linkLibraries } from '../../support/example-libraries.ts';
 import { directoryForTest, repository } from '../../support/files.ts';
 import { createLayout, planNode, serve, type Settings } from '../../support/nodes.ts';
 import { freeBasePort } from '../../support/ports.ts';
@@ -65,6 +66,7 @@ async function startClusterOf({ cluster, module }: Scenario, directory: string):
 /** Runs `main.tsx` of the files against a new cluster, and checks what it prints. */
 export async function runScenario(scenario: Scenario, files: Files): Promise<void> {
   const cwd = createProject(files);
+  linkLibraries(cwd);
   const endpoint = await startClusterOf(scenario, cwd);
   for (const [name, text] of Object.entries(files))
     writeFileSync(join(cwd, name), text.replace(/wss?:\/\/[\w.-]+:\d+/g, endpoint));

@@ -36,10 +36,26 @@ const bankFunctions = `{
   })),
 }`;
 
-/** Writes the module to `path`. A node resolves the default `entry` to its own release. */
-export function writeBank(path: string, entry = 'kimberlite/functions'): string {
-  const imports = `import { defineFunctions, mutation, query, reject, z } from '${entry}';`;
-  writeFileSync(path, `${imports}\nexport default defineFunctions(${bankFunctions});\n`);
+/** From protocol version 4. The first attempt of `deliver` fails after its call has committed, or never ends. */
+const actionFunctions = `{
+  notify: mutation(z.object({ timer: z.string() }), ({ tx }, input) => tx.start('deliver', input, { backoffMs: 1 }).runId),
+  deliver: action(z.object({ timer: z.string(), hangs: z.boolean().optional() }), async ({ call, attempt }, { timer, hangs }) => {
+    await call('delivered', { timer });
+    if (attempt > 1) return;
+    if (hangs) await new Promise(() => {});
+    throw new Error('refused');
+  }, { role: 'internal' }),
+  delivered: mutation(z.object({ timer: z.string() }), ({ tx }, { timer }) => {
+    tx.table('ticks').upsert({ timer, count: (tx.table('ticks').get({ timer })?.count ?? 0) + 1 });
+  }, { role: 'internal' }),
+  total: action(z.object({}), async ({ call }) => (await call('summary', {})).total),
+}`;
+
+/** Writes the module for protocol `version` to `path`. A node resolves the default `entry` to its own release. */
+export function writeBank(path: string, version: number, entry = 'kimberlite/functions'): string {
+  const imports = `import { ${version >= 4 ? 'action, ' : ''}defineFunctions, mutation, query, reject, z } from '${entry}';`;
+  const functions = version >= 4 ? `{ ...${bankFunctions}, ...${actionFunctions} }` : bankFunctions;
+  writeFileSync(path, `${imports}\nexport default defineFunctions(${functions});\n`);
   return path;
 }
 

@@ -1,13 +1,12 @@
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { protocolVersion } from '@kimberlite/base';
-import { connect } from '@kimberlite/client';
+import { connect, type Database } from '@kimberlite/client';
 import { createCodec, createKernelStateMachine, decodeOutcomes, type ServerMessage } from '@kimberlite/wire';
 import { isCompact } from '@kimberlite/wire/client';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import { cli } from '../../support/cli.ts';
+import { cli, startCli } from '../../support/cli.ts';
 import { createCluster, type TestCluster } from '../../support/cluster.ts';
 import { temporaryDirectory } from '../../support/files.ts';
 import { until } from '../../support/wait.ts';
@@ -17,10 +16,12 @@ import { currentBuild } from './build.ts';
 import { Fixtures, unpackDirectory } from './fixtures.ts';
 import { expectSameFrames, unwrap } from './frames.ts';
 import { runGeneratedCases } from './generated.ts';
+import { articles } from './library.ts';
+import { openedAtUs, releasedNode, start } from './released-node.ts';
 import { releases } from './releases.ts';
 import { traceReplay } from './replay.ts';
 import { listServed } from './surface.ts';
-import { altered, bankTenantId, readChanges, readRows } from './workload.ts';
+import { altered, bankTenantId, libraryTenantId, readChanges, readRows } from './workload.ts';
 
 // A failure here means that the code broke compatibility. Gate the change behind a protocol version; keep the fixtures.
 
@@ -32,20 +33,12 @@ const outcomesIn = (messages: readonly ServerMessage[]) =>
 const statusFieldsIn = (messages: readonly ServerMessage[]) =>
   messages.flatMap((message) => (message.type === 'status' ? [Object.keys(message.row).sort()] : [])).at(0);
 
-async function start(node: TestCluster): Promise<void> {
-  node.startAll();
-  await until(
-    'the newest version is in force',
-    async () => (await node.status(0))?.versionInForce === protocolVersion,
-    180_000,
-  );
-}
-
 /** By protocol version. */
 const released: Readonly<Record<number, { commands: number; codes: number }>> = {
   1: { commands: 20, codes: 23 },
   2: { commands: 29, codes: 24 },
   3: { commands: 31, codes: 32 },
+  4: { commands: 36, codes: 36 },
 };
 
 /** From version 2 a rejection is stored without its wording. */
@@ -69,9 +62,16 @@ describe.each(releases)('release $name', (release) => {
     name === 'server' ? unwrap(codec.decodeServerFrame(bytes)) : [],
   );
 
-  const functions = protocol >= 3 && { functions: writeBank(path('bank.mjs')) };
+  const functions = protocol >= 3 && { functions: writeBank(path('bank.mjs'), protocol) };
   const createNode = (name: string, settings: Record<string, string> = {}): Promise<TestCluster> =>
     createCluster({ nodes: 1, directory: path(name), settings });
+
+  async function expectSameRows(db: Database): Promise<void> {
+    // From version 4, the timer whose mutation is missing goes on retrying.
+    const withoutRetries = (row: string): string =>
+      row.includes('"timer":"lost"') ? row.replace(/"(failures|lastPosition|lastRunAt|runs)":\d+/g, '$1') : row;
+    expect((await readRows(db, protocol)).map(withoutRetries)).toEqual(fixtures.lines('rows.txt').map(withoutRetries));
+  }
 
   test('the fixtures hold every command and rejection code of the release', () => {
     const distinct = (pattern: RegExp) =>
@@ -114,29 +114,17 @@ describe.each(releases)('release $name', (release) => {
 
   describe('a node on the released data directory', () => {
     let node: TestCluster;
-    let openedAtUs: number;
     beforeAll(async () => {
-      // Idempotency keys last a day, so the node's clock is set to an hour after the recording.
-      const timestamps = fixtures.text('changes.txt').match(/(?<="timestamp":)\d+/g) ?? [];
-      openedAtUs = Math.max(...timestamps.map(Number)) + 3_600_000_000;
-      const shiftMs = Math.ceil(openedAtUs / 1000) - Date.now();
-      const clock = encodeURIComponent(`const { now } = Date; Date.now = () => now() + ${shiftMs};`);
-      node = await createCluster({
-        nodes: 1,
-        directory: path('opened'),
-        settings: { clusterId, ...functions },
-        environment: () => ({ NODE_OPTIONS: `--import=data:text/javascript,${clock}` }),
-      });
-      unpackDirectory(fixtures.text('directory.txt'), path('opened', 'node-0'));
+      node = await releasedNode(fixtures, 'directory.txt', { clusterId, ...functions });
       await start(node);
     });
-    afterAll(() => node?.close());
+    afterAll(() => node?.destroy());
 
     test.runIf(protocol >= 3)('runs the overdue calls of timers, and finishes the alteration', async () => {
       await using db = await connect({ endpoints: node.endpoints });
       for (const timer of ['overdue call', 'overdue cron'])
         await until(`${timer} has run`, async () => (await ticksOf(db, 8, timer)) === 1);
-      const where = { timer: { prefix: 'overdue ' }, lastRunAt: { gte: openedAtUs } };
+      const where = { timer: { prefix: 'overdue ' }, lastRunAt: { gte: openedAtUs(fixtures) } };
       expect((await db.query({ tenantId: 8, table: '$timers', where, orderBy: ['timer'] })).rows).toMatchObject([
         { state: 'done', runs: 1 },
         { state: 'pending', runs: 1 },
@@ -149,9 +137,19 @@ describe.each(releases)('release $name', (release) => {
       });
     });
 
+    test.runIf(protocol >= 4)('runs the overdue action, and repeats the one that was running', async () => {
+      await using db = await connect({ endpoints: node.endpoints });
+      await until(
+        'both have ended',
+        async () => (await db.query({ tenantId: 8, table: '$actions' })).rows.length === 0,
+      );
+      // Each attempt makes the same call, which takes effect once.
+      expect([await ticksOf(db, 8, 'overdue action'), await ticksOf(db, 8, 'running action')]).toEqual([1, 1]);
+    });
+
     test('has the same rows and history, and accepts writes', async () => {
       await using db = await connect({ endpoints: node.endpoints });
-      expect(await readRows(db, protocol)).toEqual(fixtures.lines('rows.txt'));
+      await expectSameRows(db);
       expect(await readChanges(db, protocol)).toEqual(fixtures.lines('changes.txt'));
       if (protocol >= 2) {
         const fired = await db.tenant(8).subscribe('news', { from: 0 })[Symbol.asyncIterator]().next();
@@ -173,6 +171,30 @@ describe.each(releases)('release $name', (release) => {
       expect(await api.transfer({ from: 1, to: 2, amount: '1' })).toMatchObject({ result: 3 });
       await bank.table('accounts').delete({ id: 1 });
       expect(await api.summary({})).toEqual({ total: '123456789012345678901235.5', entries: 0 });
+    });
+
+    test.runIf(protocol >= 4)('maintains the text index, and retries the failed action', async () => {
+      await using db = await connect({ endpoints: node.endpoints });
+      const table = db.tenant(libraryTenantId).table('articles');
+      const found = async (text: string) =>
+        (await table.query({ search: { index: 'words', text }, select: ['id'] })).rows;
+      await table.insertMany(articles(1000, 1).map((row) => ({ ...row, title: 'Keyed' })));
+      expect(await found('keyed')).toEqual(expect.arrayContaining([{ id: -1 }, { id: 1000 }]));
+      await table.deleteWhere({ id: { lt: 1000 } });
+      expect([await found('keyed'), await found('tea keyed')].flat()).not.toContainEqual({ id: -1 });
+      await db.exec({ type: 'RetryAction', tenantId: libraryTenantId, runId: 'failed' });
+      await until('the action has run', async () => (await ticksOf(db, libraryTenantId, 'failed')) === 1);
+    });
+
+    test.runIf(protocol >= 4)('has its released archive continued by the current archiver', async () => {
+      unpackDirectory(fixtures.text('archive.txt'), path('continued'));
+      const archiver = startCli(['backup', '--follow', path('continued'), ...node.flags]);
+      await archiver.prints('verified the base');
+      archiver.child.kill('SIGINT');
+      await archiver.ended;
+      const { code, out } = await cli(['verify', path('continued'), '--json']);
+      expect(code, out).toBe(0);
+      expect(JSON.parse(out).position).toBeGreaterThan(JSON.parse(fixtures.text('directory-verify.txt')).position);
     });
 
     test('sends a released client its original reply on a retry, and no status field that it would refuse', async () => {
@@ -200,7 +222,7 @@ describe.each(releases)('release $name', (release) => {
 
     test('leaves a directory that verifies across the version change', async () => {
       await node.signal(0, 'SIGTERM');
-      expect(await cli(['verify', path('opened', 'node-0')])).toMatchObject({ code: 0 });
+      expect(await cli(['verify', join(node.directory, 'node-0')])).toMatchObject({ code: 0 });
     });
   });
 
@@ -216,7 +238,7 @@ describe.each(releases)('release $name', (release) => {
     });
     await start(node);
     await using db = await connect({ endpoints: node.endpoints });
-    expect(await readRows(db, protocol)).toEqual(fixtures.lines('rows.txt'));
+    await expectSameRows(db);
   });
 
   test('the export imports to the same rows and exports to the same commands', async () => {

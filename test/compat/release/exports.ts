@@ -10,6 +10,7 @@ const packagesWithPublicFields = [
   'client',
   'client/machine',
   'client/functions',
+  'client/react',
   'functions',
   'auth',
   'testing',
@@ -66,6 +67,7 @@ export async function listExports({ root }: Build): Promise<string[]> {
     ...readdirSync(join(root, 'packages')).map((name) => ({ name, dist: join(root, 'packages', name, 'dist') })),
     { name: 'client/machine', dist: join(root, 'packages/client/dist/machine') },
     { name: 'client/functions', dist: join(root, 'packages/client', functionsEntry, '..') },
+    { name: 'client/react', dist: join(root, 'packages/client/dist/react') },
     { name: 'sim', dist: join(root, 'sim/dist') },
   ];
   const entryOf = ({ dist }: { readonly dist: string }): string => join(dist, 'index.d.ts');

@@ -47,6 +47,12 @@ export class Fixtures {
   }
 }
 
+/** The parts of a text by name. Each starts with a line `=== NAME`. */
+export function sectionsOf(text: string): ReadonlyMap<string, string> {
+  const parts = text.split(/^=== /m).slice(1);
+  return new Map(parts.map((part) => [part.slice(0, part.indexOf('\n')), part.slice(part.indexOf('\n') + 1)]));
+}
+
 export function packDirectory(path: string): string {
   const names = readdirSync(path).sort();
   return writeFiles(names.map((name) => sparseFile(name, new Uint8Array(readFileSync(join(path, name))))));

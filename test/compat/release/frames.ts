@@ -46,8 +46,9 @@ export function expectSameFrames(recorded: string, version: number): void {
         ? codec.encodeClientFrame(unwrap(codec.decodeClientFrame(bytes)), version)
         : codec.encodeServerFrame(unwrap(codec.decodeServerFrame(bytes)), version);
     expect(describeFrame(currentBuild, name, encoded)).toBe(says);
-    // Decoding reorders the fields of a status row, as it did in the release.
-    if (!says.includes('"type":"status"')) expect(toHex(encoded), says).toBe(toHex(bytes));
+    // Decoding reorders the fields of a status row, and of a welcome with `versionInForce`, as it did in the release.
+    if (!/"type":"status"|"type":"welcome","versionInForce"/.test(says))
+      expect(toHex(encoded), says).toBe(toHex(bytes));
   }
 }
 

@@ -4,6 +4,7 @@ import { type AppliedRequest, systemClient } from '@kimberlite/vsr';
 import { type Entry, show } from '../golden/golden-text.ts';
 import type { Build } from './build.ts';
 import { unwrap } from './frames.ts';
+import { rootOf } from './segments.ts';
 
 // Cases whose input is too large to store, needs exact timestamps, or never passes the SDK's validation. They run
 // directly on the state machine, and the fixture holds only the last reply and the state hash. Do not change the inputs.
@@ -177,6 +178,97 @@ const casesFromVersion3: typeof cases = {
   ],
 };
 
+const documents = (length: number, from = 0) => ({
+  type: 'InsertMany',
+  ...at,
+  rows: many(length, (i) => ({
+    id: from + i,
+    n: i % 10,
+    text: `Word${i % 97} word${i % 13} STRASSE ${'ſµ'.repeat(i % 5)} the`,
+  })),
+});
+const withText = alter({ add: { text: 'text?' } });
+const textIndex = { type: 'CreateIndex', ...at, index: 'words', search: ['text'] };
+const search = (text: string) => ({ type: 'Query', query: { ...at, search: { index: 'words', text }, limit: 5 } });
+const action = (id: number, rest: object = {}) => ({
+  type: 'StartAction',
+  tenantId: 1,
+  name: 'f',
+  input: '',
+  runId: `r${id}`,
+  ...rest,
+});
+/** The version of an action's row is the position of its last change. */
+const advance = (...steps: readonly (readonly [id: number, version: number, event: object])[]) => ({
+  issued: {
+    type: 'AdvanceActions',
+    tenantId: 1,
+    steps: steps.map(([id, version, event]) => ({ runId: `r${id}`, version, event })),
+  },
+});
+const lease = { type: 'lease', holder: 'a'.repeat(32) };
+const freeze = (frozen: boolean) => ({ type: 'FreezeTenant', tenantId: 1, frozen });
+const moveStep = (step: string, rest: object = {}) => ({
+  type: 'MoveTenant',
+  tenantId: 1,
+  move: '1'.repeat(32),
+  step,
+  ...rest,
+});
+const peer = { cluster: 'b'.repeat(32), endpoints: ['ws://127.0.0.1:1'] };
+
+const casesFromVersion4: typeof cases = {
+  'background text index': [withText, documents(3000), textIndex],
+  'search after changes': [
+    withText,
+    textIndex,
+    documents(2000),
+    { ...updateAll, where: { n: 3 }, set: { text: 'word5 straße' } },
+    search('word5 the'),
+  ],
+  'text index over a quota': [withText, textIndex, quota({ quotaBytes: 20_000 }), documents(100)],
+  'assignments to many rows': [
+    rows(3000),
+    { type: 'UpdateWhere', ...at, where: {}, assign: { n: { quotient: ['id', 7] } } },
+  ],
+  'attempts of actions': [
+    ...many(4, (i) => action(i, { attempts: 2 })),
+    advance([0, 3, lease], [1, 4, lease], [2, 5, lease], [3, 6, lease]),
+    advance(
+      [0, 7, { type: 'ok' }],
+      [1, 7, { type: 'failed', message: 'once' }],
+      [2, 7, { type: 'failed', message: 'for good', isFinal: true }],
+    ),
+    wait(20_000),
+    {
+      type: 'Query',
+      query: { tenantId: 1, table: '$actions', select: ['runId', 'state', 'attempt', 'failures', 'dueAt'] },
+    },
+  ],
+  'due work of a frozen tenant': [expiring(0), timer(1, part(1)), freeze(true), ...waits(2, 1100), insert(2)],
+  'due work after a freeze': [
+    expiring(0),
+    timer(1, part(1)),
+    freeze(true),
+    wait(1100),
+    freeze(false),
+    ...waits(2, 1100),
+    insert(1),
+  ],
+  'journal of a leaving tenant': [
+    rows(2000),
+    { type: 'RevokeTokens', subject: 'ada' },
+    moveStep('begin', peer),
+    updateAll,
+    alter({ add: { text: 'text?' } }),
+    moveStep('fence', { forMs: 500 }),
+    { type: 'Query', query: { tenantId: 0, table: '$moves' } },
+  ],
+  'release with another digest': [moveStep('begin', peer), moveStep('release', { copy: 1, digest: '0'.repeat(32) })],
+  'write to an arriving tenant': [moveStep('receive', { ...peer, tenantId: 2 }), { ...insert(0), tenantId: 2 }],
+  'deletes from many leaves': [withText, documents(6000), { type: 'DeleteWhere', ...at, where: { n: { lt: 4 } } }],
+};
+
 const commandsPerRequest = 512;
 
 function runCase(build: Build, version: number, steps: readonly object[]): Omit<Entry, 'name'> {
@@ -205,6 +297,9 @@ function runCase(build: Build, version: number, steps: readonly object[]): Omit<
       flush();
       timestamp += Number(step.waitMs) * 1000;
       apply([{ type: 'TimerFired', ...('runs' in step && { runs: step.runs }) }], systemClient);
+    } else if ('issued' in step) {
+      flush();
+      apply([step.issued as object], systemClient);
     } else batch.push(step);
   }
   flush();
@@ -218,16 +313,15 @@ function runCase(build: Build, version: number, steps: readonly object[]): Omit<
   const [outcome] = unwrap(wire.decodeOutcomes(reply));
   const [replies, checkpoint] = [stored, [...machine.encode(state)]].map((parts) => sha256Hasher(concatBytes(parts)));
   const last = outcome?.ok === false ? { code: outcome.error.code } : { result: outcome?.result };
+  const root = version >= 4 ? rootOf(machine, state) : undefined;
   return {
-    says: show({ op, position: state.position, stateHash, replies, checkpoint, unfinished, last }),
+    says: show({ op, position: state.position, stateHash, replies, checkpoint, root, unfinished, last }),
     bytes: storedReply,
   };
 }
 
 export const runGeneratedCases = (build: Build, version: number): Entry[] =>
-  Object.entries({ ...cases, ...(version >= 2 && casesFromVersion2), ...(version >= 3 && casesFromVersion3) }).map(
-    ([name, steps]) => ({
-      name,
-      ...runCase(build, version, steps),
-    }),
-  );
+  [cases, casesFromVersion2, casesFromVersion3, casesFromVersion4]
+    .slice(0, version)
+    .flatMap((added) => Object.entries(added))
+    .map(([name, steps]) => ({ name, ...runCase(build, version, steps) }));

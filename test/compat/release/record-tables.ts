@@ -4,9 +4,10 @@ import { onTestFinished } from 'vitest';
 import { spawnCli } from '../../support/cli.ts';
 import { until } from '../../support/wait.ts';
 import { writeEntries } from '../golden/golden-text.ts';
-import { writeBank } from './bank.ts';
+import { ticksOf, writeBank } from './bank.ts';
 import { packDirectory } from './fixtures.ts';
 import { recordFrames } from './frames.ts';
+import { overdueAction, runningAction } from './library.ts';
 import type { Recorder } from './recorder.ts';
 import { traceReplay } from './replay.ts';
 import { listServed } from './surface.ts';
@@ -55,11 +56,20 @@ async function recordAlteration({ build }: Recorder, node: ProcessCluster): Prom
   );
 }
 
+/** Leaves an action running, and then timers and another action that become due after the node is killed. */
+async function recordDueWork({ build }: Recorder, node: ProcessCluster): Promise<void> {
+  await using db = await build.load('client/index').connect({ endpoints: node.endpoints });
+  const atUs = (Date.now() + 600_000) * 1000;
+  await db.exec([...overdueCalls(atUs), overdueAction(8, atUs), runningAction(8)]);
+  await until('the action runs', async () => (await ticksOf(db, 8, 'running action')) === 1);
+  await db.exec(overdue);
+}
+
 export async function recordTables(recorder: Recorder, directory: string): Promise<void> {
   const { build, fixtures, release } = recorder;
   const settings = {
     clusterId: fixtures.clusterId,
-    ...(release.protocol >= 3 && { functions: writeBank(`${directory}.mjs`) }),
+    ...(release.protocol >= 3 && { functions: writeBank(`${directory}.mjs`, release.protocol) }),
   };
   const node = await ProcessCluster.create({ bin: build.bin, nodes: 1, directory, settings });
   onTestFinished(() => node.close());
@@ -81,8 +91,9 @@ export async function recordTables(recorder: Recorder, directory: string): Promi
   }
   if (release.protocol >= 3) await recordAlteration(recorder, node);
   exec({ type: 'CreateTenant', tenantId: 8, name: 'after the checkpoint' });
+  if (release.protocol >= 4) await recordDueWork(recorder, node);
   // The CLI can take seconds to start.
-  if (release.protocol >= 3) exec([...overdueCalls((Date.now() + 10_000) * 1000), overdue]);
+  else if (release.protocol >= 3) exec([...overdueCalls((Date.now() + 10_000) * 1000), overdue]);
   else if (release.protocol >= 2) exec(overdue);
   await node.signal(0, 'SIGKILL');
   for (const name of fixtures.copies) {

@@ -1,4 +1,5 @@
 import { concatBytes, op as toOp, type Prepare, replicaId, sha256Hasher as hasher } from '@kimberlite/base';
+import type { KernelState } from '@kimberlite/kernel';
 import { expect } from 'vitest';
 import type { Build } from './build.ts';
 
@@ -7,6 +8,8 @@ export interface Trace {
   readonly hashes: readonly string[];
   /** Stored replies by op. The recorded client had one request in flight at a time. */
   readonly replies: ReadonlyMap<number, Uint8Array>;
+  /** The state after the last op. */
+  readonly state: KernelState;
 }
 
 /** Replays a data directory from its first op with the code of `build`. */
@@ -41,6 +44,6 @@ export function traceReplay(build: Build, path: string): Promise<Trace> {
         for (const outcome of outcomes.values()) if (outcome.op === op) replies.set(op, outcome.body);
       }
     }
-    return { hashes, replies };
+    return { hashes, replies, state: replay.state() as KernelState };
   });
 }

@@ -50,7 +50,7 @@ export async function listNames(build: Build): Promise<string[]> {
   return lines.sort();
 }
 
-const documents = ['/overview', '/events', '/endpoints', '/diagnostics', '/credentials'];
+const documents = ['/overview', '/events', '/endpoints', '/diagnostics', '/credentials', '/tenants'];
 const pages = ['/', '/replay', '/livez', '/readyz', '/startupz', '/status', '/metrics', ...documents];
 /** Probing these on a single node changes neither its data nor its members. */
 const actions = [

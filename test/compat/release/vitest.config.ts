@@ -10,6 +10,8 @@ export default defineConfig({
     // The files share the builds.
     fileParallelism: false,
     include: ['test/**/*.run.ts'],
+    // Node loads built code faster than Vitest does.
+    server: { deps: { external: [/\/dist\/.*\.js$/] } },
     reporters: ['verbose'],
     testTimeout: 600_000,
     hookTimeout: 900_000,

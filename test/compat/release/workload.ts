@@ -5,12 +5,15 @@ import { expect } from 'vitest';
 import { allRejections, before, rejections } from '../../../packages/kernel/test/rejections.ts';
 import { show } from '../golden/golden-text.ts';
 import { bankTables, runBankWorkload, tickTimer } from './bank.ts';
+import { libraryQueries, runLibraryWorkload } from './library.ts';
 
 // The calls that were recorded in the fixtures.
 
 const tenantId = 7;
 /** From protocol version 3. */
 export const bankTenantId = 6;
+/** From protocol version 4. */
+export const libraryTenantId = 4;
 const at = { tenantId, table: 'values' } as const;
 const resetBudget: CommandInput = { type: 'SetBudget', budgetBytes: 100_000_000 };
 /** Rejections that need more commands or characters than this would bloat the fixtures. `generated.ts` covers them. */
@@ -167,6 +170,7 @@ const isCheckpoint = ({ type }: CommandInput): boolean => type === 'Checkpoint';
 export async function runWorkload(db: Database, version: number): Promise<void> {
   await provokeRejections(db, version);
   if (version >= 3) await runBankWorkload(db, bankTenantId);
+  if (version >= 4) await runLibraryWorkload(db, libraryTenantId);
   if (version === 1) for (const command of [...accepted, { type: 'Compact' } as const]) await db.exec(command);
   // From version 2 a Compact would erase the start of the log, which the backup needs. The checkpoint comes last, so that
   // it holds every kind of state.
@@ -217,10 +221,9 @@ const queriesFromVersion3: readonly QueryInput[] = [
 
 /** The rows that the workload leaves, read by key, by index, grouped and through the projection. */
 export async function readRows(db: Database, version: number): Promise<string[]> {
+  const byVersion = [queries, queriesFromVersion2, queriesFromVersion3, libraryQueries(libraryTenantId)];
   const answers = await Promise.all(
-    [...queries, ...(version >= 2 ? queriesFromVersion2 : []), ...(version >= 3 ? queriesFromVersion3 : [])].map(
-      (query) => db.query(query),
-    ),
+    byVersion.slice(0, version).flatMap((added) => added.map((query) => db.query(query))),
   );
   return answers.flatMap(({ rows }) => rows.map(showValue));
 }

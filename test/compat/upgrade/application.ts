@@ -34,10 +34,11 @@ export class Application {
     const application = new Application(db, tenant, await tenant.lock('held throughout', { ttlMs: 60_000 }));
     if (version >= 2) application.repeat(await application.jobRunner());
     if (version >= 3) {
-      const bank = await BankUser.start(db, tenantId);
+      const bank = await BankUser.start(db, tenantId, version);
       application.bank = bank;
       application.repeat(() => bank.round());
     }
+    if (version >= 4) application.repeat(await application.searcher());
     return application;
   }
 
@@ -129,6 +130,27 @@ export class Application {
       await db.exec({ type: 'Schedule', tenantId: at.tenantId, timer: 'finish', afterMs: 50, commands });
       expect((await messages.next()).value).toMatchObject({ message: round++ });
       expect((await db.exec({ type: 'DeleteWhere', ...at, where: { done: 1 } })).result).toMatchObject({ count: 3 });
+    };
+  }
+
+  /** Each round replaces a word in a text index, with a computed assignment. */
+  private async searcher(): Promise<() => Promise<void>> {
+    const at = { tenantId: this.tenant.tenantId, table: 'notes' };
+    await this.db.exec({
+      type: 'CreateTable',
+      ...at,
+      columns: { id: 'int', n: 'int', text: 'text' },
+      primaryKey: ['id'],
+    });
+    await this.db.exec({ type: 'CreateIndex', ...at, index: 'words', search: ['text'] });
+    await this.db.exec({ type: 'Insert', ...at, row: { id: 1, n: 0, text: '' } });
+    const assign = { n: { add: ['n', 1] }, text: { concat: [{ value: 'round' }, 'n', { value: 'x' }] } } as const;
+    const find = async (n: number) =>
+      (await this.db.query({ ...at, search: { index: 'words', text: `round${n}x` } })).rows;
+    let round = 0;
+    return async () => {
+      await this.db.exec({ type: 'UpdateWhere', ...at, where: {}, assign });
+      expect([await find(round + 1), await find(round)]).toMatchObject([[], [{ n: ++round }]]);
     };
   }
 

@@ -7,28 +7,30 @@ import { timeoutMs } from './steps.ts';
 const total = '201';
 const transfersPerRound = 5;
 
-/** Uses the functions of `release/bank.ts`: mutations, queries, timers, a live function and a live query of a table. */
+/** Uses the functions of `release/bank.ts`: mutations, queries, timers, actions, a live function and a live query of a table. */
 export class BankUser {
   private readonly db: Database;
   private readonly tenant: Tenant;
+  private readonly version: number;
   private readonly stop = new AbortController();
   /** The number of entries that each of the two live queries shows. */
   private readonly shown = { call: 0, table: 0 };
   private failure: { readonly error: unknown } | undefined;
   private rounds = 0;
 
-  static async start(db: Database, tenantId: number): Promise<BankUser> {
+  static async start(db: Database, tenantId: number, version: number): Promise<BankUser> {
     for (const command of bankTables(tenantId)) await db.exec(command);
     const tenant = db.tenant(tenantId);
     for (const id of [1, 2]) await tenant.functions().open({ id, email: `${id}@example.com` });
     // `tenant.schedule` would run a handler, and on a busy machine the first use of cron exceeds the time limit of 0.3.0.
     const call = { name: 'tick', input: '{"timer":"seconds"}', cron: '* * * * * *' };
     await db.exec({ type: 'Schedule', tenantId, timer: 'seconds', at: Date.now() * 1000, call });
-    return new BankUser(db, tenant);
+    return new BankUser(db, tenant, version);
   }
 
-  private constructor(db: Database, tenant: Tenant) {
+  private constructor(db: Database, tenant: Tenant, version: number) {
     this.db = db;
+    this.version = version;
     this.tenant = tenant;
     for (const following of [this.followCall(), this.followTable()]) {
       following.catch((error: unknown) => {
@@ -53,6 +55,12 @@ export class BankUser {
     await this.waitUntil('the timer runs', async () => (await this.ticks('round')) >= this.rounds);
     expect(await this.ticks('round')).toBe(this.rounds);
     await this.waitUntil('the live queries are current', () => Math.min(this.shown.call, this.shown.table) === entries);
+    if (this.version < 4) return;
+    // The action is attempted at least twice, and its call must take effect once.
+    const { result: runId } = await api.notify({ timer: 'notified' });
+    const pending = () => this.db.query({ tenantId: this.tenant.tenantId, table: '$actions', where: { runId } });
+    await this.waitUntil('the started action ends', async () => (await pending()).rows.length === 0);
+    expect(await this.ticks('notified')).toBe(this.rounds);
   }
 
   /** The cron timer must still be running, and must have run once for each run that `$timers` counts. */
@@ -65,6 +73,7 @@ export class BankUser {
     const ticked = await this.db.query({ tenantId, table: 'ticks', where, at: position });
     expect(ticked.rows).toEqual([{ ...where, count: Number(rows[0]?.['runs']) - Number(rows[0]?.['failures']) }]);
     await this.tenant.cancel('seconds');
+    if (this.version >= 4) expect(await this.tenant.functions().total({})).toMatchObject({ result: total });
   }
 
   close(): void {

@@ -41,7 +41,7 @@ describe.each(releases)('from release $name', (released) => {
       directory: scratch.path,
       settings: {
         checkpointInterval,
-        ...(released.protocol >= 3 && { functions: writeBank(join(scratch.path, 'bank.mjs')) }),
+        ...(released.protocol >= 3 && { functions: writeBank(join(scratch.path, 'bank.mjs'), released.protocol) }),
       },
     });
     cluster.startAll();

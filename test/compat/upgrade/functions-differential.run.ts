@@ -21,20 +21,21 @@ const opsPerHistory = 200;
 const tenantId = 1;
 const many = <T>(length: number, make: (i: number) => T): T[] => Array.from({ length }, (_, i) => make(i));
 
-function someCall(draw: Draw): object {
+function someCall(draw: Draw, version: number): object {
   const id = () => 1 + draw.below(5);
   const timing = () => draw.oneOf([{ afterMs: draw.below(500) }, { everyMs: 300 }, { cron: '* * * * * *' }]);
   const [name, input] = draw.weighted<[string, object]>([
     [3, () => ['open', { id: id(), email: `${draw.oneOf(['a', 'A'])}${draw.below(30)}` }]],
     [8, () => ['transfer', { from: id(), to: id(), amount: draw.oneOf(['0.01', '7.5', '90']) }]],
     [2, () => ['later', { timer: `timer ${id()}`, timing: timing() }]],
+    [version >= 4 ? 2 : 0, () => ['notify', { timer: `timer ${id()}` }]],
     [1, () => [draw.oneOf(['fail', 'missing', 'transfer']), {}]],
   ]);
   const key = draw.chance(0.1) && { idempotencyId: `${draw.below(6)}` };
   return { type: 'Invoke', name, input: JSON.stringify(input), ...key };
 }
 
-function someCommand(draw: Draw): object {
+function someCommand(draw: Draw, version: number): object {
   const id = 1 + draw.below(5);
   const alterations = [
     { addChecks: { small: { amount: { lt: 50 } } } },
@@ -43,7 +44,7 @@ function someCommand(draw: Draw): object {
   ];
   const call = { name: draw.oneOf(['missing', 'fail']), input: '{}' };
   return draw.weighted<object>([
-    [40, () => someCall(draw)],
+    [40, () => someCall(draw, version)],
     [2, () => ({ type: 'Delete', table: 'accounts', key: { id } })],
     [2, () => ({ type: 'DeleteWhere', table: 'owners', where: { email: { prefix: `a${id}` } } })],
     [2, () => ({ type: 'Upsert', table: 'accounts', row: { id, balance: 100 }, merge: true, ttlMs: 2000 })],
@@ -79,7 +80,7 @@ function primaryOf(release: Build, module: string, side: Side, draw: Draw, versi
     const work = draw.chance(0.2) ? machine.unfinished?.(side.state) : undefined;
     if (work) return { client: systemClient, body: work, checksum: sha256Hasher(work) };
     const setUp = [{ type: 'CreateTenant', name: 'bank' }, ...bankTables(tenantId)];
-    const commands = op === 1 ? setUp : many(1 + draw.below(5), () => someCommand(draw));
+    const commands = op === 1 ? setUp : many(1 + draw.below(5), () => someCommand(draw, version));
     const body = own ?? new Uint8Array(joinCommands(commands.map(encode)));
     const request = { client: own ? systemClient : 'c'.repeat(32), body, checksum: sha256Hasher(body) };
     if (own === undefined) unwrap(machine.admit(body, request.checksum));
@@ -107,6 +108,7 @@ function compare(release: Build, module: string, version: number, seed: number, 
     if (op < opsPerHistory && !draw.chance(0.03)) continue;
     const checkpoint = theirs.checkpoint();
     expect(sha256Hasher(ours.checkpoint()), where).toBe(sha256Hasher(checkpoint));
+    if (version >= 4) expect(ours.root(), where).toBe(theirs.root());
     ours.load(checkpoint);
   }
 }
@@ -116,7 +118,7 @@ test.each(releases.filter(({ protocol }) => protocol >= 3))(
   (release) => {
     const build = buildRelease(release);
     const entry = pathToFileURL(join(build.root, 'packages/functions/dist/index.js')).href;
-    const module = writeBank(join(directoryForTest(), 'bank.mjs'), entry);
+    const module = writeBank(join(directoryForTest(), 'bank.mjs'), release.protocol, entry);
     const seen = new Set<string>();
     for (let seed = 1; seed <= histories; seed++) compare(build, module, release.protocol, seed, seen);
     const ofCalls = ['ok', 'Conflict', 'FunctionRejected', 'FunctionFailed', 'FunctionNotFound', 'QuotaExceeded'];

@@ -1,4 +1,4 @@
-import { protocolVersion } from '@kimberlite/base';
+import { protocolVersion, releaseOfVersion } from '@kimberlite/base';
 import type { CommandInput, Database, QueryInput } from '@kimberlite/client';
 import { ProcessCluster } from '@kimberlite/drill';
 import { afterAll, beforeAll, expect } from 'vitest';
@@ -10,7 +10,8 @@ import { connectShop } from '../release/machine.ts';
 import { releases } from '../release/releases.ts';
 import { install, makePrimary, replicas, stepsOn, timeoutMs, untilInForce } from './steps.ts';
 
-// The current SDK and CLI use newer features on a cluster of 0.1.0, and then on one that mixes 0.1.0, 0.2.0 and this build.
+// The current SDK and CLI use newer features on a cluster of 0.1.0, and then on one that mixes 0.1.0, 0.2.0 and this build,
+// which then passes through each release.
 
 const at = { tenantId: 1, table: 't' } as const;
 const needs = expect.stringContaining('needs protocol version 2 (release 0.2.0 or later)');
@@ -144,16 +145,37 @@ step('nodes of three releases: every primary gives the same explanation', async 
   expect((await changes.next()).value).toMatchObject({ after: { name: 'Ada' } });
 });
 
-step('the cluster passes through version 2 to the newest, and the features work', async () => {
-  for (const [version, build, upgraded] of [
-    [2, builds[1], [0]],
-    [protocolVersion, currentBuild, [0, 1]],
-  ] as const) {
-    for (const replica of upgraded) await install(cluster, replica, build);
-    await untilInForce(cluster, version);
-    await db.exec(publish);
-    for (const [, query] of queries) await db.exec({ type: 'Query', query });
+/** A command that each protocol version from 3 added. */
+const added: Readonly<Record<number, CommandInput>> = {
+  3: { type: 'ClaimKey', tenantId: 1, idempotencyId: 'list', fingerprint: 'f' },
+  4: { type: 'FreezeTenant', tenantId: 1, frozen: false },
+};
+
+async function expectFeaturesOf(inForce: number): Promise<void> {
+  await untilInForce(cluster, inForce);
+  await db.exec(publish);
+  for (const [, query] of queries) await db.exec({ type: 'Query', query });
+  for (const [version, command] of Object.entries(added)) {
+    const missing = {
+      error: { code: 'InvalidCommand', details: { neededRelease: releaseOfVersion[Number(version)] } },
+    };
+    expect(await db.exec([command]), command.type).toMatchObject([Number(version) <= inForce ? { ok: true } : missing]);
   }
+}
+
+for (const release of releases.slice(1)) {
+  step(`beside a node of this build, release ${release.name} has its features and names the later ones`, async () => {
+    for (const replica of release.protocol === 2 ? [0] : [0, 1]) await install(cluster, replica, buildRelease(release));
+    for (const primary of [2, 0]) {
+      await makePrimary(cluster, primary);
+      await expectFeaturesOf(release.protocol);
+    }
+  });
+}
+
+step('the cluster reaches the newest version, and all features work', async () => {
+  for (const replica of [0, 1]) await install(cluster, replica, currentBuild);
+  await expectFeaturesOf(protocolVersion);
   await cluster.converged(timeoutMs);
   expect((await db.query({ ...at, aggregates: { n: 'count' } })).rows).toEqual([{ n: nextId }]);
 });

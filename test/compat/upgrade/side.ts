@@ -4,6 +4,7 @@ import type { AppliedRequest } from '@kimberlite/vsr';
 import type { KernelStateMachine } from '@kimberlite/wire';
 import type { Build } from '../release/build.ts';
 import { unwrap } from '../release/frames.ts';
+import { rootOf } from '../release/segments.ts';
 
 /** The state machine of one build, with its state. */
 export class Side {
@@ -33,9 +34,18 @@ export class Side {
     return concatBytes([...this.machine.encode(this.state)]);
   }
 
+  /** From protocol version 4, checkpoints hold segments. It stores a copy, so that the state stays in memory. */
+  root(): string {
+    return rootOf(this.machine, this.decode(this.checkpoint()));
+  }
+
   load(checkpoint: Uint8Array): void {
+    this.state = this.decode(checkpoint);
+  }
+
+  private decode(checkpoint: Uint8Array): KernelState {
     const decoder = this.machine.decoder();
     unwrap(decoder.push(checkpoint));
-    this.state = unwrap(decoder.finish());
+    return unwrap(decoder.finish());
   }
 }

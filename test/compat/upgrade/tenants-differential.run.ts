@@ -10,7 +10,8 @@ import { releases } from '../release/releases.ts';
 import { Side } from './side.ts';
 
 // Applies random histories of several tenants to a released state machine and to this one, under the release's protocol
-// version: timers, expiries, rate quotas, bulk writes, messages and history trimming. DIFFERENTIAL_HISTORIES sets how many.
+// version: timers, expiries, rate quotas, bulk writes, messages and history trimming; from version 4 also text indexes, started actions,
+// freezes and the source's side of moves. DIFFERENTIAL_HISTORIES sets how many.
 
 const histories = Math.ceil(Number(process.env['DIFFERENTIAL_HISTORIES'] ?? 400) / 8);
 const opsPerHistory = 150;
@@ -97,6 +98,41 @@ function someRequest(draw: Draw, position: number): object[] {
     .map((command) => ({ ...command, tenantId }));
 }
 
+/** What protocol version 4 added. */
+function someRequestOfVersion4(draw: Draw): object[] {
+  const tenantId = draw.oneOf(tenants);
+  const runId = `run ${draw.below(4)}`;
+  const words = () => many(1 + draw.below(3), () => draw.oneOf(['tea', 'TEAS', 'Straße', 'µ', 'x'])).join(' ');
+  const move = (step: string, rest: object = {}) => ({ type: 'MoveTenant', move: '1'.repeat(32), step, ...rest });
+  const command = draw.weighted<object>([
+    [3, () => ({ type: 'CreateIndex', table, index: 'words', search: ['text'] })],
+    [1, () => ({ type: 'DropIndex', index: 'words' })],
+    [4, () => ({ type: 'InsertMany', table, rows: many(draw.oneOf([1, 60]), (n) => ({ n, text: words() })) })],
+    [4, () => ({ type: 'Query', table, search: { index: 'words', text: words() }, limit: 5, offset: draw.below(2) })],
+    [
+      2,
+      () => ({
+        type: 'UpdateWhere',
+        table,
+        where: {},
+        limit: 50,
+        assign: { text: { concat: ['n', { value: words() }] } },
+      }),
+    ],
+    [4, () => ({ type: 'StartAction', name: 'f', input: '', runId, attempts: 2, afterMs: draw.below(500) })],
+    [2, () => ({ type: draw.oneOf(['RetryAction', 'CancelAction']), runId })],
+    [3, () => ({ type: 'FreezeTenant', frozen: draw.chance(0.25) })],
+    [2, () => move('begin', { cluster: 'b'.repeat(32), endpoints: ['ws://127.0.0.1:1'] })],
+    [2, () => draw.oneOf([move('fence', { forMs: 300 }), move('cancel')])],
+    [1, () => ({ type: 'Query', table: '$actions' })],
+  ]);
+  const ofCluster = [
+    { type: 'RevokeTokens', subject: runId },
+    { type: 'Query', tenantId: 0, table: '$moves' },
+  ];
+  return [{ ...command, tenantId }, ...(draw.chance(0.1) ? ofCluster : [])];
+}
+
 function compare(release: Build, version: number, seed: number, seen: Set<string>): void {
   const draw = new Draw(seed);
   const [ours, theirs] = [new Side(currentBuild), new Side(release)];
@@ -109,7 +145,8 @@ function compare(release: Build, version: number, seed: number, seen: Set<string
     const primary = draw.oneOf([ours, theirs]);
     const due = primary.machine.due?.(primary.state);
     const isDue = due != null && due.atUs <= timestamp && draw.chance(0.4);
-    const commands = op === 1 ? tenants.flatMap(setUp) : someRequest(draw, ours.state.position);
+    const some = version >= 4 && draw.chance(0.35) ? someRequestOfVersion4 : someRequest;
+    const commands = op === 1 ? tenants.flatMap(setUp) : some(draw, ours.state.position);
     const body = isDue ? due.body : encodeCommands(commands as Command[]);
     const client = isDue ? systemClient : 'c'.repeat(32);
     const request = {
@@ -128,6 +165,7 @@ function compare(release: Build, version: number, seed: number, seen: Set<string
     if (op < opsPerHistory && !draw.chance(0.03)) continue;
     const checkpoint = theirs.checkpoint();
     expect(sha256Hasher(ours.checkpoint()), where).toBe(sha256Hasher(checkpoint));
+    if (version >= 4) expect(ours.root(), where).toBe(theirs.root());
     ours.load(checkpoint);
   }
 }
@@ -139,6 +177,7 @@ test.each(releases.filter(({ protocol }) => protocol >= 2))(
     const build = buildRelease(release);
     for (let seed = 1; seed <= histories; seed++) compare(build, release.protocol, seed, seen);
     const expected = ['ok', 'due', 'QuotaExceeded', 'PositionUnavailable', 'RowNotFound', 'DuplicateIdempotencyId'];
+    if (release.protocol >= 4) expected.push('TenantFrozen', 'MoveConflict', 'IndexNotFound');
     expect([...seen]).toEqual(expect.arrayContaining(expected));
   },
 );

@@ -1,0 +1,34 @@
+import { join } from 'node:path';
+import { protocolVersion } from '@kimberlite/base';
+import { type ClusterOptions, createCluster, type TestCluster } from '../../support/cluster.ts';
+import { until } from '../../support/wait.ts';
+import { type Fixtures, unpackDirectory } from './fixtures.ts';
+
+/** An hour after the recording, in microseconds since 1970. Idempotency keys last a day, so a later clock would lose them. */
+export function openedAtUs(fixtures: Fixtures): number {
+  const timestamps = fixtures.text('changes.txt').match(/(?<="timestamp":)\d+/g) ?? [];
+  return Math.max(...timestamps.map(Number)) + 3_600_000_000;
+}
+
+/** A stopped node of the current build on a released data directory. Its clock is at `openedAtUs`. */
+export async function releasedNode(
+  fixtures: Fixtures,
+  name: string,
+  settings: ClusterOptions['settings'],
+): Promise<TestCluster> {
+  const shiftMs = Math.ceil(openedAtUs(fixtures) / 1000) - Date.now();
+  const clock = encodeURIComponent(`const { now } = Date; Date.now = () => now() + ${shiftMs};`);
+  const environment = () => ({ NODE_OPTIONS: `--import=data:text/javascript,${clock}` });
+  const node = await createCluster({ nodes: 1, settings, environment });
+  unpackDirectory(fixtures.text(name), join(node.directory, 'node-0'));
+  return node;
+}
+
+export async function start(node: TestCluster): Promise<void> {
+  node.startAll();
+  await until(
+    'the newest version is in force',
+    async () => (await node.status(0))?.versionInForce === protocolVersion,
+    180_000,
+  );
+}
