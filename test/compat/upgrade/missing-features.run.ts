@@ -149,6 +149,7 @@ step('nodes of three releases: every primary gives the same explanation', async 
 const added: Readonly<Record<number, CommandInput>> = {
   3: { type: 'ClaimKey', tenantId: 1, idempotencyId: 'list', fingerprint: 'f' },
   4: { type: 'FreezeTenant', tenantId: 1, frozen: false },
+  5: { type: 'RevokeTokens', subject: 'ada', forTenant: 1 },
 };
 
 async function expectFeaturesOf(inForce: number): Promise<void> {
