@@ -145,6 +145,16 @@ test('a mover that an abort has overtaken removes its copy, and does not begin a
   expect(fleet.phases()).toEqual([undefined, 'discarded', undefined]);
 });
 
+test('a copy does not begin with a part of an earlier move, from a backup that lags', () => {
+  const fleet = new Fleet();
+  fleet.finish(fleet.start(moveTenant, 0, 1), isStep('store'));
+  const stale = [{ type: 'part', read: readPart(fleet.kernels[0].state, 1, null, 2000).value }];
+  fleet.finish(fleet.start(abortMove, 0, 1));
+  const alter = (answer) => (answer.type === 'part' && stale.pop()) || answer;
+  expect(fleet.finish(fleet.start(moveTenant, 0, 1), undefined, alter)).toEqual({ type: 'moved' });
+  expect([stale, fleet.write()]).toEqual([[], 1]);
+});
+
 test('a copy that differs is reported before any fence', () => {
   const fleet = new Fleet();
   const alter = (answer) => (answer.read?.isCurrent ? { ...answer, read: { ...answer.read, digest: hex(0) } } : answer);

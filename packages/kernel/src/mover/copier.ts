@@ -1,5 +1,6 @@
 import { assert } from '@kimberlite/base';
 import type { MoveStatus } from '../move/move-types.ts';
+import { firstCursor, formatCursor, parseCursor } from '../move/part-cursor.ts';
 import {
   decide,
   failed,
@@ -85,6 +86,16 @@ export class Copier {
     return result;
   }
 
+  /**
+   * A replica that lags may still be in an earlier move of the tenant, whose cursor no other replica would continue. The source
+   * rejects a `confirm` of such a cursor. This one trims nothing.
+   */
+  private *checkFirstPart(cursor: string): Moving<Setback | MoveOutcome | null> {
+    const start = formatCursor({ ...firstCursor(), since: parseCursor(cursor)?.since ?? 0 });
+    const answer = yield* send('source', this.arriving, { step: 'confirm', cursor: start });
+    return answer.type === 'applied' ? null : setbackOf('source', answer);
+  }
+
   /** Stores parts until one is current. */
   private *round(stage: 'copying' | 'following' | 'switching'): Moving<Round | Setback | MoveOutcome> {
     const { arriving, copy } = this;
@@ -94,6 +105,8 @@ export class Copier {
       if (found.type !== 'part') return found.type === 'rejected' ? setbackOf('source', found) : unanswered;
       const { part, cursor, digest, isBuilding, pendingChanges } = found.read;
       if (isFenced && isBuilding) break;
+      const stale = this.cursor === null ? yield* this.checkFirstPart(cursor) : null;
+      if (stale !== null) return stale;
       const answer = yield* send('target', arriving, { step: 'store', copy, part });
       if (answer.type !== 'applied') return setbackOf('target', answer);
       this.cursor = cursor;
