@@ -91,6 +91,13 @@ describe.each(['missing', 'short'])('a %s pack', (how) => {
   });
 });
 
+test('a single node stops if both copies are removed while it runs', () => {
+  const hosts = stored(1);
+  for (const { file } of packs(hosts, 0)) hosts.disks[0].loseFile(file);
+  hosts.host().fileModified('');
+  expect(() => hosts.run(1_000)).toThrow('every copy of some data were removed');
+});
+
 test('a node is no healthy copy before it has checked its packs', () => {
   const hosts = stored();
   const [replica] = hosts.backups;

@@ -1,5 +1,5 @@
 import type { Log } from '@kimberlite/log';
-import { type Completeness, completenessOf, type Event, type Replica } from '@kimberlite/vsr';
+import { type Completeness, completenessOf, type Event, membersOf, type Replica } from '@kimberlite/vsr';
 import type { StatusWarning } from '@kimberlite/wire';
 import type { ScrubSchedule } from './scrub-schedule.ts';
 
@@ -23,6 +23,8 @@ export class PackCheck {
   private isWantedAgain = false;
   /** Nothing lists the packs that a directory had before the boot, so the first check follows the checkpoints in any case. */
   private isFirst = true;
+  /** A pack has vanished or shrunk while the replica ran, and the state has not been found complete since. */
+  private isChanged = false;
 
   constructor(options: PackCheckOptions) {
     this.options = options;
@@ -38,15 +40,31 @@ export class PackCheck {
         post({ type: 'check-segments' });
         scrub.repairPacks();
       }
+      this.isChanged ||= isChanged;
       this.isReadingSizes = this.isFirst = false;
       if (this.isWantedAgain) this.start();
     });
   }
 
   /** Counts what a walk of the base has found as damage. Call it before the replica handles the event. */
-  observe<State>({ segments: { fetch } }: Replica<State>, event: Event): void {
+  observe<State>(replica: Replica<State>, event: Event): void {
+    const { fetch } = replica.segments;
+    if (this.isChanged) this.stopIfLost(replica);
     if (event.type !== 'missing-segments-listed' || fetch.walk?.id !== event.walk || !fetch.walk.isOfBase) return;
     for (const name of event.missing) this.options.scrub.segmentLost(name);
+  }
+
+  /**
+   * Throws if a replica without peers has lost every copy of a segment. Its next checkpoints would lack the segment too, and replace
+   * the checkpoint and the log from which a restart may still rebuild it.
+   */
+  private stopIfLost<State>(replica: Replica<State>): void {
+    const known = completenessOf(replica);
+    this.isChanged = known !== 'complete';
+    if (known !== 'unobtainable' || membersOf(replica.group).length > 1) return;
+    throw new Error(
+      'Packs with every copy of some data were removed or truncated while the node was running, so it has stopped. If they still exist, put them back. Then start the node again. If it cannot rebuild the data, run `kimberlite restore`.',
+    );
   }
 
   completeness<State>(replica: Replica<State>): Completeness {
