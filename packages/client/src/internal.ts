@@ -4,6 +4,7 @@ export { convertInput, untyped } from './calls/convert-input.ts';
 export { checkCommand } from './calls/command-guards.ts';
 export { copyInput } from './calls/copy-input.ts';
 export { parseIsoTime, toDate } from './calls/dates.ts';
+export type { LooseValue } from './calls/loose-values.ts';
 export { type RowMapping, returnedShape } from './calls/row-mapping.ts';
 export { dayMs, secondMs, TimeZone } from './calls/time-zone.ts';
 export type { CallTiming } from './calls/timer-types.ts';

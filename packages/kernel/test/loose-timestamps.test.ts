@@ -1,16 +1,17 @@
 import { expect, test } from 'vitest';
-import { asMicroseconds, typeSet } from '../src/values/column-types.ts';
+import { typeSet } from '../src/values/column-types.ts';
 import { Kernel } from './kernel.ts';
 
 const at = { tenantId: 1, table: 't' } as const;
 const timestamp = typeSet('timestamp');
+const orNumber = typeSet('timestamp', 'microseconds');
 
 test.each([
-  [5, timestamp | asMicroseconds, [], true],
-  [5, timestamp | asMicroseconds, [{ add: { more: 'int?' } }], true],
-  [5, timestamp | asMicroseconds, [{ rename: { n: 'old' } }, { add: { n: 'float?' } }], false],
+  [5, orNumber, [], true],
+  [5, orNumber, [{ add: { more: 'int?' } }], true],
+  [5, orNumber, [{ rename: { n: 'old' } }, { add: { n: 'float?' } }], false],
   [5, timestamp, [], false],
-  [4, timestamp | asMicroseconds, [], false],
+  [4, orNumber, [], false],
 ])('under version %i, the set %i after %j accepts a number column: %s', (version, set, alterations, isAccepted) => {
   const kernel = new Kernel();
   kernel.version = version;

@@ -1,5 +1,5 @@
 import { defineSchema } from '@kimberlite/client';
-import { defineFunctions, mutation, z } from '@kimberlite/functions';
+import { defineFunctions, mutation, query, z } from '@kimberlite/functions';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { collect } from '../../client/test/tenant-fixture.ts';
 import { startDatabase, type TestDatabase } from '../src/index.ts';
@@ -9,6 +9,14 @@ const key = { id: 1 };
 const uuid = 'abcdef00-0000-7000-8000-000000000000';
 const mismatch = { code: 'TypeMismatch', outcome: 'not-applied', details: { table: 't', column: 'n' } };
 const functions = defineFunctions({
+  read: query(z.string(), ({ tx }, type) => {
+    const handle = tx.table(table('t', { n: type }));
+    return [handle.get(key).n, handle.query({ select: ['n'] }).rows[0].n];
+  }),
+  touch: mutation(
+    z.string(),
+    ({ tx }, type) => tx.table(table('t', { n: type })).delete(key, { returning: true }).row.n,
+  ),
   set: mutation(z.any(), ({ tx }, [type, n]) => void tx.table(table('t', { n: type })).update(key, { n })),
 });
 
@@ -20,7 +28,7 @@ beforeAll(async () => {
 afterAll(() => db.close());
 
 /** A table whose column `n` has the stored type, and a handle that defines it otherwise. */
-async function start(defined: string, stored: string, ...values: unknown[]) {
+async function create(defined: string, stored: string, ...values: unknown[]) {
   const tenantId = ++tenants;
   await db.createTenant({ tenantId, name: `t${tenantId}` });
   const tenant = db.tenant(tenantId);
@@ -29,6 +37,86 @@ async function start(defined: string, stored: string, ...values: unknown[]) {
   const definition = table('t', { n: defined });
   return { tenant, tenantId, definition, handle: tenant.table(definition) };
 }
+
+/** The same, but the column has replaced one of the defined type. */
+async function start(defined: string, stored: string, ...values: unknown[]) {
+  const created = await create(defined, defined);
+  const { tenant } = created;
+  await tenant.alterTable('t', { drop: ['n'] });
+  const { position } = await tenant.alterTable('t', { add: { n: stored.replace(/\??$/, '?') } });
+  await tenant.table('t').insertMany(values.map((n, i) => ({ id: i + 1, n })));
+  return { position, ...created };
+}
+
+const first = async <T>(stream: AsyncIterable<T>): Promise<T | undefined> => {
+  for await (const each of stream) return each;
+  return undefined;
+};
+
+it.each([
+  ['text', 'text?', null, null],
+  ['int', 'float', 1.5, 1.5],
+  ['uuid', 'text', uuid.toUpperCase(), uuid.toUpperCase()],
+  ['decimal', 'text', '19.90', '19.90'],
+  ['timestamp', 'int', 5_000, new Date(5)],
+  ['timestamp', 'float', 5_000, new Date(5)],
+  ['int', 'timestamp', 5_007, 5_007],
+  ['json', 'timestamp', 5_007, 5_007],
+])('in a table that never changed, every route reads %s from the %s %s', async (defined, stored, value, n) => {
+  const { tenant, tenantId, handle } = await create(defined, stored, value);
+  // Each route gets its own definition, so that none relies on what another has learnt.
+  const fresh = () => table('t', { n: defined });
+  const listed = (await db.connectAs({ subject: 'listed', role: 'write', tenantId, tables: ['t'] })).tenant(tenantId);
+  const rows = [
+    await listed.table(fresh()).get(key),
+    (await tenant.table(fresh()).query()).rows[0],
+    (await first(tenant.table(fresh()).live())).rows[0],
+    (await first(handle.watch({ from: 0 }))).after,
+    await tenant.transact((tx) => tx.table(fresh()).get(key)),
+    (await tenant.table(fresh()).upsert(key, { merge: true, returning: true })).row,
+  ];
+  expect(rows).toEqual(rows.map(() => ({ id: 1, n })));
+  expect(await tenant.functions().read(defined)).toEqual([n, n]);
+  expect((await tenant.functions().touch(defined)).result).toEqual(n);
+});
+
+it.each([
+  ['timestamp', 'int', new Date(5)],
+  ['int', 'timestamp', 5_000],
+])('in a table that never changed, %s is written to %s and compared with it', async (defined, stored, n) => {
+  const { tenant, handle } = await create(defined, stored, 1);
+  await handle.insert({ id: 2, n });
+  expect((await handle.query({ where: { n: { gte: n } }, orderBy: ['n'] })).rows).toEqual([{ id: 2, n }]);
+  expect(await tenant.table('t').get({ id: 2 })).toEqual({ id: 2, n: 5_000 });
+});
+
+it.each([
+  ['int', 'text', '007'],
+  ['text', 'timestamp', 5],
+  ['timestamp', 'text', '2030-01-01'],
+])('%s refuses the %s %s also in a table that never changed', async (defined, stored, value) => {
+  const { handle } = await create(defined, stored, value);
+  for (const read of [() => handle.get(key), () => first(handle.watch({ from: 0 }))])
+    await expect(read()).rejects.toMatchObject(mismatch);
+});
+
+it('a loose column does not excuse another that is altered later', async () => {
+  const { tenant } = await create('int', 'int', 1);
+  await tenant.alterTable('t', { add: { city: 'text?' } });
+  const handle = tenant.table(table('t', { n: 'int', city: 'text' }));
+  const row = { id: 1, n: 1, city: null };
+  const streams = [handle.watch(), handle.live()].map((each) => each[Symbol.asyncIterator]());
+  const changed = streams[0].next();
+  expect([await handle.get(key), (await streams[1].next()).value.rows]).toEqual([row, [row]]);
+  await handle.update(key, { n: 1 });
+  expect((await changed).value.after).toEqual(row);
+  await tenant.alterTable('t', { change: { n: { nullable: true } } });
+  expect(await handle.get(key)).toEqual(row);
+  await tenant.table('t').update(key, { n: null });
+  await expect(handle.get(key)).rejects.toMatchObject(mismatch);
+  for (const stream of streams) await expect(stream.next()).rejects.toMatchObject(mismatch);
+  await expect(tenant.functions().read('int')).rejects.toThrow('column "n"');
+});
 
 it.each([
   ['int', 'decimal', '9007199254740993', 9007199254740993n],
@@ -60,10 +148,10 @@ it.each([
   ['json', 'timestamp', 5],
   ['timestamp', 'float', 5],
 ])('%s refuses to read the %s %s', async (defined, stored, value) => {
-  const { handle } = await start(defined, stored, value);
+  const { handle, position } = await start(defined, stored, value);
   await expect(handle.get(key)).rejects.toMatchObject(mismatch);
   await expect(handle.query({ select: ['n'] })).rejects.toMatchObject(mismatch);
-  await expect(collect(handle.watch({ from: 0 }))).rejects.toMatchObject(mismatch);
+  await expect(collect(handle.watch({ from: position }))).rejects.toMatchObject(mismatch);
   expect(await handle.get(key, { select: ['id'] })).toEqual(key);
 });
 
@@ -151,7 +239,7 @@ it('related rows and paths are converted and checked', async () => {
 });
 
 it('a watch and a live query end when their condition changes its meaning', async () => {
-  const { tenant, handle } = await start('decimal', 'decimal', '9', '10');
+  const { tenant, handle } = await create('decimal', 'decimal', '9', '10');
   const where = { n: { gte: '10' } };
   const streams = [handle.watch({ where, from: 0 }), handle.live({ where })].map((each) =>
     each[Symbol.asyncIterator](),

@@ -46,10 +46,10 @@ export async function beginWatch(
 export async function tableNow(ask: Ask, { tenantId, table }: ChangeFilter, hasReplaced: boolean): Promise<TableNow> {
   const select = hasReplaced ? ['columns', 'replaced'] : ['columns'];
   const { rows, position } = await ask({ tenantId, table: '$tables', where: { table }, select });
-  const columns = (rows[0]?.['columns'] ?? []) as readonly { readonly name: string }[];
+  const columns = (rows[0]?.['columns'] ?? []) as readonly { readonly name: string; readonly type: string }[];
   return {
     position,
-    columns: new Set(columns.map(({ name }) => name)),
+    columns: new Map(columns.map(({ name, type }) => [name, type])),
     replaced: (rows[0]?.['replaced'] ?? {}) as object,
   };
 }

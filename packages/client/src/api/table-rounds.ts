@@ -1,8 +1,9 @@
-import type { QueryInput } from '@kimberlite/kernel';
+import type { QueryInput, Row } from '@kimberlite/kernel';
 import type { QueryResult } from '../calls/call-types.ts';
 import { internals } from '../calls/internals.ts';
 import type { LiveQueryInput, RoundSource } from '../live/live-types.ts';
 import { checkOnePage } from '../live/one-page.ts';
+import { Undecided } from '../live/undecided.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';
 import type { Target } from './target.ts';
@@ -16,6 +17,16 @@ export function tableRounds<R>(
   const own = internals.get(database);
   if (own === undefined) return undefined;
   const query = { ...input, tenantId, table: name } as QueryInput;
+  /** The ids of the loose values that the cluster has been asked about in vain. */
+  const refused = new Set<string | undefined>();
+  const show = (found: readonly Row[]): readonly Row[] => {
+    if (mapping === undefined) return found;
+    const { loose } = mapping;
+    const [rows, open] = loose.collect(tenantId, (onLoose) => found.map(mapping.output(query, onLoose)));
+    if (open === undefined) return rows;
+    for (const { id, error } of open) if (refused.has(id)) throw error();
+    throw new Undecided(loose.findRefused(tenantId, open).then((value) => refused.add(value?.id)));
+  };
   return () => ({
     driver: own.driver,
     tenantId,
@@ -23,8 +34,7 @@ export function tableRounds<R>(
     // Every token of the tenant may ask for the table with the empty name.
     startBody: own.encodeLive({ tenantId, table: '$tables', where: { table: '' } }),
     resultOf: (answer, position) => {
-      const found = own.rowsOf(answer);
-      const rows = (mapping === undefined ? found : found.map(mapping.output(query))) as readonly R[];
+      const rows = show(own.rowsOf(answer)) as readonly R[];
       const result = { ...answer, rows, position };
       checkOnePage(input, result);
       return result;

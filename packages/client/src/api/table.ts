@@ -12,7 +12,8 @@ import type { Executor } from '../calls/executor.ts';
 import { internals } from '../calls/internals.ts';
 import { readByKey } from '../calls/key-reads.ts';
 import { type Loaded, type LoadOptions, loadRows } from '../calls/load.ts';
-import { mappedQuery, type RowMapping } from '../calls/row-mapping.ts';
+import type { OnLoose } from '../calls/loose-values.ts';
+import { type ClientMapping, mappedQuery } from '../calls/row-mapping.ts';
 import { scanRows } from '../calls/scan.ts';
 import type { Dated, Default, Fields, Found, Only, Returned, RowInput, WhereInput } from '../calls/typed-rows.ts';
 import { commandOptions, type Draft, finishCommand, moveOptions } from '../calls/write-commands.ts';
@@ -49,9 +50,9 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> ext
   /** The name of the table or projection. */
   readonly name: string;
   private readonly database: Executor;
-  private readonly mapping: RowMapping | undefined;
+  private readonly mapping: ClientMapping | undefined;
 
-  constructor(database: Executor, tenantId: number, name: string, mapping?: RowMapping) {
+  constructor(database: Executor, tenantId: number, name: string, mapping?: ClientMapping) {
     super();
     this.database = database;
     this.tenantId = tenantId;
@@ -217,13 +218,16 @@ export class Table<R extends object = Row, New extends object = RowInput<R>> ext
     const { mapping } = this;
     const query = { ...(cursor === undefined ? rest : { ...rest, cursor }), ...this.names() } as QueryInput;
     const found = await this.database.query(mappedQuery(query, mapping), options);
-    const shown = mapping === undefined ? found : { ...found, rows: found.rows.map(mapping.output(query)) };
-    return shown as QueryResult<Found>;
+    if (mapping === undefined) return found as QueryResult<Found>;
+    const show = (onLoose: OnLoose): object => ({ ...found, rows: found.rows.map(mapping.output(query, onLoose)) });
+    return mapping.loose.convert(this.tenantId, show, options) as QueryResult<Found>;
   }
 
-  private async getMapped(mapping: RowMapping, key: unknown, options?: GetOptions): Promise<Row | null> {
+  private async getMapped(mapping: ClientMapping, key: unknown, options?: GetOptions): Promise<Row | null> {
     const row = await readByKey(this.database, this, mapping.input({ key }).key, options, mapping);
-    return row && mapping.output({ select: options?.select })(row);
+    if (row === null) return null;
+    const show = (onLoose: OnLoose): Row => mapping.output({ select: options?.select }, onLoose)(row);
+    return mapping.loose.convert(this.tenantId, show, options);
   }
 
   /** The common writes add their options in place, because copying costs more than encoding the command. */

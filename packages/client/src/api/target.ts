@@ -1,6 +1,7 @@
 import type { Executor } from '../calls/executor.ts';
 import { internals } from '../calls/internals.ts';
-import type { RowMapping } from '../calls/row-mapping.ts';
+import { LooseValues } from '../calls/loose-values.ts';
+import type { ClientMapping } from '../calls/row-mapping.ts';
 import type { TableDefinition } from '../schema/define-table.ts';
 import { schemaMapping } from '../schema/schema-mapping.ts';
 
@@ -9,7 +10,7 @@ export interface Target {
   readonly database: Executor;
   readonly tenantId: number;
   readonly name: string;
-  readonly mapping: RowMapping | undefined;
+  readonly mapping: ClientMapping | undefined;
 }
 
 export function targetOf(database: Executor, tenantId: number, table: string | TableDefinition): Target {
@@ -19,15 +20,17 @@ export function targetOf(database: Executor, tenantId: number, table: string | T
 }
 
 /** A transaction asks for its tables' mappings on every call. */
-const mappings = new WeakMap<Executor, WeakMap<TableDefinition, RowMapping>>();
+const mappings = new WeakMap<Executor, WeakMap<TableDefinition, ClientMapping>>();
 
-function mappingOf(database: Executor, table: TableDefinition): RowMapping {
+function mappingOf(database: Executor, table: TableDefinition): ClientMapping {
   let known = mappings.get(database);
   if (known === undefined) mappings.set(database, (known = new WeakMap()));
   let mapping = known.get(table);
   if (mapping === undefined) {
     const client = internals.get(database);
-    known.set(table, (mapping = schemaMapping(table, client, client?.driver)));
+    const cluster = client?.driver ?? { acceptsTypes: false };
+    mapping = { loose: new LooseValues(database, cluster), ...schemaMapping(table, client, cluster) };
+    known.set(table, mapping);
   }
   return mapping;
 }

@@ -1,5 +1,6 @@
 import type { ColumnType, Row } from '@kimberlite/kernel';
 import { internals } from '../calls/internals.ts';
+import type { OnLoose } from '../calls/loose-values.ts';
 import { withBigints } from '../calls/read-results.ts';
 import { returnedShape } from '../calls/row-mapping.ts';
 import type { CallOptions } from '../driver/call-options.ts';
@@ -57,14 +58,18 @@ export async function convertResult<T>(
   if (erased) throw committed({ code: 'TenantNotFound', message: 'the tenant has been deleted' }, result);
   if (row === undefined && rows === undefined) return result;
   try {
-    const { mapping, name } = target;
+    const { mapping, name, tenantId } = target;
     const { returning } = command as { readonly returning?: unknown };
-    const convert =
-      mapping?.output(returnedShape(returning)) ??
-      known.get(name) ??
-      (await conversionOf(target, { signal, timeoutMs }));
-    if (mapping === undefined) known.set(name, convert);
-    return row === undefined ? { ...result, rows: rows?.map(convert) } : { ...result, row: convert(row) };
+    const show = (convert: Convert): T =>
+      row === undefined ? { ...result, rows: rows?.map(convert) } : { ...result, row: convert(row) };
+    if (mapping !== undefined) {
+      const showTyped = (onLoose: OnLoose): T => show(mapping.output(returnedShape(returning), onLoose));
+      const shown = mapping.loose.convert(tenantId, showTyped, { signal, timeoutMs });
+      return shown instanceof Promise ? await shown : shown;
+    }
+    const convert = known.get(name) ?? (await conversionOf(target, { signal, timeoutMs }));
+    known.set(name, convert);
+    return show(convert);
   } catch (error) {
     throw error instanceof KimberliteError ? committed(error, result) : error;
   }

@@ -1,5 +1,6 @@
 import type { Row, TimeGroup, With } from '@kimberlite/kernel';
 import type { WatchedChange } from '@kimberlite/wire/client';
+import type { LooseValues, OnLoose } from './loose-values.ts';
 
 /** The members of a query that determine the columns of its result. */
 export interface ResultShape {
@@ -18,7 +19,8 @@ export const returnedShape = (returning: unknown): ResultShape => ({
 /** A table's columns at a position. */
 export interface TableNow {
   readonly position: number;
-  readonly columns: ReadonlySet<string>;
+  /** The type of each, with `?` if it is nullable. */
+  readonly columns: ReadonlyMap<string, string>;
   /** Its `replaced` in `$tables`. Empty before protocol version 4. */
   readonly replaced: object;
 }
@@ -42,12 +44,17 @@ export interface RowMapping {
   writeTypes(call: object, into?: Expected): Expected | undefined;
   /** Whether the row of a `get` that was sent without `types` needs no further check by the cluster. */
   isSettled(types: StoredTypes, select: readonly string[] | undefined): boolean;
-  /** Returns the conversion for the rows of one result. That throws if they do not fit the definition. */
-  output(shape?: ResultShape): ConvertRow;
+  /** Returns the conversion for the rows of one result. That throws if they do not fit the definition, by default also for a loose value. */
+  output(shape?: ResultShape, onLoose?: OnLoose): ConvertRow;
   /** The same for the rows of a watch, whose changes up to `now` may be older than some columns. */
   changes(now: TableNow): ConvertChange;
   /** What an insert returns unless the caller chooses: the primary key, if the cluster can generate it. */
   readonly generatedKey: readonly string[] | undefined;
+}
+
+/** The mapping of a client's typed table. */
+export interface ClientMapping extends RowMapping {
+  readonly loose: LooseValues;
 }
 
 export const withExpected = <T extends object>(call: T, types: Expected | undefined): T =>

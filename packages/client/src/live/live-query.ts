@@ -8,6 +8,7 @@ import { type Follow, LiveStore } from './live-store.ts';
 import type { LiveOptions, LiveQueryInput, LiveResult, LiveSnapshot, LiveSource } from './live-types.ts';
 import { inRounds } from './rounds.ts';
 import { StableRows } from './stable-rows.ts';
+import { restartedWhenDecided } from './undecided.ts';
 
 const loading = { status: 'loading', rows: [] } as const;
 
@@ -72,7 +73,8 @@ export function liveQuery<R, Query extends LiveQueryInput>(
   const { rounds } = source;
   const inClient: Follow<QueryResult<R>> = (sink, signal) =>
     follow(source, query, (result) => sink.ready(result)(), signal);
-  return new LiveQuery<R>(rounds === undefined ? inClient : inRounds(rounds, inClient), options.signal, query);
+  const chosen = rounds === undefined ? inClient : restartedWhenDecided(inRounds(rounds, inClient));
+  return new LiveQuery<R>(chosen, options.signal, query);
 }
 
 const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>

@@ -15,7 +15,10 @@ export interface Compatible {
   readonly avg: number;
 }
 
-export const anyType = typeSet(...columnTypes);
+const asMicroseconds = typeSet('microseconds');
+const allTypes = typeSet(...columnTypes);
+/** The set that narrows no other. */
+export const anyType = allTypes | asMicroseconds;
 const numbers = typeSet('int', 'float', 'decimal');
 const text = typeSet('text');
 const decimal = typeSet('decimal');
@@ -25,26 +28,39 @@ const timestamp = typeSet('timestamp');
 
 /** A timestamp arrives as a number, so only its column tells it from an int. */
 const sets = (value: number, order: number): Compatible => ({
-  read: anyType & ~timestamp,
+  read: allTypes & ~timestamp,
   value,
   order,
   sum: order,
   avg: order,
 });
 
+/** Lets a number stand for a timestamp, and the reverse, except in arithmetic. */
+const orMicroseconds = ({ read, value, order, sum, avg }: Compatible): Compatible => ({
+  read: read | asMicroseconds,
+  value: value | asMicroseconds,
+  order: order | asMicroseconds,
+  sum,
+  avg,
+});
+
 export const compatibleTypes: ReadonlyMap<string | undefined, Compatible> = new Map(
   Object.entries({
-    int: sets(numbers | json, numbers),
-    float: sets(numbers | json, numbers),
+    int: orMicroseconds(sets(numbers | json, numbers)),
+    float: orMicroseconds(sets(numbers | json, numbers)),
     decimal: { ...sets(numbers | text, numbers), sum: typeSet('int', 'decimal'), avg: decimal },
     text: sets(numbers | text | uuid | json, text | uuid),
     uuid: sets(text | uuid, text | uuid),
     bool: sets(typeSet('bool') | json, typeSet('bool')),
     bytes: sets(typeSet('bytes'), typeSet('bytes')),
-    timestamp: { ...sets(timestamp, timestamp), read: timestamp },
-    json: sets(typeSet('json', 'text', 'int', 'float', 'bool'), json),
+    timestamp: orMicroseconds({ ...sets(timestamp, timestamp), read: timestamp }),
+    json: { ...sets(typeSet('json', 'text', 'int', 'float', 'bool'), json), read: anyType & ~timestamp },
   } satisfies Record<ColumnType, Compatible>),
 );
+
+/** Whether a definition with these sets reads this type as microseconds, if the table has never been altered. */
+export const readsAsMicroseconds = (defined: Compatible | undefined, stored: ColumnType): boolean =>
+  ((defined?.read ?? 0) & asMicroseconds) !== 0 && ['timestamp', 'int', 'float'].includes(stored);
 
 const uuidLength = 36;
 const nineCode = 0x39;

@@ -1,19 +1,21 @@
 import { type Row, type Value, withCountsComputed } from '@kimberlite/kernel';
+import { type LooseValue, type OnLoose, refuseLoose } from '../calls/loose-values.ts';
 import type { ConvertRow, ResultShape } from '../calls/row-mapping.ts';
 import { KimberliteError } from '../session/failure.ts';
 import type { TableLayout } from './table-layout.ts';
-import { readerOf } from './read-values.ts';
+import { expectOfQuery } from './expect-types.ts';
+import { looksLike, readerOf } from './read-values.ts';
 
 // Converts the rows that the cluster returns into those of a typed table.
 
 /** A member of a row, and the conversion of its value. */
-type Step = readonly [name: string, convert: (value: unknown) => unknown];
+type Step = readonly [name: string, convert: (value: unknown, onLoose: OnLoose) => unknown];
 
-export function applySteps(steps: readonly Step[], row: Row): Row {
+export function applySteps(steps: readonly Step[], row: Row, onLoose: OnLoose): Row {
   let copy: Record<string, unknown> | undefined;
   for (const [name, convert] of steps) {
     const stored = row[name];
-    const value = convert(stored);
+    const value = convert(stored, onLoose);
     if (value !== stored) (copy ??= { ...row })[name] = value;
   }
   return (copy ?? row) as Row;
@@ -60,14 +62,14 @@ export class Output {
   }
 
   /** Returns the conversion for the rows of one result. They all have the same columns, so it checks only the first. */
-  of(given: ResultShape): ConvertRow {
+  of(given: ResultShape, onLoose: OnLoose = refuseLoose): ConvertRow {
     const { layout } = this;
     const shape = withCountsComputed(given);
     if (shape.computed !== undefined)
-      return new Output(layout.computing(shape), this.isBigint).of({ ...shape, computed: undefined });
+      return new Output(layout.computing(shape), this.isBigint).of({ ...shape, computed: undefined }, onLoose);
     const { select, groupBy = [], aggregates } = shape;
     const isGrouped = groupBy.length > 0 || aggregates !== undefined;
-    const steps = isGrouped ? this.stepsOf(layout.groupTypes(shape)) : this.rowSteps(shape);
+    const steps = isGrouped ? this.stepsOf(layout.groupTypes(shape), undefined, shape) : this.rowSteps(shape, onLoose);
     // The cluster checks the columns that a query names.
     let isChecked = isGrouped || (select !== undefined && !select.includes('*'));
     return (row) => {
@@ -76,39 +78,57 @@ export class Output {
           if (!Object.hasOwn(row, name)) throw missingColumn(layout.definition.name, name);
         isChecked = true;
       }
-      return applySteps(steps, row);
+      return applySteps(steps, row, onLoose);
     };
   }
 
-  private rowSteps({ select, with: wanted }: ResultShape): readonly Step[] {
+  private rowSteps(shape: ResultShape, onLoose: OnLoose): readonly Step[] {
+    const { select, with: wanted } = shape;
     if (select === undefined && wanted === undefined) return this.own;
     const { layout } = this;
     const paths = (select ?? []).filter((name) => !layout.types.has(name));
-    const steps = [...this.own, ...this.stepsOf(paths.map((path) => [path, layout.typeAt(path)]))];
+    const types = paths.map((path) => [path, layout.typeAt(path)] as const);
+    const steps = [...this.own, ...this.stepsOf(types, undefined, shape)];
     for (const [name, query] of Object.entries(wanted ?? {})) {
       const related = layout.related(name);
       if (related === undefined || query === undefined) continue;
-      const convert = new Output(related, this.isBigint).of(query === true ? {} : query);
+      const convert = new Output(related, this.isBigint).of(query === true ? {} : query, onLoose);
       steps.push([name, (value) => (Array.isArray(value) ? value.map(convert) : value && convert(value as Row))]);
     }
     return steps;
   }
 
-  private stepsOf(types: Iterable<readonly [string, string | undefined]>, required?: ReadonlySet<string>): Step[] {
-    const table = this.layout.definition.name;
+  /** With a `shape`, the values may come from any table that it uses. */
+  private stepsOf(
+    types: Iterable<readonly [string, string | undefined]>,
+    required?: ReadonlySet<string>,
+    shape?: ResultShape,
+  ): Step[] {
+    const { layout, isBigint } = this;
+    const table = layout.definition.name;
+    const tables = (): readonly string[] => (shape === undefined ? [table] : Object.keys(expectOfQuery(layout, shape)));
     const steps: Step[] = [];
-    for (const [name, type = ''] of types) {
-      const read = readerOf(type, this.isBigint);
+    for (const [column, type = ''] of types) {
+      const read = readerOf(type, isBigint);
       if (read === undefined) continue;
-      const isRequired = required?.has(name) === true;
-      const convert = (value: unknown): unknown => {
+      const isRequired = required?.has(column) === true;
+      const looseValue = (isNull: boolean): LooseValue => {
+        const error = (): KimberliteError => unreadable(table, column, type, isNull ? 'null' : 'a value');
+        return { id: `${table} ${column} ${isNull}`, column, isNull, tables, error };
+      };
+      let looseNull: LooseValue | undefined;
+      let looseOther: LooseValue | undefined;
+      const convert = (value: unknown, onLoose: OnLoose): unknown => {
         // A row without a column called "constructor" inherits a function.
         if (value === undefined || typeof value === 'function' || (value === null && !isRequired)) return value;
         const exact = value === null ? undefined : read(value as Value);
-        if (exact === undefined) throw unreadable(table, name, type, value === null ? 'null' : 'a value');
-        return exact;
+        if (exact !== undefined) return exact;
+        if (value === null) onLoose((looseNull ??= looseValue(true)));
+        else if (looksLike(type, isBigint, value)) onLoose((looseOther ??= looseValue(false)));
+        else throw unreadable(table, column, type, 'a value');
+        return value;
       };
-      steps.push([name, convert]);
+      steps.push([column, convert]);
     }
     return steps;
   }

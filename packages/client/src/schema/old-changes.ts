@@ -1,5 +1,7 @@
 import { type ColumnType, columnRules, type Row, renamedId, type Value } from '@kimberlite/kernel';
+import type { OnLoose } from '../calls/loose-values.ts';
 import type { ConvertChange, TableNow } from '../calls/row-mapping.ts';
+import { readsAsMicroseconds } from './compatible-types.ts';
 import { applySteps, columnNotFound, missingColumn, type Output, unreadable } from './convert-output.ts';
 import type { TableLayout } from './table-layout.ts';
 import { timestampOf } from './time-conditions.ts';
@@ -27,7 +29,7 @@ function addedValue(layout: TableLayout, name: string, row: Row, position: numbe
 export function changeOutput(layout: TableLayout, { own, ownOrNull }: Output, now: TableNow): ConvertChange {
   const table = layout.definition.name;
   const renamed = new Set(layout.names.filter((name) => renamedId(name) in now.replaced));
-  let previous: object = Object.fromEntries([...now.columns].map((name) => [name, true]));
+  let previous: object = Object.fromEntries([...now.columns.keys()].map((name) => [name, true]));
   // A change does not say why a column has gone. One that went as another came may have been renamed.
   const mayBeRenamed = (name: string, row: Row): boolean =>
     renamed.has(name) ||
@@ -42,14 +44,25 @@ export function changeOutput(layout: TableLayout, { own, ownOrNull }: Output, no
     }
     return whole;
   };
+  // A column that is altered while the watch runs was not loose when it began.
+  const isUnaltered = Object.keys(now.replaced).length === 0;
+  const firstType = (name: string): string | undefined => now.columns.get(name)?.replace('?', '');
+  const onLoose: OnLoose = ({ column, isNull, error }) => {
+    const wasLoose = isNull
+      ? now.columns.get(column)?.endsWith('?')
+      : now.columns.has(column) && firstType(column) !== layout.types.get(column);
+    if (!isUnaltered || wasLoose !== true) throw error();
+  };
+  const isRetyped = (name: string, type: ColumnType): boolean =>
+    !isUnaltered || firstType(name) !== type || !readsAsMicroseconds(layout.columns.get(name)?.sets, type);
   return ({ before, after, types, position }) => {
     if (before === null && after === null) return { before, after };
-    const confused = layout.confusedColumn(types);
+    const confused = layout.confusedColumn(types, isRetyped);
     if (confused !== undefined) throw unreadable(table, confused, String(layout.types.get(confused)), 'another type');
     const rows = {
       // A backfill replaces the nulls of a column that the definition already requires.
-      before: before && applySteps(ownOrNull, completed(before, position)),
-      after: after && applySteps(own, completed(after, position)),
+      before: before && applySteps(ownOrNull, completed(before, position), onLoose),
+      after: after && applySteps(own, completed(after, position), onLoose),
     };
     previous = types;
     return rows;

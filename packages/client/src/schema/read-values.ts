@@ -40,3 +40,9 @@ const readers: Readonly<Record<string, ReadValue>> = {
 /** The type `rounded` is that of an aggregate which is a float, and so is never exact. */
 export const readerOf = (type: string, isBigint: boolean): ReadValue | undefined =>
   type === 'int' && isBigint ? readBigint : readers[type];
+
+/** Whether a value that this type cannot hold still has the JavaScript type that the definition promises. */
+export const looksLike = (type: string, isBigint: boolean, value: unknown): boolean =>
+  type === 'int'
+    ? !isBigint && typeof value === 'number'
+    : (type === 'uuid' || type === 'decimal') && typeof value === 'string';

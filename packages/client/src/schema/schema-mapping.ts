@@ -62,7 +62,7 @@ export function schemaMapping(
       if (isWhole && layout.names.some((name) => !Object.hasOwn(stored, name))) return false;
       return layout.confusedColumn(stored) === undefined;
     },
-    output: (shape = allColumns) => output.of(shape),
+    output: (shape = allColumns, onLoose) => output.of(shape, onLoose),
     changes: (now) => changeOutput(layout, output, now),
   };
 }

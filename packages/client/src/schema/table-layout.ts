@@ -1,4 +1,11 @@
-import { computedTypes, isRecord, type Query, splitAggregates, withCountsComputed } from '@kimberlite/kernel';
+import {
+  type ColumnType,
+  computedTypes,
+  isRecord,
+  type Query,
+  splitAggregates,
+  withCountsComputed,
+} from '@kimberlite/kernel';
 import type { Conditions } from '../calls/convert-input.ts';
 import type { ResultShape, StoredTypes } from '../calls/row-mapping.ts';
 import { isNullable, typeOf } from './columns.ts';
@@ -80,10 +87,12 @@ export class TableLayout {
   }
 
   /** A column that is a timestamp in only one of the definition and these types. Its values would not show that. */
-  confusedColumn(stored: StoredTypes): string | undefined {
+  confusedColumn(stored: StoredTypes, counts?: (name: string, type: ColumnType) => boolean): string | undefined {
     return this.names.find(
       (name) =>
-        Object.hasOwn(stored, name) && (stored[name] === 'timestamp') !== (this.types.get(name) === 'timestamp'),
+        Object.hasOwn(stored, name) &&
+        (stored[name] === 'timestamp') !== (this.types.get(name) === 'timestamp') &&
+        counts?.(name, stored[name] as ColumnType) !== false,
     );
   }
 

@@ -4,6 +4,7 @@ import {
   type Draft,
   finishCommand,
   KimberliteError,
+  type LooseValue,
   moveOptions,
   performWrite,
   rejection,
@@ -81,7 +82,7 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     const row = session.take(reader.get(name, key));
     if (table.matches(stored)) return row && table.withDates(row);
     this.#expect(mapping.queryTypes());
-    return row && mapping.output()(row);
+    return row && mapping.output(undefined, this.#checkLoose.bind(this))(row);
   }
 
   #read(given: object): Page<Row> {
@@ -99,7 +100,7 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     if (!isAsDefined) this.#expect(mapping.queryTypes(query));
     if (session.showsOwnVersion(found, query)) throw unknownVersion();
     const areWhole = (query.select ?? query.groupBy ?? query.aggregates ?? query.computed) === undefined;
-    const rows = found.map(isAsDefined && areWhole ? withDates : mapping.output(query));
+    const rows = found.map(isAsDefined && areWhole ? withDates : mapping.output(query, this.#checkLoose.bind(this)));
     return cursor === undefined ? { rows } : { rows, cursor };
   }
 
@@ -117,6 +118,10 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     if (problem !== undefined) throw new KimberliteError(rejection(problem));
   }
 
+  #checkLoose({ tables, error }: LooseValue): void {
+    if (tables().some((name) => this.#session.reader.isAltered?.(name))) throw error();
+  }
+
   #write(draft: Draft, options: Options): object {
     const session = this.#session;
     const { mapping, calls } = this.#table;
@@ -130,7 +135,7 @@ export class TableHandle extends TableWrites<Untyped<Row, Row>, 'handler'> {
     const prepared = isAsDefined ? calls.write(draft, session.reader.tenantId) : null;
     const result = prepared === null ? session.write(this.#commandOf(draft, isAsDefined)) : session.apply(prepared);
     if (result === undefined) return noResult;
-    const convert = mapping.output(returnedShape(draft['returning']));
+    const convert = mapping.output(returnedShape(draft['returning']), this.#checkLoose.bind(this));
     if ('row' in result) return { row: convert(result.row) };
     return 'rows' in result ? { ...result, rows: result.rows.map(convert) } : result;
   }

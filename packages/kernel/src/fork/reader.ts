@@ -13,6 +13,7 @@ import { namedKey, tenantKey } from '../values/key.ts';
 import { type Fields, rowOfFields } from '../values/packed-fields.ts';
 import type { Row } from '../values/value.ts';
 import { typesProblem } from '../constraints/expected-types.ts';
+import { isUnaltered } from '../constraints/replaced-settings.ts';
 import type { ExpectedTypes } from '../values/column-types.ts';
 
 /** How a function reads one tenant's tables. Without `table`, every read is a query. */
@@ -24,6 +25,8 @@ export interface Reader {
   table?(name: string): TableState | undefined;
   /** Why the tables do not have these types. It does not count as a read. */
   typesProblem?(types: ExpectedTypes): KernelError | undefined;
+  /** Whether the table has had a setting replaced or removed. It does not count as a read. */
+  isAltered?(name: string): boolean;
   /** The row with this validated primary key, or null. */
   get(table: string, key: Fields): Result<Row | null, KernelError>;
   /** Runs a validated query. */
@@ -115,6 +118,11 @@ export class StateReader implements Reader {
 
   typesProblem(types: ExpectedTypes): KernelError | undefined {
     return typesProblem(this.state, this.tenantId, types);
+  }
+
+  isAltered(name: string): boolean {
+    const table = this.table(name);
+    return table !== undefined && !isUnaltered(table);
   }
 
   get(name: string, fields: Fields): Result<Row | null, KernelError> {

@@ -15,6 +15,7 @@ import { showRow } from '../values/cell.ts';
 import type { Row } from '../values/value.ts';
 import type { Reader } from './reader.ts';
 import { typesProblem } from '../constraints/expected-types.ts';
+import { isUnaltered } from '../constraints/replaced-settings.ts';
 import type { ExpectedTypes } from '../values/column-types.ts';
 import { within } from '../rejections/stored-rejection.ts';
 import type { LoggedRun } from '../runs/logged-run.ts';
@@ -84,6 +85,11 @@ export class Recording implements Reader {
 
   typesProblem(types: ExpectedTypes): KernelError | undefined {
     return typesProblem(this.draft, this.tenantId, types);
+  }
+
+  isAltered(name: string): boolean {
+    const table = this.table(name);
+    return table !== undefined && !isUnaltered(table);
   }
 
   get(name: string, fields: Fields): Result<Row | null, KernelError> {

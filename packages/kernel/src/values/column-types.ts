@@ -19,12 +19,14 @@ export const columnTypes = Object.keys(inOrder) as readonly ColumnType[];
 
 export const isColumnType = (value: unknown): value is ColumnType => columnTypes.some((type) => type === value);
 
-/** A set of column types, with the bit of each type's index. */
-export const typeSet = (...types: readonly ColumnType[]): number =>
-  types.reduce((set, type) => set | (1 << columnTypes.indexOf(type)), 0);
+const asMicroseconds = 0x8000;
 
-/** In a set, it adds `timestamp`, `int` and `float` for a table that has never been altered: all three can hold microseconds. */
-export const asMicroseconds = 0x8000;
+/**
+ * A set of column types, with the bit of each type's index. `microseconds` stands for `timestamp`, `int` and `float`, but only in a
+ * table that has never been altered.
+ */
+export const typeSet = (...types: readonly (ColumnType | 'microseconds')[]): number =>
+  types.reduce((set, type) => set | (type === 'microseconds' ? asMicroseconds : 1 << columnTypes.indexOf(type)), 0);
 
 /** Whether a set includes the type of a column. */
 export const hasType = (set: number, type: ColumnType, isUnaltered: boolean): boolean =>
