@@ -114,6 +114,10 @@ export const features = {
   'loose-timestamps': 5,
   /** Callers that handlers see under one id, such as `anonymous`, have separate idempotency keys in actions and routes. */
   'separate-run-keys': 5,
+  /** An op may begin with a limit for the rows of its bulk writes and due work, so that full disks can store its changes. */
+  'limited-ops': 5,
+  /** Replicas report to each other how much their checkpoints may write. */
+  'checkpoint-space': 5,
 } as const satisfies Readonly<Record<string, number>>;
 export type Feature = keyof typeof features;
 

@@ -103,7 +103,7 @@ export class Host<State> {
         cacheBytes: () => this.segments.status().cacheBytes,
         tableBytes: () => this.log?.segments.tableBytes() ?? 0,
         spareSpace: this.spareSpace,
-        peerSpace: (r) => this.quorumHealth.peerSpace(r),
+        voterVitals: (r) => this.quorumHealth.voterVitals(r),
         heap,
         model,
         clock,
@@ -397,7 +397,7 @@ export class Host<State> {
     if (message.type === 'prepare-ok' && this.clients.watches.hasAny) return { wantsCommit: true, ...message };
     const hasVitals = message.type === 'heartbeat-ok' || message.type === 'pong';
     if (!hasVitals || this.replica === undefined) return message;
-    return { vitals: this.quorumHealth.vitals(this.replica, this.spareSpace.bytes), ...message };
+    return { vitals: this.quorumHealth.vitals(this.replica, this.spareSpace), ...message };
   }
 
   private boot(opened: OpenedLog): void {

@@ -49,6 +49,8 @@ test('without a majority that has space, only growth is refused, until there is 
     heap: { commands: [0, 2] },
   });
   expect(exec([update('xyz'), remove(1)])).toBe('outcome');
+  const updateAll = (v: string) => ({ type: 'UpdateWhere', ...table, where: { id: 0 }, set: { v } }) as const;
+  expect(exec([updateAll('longer'), updateAll('')])).toMatchObject({ heap: { commands: [0] } });
   expect(hosts.host().health()?.writes?.problem).toContain('disks');
   hosts.connect(1);
   expect(exec([insert(10)])).toEqual({
@@ -90,14 +92,15 @@ test('the guard is off before protocol version 4', () => {
 });
 
 test('the spare space excludes the reserve that storing the changes will raise, up to the size of the state', () => {
+  const packSpace = { isReclaiming: () => false, expect: () => {}, workingBytes: () => 0 };
   const spareBytes = (stateBytes: number) => {
     const space = new SpareSpace({
       disk: { free: (done) => done(ok(100_000_000)) },
-      log: () => ({ usedBytes: () => 0, reservedBytes: (storedBytes = 0) => storedBytes }),
+      log: () => ({ usedBytes: () => 0, reservedBytes: (storedBytes = 0) => storedBytes, packSpace }),
     });
-    const segments = { appliedBytes: 30_000_000, adoptedBytes: 0 };
+    const segments = { appliedBytes: 30_000_000, adoptedBytes: 0, adopting: null };
     const machine = { sizeBytes: () => stateBytes };
-    space.refresh({ applied: 1, now: 0, segments, machine, group: { voters: [0, 1, 2] } } as never);
+    space.refresh({ applied: 1, now: 0, segments, machine, checkpointing: {}, group: { voters: [0, 1, 2] } } as never);
     return space.bytes;
   };
   // The margin takes 25 MB, and the changes themselves 30 MB.

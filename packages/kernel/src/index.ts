@@ -99,6 +99,7 @@ export { withCountsComputed } from './computed/with-counts.ts';
 export * from './values/map-members.ts';
 export { withSqlNulls } from './query/sql-nulls.ts';
 export { openState } from './catalog/open-state.ts';
+export { rewritten } from './pages/page-tree.ts';
 export { PageCache } from './segments/page-cache.ts';
 export { StateStore } from './catalog/state-store.ts';
 export { verifyState } from './catalog/verify-state.ts';

@@ -19,7 +19,7 @@ export {
   type Location,
   type LogIdentity,
 } from './format/layout.ts';
-export type { Log } from './log.ts';
+export type { Log, PackSpace } from './log.ts';
 export type { LogError } from './log-error.ts';
 export { type OpenedLog, type OpenOptions, openLog } from './recovery/open.ts';
 export { parseScrubPosition, type ScrubPosition } from './integrity/scrub-position.ts';

@@ -33,6 +33,18 @@ import { Erasure } from './write/erasure.ts';
 import type { OpInView, SegmentAges } from './write/segment-ages.ts';
 import { Trimming } from './write/trimming.ts';
 
+/** What a host needs to keep checkpoints within the free space. */
+export interface PackSpace {
+  readonly sizeBytes: () => number;
+  /** Free space that checkpoints must leave: for their own file, for copying one pack, and for the next log file. */
+  readonly workingBytes: () => number;
+  /** Gives an upper bound on the segments that no checkpoint has stored yet. A new log file leaves no more space for them. */
+  readonly expect: (unstoredBytes: number) => void;
+  readonly isReclaiming: () => boolean;
+  /** Starts a round of reclaiming although little has been written. */
+  readonly reclaim: () => void;
+}
+
 /** An open log. Callbacks run after the call has returned, and never after a fatal error. */
 export interface Log {
   /** Completes when the prepare is durable; its header record is written afterwards. Appends share syncs. */
@@ -122,6 +134,7 @@ export interface Log {
    * `storedBytes` looks ahead: the result then also covers the reserve after a checkpoint of that size.
    */
   readonly reservedBytes: (storedBytes?: number) => number;
+  readonly packSpace: PackSpace;
   /** Whether preallocating the next file ran out of space. Appends continue until the current file is full. */
   readonly isLowOnSpace: () => boolean;
   /** Whether an append is waiting for free disk space. Reads and in-place writes continue. */
@@ -173,6 +186,7 @@ function afterFailure(code: DiskError['code']): string {
 
 export class OpenLog implements Log {
   readonly segments: SegmentStore;
+  readonly packSpace: PackSpace;
   private readonly options: OpenLogOptions;
   private readonly commit: GroupCommit;
   private readonly files: FileAllocator;
@@ -184,6 +198,7 @@ export class OpenLog implements Log {
   private readonly trimming: Trimming;
   private readonly erasure: Erasure;
   private readonly scrubber: Scrubber;
+  private unstoredBytes = Infinity;
   private superblockBusy = false;
   private callerSequence = -1;
   private state: 'open' | 'closing' | 'dead' = 'open';
@@ -194,7 +209,7 @@ export class OpenLog implements Log {
     const onFailure = (error: DiskError): void => this.fail(error);
     this.files = new FileAllocator({
       geometry,
-      reserveBytes: () => this.reservedBytes(),
+      reserveBytes: () => Math.min(this.reservedBytes(), this.copyingBytes() + this.unstoredBytes),
       onReady: () => this.commit.pump(),
       onFull: (full) => options.onFull?.(full),
       onFailure,
@@ -217,7 +232,15 @@ export class OpenLog implements Log {
       onFreed: () => files.freed(),
       onFailure,
     });
-    this.segments = this.packed.packs.segments;
+    const { packs } = this.packed;
+    this.segments = packs.segments;
+    this.packSpace = {
+      sizeBytes: () => packs.files.sizeBytes,
+      workingBytes: () => this.copyingBytes() + geometry.segmentBytes,
+      expect: (unstoredBytes) => void (this.unstoredBytes = unstoredBytes),
+      isReclaiming: () => packs.reclaimer.isBusy,
+      reclaim: () => void (this.state === 'open' && this.packed.reclaim()),
+    };
     this.scrubber = new Scrubber({ ...shared, packed: this.packed });
     this.trimming = new Trimming({ ...shared, receiver, onTrimmed: () => this.packed.trimmed() });
     this.erasure = new Erasure({ ...shared, trimming: this.trimming, read: (op, id, done) => this.read(op, id, done) });
@@ -379,6 +402,10 @@ export class OpenLog implements Log {
 
   reservedBytes(storedBytes = 0): number {
     return this.checkpoints.reserveBytes() + this.packed.reserveBytes(storedBytes);
+  }
+
+  private copyingBytes(): number {
+    return this.checkpoints.reserveBytes() + this.packed.packs.packBytes();
   }
 
   isLowOnSpace(): boolean {

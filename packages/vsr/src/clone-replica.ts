@@ -44,6 +44,7 @@ export function cloneReplica<S>(r: Replica<S>): Replica<S> {
     shutdown: cloneShutdownState(r.shutdown),
     checkpointing: cloneCheckpointing(r.checkpointing),
     segments: cloneSegmentState(r.segments),
+    space: { ...r.space },
     members: cloneMembers(r.members),
     versions: cloneVersions(r.versions),
     shares: r.shares.clone(),

@@ -35,6 +35,7 @@ import type { Replica } from './replica.ts';
 import { createReplicationState } from './replication/state.ts';
 import { createIntakeState } from './requests/state.ts';
 import { createRetransmissionState } from './retransmission/state.ts';
+import { createSpaceState } from './space/state.ts';
 import { createSegmentState } from './segments/state.ts';
 import { largeSessionTable, type SessionLimits } from './sessions/eviction.ts';
 import { createClientTable } from './sessions/state.ts';
@@ -125,6 +126,7 @@ export function createReplica<S>(options: ReplicaOptions<S>): Replica<S> {
     superblock: createSuperblockState(),
     replication: createReplicationState(),
     intake: createIntakeState(),
+    space: createSpaceState(),
     execution: createExecutionState(from, durable),
     clientTable: createClientTable(options.sessionLimits ?? largeSessionTable),
     reading: createReadState(),

@@ -54,6 +54,8 @@ export {
   type RequestId,
   requestStage,
 } from './requests/intake-status.ts';
+export { hasAmpleSpace } from './space/fit-op.ts';
+export { checkpointBytes, storedCheckpointBytes } from './space/state.ts';
 export { type SessionLimits, smallSessionTable } from './sessions/eviction.ts';
 export { type DivergenceStatus, replicaStatus, type ReplicaStatus } from './status.ts';
 export { step } from './step.ts';

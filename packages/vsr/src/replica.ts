@@ -19,6 +19,7 @@ import type { ReplicationState } from './replication/state.ts';
 import type { IntakeState } from './requests/state.ts';
 import type { RetransmissionState } from './retransmission/state.ts';
 import type { SegmentState } from './segments/state.ts';
+import type { SpaceState } from './space/state.ts';
 import type { ClientTable } from './sessions/state.ts';
 import type { ShutdownState } from './shutdown/state.ts';
 import type { StateSyncState } from './state-sync/state.ts';
@@ -92,6 +93,7 @@ export interface Replica<S> {
   readonly shutdown: ShutdownState;
   readonly checkpointing: Checkpointing<S>;
   readonly segments: SegmentState<S>;
+  readonly space: SpaceState;
   readonly members: Members;
   readonly versions: Versions;
   divergence: Divergence;

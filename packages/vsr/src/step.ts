@@ -66,6 +66,7 @@ import {
 import { followHeldPeer, onDiskShort, releaseIdleHolds } from './state-sync/hold-handlers.ts';
 import { onCheckpointPartRead, onContinueTimer } from './state-sync/load-handlers.ts';
 import { onRequestCheckpoint, onRequestCheckpointPart, onRequestSegments } from './state-sync/serve-handlers.ts';
+import { onCheckpointSpace } from './space/handlers.ts';
 import { onSuperblockWritten } from './superblock/handlers.ts';
 import { onDoViewChange, onViewChangeTimer, sendDoViewChange } from './view-change/do-view-change-handlers.ts';
 import { onRequestStartView, onRequestStartViewTimer, onStartView } from './view-change/start-view-handlers.ts';
@@ -152,6 +153,8 @@ function onEvent<S>(r: Replica<S>, event: Event): void {
       return proposeSystemOp(r, { type: 'command', body: event.body });
     case 'checkpoint-wanted':
       return proposeSystemOp(r, { type: 'checkpoint' });
+    case 'checkpoint-space':
+      return onCheckpointSpace(r, event);
     case 'client-left':
       return dropWaiting(r, event.client);
     case 'queries-cancelled':

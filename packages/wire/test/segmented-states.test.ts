@@ -3,7 +3,6 @@ import type { KernelState } from '@kimberlite/kernel';
 import type { AppliedRequest } from '@kimberlite/vsr';
 import { expect, test } from 'vitest';
 import { createKernelStateMachine, encodeCommands } from '../src/index.ts';
-import { segmentedStates } from '../src/state-machine/segmented-states.ts';
 
 const machine = createKernelStateMachine();
 const at = { tenantId: 1, table: 't' } as const;
@@ -44,7 +43,7 @@ function opened() {
     if (missing.delete(name)) throw new SegmentUnavailable(name, 'lost');
     return segments.get(name) as Uint8Array;
   };
-  const states = segmentedStates({
+  const states = machine.segmented({
     source: { read, readAhead: (name) => announced.push(name) },
     hasher,
     cacheBytes: 1e6,

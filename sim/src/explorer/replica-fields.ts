@@ -125,6 +125,7 @@ const fieldRules: Readonly<Record<FieldPath, FieldRule>> = {
     r.checkpointing.schedule = { op: 0, bytes: 0 };
   }),
   segments: same('the state machine has no segments'),
+  space: same('only a host limits it'),
   durable: state,
   shares: same('no world has handlers or costly queries'),
   armed: resetPartly('timers that the world does not explore are taken out', forgetUnexplored),

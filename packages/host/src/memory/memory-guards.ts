@@ -4,7 +4,8 @@ import type { Clock, Heap } from '../ports.ts';
 import { BulkPacer } from './bulk-pacer.ts';
 import { GrowthGuard } from './growth-guard.ts';
 import { HeapMeter } from './heap-meter.ts';
-import type { Meter, PeerLimits } from './meter.ts';
+import type { Meter } from './meter.ts';
+import type { VoterVitals } from './quorum-space.ts';
 import { ResidentMeter } from './resident-meter.ts';
 import { SpaceMeter } from './space-meter.ts';
 import type { SpareSpace } from './spare-space.ts';
@@ -16,7 +17,7 @@ export interface MemoryGuardsOptions<State> {
   readonly cacheBytes: () => number;
   readonly tableBytes: () => number;
   readonly spareSpace: SpareSpace;
-  readonly peerSpace: PeerLimits<State>;
+  readonly voterVitals: VoterVitals<State>;
   /** Passes an event to the replica after the current one. */
   readonly post: (event: Event) => void;
   readonly peerLimits: (
@@ -39,7 +40,7 @@ export class MemoryGuards<State> {
     cacheBytes,
     tableBytes,
     spareSpace,
-    peerSpace,
+    voterVitals,
     peerLimits,
     post,
   }: MemoryGuardsOptions<State>) {
@@ -52,7 +53,7 @@ export class MemoryGuards<State> {
       cacheBytes,
       peerLimits: (replica) => peerLimits(replica, 'heapLimitBytes'),
     });
-    this.space = new SpaceMeter({ model, own: spareSpace, peers: peerSpace, post });
+    this.space = new SpaceMeter({ model, own: spareSpace, voterVitals, post });
     this.meters = [
       this.space,
       new ResidentMeter({

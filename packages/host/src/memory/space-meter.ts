@@ -1,28 +1,17 @@
-import { checkpointsKept, type ClientRequest, type Event, type Replica } from '@kimberlite/vsr';
-import type { HeapModel, RequestGrowth, StatusWarning } from '@kimberlite/wire';
-import { isPaged, mebibyte, mebibytes, type MemberLimit, type Meter, type PeerLimits } from './meter.ts';
+import type { ClientRequest, Replica } from '@kimberlite/vsr';
+import type { RequestGrowth, StatusWarning } from '@kimberlite/wire';
+import { isPaged, mebibyte, mebibytes, type MemberLimit, type Meter } from './meter.ts';
 import { PendingEstimate } from './pending-estimate.ts';
-import { type SpareSpace, unstoredBytes } from './spare-space.ts';
+import { QuorumSpace, type VoterVitals } from './quorum-space.ts';
+import { SpaceCleanup, type SpaceCleanupOptions } from './space-cleanup.ts';
 
 /** What admitted requests may take of the reserve. It holds the estimate of the largest write. */
 const slackBytes = 16 * mebibyte;
 /** With this much more spare space than data, no request or build can exhaust it, so none is estimated. */
 const ampleBytes = 1024 * mebibyte;
-/** While space is low: the time between two steps that free some, and the history that one trims. */
-const freeing = { intervalUs: 1_000_000, historyBytes: 64 * mebibyte } as const;
-/** Deletes get extra checkpoints for this long after space was last low, so that a cleanup is not left half freed. */
-const cleanupUs = 60_000_000;
-/** A lagging replica may have skipped one of them and kept an older one, so one more follows after this long. */
-const followUpUs = 5_000_000;
-/** The state must shrink by this much to be worth extra checkpoints. */
-const shrunkBytesMin = mebibyte / 4;
 
-export interface SpaceMeterOptions<State> {
-  readonly model: HeapModel<State>;
-  readonly own: SpareSpace;
-  /** The spare space of the other voters that are reachable. */
-  readonly peers: PeerLimits<State>;
-  readonly post: (event: Event) => void;
+export interface SpaceMeterOptions<State> extends Omit<SpaceCleanupOptions<State>, 'quorum'> {
+  readonly voterVitals: VoterVitals<State>;
 }
 
 /**
@@ -39,55 +28,31 @@ export class SpaceMeter<State> implements Meter<State> {
   /** The voter with the least spare space in the quorum that has the most. */
   private limiting: MemberLimit = { replica: 0, bytes: Number.POSITIVE_INFINITY };
   private usedBytes = 0;
-  /** The largest state since extra checkpoints were last planned, and how many of them remain. */
-  private peakBytes = 0;
-  private checkpointsOwed = 0;
-  private followUpAtUs = Number.POSITIVE_INFINITY;
-  private lowUs = Number.NEGATIVE_INFINITY;
-  private freedUs = Number.NEGATIVE_INFINITY;
+  private readonly quorum: QuorumSpace<State>;
+  private readonly cleanup: SpaceCleanup<State>;
 
   constructor(options: SpaceMeterOptions<State>) {
     this.options = options;
     this.pending = new PendingEstimate(options.model.pendingBudgetBytes, options.model.newestBuild);
+    this.quorum = new QuorumSpace(options.own, options.voterVitals);
+    this.cleanup = new SpaceCleanup({ quorum: this.quorum, ...options });
   }
 
   /** Takes the voters' latest reports. Until the next call, the growth of the state counts against them. */
   update(replica: Replica<State>): void {
-    const { model, own, peers } = this.options;
-    const voters = [[replica.self, own.bytes ?? Number.POSITIVE_INFINITY] as const, ...peers(replica)];
+    const { model, own, voterVitals } = this.options;
+    const peers = voterVitals(replica).map(
+      ([peer, vitals]) => [peer, vitals?.diskSpareBytes ?? Number.POSITIVE_INFINITY] as const,
+    );
+    const voters = [[replica.self, own.bytes ?? Number.POSITIVE_INFINITY] as const, ...peers];
     const last = isPaged(replica) ? voters.sort((a, b) => b[1] - a[1])[replica.quorums.replication - 1] : undefined;
-    // Checkpoints free overwritten data, and lower a reserve that one large checkpoint has raised.
-    if (last?.[1] === 0 && this.limiting.bytes > 0) this.checkpointsOwed = checkpointsKept;
+    if (last?.[1] === 0 && this.limiting.bytes > 0) this.cleanup.replaceCheckpoints();
     this.limiting = { replica: last?.[0] ?? replica.self, bytes: last?.[1] ?? Number.POSITIVE_INFINITY };
     const { usedBytes } = model.budget(replica.state);
     const spareBytes = this.limiting.bytes;
     this.fullBytes = spareBytes > usedBytes + ampleBytes ? Number.POSITIVE_INFINITY : usedBytes + spareBytes;
-    this.peakBytes = Math.max(this.peakBytes, usedBytes);
-    const isLow = spareBytes <= own.lowBytes;
-    if (isLow) this.lowUs = replica.now;
-    if (replica.intake.serving && replica.now < this.lowUs + cleanupUs) this.freeSpace(replica, usedBytes, isLow);
-  }
-
-  /** Deleted data stays on disk until it has left the history and every kept checkpoint. Without writes, it never would. */
-  private freeSpace(replica: Replica<State>, usedBytes: number, isLow: boolean): void {
-    const { model, own, post } = this.options;
-    const { state, now, checkpointing } = replica;
-    if (now < this.freedUs + freeing.intervalUs || checkpointing.writing !== null) return;
-    // A slower quorum would skip a checkpoint, and so keep an old one.
-    if ((checkpointing.stable?.op ?? 0) < replica.checkpoint) return;
-    this.freedUs = now;
-    // Storing the changes replaces their estimate.
-    if (isLow && unstoredBytes(replica) > own.lowBytes) this.checkpointsOwed ||= 1;
-    if (usedBytes <= this.peakBytes - shrunkBytesMin) {
-      this.peakBytes = usedBytes;
-      this.checkpointsOwed = checkpointsKept;
-    }
-    const body = model.reclaim?.(state, Math.max(0, usedBytes - freeing.historyBytes)) ?? null;
-    if (isLow && body !== null) post({ type: 'system-command', body });
-    if (this.checkpointsOwed === 0 && now < this.followUpAtUs) return;
-    this.followUpAtUs = this.checkpointsOwed > 0 ? now + followUpUs : Number.POSITIVE_INFINITY;
-    this.checkpointsOwed = Math.max(0, this.checkpointsOwed - 1);
-    post({ type: 'checkpoint-wanted' });
+    this.quorum.update(replica);
+    this.cleanup.update(replica, spareBytes <= own.lowBytes);
   }
 
   read(replica: Replica<State>): number {

@@ -1,13 +1,21 @@
-import type { Disk, Log } from '@kimberlite/log';
-import type { Replica } from '@kimberlite/vsr';
-import { mebibyte } from './meter.ts';
+import type { Disk, Log, PackSpace } from '@kimberlite/log';
+import {
+  checkpointBytes,
+  type CheckpointSpace,
+  hasAmpleSpace,
+  type Replica,
+  storedCheckpointBytes,
+} from '@kimberlite/vsr';
+import { isPaged, mebibyte } from './meter.ts';
 
 /** The space left for deletes, which are logged and checkpointed before they free any: a share of the disk, up to a limit. */
 const margin = { share: 1 / 4, bytesMax: 1024 * mebibyte } as const;
 /** How often an idle replica with enough space reads it. */
 const idleIntervalUs = 5_000_000;
+/** This much may always wait for a checkpoint, so that small deletes continue when other programs have taken the reserve. */
+const unstoredBytesMin = mebibyte;
 
-const copies = <State>({ group }: Replica<State>): number => (group.voters.length === 1 ? 2 : 1);
+export const copies = <State>({ group }: Replica<State>): number => (group.voters.length === 1 ? 2 : 1);
 
 /** A high estimate of the changes that no checkpoint has stored yet. A sole voter stores them twice. */
 export const unstoredBytes = <State>(replica: Replica<State>): number =>
@@ -15,14 +23,23 @@ export const unstoredBytes = <State>(replica: Replica<State>): number =>
 
 export interface SpareSpaceOptions {
   readonly disk: Pick<Disk, 'free'>;
-  readonly log: () => Pick<Log, 'usedBytes' | 'reservedBytes'> | undefined;
+  readonly log: () => Pick<Log, 'usedBytes' | 'reservedBytes' | 'packSpace'> | undefined;
 }
 
-/** Tracks the part of this replica's free disk space that new data may take. */
+function isCheckpointing<State>({ checkpointing, segments }: Replica<State>): boolean {
+  // A capture that only waits has found no space.
+  return (checkpointing.writing ?? checkpointing.written ?? segments.adopting) !== null;
+}
+
+/** Tracks the parts of this replica's free disk space that new data and checkpoints may take. */
 export class SpareSpace {
   /** Both are undefined while the file system does not report its free space. */
   freeBytes: number | undefined;
   bytes: number | undefined;
+  /** Its `bytes` are negative if the changes so far may not fit. */
+  forCheckpoints: CheckpointSpace | undefined;
+  /** Whether checkpoints have less space than they must leave free. */
+  isLogInTheWay = false;
   /** The spare space below which a disk of this size is about to run out. */
   lowBytes = 0;
   private readonly options: SpareSpaceOptions;
@@ -37,19 +54,35 @@ export class SpareSpace {
     return this.bytes !== undefined && this.bytes <= this.lowBytes;
   }
 
+  get packs(): PackSpace | undefined {
+    return this.options.log()?.packSpace;
+  }
+
   refresh<State>(replica: Replica<State>): void {
     const { applied, now: nowUs } = replica;
     const log = this.options.log();
-    const isCurrent = applied === this.last.applied && nowUs - this.last.atUs < idleIntervalUs && !this.isLow;
+    const isIdle = applied === this.last.applied && nowUs - this.last.atUs < idleIntervalUs;
+    const isCurrent = isIdle && !this.isLow && hasAmpleSpace(replica) && this.forCheckpoints?.isFreeing !== true;
     if (log === undefined || this.isReading || isCurrent) return;
     this.isReading = true;
     this.last = { applied, atUs: nowUs };
+    // These are taken before the free space is read, because a checkpoint that ends meanwhile lowers both.
+    const isCounted = isPaged(replica) && replica.execution.stateLoaded;
+    const pendingBytes = isCounted
+      ? checkpointBytes(replica) - storedCheckpointBytes(replica)
+      : Number.POSITIVE_INFINITY;
+    const isFreeing = isCheckpointing(replica) || log.packSpace.isReclaiming();
+    log.packSpace.expect(pendingBytes * copies(replica));
     this.options.disk.free((free) => {
       this.isReading = false;
       // The disk reports an unknown size as the largest one.
       this.freeBytes = free.ok && free.value < Number.MAX_SAFE_INTEGER ? free.value : undefined;
-      this.bytes = undefined;
+      this.bytes = this.forCheckpoints = undefined;
       if (this.freeBytes === undefined) return;
+      const workingBytes = log.packSpace.workingBytes();
+      const usableBytes = Math.max(unstoredBytesMin, (this.freeBytes - workingBytes) / copies(replica));
+      this.isLogInTheWay = this.freeBytes < 2 * workingBytes;
+      if (isCounted) this.forCheckpoints = { op: applied, bytes: Math.floor(usableBytes - pendingBytes), isFreeing };
       const marginBytes = Math.min(margin.bytesMax, margin.share * (this.freeBytes + log.usedBytes()));
       this.lowBytes = marginBytes / 2;
       const changedBytes = unstoredBytes(replica);

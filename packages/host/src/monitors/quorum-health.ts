@@ -11,6 +11,7 @@ import {
 } from '@kimberlite/vsr';
 import { lagOpsMax, type ReplicaHealth } from '@kimberlite/wire';
 import type { HostOptions } from '../host-options.ts';
+import type { SpareSpace } from '../memory/spare-space.ts';
 import { toleratedLosses } from './tolerated-losses.ts';
 
 /** How long a round trip or an applied heartbeat counts: six pings, so that one pause does not fail a health check. */
@@ -69,7 +70,7 @@ export class QuorumHealth<State> {
   }
 
   /** What this replica adds to its answers to heartbeats and pings. */
-  vitals(r: Replica<State>, diskSpareBytes: number | undefined): Vitals {
+  vitals(r: Replica<State>, { bytes: diskSpareBytes, forCheckpoints: space }: SpareSpace): Vitals {
     const { limitBytes: heapLimitBytes = 0, memoryLimitBytes = 0 } = this.options.ports.heap ?? {};
     return {
       contacts: this.contacts(r, r.now),
@@ -77,6 +78,7 @@ export class QuorumHealth<State> {
       heapLimitBytes,
       memoryLimitBytes,
       diskSpareBytes,
+      checkpointSpace: space && { ...space, bytes: Math.max(0, space.bytes) },
     };
   }
 
@@ -89,11 +91,11 @@ export class QuorumHealth<State> {
     return limits.filter(([, limitBytes]) => limitBytes > 0);
   }
 
-  /** The spare disk space of each other voter that is reachable. It is infinite if the voter has reported none. */
-  peerSpace(r: Replica<State>): readonly (readonly [number, number])[] {
+  /** The latest vitals of each other voter that is reachable. */
+  voterVitals(r: Replica<State>): readonly (readonly [number, Vitals | undefined])[] {
     return this.contacts(r, r.now)
       .filter((peer) => r.group.voters.includes(peer))
-      .map((peer) => [peer, this.peerVitals.get(peer)?.diskSpareBytes ?? Number.POSITIVE_INFINITY]);
+      .map((peer) => [peer, this.peerVitals.get(peer)]);
   }
 
   report(r: Replica<State>, nowUs: number, growthProblem: string | null): ReplicaHealth {

@@ -50,6 +50,8 @@ export interface CommittedCommand<C = LoggedCommand> {
   readonly isChained?: boolean;
   /** Its sender, if the log describes one. That needs protocol version 4. */
   readonly owner?: OutcomeOwner | undefined;
+  /** The op's limit for the rows of an UpdateWhere, a DeleteWhere or due work. That needs protocol version 5. */
+  readonly rowsMax?: number | undefined;
 }
 
 export type Applied =
@@ -178,6 +180,7 @@ export function applyOne(draft: Draft, entry: CommittedCommand<Parsed>, refusal?
   draft.timestamp = entry.timestamp;
   draft.session = entry.session;
   draft.version = entry.version ?? 1;
+  draft.rowsMax = entry.rowsMax;
   if (draft.version > draft.accounting && draft.accounting === 1) upgradeAccounting(draft);
   if (refusal !== undefined) return reject(draft, refusal);
   const wasNearlyFull = isBudgetNearlyUsed(draft);

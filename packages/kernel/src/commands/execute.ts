@@ -3,6 +3,7 @@ import { applyAdvanceActions } from '../actions/apply-actions.ts';
 import { isTransactionPart } from '../command-definitions.ts';
 import type { ClaimKey, Expecting, Parsed, QueryCommand, TransactionPart } from '../command.ts';
 import type { KernelError } from '../error.ts';
+import { bulkRowsMax } from '../limits.ts';
 import { query } from '../query/query.ts';
 import { callNotRun } from '../rejections/reject-call.ts';
 import { tenantNotFound } from '../rejections/reject-schema.ts';
@@ -89,12 +90,18 @@ const handlers: { readonly [Type in StandaloneType]: Handler<Parsed<Type>> } = {
   ReclaimHistory: (draft, { limitBytes }) => reclaimHistoryTo(draft, limitBytes),
 };
 
+/** The limit spares transactions, because a mutation that is logged as one has already seen the results of its parts. */
+function withinOpLimit({ rowsMax }: Draft, command: Parsed<TransactionPart['type']>): Parsed<TransactionPart['type']> {
+  if (rowsMax === undefined || (command.type !== 'UpdateWhere' && command.type !== 'DeleteWhere')) return command;
+  return rowsMax < (command.limit ?? bulkRowsMax) ? { ...command, limit: rowsMax } : command;
+}
+
 /** Applies one command, or returns its rejection and changes nothing. */
 export function execute(draft: Draft, command: Parsed): KernelError | undefined {
   const { types } = command as Expecting;
   const problem =
     types !== undefined && 'tenantId' in command ? typesProblem(draft, command.tenantId, types) : undefined;
   if (problem !== undefined) return problem;
-  if (isTransactionPart(command)) return applyAlone(draft, command);
+  if (isTransactionPart(command)) return applyAlone(draft, withinOpLimit(draft, command));
   return (handlers[command.type] as Handler<typeof command>)(draft, command);
 }

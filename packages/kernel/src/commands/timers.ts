@@ -120,8 +120,9 @@ function takeTurn(draft: Draft, tenantId: number, share: number, firing: Firing)
 export function fireInTurns(draft: Draft, firing: Firing): void {
   const tenantIds = dueTenants(draft, draft.timestamp, turnsPerOpMax);
   const shareMax = draft.turns.size > 1 && isInForce('short-turns', draft.version) ? crowdedTurnWorkMax : timersWorkMax;
+  const workMax = draft.rowsMax === undefined ? timersWorkMax : Math.min(timersWorkMax, draft.rowsMax * bulkWork.row);
   for (const [i, tenantId] of tenantIds.entries()) {
-    const left = timersWorkMax - workDone(draft);
+    const left = workMax - workDone(draft);
     if (left <= 0) return;
     takeTurn(draft, tenantId, Math.min(shareMax, Math.ceil(left / (tenantIds.length - i))), firing);
   }

@@ -9,7 +9,7 @@ import { type Fields, rowOfFields } from '../values/packed-fields.ts';
 import { namedKey, tenantKey, utf8Key } from '../values/key.ts';
 import { bulkRowsMax } from '../limits.ts';
 import type { KernelState } from '../state/state.ts';
-import type { Cell, Column } from '../values/value.ts';
+import type { Cell, Column, ColumnType } from '../values/value.ts';
 import { movedProblem } from '../move/gates.ts';
 
 // How much a command may add to the heap, for admission control. No outcome or hash depends on it.
@@ -77,6 +77,7 @@ export function keepsSize(state: KernelState, command: ClientCommand): boolean {
     if (window !== undefined && findOutcome(window, utf8Key(command.idempotencyId)) !== undefined) return true;
   }
   if (command.type === 'Transaction') return command.commands.every((part) => keepsSize(state, part));
+  if (command.type === 'UpdateWhere') return keepsAllSizes(state, command);
   return (command.type === 'Update' || command.type === 'Increment') && updateKeepsSize(state, command);
 }
 
@@ -95,6 +96,21 @@ function updateKeepsSize(state: KernelState, update: Update<Fields> | Increment<
     growth += sizeOf(cell ?? null) - sizeOf(cellAt(table, row, place));
   }
   return growth <= 0;
+}
+
+const sizedTypes: readonly ColumnType[] = ['text', 'bytes', 'json', 'decimal'];
+
+/** Judges by the columns alone, because finding the rows could take long. */
+function keepsAllSizes(state: KernelState, update: UpdateWhere<Fields>): boolean {
+  const table = state.tables.get(namedKey(update.tenantId, update.table));
+  const isSized = (name: string): boolean =>
+    table?.columns.some((column) => column.name === name && sizedTypes.includes(column.type)) ?? true;
+  const { set, min, max, assign = {} } = update;
+  const values = [set, min, max].flatMap((fields) => Object.entries(rowOfFields(fields ?? {})));
+  return (
+    !Object.keys(assign).some(isSized) &&
+    values.every(([name, value]) => value === null || value === '' || !isSized(name))
+  );
 }
 
 const sizeOf = (cell: Cell): number => (typeof cell === 'string' || cell instanceof Uint8Array ? cell.length : 0);

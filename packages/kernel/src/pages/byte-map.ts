@@ -39,6 +39,7 @@ const emptyTree = new PageTree();
 /** A lineage with a copy of the tree. If the edit is discarded, the cache counts the original's pages again. */
 function copyOf(source: PageTree, edit: Edit): Lineage {
   const tree = new PageTree(source);
+  tree.beginVersion();
   edit.before.push({
     reinstate: () => {
       tree.retire();
@@ -220,6 +221,7 @@ export class ByteMap<V> extends RecordMap<V> {
     }
     const { tree, undo } = map.lineage as Lineage;
     undo?.save(tree, key);
+    tree.countRewrite(key);
     tree.put(key, source, from);
     map.size = tree.size;
     return map;
@@ -235,6 +237,7 @@ export class ByteMap<V> extends RecordMap<V> {
     }
     const { tree, undo } = map.lineage as Lineage;
     undo?.save(tree, key);
+    tree.countRewrite(key);
     tree.remove(key);
     assert(tree.size === map.size - 1, 'a deleted key was in the map');
     map.size = tree.size;
@@ -283,6 +286,7 @@ export class ByteMap<V> extends RecordMap<V> {
     if (edit.copiesPages || lineage.undo.bytes > Math.max(undoBytesMin, undoPerTreeByte * lineage.tree.liveBytes)) {
       return new ByteMap(this.read, copyOf(lineage.tree, edit), edit);
     }
+    lineage.tree.beginVersion();
     this.later = lineage.undo.reader();
     this.undoneUntil = lineage.undo.records;
     edit.before.push(this);
@@ -304,6 +308,7 @@ export class ByteMap<V> extends RecordMap<V> {
     const changes = this.undoneRecords.seek('', true);
     for (; changes.memory !== null; changes.next()) tree.restore(changes.memory.data, changes.at);
     this.restoreTotals(tree);
+    tree.beginVersion();
     this.lineage = { tree, undo: null };
     this.later = null;
     this.overlay = null;

@@ -18,6 +18,18 @@ const pageBytesMax = 16_384;
 /** A page also splits above this many records, because an insert moves half of its slots. */
 const pageRecordsMax = 256;
 
+/**
+ * What a checkpoint writes for a change far from the previous one, beyond the size of its page: the leaves until their boundaries are
+ * the former ones again, and a share of the branches.
+ */
+const scatteredWriteBytes = 24_576;
+
+/**
+ * A high estimate of the existing bytes that checkpoints must write again because of all writes so far. Only its growth during a
+ * piece of work has a meaning. It depends on the cache, so nothing replicated may use it.
+ */
+export const rewritten = { bytes: 0 };
+
 const fits = (liveBytes: number, count: number): boolean =>
   count < 2 || (liveBytes <= pageBytesMax && count <= pageRecordsMax);
 const isUnderfull = ({ liveBytes, count }: Page): boolean => 4 * liveBytes < pageBytesMax && 4 * count < pageRecordsMax;
@@ -29,6 +41,9 @@ const isUnderfull = ({ liveBytes, count }: Page): boolean => 4 * liveBytes < pag
 export class PageTree extends PageDirectory implements RecordSource {
   foundAt = 0;
   private lastIndex = 0;
+  /** The page that the newest version last wrote, and the bytes of the tree that it has not yet counted in `rewritten`. */
+  private writtenPage: Page | null = null;
+  private uncountedBytes = 0;
 
   find(key: string): Block | null {
     const index = this.search(key);
@@ -55,6 +70,24 @@ export class PageTree extends PageDirectory implements RecordSource {
     if (page === undefined || page.low === bound) page = this.pages.descend(bound).value;
     page.usedAt = pageLoads.count;
     return page.isGap ? (this.origin.base as Base).cache.load(this, bound) : page;
+  }
+
+  /** A checkpoint may store the version before, so the next one counts its pages again. */
+  beginVersion(): void {
+    this.writtenPage = null;
+    this.uncountedBytes = this.liveBytes;
+  }
+
+  /** Adds the leaves around a key that is about to be written to `rewritten`. */
+  countRewrite(key: string): void {
+    this.search(key);
+    const { lastPage: page, writtenPage: last } = this;
+    if (page === last || this.uncountedBytes === 0) return;
+    const isNear = last !== null && page.low <= (last.high ?? page.low) && last.low <= (page.high ?? last.low);
+    const bytes = Math.min(this.uncountedBytes, page.liveBytes + (isNear ? 0 : scatteredWriteBytes));
+    this.writtenPage = page;
+    this.uncountedBytes -= bytes;
+    rewritten.bytes += bytes;
   }
 
   /** Stores a copy of the record at `from`, whose key is `key`. */

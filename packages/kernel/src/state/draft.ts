@@ -98,6 +98,8 @@ export class Draft {
    * checkpoint is due, so it must be equal on every replica.
    */
   changedBytes = 0;
+  /** `CommittedCommand.rowsMax` of the current command. A rollback clears it. */
+  rowsMax: number | undefined = undefined;
   /** Receives each change while a fork runs a mutation. */
   changeWriter: ChangeWriter | null = null;
   /** The session that sent the current command. */

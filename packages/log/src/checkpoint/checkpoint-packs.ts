@@ -18,6 +18,8 @@ const leadPacksMin = 8;
  * the margin at which the host stops growth, or deletes would free nothing then.
  */
 const freeLogFiles = { eager: 64, tight: 32 } as const;
+/** With less free space than this, in log files, writes are about to wait, so pinned roots lose their segments. */
+const pinningLogFilesMin = 2;
 
 export interface CheckpointPacksOptions extends MarkPort, Omit<CheckpointRootsOptions, 'held'> {
   readonly geometry: Geometry;
@@ -44,6 +46,7 @@ export class CheckpointPacks {
   private hasAdvanced = false;
   /** Whether a `tight` round has run since the roots last changed. */
   private isExhausted = false;
+  private isTooFullToPin = false;
 
   constructor(options: CheckpointPacksOptions) {
     this.options = options;
@@ -125,13 +128,20 @@ export class CheckpointPacks {
 
   /** An unknown root may lack branches, which would stop all reclaiming. */
   private validPins(): readonly Checksum[] {
-    return this.pinned.filter((root) => !this.options.isLowOnSpace() && this.roots.refsOf(root).length > 0);
+    if (this.isTooFullToPin || this.options.isLowOnSpace()) this.pinned = [];
+    return this.pinned.filter((root) => this.roots.refsOf(root).length > 0);
   }
 
   /** Call it when a trim has removed its files. */
   trimmed(): void {
     this.isExhausted = false;
     if (this.hasAdvanced && this.packs.files.packs.size > 0) this.packs.jobs.run(this.reclaimIfDue(), () => {});
+  }
+
+  /** Runs a round although little has been written. */
+  reclaim(): void {
+    this.dueAtBytes = 0;
+    this.trimmed();
   }
 
   /** Frees what it can if the log lacks space. */
@@ -173,6 +183,7 @@ export class CheckpointPacks {
     const { disk, geometry, isLowOnSpace } = this.options;
     const free = yield* attempt<number>((done) => disk.free(done));
     const logFiles = free.ok ? (free.value - this.reserveBytes()) / geometry.segmentBytes : Infinity;
+    this.isTooFullToPin = free.ok && free.value < packs.packBytes() + pinningLogFilesMin * geometry.segmentBytes;
     const isTight = isLowOnSpace() || logFiles < freeLogFiles.tight;
     // A trim counts as a write too, because deleting data writes little.
     this.dueAtBytes -= packs.packBytes() / 4;

@@ -12,6 +12,8 @@ export type Goal = (typeof goals)[number];
 
 /** Bytes of packs per needed byte, above which the sparsest packs are copied. A lower bound costs more copying. */
 const bytesPerLiveByteMax = { space: 1.5, tight: 1.125, erase: 1 };
+/** For `tight`, dead bytes may take at most this share of the space that needed ones leave. An eighth of a large state could fill it. */
+const deadShareMax = 1 / 4;
 /** More small packs than this are merged, because each costs a start three disk calls. */
 const smallPacksMax = 16;
 
@@ -28,13 +30,23 @@ type LiveBytes = (pack: Pack) => number;
 const sum = (packs: readonly Pack[], bytesOf: LiveBytes): number => packs.reduce((all, pack) => all + bytesOf(pack), 0);
 
 /** The packs to remove once their needed segments have been copied. */
-export function choosePacks(packs: readonly Pack[], liveBytes: LiveBytes, goal: Goal, packBytes: number): Pack[] {
+export function choosePacks(
+  packs: readonly Pack[],
+  liveBytes: LiveBytes,
+  goal: Goal,
+  packBytes: number,
+  freeBytes = Infinity,
+): Pack[] {
   if (goal === 'merge') return packsToMerge(packs, packBytes);
   if (goal === 'repair') return packs.filter(({ isDamaged }) => isDamaged);
   const share = (pack: Pack): number => (pack.isDamaged ? 0 : liveBytes(pack) / pack.sizeBytes);
-  // Without some slack, a small state would be copied after nearly every checkpoint.
-  const bytesMax = sum(packs, liveBytes) * bytesPerLiveByteMax[goal] + (goal === 'space' ? packBytes / 4 : 0);
+  const neededBytes = sum(packs, liveBytes);
   let sizeBytes = sum(packs, (pack) => pack.sizeBytes);
+  const bytesMax = Math.min(
+    // Without some slack, a small state would be copied after nearly every checkpoint.
+    neededBytes * bytesPerLiveByteMax[goal] + (goal === 'space' ? packBytes / 4 : 0),
+    neededBytes + (sizeBytes - neededBytes + freeBytes) * deadShareMax,
+  );
   const chosen: Pack[] = [];
   const others: Pack[] = [];
   for (const pack of packs.toSorted((a, b) => share(a) - share(b))) {

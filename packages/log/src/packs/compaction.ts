@@ -3,7 +3,7 @@ import { together } from '../completion.ts';
 import type { MarkPort } from '../coverage.ts';
 import { entriesBetween, readEntries } from './check-pack.ts';
 import { choosePacks, type Goal, groupPacks } from './compaction-plan.ts';
-import { call, type Job, pause, removeFile } from './jobs.ts';
+import { attempt, call, type Job, pause, removeFile } from './jobs.ts';
 import { Marking } from './marking.ts';
 import { isIntact, type Pack } from './pack.ts';
 import type { PackFiles } from './pack-files.ts';
@@ -55,12 +55,20 @@ export class Compaction {
     const { marking } = this;
     const { files, packBytes } = this.options;
     yield* pause(files.disk);
+    const free = goal === 'tight' ? yield* attempt<number>((done) => files.disk.free(done)) : null;
     // Without complete marks every segment counts as needed, so small packs can be merged even during a state sync.
     if (goal === 'merge') marking.isComplete = false;
     else if (goal === 'tight') yield* this.markDespiteFetch();
     else yield* this.markRoots();
     const liveBytes = (pack: Pack): number => (marking.isComplete ? marking.liveBytes(pack) : pack.sizeBytes);
-    const chosen = choosePacks([...files.packs.values()], liveBytes, marking.isComplete ? goal : 'merge', packBytes());
+    const packs = [...files.packs.values()];
+    const chosen = choosePacks(
+      packs,
+      liveBytes,
+      marking.isComplete ? goal : 'merge',
+      packBytes(),
+      free?.ok ? free.value : Infinity,
+    );
     const removable = chosen.filter((pack) => !this.mayHideSegments(pack));
     // Otherwise a crash could bring back a removed checkpoint file without its segments.
     if (removable.length > 0) yield* call((done) => files.disk.syncDirectory(done));

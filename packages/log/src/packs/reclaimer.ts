@@ -35,6 +35,10 @@ export class Reclaimer {
     this.jobs = jobs;
   }
 
+  get isBusy(): boolean {
+    return this.round !== null || this.wanted.size > 0;
+  }
+
   request(goal: Goal, done?: (result: Reclaimed) => void): void {
     this.wanted.add(goal);
     if (done !== undefined) this.waiting.push(done);

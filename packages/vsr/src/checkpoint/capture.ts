@@ -4,6 +4,7 @@ import type { Replica } from '../replica.ts';
 import { considerAdoption, isConverting } from '../segments/adoption.ts';
 import { writeSegmented, writesSegments } from '../segments/encode.ts';
 import { copySessions } from '../sessions/state.ts';
+import { countCapture } from '../space/state.ts';
 import { encodeContent } from './content.ts';
 import { advanceSchedule } from './schedule.ts';
 import { dueMax } from './state.ts';
@@ -39,6 +40,7 @@ function captureCheckpoint<S>(r: Replica<S>, header: PrepareHeader): void {
     generation: r.segments.generation,
     appliedBytes: r.segments.appliedBytes,
   };
+  countCapture(r, header.op);
   branchState(r);
   writeNext(r);
 }

@@ -77,8 +77,9 @@ export function trimLog<S>(r: Replica<S>, files: boolean): void {
   const c = r.checkpointing;
   // Trim only with two checkpoints. With one, recovering from damage to it would need a peer.
   const kept = r.durable.checkpoints.length < checkpointsKept ? 0 : lowestKept(r.durable.checkpoints, r.durable.stable);
-  // Stop at the last regular checkpoint, so that extra ones do not remove ops that slightly lagging peers need.
-  const low = limitedByHolds(r, Math.min(kept, c.schedule.op));
+  // Stop at the last regular checkpoint, so that extra ones do not remove ops that slightly lagging peers need. On a
+  // nearly full disk, the log could otherwise take the space that deletes need.
+  const low = limitedByHolds(r, r.space.isLogInTheWay ? kept : Math.min(kept, c.schedule.op));
   if (low > c.trimmed || files) trimTo(r, low);
 }
 

@@ -1,5 +1,6 @@
 import {
   assert,
+  isInForce,
   op as toOp,
   pipelineMax,
   type Prepare,
@@ -34,6 +35,7 @@ import { replyOutcome, replySession } from '../sessions/replies.ts';
 import { followsHalt, sessionFacts, sessionRow } from '../sessions/rules.ts';
 import { isIntact, seal, sealedOutcome } from '../sessions/seals.ts';
 import { insertSession, keepOutcome, raiseFloor } from '../sessions/table.ts';
+import { countApplied, rewrittenSoFar } from '../space/state.ts';
 import { markDeletion, markEarlierDeletions, markErasure } from './mark-erasure.ts';
 import type { OpProgress } from './state.ts';
 
@@ -210,6 +212,7 @@ function applySystemRequest<S>(
 ): boolean {
   const system = decodeSystemOp(request.body);
   if (system === null) return false;
+  if (system.type === 'limit' && isInForce('limited-ops', r.versions.inForce)) progress.rowsMax = system.rowsMax;
   if (system.type !== 'command') return applySystem(r, header, system);
   const { body } = system;
   const applied = execute(r, header, { ...request, checksum: r.hasher(body), body }, progress);
@@ -221,8 +224,20 @@ function execute<S>(r: Replica<S>, header: PrepareHeader, request: ClientRequest
   const { op, timestamp } = header;
   const { client, session, checksum, body, sender } = request;
   const version = r.versions.inForce;
-  const given = { op: toOp(op), timestamp, client, session, checksum, body, sender, version };
+  const given = {
+    op: toOp(op),
+    timestamp,
+    client,
+    session,
+    checksum,
+    body,
+    sender,
+    version,
+    rowsMax: progress.rowsMax,
+  };
+  const before = rewrittenSoFar(r);
   const applied = r.machine.apply(r.state, followsHalt(r, request) ? { isHalted: true, ...given } : given);
+  countApplied(r, rewrittenSoFar(r) - before + (applied.changedBytes ?? 0));
   r.state = applied.state;
   for (const effect of applied.effects) progress.effects.push(effect);
   progress.changedBytes += applied.changedBytes ?? 0;

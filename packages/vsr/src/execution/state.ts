@@ -9,6 +9,8 @@ export interface OpProgress {
   readonly effects: unknown[];
   readonly versionBefore: number;
   changedBytes: number;
+  /** Set by a `limit` in the op. */
+  rowsMax?: number;
   wantsCheckpoint: boolean;
 }
 

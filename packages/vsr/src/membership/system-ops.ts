@@ -63,6 +63,7 @@ export function applySystem<S>(r: Replica<S>, header: PrepareHeader, system: Pro
       return false;
     }
     case 'nothing':
+    case 'limit':
       return false;
     case 'checkpoint':
       return true;

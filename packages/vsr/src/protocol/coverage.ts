@@ -69,6 +69,10 @@ export const replicaMarks = [
   // Checkpoints and state sync.
   'checkpoint-overtaken',
   'checkpoint-without-space',
+  'op-measured',
+  'op-waits-for-space',
+  'op-limited',
+  'op-refused-for-space',
   'checkpoint-damaged',
   'damaged-checkpoint-rewritten',
   'older-checkpoint-loaded',

@@ -36,6 +36,21 @@ export interface ClockReading {
 }
 
 /** An input to `step`. */
+/**
+ * What waiting for disk space can still achieve. `freeing`: more may come. `settled`: probably none will. `exhausted`: none has
+ * for some time.
+ */
+export type SpaceOutlook = 'freeing' | 'settled' | 'exhausted';
+
+/** What the host knows about the space for checkpoints. */
+export interface SpaceReport {
+  /** The checkpoint bytes that the voters' disks can store. */
+  readonly limitBytes: number;
+  readonly outlook: SpaceOutlook;
+  /** The local disk is so full that the log must not keep what a checkpoint covers. */
+  readonly isLogInTheWay: boolean;
+}
+
 export type Event =
   /** The first event after a boot. */
   | { readonly type: 'start' }
@@ -106,6 +121,7 @@ export type Event =
   | { readonly type: 'system-command'; readonly body: Uint8Array }
   /** Asks a serving primary to make every replica take a checkpoint. It may be dropped. */
   | { readonly type: 'checkpoint-wanted' }
+  | ({ readonly type: 'checkpoint-space' } & SpaceReport)
   /** A client's authorization has ended. Its requests that wait for a predecessor must not run later. */
   | { readonly type: 'client-left'; readonly client: ClientRequest['client'] }
   /** A client no longer wants the answers to these queries, or to any if `queries` is omitted. */

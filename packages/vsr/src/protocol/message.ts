@@ -93,6 +93,18 @@ export interface Vitals {
   readonly memoryLimitBytes: number;
   /** From protocol version 4: the free disk space that new data may take, if it is known. */
   readonly diskSpareBytes?: number | undefined;
+  /** From protocol version 5, together with `diskSpareBytes`. */
+  readonly checkpointSpace?: CheckpointSpace | undefined;
+}
+
+/** What a replica's disk can store of further checkpoints. */
+export interface CheckpointSpace {
+  /** The op that the replica had applied. */
+  readonly op: number;
+  /** What remains for the changes of later ops. */
+  readonly bytes: number;
+  /** Whether it was checkpointing or reclaiming, which may raise `bytes`. */
+  readonly isFreeing: boolean;
 }
 
 /** Samples a peer's clock and carries the sender's state reports, in any view and status. */

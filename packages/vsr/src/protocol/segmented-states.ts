@@ -1,4 +1,5 @@
 import type { Checksum, Hasher, Result, SegmentSource, SegmentSteps } from '@kimberlite/base';
+import type { Applied, AppliedRequest } from './state-machine.ts';
 
 export interface SegmentOptions {
   readonly source: SegmentSource;
@@ -50,6 +51,15 @@ export interface SegmentedStates<State> {
   searchAhead?(current: () => State, body: Uint8Array, version: number): SearchSteps;
   /** While it is on, applying a request that would gain from `searchAhead` throws `SearchDeferred`. */
   deferSearches?(isOn: boolean): void;
+  /** Applies a request whose result will be discarded, so nothing else may record it. */
+  dryRun?(state: State, request: AppliedRequest): Applied<State>;
+  /**
+   * Grows during a request by a high estimate of the unchanged bytes that a checkpoint must write again with its changes. It may
+   * differ between replicas.
+   */
+  rewrittenBytes?(): number;
+  /** A high estimate of all segments of a state. @default `StateMachine.sizeBytes` */
+  storedBytes?(state: State): number;
   /** Evicts pages down to the limit. Call it often, but never during a command or a slice of a query. */
   trim(): void;
   status(): CacheStatus;

@@ -19,6 +19,8 @@ export interface AppliedRequest {
   readonly version?: number;
   /** Set if the client sent it without knowing that its previous request was halted. None of it may run. */
   readonly isHalted?: boolean;
+  /** From protocol version 5: work that may end early must end after about this many rows, because the disks are nearly full. */
+  readonly rowsMax?: number | undefined;
 }
 
 export interface Applied<State> {

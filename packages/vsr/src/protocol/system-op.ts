@@ -31,18 +31,21 @@ export type ProtocolOp =
   /** Ends the epoch and names the next group. */
   | { readonly type: 'reconfigure'; readonly group: Group }
   /** Puts this protocol version in force on all replicas. */
-  | { readonly type: 'upgrade'; readonly version: number };
+  | { readonly type: 'upgrade'; readonly version: number }
+  /** From protocol version 5: gives the later requests of its op `AppliedRequest.rowsMax`. */
+  | { readonly type: 'limit'; readonly rowsMax: number };
 
 /** The client id of system ops. Clients may not use it. */
 export const systemClient: ClientId = '0'.repeat(32) as ClientId;
 
-const kinds = { fence: 1, nothing: 2, checkpoint: 3, reconfigure: 4, upgrade: 5, command: 6 } as const;
+const kinds = { fence: 1, nothing: 2, checkpoint: 3, reconfigure: 4, upgrade: 5, command: 6, limit: 7 } as const;
 const systemBytes = 1 + 1 + 4;
 
 function encodeSystemOp(op: SystemOp): Uint8Array {
   const writer = new FixedWriter(systemBytes).u8(kinds[op.type]);
   if (op.type === 'fence') writer.u8(op.replica).u32(op.incarnation);
   if (op.type === 'upgrade') writer.u8(0).u32(op.version);
+  if (op.type === 'limit') writer.u8(0).u32(op.rowsMax);
   if (op.type === 'command') return concatBytes([writer.bytes, op.body]);
   return op.type === 'reconfigure' ? concatBytes([writer.bytes, encodeGroup(op.group)]) : writer.bytes;
 }
@@ -50,7 +53,7 @@ function encodeSystemOp(op: SystemOp): Uint8Array {
 /** Decodes a system request's body. Returns null if it is invalid or of an unknown kind. */
 export function decodeSystemOp(body: Uint8Array): SystemOp | null {
   const reader = new FixedReader(body);
-  // An upgrade stores its version in the third field.
+  // An upgrade and a limit store their number in the third field.
   const [kind, replica, incarnation] = [reader.u8(), reader.u8(), reader.u32()];
   if (kind === kinds.reconfigure) {
     const group = readGroup(reader);
@@ -60,6 +63,7 @@ export function decodeSystemOp(body: Uint8Array): SystemOp | null {
   if (reader.failed || reader.remaining > 0) return null;
   if (kind === kinds.fence) return replica < replicasMax ? { type: 'fence', replica, incarnation } : null;
   if (kind === kinds.upgrade) return replica === 0 ? { type: 'upgrade', version: incarnation } : null;
+  if (kind === kinds.limit) return replica === 0 && incarnation > 0 ? { type: 'limit', rowsMax: incarnation } : null;
   if (kind === kinds.nothing) return { type: 'nothing' };
   return kind === kinds.checkpoint ? { type: 'checkpoint' } : null;
 }

@@ -14,12 +14,13 @@ import type { ClientRequest } from '../protocol/client-messages.ts';
 import { wantRound } from '../reads/state.ts';
 import type { Replica } from '../replica.ts';
 import { refuseQueued, takeBatch } from '../requests/admission.ts';
-import { considerDue } from '../requests/due-commands.ts';
+import { considerDue, postponeDue } from '../requests/due-commands.ts';
 import { schedulerRests } from '../requests/expansion.ts';
 import { withSystemOp } from '../requests/op-load.ts';
 import { sentNow } from '../retransmission/policy.ts';
 import { isBacklogged } from '../segments/adoption.ts';
 import { awaitSegment } from '../segments/fetch.ts';
+import { fitOp, hasAmpleSpace } from '../space/fit-op.ts';
 import { prepareMessage } from './resend.ts';
 
 /**
@@ -62,13 +63,17 @@ const waitsForSegments = <S>(r: Replica<S>): boolean =>
 function takeOp<S>(r: Replica<S>, timestamp: number): readonly ClientRequest[] {
   const [next] = r.members.queue;
   const command = next?.type === 'command' && next.needsExpansion === true ? next.body : null;
+  if ((next === undefined || next.type === 'command') && r.head > r.applied && !hasAmpleSpace(r)) return [];
+  if (next === undefined && r.space.wantedBytes !== null) return [];
   if (command !== null && schedulerRests(r)) return takeBatch(r, timestamp);
   // It can involve any group, so it waits for every op.
   if (command !== null && r.head > r.applied) return [];
   const system = takeSystemOp(r, r.head + 1);
   if (system === null || command !== null) return takeBatch(r, timestamp, command);
-  r.intake.prepared = withSystemOp(r.intake.prepared, r.applied, r.head + 1);
-  return [system];
+  const { logged } = next?.type === 'command' ? fitOp(r, timestamp, [system]) : { logged: [system] };
+  if (logged.length === 0) postponeDue(r);
+  else r.intake.prepared = withSystemOp(r.intake.prepared, r.applied, r.head + 1);
+  return logged;
 }
 
 const mayPrepare = <S>(r: Replica<S>): boolean =>

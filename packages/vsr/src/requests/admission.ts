@@ -1,12 +1,16 @@
 import { assert, type ClientId, isInForce, prepareBody, requestQueueBytesMax, requestQueueMax } from '@kimberlite/base';
 import { isNormalPrimary } from '../core/role.ts';
-import { refuseRequest } from '../core/send.ts';
+import { notify, refusal, refuseRequest } from '../core/send.ts';
+import { armTimer } from '../core/timers.ts';
 import { mayHaveDiverged } from '../divergence/state.ts';
 import { decodeBatch, requestBytes, senderBytesMax } from '../protocol/batch.ts';
 import type { ClientRequest, RefusalReason } from '../protocol/client-messages.ts';
 import { systemClient, systemRequest } from '../protocol/system-op.ts';
 import type { Replica } from '../replica.ts';
 import { withoutSearching } from '../segments/search-ahead.ts';
+import { type Excess, fitOp } from '../space/fit-op.ts';
+import { checkpointBytes } from '../space/state.ts';
+import { postponeDue } from './due-commands.ts';
 import { canExpand, expandBatch, leastUsedFirst, mayOverlap, withoutResting } from './expansion.ts';
 import { takeFairBatch } from './fair-queue.ts';
 import { OpLoad } from './op-load.ts';
@@ -156,8 +160,13 @@ export function takeBatch<S>(
   const { batch: fair, rest } = takeFairBatch(ready, load);
   const isExpanded = command !== null || (fair.some((request) => request.load?.needsExpansion) && canExpand(r));
   const batch = isExpanded ? leastUsedFirst(r, fair) : fair;
-  const logged = isExpanded ? expandBatch(r, timestamp, command, batch) : batch;
-  const taken = logged.length - (command === null ? 0 : 1);
+  const { count, logged, excess } = fitOp(r, timestamp, isExpanded ? expandBatch(r, timestamp, command, batch) : batch);
+  if (excess !== undefined) {
+    if (command !== null) postponeDue(r);
+    else if (r.space.wantedBytes === null) refuseExcess(r, batch[0] as WeighedRequest, excess);
+    return [];
+  }
+  const taken = count - (command === null ? 0 : 1);
   r.intake.prepared = load.preparedAs(r.head + 1, isExpanded);
   for (const group of load.largeGroups) r.shares.startBulk(group, r.now / 1000);
   r.intake.queue =
@@ -167,6 +176,34 @@ export function takeBatch<S>(
   for (const request of batch.slice(0, taken)) countQueued(r, admissionOfQueued(r, request), request, -1);
   if (load.isGap && logged.length === 0) return [systemRequest(r.hasher, { type: 'nothing' })];
   return isInForce('logged-senders', r.versions.inForce) ? logged : logged.map(withoutSender);
+}
+
+/** Refuses a request that the disks cannot store although all space has been freed, and its session's later ones. */
+function refuseExcess<S>(r: Replica<S>, request: WeighedRequest, { bytes, commandCount }: Excess): void {
+  const admission = admissionOfQueued(r, request);
+  const usedBytes = checkpointBytes(r);
+  const [neededBytes, limitBytes] = [bytes - usedBytes, Math.max(0, Math.floor(r.space.limitBytes - usedBytes))];
+  const heap = { commands: [...Array(commandCount).keys()], usedBytes: 0, neededBytes, limitBytes };
+  const message = `the write would rewrite up to ${Math.ceil(neededBytes / 2 ** 20)} MiB, and the disks have ${Math.floor(limitBytes / 2 ** 20)} MiB for that; change fewer rows at once, drop tables or enlarge the volumes`;
+  const { client, session, number } = request;
+  r.mark('op-refused-for-space');
+  notify(r, client, { type: 'refused', session, number, refusal: { heap, ...refusal(r, 'disk-full', message) } });
+  const isOwn = (each: ClientRequest): boolean => each.client === client && each.session === session;
+  for (const each of r.intake.queue.filter(isOwn)) {
+    if (each !== request) refuseRequest(r, each, 'overloaded');
+    dequeueRefused(r, each);
+  }
+  r.intake.queue = r.intake.queue.filter((each) => !isOwn(each));
+  if (admission.inFlight.size === 0 && admission.waiting.size === 0) r.intake.admissions.delete(admissionKey(request));
+  armTimer(r, 'rest', 0);
+}
+
+function dequeueRefused<S>(r: Replica<S>, request: WeighedRequest): void {
+  const admission = admissionOfQueued(r, request);
+  admission.inFlight.delete(request.number);
+  countQueued(r, admission, request, -1);
+  // Let the session resend this number.
+  admission.next = Math.min(admission.next, request.number);
 }
 
 const withoutSender = (request: ClientRequest): ClientRequest =>
@@ -194,6 +231,7 @@ export function openAdmission<S>(r: Replica<S>): void {
   }
   r.intake.due = createDue();
   r.intake.prepared = [];
+  r.space.wantedBytes = null;
   r.intake.serving = true;
 }
 
@@ -212,11 +250,7 @@ export function refuseQueued<S>(r: Replica<S>, reason: RefusalReason): void {
   if (r.intake.queue.length > 0) r.mark('queued-then-refused');
   for (const request of r.intake.queue) {
     refuseRequest(r, request, reason);
-    const admission = admissionOfQueued(r, request);
-    admission.inFlight.delete(request.number);
-    countQueued(r, admission, request, -1);
-    // Let the session resend this number.
-    admission.next = Math.min(admission.next, request.number);
+    dequeueRefused(r, request);
   }
   r.intake.queue = [];
   refuseWaiting(r, reason);

@@ -1,27 +1,40 @@
 import { agreedClockUs, nextTimestamp } from '../clock/agreement.ts';
 import { shouldRecordTime } from '../clock/log-time.ts';
-import { cancelTimer, setTimer } from '../core/timers.ts';
+import { armTimer, cancelTimer, setTimer } from '../core/timers.ts';
 import type { SystemOp } from '../protocol/system-op.ts';
 import { wantRound } from '../reads/state.ts';
 import type { Replica } from '../replica.ts';
 import { awaitSegment } from '../segments/fetch.ts';
 import { canExpand } from './expansion.ts';
 import { whyNotServing } from './serving.ts';
+import { createDue } from './state.ts';
 
 // The primary proposes commands that the state machine has scheduled. The replicated state decides what is due, not a
 // local timer, so a new primary can safely propose the same command again.
 
 /** The longest timer delay. Longer waits are split, because the wall clock may be stepped meanwhile. */
 const stepMs = 1000;
+/** How long a command that cannot fit the disks leaves them to the clients, whose deletes may make space for it. */
+const withoutSpaceMs = 10_000;
 
 /** Queues a due command, or background work if the primary is idle. */
 export function considerDue<S>(r: Replica<S>): void {
   if (r.intake.due.proposed || r.wal.diskFull || whyNotServing(r) !== null) return;
+  if (r.space.wantedBytes !== null || r.now < r.space.dueAfterUs) return;
   const first = r.machine.firstCommand?.(r.state) ?? null;
   const command = first === null ? (dueNow(r) ?? commandOf(backgroundCommand(r))) : commandOf(withClock(r, first));
   if (command === null) return recordTime(r);
   r.intake.due.proposed = true;
   r.members.queue = [...r.members.queue, command];
+}
+
+/** Gives up a proposed command that the disks cannot store. It is proposed again when the wait for space ends. */
+export function postponeDue<S>(r: Replica<S>): void {
+  r.intake.due = createDue();
+  if (r.space.wantedBytes !== null) return;
+  r.space.dueAfterUs = r.now + withoutSpaceMs * 1000;
+  setTimer(r, 'due', withoutSpaceMs + 1);
+  armTimer(r, 'rest', 0);
 }
 
 const commandOf = (body: Uint8Array | null): SystemOp | null => body && { type: 'command', body };

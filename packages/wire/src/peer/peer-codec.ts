@@ -137,15 +137,24 @@ function encodeMark(mark: SuffixMark): Uint8Array {
   return writer.bytes.subarray(0, writer.offset);
 }
 
-/** Contacts as a bit set u8 · caught up u8 · heap limit u64 · memory limit u64 · optionally spare disk space u64. */
+/**
+ * Contacts as a bit set u8 · caught up u8 · heap limit u64 · memory limit u64 · optionally spare disk space u64 · optionally the
+ * space for checkpoints: op u64, bytes u64, freeing u8.
+ */
 function encodeVitals(writer: FixedWriter, vitals: Vitals, version: number): void {
-  const { contacts, isCaughtUp, heapLimitBytes, memoryLimitBytes, diskSpareBytes } = vitals;
+  const { contacts, isCaughtUp, heapLimitBytes, memoryLimitBytes, diskSpareBytes, checkpointSpace: space } = vitals;
   writer.u8(contacts.reduce((set, replica) => set | (1 << replica), 0));
   writer
     .u8(isCaughtUp ? 1 : 0)
     .u64(heapLimitBytes)
     .u64(memoryLimitBytes);
-  if (isInForce('segments', version) && diskSpareBytes !== undefined) writer.u64(diskSpareBytes);
+  if (!isInForce('segments', version) || diskSpareBytes === undefined) return;
+  writer.u64(diskSpareBytes);
+  if (isInForce('checkpoint-space', version) && space !== undefined)
+    writer
+      .u64(space.op)
+      .u64(space.bytes)
+      .u8(space.isFreeing ? 1 : 0);
 }
 
 /** The fixed part, and the bytes that follow it. */
@@ -308,7 +317,12 @@ class MessageReader {
     if (flag > 1) this.fail('a flag is neither 0 nor 1');
     const contacts = [...Array(replicasMax).keys()].filter((replica) => (set & (1 << replica)) !== 0);
     const vitals = { contacts, isCaughtUp: flag === 1, heapLimitBytes, memoryLimitBytes };
-    return this.fields.remaining === 0 ? vitals : { diskSpareBytes: this.fields.u64(), ...vitals };
+    if (this.fields.remaining === 0) return vitals;
+    const diskSpareBytes = this.fields.u64();
+    if (this.fields.remaining === 0) return { diskSpareBytes, ...vitals };
+    const [op, bytes, freeing] = [this.fields.u64(), this.fields.u64(), this.fields.u8()];
+    if (freeing > 1) this.fail('a flag is neither 0 nor 1');
+    return { diskSpareBytes, checkpointSpace: { op, bytes, isFreeing: freeing === 1 }, ...vitals };
   }
   offers(): CheckpointOffer[] {
     const count = this.fields.u8();

@@ -99,6 +99,7 @@ interface Run {
   /** Whether each command of the request is chained to the one before it. */
   readonly chained: readonly boolean[] | undefined;
   readonly sender: Sender | undefined;
+  readonly rowsMax: number | undefined;
   readonly staleRuns: StaleRuns;
   readonly meter: UsageMeter | undefined;
   /** Whether the primary has proposed the request itself, so that its commands are not calls. */
@@ -147,7 +148,7 @@ function noteOutcome(run: Run, command: Parsed, outcome: Outcome): void {
 function applyValid(run: Run, commands: readonly Parsed[], when: When, session: SessionNumber): void {
   if (commands.length === 0) return;
   const { op, timestamp } = when;
-  const { version, chained, sender } = run;
+  const { version, chained, sender, rowsMax } = run;
   const batch = new Batch(run.state, run.outcomes.at(-1));
   let i = 0;
   for (; i < commands.length && !run.isHalted; i++) {
@@ -155,7 +156,7 @@ function applyValid(run: Run, commands: readonly Parsed[], when: When, session: 
     run.meter?.beforeCommand(tenantOf(command as ParsedCommand));
     const isChained = chained?.[run.outcomes.length] === true;
     const owner = sender && ownerAt(sender, run.outcomes.length);
-    const entry = { position: batch.position + 1, op, timestamp, session, command, version, isChained, owner };
+    const entry = { position: batch.position + 1, op, timestamp, session, command, version, isChained, owner, rowsMax };
     const outcome = batch.applyParsed(entry, owner && lateDenial(owner, command, batch));
     noteOutcome(run, command, outcome);
     if (!outcome.ok) run.staleRuns.note(command, outcome.error, timestamp);
@@ -248,6 +249,7 @@ function apply(
     version,
     chained: logged.ok ? logged.value.chained : undefined,
     sender: isInForce('logged-senders', version) ? request.sender && decodeSender(request.sender) : undefined,
+    rowsMax: request.rowsMax,
     staleRuns,
     meter,
     isSystem: request.client === systemClient,
@@ -355,6 +357,9 @@ export function createKernelStateMachine({
   const admitted = new AdmittedCommands(heapLimitBytes);
   const staleRuns = new StaleRuns();
   const heldTimers = new HeldTimers();
+  const dryRun = (state: KernelState, request: AppliedRequest): Applied<KernelState> =>
+    applyFirstCommand(state, request) ??
+    apply(state, request, admitted.cached(request.checksum), new StaleRuns(), undefined);
   return {
     initial: initialState,
     actions: kernelActionQueue,
@@ -402,7 +407,7 @@ export function createKernelStateMachine({
     unfinished: ({ work }) => (work.size > 0 ? continueWork : null),
     encode: encodeChunks,
     decoder: () => decoder(decodeText),
-    segmented: (options) => segmentedStates(options, meter),
+    segmented: (options) => segmentedStates(options, dryRun, meter),
     auditor: () => new Auditor(),
     refounded: (state, cluster) =>
       cluster === undefined ? refounded(state) : beginRestore(withLeavingFrozen(state), cluster),

@@ -4,6 +4,7 @@ import {
   openState,
   PageCache,
   readAhead,
+  rewritten,
   searchAhead,
   StateStore,
   verifyState,
@@ -15,10 +16,15 @@ import { readLogged } from './read-logged.ts';
 /** Requests that are read ahead after a miss. That decodes them once more, which is wasted while all data is cached. */
 const requestsPerMiss = 16;
 
+/** The state's counts leave out the branches. */
+const storedPerCountedByte = 1.125;
+
 /** Any but the system's, whose commands name no rows. */
 const client = '1'.repeat(32) as ClientId;
 
-export function segmentedStates(options: SegmentOptions, meter?: UsageMeter): Required<SegmentedStates<KernelState>> {
+type States = Required<SegmentedStates<KernelState>>;
+
+export function segmentedStates(options: SegmentOptions, dryRun: States['dryRun'], meter?: UsageMeter): States {
   const cache = new PageCache(options);
   const store = new StateStore(cache);
   let seenMisses = 0;
@@ -47,6 +53,11 @@ export function segmentedStates(options: SegmentOptions, meter?: UsageMeter): Re
     deferSearches: (isOn) => {
       cache.defersSearches = isOn;
     },
+    dryRun,
+    rewrittenBytes: () => rewritten.bytes,
+    // The budget in use would leave out the history that it does not count.
+    storedBytes: (state) =>
+      Math.ceil((state.usedBytes + state.changeBytes + state.spareOutcomeBytes) * storedPerCountedByte),
     trim: () => cache.trim(),
     status: () => cache.status(),
   };

@@ -1,0 +1,67 @@
+import { checkpointBytes, type CheckpointSpace, hasAmpleSpace, type Replica, type Vitals } from '@kimberlite/vsr';
+import { mebibyte } from './meter.ts';
+import type { SpareSpace } from './spare-space.ts';
+
+/** Samples of this replica's checkpoint bytes: about a minute of them while ops are applied. */
+const samplesMax = 256;
+/**
+ * How long a voter may have far less space than the quorum before writes stop waiting for it. Its disk then fills, which the cluster
+ * tolerates like any other failure.
+ */
+const lackingUsMax = { idle: 3_000_000, freeing: 60_000_000 } as const;
+
+/** The latest vitals of each other voter that is reachable. */
+export type VoterVitals<State> = (replica: Replica<State>) => readonly (readonly [number, Vitals | undefined])[];
+
+interface VoterSpace extends CheckpointSpace {
+  readonly replica: number;
+}
+
+/** Finds the checkpoint bytes that the voters' disks can store. */
+export class QuorumSpace<State> {
+  limitBytes = Number.POSITIVE_INFINITY;
+  /** Whether a voter that writes wait for may soon have more space. */
+  isFreeing = false;
+  private readonly own: SpareSpace;
+  private readonly peers: VoterVitals<State>;
+  /** A report says what was left at some op. These tell how much has been changed since. */
+  private readonly samples: { readonly op: number; readonly bytes: number }[] = [];
+  private readonly lackingSinceUs = new Map<number, number>();
+
+  constructor(own: SpareSpace, peers: VoterVitals<State>) {
+    this.own = own;
+    this.peers = peers;
+  }
+
+  update(replica: Replica<State>): void {
+    const own = this.own.forCheckpoints;
+    const nowBytes = checkpointBytes(replica);
+    if (this.samples.at(-1)?.op !== replica.applied) this.samples.push({ op: replica.applied, bytes: nowBytes });
+    if (this.samples.length > samplesMax) this.samples.shift();
+    this.limitBytes = Number.POSITIVE_INFINITY;
+    this.isFreeing = false;
+    if (own === undefined) return;
+    // All voters store the same data, so this one stands in for those that do not report.
+    const peers = this.peers(replica).map(([peer, vitals]) => [peer, vitals?.checkpointSpace ?? own] as const);
+    const voters = [[replica.self, own] as const, ...peers]
+      .map(([voter, space]): VoterSpace => {
+        const sample = this.samples.findLast(({ op }) => op <= space.op) ?? this.samples[0];
+        return { ...space, replica: voter, bytes: space.bytes + (sample?.bytes ?? 0) - nowBytes };
+      })
+      .sort((a, b) => b.bytes - a.bytes);
+    const quorum = voters.slice(0, replica.quorums.replication);
+    const quorumBytes = (quorum.at(-1) as VoterSpace).bytes;
+    const others = voters.slice(quorum.length).filter((voter) => this.isAwaited(voter, quorumBytes, replica.now));
+    const awaited = hasAmpleSpace(replica, 0, nowBytes + quorumBytes) ? quorum : [...quorum, ...others];
+    const least = awaited.at(-1) as VoterSpace;
+    this.limitBytes = nowBytes + least.bytes;
+    this.isFreeing = least.op < replica.checkpoint || awaited.some(({ isFreeing }) => isFreeing);
+  }
+
+  /** Equal disks fill together, but do not free their space at the same moment. */
+  private isAwaited({ replica, bytes, isFreeing }: VoterSpace, quorumBytes: number, nowUs: number): boolean {
+    if (bytes >= quorumBytes / 2 && bytes > mebibyte) this.lackingSinceUs.delete(replica);
+    else if (bytes < quorumBytes / 2 && !this.lackingSinceUs.has(replica)) this.lackingSinceUs.set(replica, nowUs);
+    return nowUs - (this.lackingSinceUs.get(replica) ?? nowUs) < lackingUsMax[isFreeing ? 'freeing' : 'idle'];
+  }
+}

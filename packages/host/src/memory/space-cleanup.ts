@@ -1,0 +1,149 @@
+import {
+  checkpointBytes,
+  checkpointsKept,
+  type Event,
+  type Replica,
+  type SpaceOutlook,
+  storedCheckpointBytes,
+} from '@kimberlite/vsr';
+import type { HeapModel } from '@kimberlite/wire';
+import { isPaged, mebibyte } from './meter.ts';
+import type { QuorumSpace } from './quorum-space.ts';
+import { copies, type SpareSpace, unstoredBytes } from './spare-space.ts';
+
+// Deleted and overwritten data stays on disk until it has left the history and every kept checkpoint. Without further writes it
+// never would, so the primary requests extra checkpoints.
+
+/** While space is low: the time between two steps that free some, and the history that one trims. */
+const freeing = { intervalUs: 1_000_000, historyBytes: 64 * mebibyte } as const;
+/** Deletes get extra checkpoints for this long after space was last low, so that a cleanup is not left half freed. */
+const cleanupUs = 60_000_000;
+/** A lagging replica may have skipped one of them and kept an older one, so one more follows after this long. */
+const followUpUs = 5_000_000;
+/** The state must shrink by this much to be worth extra checkpoints: during a cleanup, and otherwise. */
+const shrunk = { cleanupBytes: mebibyte / 4, bytes: 16 * mebibyte, share: 1 / 16 } as const;
+/** With enough space, regular checkpoints get this long to replace those that hold the deleted data. */
+const regularUs = 10_000_000;
+/** How long a write waits after the last sign of more space, before it is shortened and before it is refused. */
+const outlookUs = { settled: 250_000, exhausted: 2_500_000 } as const;
+/** Packs may take this multiple of the needed bytes after reclaiming. */
+const packedPerNeededByte = 1.5;
+
+const oldestKept = <State>({ durable }: Replica<State>): number => durable.checkpoints.at(-1)?.header.op ?? 0;
+
+export interface SpaceCleanupOptions<State> {
+  readonly model: HeapModel<State>;
+  readonly own: SpareSpace;
+  readonly quorum: QuorumSpace<State>;
+  readonly post: (event: Event) => void;
+}
+
+/** Frees the space of deleted data, and tells the replica how much its checkpoints may write. */
+export class SpaceCleanup<State> {
+  private readonly options: SpaceCleanupOptions<State>;
+  /** The largest state since it last counted as shrunk. */
+  private peakBytes: number | undefined;
+  /** When the state last shrank, until no kept checkpoint is older. `reclaimedFrom` is the oldest one at the last round. */
+  private shrinking: { readonly op: number; readonly atUs: number; reclaimedFrom: number } | null = null;
+  private checkpointsOwed = 0;
+  private followUpAtUs = Number.POSITIVE_INFINITY;
+  private lowUs = Number.NEGATIVE_INFINITY;
+  private freedUs = Number.NEGATIVE_INFINITY;
+  /** The checkpoint bytes at which a write last began to wait, and the last sign since then that space is coming. */
+  private waitedAtBytes = -1;
+  private hopefulUs = 0;
+
+  constructor(options: SpaceCleanupOptions<State>) {
+    this.options = options;
+  }
+
+  /** Checkpoints also free overwritten data, and lower a reserve that one large checkpoint has raised. */
+  replaceCheckpoints(): void {
+    this.checkpointsOwed = checkpointsKept;
+  }
+
+  /** `isLow`: no quorum has much spare space. */
+  update(replica: Replica<State>, isLow: boolean): void {
+    if (!isPaged(replica) || !replica.execution.stateLoaded) return;
+    const { now, space } = replica;
+    if (isLow) this.lowUs = now;
+    const isCleaning = now < this.lowUs + cleanupUs;
+    this.noteShrinking(replica, isCleaning);
+    if (replica.intake.serving) {
+      if (space.wantedBytes !== null && checkpointBytes(replica) !== this.waitedAtBytes) {
+        this.waitedAtBytes = checkpointBytes(replica);
+        this.hopefulUs = now;
+        this.replaceCheckpoints();
+      }
+      this.requestCheckpoint(replica, isLow, isCleaning);
+    } else if (!isCleaning) this.checkpointsOwed = 0;
+    this.report(replica);
+  }
+
+  private noteShrinking(replica: Replica<State>, isCleaning: boolean): void {
+    const { model, own } = this.options;
+    const { usedBytes } = model.budget(replica.state);
+    // The packs show what was deleted before the boot.
+    this.peakBytes ??= (own.packs?.sizeBytes() ?? 0) / copies(replica) / packedPerNeededByte;
+    this.peakBytes = Math.max(this.peakBytes, usedBytes);
+    const bytesMin = isCleaning ? shrunk.cleanupBytes : Math.max(shrunk.bytes, shrunk.share * this.peakBytes);
+    if (usedBytes <= this.peakBytes - bytesMin) {
+      this.peakBytes = usedBytes;
+      this.shrinking = { op: replica.applied, atUs: this.shrinking?.atUs ?? replica.now, reclaimedFrom: -1 };
+      if (isCleaning) this.replaceCheckpoints();
+    }
+    const { shrinking } = this;
+    const oldest = oldestKept(replica);
+    if (shrinking === null || shrinking.reclaimedFrom === oldest || replica.segments.retired.length > 0) return;
+    // A backup may notice the shrinking only after the primary's checkpoints, so each new one gets a round.
+    shrinking.reclaimedFrom = oldest;
+    own.packs?.reclaim();
+    if (oldest >= shrinking.op) this.shrinking = null;
+  }
+
+  private requestCheckpoint(replica: Replica<State>, isLow: boolean, isCleaning: boolean): void {
+    const { model, post } = this.options;
+    const { state, now, checkpointing, space } = replica;
+    const pauseUs = space.wantedBytes === null ? freeing.intervalUs : 0;
+    if (now < this.freedUs + pauseUs || (checkpointing.writing ?? checkpointing.written) !== null) return;
+    // A slower quorum would skip a checkpoint, and so keep an old one.
+    if ((checkpointing.stable?.op ?? 0) < replica.checkpoint) return;
+    this.freedUs = now;
+    if (checkpointing.waiting === null && this.needsCheckpoint(replica, isLow)) this.checkpointsOwed ||= 1;
+    const body = isLow
+      ? model.reclaim?.(state, Math.max(0, model.budget(state).usedBytes - freeing.historyBytes))
+      : null;
+    if (body) post({ type: 'system-command', body });
+    if (this.checkpointsOwed === 0 && now < this.followUpAtUs) return;
+    this.followUpAtUs = this.checkpointsOwed > 0 && isCleaning ? now + followUpUs : Number.POSITIVE_INFINITY;
+    this.checkpointsOwed = Math.max(0, this.checkpointsOwed - 1);
+    this.hopefulUs = now;
+    post({ type: 'checkpoint-wanted' });
+  }
+
+  private needsCheckpoint(replica: Replica<State>, isLow: boolean): boolean {
+    const { own, quorum } = this.options;
+    const { shrinking } = this;
+    if (shrinking !== null && oldestKept(replica) < shrinking.op && replica.now >= shrinking.atUs + regularUs)
+      return true;
+    // Storing the changes replaces their estimate. Beginning at half of the space lets writes continue meanwhile.
+    const bytes = checkpointBytes(replica);
+    const isHalfUsed =
+      replica.space.openBytes > 0 && bytes - storedCheckpointBytes(replica) > quorum.limitBytes - bytes;
+    return isHalfUsed || (isLow && unstoredBytes(replica) > own.lowBytes);
+  }
+
+  private report(replica: Replica<State>): void {
+    const { limitBytes, isFreeing } = this.options.quorum;
+    const { now, space } = replica;
+    if (isFreeing || limitBytes > space.limitBytes + mebibyte) this.hopefulUs = now;
+    let outlook: SpaceOutlook = 'freeing';
+    if (checkpointBytes(replica) === this.waitedAtBytes) {
+      if (now >= this.hopefulUs + outlookUs.exhausted) outlook = 'exhausted';
+      else if (now >= this.hopefulUs + outlookUs.settled && this.checkpointsOwed === 0) outlook = 'settled';
+    }
+    const { isLogInTheWay } = this.options.own;
+    if (limitBytes !== space.limitBytes || outlook !== space.outlook || isLogInTheWay !== space.isLogInTheWay)
+      this.options.post({ type: 'checkpoint-space', limitBytes, outlook, isLogInTheWay });
+  }
+}

@@ -1,0 +1,150 @@
+import { decodeOutcomes } from '@kimberlite/wire';
+import { expect, test } from 'vitest';
+import { Hosts } from './hosts.ts';
+
+const MiB = 2 ** 20;
+const geometry = { segmentBytes: 1_228_800, headerSlots: 256 };
+const table = { tenantId: 1, table: 't' };
+const text = 'x'.repeat(2_000);
+const heap = () => ({ limitBytes: 2 ** 40, usedBytes: () => 0, collect: () => {} });
+
+/** A cluster with a table whose neighbouring rows are of different kinds. It has `rowsMax` rows, or as many as the disks take. */
+function filled({ diskBytes = 20 * MiB, rowsMax = Infinity, ...options } = {}) {
+  const disk = (simulated) => void (simulated.faults.capacityBytes = diskBytes);
+  const hostOptions = { geometry, heap, disk, ...options };
+  const hosts = new Hosts(hostOptions);
+  const exec = (...commands) => {
+    hosts.send(commands);
+    for (let ms = 0; ms < 30_000; ms += 20) {
+      const [reply] = hosts.replies(20);
+      if (reply?.type === 'refused') return reply.refusal;
+      if (reply !== undefined) return decodeOutcomes(reply.body).value.at(-1);
+    }
+    throw new Error(`no reply to ${commands[0].type}`);
+  };
+  exec(
+    { type: 'CreateTenant', tenantId: 1, name: 'one' },
+    { type: 'SetRetention', tenantId: 1, retainBytes: 0 },
+    { type: 'CreateTable', ...table, columns: { id: 'int', kind: 'int', text: 'text' }, primaryKey: ['id'] },
+  );
+  let rows = 0;
+  const insert = () => {
+    const batch = Array.from({ length: 100 }, (_, i) => ({ id: rows + i, kind: (rows + i) % 4, text }));
+    const isInserted = exec({ type: 'InsertMany', ...table, rows: batch }).ok === true;
+    rows += isInserted ? 100 : 0;
+    hosts.run(isInserted ? 250 : 1_000);
+    return isInserted;
+  };
+  for (let refusals = 0; refusals < 4 && rows < rowsMax; ) refusals = insert() ? 0 : refusals + 1;
+  const packBytes = () =>
+    hosts.disks.map((each) =>
+      each.fileNames().reduce((sum, file) => sum + (file.endsWith('.pack') ? each.sizeOf(file) : 0), 0),
+    );
+  const expectGrowth = () => {
+    // A tenant's last change stays in its history, whatever the retention.
+    exec({ type: 'Delete', ...table, key: { id: 3 } });
+    hosts.run(10_000);
+    expect(insert()).toBe(true);
+    expect(hosts.all.map((host) => host.status().diskRoom)).not.toContain('none');
+  };
+  return { hosts, hostOptions, exec, rows, packBytes, expectGrowth };
+}
+
+function repeatWhileMore(exec, command) {
+  const counts = [];
+  for (let more = true; more; ) {
+    const outcome = exec(command);
+    expect(outcome).toMatchObject({ ok: true });
+    counts.push(outcome.result.count);
+    ({ more } = outcome.result);
+  }
+  return counts;
+}
+
+const sum = (counts) => counts.reduce((all, count) => all + count, 0);
+
+test.each([1, 3])(
+  'on the full disks of %i nodes, scattered updates and deletes proceed in parts, and make space',
+  (count) => {
+    const { exec, rows, expectGrowth } = filled({ count });
+    const updated = repeatWhileMore(exec, { type: 'UpdateWhere', ...table, where: { kind: 0 }, set: { kind: 1 } });
+    const deleted = repeatWhileMore(exec, { type: 'DeleteWhere', ...table, where: { kind: 1 } });
+    expect([sum(updated), sum(deleted)]).toEqual([rows / 4, rows / 2]);
+    expect(updated.length).toBeGreaterThan(1);
+    expectGrowth();
+  },
+);
+
+test('a transaction that the disks cannot store is refused without effect, and smaller ones continue', () => {
+  const { exec, rows } = filled();
+  const remove = (limit) => ({
+    type: 'Transaction',
+    tenantId: 1,
+    commands: [{ type: 'DeleteWhere', table: 't', where: { kind: 0 }, limit }],
+  });
+  expect(exec(remove(10_000), { type: 'Delete', ...table, key: { id: 1 } })).toMatchObject({
+    reason: 'disk-full',
+    message: expect.stringContaining('change fewer rows at once'),
+    heap: { commands: [0, 1] },
+  });
+  expect(exec({ type: 'Query', ...table, aggregates: { n: 'count' } }).result.rows).toEqual([{ n: rows }]);
+  expect(exec(remove(100)).result.results).toEqual([{ count: 100, more: true }]);
+});
+
+test('under protocol version 4, a write to too many rows is refused instead of shortened', () => {
+  const { exec, rows, expectGrowth } = filled({ versionMax: 4 });
+  const remove = { type: 'DeleteWhere', ...table, where: { kind: { lt: 2 } } };
+  expect(exec(remove)).toMatchObject({ reason: 'disk-full' });
+  expect(sum(repeatWhileMore(exec, { ...remove, limit: 200 }))).toBe(rows / 2);
+  expectGrowth();
+});
+
+test('scattered rows expire on full disks', () => {
+  const { hosts, exec, rows } = filled();
+  const expiresAt = 1.7e15 + (hosts.nowMs + 30_000) * 1000;
+  for (let id = 0; id < rows; id += 100) {
+    const expire = (_, i) => ({ type: 'Update', ...table, key: { id: id + 4 * i }, set: { kind: 5 }, expiresAt });
+    expect(exec(...Array.from({ length: 25 }, expire))).toMatchObject({ ok: true });
+  }
+  hosts.run(50_000);
+  expect(exec({ type: 'Query', ...table, aggregates: { n: 'count' } }).result.rows).toEqual([{ n: (rows * 3) / 4 }]);
+});
+
+test('a drop succeeds after another program has taken the space for checkpoints', () => {
+  const { hosts, exec, expectGrowth } = filled();
+  for (const disk of hosts.disks) disk.faults.capacityBytes = disk.usedBytes() + 400_000;
+  hosts.run(1_000);
+  expect(exec({ type: 'DropTable', ...table })).toMatchObject({ ok: true });
+  hosts.run(10_000);
+  exec({ type: 'CreateTable', ...table, columns: { id: 'int', kind: 'int', text: 'text' }, primaryKey: ['id'] });
+  expectGrowth();
+});
+
+test('one disk that another program has filled does not stop deletes on the others', () => {
+  const { hosts, exec, rows } = filled();
+  const disk = hosts.disks[hosts.backups[0]];
+  disk.faults.capacityBytes = disk.usedBytes();
+  expect(sum(repeatWhileMore(exec, { type: 'DeleteWhere', ...table, where: { kind: 0 } }))).toBe(rows / 4);
+});
+
+test.each([false, true])(
+  'an idle cluster with much free space frees a dropped table (restarted: %s)',
+  (isRestarted) => {
+    const { hosts, hostOptions, exec, packBytes } = filled({
+      diskBytes: 2 ** 40,
+      rowsMax: 14_000,
+      count: isRestarted ? 1 : 3,
+    });
+    exec({ type: 'Checkpoint' });
+    hosts.run(2_000);
+    expect(Math.min(...packBytes())).toBeGreaterThan(25 * MiB);
+    exec({ type: 'DropTable', ...table });
+    if (isRestarted) hosts.restart(hostOptions);
+    hosts.run(20_000);
+    expect(Math.max(...packBytes())).toBeLessThan(MiB);
+    const ops = () => hosts.all.map((host) => host.status().op);
+    const before = ops();
+    hosts.run(20_000);
+    expect(ops()).toEqual(before);
+  },
+);

@@ -1,0 +1,95 @@
+import { isInForce, op as toOp, prepareBodyBytesMax, type Timestamp } from '@kimberlite/base';
+import { emptyBatchBytes, requestBytes } from '../protocol/batch.ts';
+import type { ClientRequest } from '../protocol/client-messages.ts';
+import { decodeSystemOp, systemClient, systemRequest } from '../protocol/system-op.ts';
+import type { Replica } from '../replica.ts';
+import { checkpointBytes, rewrittenSoFar, wholeStateBytes } from './state.ts';
+
+// A committed op must be applied, and then checkpointed before the log and the old segments can be freed. When the disks may be too
+// full for that, the primary prepares one op at a time, and first measures it in a dry run.
+
+/** The leaves that one op can touch within the state machine's limits of work: 200,000 of 16 KiB. */
+const opBytesMax = 200_000 * 16_384;
+/** The limits that are tried for work that can end early. */
+const rowLimits = [2_500, 625, 150, 40, 10, 1] as const;
+
+/** Whether the disks can store the ops in flight and one more, whatever they do. */
+export function hasAmpleSpace<S>(
+  r: Replica<S>,
+  opsInFlight = r.head - r.applied,
+  limitBytes = r.space.limitBytes,
+): boolean {
+  if (limitBytes === Number.POSITIVE_INFINITY) return true;
+  // An op in flight may end a checkpoint interval, and the next may then change every leaf again.
+  const stateBytes = wholeStateBytes(r) * (opsInFlight === 0 ? 1 : 2);
+  return checkpointBytes(r) + Math.min(stateBytes, opBytesMax * (opsInFlight + 1)) <= limitBytes;
+}
+
+/** A first request that does not fit. */
+export interface Excess {
+  /** The checkpoint bytes after it. */
+  readonly bytes: number;
+  readonly commandCount: number;
+}
+
+export interface Fitted {
+  /** How many of the requests fit. */
+  readonly count: number;
+  /** The requests to log. They may begin with a limit. */
+  readonly logged: readonly ClientRequest[];
+  readonly excess?: Excess;
+}
+
+function dryRun<S>(r: Replica<S>, timestamp: number, requests: readonly ClientRequest[], rowsMax?: number): Fitted {
+  const { machine, segments } = r;
+  const op = { op: toOp(r.head + 1), timestamp: timestamp as Timestamp, version: r.versions.inForce, rowsMax };
+  const limitBytes = Math.max(r.space.limitBytes, checkpointBytes(r));
+  let state = machine.branch?.(r.state) ?? r.state;
+  let addedBytes = 0;
+  for (const [count, request] of requests.entries()) {
+    const command = commandOf(r, request);
+    const before = rewrittenSoFar(r);
+    const applied = command && segments.states?.dryRun?.(state, { ...command, ...op });
+    if (!applied) continue;
+    const costBytes = rewrittenSoFar(r) - before + (applied.changedBytes ?? 0);
+    // A drop writes little, and is the way out if other programs have taken the space.
+    const frees = wholeStateBytes(r, state) - wholeStateBytes(r, applied.state) >= 2 * costBytes;
+    addedBytes += costBytes;
+    const bytes = checkpointBytes(r, addedBytes, applied.state);
+    if (bytes > limitBytes && !frees) {
+      const commandCount = machine.position(applied.state) - machine.position(state);
+      return { count, logged: requests.slice(0, count), ...(count === 0 && { excess: { bytes, commandCount } }) };
+    }
+    state = applied.state;
+  }
+  return { count: requests.length, logged: requests };
+}
+
+/** The request as the state machine gets it. Null if it does not. */
+function commandOf<S>(r: Replica<S>, request: ClientRequest): ClientRequest | null {
+  if (request.client !== systemClient) return request.number === 0 ? null : request;
+  const system = decodeSystemOp(request.body);
+  return system?.type === 'command' ? { ...request, checksum: r.hasher(system.body), body: system.body } : null;
+}
+
+/** The first request under the highest limit with which it fits, or null. */
+function shorten<S>(r: Replica<S>, timestamp: number, request: ClientRequest): Fitted | null {
+  const limit = (rowsMax: number): ClientRequest => systemRequest(r.hasher, { type: 'limit', rowsMax });
+  const fits = (rowsMax: number): boolean => dryRun(r, timestamp, [request], rowsMax).count === 1;
+  if (!isInForce('limited-ops', r.versions.inForce) || !fits(1)) return null;
+  if (emptyBatchBytes + requestBytes(limit(1)) + requestBytes(request) > prepareBodyBytesMax) return null;
+  return { count: 1, logged: [limit(rowLimits.find(fits) ?? 1), request] };
+}
+
+/** Finds the first requests of an op whose changes the disks can store. If there are none, the primary starts to wait. */
+export function fitOp<S>(r: Replica<S>, timestamp: number, requests: readonly ClientRequest[]): Fitted {
+  const [first] = requests;
+  if (first === undefined || hasAmpleSpace(r)) return { count: requests.length, logged: requests };
+  r.mark('op-measured');
+  const fitted = dryRun(r, timestamp, requests);
+  if (fitted.excess === undefined) return fitted;
+  const shortened = r.space.outlook === 'freeing' ? null : shorten(r, timestamp, first);
+  r.mark(shortened === null ? 'op-waits-for-space' : 'op-limited');
+  if (shortened === null && r.space.outlook !== 'exhausted') r.space.wantedBytes = fitted.excess.bytes;
+  return shortened ?? fitted;
+}

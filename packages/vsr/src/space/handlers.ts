@@ -1,0 +1,15 @@
+import type { SpaceReport } from '../protocol/event.ts';
+import type { Replica } from '../replica.ts';
+import { startPrepares } from '../replication/pipeline.ts';
+
+/** Takes the host's latest view of the disks, and tries again if that can change the verdict on the waiting op. */
+export function onCheckpointSpace<S>(r: Replica<S>, { limitBytes, outlook, isLogInTheWay }: SpaceReport): void {
+  const { space } = r;
+  const isWorse = outlook !== space.outlook && outlook !== 'freeing';
+  space.limitBytes = limitBytes;
+  space.outlook = outlook;
+  space.isLogInTheWay = isLogInTheWay;
+  if (space.wantedBytes === null || (space.wantedBytes > limitBytes && !isWorse)) return;
+  space.wantedBytes = null;
+  startPrepares(r);
+}
