@@ -3,6 +3,7 @@ import { formatAll } from './environment/format-machines.ts';
 import type { ScenarioRunner } from './nemesis/scenario.ts';
 import type { RunOptions } from './options.ts';
 import { runFaultPhase } from './run/fault-phase.ts';
+import { runFullDiskPhase } from './run/full-disk-phase.ts';
 import { Harness } from './run/harness.ts';
 import { runLivenessPhase } from './run/liveness-phase.ts';
 import { resultOf, type RunResult } from './run/result.ts';
@@ -37,6 +38,8 @@ function runPhases(harness: Harness, options: RunOptions): void {
   for (const client of harness.liveClients) client.start();
   harness.viewChangesBefore = cluster.progress.counts.viewChanges;
   fleet?.start();
+  if (harness.plan.diskBytes !== undefined) runFullDiskPhase(harness, harness.plan.diskBytes);
+  if (cluster.failure !== null) return;
   const scenario = runFaultPhase(harness, options.ploy);
   if (cluster.failure !== null) return;
   if (options.endsWhenCalm === true) return cluster.notifyEnded({ history: workload.history, replicas: [] });

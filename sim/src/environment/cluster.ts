@@ -12,7 +12,14 @@ import {
   sha256Hasher,
 } from '@kimberlite/base';
 import type { SegmentReads } from '@kimberlite/functions/runtime';
-import { type Credentials, Host, scrubSecondsDefault, upgradeWaitMessage, upgradeWaitUs } from '@kimberlite/host';
+import {
+  type Credentials,
+  type Heap,
+  Host,
+  scrubSecondsDefault,
+  upgradeWaitMessage,
+  upgradeWaitUs,
+} from '@kimberlite/host';
 import type { KernelState } from '@kimberlite/kernel';
 import type { LogMark } from '@kimberlite/log';
 import {
@@ -65,6 +72,9 @@ import type { ReceivedBatch } from '../clients/watcher.ts';
 export type SimulatedStateMachine = StateMachine<KernelState> &
   Pick<KernelStateMachine, 'admit' | 'watch' | 'routing' | 'messages'>;
 
+/** A host runs its guards only if it has a heap. */
+const endlessHeap: Heap = { limitBytes: 2 ** 40, usedBytes: () => 0, collect: () => {} };
+
 export interface ClusterSetup {
   readonly seed: number;
   readonly nodes: number;
@@ -72,6 +82,8 @@ export interface ClusterSetup {
   readonly scrubSeconds?: number;
   /** Each boot takes one of these as its `cacheBytes`. */
   readonly cachesBytes?: readonly number[] | undefined;
+  /** Whether the hosts guard their disk space, as those of real nodes do. */
+  readonly guardsSpace?: boolean;
   /** Whether the machines start on an older release, for `upgrade` faults to replace. */
   readonly upgrades?: boolean;
   readonly options: RunOptions;
@@ -313,6 +325,7 @@ export class Cluster {
           sessionLimits: smallSessionTable,
           ports: {
             ...ports,
+            ...(this.setup.guardsSpace === true && { heap: endlessHeap }),
             ...(this.setup.runsActions === true && {
               actions: simulatedActions(
                 machine,

@@ -17,6 +17,7 @@ import { withMoves } from '../moves/moves-plan.ts';
 import { Nemesis } from '../nemesis/nemesis.ts';
 import type { RunOptions } from '../options.ts';
 import { planRun, type RunPlan } from '../plan.ts';
+import { withSmallDisks } from '../small-disks-plan.ts';
 import { withStorage } from '../storage-plan.ts';
 import { machineWithPrograms } from '../workloads/program-functions.ts';
 import { Workload } from '../workloads/workload.ts';
@@ -54,11 +55,12 @@ export class Harness {
 
   constructor(seed: number, options: RunOptions, hasher: Hasher | undefined) {
     this.eventsMax = options.eventsMax ?? Number.POSITIVE_INFINITY;
-    const drawn = withStorage(
+    const stored = withStorage(
       new Scheduler(seed).random('storage plan'),
       planRun(new Scheduler(seed).random('plan'), options),
       options,
     );
+    const drawn = withSmallDisks(seed, new Scheduler(seed).random('disks plan'), stored, options);
     this.plan = options.moves === true ? withMoves(new Scheduler(seed).random('moves plan'), drawn, options) : drawn;
     const { plan } = this;
     const random = new Scheduler(seed).random('functions');
@@ -87,6 +89,7 @@ export class Harness {
       checkpointInterval: plan.checkpointInterval,
       scrubSeconds: plan.scrubSeconds ?? busyScrubSeconds,
       cachesBytes: plan.cachesBytes,
+      guardsSpace: plan.diskBytes !== undefined,
       upgrades: plan.faults.includes('upgrade'),
     };
     const cluster = (this.cluster = new Cluster(setup));

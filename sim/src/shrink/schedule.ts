@@ -94,6 +94,7 @@ const planShape: Shape<RunPlan> = objectOf<RunPlan>({
   giveUpUs: number,
   checkpointInterval: whole,
   cachesBytes: optional(listOf(whole, cachesMax)),
+  diskBytes: optional(whole),
   scrubSeconds: optional(number),
   patienceSeconds: number,
   weak: listOf(whole, replicasMax),

@@ -1,0 +1,30 @@
+import { type RandomState, randomPick } from '@kimberlite/base';
+import type { RunOptions } from './options.ts';
+import type { RunPlan } from './plan.ts';
+
+/** Such a run costs several ordinary ones, so only the seeds with this remainder get it. */
+export const smallDiskSeeds = { every: 40, remainder: 33 } as const;
+/** A quarter stays free for deletes, which is three or four log files. */
+const disksBytes = [16 * 2 ** 20, 20 * 2 ** 20];
+
+/** Turns some of the plans that the seed chooses freely into ones that begin with full disks. `random` is a stream of its own. */
+export function withSmallDisks(seed: number, random: RandomState, plan: RunPlan, options: RunOptions): RunPlan {
+  const { nodes, faults, seconds, startVersion, actions, moves } = options;
+  const isFree = (options.plan ?? nodes ?? faults ?? seconds ?? startVersion ?? actions ?? moves) === undefined;
+  if (!isFree || seed % smallDiskSeeds.every !== smallDiskSeeds.remainder) return plan;
+  return {
+    ...plan,
+    diskBytes: randomPick(random, disksBytes),
+    nodes: randomPick(random, [1, 3, 3, 3]),
+    weak: [],
+    broken: [],
+    faults: ['crash'],
+    exceeds: false,
+    // Only the SDK gives up a write that the disks refuse.
+    clients: ['sdk', 'sdk'],
+    workload: { keys: 4, window: 1, thinkUs: 200_000, plenty: 200, readRate: 0.2, sharedRate: 0 },
+    acknowledgedMin: 50,
+    checkpointInterval: randomPick(random, [48, 16_384]),
+    scrubSeconds: 600,
+  };
+}
