@@ -2,7 +2,8 @@ import { type Inject, killAll, killBackup, killTwo, pausePrimary, pauseThenKill 
 import type { Setup } from './rig/rig.ts';
 import { overload, reconnectStorm } from './scenarios/clients.ts';
 import { clockJump } from './scenarios/clock.ts';
-import { bitRot, failedSync, fullDisk, slowDisk } from './scenarios/disk.ts';
+import { bitRot, failedSync, slowDisk } from './scenarios/disk.ts';
+import { fullDisk } from './scenarios/full-disk.ts';
 import { lostQuorum } from './scenarios/lost-quorum.ts';
 import { lostZone, threeZones } from './scenarios/lost-zone.ts';
 import { growAndShrink, lostMachine } from './scenarios/membership.ts';
@@ -73,7 +74,7 @@ export const scenarios = {
   ...rigged('flapping-link', flappingLink, links, 'break and restore the link between the primary and a backup'),
   ...rigged('slow-network', slowNetwork, links, 'delay all traffic between nodes by 10 to 30 ms each way'),
   ...rigged('slow-disk', slowDisk, machine, "delay each sync of the primary's disk by 500 ms"),
-  ...rigged('full-disk', fullDisk, machine, "leave no space on the primary's disk"),
+  ...rigged('full-disk', fullDisk, machine, "fill the primary's disk, then all disks, and recover by deleting rows"),
   ...rigged('failed-sync', failedSync, machine, "fail one sync of the primary's disk"),
   ...rigged('bit-rot', bitRot, {}, "flip bits in the primary's log, checkpoint and packs"),
   ...rigged('lost-machine', lostMachine, shortLog, 'kill the primary, delete its data and recover it'),

@@ -10,8 +10,8 @@ export interface MachineFaults {
   readonly readDelayMs?: number;
   /** The next sync fails with EIO. Later ones succeed, as they do on Linux after it has dropped the data. */
   readonly failsOneSync?: boolean;
-  /** No space is free, and a write that would extend a file fails with ENOSPC. */
-  readonly isFull?: boolean;
+  /** The size of the volume. A write that would extend the data directory beyond it fails with ENOSPC. */
+  readonly capacityBytes?: number;
 }
 
 /** A call that the preload has changed. */
@@ -90,10 +90,16 @@ function preload(fs: typeof FileSystem, files: PreloadFiles): void {
   for (const name of ['fsync', 'fdatasync']) {
     wrap(name, (args, done, real) => (open.has(args[0]) ? sync(args, done, real) : real(args, done)));
   }
+  const freeBytes = (capacityBytes: number): number => {
+    const sizeOf = (file: string): number =>
+      fs.statSync(`${files.dataDir}/${file}`, { throwIfNoEntry: false })?.size ?? 0;
+    return Math.max(0, capacityBytes - fs.readdirSync(files.dataDir).reduce((sum, file) => sum + sizeOf(file), 0));
+  };
   wrap('write', (args, done, real) => {
     const [fd, , , length, position] = args;
-    if (faults.isFull === true && open.has(fd) && Number(position) + Number(length) > fs.fstatSync(Number(fd)).size) {
-      return fail('no-space', 'ENOSPC', done);
+    if (faults.capacityBytes !== undefined && open.has(fd)) {
+      const addedBytes = Number(position) + Number(length) - fs.fstatSync(Number(fd)).size;
+      if (addedBytes > 0 && addedBytes > freeBytes(faults.capacityBytes)) return fail('no-space', 'ENOSPC', done);
     }
     return open.get(fd) === true ? sync(args, done, real) : real(args, done);
   });
@@ -115,9 +121,11 @@ function preload(fs: typeof FileSystem, files: PreloadFiles): void {
   });
   wrap('statfs', (args, done, real) =>
     real(args, (error, stats) => {
-      if (error !== null || faults.isFull !== true || !isData(args[0])) return done(error, stats);
-      note('no-space');
-      done(null, { ...(stats as FileSystem.StatsFs), blocks: 1, bfree: 0, bavail: 0 });
+      if (error !== null || faults.capacityBytes === undefined || !isData(args[0])) return done(error, stats);
+      const free = freeBytes(faults.capacityBytes);
+      if (free === 0) note('no-space');
+      const blocks = Math.max(1, faults.capacityBytes);
+      done(null, { ...(stats as FileSystem.StatsFs), bsize: 1, blocks, bfree: free, bavail: free });
     }),
   );
 }

@@ -3,7 +3,7 @@ import { answering, answerMsMax, awaitSign, demand, medianWriteMs, newProcesses,
 import { sleepUntil } from '../faults.ts';
 import { newestCheckpoint, rot, rotLog, rotPack } from '../rig/rot.ts';
 import { waitFor } from '../wait.ts';
-import { caughtUp, type RiggedInject, type RiggedStage, scratchTable } from './rigged.ts';
+import { caughtUp, type RiggedInject, type RiggedStage } from './rigged.ts';
 
 // Faults of the primary's disk.
 
@@ -31,42 +31,6 @@ export const slowDisk: RiggedInject = async (stage) => {
   const evidence = async (): Promise<string> => {
     const latency = `the median write took ${medianWriteMs(stage.load.history, at, until).toFixed(0)} ms`;
     return `${delayed()} syncs took ${syncDelayMs} ms longer; ${latency}; ${await viewChanges(stage, before)}`;
-  };
-  return { replicas: [primary], at, repair, evidence };
-};
-
-const ballast = 'x'.repeat(250_000);
-/** Overwrites of one row between two looks at the node. */
-const ballastWrites = 4;
-
-/** The log allocates its files ahead, so a full disk matters only once large writes have used those up. */
-async function useUpLog(stage: RiggedStage, replica: number): Promise<void> {
-  const table = await scratchTable(stage);
-  const write = () => table.upsert({ id: 0, text: ballast });
-  await awaitSign(stage, `node ${replica} to report a full disk`, async () => {
-    // The node refuses writes once it is full.
-    await Promise.allSettled(Array.from({ length: ballastWrites }, write));
-    return (await stage.rig.cluster.status(replica))?.diskRoom === 'none' || undefined;
-  });
-}
-
-export const fullDisk: RiggedInject = async (stage) => {
-  const { cluster, machines } = stage.rig;
-  const before = await answering(stage);
-  const primary = await cluster.primary();
-  const pid = cluster.pid(primary);
-  const refused = machines.meter(primary, 'no-space');
-  const at = performance.now();
-  machines.set(primary, { isFull: true });
-  await useUpLog(stage, primary);
-  const repair = async (): Promise<void> => {
-    machines.set(primary, {});
-    await caughtUp(stage, primary);
-  };
-  const evidence = async (): Promise<string> => {
-    demand(refused() > 0 && cluster.pid(primary) === pid, `node ${primary} did not run out of space and carry on`);
-    const full = `node ${primary} found no space ${refused()} times, reported a full disk and caught up without a restart`;
-    return `${full}; ${await viewChanges(stage, before)}`;
   };
   return { replicas: [primary], at, repair, evidence };
 };
