@@ -1,3 +1,4 @@
+import { sessionWindowMax } from '@kimberlite/base';
 import { moveStatus } from '@kimberlite/kernel';
 import { decodeOutcomes, decodeQueryAnswer, encodeChangeFilter, encodeQueryCall } from '@kimberlite/wire';
 import { expect, test } from 'vitest';
@@ -53,6 +54,56 @@ test('revocations wait for a fence, so that they cannot outdate the copy', () =>
   cluster.write(copied);
   cluster.hosts.run(100);
   expect([moveStatus(stateOf(cluster), 1).phase, repliesOf(cluster, 5)]).toEqual(['released', ['ok', 'ok']]);
+});
+
+test('overlapping fences hold a revocation no longer than one does, and the next fence still holds later ones', () => {
+  const cluster = new Cluster();
+  const [revoke, mover] = [5, 6].map((connection) => cluster.hosts.addClient(connection));
+  const replies = () => [5, 6].map((connection) => repliesOf(cluster, connection).length);
+  cluster.write(begin, { ...begin, tenantId: 2 }, step('fence', { forMs: 1_000 }));
+  revoke([{ type: 'RevokeTokens', subject: 'ada' }]);
+  cluster.hosts.run(500);
+  mover([step('fence', { tenantId: 2, forMs: 5_000 })]);
+  cluster.hosts.run(600);
+  expect(replies()).toEqual([1, 1]);
+  const digest = moveDigest(stateOf(cluster), 2);
+  revoke([{ type: 'RevokeTokens', subject: 'bo' }]);
+  cluster.hosts.run(100);
+  expect(replies()).toEqual([1, 1]);
+  mover([step('release', { tenantId: 2, copy: 1, digest })]);
+  cluster.hosts.run(100);
+  expect([moveStatus(stateOf(cluster), 2).phase, ...replies()]).toEqual(['released', 2, 2]);
+});
+
+const revocation = { type: 'RevokeTokens', subject: 'ada' };
+
+test.each([
+  [
+    'held revocations and a busy tenant',
+    [1],
+    [
+      [revocation, 4],
+      [put('ada', 1, 2), 5],
+    ],
+  ],
+  [
+    'the held writes of many tenants',
+    [1, 2, 3, 4, 5],
+    [1, 2, 3, 4, 5].map((id) => [put('ada', 1, id), id === 1 ? 7 : 3]),
+  ],
+])('%s leave space in the queue for a release', (_, fenced, floods) => {
+  const cluster = new Cluster();
+  let connection = 10;
+  const senders = floods.flatMap(([command, clients]) =>
+    Array.from({ length: clients }, () => [cluster.hosts.addClient(connection++), command]),
+  );
+  cluster.write(
+    ...[3, 4, 5].map((tenantId) => ({ type: 'CreateTenant', tenantId, name: `t${tenantId}` })),
+    ...fenced.flatMap((tenantId) => [{ ...begin, tenantId }, step('fence', { tenantId, forMs: 5_000 })]),
+  );
+  for (const [send, command] of senders) for (let n = 0; n < sessionWindowMax; n++) send([command]);
+  cluster.write(release(stateOf(cluster)));
+  expect(moveStatus(stateOf(cluster), 1).phase).toBe('released');
 });
 
 test.each([

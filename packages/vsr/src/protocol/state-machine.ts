@@ -88,6 +88,8 @@ export interface RequestLoad {
   readonly group: number;
   /** All groups whose fences it must wait for, if there are several. */
   readonly groups?: readonly number[];
+  /** The groups for which it begins a fence. */
+  readonly fences?: readonly number[];
   /** The work, where 1 is as much as one op should carry: a few tens of milliseconds. */
   readonly work: number;
   /** Whether it is large, or may turn out to be. Only one op with such requests is in the pipeline at a time. */

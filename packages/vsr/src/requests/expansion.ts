@@ -14,6 +14,7 @@ import { decodeSystemOp, systemClient, systemRequest } from '../protocol/system-
 import type { DueAnswer } from '../reads/state.ts';
 import type { Replica } from '../replica.ts';
 import { followsHalt, sessionFacts, sessionRow } from '../sessions/rules.ts';
+import { waitingForFences } from './fences.ts';
 import type { WeighedRequest } from './state.ts';
 import { armTimer } from '../core/timers.ts';
 
@@ -65,11 +66,8 @@ export function withoutResting<S>(
   timestamp: number,
 ): { readonly ready: WeighedRequest[]; readonly resting: readonly WeighedRequest[] } {
   const { count, running } = r.reading.answering;
-  const isGroupFenced = (group: number): boolean => (r.machine.fencedUntilUs?.(r.state, group) ?? 0) > timestamp;
-  const isFenced = ({ load }: WeighedRequest): boolean =>
-    load !== undefined && (load.groups?.some(isGroupFenced) ?? isGroupFenced(load.group));
-  if (!r.shares.hasSlowCallers && count + running.size === 0 && !queue.some(isFenced))
-    return { ready: queue, resting: [] };
+  const fenced = waitingForFences(r, queue, timestamp);
+  if (!r.shares.hasSlowCallers && count + running.size === 0 && fenced.size === 0) return { ready: queue, resting: [] };
   const clients = new Set<string>();
   const ready: WeighedRequest[] = [];
   const resting: WeighedRequest[] = [];
@@ -79,7 +77,7 @@ export function withoutResting<S>(
       load?.needsExpansion === true
         ? mustRest(r, load.group, request) || followsOverdueQuery(r, request)
         : load?.isBulk === true && r.shares.holdsBulk(load.group, r.now / 1000);
-    if (mustWait || isFenced(request)) clients.add(client);
+    if (mustWait || fenced.has(request)) clients.add(client);
     (clients.has(client) ? resting : ready).push(request);
   }
   if (resting.length > 0) awaitRest(r);

@@ -13,6 +13,7 @@ import { awaitSegment } from '../segments/fetch.ts';
 import { replyOutcome, replySession } from '../sessions/replies.ts';
 import { sessionFacts, sessionRow } from '../sessions/rules.ts';
 import { admit, isQueueFull, refuseWaiting, stopWaiting, weighed } from './admission.ts';
+import { isHeld } from './fences.ts';
 import { whyNotServing } from './serving.ts';
 import { admissionKey, type WeighedRequest } from './state.ts';
 
@@ -42,6 +43,12 @@ function weighIfReadable<S>(r: Replica<S>, request: ClientRequest): WeighedReque
   }
 }
 
+/** Held requests do not drain, so their group gets only a session's share. The rest of the queue must admit the end of the fence. */
+function exceedsHeldShare<S>(r: Replica<S>, request: WeighedRequest): boolean {
+  const queued = request.load && r.intake.queuedByGroup.get(request.load.group);
+  return queued !== undefined && isQueueFull(r.intake, request, queued) && isHeld(r, request, r.clock.timestamp);
+}
+
 function onClientRequest<S>(r: Replica<S>, request: ClientRequest): void {
   const wrong = malformed(request);
   if (wrong !== null) return refuseRequest(r, request, 'invalid', wrong);
@@ -52,7 +59,7 @@ function onClientRequest<S>(r: Replica<S>, request: ClientRequest): void {
   const candidate = inFlight ? request : weighIfReadable(r, request);
   if (candidate === null) return refuseRequest(r, request, 'recovering');
   if (isQueueFull(r.intake, candidate, admission)) refuseWaiting(r, 'overloaded');
-  const queueFull = isQueueFull(r.intake, candidate, admission);
+  const queueFull = isQueueFull(r.intake, candidate, admission) || exceedsHeldShare(r, candidate);
   const { primary } = sessionRow(sessionFacts(r, request, { inFlight, queueFull }));
   switch (primary) {
     case 'resend-session':

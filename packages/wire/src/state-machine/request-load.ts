@@ -41,9 +41,32 @@ export function requestLoad(state: KernelState, { commands, bytes, heapBytes }: 
       : estimate.needsSearch
         ? { group, work, isBulk, needsSearch: true }
         : { group, work, isBulk };
-  // A revocation is part of every moving tenant's copy, so a steady flow of them would outdate each before its release.
+  return withFences(state, commands, load);
+}
+
+/** The group of revocations while a fence may hold them. In group 0 they would use up the queue share of the movers' steps. */
+const heldGroup = -1;
+
+const fencedBy = (command: ClientCommand): number | never[] =>
+  command.type === 'MoveTenant' && command.step === 'fence' && command.forMs > 0 ? command.tenantId : [];
+
+/** Adds the fences that a request must wait for, and those that it begins. */
+function withFences(state: KernelState, commands: readonly ClientCommand[], load: RequestLoad): RequestLoad {
+  const { group } = load;
+  if (
+    commands.every(
+      (command) => command.type !== 'RevokeTokens' && command.type !== 'MoveTenant' && groupOf(command) === group,
+    )
+  )
+    return load;
+  // A revocation changes the digest of every leaving tenant, so a steady flow of them would outdate each copy before its release.
   const leaving = commands.some(({ type }) => type === 'RevokeTokens') ? leavingTenants(state) : [];
-  return leaving.length === 0 && commands.every((command) => groupOf(command) === group)
-    ? load
-    : { groups: [...new Set([...commands.map(groupOf), ...leaving])], ...load };
+  const groups = [...new Set([...commands.map(groupOf), ...leaving])];
+  const fences = commands.flatMap(fencedBy);
+  return {
+    ...load,
+    ...(groups.length > 1 && { groups }),
+    ...(group === 0 && leaving.length > 0 && { group: heldGroup }),
+    ...(fences.length > 0 && { fences }),
+  };
 }
