@@ -18,6 +18,7 @@ import { published } from './published.ts';
 import { relations } from './relations.ts';
 import { segments } from './segments.ts';
 import { storage } from './storage.ts';
+import { tickets } from './tickets.ts';
 import { viewChange } from './view-change.ts';
 
 /** Every canary, in pitfall order. */
@@ -37,6 +38,7 @@ export const canaries: readonly Canary[] = [
   ...actions,
   ...moves,
   ...liveQueries,
+  ...tickets,
   ...availability,
   ...model,
   ...membership,

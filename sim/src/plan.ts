@@ -151,8 +151,9 @@ export function planRun(random: RandomState, options: RunOptions): RunPlan {
   const actions = mayStartActions && randomChance(random, actionRunsRate) ? { actionRate: 0.2 } : {};
   // Only in those runs, so that a seed that is pinned without actions stays the same.
   const searches = 'actionRate' in actions && 'stockRate' in stock ? { searchRate: 0.2 } : {};
+  const tickets = 'actionRate' in actions ? { ticketRate: 0.2 } : {};
   const extras = { ...transfers, ...leases, ...projections, ...chores, ...jobs, ...deliveries, ...stock, ...programs };
-  const workload = { ...drawn.workload, ...extras, ...orders, ...projects, ...actions, ...searches };
+  const workload = { ...drawn.workload, ...extras, ...orders, ...projects, ...actions, ...searches, ...tickets };
   // If the plan was shrunk to fewer nodes, the weak replicas must still be a minority.
   const inside = drawn.weak.filter((replica) => replica < nodes).slice(0, weak.length);
   return {

@@ -13,12 +13,12 @@ test('started actions outlive crashes and checkpoints', () => {
   expect(JSON.stringify(result).split('an attempt ended').length).toBeGreaterThan(20);
 });
 
-test('some ordinary plans have actions and searches, and nothing else in a plan depends on that', () => {
+test('some ordinary plans have actions, searches and tickets, and nothing else in a plan depends on that', () => {
   const rates = Array.from({ length: 50 }, (_, seed) => {
     const planOf = (options) => planRun(new Scheduler(seed).random('plan'), options);
     const plan = planOf({});
-    const { actionRate, searchRate, ...workload } = plan.workload;
-    if (actionRate === undefined) expect(searchRate).toBeUndefined();
+    const { actionRate, searchRate, ticketRate, ...workload } = plan.workload;
+    if (actionRate === undefined) expect([searchRate, ticketRate]).toEqual([undefined, undefined]);
     expect(planOf({ actions: false })).toEqual({ ...plan, workload });
     return actionRate;
   });

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { callOrder } from '../src/checkers/call-order.ts';
 import { liveQueries } from '../src/checkers/live-queries.ts';
+import { Relations } from '../src/checkers/relations.ts';
 import { platformHasher } from '../src/front-end/platform-hasher.ts';
 import { runSeed } from '../src/run.ts';
 
@@ -24,7 +25,12 @@ const round = (position: number, result?: object) => ({
 function judgeLive(...events) {
   const failures: string[] = [];
   const states = [{}, {}, { teams: [team] }];
-  const model = { position: 2, tablesAt: (position: number) => states[position] };
+  const model = {
+    position: 2,
+    latest: states[2],
+    at: (position: number) => states[position],
+    predict: Relations.prototype.predict,
+  };
   const checker = liveQueries(model, (_, message) => void failures.push(message));
   for (const event of [{ type: 'added', watch: 1, steps, after: 1, isSingle: false }, ...events])
     checker.liveEvent(0, event);

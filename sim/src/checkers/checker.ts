@@ -75,6 +75,7 @@ const checkerNames = [
   'segments',
   'cache',
   'actions',
+  'tickets',
   'moves',
 ] as const;
 export type CheckerName = (typeof checkerNames)[number];

@@ -37,6 +37,7 @@ import { segments } from './segments.ts';
 import { serializability } from './serializability.ts';
 import { onDisks, sessionTables, stateReports } from './state-checkers.ts';
 import { stock } from './stock.ts';
+import { tickets } from './tickets.ts';
 import { timestamps } from './timestamps.ts';
 import { orderlyViews, pipelineBound } from './views.ts';
 import { watches } from './watches.ts';
@@ -117,6 +118,7 @@ export function createCheckers(
       topics(ledger, fail),
       timers(ledger, fail),
       actions(world, ledger, fail),
+      ...tickets(world, ledger, fail, reference.readable),
     ]),
     ...(acrossMoves?.(ledger, reference) ?? []),
   ];

@@ -1,46 +1,61 @@
-import { holdMsMax, type LiveEvent, type LiveResult } from '../clients/live-client.ts';
+import { type ClientEvent, holdMsMax, type LiveResult } from '../clients/live-client.ts';
 import { isPassing } from '../workloads/function-calls.ts';
 import type { ProjectRead } from '../workloads/project-steps.ts';
 import type { Awaited, Checker, Fail } from './checker.ts';
-import { predictView, type Tables } from './project-reads.ts';
-import { type Relations, shownText } from './relations.ts';
+import { shownText } from './relations.ts';
 
-type Model = Pick<Relations, 'tablesAt' | 'position'>;
-type EventOf<Type> = Extract<LiveEvent, { readonly type: Type }>;
-
-interface Followed {
+export interface Asked {
   readonly steps: readonly ProjectRead[];
+  readonly isCall: boolean;
+}
+
+/** What one tenant's live queries must show. States are compared by identity. */
+export interface LiveModel<State> {
+  readonly tenantId: number;
+  /** The end of the log, and the state that every query must reach. */
+  readonly position: number;
+  readonly latest: State | undefined;
+  /** Undefined if no replica has executed the position. */
+  at(position: number): State | undefined;
+  /** What the reads find, or the code of their error. Where several results are right, it prefers the `shown` one. */
+  predict(state: State, asked: Asked, shown: unknown): unknown;
+}
+
+type EventOf<Type> = Extract<ClientEvent, { readonly type: Type }>;
+
+interface Followed extends Asked {
   readonly isSingle: boolean;
   /** Its next result must not be older than this position. */
   floor: number;
   isUnsupported: boolean;
   result: LiveResult | null;
-  /** The tables for which that result is known to be right. */
-  rightFor: Tables | null;
+  /** The model's state for which that result is known to be right. */
+  rightFor: unknown;
 }
 
 /** What one client shows. */
-class Shown {
+class Shown<State> {
   private readonly name: string;
-  private readonly model: Model;
+  private readonly model: LiveModel<State>;
   private readonly fail: Fail;
   private readonly queries = new Map<number, Followed>();
   /** The position of the last round, and that of the last write that did not wait for its round. */
   private position = 0;
   private late = 0;
 
-  constructor(client: number, model: Model, fail: Fail) {
+  constructor(client: number, model: LiveModel<State>, fail: Fail) {
     this.name = `client ${client}`;
     this.model = model;
     this.fail = fail;
   }
 
-  onEvent(event: LiveEvent): void {
+  onEvent(event: ClientEvent): void {
     switch (event.type) {
       case 'added': {
-        const { watch, steps, isSingle, after: floor } = event;
+        const { watch, steps, isCall, isSingle, after: floor } = event;
         return void this.queries.set(watch, {
           steps,
+          isCall,
           isSingle,
           floor,
           isUnsupported: false,
@@ -71,7 +86,7 @@ class Shown {
   /** Describes a live query that does not show the result at the end of the log. */
   outdated(): string | null {
     for (const query of this.queries.values()) {
-      const problem = query.isUnsupported ? null : this.mismatch(query, this.model.position);
+      const problem = query.isUnsupported ? null : this.mismatch(query, this.model.position, this.model.latest);
       if (problem !== null) return problem;
     }
     return null;
@@ -87,21 +102,23 @@ class Shown {
       );
     query.floor = position;
     if ('error' in query.result && isPassing(query.result.error)) return;
-    const problem = this.mismatch(query, position);
+    const problem = this.mismatch(query, position, this.model.at(position));
     if (problem !== null)
       this.fail('live-queries', `${result === undefined ? 'left unchanged' : 'newly sent'}, ${problem}`);
   }
 
-  private mismatch(query: Followed, position: number): string | null {
+  private mismatch(query: Followed, position: number, state: State | undefined): string | null {
     const { steps, result } = query;
-    const tables = this.model.tablesAt(position);
-    if (tables === query.rightFor) return null;
-    const is = shownText(result && ('error' in result ? result.error.code : result.seen));
+    if (state === query.rightFor) return null;
+    const shown = result && ('error' in result ? result.error.code : result.seen);
+    const is = shownText(shown);
     const should =
-      tables === undefined ? 'no result, because the log ends earlier' : shownText(predictView(tables, steps));
+      state === undefined
+        ? 'no result, because the log ends earlier'
+        : shownText(this.model.predict(state, query, shown));
     if (is !== should)
       return `the live query ${JSON.stringify(steps)} of ${this.name} shows ${is} at position ${position}; expected ${should}`;
-    query.rightFor = tables ?? null;
+    query.rightFor = state ?? null;
     return null;
   }
 
@@ -118,7 +135,7 @@ class Shown {
 }
 
 /**
- * Compares live queries with the model of the related tables.
+ * Compares one tenant's live queries with a model.
  *
  * - After each round, every live query of the client shows the model's result at the round's position, whether or not the round
  *   has a result for it. So a change that a query fails to follow is found at the next round.
@@ -126,8 +143,8 @@ class Shown {
  * - A client's write resolves only when its live queries include it, or when it has waited for the stated time.
  * - In the end every live query is current, also one that has shown an error.
  */
-export function liveQueries(model: Model, fail: Fail): Checker {
-  const clients = new Map<number, Shown>();
+export function liveQueries<State>(model: LiveModel<State>, fail: Fail): Checker {
+  const clients = new Map<number, Shown<State>>();
   /** Comparing is costly, and `awaited` is called after every event. */
   let known: { readonly position: number; readonly awaited: readonly Awaited[] } | null = null;
   const outdated = (): Awaited[] =>
@@ -138,9 +155,11 @@ export function liveQueries(model: Model, fail: Fail): Checker {
   return {
     name: 'live-queries',
     liveEvent: (client, event) => {
+      if (event.tenantId !== model.tenantId) return;
+      known = null;
+      if (event.type === 'deployed') return;
       const shown = clients.get(client) ?? new Shown(client, model, fail);
       clients.set(client, shown);
-      known = null;
       shown.onEvent(event);
     },
     awaited: () => {

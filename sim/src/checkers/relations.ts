@@ -22,6 +22,7 @@ import {
 import type { Cells, ProjectStep } from '../workloads/project-steps.ts';
 import type { Checker, Fail, FailureKind, World } from './checker.ts';
 import type { Ledger, LedgerEntry } from './ledger.ts';
+import type { Asked, LiveModel } from './live-queries.ts';
 import type { Readable } from './reference.ts';
 import { hasKey, predictView, type Tables } from './project-reads.ts';
 import { byKey, predictExpiries, predictSteps, type Setting } from './project-writes.ts';
@@ -74,7 +75,8 @@ const cellsOf = (table: string, row: Readonly<Record<string, unknown>>): Cells =
  * - `serializability`: a mutation has seen what the model sees at its position, including its own writes and cascades.
  * - `queries`: a query, also of the past, and a query function have the model's result.
  */
-export class Relations {
+export class Relations implements LiveModel<Tables> {
+  readonly tenantId: number = tenantId;
   readonly checker: Checker;
   private readonly fail: Fail;
   private readonly onDelete = new Map<Link, OnDelete>();
@@ -110,9 +112,16 @@ export class Relations {
     return this.states.end;
   }
 
-  /** Undefined if no replica has executed the position. */
-  tablesAt(position: number): Tables | undefined {
+  get latest(): Tables {
+    return this.states.last.tables;
+  }
+
+  at(position: number): Tables | undefined {
     return this.states.at(position)?.tables;
+  }
+
+  predict(tables: Tables, { steps }: Asked): unknown {
+    return predictView(tables, steps);
   }
 
   private expectSame(kind: FailureKind, what: () => string, is: unknown, should: unknown): void {
@@ -186,7 +195,7 @@ export class Relations {
   }
 
   private compareState(replica: number, state: KernelState, skipsUnchanged: boolean): void {
-    const tables = this.tablesAt(state.position);
+    const tables = this.at(state.position);
     if (tables === undefined || this.onDelete.size === 0) return;
     for (const table of projectTables) {
       const digest = state.tables.get(namedKey(tenantId, table))?.digest.hex();
@@ -207,7 +216,7 @@ export class Relations {
     if (call.type === 'query')
       return this.expectSame('queries', what('finds'), call.seen, predictView(state.tables, call.steps));
     const setting = { onDelete: this.onDelete, position, timestamp: state.timestamp };
-    const { code, tables } = predictSteps(this.tablesAt(position - 1) ?? {}, call.steps, setting);
+    const { code, tables } = predictSteps(this.at(position - 1) ?? {}, call.steps, setting);
     this.expectSame('relations', what('gives its client the error'), codeOf(call.outcome), code);
     for (const table of projectTables) {
       if (tables[table] !== state.tables[table])

@@ -3,15 +3,31 @@ import { decodeValue, encodeValue } from '@kimberlite/client/internal';
 import type { KernelError, QueryAnswer } from '@kimberlite/kernel';
 import { encodeQuery, encodeQueryCall } from '@kimberlite/wire';
 import { pageOf, type Seen } from '../workloads/project-functions.ts';
-import { projectTenant as tenantId } from '../workloads/project-schema.ts';
-import { type ProjectQuery, type ProjectRead, ProjectSteps } from '../workloads/project-steps.ts';
+import type { ProjectQuery, ProjectRead } from '../workloads/project-steps.ts';
 import type { SettledCall } from './sdk-client.ts';
 import { WatchDriver, type WatchDriverOptions, type WatchResult } from './watch-driver.ts';
 
 export type LiveResult = { readonly seen: readonly Seen[] } | { readonly error: KernelError };
 
+/** The queries that a client may follow in one workload. */
+export interface LiveSource {
+  readonly tenantId: number;
+  /** The query function that runs `reads`. */
+  readonly name: string;
+  readonly draws: (random: RandomState) => {
+    readonly query: () => ProjectQuery;
+    readonly reads: () => readonly ProjectRead[];
+  };
+}
+
+export type LiveEvent = { readonly tenantId: number } & (
+  | ClientEvent
+  /** Every node has loaded this version of the module. */
+  | { readonly type: 'deployed'; readonly version: number }
+);
+
 /** What a client has done with its live queries, or has received for them. */
-export type LiveEvent =
+export type ClientEvent =
   /** A single query is followed as by release 0.3.0 of the SDK: on its own, outside the rounds. */
   | {
       readonly type: 'added';
@@ -19,6 +35,8 @@ export type LiveEvent =
       readonly steps: readonly ProjectRead[];
       readonly after: number;
       readonly isSingle: boolean;
+      /** Whether a query function runs the steps. */
+      readonly isCall: boolean;
     }
   | { readonly type: 'removed' | 'unsupported'; readonly watch: number }
   | { readonly type: 'round'; readonly position: number; readonly results: ReadonlyMap<number, LiveResult> }
@@ -28,10 +46,11 @@ export type LiveEvent =
   | { readonly type: 'failed'; readonly message: string };
 
 export interface LiveClientOptions extends WatchDriverOptions {
-  /** The position of the latest acknowledged write to the related tables, or null before the first. */
+  readonly source: LiveSource;
+  /** The position of the latest acknowledged write to the source's tables, or null before the first. */
   readonly acknowledged: () => number | null;
   readonly isRunning: () => boolean;
-  readonly report: (event: LiveEvent) => void;
+  readonly report: (event: ClientEvent) => void;
 }
 
 /** How long a write may wait for the client's live queries. It is short, so that faults outlast it. */
@@ -54,13 +73,13 @@ function resultOf(query: ProjectQuery | null, { rows, cursor }: Pick<QueryAnswer
   return typeof error === 'string' ? { error: JSON.parse(error) } : { seen: decodeValue(String(json)) as Seen[] };
 }
 
-/** The live queries of one SDK client: changing queries and query functions on the related tables. */
+/** The live queries of one SDK client: changing queries and query functions of one source. */
 export class LiveClient {
   readonly index: number;
   readonly driver: WatchDriver;
   private readonly options: LiveClientOptions;
   private readonly random: RandomState;
-  private readonly steps: ProjectSteps;
+  private readonly draw: ReturnType<LiveSource['draws']>;
   private readonly slots: (Followed | undefined)[] = [];
   private readonly held = new Map<number, { readonly position: number; readonly sinceUs: number }>();
   private lastId = 0;
@@ -71,7 +90,7 @@ export class LiveClient {
     this.options = options;
     this.index = options.index;
     this.random = options.scheduler.random(`live client ${options.index}`);
-    this.steps = new ProjectSteps(this.random);
+    this.draw = options.source.draws(this.random);
     this.driver = new WatchDriver(options, this.random, (result) => this.onResult(result));
   }
 
@@ -86,7 +105,7 @@ export class LiveClient {
 
   /** Receives the calls of the client's other session. */
   settled({ kind, call, position }: SettledCall): void {
-    if (kind !== 'read' && 'tenantId' in call && call.tenantId === tenantId) this.hold(position);
+    if (kind !== 'read' && 'tenantId' in call && call.tenantId === this.options.source.tenantId) this.hold(position);
   }
 
   /** Whether a write at this position has been released in time. Until then, it keeps one waiting. */
@@ -97,26 +116,28 @@ export class LiveClient {
   }
 
   private hold(position: number): void {
+    const { tenantId } = this.options.source;
     const call = ++this.lastId;
     this.held.set(call, { position, sinceUs: this.options.scheduler.nowUs });
     this.driver.input({ type: 'hold', call, tenantId, written: { tenantId, position }, waitMs: holdMsMax });
   }
 
   private follow(slot: number): void {
-    const { driver, steps: draw } = this;
-    const { acknowledged, report } = this.options;
+    const { driver, draw } = this;
+    const { acknowledged, report, source } = this.options;
+    const { tenantId, name } = source;
     const after = acknowledged();
     if (after === null) return;
     const isSingle = slot === queriesPerClient - 1;
     const query = isSingle || randomChance(this.random, 0.6) ? null : draw.query();
-    const steps = query === null ? draw.some(1, 2, () => draw.read()) : [{ type: 'query', query } as const];
+    const steps = query === null ? draw.reads() : [{ type: 'query', query } as const];
     const body =
       query === null
-        ? encodeQueryCall({ tenantId, name: 'view', input: encodeValue(steps) })
+        ? encodeQueryCall({ tenantId, name, input: encodeValue(steps) })
         : encodeQuery({ tenantId, ...query });
     const [old, watch] = [this.slots[slot], ++this.lastId];
     this.slots[slot] = { watch, query, isUnsupported: false };
-    report({ type: 'added', watch, steps, after, isSingle });
+    report({ type: 'added', watch, steps, after, isSingle, isCall: query === null });
     driver.input(isSingle ? { type: 'watch', watch, tenantId, body, after } : { type: 'live', watch, tenantId, body });
     if (!isSingle) driver.input({ type: 'live-start', watch, after });
     if (old === undefined) return;

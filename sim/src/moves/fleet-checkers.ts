@@ -15,11 +15,13 @@ import { projections } from '../checkers/projections.ts';
 import { documentReads, type Readable, type Reference } from '../checkers/reference.ts';
 import { serializability } from '../checkers/serializability.ts';
 import { stock } from '../checkers/stock.ts';
+import { tickets } from '../checkers/tickets.ts';
 import { watches } from '../checkers/watches.ts';
 import { actionTenants } from '../workloads/actions.ts';
 import { documentTenant } from '../workloads/documents.ts';
 import { programTenants } from '../workloads/programs.ts';
 import { projectTenant } from '../workloads/project-schema.ts';
+import { ticketTenant } from '../workloads/tickets.ts';
 import type { WorkloadOptions } from '../workloads/workload.ts';
 import { tenantsOf } from './moves-plan.ts';
 import { TenantLedger } from './tenant-ledger.ts';
@@ -31,6 +33,7 @@ function modelsOf(ledger: TenantLedger, world: World, fail: Fail): readonly Chec
   if (programTenants.includes(tenantId)) return [serializability(world, ledger, fail, readable)];
   if (actionTenants.includes(tenantId)) return [actions(world, ledger, fail)];
   if (tenantId === projectTenant) return relatedTables(world, ledger, fail, readable);
+  if (tenantId === ticketTenant) return tickets(world, ledger, fail, readable);
   if (tenantId === documentTenant) return [documentReads({ at: (position) => ledger.stateAt(position) }, fail)];
   const [positions, operations] = [trackPositions(ledger), operationsOnce()];
   return [

@@ -8,6 +8,7 @@ import { actionTenants } from '../workloads/actions.ts';
 import { documentTenant } from '../workloads/documents.ts';
 import { programTenants } from '../workloads/programs.ts';
 import { projectTenant } from '../workloads/project-schema.ts';
+import { ticketTenant } from '../workloads/tickets.ts';
 import { simTenant, type WorkloadOptions } from '../workloads/workload.ts';
 
 export interface MovesPlan {
@@ -33,11 +34,18 @@ export const movingTenantsMax = 3;
 export const faultsWithoutMoves: readonly FaultKind[] = ['upgrade', 'change-members', 'flip-state'];
 
 /** The tenants that a workload keeps for the whole run. */
-export const tenantsOf = ({ programRate, projectRate, actionRate, documents }: WorkloadOptions): readonly number[] => [
+export const tenantsOf = ({
+  programRate,
+  projectRate,
+  actionRate,
+  ticketRate,
+  documents,
+}: WorkloadOptions): readonly number[] => [
   simTenant,
   ...(programRate === undefined ? [] : programTenants),
   ...(projectRate === undefined ? [] : [projectTenant]),
   ...(actionRate === undefined ? [] : actionTenants),
+  ...(ticketRate === undefined ? [] : [ticketTenant]),
   ...(documents === undefined ? [] : [documentTenant]),
 ];
 

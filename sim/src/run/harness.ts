@@ -2,7 +2,7 @@ import type { Hasher } from '@kimberlite/base';
 import type { SegmentReads } from '@kimberlite/functions/runtime';
 import { createCheckers } from '../checkers/index.ts';
 import type { ClusterClient } from '../clients/cluster-client.ts';
-import { LiveClient, type LiveEvent } from '../clients/live-client.ts';
+import { type ClientEvent, LiveClient, type LiveSource } from '../clients/live-client.ts';
 import { PlainClient } from '../clients/plain-client.ts';
 import { readAnywhere } from '../clients/read-anywhere.ts';
 import { SdkClient, type SettledCall } from '../clients/sdk-client.ts';
@@ -20,6 +20,9 @@ import { planRun, type RunPlan } from '../plan.ts';
 import { withSmallDisks } from '../small-disks-plan.ts';
 import { withStorage } from '../storage-plan.ts';
 import { machineWithPrograms } from '../workloads/program-functions.ts';
+import { liveProjects } from '../workloads/project-calls.ts';
+import { Deployments } from '../workloads/ticket-functions.ts';
+import { liveTickets, ticketTenant } from '../workloads/tickets.ts';
 import { Workload } from '../workloads/workload.ts';
 
 /** Runs are short, so by default the scrubber starts two seconds after a boot and then runs continuously. */
@@ -65,13 +68,15 @@ export class Harness {
     const { plan } = this;
     const random = new Scheduler(seed).random('functions');
     // The SDK locates a tenant with a query that the runtime of functions answers, which every real node has.
-    const hasFunctions =
-      (plan.moves ?? plan.workload.programRate ?? plan.workload.projectRate ?? plan.workload.actionRate) !== undefined;
+    const { programRate, projectRate, actionRate, ticketRate } = plan.workload;
+    const hasFunctions = (plan.moves ?? programRate ?? projectRate ?? actionRate ?? ticketRate) !== undefined;
+    const deployments = new Deployments();
     const createStateMachine = (reads: () => SegmentReads) => {
       const { scheduler } = this.cluster;
       return machineWithPrograms({
         random,
         reads,
+        deployments,
         scheduler,
         hasher: this.cluster.hasher,
         isCalm: () => !this.workload.running,
@@ -130,6 +135,10 @@ export class Harness {
       programEnded: (call) => cluster.notifyProgramEnded(call),
       projectAnswered: (call) => cluster.notifyProjectAnswered(call),
       documentsRead: (read) => cluster.notifyDocumentsRead(read),
+      deploy: () => {
+        deployments.deploy();
+        cluster.notifyLiveEvent(index, { type: 'deployed', tenantId: ticketTenant, version: deployments.current });
+      },
       fail: (kind, message) => this.cluster.fail(kind, message),
     });
     this.nemesis = new Nemesis({
@@ -141,18 +150,25 @@ export class Harness {
     this.fleet = second && checkers ? new Fleet(this, second, checkers) : null;
   }
 
-  /** In runs with the related tables, the first SDK clients have live queries. */
+  /** In runs with the related tables, the first SDK clients have live queries. The tickets have a client of their own. */
   private createLiveClients(connected: Omit<WatchDriverOptions, 'index'>): LiveClient[] {
     const { clients, workload } = this.plan;
+    const isRunning = (): boolean => this.workload.running;
+    const create = (index: number, source: LiveSource, acknowledged: () => number | null): LiveClient => {
+      const report = (event: ClientEvent): void =>
+        this.cluster.notifyLiveEvent(index, { tenantId: source.tenantId, ...event });
+      return new LiveClient({ ...connected, index, source, acknowledged, isRunning, report });
+    };
     const indexes = clients.flatMap((kind, index) =>
       kind === 'sdk' && workload.projectRate !== undefined ? index : [],
     );
-    const acknowledged = (): number | null => this.workload.projects?.acknowledged ?? null;
-    const isRunning = (): boolean => this.workload.running;
-    return indexes.slice(0, liveClientsMax).map((index) => {
-      const report = (event: LiveEvent): void => this.cluster.notifyLiveEvent(index, event);
-      return new LiveClient({ ...connected, index, acknowledged, isRunning, report });
-    });
+    const related = indexes
+      .slice(0, liveClientsMax)
+      .map((index) => create(index, liveProjects, () => this.workload.projects?.acknowledged ?? null));
+    if (workload.ticketRate === undefined) return related;
+    // It follows the clients, the watchers and the reader at any replica.
+    const index = clients.length + feedsOf(this.plan).length + 1;
+    return [...related, create(index, liveTickets, () => this.workload.tickets.acknowledged)];
   }
 
   /** Runs until `reached` holds, the run fails or `seconds` of virtual time pass. Returns true in the first case. */

@@ -32,8 +32,10 @@ import {
 } from './programs.ts';
 import { actionFunctions } from './actions.ts';
 import { projectFunctions } from './project-functions.ts';
+import { type Deployments, ticketFunctions, ticketTable } from './ticket-functions.ts';
+import { ticketTenant } from './tickets.ts';
 import { type ProposedOp, systemClient } from '@kimberlite/vsr';
-import type { KernelState } from '@kimberlite/kernel';
+import { type KernelState, namedKey } from '@kimberlite/kernel';
 
 /** The share of requests that count for the wrong tenant, in half of the boots. */
 const wrongGroupRate = 0.3;
@@ -126,10 +128,11 @@ export interface ProgramMachineOptions {
   readonly reads: () => SegmentReads;
   /** Whether the clients have stopped. */
   readonly isCalm: () => boolean;
+  readonly deployments: Deployments;
 }
 
 /** May load a module without any function for a moment, and then rolls it back. */
-function planBadRelease(runner: FunctionRunner, functions: Functions, options: ProgramMachineOptions): void {
+function planBadRelease(runner: FunctionRunner, load: () => void, options: ProgramMachineOptions): void {
   const { random, scheduler, isCalm } = options;
   if (!randomChance(random, badRelease.rate)) return;
   const forUs = randomInt(random, 1, badRelease.forUsMax);
@@ -137,15 +140,19 @@ function planBadRelease(runner: FunctionRunner, functions: Functions, options: P
     if (isCalm()) return;
     runner.load({});
     scheduler.after(forUs, () => {
-      runner.load(functions);
-      planBadRelease(runner, functions, options);
+      load();
+      planBadRelease(runner, load, options);
     });
   });
 }
 
+/** The tickets' table comes and goes, and their mutation may fail. */
+const lastingTables = ({ tables }: KernelState): number =>
+  tables.size - Number(tables.has(namedKey(ticketTenant, ticketTable)));
+
 /** The table kernel with the workloads' functions. Each boot draws how slow its handlers are, and how often they are terminated. */
 export function machineWithPrograms(options: ProgramMachineOptions): KernelStateMachine {
-  const { random, hasher, reads, isCalm } = options;
+  const { random, hasher, reads, isCalm, deployments } = options;
   const sandbox = new SimSandbox(random, {
     slowRate: randomPick(random, [0, 0.03, 0.15]),
     terminationRate: randomPick(random, [0, 0.005, 0.02]),
@@ -158,8 +165,10 @@ export function machineWithPrograms(options: ProgramMachineOptions): KernelState
     ...(randomChance(random, 0.5) && { inlineWorkMax: oneQueryWork }),
   });
   const functions = { ...functionsOf(random, sandbox), ...projectFunctions(sandbox), ...actionFunctions(sandbox) };
-  runner.load(functions);
-  planBadRelease(runner, functions, options);
+  const load = (): void => runner.load({ ...functions, ...ticketFunctions(sandbox, deployments.current) });
+  load();
+  deployments.onDeploy(load);
+  planBadRelease(runner, load, options);
   const kernel = createKernelStateMachine();
   if (randomChance(random, 0.5)) return withFunctions(kernel, runner);
   // Guards and checked reads then meet conflicts equally often.
@@ -172,7 +181,7 @@ export function machineWithPrograms(options: ProgramMachineOptions): KernelState
     const older = previous ?? state;
     previous = state;
     // A handler fails for good if its table is missing, and a timer that keeps conflicting is postponed.
-    const isSafe = older.tables.size === state.tables.size && requests[0]?.client !== systemClient;
+    const isSafe = lastingTables(older) === lastingTables(state) && requests[0]?.client !== systemClient;
     return isSafe && older.op <= state.op && randomChance(random, laggingRate)
       ? { ...older, position: state.position }
       : state;

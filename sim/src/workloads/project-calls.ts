@@ -3,6 +3,7 @@ import { decodeValue, encodeValue } from '@kimberlite/client/internal';
 import type { CommandInput, KernelError, Outcome, Query } from '@kimberlite/kernel';
 import type { Fail } from '../checkers/checker.ts';
 import type { ClusterClient } from '../clients/cluster-client.ts';
+import type { LiveSource } from '../clients/live-client.ts';
 import { epochUs } from '../environment/clock.ts';
 import { isPassing, submitMutation } from './function-calls.ts';
 import { pageOf, type Seen } from './project-functions.ts';
@@ -27,6 +28,15 @@ export interface ProjectCallsOptions {
   readonly answered: (call: ProjectCall) => void;
   readonly fail: Fail;
 }
+
+export const liveProjects: LiveSource = {
+  tenantId,
+  name: 'view',
+  draws: (random) => {
+    const steps = new ProjectSteps(random);
+    return { query: () => steps.query(), reads: () => steps.some(1, 2, () => steps.read()) };
+  },
+};
 
 const readerSteps = ['query', 'past', 'view'] as const;
 const writerSteps = [

@@ -30,7 +30,7 @@ export function pageOf({ where, limit }: ProjectQuery, rows: readonly object[], 
   return where !== undefined && rows.length === limit ? { rows } : { rows, more };
 }
 
-function read(tx: QueryTransaction, step: ProjectRead): Seen {
+export function read(tx: QueryTransaction, step: ProjectRead): Seen {
   if (step.type === 'get') return tx.table(step.table).get(step.key);
   const { table, ...asked } = step.query;
   const first = tx.table(table).query(asked as object);

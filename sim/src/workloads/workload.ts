@@ -15,6 +15,7 @@ import { createProjections } from './projections.ts';
 import type { Scheduler } from '../environment/scheduler.ts';
 import type { Fail } from '../checkers/checker.ts';
 import { Stock, type StockOptions } from './stock.ts';
+import { Tickets } from './tickets.ts';
 import { openAccounts, Transfers } from './transfers.ts';
 
 export interface WorkloadOptions {
@@ -51,6 +52,8 @@ export interface WorkloadOptions {
   readonly projectRate?: number;
   /** The share of a writing client's steps that start actions. If set, the nodes have functions. */
   readonly actionRate?: number;
+  /** The share of a writing client's steps that generate ids, change a schema or deploy. If set, the nodes have functions. */
+  readonly ticketRate?: number;
   /** The number of rows in a table that takes many segments. If omitted, there is no such table. */
   readonly documents?: number;
   /** The number of leases that the clients also compete for. @default 0 */
@@ -121,6 +124,7 @@ export class Workload {
   running = true;
   readonly programs: ProgramCalls | null;
   readonly projects: ProjectCalls | null;
+  readonly tickets: Tickets;
   private readonly scheduler: Scheduler;
   private readonly clients: readonly ClusterClient[];
   private readonly options: WorkloadOptions;
@@ -154,6 +158,8 @@ export class Workload {
     /** Required for `projectRate`. */
     readonly projectAnswered?: (call: ProjectCall) => void;
     readonly documentsRead?: (read: DocumentRead) => void;
+    /** Required for `ticketRate`. */
+    readonly deploy?: () => void;
     readonly fail: Fail;
   }) {
     this.scheduler = options.scheduler;
@@ -165,7 +171,10 @@ export class Workload {
     this.epochs = options.clients.map(() => 0);
     const { scheduler, fail } = options;
     this.transfers = new Transfers({ tenantId: simTenant, random: scheduler.random('transfers'), fail });
-    this.actions = new ActionCalls(scheduler.random('actions'), fail, () => this.history.countAnswer('command'));
+    const { deploy = () => {} } = options;
+    const answered = (): void => this.history.countAnswer('command');
+    this.actions = new ActionCalls(scheduler.random('actions'), fail, answered);
+    this.tickets = new Tickets({ random: scheduler.random('tickets'), answered, deploy, fail });
     this.jobs = new Jobs({ tenantId: simTenant, random: scheduler.random('jobs') });
     this.deliveries = new Deliveries({ tenantId: simTenant, random: scheduler.random('deliveries') });
     this.orders = new Orders(simTenant, scheduler.random('orders'));
@@ -319,7 +328,15 @@ export class Workload {
     if (this.documents !== null && randomChance(random, documentRate)) {
       return this.documents.step(client, onlyReads(index), () => this.continueLane(index, epoch));
     }
-    const { projectRate, actionRate } = this.options;
+    const { projectRate, actionRate, ticketRate } = this.options;
+    if (
+      ticketRate !== undefined &&
+      !onlyReads(index) &&
+      randomChance(random, ticketRate) &&
+      this.tickets.setup.takesStep()
+    ) {
+      return this.tickets.step(client, () => this.continueLane(index, epoch));
+    }
     if (
       actionRate !== undefined &&
       !onlyReads(index) &&
