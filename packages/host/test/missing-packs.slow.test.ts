@@ -64,13 +64,15 @@ describe.each(['missing', 'short'])('a %s pack', (how) => {
   ])('makes %s no healthy copy until it is repaired', (_, restarts, distance) => {
     const hosts = stored();
     const replica = (hosts.primary + distance) % 3;
+    hosts.host(replica).checkPacks();
+    hosts.run(50);
     hosts.drops = (_from, _to, type) => type === 'segments';
     const before = copies(hosts, replica);
     const file = damage(hosts, replica, how);
     if (restarts) {
       hosts.restart({ geometry });
       for (const host of hosts.all) host.checkPacks();
-    } else hosts.host(replica).fileModified(file);
+    } else hosts.host(replica).checkPacks();
     hosts.run(1_000);
     expect(condition(hosts, replica)).toEqual({ isCaughtUp: false, warnings: ['segments-missing'], canLose: [0, 0] });
     hosts.drops = () => false;
@@ -85,7 +87,8 @@ describe.each(['missing', 'short'])('a %s pack', (how) => {
   test('of a sole voter is replaced from the other copy', () => {
     const hosts = stored(1);
     const before = copies(hosts, 0);
-    hosts.host().fileModified(damage(hosts, 0, how));
+    damage(hosts, 0, how);
+    hosts.host().checkPacks();
     hosts.run(50);
     expect([copies(hosts, 0), hosts.host().health().isCaughtUp]).toEqual([before, true]);
   });
