@@ -75,6 +75,15 @@ test('overlapping fences hold a revocation no longer than one does, and the next
   expect([moveStatus(stateOf(cluster), 2).phase, ...replies()]).toEqual(['released', 2, 2]);
 });
 
+test("the disk guard counts a move's journal, so that a cancel frees space", () => {
+  const cluster = new Cluster();
+  const storedBytes = () => cluster.hosts.host().replica.segments.states.storedBytes(stateOf(cluster));
+  cluster.write(begin, ...Array.from({ length: 100 }, (_, i) => put('x'.repeat(500), i)));
+  const before = storedBytes();
+  cluster.write(step('cancel'));
+  expect(before - storedBytes()).toBeGreaterThan(100 * 500);
+});
+
 const revocation = { type: 'RevokeTokens', subject: 'ada' };
 
 test.each([

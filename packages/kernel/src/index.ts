@@ -36,7 +36,7 @@ export { heldUntil, isAway, movedProblem } from './move/gates.ts';
 export { hasReclaimableHistory } from './commands/reclaim.ts';
 export { findMove } from './move/move-record.ts';
 export { moveStatus } from './move/move-status.ts';
-export { leavingTenants } from './move/move-tables.ts';
+export { leavingTenants, moveTableBytes } from './move/move-tables.ts';
 export { moveDigest } from './move/move-digest.ts';
 export { partBytesDefault } from './move/part-writer.ts';
 export { type PartRead, readPart } from './move/read-part.ts';

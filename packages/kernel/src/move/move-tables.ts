@@ -32,6 +32,15 @@ export function leavingTenants({ tables }: Pick<KernelState, 'tables'>): number[
   return found;
 }
 
+/** The bytes of all moves' rows. They take disk space although the budget leaves them out. */
+export function moveTableBytes({ tables, moves }: Pick<KernelState, 'tables' | 'moves'>): number {
+  if (moves.size === 0) return 0;
+  const prefix = tenantKey(0);
+  let bytes = 0;
+  for (const at = tables.ascend(prefix); at.key?.startsWith(prefix) === true; at.next()) bytes += at.value.rowBytes;
+  return bytes;
+}
+
 /**
  * Whether the tenant's data is of different ages, and may violate its constraints. Such a copy always has a table of fragments, which
  * a decoder reads before that data.

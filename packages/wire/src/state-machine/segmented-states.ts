@@ -1,6 +1,7 @@
 import { type ClientId, protocolVersion } from '@kimberlite/base';
 import {
   type KernelState,
+  moveTableBytes,
   openState,
   PageCache,
   readAhead,
@@ -57,7 +58,9 @@ export function segmentedStates(options: SegmentOptions, dryRun: States['dryRun'
     rewrittenBytes: () => rewritten.bytes,
     // The budget in use would leave out the history that it does not count.
     storedBytes: (state) =>
-      Math.ceil((state.usedBytes + state.changeBytes + state.spareOutcomeBytes) * storedPerCountedByte),
+      Math.ceil(
+        (state.usedBytes + state.changeBytes + state.spareOutcomeBytes + moveTableBytes(state)) * storedPerCountedByte,
+      ),
     trim: () => cache.trim(),
     status: () => cache.status(),
   };
