@@ -3,9 +3,10 @@ import https from 'node:https';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { action, defineFunctions, mutation, z } from '@kimberlite/functions';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { run } from '../../../packages/cli/test/harness.ts';
 import { createNotes, SecureCluster } from '../../support/secure-cluster.ts';
+import { until } from '../../support/wait.ts';
 
 // Clients that have reached a cluster which they no longer need.
 
@@ -20,16 +21,21 @@ const functions = defineFunctions({
 
 let [a, b, admin] = [];
 
+async function startInFleet(settings = {}) {
+  const cluster = await SecureCluster.format(1);
+  Object.assign(cluster, { authority: a.authority, ca: a.ca, signingKey: a.signingKey, functions });
+  cluster.write('ca.pem', a.ca);
+  cluster.write('auth-keys.pem', a.signingKey.publicKey);
+  cluster.install(0, await cluster.issue());
+  await cluster.restart(0, settings);
+  return cluster;
+}
+
 beforeAll(async () => {
   a = await SecureCluster.format(1);
   a.functions = functions;
   await a.restart(0);
-  b = await SecureCluster.format(1);
-  Object.assign(b, { authority: a.authority, ca: a.ca, signingKey: a.signingKey, functions });
-  b.write('ca.pem', a.ca);
-  b.write('auth-keys.pem', a.signingKey.publicKey);
-  b.install(0, await b.issue());
-  await b.restart(0);
+  b = await startInFleet();
   await Promise.all([a.settled(), b.settled()]);
   const db = await a.connect();
   await Promise.all([1, 2, 3].map((tenantId) => createNotes(db, tenantId)));
@@ -98,6 +104,20 @@ test("a revoked token stays revoked, and the target's own user of that name is u
   expect(await Promise.all(logins)).toEqual(['Unauthenticated', 'ok', 'Unauthenticated', 'ok', 'ok', 'ok']);
   const { rows } = await atB.query({ tenantId: 0, table: '$revocations' });
   expect(rows.map(({ kind }) => kind)).toEqual(['subjectHash', 'subjectHash']);
+});
+
+test('a target under protocol 4 takes revoked subjects by name, but no tenant that has hashed ones', async () => {
+  const old = await startInFleet({ protocolVersionMax: '4' });
+  onTestFinished(() => old.close());
+  await until('it has upgraded', async () => (await old.status()).replicas[0].versionInForce === 4);
+  const db = await a.connect();
+  await Promise.all([6, 7].map((tenantId) => createNotes(db, tenantId)));
+  const token = await a.token({ role: 'read', subject: 'dan', tenantId: 6 });
+  await db.exec({ type: 'RevokeTokens', subject: 'dan' });
+  await db.exec({ type: 'RevokeTokens', subject: 'eve', forTenant: 7 });
+  await move('6', a, old);
+  await expect(old.connect({ token })).rejects.toMatchObject({ code: 'Unauthenticated' });
+  await expect(move('7', a, old)).rejects.toThrow('the revocations of tenant 7 need 5');
 });
 
 test('a token that is limited to tables follows', async () => {
