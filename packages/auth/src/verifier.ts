@@ -41,7 +41,7 @@ export interface VerifiedToken {
   /** True if the node's mapping gave the grant, which the client therefore cannot read from the token. */
   readonly isMapped: boolean;
   /** Returns why the token has stopped being valid, or null. Revocation is checked against the replicated state instead. */
-  readonly lapsed: () => string | null;
+  readonly lapsed: (expiry?: 'ignore-expiry') => string | null;
 }
 
 export interface TokenRefusal {
@@ -175,9 +175,10 @@ export class TokenVerifier {
 
   private lapseCheck({ subject, expiresAtMs }: Caller, key: KeyObject, signer: Signer): VerifiedToken['lapsed'] {
     let usedAtMs = 0;
-    return () => {
+    return (expiry) => {
       const nowMs = Date.now();
-      if (nowMs >= expiresAtMs) return `the token expired at ${timeOf(expiresAtMs)}; get a new one`;
+      if (nowMs >= expiresAtMs && expiry !== 'ignore-expiry')
+        return `the token expired at ${timeOf(expiresAtMs)}; get a new one`;
       const problem = signer.distrust(key);
       if (problem === null && signer === this.ownSigner && Math.abs(nowMs - usedAtMs) >= useEveryMs) {
         usedAtMs = nowMs;

@@ -179,6 +179,9 @@ describe('a run ends', () => {
     await trust(cluster.signingKey.publicKey + publicKey);
     const runs = [];
     for (const way of Object.keys(ways)) runs.push(await waitingRun(way, await tokenOf('ada', { key })));
+    const expiresAtMs = Date.now() + 3000;
+    runs.push(await waitingRun(Object.keys(ways).at(-1), await tokenOf('ada', { key, ttlMs: 3000 })));
+    await until('one token has expired', () => Date.now() > expiresAtMs + 1000);
     await trust(cluster.signingKey.publicKey);
     for (const run of runs) await expectEnd(run);
   });

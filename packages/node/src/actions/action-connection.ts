@@ -54,10 +54,7 @@ function outlastingExpiry(identity: Identity): Identity {
   return {
     ...identity,
     caller: { ...caller, expiresAtMs: withoutToken.expiresAtMs },
-    lapsed: () => {
-      const reason = lapsed?.() ?? null;
-      return Date.now() < caller.expiresAtMs ? reason : null;
-    },
+    lapsed: () => lapsed?.('ignore-expiry') ?? null,
   };
 }
 

@@ -10,7 +10,7 @@ export interface Login {
   /** Absent for an unrestricted caller without a token. */
   readonly credentials?: Credentials;
   /** Returns why the login has ended, or null. */
-  readonly lapsed?: () => string | null;
+  readonly lapsed?: (expiry?: 'ignore-expiry') => string | null;
 }
 
 export type LoginResult = Result<Login, TokenRefusal>;
