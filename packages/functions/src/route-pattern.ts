@@ -48,8 +48,8 @@ function paramsOf({ segments }: Pattern, given: readonly string[]): Record<strin
   return given.length === segments.length ? params : null;
 }
 
-/** Starts at a root, a drive or a `file:` URL. */
-const absolute = /^([/\\]|[a-z][:|]([/\\?#]|$)|file:)/i;
+/** Starts at a root or a drive. */
+const absolute = /^([/\\]|[a-z][:|]([/\\?#]|$))/i;
 
 /** The value as the URL parser reads it: without tabs, line breaks, and spaces or controls at its ends, and with `%2e` for a dot. */
 function asUrlPath(value: string): string {
@@ -64,7 +64,9 @@ function asUrlPath(value: string): string {
 /** Handlers use parameters as file names, so none may be absolute or have a `..` step, either as a path or as a URL. */
 const leavesDirectory = (value: string, hasDrives: boolean): boolean =>
   (hasDrives && /^[a-z]:/i.test(value)) ||
-  [value, asUrlPath(value)].some((path) => absolute.test(path) || path.split(/[/\\]/).includes('..'));
+  [value, asUrlPath(value), asUrlPath(value).replace(/^file:/i, '')].some(
+    (path) => absolute.test(path) || path.split(/[/\\]/).includes('..'),
+  );
 
 /** Null if the path is malformed. */
 function decode(path: string): readonly string[] | null {

@@ -85,7 +85,20 @@ it.each([false, true])('gives no parameter that leaves a directory, with drives:
 
 it.each([
   ...['100%', '50% off.pdf', '%41', 'a%2eb', '%2Fhome', 'my file.txt', ' a ', 'a\tb', 'ü/é', 'a\\b', 'why?..', 'c#'],
-  ...['.', '.env', '...', 'a..b', '..a', 'a/./b', '12:30', 'u:42', 'user:ada', 'a|b', 'https://site.test/a?b=c'],
+  ...[
+    '.',
+    '.env',
+    '...',
+    'a..b',
+    '..a',
+    'a/./b',
+    '12:30',
+    'u:42',
+    'user:ada',
+    'File:Logo.png',
+    'a|b',
+    'https://site.test/a?b=c',
+  ],
 ])('passes %j on as a parameter', (value) => expect(paramsFor(value)).toEqual([value, value]));
 
 it.each(['C:\\key.pem', 'c:/key.pem', 'C:', 'file:///etc/hosts'])('refuses the parameter %j on any system', (value) =>
