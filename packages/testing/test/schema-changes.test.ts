@@ -247,10 +247,13 @@ describe('migrate', () => {
       const loose = table('t', { n: 'int?' });
       const drop = { dropReferences: ['r'], dropChecks: ['c'] };
 
-      test.each([{ version: 1 }, { version: 1, extraColumns: 'keep' }])('%o enforces them again', async (options) => {
+      test("a version enforces them again, unless 'keep' allows for a rollback", async () => {
+        const options = { version: 1 };
         const tenant = await node.newTenant();
         await tenant.migrate(strict, options);
         await tenant.alterTable('t', drop);
+        const keeping = { ...options, extraColumns: 'keep' };
+        expect(await tenant.migrate(strict, keeping)).toMatchObject({ ...nothing, kept: { length: 2 } });
         expect(await tenant.migrate(strict, options)).toEqual({
           ...nothing,
           changes: [expect.any(String), expect.any(String)],

@@ -229,7 +229,7 @@ function planConstraint(
   }
   const stage = commandStage(`add ${what} ${to}`, alteration(comparison, add));
   if (!replaced.has(id) || !mayBeOlder(comparison)) plan.stages.push(stage);
-  else if (comparison.isLatest) plan.stages.push({ isOptional: true, ...stage });
+  else if (comparison.isLatest && !comparison.keepsNewer) plan.stages.push({ isOptional: true, ...stage });
   else plan.kept.push(...stage.texts);
 }
 
