@@ -104,6 +104,15 @@ test('the subjects of many arriving tenants share their entries before the list 
     for (const subject of ['a', 'b']) expect(isRevoked(state, { ...token(null, subject), tenantId: 1 })).toBe(true);
 });
 
+test("a subject's entry for all tenants replaces those of single tenants that it covers", () => {
+  const [source, target] = [newSource(), new Side()];
+  for (let forTenant = 2; forTenant < 7; forTenant++) target.do('RevokeTokens', { subject: 'a', forTenant });
+  for (let i = 0; i < 9; i++) source.do('RevokeTokens', { subject: 'a' });
+  new Copying(source, target).finish();
+  expect(valuesOf(target.state.revocations.entries).map(({ cells }) => cells[1].split('/')[1])).toEqual(['all']);
+  expect(isRevoked(target.state, { ...token(null, 'a'), tenantId: 2 })).toBe(true);
+});
+
 test('a full budget or heap does not prevent a revocation', () => {
   const kernel = new Kernel();
   const command = revoke({ tokenId: 'a', idempotencyId: 'once' });

@@ -7,6 +7,7 @@ import type { Draft } from '../state/draft.ts';
 import {
   parseRevocation,
   putRevocation,
+  removeCoveredScopes,
   type Revocation,
   revocationKey,
   revocationPlain,
@@ -100,6 +101,8 @@ export function storeRevocation(draft: Draft, tenantId: number, plain: Plain): b
   const expiresAt = givenExpiry === null || ownExpiry === null ? null : Math.max(givenExpiry, ownExpiry);
   if (givenAt > ownAt || expiresAt !== ownExpiry)
     putRevocation(draft, draft.position, [...name, Math.max(givenAt, ownAt), expiresAt]);
+  const [hash = '', scope] = name[1].split('/');
+  if (name[0] === 'subjectHash' && scope === 'all') removeCoveredScopes(draft, hash);
   pruneRevocations(draft);
   return true;
 }

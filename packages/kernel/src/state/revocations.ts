@@ -133,18 +133,46 @@ export function isRevoked(
   );
 }
 
+/** More than a node has connections. Hashing takes ten times as long as the rest of a check. */
+const subjectHashesMax = 65_536;
+const subjectHashes = new Map<string, string>();
+
+function cachedHashOf(subject: string): string {
+  const hashed = subjectHashes.get(subject) ?? hashOfSubject(subject);
+  if (subjectHashes.size === subjectHashesMax) subjectHashes.clear();
+  subjectHashes.set(subject, hashed);
+  return hashed;
+}
+
+/** Removes the entries for single tenants that add nothing to the subject's entry for all. */
+export function removeCoveredScopes(from: Holder, subjectHash: string): void {
+  const { entries } = from.revocations;
+  const all = entries.get(revocationKey('subjectHash', scopedSubject(subjectHash, 'all')));
+  if (all === undefined) return;
+  const [, , allAt, allExpiry] = all.cells;
+  for (const entry of entriesOfHash(entries, subjectHash)) {
+    const [kind, value, revokedAt, expiresAt] = entry.cells;
+    if (entry !== all && revokedAt <= allAt && (expiresAt ?? Infinity) <= (allExpiry ?? Infinity))
+      removeRevocation(from, revocationKey(kind, value));
+  }
+}
+
+const isHashed = (at: Cursor<Revocation>): boolean => at.key !== undefined && at.value.cells[0] === 'subjectHash';
+
+function entriesOfHash(entries: Revocations['entries'], subjectHash: string): Revocation[] {
+  const found: Revocation[] = [];
+  const at = entries.ascend(revocationKey('subjectHash', subjectHash));
+  for (; isHashed(at) && at.value.cells[1].startsWith(subjectHash); at.next()) found.push(at.value);
+  return found;
+}
+
 const firstHashedKey = revocationKey('subjectHash', '');
 
 /** The `subjectHash` entries that apply to a token. One for all tenants reaches each of them, so every entry of its subject does. */
 function hashedEntries(entries: Revocations['entries'], subject: string, scope: Scope): (Revocation | undefined)[] {
-  const isHashed = (at: Cursor<Revocation>): boolean => at.key !== undefined && at.value.cells[0] === 'subjectHash';
   // Most clusters have none, and need not hash the subject of each call.
   if (!isHashed(entries.ascend(firstHashedKey))) return [];
-  const hash = hashOfSubject(subject);
-  if (scope !== 'all')
-    return [scope, 'all' as const].map((each) => entries.get(revocationKey('subjectHash', scopedSubject(hash, each))));
-  const found: Revocation[] = [];
-  const at = entries.ascend(revocationKey('subjectHash', hash));
-  for (; isHashed(at) && at.value.cells[1].startsWith(hash); at.next()) found.push(at.value);
-  return found;
+  const hashed = cachedHashOf(subject);
+  if (scope === 'all') return entriesOfHash(entries, hashed);
+  return [scope, 'all' as const].map((each) => entries.get(revocationKey('subjectHash', scopedSubject(hashed, each))));
 }
