@@ -30,6 +30,23 @@ const alone = { ...common, world: paged(1, 'slow-reads'), caughtBy: { kind: 'cac
 const { ploy: scenario, ...slowSync } = slowSyncRun;
 const syncing = { ...plain, world: { type: 'run', scenario, ...slowSync }, seedsMax: 3 } as const;
 
+const smallDisks = {
+  ...common,
+  world: {
+    ...faults('crash'),
+    plan: {
+      diskBytes: 32 * 2 ** 20,
+      checkpointInterval: 48,
+      clients: ['sdk', 'sdk'],
+      workload: { keys: 4, window: 1, thinkUs: 200_000, plenty: 200, readRate: 0.2, sharedRate: 0 },
+      acknowledgedMin: 50,
+      scrubSeconds: 600,
+      broken: [],
+    },
+  },
+  caughtBy: { kind: 'liveness', message: 'on full disks' },
+} as const;
+
 export const segments: readonly Canary[] = [
   {
     ...common,
@@ -99,5 +116,17 @@ export const segments: readonly Canary[] = [
     name: 'peers keep the log after the replica has caught up',
     patches: [vsr('const checkpointOp = checkpoint?.op ?? 0;', 'const checkpointOp = 0;')],
     caughtBy: { kind: 'liveness', message: 'does not trim' },
+  },
+  {
+    ...smallDisks,
+    id: '98a.1',
+    name: 'the space for a checkpoint is estimated from the changed rows instead of their leaves',
+    patches: [kernel('rewritten.bytes += bytes;', '')],
+  },
+  {
+    ...smallDisks,
+    id: '98a.2',
+    name: 'a write to more rows than full disks can store is not shortened',
+    patches: [kernel('draft.rowsMax = entry.rowsMax;', '')],
   },
 ];

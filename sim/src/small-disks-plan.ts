@@ -4,8 +4,8 @@ import type { RunPlan } from './plan.ts';
 
 /** Such a run costs several ordinary ones, so only the seeds with this remainder get it. */
 export const smallDiskSeeds = { every: 40, remainder: 33 } as const;
-/** A quarter stays free for deletes, which is three or four log files. */
-const disksBytes = [16 * 2 ** 20, 20 * 2 ** 20];
+/** On the larger one, the rows take well over the space that stays free. On the smaller, the log does. */
+const disksBytes = [16 * 2 ** 20, 32 * 2 ** 20];
 
 /** Turns some of the plans that the seed chooses freely into ones that begin with full disks. `random` is a stream of its own. */
 export function withSmallDisks(seed: number, random: RandomState, plan: RunPlan, options: RunOptions): RunPlan {
