@@ -95,7 +95,12 @@ export class Host<State> {
     this.sync = new SyncProgress(options.ports.journal);
     this.warningLog = new WarningLog(options.ports.journal);
     const { heap, clock, disk } = options.ports;
-    this.spareSpace = new SpareSpace({ disk, log: () => this.log });
+    this.spareSpace = new SpareSpace({
+      disk,
+      log: () => this.log,
+      // Writes are not measured until the replica knows its space, so it learns that before it has loaded its state.
+      onKnown: () => void (this.replica !== undefined && this.memory?.monitor(this.replica)),
+    });
     const model = options.stateMachine.heapModel;
     if (heap !== undefined && model !== undefined) {
       this.memory = new MemoryGuards({
@@ -520,7 +525,8 @@ export class Host<State> {
   private monitor(replica: Replica<State>): void {
     this.monitorDueUs = replica.now + monitorIntervalUs;
     this.quorumHealth.contacts(replica, replica.now);
-    if (this.memory !== undefined && this.phase === 'running') this.spareSpace.refresh(replica);
+    if (this.memory !== undefined && (this.phase === 'opening' || this.phase === 'running'))
+      this.spareSpace.refresh(replica);
     this.memory?.monitor(replica);
     this.reportShortDisk(replica);
     this.segments.countReads();

@@ -100,7 +100,15 @@ test('the spare space excludes the reserve that storing the changes will raise, 
     });
     const segments = { appliedBytes: 30_000_000, adoptedBytes: 0, adopting: null };
     const machine = { sizeBytes: () => stateBytes };
-    space.refresh({ applied: 1, now: 0, segments, machine, checkpointing: {}, group: { voters: [0, 1, 2] } } as never);
+    space.refresh({
+      applied: 1,
+      now: 0,
+      segments,
+      machine,
+      checkpointing: {},
+      space: { capturedBytes: 0, openBytes: 0, captures: [] },
+      group: { voters: [0, 1, 2] },
+    } as never);
     return space.bytes;
   };
   // The margin takes 25 MB, and the changes themselves 30 MB.

@@ -76,7 +76,7 @@ test.each([1, 3])(
 );
 
 test('a transaction that the disks cannot store is refused without effect, and smaller ones continue', () => {
-  const { exec, rows } = filled();
+  const { hosts, exec, rows } = filled();
   const remove = (limit) => ({
     type: 'Transaction',
     tenantId: 1,
@@ -85,8 +85,12 @@ test('a transaction that the disks cannot store is refused without effect, and s
   expect(exec(remove(10_000), { type: 'Delete', ...table, key: { id: 1 } })).toMatchObject({
     reason: 'disk-full',
     message: expect.stringContaining('change fewer rows at once'),
-    heap: { commands: [0, 1] },
+    heap: { commands: [0] },
   });
+  exec({ type: 'Update', ...table, key: { id: 1 }, set: { kind: 2 } });
+  const retriedAtMs = hosts.nowMs;
+  expect(exec(remove(10_000))).toMatchObject({ reason: 'disk-full' });
+  expect(hosts.nowMs - retriedAtMs).toBeLessThan(100);
   expect(exec({ type: 'Query', ...table, aggregates: { n: 'count' } }).result.rows).toEqual([{ n: rows }]);
   expect(exec(remove(100)).result.results).toEqual([{ count: 100, more: true }]);
 });
@@ -125,6 +129,29 @@ test('one disk that another program has filled does not stop deletes on the othe
   const disk = hosts.disks[hosts.backups[0]];
   disk.faults.capacityBytes = disk.usedBytes();
   expect(sum(repeatWhileMore(exec, { type: 'DeleteWhere', ...table, where: { kind: 0 } }))).toBe(rows / 4);
+});
+
+test('a backup whose disk hangs does not keep deletes waiting', () => {
+  const { hosts, exec } = filled();
+  hosts.hungDisk = hosts.backups[0];
+  exec({ type: 'Checkpoint' });
+  expect(exec({ type: 'DeleteWhere', ...table, where: { kind: 0 } })).toMatchObject({ ok: true });
+});
+
+test('a replica knows its space before it serves', () => {
+  const { hosts, hostOptions } = filled({ count: 1, rowsMax: 100 });
+  const before = hosts.host().inspect();
+  const run = hosts.run.bind(hosts);
+  let limitBytes;
+  hosts.run = (ms) => {
+    for (let i = 0; i < ms; i++) {
+      run(1);
+      const replica = hosts.all[0].inspect();
+      if (replica !== before && replica?.intake.serving) limitBytes ??= replica.space.limitBytes;
+    }
+  };
+  hosts.restart(hostOptions);
+  expect(limitBytes).toBeLessThan(20 * MiB);
 });
 
 test.each([false, true])(

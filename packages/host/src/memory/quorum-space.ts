@@ -8,7 +8,9 @@ const samplesMax = 256;
  * How long a voter may have far less space than the quorum before writes stop waiting for it. Its disk then fills, which the cluster
  * tolerates like any other failure.
  */
-const lackingUsMax = { idle: 3_000_000, freeing: 60_000_000 } as const;
+const lackingUsMax = { idle: 3_000_000, freeing: 20_000_000 } as const;
+/** A voter that has been freeing space or lagging for this long may be stuck, so only a rise of its space counts as progress. */
+const busyUsMax = 20_000_000;
 
 /** The latest vitals of each other voter that is reachable. */
 export type VoterVitals<State> = (replica: Replica<State>) => readonly (readonly [number, Vitals | undefined])[];
@@ -26,6 +28,7 @@ export class QuorumSpace<State> {
   private readonly peers: VoterVitals<State>;
   /** A report says what was left at some op. These tell how much has been changed since. */
   private readonly samples: { readonly op: number; readonly bytes: number }[] = [];
+  private readonly busySinceUs = new Map<number, number>();
   private readonly lackingSinceUs = new Map<number, number>();
 
   constructor(own: SpareSpace, peers: VoterVitals<State>) {
@@ -55,7 +58,15 @@ export class QuorumSpace<State> {
     const awaited = hasAmpleSpace(replica, 0, nowBytes + quorumBytes) ? quorum : [...quorum, ...others];
     const least = awaited.at(-1) as VoterSpace;
     this.limitBytes = nowBytes + least.bytes;
-    this.isFreeing = least.op < replica.checkpoint || awaited.some(({ isFreeing }) => isFreeing);
+    const isBusy = (voter: VoterSpace): boolean =>
+      voter.isFreeing || (voter === least && voter.op < replica.checkpoint);
+    for (const voter of voters) {
+      if (!isBusy(voter)) this.busySinceUs.delete(voter.replica);
+      else if (!this.busySinceUs.has(voter.replica)) this.busySinceUs.set(voter.replica, replica.now);
+    }
+    this.isFreeing = awaited.some(
+      (voter) => replica.now - (this.busySinceUs.get(voter.replica) ?? Number.NEGATIVE_INFINITY) < busyUsMax,
+    );
   }
 
   /** Equal disks fill together, but do not free their space at the same moment. */

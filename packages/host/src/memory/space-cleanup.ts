@@ -64,7 +64,7 @@ export class SpaceCleanup<State> {
 
   /** `isLow`: no quorum has much spare space. */
   update(replica: Replica<State>, isLow: boolean): void {
-    if (!isPaged(replica) || !replica.execution.stateLoaded) return;
+    if (!isPaged(replica) || !replica.execution.stateLoaded) return this.report(replica);
     const { now, space } = replica;
     if (isLow) this.lowUs = now;
     const isCleaning = now < this.lowUs + cleanupUs;

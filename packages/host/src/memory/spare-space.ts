@@ -24,6 +24,8 @@ export const unstoredBytes = <State>(replica: Replica<State>): number =>
 export interface SpareSpaceOptions {
   readonly disk: Pick<Disk, 'free'>;
   readonly log: () => Pick<Log, 'usedBytes' | 'reservedBytes' | 'packSpace'> | undefined;
+  /** Called when the space for checkpoints has become known. */
+  readonly onKnown?: () => void;
 }
 
 function isCheckpointing<State>({ checkpointing, segments }: Replica<State>): boolean {
@@ -67,22 +69,20 @@ export class SpareSpace {
     this.isReading = true;
     this.last = { applied, atUs: nowUs };
     // These are taken before the free space is read, because a checkpoint that ends meanwhile lowers both.
-    const isCounted = isPaged(replica) && replica.execution.stateLoaded;
-    const pendingBytes = isCounted
-      ? checkpointBytes(replica) - storedCheckpointBytes(replica)
-      : Number.POSITIVE_INFINITY;
+    const pendingBytes = checkpointBytes(replica) - storedCheckpointBytes(replica);
     const isFreeing = isCheckpointing(replica) || log.packSpace.isReclaiming();
-    log.packSpace.expect(pendingBytes * copies(replica));
+    log.packSpace.expect(isPaged(replica) ? pendingBytes * copies(replica) : Number.POSITIVE_INFINITY);
     this.options.disk.free((free) => {
       this.isReading = false;
       // The disk reports an unknown size as the largest one.
       this.freeBytes = free.ok && free.value < Number.MAX_SAFE_INTEGER ? free.value : undefined;
+      const wasKnown = this.forCheckpoints !== undefined;
       this.bytes = this.forCheckpoints = undefined;
       if (this.freeBytes === undefined) return;
       const workingBytes = log.packSpace.workingBytes();
       const usableBytes = Math.max(unstoredBytesMin, (this.freeBytes - workingBytes) / copies(replica));
-      this.isLogInTheWay = this.freeBytes < 2 * workingBytes;
-      if (isCounted) this.forCheckpoints = { op: applied, bytes: Math.floor(usableBytes - pendingBytes), isFreeing };
+      this.isLogInTheWay = isPaged(replica) && this.freeBytes < 2 * workingBytes;
+      this.forCheckpoints = { op: applied, bytes: Math.floor(usableBytes - pendingBytes), isFreeing };
       const marginBytes = Math.min(margin.bytesMax, margin.share * (this.freeBytes + log.usedBytes()));
       this.lowBytes = marginBytes / 2;
       const changedBytes = unstoredBytes(replica);
@@ -90,6 +90,7 @@ export class SpareSpace {
       const stateBytes = (replica.machine.sizeBytes?.(replica.state) ?? changedBytes) * copies(replica);
       const reservedBytes = log.reservedBytes(Math.min(changedBytes, stateBytes));
       this.bytes = Math.max(0, Math.floor(this.freeBytes - reservedBytes - changedBytes - marginBytes));
+      if (!wasKnown) this.options.onKnown?.();
     });
   }
 }

@@ -77,7 +77,7 @@ export function keepsSize(state: KernelState, command: ClientCommand): boolean {
     if (window !== undefined && findOutcome(window, utf8Key(command.idempotencyId)) !== undefined) return true;
   }
   if (command.type === 'Transaction') return command.commands.every((part) => keepsSize(state, part));
-  if (command.type === 'UpdateWhere') return keepsAllSizes(state, command);
+  if (command.type === 'UpdateWhere') return command.returning === undefined && keepsAllSizes(state, command);
   return (command.type === 'Update' || command.type === 'Increment') && updateKeepsSize(state, command);
 }
 
@@ -100,7 +100,7 @@ function updateKeepsSize(state: KernelState, update: Update<Fields> | Increment<
 
 const sizedTypes: readonly ColumnType[] = ['text', 'bytes', 'json', 'decimal'];
 
-/** Judges by the columns alone, because finding the rows could take long. */
+/** Judges by the columns alone, because finding the rows could take long. Returned rows are stored with an idempotency key. */
 function keepsAllSizes(state: KernelState, update: UpdateWhere<Fields>): boolean {
   const table = state.tables.get(namedKey(update.tenantId, update.table));
   const isSized = (name: string): boolean =>

@@ -35,7 +35,6 @@ export interface ClockReading {
   readonly realtimeUs: number;
 }
 
-/** An input to `step`. */
 /**
  * What waiting for disk space can still achieve. `freeing`: more may come. `settled`: probably none will. `exhausted`: none has
  * for some time.
@@ -51,6 +50,7 @@ export interface SpaceReport {
   readonly isLogInTheWay: boolean;
 }
 
+/** An input to `step`. */
 export type Event =
   /** The first event after a boot. */
   | { readonly type: 'start' }

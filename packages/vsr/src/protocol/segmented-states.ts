@@ -51,8 +51,8 @@ export interface SegmentedStates<State> {
   searchAhead?(current: () => State, body: Uint8Array, version: number): SearchSteps;
   /** While it is on, applying a request that would gain from `searchAhead` throws `SearchDeferred`. */
   deferSearches?(isOn: boolean): void;
-  /** Applies a request whose result will be discarded, so nothing else may record it. */
-  dryRun?(state: State, request: AppliedRequest): Applied<State>;
+  /** Applies a request whose result will be discarded, so nothing else may record it. It lists each command's changed and rewritten bytes. */
+  dryRun?(state: State, request: AppliedRequest): Applied<State> & { readonly commandBytes: readonly number[] };
   /**
    * Grows during a request by a high estimate of the unchanged bytes that a checkpoint must write again with its changes. It may
    * differ between replicas.

@@ -179,11 +179,11 @@ export function takeBatch<S>(
 }
 
 /** Refuses a request that the disks cannot store although all space has been freed, and its session's later ones. */
-function refuseExcess<S>(r: Replica<S>, request: WeighedRequest, { bytes, commandCount }: Excess): void {
+function refuseExcess<S>(r: Replica<S>, request: WeighedRequest, { bytes, commands }: Excess): void {
   const admission = admissionOfQueued(r, request);
   const usedBytes = checkpointBytes(r);
   const [neededBytes, limitBytes] = [bytes - usedBytes, Math.max(0, Math.floor(r.space.limitBytes - usedBytes))];
-  const heap = { commands: [...Array(commandCount).keys()], usedBytes: 0, neededBytes, limitBytes };
+  const heap = { commands, usedBytes: 0, neededBytes, limitBytes };
   const message = `the write would rewrite up to ${Math.ceil(neededBytes / 2 ** 20)} MiB, and the disks have ${Math.floor(limitBytes / 2 ** 20)} MiB for that; change fewer rows at once, drop tables or enlarge the volumes`;
   const { client, session, number } = request;
   r.mark('op-refused-for-space');

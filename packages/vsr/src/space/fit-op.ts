@@ -3,6 +3,7 @@ import { emptyBatchBytes, requestBytes } from '../protocol/batch.ts';
 import type { ClientRequest } from '../protocol/client-messages.ts';
 import { decodeSystemOp, systemClient, systemRequest } from '../protocol/system-op.ts';
 import type { Replica } from '../replica.ts';
+import { writesSegments } from '../segments/encode.ts';
 import { checkpointBytes, rewrittenSoFar, wholeStateBytes } from './state.ts';
 
 // A committed op must be applied, and then checkpointed before the log and the old segments can be freed. When the disks may be too
@@ -10,6 +11,8 @@ import { checkpointBytes, rewrittenSoFar, wholeStateBytes } from './state.ts';
 
 /** The leaves that one op can touch within the state machine's limits of work: 200,000 of 16 KiB. */
 const opBytesMax = 200_000 * 16_384;
+/** How long a refusal's verdict on the attainable space stands. */
+const refusingUs = 30_000_000;
 /** The limits that are tried for work that can end early. */
 const rowLimits = [2_500, 625, 150, 40, 10, 1] as const;
 
@@ -19,7 +22,7 @@ export function hasAmpleSpace<S>(
   opsInFlight = r.head - r.applied,
   limitBytes = r.space.limitBytes,
 ): boolean {
-  if (limitBytes === Number.POSITIVE_INFINITY) return true;
+  if (limitBytes === Number.POSITIVE_INFINITY || !writesSegments(r, r.versions.inForce)) return true;
   // An op in flight may end a checkpoint interval, and the next may then change every leaf again.
   const stateBytes = wholeStateBytes(r) * (opsInFlight === 0 ? 1 : 2);
   return checkpointBytes(r) + Math.min(stateBytes, opBytesMax * (opsInFlight + 1)) <= limitBytes;
@@ -29,7 +32,8 @@ export function hasAmpleSpace<S>(
 export interface Excess {
   /** The checkpoint bytes after it. */
   readonly bytes: number;
-  readonly commandCount: number;
+  /** The indexes of its commands that are to blame. */
+  readonly commands: readonly number[];
 }
 
 export interface Fitted {
@@ -57,12 +61,26 @@ function dryRun<S>(r: Replica<S>, timestamp: number, requests: readonly ClientRe
     addedBytes += costBytes;
     const bytes = checkpointBytes(r, addedBytes, applied.state);
     if (bytes > limitBytes && !frees) {
-      const commandCount = machine.position(applied.state) - machine.position(state);
-      return { count, logged: requests.slice(0, count), ...(count === 0 && { excess: { bytes, commandCount } }) };
+      if (count > 0) return { count, logged: requests.slice(0, count) };
+      return {
+        count,
+        logged: [],
+        excess: { bytes, commands: blamed(applied.commandBytes, limitBytes - checkpointBytes(r)) },
+      };
     }
     state = applied.state;
   }
   return { count: requests.length, logged: requests };
+}
+
+/** The commands that do not fit alone, or else those that do not fit after the earlier ones. The client sends the others again. */
+function blamed(commandBytes: readonly number[], freeBytes: number): readonly number[] {
+  const indexes = [...commandBytes.keys()];
+  const large = indexes.filter((i) => (commandBytes[i] as number) > freeBytes);
+  if (large.length > 0) return large;
+  let sum = 0;
+  const first = commandBytes.findIndex((bytes) => (sum += bytes) > freeBytes);
+  return indexes.slice(first);
 }
 
 /** The request as the state machine gets it. Null if it does not. */
@@ -88,8 +106,20 @@ export function fitOp<S>(r: Replica<S>, timestamp: number, requests: readonly Cl
   r.mark('op-measured');
   const fitted = dryRun(r, timestamp, requests);
   if (fitted.excess === undefined) return fitted;
-  const shortened = r.space.outlook === 'freeing' ? null : shorten(r, timestamp, first);
+  const { space } = r;
+  const shortened = space.outlook === 'freeing' ? null : shorten(r, timestamp, first);
   r.mark(shortened === null ? 'op-waits-for-space' : 'op-limited');
-  if (shortened === null && r.space.outlook !== 'exhausted') r.space.wantedBytes = fitted.excess.bytes;
-  return shortened ?? fitted;
+  if (shortened !== null) return shortened;
+  if (space.outlook === 'exhausted')
+    space.refused = { bytes: Math.max(0, space.limitBytes - checkpointBytes(r)), untilUs: r.now + refusingUs };
+  else if (!isHopeless(r, timestamp, first)) space.wantedBytes = fitted.excess.bytes;
+  return fitted;
+}
+
+/** Every wait stalls all clients, so one that repeats a refused request must not cause another each time. */
+function isHopeless<S>(r: Replica<S>, timestamp: number, request: ClientRequest): boolean {
+  const { refused } = r.space;
+  if (refused === null || r.now >= refused.untilUs) return false;
+  const { excess } = dryRun(r, timestamp, [request], isInForce('limited-ops', r.versions.inForce) ? 1 : undefined);
+  return excess !== undefined && excess.bytes - checkpointBytes(r) > refused.bytes;
 }

@@ -17,6 +17,8 @@ export interface SpaceState {
   isLogInTheWay: boolean;
   /** The checkpoint bytes after the op that the primary waits to prepare, or null. */
   wantedBytes: number | null;
+  /** The most that freeing gave an op at the last refusal, and until when costlier ones are refused without a wait. */
+  refused: { readonly bytes: number; readonly untilUs: number } | null;
   /** No scheduled command is proposed before this time, because the last could not fit. */
   dueAfterUs: number;
 }
@@ -29,6 +31,7 @@ export const createSpaceState = (): SpaceState => ({
   outlook: 'freeing',
   isLogInTheWay: false,
   wantedBytes: null,
+  refused: null,
   dueAfterUs: 0,
 });
 

@@ -38,6 +38,7 @@ import {
   queryReplyBytesMax,
   refounded,
   returnedBy,
+  rewritten,
   rowsExaminedMax,
   spentIn,
   stateHash,
@@ -100,6 +101,8 @@ interface Run {
   readonly chained: readonly boolean[] | undefined;
   readonly sender: Sender | undefined;
   readonly rowsMax: number | undefined;
+  /** In a dry run, receives the changed and rewritten bytes of each command by its index. */
+  readonly costs: number[] | undefined;
   readonly staleRuns: StaleRuns;
   readonly meter: UsageMeter | undefined;
   /** Whether the primary has proposed the request itself, so that its commands are not calls. */
@@ -148,7 +151,7 @@ function noteOutcome(run: Run, command: Parsed, outcome: Outcome): void {
 function applyValid(run: Run, commands: readonly Parsed[], when: When, session: SessionNumber): void {
   if (commands.length === 0) return;
   const { op, timestamp } = when;
-  const { version, chained, sender, rowsMax } = run;
+  const { version, chained, sender, rowsMax, costs } = run;
   const batch = new Batch(run.state, run.outcomes.at(-1));
   let i = 0;
   for (; i < commands.length && !run.isHalted; i++) {
@@ -157,7 +160,9 @@ function applyValid(run: Run, commands: readonly Parsed[], when: When, session: 
     const isChained = chained?.[run.outcomes.length] === true;
     const owner = sender && ownerAt(sender, run.outcomes.length);
     const entry = { position: batch.position + 1, op, timestamp, session, command, version, isChained, owner, rowsMax };
+    const costBefore = costs === undefined ? 0 : rewritten.bytes + batch.changedBytes;
     const outcome = batch.applyParsed(entry, owner && lateDenial(owner, command, batch));
+    if (costs !== undefined) costs[run.outcomes.length] = rewritten.bytes + batch.changedBytes - costBefore;
     noteOutcome(run, command, outcome);
     if (!outcome.ok) run.staleRuns.note(command, outcome.error, timestamp);
     run.isHalted = isChained && isHalting(command, outcome, version);
@@ -240,6 +245,7 @@ function apply(
   admitted: Body<ParsedCommand> | undefined,
   staleRuns: StaleRuns,
   meter: UsageMeter | undefined,
+  costs?: number[],
 ): Applied<KernelState> {
   const version = request.version ?? firstVersion;
   const isCompactRequest = isCompact(request.body) && isInForce('compact-requests', version);
@@ -250,6 +256,7 @@ function apply(
     chained: logged.ok ? logged.value.chained : undefined,
     sender: isInForce('logged-senders', version) ? request.sender && decodeSender(request.sender) : undefined,
     rowsMax: request.rowsMax,
+    costs,
     staleRuns,
     meter,
     isSystem: request.client === systemClient,
@@ -357,9 +364,13 @@ export function createKernelStateMachine({
   const admitted = new AdmittedCommands(heapLimitBytes);
   const staleRuns = new StaleRuns();
   const heldTimers = new HeldTimers();
-  const dryRun = (state: KernelState, request: AppliedRequest): Applied<KernelState> =>
-    applyFirstCommand(state, request) ??
-    apply(state, request, admitted.cached(request.checksum), new StaleRuns(), undefined);
+  const dryRun: Parameters<typeof segmentedStates>[1] = (state, request) => {
+    const costs: number[] = [];
+    const applied =
+      applyFirstCommand(state, request) ??
+      apply(state, request, admitted.cached(request.checksum), new StaleRuns(), undefined, costs);
+    return { commandBytes: Array.from(costs, (bytes = 0) => bytes), ...applied };
+  };
   return {
     initial: initialState,
     actions: kernelActionQueue,
