@@ -38,8 +38,8 @@ export interface Caller extends Grant {
   readonly lacksSubject?: true;
 }
 
-/** What a caller has in place of claims if a node vouches for it. */
-export const withoutToken = { tokenId: null, issuedAtMs: 0, expiresAtMs: Number.MAX_SAFE_INTEGER } as const;
+/** What a caller has in place of claims if a node vouches for it. A bundler could not drop `Number.MAX_SAFE_INTEGER`. */
+export const withoutToken = { tokenId: null, issuedAtMs: 0, expiresAtMs: 9_007_199_254_740_991 } as const;
 
 /** The issuer keeps an address's limits apart from those of an equal subject. */
 export const visitorAt = (address: string): Caller => ({

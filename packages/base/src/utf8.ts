@@ -71,7 +71,7 @@ function asciiText(b: Uint8Array, start: number, end: number): string {
 
 /** UTF-16 units converted per call. Bounds the number of arguments. */
 const unitsMax = 1_024;
-const units = new Array<number>(unitsMax).fill(0);
+const units = /* @__PURE__ */ Array.from({ length: unitsMax }, () => 0);
 
 /**
  * Decodes UTF-8 strictly. Returns undefined for malformed input, including overlong forms and surrogates. It converts

@@ -1,4 +1,4 @@
-import { assert, frameBytesMax, nestingMax, prepareHeaderBytes } from '@kimberlite/base';
+import { nestingMax } from '@kimberlite/base';
 
 /** Maximum nesting of a MessagePack body. Fits the deepest JSON value inside a command, batch and message. */
 export const msgpackDepthMax = 2 * nestingMax;
@@ -35,8 +35,3 @@ export const messageTextLengthMax = 4096;
 
 /** Committed ops that a replica may have left to apply and still count as caught up: far more than are ever in flight. */
 export const lagOpsMax = 1000;
-
-/* @__PURE__ */ assert(
-  headersPerMessageMax * (prepareHeaderBytes + 32) <= frameBytesMax,
-  'the longest list of headers fits into a frame',
-);

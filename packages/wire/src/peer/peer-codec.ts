@@ -11,6 +11,7 @@ import {
   encodeUtf8,
   FixedReader,
   FixedWriter,
+  frameBytesMax,
   type Hasher,
   isInForce,
   ok,
@@ -80,6 +81,10 @@ const reportBytesMax = 1 + 8 + 1 + peerTextBytesMax + 16;
 
 /** Type u8, sender u8, its incarnation u32, and the fixed fields of the longest message. */
 const fixedBytesMax = 160;
+assert(
+  headersPerMessageMax * (prepareHeaderBytes + 32) <= frameBytesMax,
+  'the longest list of headers fits into a frame',
+);
 
 const headerRoom = new Uint8Array(frameHeaderBytes);
 
