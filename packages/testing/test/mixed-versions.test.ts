@@ -25,6 +25,7 @@ const decimal: Counter = { ...text, type: 'decimal' };
 const uuid: Counter = { type: 'uuid', of: uuidOf, next: (value) => uuidOf(Number(value.slice(-3)) + 1) };
 const uuidText: Counter = { ...uuid, type: 'text' };
 const time: Counter = { type: 'timestamp', of: (count) => new Date(count), next: (value) => new Date(+value + 1) };
+const microseconds: Counter = { type: 'int', of: (count) => count * 1000, next: (value) => value + 1000 };
 
 interface Side {
   readonly counter: Counter;
@@ -58,8 +59,9 @@ const changes: Readonly<Record<string, Change>> = {
   text_uuid: [side(uuidText), side(uuid), [{ convert: { n: 'uuid' } }]],
   decimal_text: [side(decimal), side(text)],
   uuid_text: [side(uuid), side(uuidText)],
-  replaced_by_time: [side(int, 'nothing'), side(time, 'nothing'), replace(time.of)],
-  replaced_by_int: [side(time, 'nothing'), side(int, 'nothing'), replace(Number)],
+  // Until a table has changed, its numbers and timestamps stand for each other as microseconds.
+  replaced_by_time: [side(microseconds, 'nothing'), side(time), replace((us) => new Date(us / 1000))],
+  replaced_by_int: [side(time, 'nothing'), side(microseconds), replace((date) => +date * 1000)],
   renamed: [side(int, 'nothing'), side(int, 'nothing', { column: 'm' }), [{ rename: { n: 'm' } }]],
   added: [side(int), having({ x: 'text?' })],
   added_default: [side(int), side(int, 'nothing', { columns: { x: { type: 'int', default: 1 } } })],
