@@ -41,8 +41,9 @@ const isUnderfull = ({ liveBytes, count }: Page): boolean => 4 * liveBytes < pag
 export class PageTree extends PageDirectory implements RecordSource {
   foundAt = 0;
   private lastIndex = 0;
-  /** The page that the newest version last wrote, and the bytes of the tree that it has not yet counted in `rewritten`. */
-  private writtenPage: Page | null = null;
+  /** The range of the page that the newest version last wrote, and the bytes of the tree that it has not counted in `rewritten`. */
+  private writtenLow: string | null = null;
+  private writtenHigh: string | undefined = undefined;
   private uncountedBytes = 0;
 
   find(key: string): Block | null {
@@ -74,18 +75,19 @@ export class PageTree extends PageDirectory implements RecordSource {
 
   /** A checkpoint may store the version before, so the next one counts its pages again. */
   beginVersion(): void {
-    this.writtenPage = null;
+    this.writtenLow = null;
     this.uncountedBytes = this.liveBytes;
   }
 
   /** Adds the leaves around a key that is about to be written to `rewritten`. */
   countRewrite(key: string): void {
     this.search(key);
-    const { lastPage: page, writtenPage: last } = this;
-    if (page === last || this.uncountedBytes === 0) return;
-    const isNear = last !== null && page.low <= (last.high ?? page.low) && last.low <= (page.high ?? last.low);
+    const { lastPage: page, writtenLow: low, writtenHigh: high } = this;
+    if ((page.low === low && page.high === high) || this.uncountedBytes === 0) return;
+    const isNear = low !== null && page.low <= (high ?? page.low) && low <= (page.high ?? low);
     const bytes = Math.min(this.uncountedBytes, page.liveBytes + (isNear ? 0 : scatteredWriteBytes));
-    this.writtenPage = page;
+    this.writtenLow = page.low;
+    this.writtenHigh = page.high;
     this.uncountedBytes -= bytes;
     rewritten.bytes += bytes;
   }
