@@ -76,10 +76,11 @@ test('a log that was upgraded to a newer protocol version replays as the newest 
 });
 
 test.each([
-  { startVersion: 1, upgradesVia: [], inForce: [1, 4] },
-  { startVersion: 2, upgradesVia: [], inForce: [1, 2, 4] },
-  { startVersion: 3, upgradesVia: [], inForce: [1, 3, 4] },
-  { startVersion: 1, upgradesVia: [2], inForce: [1, 2, 4] },
+  { startVersion: 1, upgradesVia: [], inForce: [1, 5] },
+  { startVersion: 2, upgradesVia: [], inForce: [1, 2, 5] },
+  { startVersion: 3, upgradesVia: [], inForce: [1, 3, 5] },
+  { startVersion: 4, upgradesVia: [], inForce: [1, 4, 5] },
+  { startVersion: 1, upgradesVia: [2], inForce: [1, 2, 5] },
 ])('a cluster at version $startVersion is upgraded under load via $upgradesVia', ({ inForce, ...path }) => {
   const upgrades = Array.from(
     { length: 3 * (1 + path.upgradesVia.length) },
@@ -102,7 +103,8 @@ test('the seed chooses among all upgrade paths', () => {
   const paths = Array.from({ length: 200 }, (_, seed) =>
     drawUpgradePath(new Scheduler(seed).random('releases')).join(),
   );
-  expect(new Set(paths)).toEqual(new Set(['1', '1,2', '1,3', '1,2,3', '2', '2,3', '3']));
+  const earlier = ['1', '1,2', '1,3', '1,2,3', '2', '2,3', '3'];
+  expect(new Set(paths)).toEqual(new Set([...earlier, ...earlier.map((path) => `${path},4`), '4']));
 });
 
 test('a machine that joins after an upgrade runs a release that supports the new version', () => {
