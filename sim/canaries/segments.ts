@@ -34,6 +34,7 @@ const smallDisks = {
   ...common,
   world: {
     ...faults('crash'),
+    nodes: 1,
     plan: {
       diskBytes: 32 * 2 ** 20,
       checkpointInterval: 48,
