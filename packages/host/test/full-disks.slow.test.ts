@@ -9,7 +9,7 @@ const text = 'x'.repeat(2_000);
 const heap = () => ({ limitBytes: 2 ** 40, usedBytes: () => 0, collect: () => {} });
 
 /** A cluster with a table whose neighbouring rows are of different kinds. It has `rowsMax` rows, or as many as the disks take. */
-function filled({ diskBytes = 20 * MiB, rowsMax = Infinity, ...options } = {}) {
+function filled({ diskBytes = 20 * MiB, rowsMax = Infinity, before = [], ...options } = {}) {
   const disk = (simulated) => void (simulated.faults.capacityBytes = diskBytes);
   const hostOptions = { geometry, heap, disk, ...options };
   const hosts = new Hosts(hostOptions);
@@ -23,6 +23,7 @@ function filled({ diskBytes = 20 * MiB, rowsMax = Infinity, ...options } = {}) {
     throw new Error(`no reply to ${commands[0].type}`);
   };
   exec(
+    ...before,
     { type: 'CreateTenant', tenantId: 1, name: 'one' },
     { type: 'SetRetention', tenantId: 1, retainBytes: 0 },
     { type: 'CreateTable', ...table, columns: { id: 'int', kind: 'int', text: 'text' }, primaryKey: ['id'] },
@@ -129,6 +130,23 @@ test('one disk that another program has filled does not stop deletes on the othe
   const disk = hosts.disks[hosts.backups[0]];
   disk.faults.capacityBytes = disk.usedBytes();
   expect(sum(repeatWhileMore(exec, { type: 'DeleteWhere', ...table, where: { kind: 0 } }))).toBe(rows / 4);
+});
+
+test("another tenant's small writes do not keep a large one waiting", () => {
+  const other = { tenantId: 2, table: 'counters' };
+  const before = [
+    { type: 'CreateTenant', tenantId: 2, name: 'two' },
+    { type: 'CreateTable', ...other, columns: { id: 'int', n: 'int' }, primaryKey: ['id'] },
+    { type: 'Insert', ...other, row: { id: 1, n: 0 } },
+  ];
+  const { hosts, exec } = filled({ count: 1, before });
+  const send = hosts.addClient(2);
+  const replies = hosts.replies.bind(hosts);
+  hosts.replies = (ms) => {
+    if (hosts.nowMs % 200 < ms) send([{ type: 'Increment', ...other, key: { id: 1 }, add: { n: 1 } }]);
+    return replies(ms);
+  };
+  expect(exec({ type: 'DeleteWhere', ...table, where: { kind: 0 } })).toMatchObject({ result: { more: true } });
 });
 
 test('a backup whose disk hangs does not keep deletes waiting', () => {

@@ -8,7 +8,7 @@ import type { ClientRequest, RefusalReason } from '../protocol/client-messages.t
 import { systemClient, systemRequest } from '../protocol/system-op.ts';
 import type { Replica } from '../replica.ts';
 import { withoutSearching } from '../segments/search-ahead.ts';
-import { type Excess, fitOp } from '../space/fit-op.ts';
+import { type Excess, fitOp, withWaitingFirst } from '../space/fit-op.ts';
 import { checkpointBytes } from '../space/state.ts';
 import { postponeDue } from './due-commands.ts';
 import { canExpand, expandBatch, leastUsedFirst, mayOverlap, withoutResting } from './expansion.ts';
@@ -155,7 +155,8 @@ export function takeBatch<S>(
 ): readonly ClientRequest[] {
   const load = new OpLoad(r.intake.prepared, r.applied, r.now < r.intake.sharedUntilUs);
   const { ready: rested, resting } = withoutResting(r, r.intake.queue, timestamp);
-  const { ready, searching } = withoutSearching(r, rested);
+  const { ready: searched, searching } = withoutSearching(r, rested);
+  const { ready, passed } = withWaitingFirst(r, searched);
   load.holdFor(ready, mayOverlap(r));
   const { batch: fair, rest } = takeFairBatch(ready, load);
   const isExpanded = command !== null || (fair.some((request) => request.load?.needsExpansion) && canExpand(r));
@@ -170,9 +171,9 @@ export function takeBatch<S>(
   r.intake.prepared = load.preparedAs(r.head + 1, isExpanded);
   for (const group of load.largeGroups) r.shares.startBulk(group, r.now / 1000);
   r.intake.queue =
-    taken === batch.length && searching.length + resting.length === 0
+    taken === batch.length && passed.length + searching.length + resting.length === 0
       ? rest
-      : [...batch.slice(taken), ...rest, ...searching, ...resting];
+      : [...batch.slice(taken), ...rest, ...passed, ...searching, ...resting];
   for (const request of batch.slice(0, taken)) countQueued(r, admissionOfQueued(r, request), request, -1);
   if (load.isGap && logged.length === 0) return [systemRequest(r.hasher, { type: 'nothing' })];
   return isInForce('logged-senders', r.versions.inForce) ? logged : logged.map(withoutSender);
@@ -231,7 +232,7 @@ export function openAdmission<S>(r: Replica<S>): void {
   }
   r.intake.due = createDue();
   r.intake.prepared = [];
-  r.space.wantedBytes = null;
+  r.space.wantedBytes = r.space.waitingClient = null;
   r.intake.serving = true;
 }
 

@@ -20,7 +20,7 @@ const withoutSpaceMs = 10_000;
 /** Queues a due command, or background work if the primary is idle. */
 export function considerDue<S>(r: Replica<S>): void {
   if (r.intake.due.proposed || r.wal.diskFull || whyNotServing(r) !== null) return;
-  if (r.space.wantedBytes !== null || r.now < r.space.dueAfterUs) return;
+  if ((r.space.wantedBytes ?? r.space.waitingClient) !== null || r.now < r.space.dueAfterUs) return;
   const first = r.machine.firstCommand?.(r.state) ?? null;
   const command = first === null ? (dueNow(r) ?? commandOf(backgroundCommand(r))) : commandOf(withClock(r, first));
   if (command === null) return recordTime(r);

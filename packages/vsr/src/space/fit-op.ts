@@ -112,8 +112,23 @@ export function fitOp<S>(r: Replica<S>, timestamp: number, requests: readonly Cl
   if (shortened !== null) return shortened;
   if (space.outlook === 'exhausted')
     space.refused = { bytes: Math.max(0, space.limitBytes - checkpointBytes(r)), untilUs: r.now + refusingUs };
-  else if (!isHopeless(r, timestamp, first)) space.wantedBytes = fitted.excess.bytes;
+  else if (!isHopeless(r, timestamp, first)) {
+    space.wantedBytes = fitted.excess.bytes;
+    space.waitingClient = first.client === systemClient ? null : first.client;
+  }
   return fitted;
+}
+
+/** Sets aside the other clients' requests for one op after a client has waited for space. */
+export function withWaitingFirst<S, R extends ClientRequest>(
+  { space }: Replica<S>,
+  queue: R[],
+): { readonly ready: R[]; readonly passed: readonly R[] } {
+  const { waitingClient } = space;
+  space.waitingClient = null;
+  const ready = waitingClient === null ? [] : queue.filter(({ client }) => client === waitingClient);
+  if (ready.length === 0) return { ready: queue, passed: [] };
+  return { ready, passed: queue.filter(({ client }) => client !== waitingClient) };
 }
 
 /** Every wait stalls all clients, so one that repeats a refused request must not cause another each time. */

@@ -12,4 +12,8 @@ export function onCheckpointSpace<S>(r: Replica<S>, { limitBytes, outlook, isLog
   if (space.wantedBytes === null || (space.wantedBytes > limitBytes && !isWorse)) return;
   space.wantedBytes = null;
   startPrepares(r);
+  if (space.wantedBytes !== null) return;
+  // The client may have no request any more, and due work has waited for its turn.
+  space.waitingClient = null;
+  startPrepares(r);
 }

@@ -17,6 +17,8 @@ export interface SpaceState {
   isLogInTheWay: boolean;
   /** The checkpoint bytes after the op that the primary waits to prepare, or null. */
   wantedBytes: number | null;
+  /** The sender of that op's first request. It goes first after the wait, or smaller writes would take the freed space each time. */
+  waitingClient: string | null;
   /** The most that freeing gave an op at the last refusal, and until when costlier ones are refused without a wait. */
   refused: { readonly bytes: number; readonly untilUs: number } | null;
   /** No scheduled command is proposed before this time, because the last could not fit. */
@@ -31,6 +33,7 @@ export const createSpaceState = (): SpaceState => ({
   outlook: 'freeing',
   isLogInTheWay: false,
   wantedBytes: null,
+  waitingClient: null,
   refused: null,
   dueAfterUs: 0,
 });
