@@ -96,11 +96,11 @@ export const fullDisk: RiggedInject = async (stage) => {
   const capacityBytes = addedBytes + Math.max(...(await answering(stage)).map((row) => row.diskUsedBytes ?? 0));
   for (const replica of replicas) machines.set(replica, { capacityBytes });
   const rows = await fillAll(stage, events);
-  let deleted = 0;
+  // A round waits for the load's writes before its repair, and full disks refuse those.
+  const deleted = await deleteScattered(events);
+  const grows = async () => (await unlessFull(events.upsert({ id: -1, kind: -1, text }, patient))) || undefined;
+  await awaitSign(stage, 'inserts to resume after the deletes', grows);
   const repair = async (): Promise<void> => {
-    deleted = await deleteScattered(events);
-    const grows = async () => (await unlessFull(events.upsert({ id: -1, kind: -1, text }, patient))) || undefined;
-    await awaitSign(stage, 'inserts to resume after the deletes', grows);
     for (const replica of replicas) await caughtUp(stage, replica);
     await db.exec({ type: 'DeleteTenant', tenantId }, patient);
     for (const replica of replicas) machines.set(replica, {});
