@@ -11,8 +11,12 @@ import type { Rooted, SegmentFetch, SegmentRequest, Wanted } from './state.ts';
 
 // Fetches segments by name, for state sync and for repair. A name proves its bytes, so any peer may supply any segment.
 
-/** The most requests in flight across all peers. This bounds the data that can delay a heartbeat. */
-const requestsMax = 4;
+/** Requests in flight across all peers. This bounds the data that can delay a heartbeat or an ack. */
+const requestsUsual = 4;
+/** No commit waits for a replica during state sync, so it may add this many to fill a link with long round trips. */
+const extraRequestsMax = 28;
+/** What a prompt answer adds. The window then grows by a quarter per round trip, too slowly to overshoot into timeouts. */
+const extraPerAnswer = 1 / 4;
 /** The most answers that wait for the disk. They share its syncs. */
 const storingMax = 32;
 /** Names that a walk lists at once: enough to keep the requests and the disk busy. */
@@ -94,6 +98,8 @@ export function requestSegments<S>(r: Replica<S>): void {
   const all = otherReplicas(r);
   const up = all.filter((peer) => !hasReplica(r.detector.down, peer));
   let peers = up.length > 0 ? up : all;
+  if (r.stateSync.syncing === null) f.extraRequests = 0;
+  const requestsMax = requestsUsual + Math.floor(f.extraRequests);
   while (f.requests.length < requestsMax && f.storing < storingMax && r.now >= f.pausedUntilUs) {
     const peer = nextToAsk(r, peers, f.turn, f.unanswered);
     if (peer === null) return;
@@ -138,7 +144,18 @@ export function requeue(f: SegmentFetch, names: readonly Checksum[], phase: Want
   }
 }
 
-export function endRequest(f: SegmentFetch, request: SegmentRequest): void {
+/** An answer that took over half of its timeout shows that requests queue, so more of them would only add delay. */
+export function endAnswered<S>(r: Replica<S>, request: SegmentRequest): void {
+  const f = r.segments.fetch;
+  const isPrompt = r.now - request.sentUs <= timeoutsUs(r, requestTimeouts / 2);
+  // Answers to a window that is not full say nothing about a larger one.
+  const isFull = f.requests.length >= requestsUsual + Math.floor(f.extraRequests);
+  if (!isPrompt) f.extraRequests = Math.max(0, f.extraRequests - extraPerAnswer);
+  else if (isFull) f.extraRequests = Math.min(extraRequestsMax, f.extraRequests + extraPerAnswer);
+  endRequest(f, request);
+}
+
+function endRequest(f: SegmentFetch, request: SegmentRequest): void {
   f.requests = f.requests.filter((other) => other !== request);
   requeue(f, request.names, 'requested');
 }
@@ -149,6 +166,7 @@ export function expireRequests<S>(r: Replica<S>): void {
   for (const request of f.requests) {
     if (r.now - request.sentUs < timeoutsUs(r, requestTimeouts)) continue;
     f.unanswered = withTime(f.unanswered, request.peer, request.sentUs);
+    f.extraRequests /= 2;
     endRequest(f, request);
   }
   for (const [name, { lastUs }] of f.needs) if (r.now - lastUs > timeoutsUs(r, silenceTimeouts)) f.needs.delete(name);

@@ -19,7 +19,7 @@ import { startAdoption } from './adoption.ts';
 import {
   abandonWalk,
   awaitSegment,
-  endRequest,
+  endAnswered,
   expireRequests,
   noteIncomplete,
   requestSegments,
@@ -116,7 +116,7 @@ export function onSegments<S>(r: Replica<S>, m: SegmentsMessage): void {
   const request = f.requests.find(
     ({ peer, names: [first] }) => peer === m.from && (first === given[0]?.name || first === m.lacking[0]),
   );
-  if (request !== undefined) endRequest(f, request);
+  if (request !== undefined) endAnswered(r, request);
   if (segments.length > 0) {
     f.storing += 1;
     r.out.push({ type: 'store-segments', segments });

@@ -64,6 +64,8 @@ export interface SegmentFetch {
   readonly needs: Map<Checksum, Need>;
   readonly wanted: Map<Checksum, Wanted>;
   requests: readonly SegmentRequest[];
+  /** How many more than usual may be in flight. It changes by fractions, and is 0 outside state sync. */
+  extraRequests: number;
   /** The send time of each peer's latest request that timed out. */
   unanswered: TimesUs;
   /** When each peer last answered a request. */
@@ -151,6 +153,7 @@ export const createSegmentState = <S>(port: ReplicaSegments<S> | null): SegmentS
     needs: new Map(),
     wanted: new Map(),
     requests: [],
+    extraRequests: 0,
     unanswered: [],
     answered: [],
     turn: 0,

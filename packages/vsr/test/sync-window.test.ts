@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest';
+import { PagedCluster } from './paged-cluster.ts';
+import { pagedMachine } from './paged-machine.ts';
+
+const keys = 6_000;
+
+/** The second request adds the keys. */
+function apply(state, request) {
+  const added = state.position === 1 ? Array.from({ length: keys }, (_, key) => [`${key}`, { place: `${key}=1` }]) : [];
+  return pagedMachine.apply({ ...state, cells: new Map([...state.cells, ...added]) }, request);
+}
+
+/** Syncs a backup over a link that carries one answer at a time. */
+function sync({ roundTripMs, msPerAnswer }) {
+  const cluster = new PagedCluster({ interval: 8, machine: () => ({ apply }) });
+  const { backup } = cluster;
+  cluster.isolate(backup);
+  for (let op = 0; op < 99; op++) cluster.send(`a=${op}`);
+  const seen = { answers: 0, segments: 0, delayMsMax: 0 };
+  let freeAtMs = 0;
+  cluster.drops = (message) => {
+    if (message.type !== 'segments') return false;
+    freeAtMs = Math.max(freeAtMs, cluster.nowMs) + msPerAnswer;
+    const delayMs = freeAtMs - cluster.nowMs + roundTripMs;
+    seen.answers += 1;
+    seen.segments += message.segments.length;
+    seen.delayMsMax = Math.max(seen.delayMsMax, delayMs);
+    cluster.after(delayMs, () => backup.post({ type: 'message', message }));
+    return true;
+  };
+  const beganMs = cluster.nowMs;
+  while (!backup.marks.includes('checkpoint-installed') && cluster.nowMs < beganMs + 60_000) cluster.run(10);
+  expect(backup.fetched.length).toBeGreaterThan(keys);
+  return { tookMs: cluster.nowMs - beganMs, repeated: seen.segments - backup.fetched.length, ...seen };
+}
+
+test('state sync fills a fast link with long round trips', () => {
+  const { answers, tookMs } = sync({ roundTripMs: 150, msPerAnswer: 1 });
+  expect(answers / (tookMs / 150)).toBeGreaterThan(8);
+});
+
+test('state sync builds no long queue on a slow link, and fetches nothing twice', () => {
+  const { delayMsMax, repeated } = sync({ roundTripMs: 2, msPerAnswer: 40 });
+  expect(delayMsMax).toBeLessThan(450);
+  expect(repeated).toBe(0);
+});
