@@ -8,7 +8,6 @@ import type {
   TransactionPart,
   WriteCommand,
 } from './command.ts';
-import { version1QueryMembers } from './validation/validate-query.ts';
 import { partsOf } from './runs/logged-run.ts';
 
 // The facts about each command. The SDK loads this file, so it must not import the code that applies commands.
@@ -43,6 +42,19 @@ export interface CommandDefinition<Type extends LoggedCommand['type'] = LoggedCo
   readonly rows: Type extends BulkCommand['type'] ? 'many' : Type extends WriteCommand['type'] ? 'one' : 'none';
 }
 
+export const version1QueryMembers = [
+  'tenantId',
+  'table',
+  'where',
+  'groupBy',
+  'aggregates',
+  'select',
+  'orderBy',
+  'limit',
+  'cursor',
+  'explain',
+  'at',
+] as const;
 export const version1Quotas = ['quotaBytes', 'quotaRows', 'quotaTables', 'quotaCommandsPerSecond'] as const;
 
 const ofCluster = ['type', 'idempotencyId'] as const;

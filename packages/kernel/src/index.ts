@@ -51,19 +51,10 @@ export { commandHash, hasFingerprint, windowTenant } from './state/idempotency.t
 export { isTokenOwner, type OutcomeOwner, type TokenOwner } from './state/outcome-owner.ts';
 export { outcomesOf } from './state/idempotency-window.ts';
 export { readInternal } from './commands/internal-commands.ts';
-export {
-  type Change,
-  type ChangeFilter,
-  type ChangePlace,
-  ChangeReading,
-  type ChangesRead,
-  type ChangeSlice,
-  currentColumns,
-  showChange,
-  sliceChanges,
-  validateChangeFilter,
-} from './changes/read-changes.ts';
-export { ChangeRouter, type Working } from './changes/change-router.ts';
+export type { Change, ChangeFilter, ChangePlace, ChangesRead, Working } from './changes/change-types.ts';
+export { ChangeReading, type ChangeSlice, currentColumns, showChange, sliceChanges } from './changes/read-changes.ts';
+export { validateChangeFilter } from './validation/validate-watch.ts';
+export { ChangeRouter } from './changes/change-router.ts';
 export { ColumnList, type Fields, PackedFields, rowOfFields } from './values/packed-fields.ts';
 export { type PreparedShape, prepareShape } from './shapes/prepare-shape.ts';
 export { CallReader, type KeyRead, plainCommand } from './shapes/read-call.ts';
@@ -84,7 +75,8 @@ export { HeldTimers, holdTimersQuery } from './query/held-timers.ts';
 export { PackedWriter, unpack as unpackStored } from './codec/packed.ts';
 export { queryMemoryBytesMax } from './query/effort.ts';
 export { type Answered, answerColumns, query, QueryRun } from './query/query.ts';
-export { type AnswerTypes, answerTypes, type RelatedTypes } from './query/answer-types.ts';
+export type { AnswerTypes, RelatedTypes } from './query/query-types.ts';
+export { answerTypes } from './query/answer-types.ts';
 export { hasRelations, queryTables, relatedTablesOf } from './query/query-tables.ts';
 export { queryTooSlow } from './rejections/reject-query.ts';
 export { invalidInLog, opQueryLimitReached, replyTooLarge, tableNotListed } from './rejections/reject-request.ts';
@@ -111,10 +103,12 @@ export {
   branchOf,
   budgetUseBytes,
   effectiveBudgetBytes,
-  type KernelState,
+  findTenant,
   initialState,
+  type KernelState,
   reclaimableBytes,
   spentIn,
+  type TenantState,
 } from './state/state.ts';
 export {
   isStoredRejection,
@@ -150,6 +144,5 @@ export { answerDigest } from './query/result-digest.ts';
 export { callFailure, callNotRun, inputFieldsMax } from './rejections/reject-call.ts';
 export { checkPart } from './validation/validate-transaction.ts';
 export { checkRow } from './validation/validate-value.ts';
-export { findTenant, type TenantState } from './state/state.ts';
 export { foldingOf } from './values/case-folding.ts';
 export * from './released-names.ts';

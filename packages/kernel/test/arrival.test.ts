@@ -10,7 +10,7 @@ import {
 } from '../src/index.ts';
 import { markArrival } from '../src/restore/arrival.ts';
 import { lineageOf, readLineage } from '../src/restore/lineage.ts';
-import { gapsMax } from '../src/restore/restore.ts';
+import { gapsMax } from '../src/restore/position-gaps.ts';
 import { changeTenant } from '../src/state/change-tenant.ts';
 import { Draft } from '../src/state/draft.ts';
 import { findTenant } from '../src/state/state.ts';

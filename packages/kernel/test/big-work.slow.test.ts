@@ -16,7 +16,7 @@ import {
   workRowsPerOp,
 } from '../src/index.ts';
 import type { RowCommandInput } from '../src/command.ts';
-import { includes } from '../src/derived/background-build.ts';
+import { includes } from '../src/state/derived.ts';
 import { indexEntryKey } from '../src/derived/index-entry.ts';
 import { accept, committed } from './arbitrary.ts';
 import { Kernel } from './kernel.ts';

@@ -1,14 +1,14 @@
 import { unreachable } from '@kimberlite/base';
 import type { ChangeLog } from '../changes/change-log.ts';
 import type { MapCursor } from '../collections/map-cursor.ts';
-import type { Alteration } from '../constraints/schema.ts';
-import { projectionMaps, type ProjectionState } from '../derived/projection.ts';
+import type { Alteration } from '../state/schema-records.ts';
+import { projectionMaps } from '../derived/projection.ts';
+import type { ProjectionState } from '../state/derived.ts';
 import type { ByteMap } from '../pages/byte-map.ts';
 import type { IdempotencyWindow } from '../state/idempotency-window.ts';
 import type { Revocation } from '../state/revocations.ts';
-import type { IndexState, KernelState, TableState, TenantState } from '../state/state.ts';
+import type { IndexState, KernelState, MoveRecord, TableState, TenantState } from '../state/state.ts';
 import { intOfKey, tenantKey } from '../values/key.ts';
-import type { MoveRecord } from '../move/move-record.ts';
 
 // The catalog lists everything in a state except the records of its maps and its changes. Entries ascend by owner, kind and key.
 

@@ -4,7 +4,7 @@ import { readEntity } from '../codec/decode.ts';
 import { builtState, newPartialState, type PartialState } from '../codec/partial-state.ts';
 import type { PageCache } from '../segments/page-cache.ts';
 import { isSameHash } from '../state/digest.ts';
-import { part } from '../state/entry-digest.ts';
+import { part } from '../state/entry-hash.ts';
 import type { KernelState } from '../state/state.ts';
 import { entryKinds, ownerOf } from './catalog-entries.ts';
 import { readRoot, readSequences } from './catalog-tree.ts';

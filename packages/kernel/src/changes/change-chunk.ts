@@ -1,7 +1,7 @@
 import type { WriteToLog } from '../effect.ts';
 import { Block, blockBytes, logBlockBytes } from '../pages/block.ts';
 import { byteStringAt, copyRange, valueLengthBytes, writeByteString } from '../pages/record.ts';
-import { type ColumnsHash, columnsHash } from '../state/entry-digest.ts';
+import { type ColumnsHash, columnsHash } from '../state/entry-hash.ts';
 import { RowView } from '../values/row-view.ts';
 import type { Column, Lanes } from '../values/value.ts';
 import { Pageable } from './pageable.ts';

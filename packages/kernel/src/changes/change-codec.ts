@@ -4,8 +4,8 @@ import { cellEnd, int64At, type PackedReader, type PackedWriter, type Plain, tag
 import { keyBytesMax } from '../limits.ts';
 import { valueLengthBytes } from '../pages/record.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
-import { columnsHash, columnsPlain, rowSeed } from '../state/entry-digest.ts';
-import { messagesTable } from '../state/internal-tables.ts';
+import { columnsHash, columnsPlain, rowSeed } from '../state/entry-hash.ts';
+import { messagesTable } from '../runs/change-entries.ts';
 import { RowRecord } from '../state/row-record.ts';
 import { isName } from '../validation/name.ts';
 import { isRecord } from '../values/canonical-json.ts';

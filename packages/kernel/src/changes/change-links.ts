@@ -2,7 +2,7 @@ import { PackedWriter } from '../codec/packed.ts';
 import { nameLengthMax } from '../limits.ts';
 import { valueLengthBytes, writeByteString } from '../pages/record.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
-import { rowSeed } from '../state/entry-digest.ts';
+import { rowSeed } from '../state/entry-hash.ts';
 import type { Lanes } from '../values/value.ts';
 import {
   changeEnd,

@@ -3,7 +3,7 @@ import type { Edit } from '../collections/ordered-map.ts';
 import { type Accounting, changeChunkBytes, changeOverheadBytes, chunkOverheadBytes } from '../limits.ts';
 import { logBlockBytes } from '../pages/block.ts';
 import { Digest, isSameHash, zeroDigest } from '../state/digest.ts';
-import { columnsHash } from '../state/entry-digest.ts';
+import { columnsHash } from '../state/entry-hash.ts';
 import type { Column, Lanes } from '../values/value.ts';
 import {
   type ChangeBlock,
@@ -26,6 +26,7 @@ import {
 import { linkChange } from './change-links.ts';
 import { chunksAbove, chunksBackIn, type ChunkTree, treeOf, withChunk } from './chunk-tree.ts';
 import type { TrimmedChannels } from './trimmed-channels.ts';
+import type { Plain } from '../codec/packed.ts';
 
 // A tenant's changes, oldest first, for watches and queries of the past.
 
@@ -188,3 +189,17 @@ export function* changesBack(
 
 /** The timestamp of the oldest retained change, if there is one. It reads no segment. */
 export const oldestChangeUs = (log: ChangeLog): number | undefined => (log.full ?? openTree(log))?.firstTimestamp;
+
+function trimmedPlain({ others, positions }: TrimmedChannels): Plain {
+  const plain = [others];
+  for (const [channel, position] of positions) plain.push(channel, position);
+  return plain;
+}
+
+export const changeLogPlain = (log: ChangeLog): Plain => ({
+  floor: log.floor,
+  link: new Digest(log.floorLink.a, log.floorLink.b, log.floorLink.c, log.floorLink.d).hex(),
+  retainBytes: log.retainBytes,
+  retainSeconds: log.retainSeconds,
+  ...(log.trimmed !== null && { trimmed: trimmedPlain(log.trimmed) }),
+});

@@ -1,12 +1,11 @@
 import { isSameHash } from '../state/digest.ts';
-import { columnsHash } from '../state/entry-digest.ts';
+import { columnsHash } from '../state/entry-hash.ts';
 import type { Column } from '../values/value.ts';
 import type { ChangeView } from './change-chunk.ts';
 import { FilterIndex } from './filter-index.ts';
-import { type ChangeReading, layoutOf } from './read-changes.ts';
-
-/** A computation that yields the work it has done since its last pause, in units of about a microsecond. */
-export type Working<T> = Generator<number, T, undefined>;
+import type { ChangeReading } from './read-changes.ts';
+import { layoutOf } from '../state/make-table.ts';
+import type { Working } from './change-types.ts';
 
 /** Work after which routing pauses. */
 const pauseWork = 512;

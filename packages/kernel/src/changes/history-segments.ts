@@ -5,7 +5,7 @@ import { Block, takeBlock } from '../pages/block.ts';
 import { readLinked } from '../segments/linked-value.ts';
 import type { PageCache } from '../segments/page-cache.ts';
 import { Digest } from '../state/digest.ts';
-import { columnsHash } from '../state/entry-digest.ts';
+import { columnsHash } from '../state/entry-hash.ts';
 import type { Column } from '../values/value.ts';
 import type { FilledBlock, FullChunk } from './change-chunk.ts';
 import { type ChunkNode, isChunk } from './chunk-tree.ts';

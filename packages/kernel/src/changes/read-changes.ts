@@ -1,10 +1,8 @@
-import { err, ok, type Result } from '@kimberlite/base';
-import { columnLayout } from '../state/make-table.ts';
-import { isRecord } from '../values/canonical-json.ts';
+import type { Result } from '@kimberlite/base';
+import { layoutOf } from '../state/make-table.ts';
 import { showRow } from '../values/cell.ts';
 import { changesOf } from './change-log.ts';
-import type { WriteToLog } from '../effect.ts';
-import { type ColumnsHash, columnsHash } from '../state/entry-digest.ts';
+import { type ColumnsHash, columnsHash } from '../state/entry-hash.ts';
 import type { KernelError } from '../error.ts';
 import { resumeAfterLost } from '../restore/lost-positions.ts';
 import { namedKey, tenantKey } from '../values/key.ts';
@@ -15,18 +13,15 @@ import { segmentReads } from '../segments/page-cache.ts';
 import type { Predicate } from '../query/predicate.ts';
 import type { Where } from '../query/query-types.ts';
 import { digestOf } from '../query/result-digest.ts';
-import { invalidCommand } from '../rejections/invalid-input.ts';
-import { messagesTable } from '../state/internal-tables.ts';
+import { messagesTable } from '../runs/change-entries.ts';
 import type { KernelState, TableState } from '../state/state.ts';
-import { checkLabel } from '../validation/validate-delivery.ts';
-import { isSystemTable, validateQuery } from '../validation/validate-query.ts';
 import type { Column, Row, StoredRow } from '../values/value.ts';
 import type { ChangeView } from './change-chunk.ts';
 import { type ChangeMatcher, changeMatcher } from './change-matcher.ts';
 import { anyTable, type Channel, channelOf, trimmedThrough } from './trimmed-channels.ts';
 import { typesProblem } from '../constraints/expected-types.ts';
 import type { ExpectedTypes } from '../values/column-types.ts';
-import { checkWithTypes } from '../validation/validate-types.ts';
+import type { Change, ChangeFilter, ChangePlace, ChangesRead } from './change-types.ts';
 
 const hashesOfReferences = new WeakMap<TableState['references'], number>();
 
@@ -35,79 +30,6 @@ function referencesHash(references: TableState['references']): number {
   hashesOfReferences.set(references, hash);
   return hash;
 }
-
-/** Selects the changes of a tenant that a watch receives. */
-export interface ChangeFilter {
-  readonly tenantId: number;
-  /** Null selects all tables. */
-  readonly table: string | null;
-  /** Matches a change if the row satisfies it before or after. Requires `table`. */
-  readonly where?: Where;
-  /** Ends the watch if a column of `where` has another type. Typed tables set it. Needs protocol version 4. */
-  readonly types?: ExpectedTypes;
-  /** Selects the messages of this topic instead of changes. Requires that `table` is null. */
-  readonly topic?: string;
-  /** Selects the direct messages to this inbox instead of changes. Requires that `table` is null. */
-  readonly inbox?: string;
-}
-
-/** Validates a watch filter by the rules for queries. Accepts a value of any type. */
-export function validateChangeFilter(value: unknown): Result<ChangeFilter, KernelError> {
-  const problem = (message: string): Result<never, KernelError> => err(invalidCommand('', message));
-  if (!isRecord(value)) return problem('a watch must be an object with tenantId and table');
-  if (value['types'] !== undefined) return checkWithTypes(value, validateChangeFilter);
-  const { tenantId, table = null, where, topic, inbox, ...others } = value;
-  if (Object.keys(others).length > 0)
-    return problem(
-      `unknown watch field ${JSON.stringify(Object.keys(others)[0]?.slice(0, 64))}; expected tenantId, table or where`,
-    );
-  if (table === null && where !== undefined)
-    return problem('where needs a table, because columns differ between tables; specify table or omit where');
-  if (isSystemTable(table)) return problem(`system table ${table} cannot be watched; watch a user table`);
-  const query = validateQuery({ tenantId, table: table ?? 'any', ...(where === undefined ? {} : { where }) });
-  if (!query.ok) return query;
-  const filter = { tenantId: query.value.tenantId, table: table === null ? null : query.value.table };
-  if (topic !== undefined || inbox !== undefined) {
-    if (table !== null || (topic !== undefined && inbox !== undefined))
-      return problem('specify only one of table, topic and inbox');
-    const field = topic === undefined ? 'inbox' : 'topic';
-    const label = checkLabel(value[field], field);
-    return label.ok ? ok({ [field]: label.value, ...filter }) : label;
-  }
-  return ok(query.value.where === undefined ? filter : { ...filter, where: query.value.where });
-}
-
-/** A reader's progress in a change log. */
-export interface ChangePlace {
-  /** All changes up to and including this position have been read. */
-  readonly through: number;
-  /** The number of changes read from position `through + 1`, if its changes span several batches. */
-  readonly taken: number;
-}
-
-/** A change with decoded rows. */
-export interface Change {
-  readonly position: number;
-  /** Microseconds since 1970. */
-  readonly timestamp: number;
-  /** The session of the client that made the change. */
-  readonly session: number;
-  readonly table: string;
-  /** `drop` means that the table was dropped with all its rows. */
-  readonly change: WriteToLog['change'];
-  readonly before: Row | null;
-  readonly after: Row | null;
-  /** The table's columns at the time of the change. */
-  readonly columns: readonly Column[];
-}
-
-export type ChangesRead =
-  /** The next batch and the place to resume from. More changes may follow. */
-  | { readonly type: 'changes'; readonly changes: readonly Change[]; readonly next: ChangePlace }
-  /** The requested changes are no longer retained. History resumes after `oldest`; null if the tenant is gone. */
-  | { readonly type: 'gone'; readonly oldest: number | null }
-  /** The table was altered and `where` is no longer valid for it, so no further change can match. */
-  | { readonly type: 'unfit'; readonly message: string };
 
 type Gone = Extract<ChangesRead, { readonly type: 'gone' }>;
 
@@ -297,15 +219,6 @@ export class ChangeReading {
     this.testWork = 1 + (matcher?.extraWork ?? 0);
     return matcher;
   }
-}
-
-const layouts = new WeakMap<readonly Column[], ReturnType<typeof columnLayout>>();
-
-/** The layout of a change's rows, which all readings share. */
-export function layoutOf(columns: readonly Column[]): ReturnType<typeof columnLayout> {
-  const layout = layouts.get(columns) ?? columnLayout(columns, [0]);
-  layouts.set(columns, layout);
-  return layout;
 }
 
 export function showChange(view: ChangeView): Change {

@@ -4,13 +4,21 @@ import type { Effect } from '../effect.ts';
 import { changeBytesMax, changeBytesPerTenantDefault, elasticHistory, trimmedChunksMax } from '../limits.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
-import { changeLogPlain, digestEntity, part } from '../state/entry-digest.ts';
+import {
+  appendChange,
+  type ChangeLog,
+  changeLogPlain,
+  closeChunk,
+  emptyChangeLog,
+  historyBytes,
+  startsChunk,
+} from './change-log.ts';
+import { digestEntity, part } from '../state/entry-hash.ts';
 import { isInternalTable, readyActionsTable } from '../state/internal-tables.ts';
 import { copyChangeLog } from '../state/mutable-copies.ts';
 import { effectiveBudgetBytes, type TableState } from '../state/state.ts';
 import { tenantKey } from '../values/key.ts';
 import { ChangeView, type FullChunk, type RowChange, wholeChangeBytes } from './change-chunk.ts';
-import { appendChange, type ChangeLog, closeChunk, emptyChangeLog, historyBytes, startsChunk } from './change-log.ts';
 import { chunksAbove, treeAbove } from './chunk-tree.ts';
 import { examinedChunksMax, needsExamining, withTrimmed } from './trimmed-channels.ts';
 import { noteChangedRow } from '../move/journal.ts';

@@ -2,7 +2,7 @@ import { isNatural } from '@kimberlite/base';
 import type { Plain } from '../codec/packed.ts';
 import type { Block } from '../pages/block.ts';
 import { valueLengthBytes } from '../pages/record.ts';
-import { messagesTable } from '../state/internal-tables.ts';
+import { messagesTable } from '../runs/change-entries.ts';
 import { RowView } from '../values/row-view.ts';
 import { changeEnd, type FullChunk, keyEnd, positionAt, shapeAt } from './change-chunk.ts';
 import { rowEnd } from './row-difference.ts';

@@ -2,14 +2,8 @@ import { bytesEqual, isNatural } from '@kimberlite/base';
 import { typeProblem } from '../constraints/altered-constraints.ts';
 import { parentKeys, referenceIndexes } from '../constraints/links.ts';
 import { beginCopies, makeAlteration } from '../constraints/rewrite.ts';
-import {
-  type AlterationFailure,
-  allReferences,
-  type ReplacedSetting,
-  type StoredCheck,
-  type StoredReference,
-  withSchema,
-} from '../constraints/schema.ts';
+import type { AlterationFailure, ReplacedSetting, StoredCheck, StoredReference } from '../state/schema-records.ts';
+import { allReferences, withSchema } from '../constraints/schema.ts';
 import { constraintsPlain } from '../state/entry-digest.ts';
 import type { TableState } from '../state/state.ts';
 import { isName } from '../validation/name.ts';

@@ -1,12 +1,12 @@
 import { bytesEqual, isNatural } from '@kimberlite/base';
 import { readFolding } from '../values/case-folding.ts';
 import { isRecord } from '../values/canonical-json.ts';
-import { readProgress } from '../derived/background-build.ts';
+import { type ProjectionState, readProgress } from '../state/derived.ts';
 import { projectionPlain } from '../state/entry-digest.ts';
 import { namedKey } from '../values/key.ts';
 import type { OrderedMap } from '../collections/ordered-map.ts';
 import { type Plain, pack } from './packed.ts';
-import { makeProjection, type ProjectionState } from '../derived/projection.ts';
+import { makeProjection } from '../derived/projection.ts';
 import type { TableState } from '../state/state.ts';
 import { checkDefinition } from '../validation/validate-projection.ts';
 import { checkMembers } from '../validation/validate-value.ts';

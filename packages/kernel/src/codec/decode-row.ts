@@ -5,7 +5,7 @@ import { beginReadCopies } from './decode-constraints.ts';
 import { changeCopies, isCopied, rekeyProblem } from '../constraints/rewrite.ts';
 import { canonicalJson, isJsonValue, parseCanonicalJson } from '../values/canonical-json.ts';
 import { toCell } from '../values/cell.ts';
-import { includes } from '../derived/background-build.ts';
+import { includes } from '../state/derived.ts';
 import { moveExpiry } from '../state/expiry.ts';
 import { rowKey } from '../derived/index-entry.ts';
 import { tenantKey } from '../values/key.ts';

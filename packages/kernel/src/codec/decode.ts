@@ -9,20 +9,12 @@ import { ChangeReader } from '../changes/change-codec.ts';
 import { readColumns } from './decode-columns.ts';
 import { readProjection } from './decode-projection.ts';
 import { isDropped } from '../values/columns.ts';
-import { noteProgress, readProgress } from '../derived/background-build.ts';
+import { noteProgress } from '../derived/background-build.ts';
+import { readProgress } from '../state/derived.ts';
 import { Digest, isSameHash } from '../state/digest.ts';
-import {
-  changeLogPlain,
-  columnsHash,
-  constraintsKey,
-  digestEntity,
-  indexPlain,
-  type Part,
-  part,
-  projectionPlain,
-  tablePlain,
-  tenantPlain,
-} from '../state/entry-digest.ts';
+import { type ChangeLog, changeLogPlain, historyBytes } from '../changes/change-log.ts';
+import { constraintsKey, indexPlain, projectionPlain, tablePlain, tenantPlain } from '../state/entry-digest.ts';
+import { columnsHash, digestEntity, type Part, part } from '../state/entry-hash.ts';
 import { internalColumns, isInternalTable, isMoveTable, moveTableColumns } from '../state/internal-tables.ts';
 import { countWindow } from '../state/idempotency.ts';
 import { addOutcome, emptyWindow } from '../state/idempotency-window.ts';
@@ -30,7 +22,7 @@ import { intOfKey, namedKey, tenantKey, utf8Key } from '../values/key.ts';
 import type { Outcome } from '../outcome.ts';
 import { type PackedReader, type Plain, tags } from './packed.ts';
 import { readLineage } from '../restore/lineage.ts';
-import { readRestored } from '../restore/restore.ts';
+import { readRestored } from '../restore/position-gaps.ts';
 import { readRevocation } from '../state/revocations.ts';
 import { type IndexState, makeTenant, type Pause, type Rate } from '../state/state.ts';
 import { checkPrimaryKey } from '../validation/validate-schema.ts';
@@ -39,7 +31,6 @@ import { isName } from '../validation/name.ts';
 import type { Column } from '../values/value.ts';
 import { type PartialState, malformed } from './partial-state.ts';
 import { readRow } from './decode-row.ts';
-import { type ChangeLog, historyBytes } from '../changes/change-log.ts';
 import { idempotencyIdBytesMax } from '../limits.ts';
 import { emptyEntries } from '../pages/entry-map.ts';
 import { buildOutcome, decodeOutcome, type OutcomeView } from '../state/outcome-record.ts';

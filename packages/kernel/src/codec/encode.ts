@@ -2,26 +2,22 @@ import { assert } from '@kimberlite/base';
 import { changeEnd, type Shape, shapesOf } from '../changes/change-chunk.ts';
 import { changeKeyBytes, ChangeWriter } from '../changes/change-codec.ts';
 import { Relinker } from '../changes/change-links.ts';
-import { type ChangeLog, chunksOf } from '../changes/change-log.ts';
+import { type ChangeLog, changeLogPlain, chunksOf } from '../changes/change-log.ts';
 import { catchUpRecordsMin, chunkBytes, recordBytesMax, tablesPerChunkMax } from '../limits.ts';
 import type { ByteMap } from '../pages/byte-map.ts';
 import { keyAt, keyLengthAt, keyOffset, type Memory, valueEnd } from '../pages/record.ts';
 import { Digest } from '../state/digest.ts';
 import {
-  changeLogPlain,
   constraintsKey,
   constraintsPlain,
-  digestEntity,
   headerPlain,
   indexPlain,
   outcomePlain,
-  type Part,
-  part,
   projectionPlain,
-  rowSeed,
   tablePlain,
   tenantPlain,
 } from '../state/entry-digest.ts';
+import { digestEntity, type Part, part, rowSeed } from '../state/entry-hash.ts';
 import { digestOutcome, OutcomeView } from '../state/outcome-record.ts';
 import { revocationPlain } from '../state/revocations.ts';
 import type { KernelState, TableState } from '../state/state.ts';

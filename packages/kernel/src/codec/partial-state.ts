@@ -1,11 +1,10 @@
 import { assert } from '@kimberlite/base';
 import type { ChangeReader } from '../changes/change-codec.ts';
 import type { ChangeLog } from '../changes/change-log.ts';
-import type { Unfinished } from '../derived/background-build.ts';
+import type { ProjectionState, Unfinished } from '../state/derived.ts';
 import { Digest } from '../state/digest.ts';
 import type { IdempotencyWindow } from '../state/idempotency-window.ts';
 import { type Edit, newEdit, OrderedMap } from '../collections/ordered-map.ts';
-import type { ProjectionState } from '../derived/projection.ts';
 import { type IndexState, initialState, type KernelState, type TableState, type TenantState } from '../state/state.ts';
 
 // What a decoder has read so far.

@@ -9,7 +9,8 @@ import {
 } from '../constraints/altered-constraints.ts';
 import { changedColumn } from '../constraints/changed-column.ts';
 import { isReferenceIndex } from '../constraints/relations.ts';
-import { type Schema, withSchema } from '../constraints/schema.ts';
+import type { Schema } from '../state/schema-records.ts';
+import { withSchema } from '../constraints/schema.ts';
 import type { KernelError } from '../error.ts';
 import { columnPlacesMax, columnsMax } from '../limits.ts';
 import type { DerivedName } from '../rejections/reject-common.ts';

@@ -2,20 +2,14 @@ import { assert } from '@kimberlite/base';
 import { foldingToStore } from '../values/case-folding.ts';
 import { columnNames } from '../values/columns.ts';
 import type { CreateIndex, DropIndex } from '../command.ts';
-import {
-  fill,
-  continueBuild,
-  forgetWork,
-  isUnfinished,
-  newlyDerived,
-  noteProgress,
-  rowsAtOnce,
-} from '../derived/background-build.ts';
+import { continueBuild, fill, forgetWork, noteProgress, rowsAtOnce } from '../derived/background-build.ts';
+import { isUnfinished, newlyDerived } from '../state/derived.ts';
 import { isReferenceIndex } from '../constraints/relations.ts';
 import { rekeyingProblem } from '../constraints/rewrite.ts';
 import { Digest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
-import { digestEntity, indexPlain, part } from '../state/entry-digest.ts';
+import { digestEntity, part } from '../state/entry-hash.ts';
+import { indexPlain } from '../state/entry-digest.ts';
 import type { KernelError } from '../error.ts';
 import { entryParts, entryProblem, fitsRowCount } from '../derived/index-entry.ts';
 import { namedKey } from '../values/key.ts';

@@ -1,24 +1,18 @@
 import { assert, isInForce } from '@kimberlite/base';
 import type { CreateProjection, DropProjection } from '../command.ts';
-import {
-  fill,
-  continueBuild,
-  forgetWork,
-  isUnfinished,
-  newlyDerived,
-  noteProgress,
-  rowsAtOnce,
-} from '../derived/background-build.ts';
+import { continueBuild, fill, forgetWork, noteProgress, rowsAtOnce } from '../derived/background-build.ts';
+import { isUnfinished, newlyDerived, type ProjectionState } from '../state/derived.ts';
 import { Digest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
-import { digestEntity, part, projectionPlain } from '../state/entry-digest.ts';
+import { digestEntity, part } from '../state/entry-hash.ts';
+import { projectionPlain } from '../state/entry-digest.ts';
 import type { KernelError } from '../error.ts';
 import { foldingToStore } from '../values/case-folding.ts';
 import { namedKey } from '../values/key.ts';
 import { projectionsPerTableMax } from '../limits.ts';
 import type { Edit } from '../collections/ordered-map.ts';
 import { GroupRows } from '../derived/group-rows.ts';
-import { changeGroup, groupGrowth, makeProjection, type ProjectionState } from '../derived/projection.ts';
+import { changeGroup, groupGrowth, makeProjection } from '../derived/projection.ts';
 import { type Plain, Prepacked } from '../codec/packed.ts';
 import { withPinnedPaths } from '../query/json-path.ts';
 import type { Where } from '../query/query-types.ts';

@@ -5,7 +5,8 @@ import { dropChangeLog, recordChange, setRetention, tableDropped } from '../chan
 import type { CreateTable, CreateTenant, DeleteTenant, DropTable, SetQuota, SetRetention } from '../command.ts';
 import { Digest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
-import { digestEntity, part, tablePlain, tenantPlain } from '../state/entry-digest.ts';
+import { digestEntity, part } from '../state/entry-hash.ts';
+import { tablePlain, tenantPlain } from '../state/entry-digest.ts';
 import type { KernelError } from '../error.ts';
 import { eraseTenantNames } from '../state/erase-outcomes.ts';
 import { forgetTimer } from '../state/expiry.ts';

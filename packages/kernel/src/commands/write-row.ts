@@ -2,7 +2,7 @@ import { assert } from '@kimberlite/base';
 import { recordChange } from '../changes/record-change.ts';
 import { constraintProblem, isConstrained } from '../constraints/enforce.ts';
 import { changeCopies, isCopied } from '../constraints/rewrite.ts';
-import { includes } from '../derived/background-build.ts';
+import { includes } from '../state/derived.ts';
 import { entryParts, entryProblem, indexEntryKey, spellingProblem } from '../derived/index-entry.ts';
 import { moveInProjections, projectionsGrowth } from '../derived/projection.ts';
 import type { KernelError } from '../error.ts';

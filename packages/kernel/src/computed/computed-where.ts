@@ -4,14 +4,13 @@ import type { KernelError } from '../error.ts';
 import { withComputedColumns } from '../query/joined-table.ts';
 import type { Joins } from '../query/joins.ts';
 import { Matcher } from '../query/matcher.ts';
-import { type ComputedTest, conjunctsOf, placesIn, type Predicate } from '../query/predicate.ts';
+import { type ProbedTest, conjunctsOf, placesIn, type Predicate, type Probe } from '../query/predicate.ts';
 import type { Where } from '../query/query-types.ts';
 import type { RelatedTables } from '../query/related-tables.ts';
-import type { Probe } from '../query/related-test.ts';
 import { compileRelated } from '../query/related-where.ts';
 import type { QueryTable } from '../state/state.ts';
 
-function computedTest(joins: Joins, predicate: Predicate): ComputedTest {
+function computedTest(joins: Joins, predicate: Predicate): ProbedTest<'computed'> {
   const { effort, table } = joins;
   const gatherer = joins.gathererOf([...new Set(placesIn(predicate))]);
   const probe = (): Probe => {

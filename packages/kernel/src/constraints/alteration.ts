@@ -1,5 +1,6 @@
 import { assert, isInForce } from '@kimberlite/base';
-import { fill, isUnfinished, rowsAtOnce } from '../derived/background-build.ts';
+import { fill, rowsAtOnce } from '../derived/background-build.ts';
+import { isUnfinished } from '../state/derived.ts';
 import type { KernelError } from '../error.ts';
 import { alterationBytesPerRow, schemaBytesMax } from '../limits.ts';
 import { alterationProblem, type Violation } from '../rejections/build-problem.ts';
@@ -7,7 +8,8 @@ import { existingRowViolation } from '../rejections/reject-constraint.ts';
 import { rowTooLarge } from '../rejections/reject-row.ts';
 import { Digest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
-import { constraintsKey, constraintsPlain, digestEntity, part, tablePlain } from '../state/entry-digest.ts';
+import { constraintsKey, constraintsPlain, tablePlain } from '../state/entry-digest.ts';
+import { digestEntity, part } from '../state/entry-hash.ts';
 import type { TableState } from '../state/state.ts';
 import { canonicalJson } from '../values/canonical-json.ts';
 import { toJson } from '../values/cell.ts';
@@ -27,7 +29,7 @@ import {
   ownAlteration,
   rekeyedIndexes,
 } from './rewrite.ts';
-import type { Alteration, AlterationFailure } from './schema.ts';
+import type { Alteration, AlterationFailure } from '../state/schema-records.ts';
 import { noteRedefined } from '../move/journal.ts';
 
 // Gives a table another schema. If its rows must be checked or rewritten, a scan does that in slices, as an index build does.

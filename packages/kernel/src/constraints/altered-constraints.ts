@@ -16,10 +16,11 @@ import type { Draft } from '../state/draft.ts';
 import type { TableState } from '../state/state.ts';
 import { whereProblem } from '../validation/validate-where.ts';
 import { foldingToStore } from '../values/case-folding.ts';
-import { columnNames, isNullable, keyNames } from '../values/columns.ts';
+import { columnNames, keyNames } from '../values/columns.ts';
+import { isNullable } from '../values/column-types.ts';
 import type { Column } from '../values/value.ts';
 import { inverseRelations } from './relations.ts';
-import type { StoredCheck, StoredReference } from './schema.ts';
+import type { StoredCheck, StoredReference } from '../state/schema-records.ts';
 import { renameConditions } from '../query/where-tree.ts';
 
 // The references and checks that a table has after an AlterTable.

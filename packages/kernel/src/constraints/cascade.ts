@@ -10,7 +10,8 @@ import type { RowView } from '../values/row-view.ts';
 import { shownKeyOf } from '../values/shown-key.ts';
 import type { Column, Row } from '../values/value.ts';
 import { type Child, firstChild, keyPartsOf, linkedTable } from './relations.ts';
-import { allReferences, type StoredReference } from './schema.ts';
+import { allReferences } from './schema.ts';
+import type { StoredReference } from '../state/schema-records.ts';
 
 type Failure = KernelError | undefined;
 

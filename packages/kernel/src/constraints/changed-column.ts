@@ -6,7 +6,7 @@ import { type ChangeProblem, invalidChange } from '../rejections/reject-constrai
 import { wrongValueType } from '../rejections/reject-row.ts';
 import type { TableState } from '../state/state.ts';
 import { keptValue, toCell } from '../values/cell.ts';
-import { isNullable } from '../values/columns.ts';
+import { isNullable } from '../values/column-types.ts';
 import { conversions, convertCell } from '../values/conversions.ts';
 import type { Cell, Column } from '../values/value.ts';
 

@@ -13,7 +13,8 @@ import { shownKeyOf } from '../values/shown-key.ts';
 import type { Column } from '../values/value.ts';
 import { linkedTable, parentKeyOf, parentOf } from './relations.ts';
 import { asAltered, isViolation, rekeyProblem } from './rewrite.ts';
-import { allReferences, type StoredReference } from './schema.ts';
+import { allReferences } from './schema.ts';
+import type { StoredReference } from '../state/schema-records.ts';
 import { type Tested, valueViolation } from './value-rules.ts';
 
 // Tests a row that is about to be written against its table's constraints, and against those of an alteration in progress.

@@ -5,7 +5,7 @@ import { ambiguousRelation } from '../rejections/reject-constraint.ts';
 import type { IndexState, KernelState, TableState } from '../state/state.ts';
 import { afterPrefix, namedKey, nullPart } from '../values/key.ts';
 import type { Column, StoredRow } from '../values/value.ts';
-import type { StoredReference } from './schema.ts';
+import type { StoredReference } from '../state/schema-records.ts';
 
 // Follows references in both directions. A parent is found by its primary key. Its children are found by the start of their own
 // primary key, or else in an index that the kernel keeps for the reference's columns.

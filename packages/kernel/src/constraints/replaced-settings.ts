@@ -4,7 +4,7 @@ import { digestOf } from '../query/result-digest.ts';
 import type { TableState } from '../state/state.ts';
 import { isDropped } from '../values/columns.ts';
 import type { Column, ColumnType } from '../values/value.ts';
-import type { ReplacedSetting, Schema } from './schema.ts';
+import type { ReplacedSetting, Schema } from '../state/schema-records.ts';
 import { checkId, columnId, columnTypeId, referenceId, renamedId } from './setting-ids.ts';
 
 // A table remembers the settings that it no longer has, so that `migrate` can tell an older definition from a newer one.

@@ -16,7 +16,7 @@ import { convertCell } from '../values/conversions.ts';
 import { cellAt, isDropped, type Layout } from '../values/columns.ts';
 import type { RowView } from '../values/row-view.ts';
 import type { Column } from '../values/value.ts';
-import type { Alteration, StoredReference } from './schema.ts';
+import type { Alteration, StoredReference } from '../state/schema-records.ts';
 
 // A column's type decides the form of its cells, and its type and nullability that of its key parts. To change them, an alteration
 // builds a copy of the rows or of the affected indexes, which writes keep current, and which replaces the original at the end.

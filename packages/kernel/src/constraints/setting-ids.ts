@@ -3,7 +3,7 @@ import type { Reference } from '../command.ts';
 import type { Where } from '../query/query-types.ts';
 import { digestOf } from '../query/result-digest.ts';
 import { toCell } from '../values/cell.ts';
-import { isNullable } from '../values/columns.ts';
+import { isNullable } from '../values/column-types.ts';
 import type { Column, ColumnType } from '../values/value.ts';
 
 // A setting is a column, a reference or a check, with its name. Its id is the same in a stored table and in a validated command.

@@ -13,27 +13,9 @@ import type { TableState } from '../state/state.ts';
 import { cellAt } from '../values/columns.ts';
 import type { RowView } from '../values/row-view.ts';
 import type { Column } from '../values/value.ts';
+import type { CompiledCheck, ValueRules } from '../state/schema-records.ts';
 
 // The constraints that one row can be tested for by itself: required columns, allowed values and checks.
-
-interface CompiledCheck {
-  readonly name: string;
-  readonly places: readonly number[];
-  /** Matches the rows that violate it. */
-  readonly opposite: Predicate;
-}
-
-export interface ValueRules {
-  readonly required: readonly number[];
-  readonly listed: readonly { readonly place: number; readonly values: ReadonlySet<string> }[];
-  readonly checks: readonly CompiledCheck[];
-  /** Matches the rows that violate any check. One matcher decodes each value once. */
-  readonly opposite: Matcher;
-  /** The work of testing a row, apart from values that are read whole. */
-  readonly work: number;
-  /** By place, how often such a value is read: once to decode it, and once for each search in it. */
-  readonly passes: ReadonlyMap<number, number>;
-}
 
 function countPasses(predicate: Predicate): ReadonlyMap<number, number> {
   const passes = new Map<number, number>();

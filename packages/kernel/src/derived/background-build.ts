@@ -1,6 +1,5 @@
 import { assert } from '@kimberlite/base';
 import { buildProblem } from '../rejections/build-problem.ts';
-import { isRecord } from '../values/canonical-json.ts';
 import { Digest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
 import type { KernelError } from '../error.ts';
@@ -9,45 +8,11 @@ import { workRowsMax, workRowsPerOp } from '../limits.ts';
 import { spentIn, type TableState } from '../state/state.ts';
 import type { RowView } from '../values/row-view.ts';
 import type { StoredRow } from '../values/value.ts';
+import { type Derived, isUnfinished } from '../state/derived.ts';
 
 // Indexes and projections are derived from a table's rows and updated with each write. On a large table they are built
 // in slices: they include every row written after their creation, and add the older rows in key order. `created` and
 // `filled` therefore determine which rows they include, and are enough to resume a build after a restart.
-
-export interface Derived {
-  readonly kind: 'index' | 'projection';
-  readonly key: string;
-  readonly tenantId: number;
-  /** Name of the source table. */
-  readonly table: string;
-  /** Position of the command that created it. */
-  readonly created: number;
-  /** The last key that the build has reached, or null once it is complete. */
-  filled: string | null;
-  /** Why the build failed, or null. After a failure it stays empty until it is dropped. */
-  problem: string | null;
-}
-
-export const newlyDerived = { filled: '', problem: null } as const;
-
-/** Whether the index or projection includes the row with this key and version. */
-export const includes = ({ created, filled, problem }: Derived, key: string, version: number): boolean =>
-  filled === null || (problem === null && (version > created || key <= filled));
-
-export const isUnfinished = ({ filled, problem }: Derived): boolean => filled !== null && problem === null;
-
-/** The encoded progress of a build. Both fields are omitted once it is complete. */
-export const progressPlain = ({ filled, problem }: Derived) => ({
-  filled: filled ?? undefined,
-  problem: problem ?? undefined,
-});
-
-/** The inverse of `progressPlain`. */
-export function readProgress(value: unknown): { readonly filled?: string; readonly problem?: string } {
-  if (!isRecord(value) || typeof value['filled'] !== 'string') return {};
-  const { filled, problem } = value;
-  return typeof problem === 'string' ? { filled, problem } : { filled };
-}
 
 /** Adds up to `rowsMax` of the remaining rows in key order. Stops at a row that is rejected, and returns the error. */
 export function fill(
@@ -78,12 +43,6 @@ export function rowsAtOnce(draft: Draft, table: TableState): number {
   draft.spent = { ...spent, filled: spent.filled + rows };
   assert(rows >= 0, 'an op stays within its build limit');
   return rows;
-}
-
-/** A build in progress. For an alteration, `key` is that of its table. */
-export interface Unfinished {
-  readonly kind: Derived['kind'] | 'alteration';
-  readonly key: string;
 }
 
 /** Builds run in order of creation. One command can create several. */

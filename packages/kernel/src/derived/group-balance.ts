@@ -9,7 +9,8 @@ import type { Fold } from './aggregate.ts';
 import { isBeyond, valuesPrefix } from './group-rows.ts';
 import { changeTotals, emptyGroup, emptyGroupBytes, exactSumAt, foldAt, keepsValues } from './group.ts';
 import { rowKey } from './index-entry.ts';
-import { memberOf, type ProjectionState } from './projection.ts';
+import { memberOf } from './projection.ts';
+import type { ProjectionState } from '../state/derived.ts';
 
 const hash = new Digest();
 

@@ -1,9 +1,8 @@
 import { assert, ok, type Result } from '@kimberlite/base';
 import { compileGrouping, type Grouping } from './aggregate.ts';
 import { makeTable } from '../state/make-table.ts';
-import type { StoredFolding } from '../values/case-folding.ts';
 import { cellsAt } from '../values/columns.ts';
-import { type Derived, includes } from './background-build.ts';
+import { type Derived, includes, type ProjectionParts, type ProjectionState } from '../state/derived.ts';
 import type { Draft } from '../state/draft.ts';
 import type { KernelError } from '../error.ts';
 import { type CellMap, emptyGroup, longestKey, readCells, shownCells } from './group.ts';
@@ -14,8 +13,7 @@ import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
 import { type Plain, Prepacked } from '../codec/packed.ts';
 import { Matcher } from '../query/matcher.ts';
 import { compileWhere } from '../query/compile-where.ts';
-import { placesIn, type Predicate } from '../query/predicate.ts';
-import type { Aggregates, Where } from '../query/query-types.ts';
+import { placesIn } from '../query/predicate.ts';
 import { rowTooLarge } from '../rejections/reject-row.ts';
 import type { QueryTable, TableState } from '../state/state.ts';
 import type { Cell, StoredRow } from '../values/value.ts';
@@ -24,32 +22,6 @@ import type { Cell, StoredRow } from '../values/value.ts';
 // encoding holds only the definition, and decoding rebuilds the groups from the rows.
 
 export type GroupTable = TableState<OrderedMap<StoredRow>>;
-
-/** A projection's definition, as given in its command. */
-export interface ProjectionParts extends StoredFolding {
-  readonly name: string;
-  readonly where: Where | undefined;
-  readonly groupBy: readonly string[];
-  readonly aggregates: Aggregates;
-}
-
-/** A projection. Key: `namedKey(tenantId, name)`. */
-export interface ProjectionState extends Derived, Omit<ProjectionParts, 'where'> {
-  edit: Edit | null;
-  /**
-   * Kept packed: an empty record takes a few bytes packed but over fifty as an object, and every step of the build
-   * hashes it again.
-   */
-  readonly where: Prepacked | undefined;
-  readonly grouping: Grouping;
-  /** Places of the columns it names. */
-  readonly places: ReadonlySet<number>;
-  readonly predicate: Predicate;
-  /** Derived: its groups, as the table that queries see. */
-  view: TableState<GroupRows>;
-  /** Derived: bytes of its groups. */
-  groupBytes: number;
-}
 
 /** An empty set of groups, as a table that queries can read. */
 export const groupTable = (

@@ -1,15 +1,10 @@
 import { type Plain, PackedWriter } from '../codec/packed.ts';
-import type { ProjectionState } from '../derived/projection.ts';
+import type { ProjectionState } from '../state/derived.ts';
 import { lineageOf } from '../restore/lineage.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
-import {
-  changeLogPlain,
-  columnsHash,
-  constraintsPlain,
-  indexPlain,
-  projectionPlain,
-  tenantPlain,
-} from '../state/entry-digest.ts';
+import { changeLogPlain } from '../changes/change-log.ts';
+import { constraintsPlain, indexPlain, projectionPlain, tenantPlain } from '../state/entry-digest.ts';
+import { columnsHash } from '../state/entry-hash.ts';
 import { findTenant, type IndexState, type KernelState, type TableState, type TenantState } from '../state/state.ts';
 import { tenantKey } from '../values/key.ts';
 

@@ -1,25 +1,14 @@
 import { isHex128, isNatural } from '@kimberlite/base';
 import type { Plain } from '../codec/packed.ts';
-import type { PartialState } from '../codec/partial-state.ts';
 import { Digest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
-import { digestEntity, part } from '../state/entry-digest.ts';
-import { moveTurn, turnKey } from '../state/expiry.ts';
-import type { KernelState } from '../state/state.ts';
+import { digestEntity, part } from '../state/entry-hash.ts';
+import { moveTurn, type Timers, turnKey } from '../state/expiry.ts';
+import type { KernelState, MoveRecord } from '../state/state.ts';
 import { isEndpoints } from '../validation/validate-move.ts';
 import { isRecord } from '../values/canonical-json.ts';
 import { tenantKey } from '../values/key.ts';
-import type { MovePhase, MoveStatus } from './move-types.ts';
-
-/** A cluster's record of a tenant's latest move. Records have their own limit, and do not count against the budget. */
-export type MoveRecord = Omit<MoveStatus, 'rows' | 'usedBytes'> & {
-  /** The position of the command that created it. */
-  readonly since: number;
-  /** No copy from this position on has been activated here. Null unless the phase is `arriving` or `discarded`. */
-  readonly idleSince: number | null;
-  /** The latest `arrived` record before this one, whose source may still ask whether it can finish. */
-  readonly arrival: MoveRecord | null;
-};
+import type { MovePhase } from './move-types.ts';
 
 /** Whether a phase has steps left. The tenant then exists, and links to the record. */
 const isUnfinished: Readonly<Record<MovePhase, boolean>> = {
@@ -90,7 +79,7 @@ const memberTests: Readonly<Record<keyof MoveRecord, Test>> = {
 };
 
 /** Adds a record of an encoded state, after all tenants. Returns false if it is malformed. */
-export function readMove(into: PartialState, key: string, plain: Plain): boolean {
+export function readMove(into: Timers & Pick<Draft, 'moves' | 'digest'>, key: string, plain: Plain): boolean {
   if (!fits(plain, memberTests)) return false;
   const record = plain as MoveRecord;
   const { tenantId, phase } = record;

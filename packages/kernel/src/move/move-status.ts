@@ -1,9 +1,9 @@
 import type { Cursor } from '../collections/sorted-map.ts';
 import { makeTable } from '../state/make-table.ts';
-import { findTenant, type KernelState, type QueryTable } from '../state/state.ts';
+import { findTenant, type KernelState, type MoveRecord, type QueryTable } from '../state/state.ts';
 import { canonicalJson } from '../values/canonical-json.ts';
 import type { Column, StoredRow } from '../values/value.ts';
-import { findMove, type MoveRecord } from './move-record.ts';
+import { findMove } from './move-record.ts';
 import type { MoveStatus } from './move-types.ts';
 
 type Moves = Pick<KernelState, 'moves' | 'tenants'>;

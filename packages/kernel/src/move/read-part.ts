@@ -1,10 +1,10 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import { changeEnd, type FullChunk, shapesOf } from '../changes/change-chunk.ts';
 import { ChangeWriter } from '../changes/change-codec.ts';
-import { type ChangeLog, chunksOf } from '../changes/change-log.ts';
+import { type ChangeLog, changeLogPlain, chunksOf } from '../changes/change-log.ts';
 import type { KernelError } from '../error.ts';
 import { foreignCursor, partUnavailable } from '../rejections/reject-copy.ts';
-import { changeLogPlain, outcomePlain } from '../state/entry-digest.ts';
+import { outcomePlain } from '../state/entry-digest.ts';
 import { type IdempotencyWindow, oldestOutcome } from '../state/idempotency-window.ts';
 import { findTenant, type KernelState } from '../state/state.ts';
 import { intKey, tenantKey } from '../values/key.ts';

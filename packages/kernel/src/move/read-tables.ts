@@ -1,4 +1,4 @@
-import { isUnfinished } from '../derived/background-build.ts';
+import { isUnfinished } from '../state/derived.ts';
 import { byteStringAt, keyAt, valueAt, valueEnd } from '../pages/record.ts';
 import { tablePlain } from '../state/entry-digest.ts';
 import type { KernelState, TableState } from '../state/state.ts';

@@ -12,10 +12,10 @@ import { changeBytesMax, keyBytesMax, moveTableBytesMax, revocationsMax } from '
 import { incompleteCopy, invalidPart, misplacedPart } from '../rejections/reject-copy.ts';
 import { quotaExceeded, tooManyRevocations } from '../rejections/reject-quota.ts';
 import { raisePosition } from '../restore/arrival.ts';
-import { firstPositionMax } from '../restore/restore.ts';
+import { firstPositionMax } from '../validation/validate-move.ts';
 import { changeTenant } from '../state/change-tenant.ts';
 import type { Draft } from '../state/draft.ts';
-import { part as parts } from '../state/entry-digest.ts';
+import { part as parts } from '../state/entry-hash.ts';
 import { addOutcome, findOutcome, guaranteedBytes, oldestOutcome, removeOutcome } from '../state/idempotency-window.ts';
 import { changeWindow } from '../state/idempotency.ts';
 import { decodeOutcome } from '../state/outcome-record.ts';

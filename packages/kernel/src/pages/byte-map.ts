@@ -1,8 +1,7 @@
 import { assert } from '@kimberlite/base';
 import { type Edit, forkBranch } from '../collections/ordered-map.ts';
-import type { PageCache } from '../segments/page-cache.ts';
 import { ForkedRecords } from './forked-records.ts';
-import type { Base, Moment } from './origin.ts';
+import type { Base, Moment, PageLoader } from './origin.ts';
 import { Overlay } from './overlay.ts';
 import { PageTree } from './page-tree.ts';
 import type { Page } from './page.ts';
@@ -103,7 +102,7 @@ export class ByteMap<V> extends RecordMap<V> {
     return this.lineage?.tree.origin.base ?? this.idleBase;
   }
 
-  get cache(): PageCache | null {
+  get cache(): PageLoader | null {
     return this.base?.cache ?? null;
   }
 

@@ -1,5 +1,6 @@
-import type { PageCache } from '../segments/page-cache.ts';
-import type { MapRoot } from '../segments/tree-format.ts';
+import type { Checksum } from '@kimberlite/base';
+import type { PageDirectory } from './page-directory.ts';
+import type { Page } from './page.ts';
 
 /** A point in the history of a tree's writes. */
 export interface Moment {
@@ -11,10 +12,20 @@ export interface Moment {
   readonly liveBytes: number;
 }
 
+/** What a tree needs from the cache of its stored pages. `PageCache` implements and describes it. */
+export interface PageLoader {
+  readonly defersSearches: boolean;
+  readonly round: number;
+  load(tree: PageDirectory, bound: string | undefined): Page;
+  patch(tree: PageDirectory, gap: Page, data: DataView, at: number): Page;
+  account(tree: PageDirectory): void;
+  readKeyAhead(root: MapRoot, key: string): void;
+}
+
 /** The segments that hold a tree's records as they were at one moment. */
 export interface Base extends Pick<Moment, 'writes' | 'generation'> {
   readonly root: MapRoot | null;
-  readonly cache: PageCache;
+  readonly cache: PageLoader;
 }
 
 /** Holds a tree's base. It is apart from the tree so that a new base can reach the tree's copies without keeping them alive. */
@@ -29,7 +40,7 @@ export class Origin {
 }
 
 /** Makes `root`, the content at `moment`, the base of the tree and of every copy made since. A newer base stays. */
-export function adoptBase(moment: Moment, root: MapRoot | null, cache: PageCache): void {
+export function adoptBase(moment: Moment, root: MapRoot | null, cache: PageLoader): void {
   const { writes } = moment;
   const pending: Pick<Moment, 'origin' | 'generation'>[] = [moment];
   for (const { origin, generation } of pending) {
@@ -40,4 +51,13 @@ export function adoptBase(moment: Moment, root: MapRoot | null, cache: PageCache
     for (const copy of origin.copies ?? [])
       pending.push({ origin: copy.origin, generation: Math.min(generation, copy.generation) });
   }
+}
+
+export interface MapRoot {
+  readonly name: Checksum;
+  /** 0 for a leaf. */
+  readonly height: number;
+  /** The number of records, and their bytes with 8 more for each. */
+  readonly size: number;
+  readonly liveBytes: number;
 }

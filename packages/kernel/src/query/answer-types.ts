@@ -4,18 +4,7 @@ import { namedKey } from '../values/key.ts';
 import type { ColumnType } from '../values/value.ts';
 import type { QueryState } from './prepare-query.ts';
 import { answerColumns } from './query.ts';
-import type { Query } from './query-types.ts';
-
-/** The types in the rows of an answer. */
-export interface AnswerTypes {
-  /** By column. */
-  readonly types: Readonly<Record<string, ColumnType>>;
-  /** Undefined without `with`. */
-  readonly related?: RelatedTypes | undefined;
-}
-
-/** The types in the related rows of an answer, by relation. */
-export type RelatedTypes = ReadonlyMap<string, AnswerTypes>;
+import type { AnswerTypes, Query } from './query-types.ts';
 
 function typesIn(state: QueryState, table: QueryTable | undefined, asked: Query): AnswerTypes {
   const types: Record<string, ColumnType> = { $version: 'int', $expiresAt: 'timestamp' };

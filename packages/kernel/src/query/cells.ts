@@ -1,11 +1,10 @@
 import { int64At, PackedWriter, tags } from '../codec/packed.ts';
-import { valueLengthBytes } from '../pages/record.ts';
+import { type Memory, valueLengthBytes } from '../pages/record.ts';
 import { cellAt, type Layout } from '../values/columns.ts';
 import { compareDecimalAt, decimalKey } from '../values/decimal-key.ts';
 import { type Packed, RowView } from '../values/row-view.ts';
 import type { StoredRow } from '../values/value.ts';
 import { type Comparable, comparableAt, compareValues } from './comparable.ts';
-import type { Memory } from '../pages/record.ts';
 
 /** Holds the cells of a row that is not stored with all of them packed. */
 const repacked = new PackedWriter();

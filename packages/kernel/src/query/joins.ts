@@ -12,7 +12,7 @@ import { Gatherer } from './gatherer.ts';
 import { compileRelated } from './related-where.ts';
 import type { RelatedTables } from './related-tables.ts';
 import type { Offer, Sink } from './scan.ts';
-import type { Source } from './search.ts';
+import type { AddedColumns, Source } from './search.ts';
 import { cellAt } from '../values/columns.ts';
 
 // Supplies the cells of a joined table's added columns.
@@ -64,7 +64,7 @@ class JoinedSink implements Sink, Offer {
 }
 
 /** The added columns of one joined table, in one query. */
-export class Joins {
+export class Joins implements AddedColumns {
   readonly table: JoinedTable;
   readonly effort: Effort;
   private readonly related: RelatedTables;
@@ -144,7 +144,11 @@ export class Joins {
 }
 
 /** The source with a column for each path and expression in the query. `search` and `fetchRow` then supply their cells. */
-export function withJoins(related: RelatedTables, source: Source, query: Columns): Result<Source, KernelError> {
+export function withJoins(
+  related: RelatedTables,
+  source: Omit<Source, 'joins'>,
+  query: Columns,
+): Result<Source<Joins>, KernelError> {
   const table = joinedTable(related.state, source.table, query);
   if (!table.ok) return table;
   if (table.value === source.table) return ok(source);

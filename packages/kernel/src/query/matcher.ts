@@ -10,8 +10,7 @@ import { Cells } from './cells.ts';
 import type { Comparable } from './comparable.ts';
 import { type DecodedTest, passesDecoded } from './decoded-test.ts';
 import { valueAtPath } from './json-path.ts';
-import type { Probe, RelatedTest } from './related-test.ts';
-import { type ComputedTest, type OneOf, placesIn, type Predicate, type Test } from './predicate.ts';
+import { type ProbedTest, type OneOf, placesIn, type Predicate, type Probe, type Test } from './predicate.ts';
 import { columnRules } from '../values/column-rules.ts';
 import { equal, operators, resultOf } from './operators.ts';
 
@@ -48,7 +47,7 @@ export class Matcher {
   private unfolded = '';
   private folded = '';
   private folding: Folding = 'full';
-  private probes: Map<RelatedTest | ComputedTest, Probe> | null = null;
+  private probes: Map<ProbedTest, Probe> | null = null;
 
   /** `otherPlaces` are located in `cells` as well. */
   constructor(predicate: Predicate, table: Layout, otherPlaces: readonly number[] = []) {
@@ -113,7 +112,7 @@ export class Matcher {
     return false;
   }
 
-  private probeFor(test: RelatedTest | ComputedTest): Probe {
+  private probeFor(test: ProbedTest): Probe {
     this.probes ??= new Map();
     const known = this.probes.get(test);
     if (known !== undefined) return known;

@@ -1,5 +1,5 @@
 import type { ChangeView } from '../changes/change-chunk.ts';
-import { layoutOf } from '../changes/read-changes.ts';
+import { layoutOf } from '../state/make-table.ts';
 import { PackedWriter } from '../codec/packed.ts';
 import { convertCells } from '../constraints/rewrite.ts';
 import type { TableState } from '../state/state.ts';

@@ -1,7 +1,7 @@
 import type { Comparable } from './comparable.ts';
 import type { DecodedTest } from './decoded-test.ts';
 import { type Operator, operators } from './operators.ts';
-import type { Probe, RelatedTest } from './related-test.ts';
+import type { Cells } from './cells.ts';
 
 // A `where` as it is compiled against a table.
 
@@ -27,10 +27,11 @@ export interface OneOf {
   readonly isSorted?: boolean;
 }
 
-/** The conditions that need computed columns. It reads the stored cells at `places`, and has no `place` to narrow by. */
-export interface ComputedTest {
-  readonly kind: 'computed';
-  readonly place: -1;
+/** A condition on related rows or computed columns, which the query evaluates itself. It reads the stored cells at `places`. */
+export interface ProbedTest<Kind = 'related' | 'computed'> {
+  readonly kind: Kind;
+  /** The first column of the relation, or -1. */
+  readonly place: number;
   readonly places: readonly number[];
   probe(): Probe;
 }
@@ -40,7 +41,7 @@ export interface Group {
   readonly parts: readonly Predicate[];
 }
 
-export type Leaf = Test | OneOf | DecodedTest | RelatedTest | ComputedTest;
+export type Leaf = Test | OneOf | DecodedTest | ProbedTest<'related'> | ProbedTest<'computed'>;
 export type Predicate = Leaf | Group;
 
 export const anyRow: Predicate = { kind: 'and', parts: [] };
@@ -83,3 +84,8 @@ export function placesIn(predicate: Predicate): readonly number[] {
 
 export const decodesCells = (predicate: Predicate): boolean =>
   leavesOf(predicate).some(({ kind }) => kind === 'decoded');
+
+/** Evaluates a test for one scan. The result means nothing if it leaves `Effort.isWaiting` set. */
+export interface Probe {
+  holds(cells: Cells): boolean;
+}

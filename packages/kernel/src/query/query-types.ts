@@ -1,4 +1,4 @@
-import type { JsonValue, Row, Value } from '../values/value.ts';
+import type { ColumnType, JsonValue, Row, Value } from '../values/value.ts';
 import type { ExpectedTypes } from '../values/column-types.ts';
 import type { Constant, LocalTime, Operation, RelatedCount } from '../computed/expression-types.ts';
 
@@ -239,3 +239,14 @@ export type { JsonValue };
 /** The input form of a query, in which `at` may also be a position or an ISO 8601 string. */
 export type QueryInput = Omit<Query, 'at'> & { readonly at?: MomentInput };
 export type MomentInput = Moment | number | string;
+
+/** The types in the rows of an answer. */
+export interface AnswerTypes {
+  /** By column. */
+  readonly types: Readonly<Record<string, ColumnType>>;
+  /** Undefined without `with`. */
+  readonly related?: RelatedTypes | undefined;
+}
+
+/** The types in the related rows of an answer, by relation. */
+export type RelatedTypes = ReadonlyMap<string, AnswerTypes>;

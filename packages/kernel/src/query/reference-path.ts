@@ -1,6 +1,6 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import { findRelation, parentOf, type Relation, relationNames } from '../constraints/relations.ts';
-import type { StoredReference } from '../constraints/schema.ts';
+import type { StoredReference } from '../state/schema-records.ts';
 import type { KernelError } from '../error.ts';
 import { pathReferencesMax } from '../limits.ts';
 import { pathThroughMany, pathTooLong, unknownRelation } from '../rejections/reject-path.ts';

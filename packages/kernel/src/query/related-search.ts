@@ -7,7 +7,7 @@ import { packedKeyPart } from '../values/row-view.ts';
 import type { Column } from '../values/value.ts';
 import type { Comparable } from './comparable.ts';
 import { type Effort, lookupWork, sliceWork, type Steps } from './effort.ts';
-import type { RelatedTest } from './related-test.ts';
+import { RelatedTest } from './related-test.ts';
 import type { Offer, Sink } from './scan.ts';
 import { type Found, type Search, search, type Source } from './search.ts';
 import { oneOf } from './compile-where.ts';
@@ -86,7 +86,7 @@ function* listed(test: RelatedTest, held: Held): Steps<Predicate | null> {
 /** The tests whose keys could narrow the search. One that passes without a parent can only if that means a null in one column. */
 function listable(predicate: Predicate, found: RelatedTest[] = []): readonly RelatedTest[] {
   if (predicate.kind === 'and' || predicate.kind === 'or') for (const part of predicate.parts) listable(part, found);
-  if (predicate.kind !== 'related') return found;
+  if (!(predicate instanceof RelatedTest)) return found;
   if (!predicate.ifMissing || (predicate.places.length === 1 && !predicate.tables.mayDangle)) found.push(predicate);
   return found;
 }

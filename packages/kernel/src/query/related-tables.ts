@@ -1,5 +1,5 @@
 import { assert, ok, type Result } from '@kimberlite/base';
-import type { StoredReference } from '../constraints/schema.ts';
+import type { StoredReference } from '../state/schema-records.ts';
 import type { KernelError } from '../error.ts';
 import type { QueryTable } from '../state/state.ts';
 import type { Effort, Steps } from './effort.ts';

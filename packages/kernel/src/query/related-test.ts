@@ -7,18 +7,13 @@ import { ParentCache } from './parent-cache.ts';
 import type { RelatedTables } from './related-tables.ts';
 import type { Source } from './search.ts';
 import { ChildScan } from './child-scan.ts';
-import type { Predicate } from './predicate.ts';
+import type { Predicate, Probe, ProbedTest } from './predicate.ts';
 
 // Tests one row's related rows. A row can have more of them than fit into a slice. The probe then sets `Effort.isWaiting`, the scan
 // pauses before the row, and the probe continues when it is asked about that row again.
 
-/** Evaluates a test for one scan. The result means nothing if it leaves `Effort.isWaiting` set. */
-export interface Probe {
-  holds(cells: Cells): boolean;
-}
-
 /** A condition on the rows of a relation. It holds if one of them matches. */
-export class RelatedTest {
+export class RelatedTest implements ProbedTest {
   readonly kind = 'related';
   /** The columns that lead to the related rows, and the first of them. */
   readonly places: readonly number[];

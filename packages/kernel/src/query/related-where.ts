@@ -63,7 +63,7 @@ function compileRelation(tables: RelatedTables, table: QueryTable, name: string,
   return ok({ kind: 'and', parts });
 }
 
-const isOfParent = (part: Predicate): part is RelatedTest => part.kind === 'related' && !part.relation.isMany;
+const isOfParent = (part: Predicate): part is RelatedTest => part instanceof RelatedTest && !part.relation.isMany;
 
 /** Combines the tests of each parent into one. It then takes one lookup, and can use an index on several columns. */
 function merged(predicate: Predicate): Predicate {
@@ -75,7 +75,7 @@ function merged(predicate: Predicate): Predicate {
   const own: Predicate[] = [];
   const related: Predicate[] = [];
   for (const part of given) {
-    if (part.kind !== 'related' || part.relation.isMany) {
+    if (!isOfParent(part)) {
       (part.kind === 'related' ? related : own).push(part);
       continue;
     }

@@ -5,12 +5,12 @@ import { type QueryBound, queryTooExpensive, queryTooLarge } from '../rejections
 import type { QueryTable } from '../state/state.ts';
 import type { StoredRow } from '../values/value.ts';
 import { type Effort, lookupWork, queryMemoryBytesMax, type Steps } from './effort.ts';
-import type { Joins } from './joins.ts';
 import { comparisonsIn } from './matcher.ts';
 import type { Plan } from './query-types.ts';
 import { type Access, type Order, type Route, routesFor, type Wanted } from './routes.ts';
 import { entriesPerWork, Scan, type Sink } from './scan.ts';
-import { suggestIndex } from '../version-1/query/plan.ts';
+import { suggestIndex } from './suggest-index.ts';
+import type { RowView } from '../values/row-view.ts';
 
 // Chooses a route and follows it. There are no statistics about values, so the planner counts the keys in each route's
 // ranges, up to a budget that grows in rounds. Meanwhile the best route that is in the wanted order runs on a part of that
@@ -21,13 +21,19 @@ const fewRows = 256;
 /** The factor by which the budget grows per round, and by which it exceeds the share of the ordered route. */
 const growth = 4;
 
-export interface Source {
+/** Supplies the cells of the columns that paths have added to a table. `Joins` implements and describes it. */
+export interface AddedColumns {
+  isAdded(place: number): boolean;
+  around(sink: Sink): Sink;
+  widen(stored: StoredRow): RowView;
+}
+
+export interface Source<Added = AddedColumns> {
   readonly table: QueryTable;
   /** The primary key first. */
   readonly accesses: readonly Access[];
   readonly effort: Effort;
-  /** Supplies the cells of the columns that paths have added to the table. */
-  readonly joins?: Joins;
+  readonly joins?: Added;
 }
 
 /** The row with a key that a search has offered. It is valid until the next call. */

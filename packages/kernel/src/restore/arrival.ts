@@ -1,6 +1,7 @@
 import { changeTenant } from '../state/change-tenant.ts';
 import type { Draft } from '../state/draft.ts';
-import { boundedGaps, firstPositionMax } from './restore.ts';
+import { boundedGaps } from './position-gaps.ts';
+import { firstPositionMax } from '../validation/validate-move.ts';
 
 // A tenant that arrives has had positions in another cluster, and its versions and fencing tokens must not go down. The
 // command that brings it therefore takes the log's time as its position, as the first command after a restore does.

@@ -1,7 +1,7 @@
 import { isNatural } from '@kimberlite/base';
 import type { Plain } from '../codec/packed.ts';
 import type { KernelState, TenantState } from '../state/state.ts';
-import { boundedGaps, type Gap, isClusterOrNull, readGaps } from './restore.ts';
+import { boundedGaps, type Gap, isClusterOrNull, readGaps } from './position-gaps.ts';
 
 /** The restores and moves in a tenant's history. Only a tenant that came from another cluster stores its own. */
 export interface Lineage {

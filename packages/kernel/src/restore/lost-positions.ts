@@ -1,6 +1,6 @@
 import { isInForce, protocolVersion } from '@kimberlite/base';
 import { type ChangeLog, changesOf } from '../changes/change-log.ts';
-import { foundingPosition } from '../version-1/restore.ts';
+import { foundingPosition } from './position-gaps.ts';
 import { findTenant, type KernelState } from '../state/state.ts';
 import { lineageOf } from './lineage.ts';
 

@@ -1,9 +1,9 @@
 import { removeTenant } from '../commands/apply-schema.ts';
-import { type MoveRecord, removeMove } from '../move/move-record.ts';
+import type { KernelState, MoveRecord } from '../state/state.ts';
+import { removeMove } from '../move/move-record.ts';
 import { dropMoveTables, leavingTenants } from '../move/move-tables.ts';
 import { changeTenant } from '../state/change-tenant.ts';
 import { Draft } from '../state/draft.ts';
-import type { KernelState } from '../state/state.ts';
 
 // A backup does not know how its unfinished moves have ended.
 

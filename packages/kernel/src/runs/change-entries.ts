@@ -1,6 +1,5 @@
 import type { PackedWriter } from '../codec/packed.ts';
 import { keyBytesMax, runChangeBytesMax } from '../limits.ts';
-import { messagesTable } from '../state/internal-tables.ts';
 import type { RowView } from '../values/row-view.ts';
 import type { RunChanges } from './logged-run.ts';
 import { VarintReader, writeUnits, writeVarint } from './varints.ts';
@@ -13,6 +12,9 @@ import { VarintReader, writeUnits, writeVarint } from './varints.ts';
 // `head` bytes of the row that it replaces, the given bytes, and that row's last `tail` bytes. `check` is the start of the hash of
 // the row that is stored or removed. A message is a row of its internal table. A counter is a table's last id, or without a table
 // name the number of uuids that the tenant has generated in the op.
+
+/** Exists only in the change log, where each message is an insert. */
+export const messagesTable = '$messages';
 
 export const entryKinds = { put: 0, remove: 1, counter: 2 } as const;
 

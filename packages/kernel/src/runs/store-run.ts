@@ -4,10 +4,9 @@ import { setUuidCount } from '../commands/generated-uuids.ts';
 import { record, removeRow, storeRow } from '../commands/write-row.ts';
 import { type Digest, isSameHash } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
-import { messagesTable } from '../state/internal-tables.ts';
+import { ChangeReader, checkOf, entryKinds, messagesTable } from './change-entries.ts';
 import { effectiveBudgetBytes, type TableState } from '../state/state.ts';
 import type { RowView } from '../values/row-view.ts';
-import { ChangeReader, checkOf, entryKinds } from './change-entries.ts';
 import type { LoggedRun, RunChanges } from './logged-run.ts';
 import { tenantDigest } from './tenant-digest.ts';
 

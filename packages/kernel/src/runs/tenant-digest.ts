@@ -1,9 +1,9 @@
 import { PackedWriter, type Plain, scratch } from '../codec/packed.ts';
 import { uuidCount } from '../commands/generated-uuids.ts';
-import type { Derived } from '../derived/background-build.ts';
+import type { Derived } from '../state/derived.ts';
 import { Digest, zeroDigest } from '../state/digest.ts';
 import type { Draft } from '../state/draft.ts';
-import { columnsHash } from '../state/entry-digest.ts';
+import { columnsHash } from '../state/entry-hash.ts';
 import type { TableState } from '../state/state.ts';
 import { tenantKey } from '../values/key.ts';
 

@@ -1,6 +1,6 @@
 import type { Checksum, SegmentSteps } from '@kimberlite/base';
 import type { ByteMap } from '../pages/byte-map.ts';
-import type { Base } from '../pages/origin.ts';
+import type { Base, MapRoot } from '../pages/origin.ts';
 import type { PageTree } from '../pages/page-tree.ts';
 import { isBelow, lesser, type Page } from '../pages/page.ts';
 import { compareKey, compareRecords, isAbsentAt, keyAt } from '../pages/record.ts';
@@ -8,7 +8,7 @@ import { readPage } from './gaps.ts';
 import type { PageCache } from './page-cache.ts';
 import { firstChange } from './patches.ts';
 import { TreeBuilder } from './tree-builder.ts';
-import { childAt, type MapRoot } from './tree-format.ts';
+import { childAt } from './tree-format.ts';
 import type { LeafRange } from './tree-reader.ts';
 
 /** Returns false if the record at `at` is damaged. */
@@ -121,7 +121,7 @@ export class MapWriter {
     if (copy?.tree === tree && isBelow(key, copy.page.high)) return copy.page;
     const found = tree.pages.floor(key);
     if (!found.isGap) return found;
-    const { root, cache } = tree.origin.base as Base;
+    const { root, cache } = tree.origin.base as Base & { readonly cache: PageCache };
     let range: LeafRange = { name: null, low: key, high: found.high };
     if (leaf === null) range = cache.reader.locate(root, range, `${key}\u0000`);
     else if (isBelow(key, leaf.high)) range = { name: leaf.name, low: key, high: lesser(found.high, leaf.high) };

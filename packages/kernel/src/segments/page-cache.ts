@@ -4,7 +4,7 @@ import { type Page, pageLoads } from '../pages/page.ts';
 import { DecodedCache } from './decoded-cache.ts';
 import { Eviction } from './eviction.ts';
 import { insertPage, patchedGap, readPage } from './gaps.ts';
-import type { MapRoot } from './tree-format.ts';
+import type { MapRoot, PageLoader } from '../pages/origin.ts';
 import { TreeReader } from './tree-reader.ts';
 
 /** Counts the misses of all caches. Only its growth during a piece of work has a meaning. */
@@ -38,7 +38,7 @@ export interface PageCacheOptions {
 }
 
 /** Loads the pages of stored maps, and bounds their memory. */
-export class PageCache {
+export class PageCache implements PageLoader {
   readonly source: SegmentSource;
   readonly hasher: Hasher;
   readonly limitBytes: number;

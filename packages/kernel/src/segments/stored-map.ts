@@ -1,12 +1,11 @@
 import type { SegmentSteps } from '@kimberlite/base';
 import { ByteMap } from '../pages/byte-map.ts';
-import { adoptBase } from '../pages/origin.ts';
+import { adoptBase, type MapRoot } from '../pages/origin.ts';
 import type { PageDirectory } from '../pages/page-directory.ts';
 import type { ReadRecord } from '../pages/record-map.ts';
 import { reduceToGap } from './gaps.ts';
 import { type CheckRecord, MapWriter } from './map-writer.ts';
 import type { PageCache } from './page-cache.ts';
-import type { MapRoot } from './tree-format.ts';
 
 export type { CheckRecord, MapRoot };
 

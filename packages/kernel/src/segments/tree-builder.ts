@@ -7,11 +7,11 @@ import {
   countsBytes,
   encodeBranch,
   endsNode,
-  type MapRoot,
   nodeWeightMax,
   recordWeight,
   writeKey,
 } from './tree-format.ts';
+import type { MapRoot } from '../pages/origin.ts';
 
 /** Holds the longest key that a record can have. */
 const boundKey = /* @__PURE__ */ new Block(keyOffset + 16_384);

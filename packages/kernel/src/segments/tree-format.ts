@@ -15,15 +15,6 @@ import {
 // The segments of a map, as docs/internals/segments.md describes them. Replicas compare these bytes, so a change to any
 // constant or rule here needs a protocol version.
 
-export interface MapRoot {
-  readonly name: Checksum;
-  /** 0 for a leaf. */
-  readonly height: number;
-  /** The number of records, and their bytes with 8 more for each. */
-  readonly size: number;
-  readonly liveBytes: number;
-}
-
 /** A branch's entry. */
 export interface Child {
   readonly name: Checksum;

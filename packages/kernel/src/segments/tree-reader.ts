@@ -1,6 +1,7 @@
 import { type Checksum, type SegmentSource, SegmentUnavailable } from '@kimberlite/base';
 import { type KeyRange, lesser } from '../pages/page.ts';
-import { boundAt, childAt, countBelow, type Entries, type MapRoot, parseBranch, parseLeaf } from './tree-format.ts';
+import { boundAt, childAt, countBelow, type Entries, parseBranch, parseLeaf } from './tree-format.ts';
+import type { MapRoot } from '../pages/origin.ts';
 
 /** The heap that a cached branch takes beside its bytes, and that each of its offsets takes. */
 const branchObjectBytes = 400;

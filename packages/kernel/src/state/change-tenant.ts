@@ -1,7 +1,8 @@
 import { tenantKey } from '../values/key.ts';
 import { Digest } from './digest.ts';
 import type { Draft } from './draft.ts';
-import { digestEntity, part, tenantPlain } from './entry-digest.ts';
+import { digestEntity, part } from './entry-hash.ts';
+import { tenantPlain } from './entry-digest.ts';
 import { moveTurn, turnKey } from './expiry.ts';
 import type { TenantState } from './state.ts';
 

@@ -1,7 +1,7 @@
 import { assert } from '@kimberlite/base';
 import type { ChangeLog } from '../changes/change-log.ts';
 import { copyIndex, copyTable, copyTenant, copyWindow } from './mutable-copies.ts';
-import type { Unfinished } from '../derived/background-build.ts';
+import type { ProjectionState, Unfinished } from './derived.ts';
 import type { Digest } from './digest.ts';
 import type { Effect } from '../effect.ts';
 import type { KernelError } from '../error.ts';
@@ -10,7 +10,6 @@ import { namedKey, tenantKey } from '../values/key.ts';
 import { type Accounting, opChangeBytesMax, tablesPerTenantMax } from '../limits.ts';
 import { dropEdit, type Edit, endEdit, newEdit, type OrderedMap } from '../collections/ordered-map.ts';
 import type { CommandResult } from '../outcome.ts';
-import type { ProjectionState } from '../derived/projection.ts';
 import { quotaExceeded, tooMany } from '../rejections/reject-quota.ts';
 import { isProjection, tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
 import { within } from '../rejections/stored-rejection.ts';

@@ -95,7 +95,7 @@ export function expiryOf(draft: Draft, { expiresAt, ttlMs }: Expiring, before?: 
 }
 
 /** A state under construction, in a batch or from its encoding. */
-interface Timers extends Tables {
+export interface Timers extends Tables {
   readonly edit: Edit;
   timers: OrderedMap<string>;
   turns: OrderedMap<number>;

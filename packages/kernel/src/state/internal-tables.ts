@@ -95,9 +95,6 @@ export const moveTableColumns: readonly Column[] = [
 export const isMoveTable = (name: string): boolean =>
   moveTableKinds.some((kind) => name.startsWith(kind) && /^\d+$/.test(name.slice(kind.length)));
 
-/** Exists only in the change log, where each message is an insert. */
-export const messagesTable = '$messages';
-
 /** A message has either a topic or an inbox. */
 export const messageColumns: readonly Column[] = [
   column('topic', 'text', true),

@@ -1,8 +1,9 @@
 import { assert } from '@kimberlite/base';
 import { showCell, toCell } from '../values/cell.ts';
-import { isDropped, isNullable } from '../values/columns.ts';
+import { isDropped } from '../values/columns.ts';
+import { isNullable } from '../values/column-types.ts';
 import { Digest } from './digest.ts';
-import { rowSeed } from './entry-digest.ts';
+import { rowSeed } from './entry-hash.ts';
 import { namedKey } from '../values/key.ts';
 import type { TableState } from './state.ts';
 import type { Cell, Column, ColumnType, Value } from '../values/value.ts';
@@ -92,4 +93,13 @@ export function makeTable<Rows>(parts: TableParts, rows: Rows): TableState<Rows>
     seed: rowSeed(tenantId, name),
     digest: new Digest(),
   };
+}
+
+const layouts = new WeakMap<readonly Column[], ReturnType<typeof columnLayout>>();
+
+/** The layout of a change's rows, which all readings share. */
+export function layoutOf(columns: readonly Column[]): ReturnType<typeof columnLayout> {
+  const layout = layouts.get(columns) ?? columnLayout(columns, [0]);
+  layouts.set(columns, layout);
+  return layout;
 }

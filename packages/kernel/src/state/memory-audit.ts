@@ -1,22 +1,18 @@
 import { assert, SegmentUnavailable } from '@kimberlite/base';
-import { historyBytes } from '../changes/change-log.ts';
+import { changeLogPlain, historyBytes } from '../changes/change-log.ts';
 import { nextResidentCheck } from '../changes/check-log.ts';
 import { isDropped } from '../values/columns.ts';
-import { includes } from '../derived/background-build.ts';
+import { includes } from './derived.ts';
 import { Digest, isSameHash } from './digest.ts';
 import {
-  changeLogPlain,
   constraintsKey,
   constraintsPlain,
-  digestEntity,
   indexPlain,
-  type Part,
-  part,
   projectionPlain,
-  rowSeed,
   tablePlain,
   tenantPlain,
 } from './entry-digest.ts';
+import { digestEntity, type Part, part, rowSeed } from './entry-hash.ts';
 import { expiryKey, timerKeyOf, turnKey } from './expiry.ts';
 import { isIntactOutcome, isIntactRow } from './record-checks.ts';
 import { firstResidentKey, lacksEntry, visitResident } from './resident-records.ts';

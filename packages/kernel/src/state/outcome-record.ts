@@ -8,7 +8,8 @@ import { isRecord } from '../values/canonical-json.ts';
 import { intKey, intOfKey, tenantKey } from '../values/key.ts';
 import type { Lanes } from '../values/value.ts';
 import { Digest } from './digest.ts';
-import { digestEntity, outcomePlain, outcomeSeed, part } from './entry-digest.ts';
+import { digestEntity, outcomeSeed, part } from './entry-hash.ts';
+import { outcomePlain } from './entry-digest.ts';
 import { isOutcomeOwner, type OutcomeOwner } from './outcome-owner.ts';
 import type { RememberedOutcome } from './state.ts';
 

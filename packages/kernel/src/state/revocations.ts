@@ -7,7 +7,7 @@ import { isRevocable } from '../validation/validate-revocation.ts';
 import { intKey, keyPart } from '../values/key.ts';
 import type { Lanes, StoredRow } from '../values/value.ts';
 import { Digest } from './digest.ts';
-import { digestEntity, part } from './entry-digest.ts';
+import { digestEntity, part } from './entry-hash.ts';
 
 /** The value of a `subjectHash` entry is a `scopedSubject`. It names no user, so it may leave the cluster with its tenant. */
 type Kind = 'tokenId' | 'subject' | 'subjectHash';

@@ -6,9 +6,9 @@ import type {
   ReplacedSetting,
   StoredCheck,
   StoredReference,
-} from '../constraints/schema.ts';
-import type { ValueRules } from '../constraints/value-rules.ts';
-import type { Derived, Unfinished } from '../derived/background-build.ts';
+  ValueRules,
+} from './schema-records.ts';
+import type { Derived, ProjectionState, Unfinished } from './derived.ts';
 import { Digest } from './digest.ts';
 import type { IdempotencyWindow } from './idempotency-window.ts';
 import type { StoredFolding } from '../values/case-folding.ts';
@@ -22,15 +22,15 @@ import {
 } from '../limits.ts';
 import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
 import type { StoredOutcome } from '../rejections/stored-rejection.ts';
-import type { ProjectionState } from '../derived/projection.ts';
 import type { Lineage } from '../restore/lineage.ts';
-import type { Restored } from '../restore/restore.ts';
+import type { Restored } from '../restore/position-gaps.ts';
 import type { Revocations } from './revocations.ts';
-import type { Cell, Column, StoredRow } from '../values/value.ts';
+import type { StoredRow } from '../values/value.ts';
 import type { SortedMap } from '../collections/sorted-map.ts';
 import type { EntryMap } from '../pages/entry-map.ts';
 import type { RowMap } from './row-record.ts';
-import type { MoveRecord } from '../move/move-record.ts';
+import type { MoveStatus } from '../move/move-types.ts';
+import type { TableColumns } from '../values/columns.ts';
 
 // The state is a record of persistent maps, and never changes once it is returned. Only the batch whose token is in a
 // record's `edit` may change that record in place.
@@ -82,25 +82,11 @@ export interface TenantState {
 }
 
 /** A table with its rows. Key: `namedKey(tenantId, name)`. */
-export interface TableState<Rows = RowMap> {
+export interface TableState<Rows = RowMap> extends TableColumns {
   edit: Edit | null;
   readonly key: string;
   readonly tenantId: number;
   readonly name: string;
-  /** In the order of a row's cells. A dropped column keeps its place (see `columns.ts`). */
-  readonly columns: readonly Column[];
-  /** Name to place in `columns`. */
-  readonly places: ReadonlyMap<string, number>;
-  /** By place, the cell of a stored row that is older than the column. Undefined if there can be no such row. */
-  readonly defaults: readonly (Cell | undefined)[];
-  /** By place, the cell for a new row that omits the column: its default, null, or undefined if it is required. */
-  readonly omitted: readonly (Cell | undefined)[];
-  /** Places of the primary key's columns, in key order. */
-  readonly keyPlaces: readonly number[];
-  /** True for each place that is in the primary key. */
-  readonly inKey: readonly boolean[];
-  /** The columns with `generated`. */
-  readonly generated: readonly Column[];
   /** The highest id below 2^53 that the generated id column has held, at least 0. Null if there is no such column. */
   lastId: number | null;
   readonly created: number;
@@ -356,3 +342,13 @@ export const makeTenant = (parts: TenantParts, edit: Edit): TenantState => ({
   rows: 0,
   usedBytes: 0,
 });
+
+/** A cluster's record of a tenant's latest move. Records have their own limit, and do not count against the budget. */
+export type MoveRecord = Omit<MoveStatus, 'rows' | 'usedBytes'> & {
+  /** The position of the command that created it. */
+  readonly since: number;
+  /** No copy from this position on has been activated here. Null unless the phase is `arriving` or `discarded`. */
+  readonly idleSince: number | null;
+  /** The latest `arrived` record before this one, whose source may still ask whether it can finish. */
+  readonly arrival: MoveRecord | null;
+};

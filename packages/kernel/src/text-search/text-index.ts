@@ -1,5 +1,6 @@
 import { spentNow } from '../commands/write-limits.ts';
-import { type BuildSteps, includes } from '../derived/background-build.ts';
+import type { BuildSteps } from '../derived/background-build.ts';
+import { includes } from '../state/derived.ts';
 import type { KernelError } from '../error.ts';
 import { overheads, textBuild, textWorkMax, workRowsPerOp } from '../limits.ts';
 import { addEntry } from '../pages/entry-map.ts';

@@ -3,7 +3,9 @@ import type { KernelError } from '../error.ts';
 import { fenceMsMax, moveEndpointsLengthMax, moveEndpointsMax } from '../limits.ts';
 import type { FreezeTenant, MoveStep, MoveTenant } from '../move/move-types.ts';
 import { checkMembers, checkTenantId, checkWhole, invalid, type Unknowns } from './validate-value.ts';
-import { firstPositionMax } from '../restore/restore.ts';
+
+/** Leaves 2^50 positions below the largest safe integer. The clock reaches it in the year 2219. */
+export const firstPositionMax = 2 ** 53 - 2 ** 50;
 
 type Check = (value: unknown, path: string) => Result<unknown, KernelError>;
 

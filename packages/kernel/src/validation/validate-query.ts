@@ -14,6 +14,7 @@ import { operationIn, operationOf } from '../computed/expression-tree.ts';
 import { withCountsComputed } from '../computed/with-counts.ts';
 import { checkComputed, checkExpression, type QueryScope, queryScope, tooManyRelations } from './validate-computed.ts';
 import { checkSearch } from './validate-search.ts';
+import { version1QueryMembers } from '../command-definitions.ts';
 
 export const systemTables = [
   '$tenants',
@@ -187,19 +188,6 @@ function checkWith(value: unknown, path: string, scope: QueryScope, level: numbe
   return ok(relations);
 }
 
-export const version1QueryMembers = [
-  'tenantId',
-  'table',
-  'where',
-  'groupBy',
-  'aggregates',
-  'select',
-  'orderBy',
-  'limit',
-  'cursor',
-  'explain',
-  'at',
-] as const;
 const version2QueryMembers: readonly string[] = [...version1QueryMembers, 'nulls'];
 const queryMembers: readonly string[] = [...version2QueryMembers, 'having', 'with'];
 const version4QueryMembers: readonly string[] = [...queryMembers, 'search', 'computed', 'offset'];

@@ -1,4 +1,4 @@
-import type { ColumnType } from './value.ts';
+import type { Column, ColumnType } from './value.ts';
 
 // Apart from the rules of the types, which a browser bundle needs only if it validates commands.
 
@@ -35,3 +35,6 @@ export const hasType = (set: number, type: ColumnType, isUnaltered: boolean): bo
 
 /** By table and column, the set of types with which a call has its intended meaning. Typed tables send it. */
 export type ExpectedTypes = Readonly<Record<string, Readonly<Record<string, number>>>>;
+
+/** Whether the column accepts null in a write. */
+export const isNullable = ({ nullable, required }: Column): boolean => nullable && required !== true;

@@ -1,5 +1,4 @@
 import { assert } from '@kimberlite/base';
-import type { TableState } from '../state/state.ts';
 import type { Cell, Column, StoredRow } from './value.ts';
 import { RowView } from './row-view.ts';
 
@@ -7,23 +6,38 @@ import { RowView } from './row-view.ts';
 // dropped one leaves a nameless place. A row keeps the cells that it was written with, in the state, the hash and the
 // encoding. It may therefore lack cells for newer columns, or have one for a dropped column. Readers account for both.
 
+/** The columns of a table, and their places in a stored row. */
+export interface TableColumns {
+  /** In the order of a row's cells. A dropped column keeps its place. */
+  readonly columns: readonly Column[];
+  /** Name to place in `columns`. */
+  readonly places: ReadonlyMap<string, number>;
+  /** By place, the cell of a stored row that is older than the column. Undefined if there can be no such row. */
+  readonly defaults: readonly (Cell | undefined)[];
+  /** By place, the cell for a new row that omits the column: its default, null, or undefined if it is required. */
+  readonly omitted: readonly (Cell | undefined)[];
+  /** Places of the primary key's columns, in key order. */
+  readonly keyPlaces: readonly number[];
+  /** True for each place that is in the primary key. */
+  readonly inKey: readonly boolean[];
+  /** The columns with `generated`. */
+  readonly generated: readonly Column[];
+}
+
 /** A dropped column has no name. Older rows still have a cell in its place. */
 export const isDropped = (column: Column): boolean => column.name === '';
-
-/** Whether the column accepts null in a write. */
-export const isNullable = ({ nullable, required }: Column): boolean => nullable && required !== true;
 
 /** The placeholder for a dropped column. It keeps the type of the cells that remain. */
 export const dropped = ({ type }: Column): Column => ({ name: '', type, nullable: true });
 
 /** The names of a table's columns, in order, for messages. */
-export const columnNames = (table: Pick<TableState, 'places'>): readonly string[] => [...table.places.keys()];
+export const columnNames = (table: Pick<TableColumns, 'places'>): readonly string[] => [...table.places.keys()];
 
 /** The names of the primary key's columns, in key order. */
-export const keyNames = ({ keyPlaces, columns }: Pick<TableState, 'keyPlaces' | 'columns'>): readonly string[] =>
+export const keyNames = ({ keyPlaces, columns }: Pick<TableColumns, 'keyPlaces' | 'columns'>): readonly string[] =>
   keyPlaces.map((place) => (columns[place] as Column).name);
 
-export type Layout = Pick<TableState, 'columns' | 'defaults'>;
+export type Layout = Pick<TableColumns, 'columns' | 'defaults'>;
 
 /**
  * A row's cell. In a column that was added after the row was written, it is the default or null. Text and bytes may be cut

@@ -1,10 +1,10 @@
-import type { TableState } from '../state/state.ts';
 import { showCell, toCell } from './cell.ts';
 import { type Fields, rowOfFields } from './packed-fields.ts';
 import type { RowView } from './row-view.ts';
 import type { Cell, Column, Row, Value } from './value.ts';
+import type { TableColumns } from './columns.ts';
 
-function keyRow({ keyPlaces, columns }: TableState, cellOf: (column: Column, place: number) => Cell): Row {
+function keyRow({ keyPlaces, columns }: TableColumns, cellOf: (column: Column, place: number) => Cell): Row {
   const shown: Record<string, Value> = {};
   for (const place of keyPlaces) {
     const column = columns[place] as Column;
@@ -16,11 +16,11 @@ function keyRow({ keyPlaces, columns }: TableState, cellOf: (column: Column, pla
 }
 
 /** A primary key that was looked up, as rejections show it. */
-export function shownKey(table: TableState, key: Fields): Row {
+export function shownKey(table: TableColumns, key: Fields): Row {
   const row = rowOfFields(key);
   return keyRow(table, ({ name, type }) => (toCell(type, row[name] as Value) ?? row[name]) as Cell);
 }
 
 /** The primary key of a stored row, as rejections show it. */
-export const shownKeyOf = (table: TableState, row: RowView): Row =>
+export const shownKeyOf = (table: TableColumns, row: RowView): Row =>
   keyRow(table, (_, place) => row.cell(place) as Cell);

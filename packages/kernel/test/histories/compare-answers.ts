@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import type { KernelState, Query, Where } from '../../src/index.ts';
-import type { ProjectionState } from '../../src/derived/projection.ts';
+import type { ProjectionState } from '../../src/state/derived.ts';
 import type { TableState } from '../../src/state/state.ts';
 import { allRows, ask, pageMaxFor, rowsInPages, showQuery, wholeAnswer } from './answers.ts';
 import type { AnyCommand } from './commands.ts';

@@ -1,0 +1,76 @@
+import { isRecord } from '../values/canonical-json.ts';
+import type { StoredFolding } from '../values/case-folding.ts';
+import type { Aggregates, Where } from '../query/query-types.ts';
+import type { Edit } from '../collections/ordered-map.ts';
+import type { Prepacked } from '../codec/packed.ts';
+import type { Grouping } from '../derived/aggregate.ts';
+import type { Predicate } from '../query/predicate.ts';
+import type { TableState } from './state.ts';
+import type { GroupRows } from '../derived/group-rows.ts';
+
+export interface Derived {
+  readonly kind: 'index' | 'projection';
+  readonly key: string;
+  readonly tenantId: number;
+  /** Name of the source table. */
+  readonly table: string;
+  /** Position of the command that created it. */
+  readonly created: number;
+  /** The last key that the build has reached, or null once it is complete. */
+  filled: string | null;
+  /** Why the build failed, or null. After a failure it stays empty until it is dropped. */
+  problem: string | null;
+}
+
+export const newlyDerived = { filled: '', problem: null } as const;
+
+/** Whether the index or projection includes the row with this key and version. */
+export const includes = ({ created, filled, problem }: Derived, key: string, version: number): boolean =>
+  filled === null || (problem === null && (version > created || key <= filled));
+
+export const isUnfinished = ({ filled, problem }: Derived): boolean => filled !== null && problem === null;
+
+/** The encoded progress of a build. Both fields are omitted once it is complete. */
+export const progressPlain = ({ filled, problem }: Derived) => ({
+  filled: filled ?? undefined,
+  problem: problem ?? undefined,
+});
+
+/** The inverse of `progressPlain`. */
+export function readProgress(value: unknown): { readonly filled?: string; readonly problem?: string } {
+  if (!isRecord(value) || typeof value['filled'] !== 'string') return {};
+  const { filled, problem } = value;
+  return typeof problem === 'string' ? { filled, problem } : { filled };
+}
+
+/** A build in progress. For an alteration, `key` is that of its table. */
+export interface Unfinished {
+  readonly kind: Derived['kind'] | 'alteration';
+  readonly key: string;
+}
+
+/** A projection's definition, as given in its command. */
+export interface ProjectionParts extends StoredFolding {
+  readonly name: string;
+  readonly where: Where | undefined;
+  readonly groupBy: readonly string[];
+  readonly aggregates: Aggregates;
+}
+
+/** A projection. Key: `namedKey(tenantId, name)`. */
+export interface ProjectionState extends Derived, Omit<ProjectionParts, 'where'> {
+  edit: Edit | null;
+  /**
+   * Kept packed: an empty record takes a few bytes packed but over fifty as an object, and every step of the build
+   * hashes it again.
+   */
+  readonly where: Prepacked | undefined;
+  readonly grouping: Grouping;
+  /** Places of the columns it names. */
+  readonly places: ReadonlySet<number>;
+  readonly predicate: Predicate;
+  /** Derived: its groups, as the table that queries see. */
+  view: TableState<GroupRows>;
+  /** Derived: bytes of its groups. */
+  groupBytes: number;
+}

@@ -1,0 +1,80 @@
+import type { OnDelete } from '../command.ts';
+import type { StoredFolding } from '../values/case-folding.ts';
+import type { Prepacked } from '../codec/packed.ts';
+import type { Column } from '../values/value.ts';
+import type { IndexState, TableState } from './state.ts';
+import type { KernelErrorCode } from '../error.ts';
+import type { Matcher } from '../query/matcher.ts';
+import type { Predicate } from '../query/predicate.ts';
+
+/** A reference as its table stores it. The table with the reference is the child, and the one it names is the parent. */
+export interface StoredReference {
+  readonly name: string;
+  /** The child's columns, in the order of the parent's primary key. */
+  readonly places: readonly number[];
+  readonly table: string;
+  readonly onDelete: OnDelete;
+  /** The name by which the parent finds the child's rows. Null stands for the child's name. */
+  readonly inverse: string | null;
+}
+
+export interface StoredCheck extends StoredFolding {
+  readonly name: string;
+  readonly where: Prepacked;
+}
+
+/** What AlterTable can change. The constraints ascend by name. */
+export interface Schema {
+  readonly columns: readonly Column[];
+  readonly references: readonly StoredReference[];
+  readonly checks: readonly StoredCheck[];
+}
+
+/** A column, reference or check that a table no longer has (see `setting-ids.ts`), and the position at which it lost it. */
+export type ReplacedSetting = readonly [id: number, position: number];
+
+/** An AlterTable that is still checking or rewriting rows. The table keeps its old schema until that is done. */
+export interface Alteration {
+  /** Position of the command. */
+  readonly created: number;
+  /** The last key that the scan has reached. */
+  filled: string;
+  /** The table with its new schema. Derived: if a column changes its type, the converted rows up to `filled`. */
+  readonly target: TableState;
+  /** Derived: the references that only `target` has. */
+  readonly added: readonly StoredReference[];
+  /** Derived: whether a column changes its type, and the places whose key parts change. */
+  readonly convertsRows: boolean;
+  readonly rekeyed: readonly number[];
+  /** Derived: by key, each index on such a place, with the new entries of the rows up to `filled`. */
+  readonly indexes: Map<string, IndexState>;
+}
+
+/** Why an alteration ended without effect. Its text is replicated state. */
+export interface AlterationFailure {
+  /** Position of its command. */
+  readonly position: number;
+  readonly code: KernelErrorCode;
+  readonly problem: string;
+  /** The primary key of the offending row as JSON text, or null if no row is at fault. */
+  readonly key: string | null;
+}
+
+export interface CompiledCheck {
+  readonly name: string;
+  readonly places: readonly number[];
+  /** Matches the rows that violate it. */
+  readonly opposite: Predicate;
+}
+
+export interface ValueRules {
+  readonly required: readonly number[];
+  readonly listed: readonly { readonly place: number; readonly values: ReadonlySet<string> }[];
+  readonly checks: readonly CompiledCheck[];
+  /** Matches the rows that violate any check. One matcher decodes each value once. */
+  readonly opposite: Matcher;
+  /** The work of testing a row, apart from values that are read whole. */
+  readonly work: number;
+  /** By place, how often such a value is read: once to decode it, and once for each search in it. */
+  readonly passes: ReadonlyMap<number, number>;
+}
