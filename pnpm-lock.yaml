@@ -185,9 +185,9 @@ importers:
       '@kimberlite/base':
         specifier: workspace:*
         version: link:../base
-      '@kimberlite/kernel':
+      '@kimberlite/language':
         specifier: workspace:*
-        version: link:../kernel
+        version: link:../language
       '@kimberlite/machine':
         specifier: workspace:*
         version: link:../machine
@@ -330,6 +330,15 @@ importers:
         version: 0.7.3
 
   packages/kernel:
+    dependencies:
+      '@kimberlite/base':
+        specifier: workspace:*
+        version: link:../base
+      '@kimberlite/language':
+        specifier: workspace:*
+        version: link:../language
+
+  packages/language:
     dependencies:
       '@kimberlite/base':
         specifier: workspace:*
@@ -532,6 +541,9 @@ importers:
       '@kimberlite/kernel':
         specifier: workspace:*
         version: link:../kernel
+      '@kimberlite/language':
+        specifier: workspace:*
+        version: link:../language
       '@kimberlite/vsr':
         specifier: workspace:*
         version: link:../vsr

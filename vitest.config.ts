@@ -69,7 +69,7 @@ function project(name: string, test: { exclude?: string[] } & Record<string, unk
 const smoke = ['test/e2e/sim/campaign.test.ts', 'test/e2e/watch/live-calls.test.ts'];
 
 /** These packages are pure, so their unit tests share a process and load the code once. */
-const core = 'packages/{base,kernel,vsr,log,host}/test/**/*.test.ts';
+const core = 'packages/{base,language,kernel,vsr,log,host}/test/**/*.test.ts';
 const notUnit = [named('slow'), named('long'), named('mock'), named('alone')];
 
 /** `npm test` runs the first part, and `npm run test:rest` the second. */

@@ -10,15 +10,16 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 /** The packages in import order, and what each may import (ARCHITECTURE.md). */
 const packages: Record<string, { path: string; may: readonly string[]; pure: boolean }> = {
   base: { path: 'packages/base', may: [], pure: true },
-  kernel: { path: 'packages/kernel', may: ['base'], pure: true },
+  language: { path: 'packages/language', may: ['base'], pure: true },
+  kernel: { path: 'packages/kernel', may: ['base', 'language'], pure: true },
   vsr: { path: 'packages/vsr', may: ['base'], pure: true },
   log: { path: 'packages/log', may: ['base'], pure: true },
-  wire: { path: 'packages/wire', may: ['base', 'kernel', 'vsr'], pure: true },
+  wire: { path: 'packages/wire', may: ['base', 'language', 'kernel', 'vsr'], pure: true },
   host: { path: 'packages/host', may: ['base', 'vsr', 'log', 'wire'], pure: true },
   machine: { path: 'packages/machine', may: ['base', 'kernel', 'vsr', 'wire'], pure: true },
   replay: { path: 'packages/replay', may: ['base', 'kernel', 'vsr', 'log', 'wire'], pure: true },
   auth: { path: 'packages/auth', may: ['base'], pure: false },
-  client: { path: 'packages/client', may: ['base', 'kernel', 'wire', 'machine'], pure: false },
+  client: { path: 'packages/client', may: ['base', 'language', 'wire', 'machine'], pure: false },
   functions: { path: 'packages/functions', may: ['base', 'kernel', 'vsr', 'wire', 'client'], pure: false },
   tooling: { path: 'packages/tooling', may: ['base', 'kernel', 'wire', 'auth', 'client'], pure: false },
   sim: {
@@ -179,13 +180,13 @@ describe.each(Object.entries(packages))('%s', (name, pkg) => {
   });
 });
 
-it('the SDK loads neither the replica nor the log', () => {
+it('the SDK loads neither the kernel, the replica nor the log', () => {
   const { buildSync } = createRequire(join(root, 'sim/package.json'))('esbuild');
   const entryPoints = ['packages/client/dist/index.js'];
   const options = { absWorkingDir: root, bundle: true, write: false, metafile: true, platform: 'node', format: 'esm' };
   const loaded = Object.keys(buildSync({ entryPoints, ...options }).metafile.inputs);
   const names = new Set(loaded.flatMap((file) => /^packages\/(\w+)/.exec(file)?.[1] ?? []));
-  expect([...names].sort()).toEqual(['base', 'client', 'kernel', 'wire']);
+  expect([...names].sort()).toEqual(['base', 'client', 'language', 'wire']);
 });
 
 describe('the base configuration', () => {

@@ -1,4 +1,4 @@
-import type { Nulls } from '@kimberlite/kernel';
+import type { Nulls } from '@kimberlite/language';
 import { checkConnectionOptions, openDriver, type TenantClientOptions } from './driver/open-driver.ts';
 import { TableDriver } from './driver/table-driver.ts';
 import type { Known, Only } from './calls/typed-rows.ts';

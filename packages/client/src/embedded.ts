@@ -1,7 +1,7 @@
 // `@kimberlite/client/embedded`: the SDK inside a node, where it serves the HTTP API, and what the CLI shares with that. It is not public.
 import type { Duplex } from 'node:stream';
 import { assert, err, ok, type Result } from '@kimberlite/base';
-import type { CommandInput, Outcome } from '@kimberlite/kernel';
+import type { CommandInput, Outcome } from '@kimberlite/language';
 import { encodeCommand, validate } from '@kimberlite/wire/client';
 import { TokenSource } from './access/token-source.ts';
 import { Database } from './api/database.ts';

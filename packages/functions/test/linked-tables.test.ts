@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { PageTree } from '../../kernel/src/pages/page-tree.ts';
+import { PageTree } from '../../kernel/src/storage/pages/page-tree.ts';
 import { defineFunctions, defineSchema, defineTable, mutation, query, z } from '../src/index.ts';
 import { call, Primary } from './primary.ts';
 

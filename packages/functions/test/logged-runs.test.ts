@@ -2,8 +2,8 @@ import { decode, encode, recomputeStateHash, stateHash } from '@kimberlite/kerne
 import { cutCommands, decodeCommands, encodeCommands } from '@kimberlite/wire';
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import { ForkedRecords } from '../../kernel/src/pages/forked-records.ts';
-import { namedKey } from '../../kernel/src/values/key.ts';
+import { ForkedRecords } from '../../kernel/src/storage/pages/forked-records.ts';
+import { namedKey } from '../../language/src/packed/key.ts';
 import { defineFunctions, mutation, reject, z } from '../src/index.ts';
 import { call, Primary } from './primary.ts';
 

@@ -1,7 +1,7 @@
 import { toDate } from '@kimberlite/client/internal';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { namedKey } from '../../kernel/src/values/key.ts';
+import { namedKey } from '../../language/src/packed/key.ts';
 import { defineFunctions, defineTable, mutation, query, reject, z } from '../src/index.ts';
 import { call, Primary, timed } from './primary.ts';
 

@@ -3,7 +3,7 @@ import { checkCommand, finishCommand } from '@kimberlite/client/internal';
 import { checkPart, parseCommand, plainCommand } from '@kimberlite/kernel';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Step } from '../../kernel/src/shapes/shape-trie.ts';
+import { Step } from '../../language/src/shapes/shape-trie.ts';
 import { defineFunctions, defineTable, mutation, z } from '../src/index.ts';
 import { preparedTable } from '../src/runtime/prepared-table.ts';
 import { call, Primary } from './primary.ts';

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { randomInt, seedRandom } from '@kimberlite/base';
-import { tenantKey } from '../../kernel/src/values/key.ts';
+import { tenantKey } from '../../language/src/packed/key.ts';
 import { createKernelStateMachine, decodeChanges, encodeChangeFilter, encodeCommands } from '@kimberlite/wire';
 import { describe, expect, test, vi } from 'vitest';
-import { ChangeReading } from '../../kernel/src/changes/read-changes.ts';
+import { ChangeReading } from '../../kernel/src/watches/read-changes.ts';
 import { Watches } from '../src/watches/watches.ts';
 
 const range = (count: number) => Array.from({ length: count }, (_, i) => i);

@@ -5,8 +5,8 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { encodeShapedCommand, joinCommands } from '../../wire/dist/client/index.js';
 import { readCommands } from '../../wire/dist/index.js';
 import { decode, encode, idempotencyWindowDefault, query, stateHash } from '../dist/index.js';
-import { intKey } from '../dist/values/key.js';
-import { newEdit, OrderedMap } from '../dist/collections/ordered-map.js';
+import { intKey } from '../../language/dist/packed/key.js';
+import { newEdit, OrderedMap } from '../dist/storage/collections/ordered-map.js';
 import {
   Driver,
   inBatches,

@@ -1,5 +1,5 @@
-// Prints src/text-search/word-tables.ts from the Unicode data of this Node.js release. It needs a build.
-import { foldCase } from '../dist/values/case-folding.js';
+// Prints src/indexes/words/word-tables.ts from the Unicode data of this Node.js release. It needs a build.
+import { foldCase } from '../../language/dist/values/case-folding.js';
 
 const anyOf = (names) => names.map((name) => `\\p{sc=${name}}`).join('');
 const unspacedScripts = 'Han Hiragana Katakana Bopomofo Hangul Yi Thai Lao Khmer Myanmar Tai_Le New_Tai_Lue Tai_Tham';

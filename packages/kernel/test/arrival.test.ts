@@ -8,11 +8,11 @@ import {
   recomputeStateHash,
   stateHash,
 } from '../src/index.ts';
-import { markArrival } from '../src/restore/arrival.ts';
-import { lineageOf, readLineage } from '../src/restore/lineage.ts';
-import { gapsMax } from '../src/restore/position-gaps.ts';
-import { changeTenant } from '../src/state/change-tenant.ts';
-import { Draft } from '../src/state/draft.ts';
+import { markArrival } from '../src/commands/schema/arrival.ts';
+import { lineageOf, readLineage } from '../src/state/lineage.ts';
+import { gapsMax } from '../src/state/position-gaps.ts';
+import { changeTenant } from '../src/draft/change-tenant.ts';
+import { Draft } from '../src/draft/draft.ts';
 import { findTenant } from '../src/state/state.ts';
 import { Kernel } from './kernel.ts';
 

@@ -15,9 +15,9 @@ import {
   workRowsMax,
   workRowsPerOp,
 } from '../src/index.ts';
-import type { RowCommandInput } from '../src/command.ts';
+import type { RowCommandInput } from '../../language/src/commands/command.ts';
 import { includes } from '../src/state/derived.ts';
-import { indexEntryKey } from '../src/derived/index-entry.ts';
+import { indexEntryKey } from '../src/indexes/index-entry.ts';
 import { accept, committed } from './arbitrary.ts';
 import { Kernel } from './kernel.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { encode, validateInVersion } from '../src/index.ts';
-import { pack } from '../src/codec/packed.ts';
+import { pack } from '../../language/src/packed/packed.ts';
 import { Kernel } from './kernel.ts';
 
 // Limits on what one command may add to the state, and on the cost of reading it.

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { dropEdit, endEdit, newEdit } from '../src/collections/ordered-map.ts';
-import { intKey } from '../src/values/key.ts';
+import { dropEdit, endEdit, newEdit } from '../src/storage/collections/ordered-map.ts';
+import { intKey } from '../../language/src/packed/key.ts';
 import { Draw } from './histories/draw.ts';
 import { buffersOf } from './reachable.ts';
 import { empty, expectEqual, put, someKey, type TextMap } from './text-maps.ts';

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decoder, encodeChunks, stateHash } from '../src/index.ts';
-import { foldCase, foldingTable } from '../src/values/case-folding.ts';
+import { foldCase, foldingTable } from '../../language/src/values/case-folding.ts';
 import { Kernel } from './kernel.ts';
 
 const words = { tenantId: 1, table: 'words' };

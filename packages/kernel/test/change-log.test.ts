@@ -1,6 +1,6 @@
 import { concatBytes } from '@kimberlite/base';
 import { expect, test, vi } from 'vitest';
-import { changesOf } from '../src/changes/change-log.ts';
+import { changesOf } from '../src/history/change-log.ts';
 import {
   applyBatch,
   changeBytesPerTenantDefault,
@@ -13,7 +13,7 @@ import {
   recomputeStateHash,
   stateHash,
 } from '../src/index.ts';
-import { tenantKey } from '../src/values/key.ts';
+import { tenantKey } from '../../language/src/packed/key.ts';
 import { accept, committed } from './arbitrary.ts';
 
 const after = (state: KernelState, ...inputs: readonly CommandInput[]): KernelState =>

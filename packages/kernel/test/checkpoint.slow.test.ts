@@ -1,7 +1,7 @@
 import { bytesEqual, concatBytes, unreachable } from '@kimberlite/base';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { chunksOf } from '../src/changes/change-log.ts';
+import { chunksOf } from '../src/history/change-log.ts';
 import {
   applyBatch,
   type CommandInput,
@@ -21,10 +21,10 @@ import {
   outcomesOf,
   type RowView,
 } from '../src/index.ts';
-import type { SortedMap } from '../src/collections/sorted-map.ts';
+import type { SortedMap } from '../src/storage/collections/sorted-map.ts';
 import { accept, commands, committed } from './arbitrary.ts';
 import { goldenCommands, goldenHash, goldenState } from './golden-state.ts';
-import { namedKey } from '../src/values/key.ts';
+import { namedKey } from '../../language/src/packed/key.ts';
 import { plainEffect, plainRow } from './plain-effects.ts';
 
 const whole = (state: KernelState): Uint8Array => concatBytes(encode(state));

@@ -1,7 +1,7 @@
 import { SegmentUnavailable } from '@kimberlite/base';
 import { expect, test } from 'vitest';
 import { type Answered, type KernelState, type Query, query, QueryRun, validateQuery } from '../src/index.ts';
-import { missWork, sliceMissesMax } from '../src/query/effort.ts';
+import { missWork, sliceMissesMax } from '../src/query/plan/effort.ts';
 import { StoredReplica, valueOf } from './catalog/stored-replica.ts';
 import { ConstrainedKernel } from './constrained-kernel.ts';
 

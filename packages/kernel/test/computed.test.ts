@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { signatures } from '../src/computed/signatures.ts';
+import { signatures } from '../../language/src/queries/signatures.ts';
 import {
   answerTypes,
   computedTypes,

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { PackedWriter } from '../src/codec/packed.ts';
+import { PackedWriter } from '../../language/src/packed/packed.ts';
 import { validateInVersion, workRowsMax } from '../src/index.ts';
-import { parseDecimal } from '../src/values/decimal.ts';
-import { compareDecimalAt, decimalKey, decimalOfKey } from '../src/values/decimal-key.ts';
+import { parseDecimal } from '../../language/src/values/decimal.ts';
+import { compareDecimalAt, decimalKey, decimalOfKey } from '../../language/src/packed/decimal-key.ts';
 import { ConstrainedKernel } from './constrained-kernel.ts';
 
 const seed = 38_001;

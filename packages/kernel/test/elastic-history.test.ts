@@ -11,7 +11,7 @@ import {
   stateHash,
   validateQuery,
 } from '../src/index.ts';
-import { tenantKey } from '../src/values/key.ts';
+import { tenantKey } from '../../language/src/packed/key.ts';
 import { Kernel } from './kernel.ts';
 
 const at = { tenantId: 1, table: 't' } as const;

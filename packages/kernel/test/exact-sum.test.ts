@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { pack } from '../src/codec/packed.ts';
-import { ExactSum } from '../src/derived/exact-sum.ts';
+import { pack } from '../../language/src/packed/packed.ts';
+import { ExactSum } from '../src/aggregates/exact-sum.ts';
 
 const finite = fc.oneof(
   fc.double({ noNaN: true, noDefaultInfinity: true }),

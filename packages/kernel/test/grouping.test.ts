@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { periodStart } from '../src/query/calendar.ts';
+import { periodStart } from '../src/query/plan/calendar.ts';
 import { ConstrainedKernel } from './constrained-kernel.ts';
 
 const us = (text: string) => Date.parse(text) * 1_000;

@@ -13,7 +13,7 @@ import {
   validateQuery,
 } from '../src/index.ts';
 import { accept, committed } from './arbitrary.ts';
-import { Prepacked } from '../src/codec/packed.ts';
+import { Prepacked } from '../../language/src/packed/packed.ts';
 
 /** An outcome as a replica reads it back from its idempotency window. */
 export const asReadBack = (outcome: StoredOutcome): Outcome =>

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { headOf } from '../src/collections/b-tree.ts';
-import { intKey } from '../src/values/key.ts';
+import { headOf } from '../src/storage/collections/b-tree.ts';
+import { intKey } from '../../language/src/packed/key.ts';
 
 const keyOf = (ints) => ints.map(intKey).join('');
 

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { applyBatch, changesOf, type CommandInput, opChangeBytesMax, stateHash } from '../src/index.ts';
-import { PageTree } from '../src/pages/page-tree.ts';
+import { PageTree } from '../src/storage/pages/page-tree.ts';
 import { accept } from './arbitrary.ts';
 import { expectSound, restored } from './histories/compare-batches.ts';
 import { Kernel } from './kernel.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { typeSet } from '../src/values/column-types.ts';
+import { typeSet } from '../../language/src/values/column-types.ts';
 import { Kernel } from './kernel.ts';
 
 const at = { tenantId: 1, table: 't' } as const;

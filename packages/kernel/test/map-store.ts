@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { assert, type Checksum, decodeLinks, type SegmentSource, SegmentUnavailable } from '@kimberlite/base';
-import { endEdit, newEdit } from '../src/collections/ordered-map.ts';
-import { PageCache } from '../src/segments/page-cache.ts';
+import { endEdit, newEdit } from '../src/storage/collections/ordered-map.ts';
+import { PageCache } from '../src/storage/segments/page-cache.ts';
 import {
   type CheckRecord,
   type MapRoot,
@@ -9,7 +9,7 @@ import {
   retainMaps,
   type StoredMap,
   storeMap,
-} from '../src/segments/stored-map.ts';
+} from '../src/storage/segments/stored-map.ts';
 import { empty, put, type TextMap } from './text-maps.ts';
 
 export const hasher = (bytes: Uint8Array): Checksum =>

@@ -11,9 +11,9 @@ import {
   changesOf,
   type RowView,
 } from '../src/index.ts';
-import { newEdit } from '../src/collections/ordered-map.ts';
-import type { SortedMap } from '../src/collections/sorted-map.ts';
-import { addEntry } from '../src/pages/entry-map.ts';
+import { newEdit } from '../src/storage/collections/ordered-map.ts';
+import type { SortedMap } from '../src/storage/collections/sorted-map.ts';
+import { addEntry } from '../src/storage/pages/entry-map.ts';
 import { accept, commands, committed } from './arbitrary.ts';
 import { reachableFrom } from './reachable.ts';
 

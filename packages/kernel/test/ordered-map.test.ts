@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { MapCursor } from '../src/collections/map-cursor.ts';
-import { newEdit, OrderedMap } from '../src/collections/ordered-map.ts';
+import type { MapCursor } from '../src/storage/collections/map-cursor.ts';
+import { newEdit, OrderedMap } from '../src/storage/collections/ordered-map.ts';
 import { reachableFrom } from './reachable.ts';
 
 type Change = { readonly set: boolean; readonly key: string; readonly value: number };

@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { dropEdit, forkBranch, newEdit, OrderedMap } from '../src/collections/ordered-map.ts';
-import { PageDirectory } from '../src/pages/page-directory.ts';
-import { keyAt } from '../src/pages/record.ts';
-import { Eviction } from '../src/segments/eviction.ts';
-import { TreeReader } from '../src/segments/tree-reader.ts';
+import { dropEdit, forkBranch, newEdit, OrderedMap } from '../src/storage/collections/ordered-map.ts';
+import { PageDirectory } from '../src/storage/pages/page-directory.ts';
+import { keyAt } from '../../language/src/packed/record.ts';
+import { Eviction } from '../src/storage/segments/eviction.ts';
+import { TreeReader } from '../src/storage/segments/tree-reader.ts';
 import { Draw } from './histories/draw.ts';
 import { changed, keyOf, MapStore, numbered, rootFromScratch } from './map-store.ts';
 import { buffersOf, reachableFrom } from './reachable.ts';

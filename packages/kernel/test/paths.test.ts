@@ -12,7 +12,7 @@ import {
   queryTables,
   validateInVersion,
 } from '../src/index.ts';
-import { Effort } from '../src/query/effort.ts';
+import { Effort } from '../src/query/plan/effort.ts';
 import { queryWith } from '../src/query/query.ts';
 import { ConstrainedKernel } from './constrained-kernel.ts';
 

@@ -18,9 +18,9 @@ import {
   stateHash,
   validate,
 } from '../src/index.ts';
-import { expiryKey } from '../src/state/expiry.ts';
-import { indexEntryKey } from '../src/derived/index-entry.ts';
-import { namedKey } from '../src/values/key.ts';
+import { expiryKey } from '../src/draft/expiry.ts';
+import { indexEntryKey } from '../src/indexes/index-entry.ts';
+import { namedKey } from '../../language/src/packed/key.ts';
 import { commands, committed, crowdedCommand, holdingCommand, crowdedState, rawCommand, seeding } from './arbitrary.ts';
 import { allRejections } from './rejections.ts';
 import { plainEffect } from './plain-effects.ts';

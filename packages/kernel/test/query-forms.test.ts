@@ -1,7 +1,7 @@
 import { ok } from '@kimberlite/base';
 import { expect, test, vi } from 'vitest';
 import { namedKey } from '../src/index.ts';
-import { oncePerForm } from '../src/query/query-forms.ts';
+import { oncePerForm } from '../src/query/plan/query-forms.ts';
 import type { TableState } from '../src/state/state.ts';
 import { Kernel } from './kernel.ts';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { appendChange, changesOf, emptyChangeLog } from '../src/changes/change-log.ts';
+import { appendChange, changesOf, emptyChangeLog } from '../src/history/change-log.ts';
 import {
   applyBatch,
   type Change,
@@ -15,7 +15,7 @@ import {
   refounded,
   validateChangeFilter,
 } from '../src/index.ts';
-import { tenantKey } from '../src/values/key.ts';
+import { tenantKey } from '../../language/src/packed/key.ts';
 import { accept, commands, committed } from './arbitrary.ts';
 
 const after = (state: KernelState, ...inputs: readonly CommandInput[]): KernelState =>

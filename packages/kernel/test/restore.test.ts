@@ -10,7 +10,7 @@ import {
   refounded,
   stateHash,
 } from '../src/index.ts';
-import { gapsMax, readRestored } from '../src/restore/position-gaps.ts';
+import { gapsMax, readRestored } from '../src/state/position-gaps.ts';
 import { Kernel } from './kernel.ts';
 
 const table = { tenantId: 1, table: 't' } as const;

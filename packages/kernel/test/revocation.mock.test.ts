@@ -16,7 +16,7 @@ import {
 import { Kernel } from './kernel.ts';
 import { Copying, newSource, Side, valuesOf } from './move-copy/copying.ts';
 
-vi.mock('../src/limits.ts', async (original) => ({
+vi.mock('../../language/src/limits/limits.ts', async (original) => ({
   ...(await original<object>()),
   revocationsKept: 3,
   revocationsMax: 10,

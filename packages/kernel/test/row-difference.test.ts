@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type ChangeLog, changesOf } from '../src/changes/change-log.ts';
-import { checkChangeLog } from '../src/changes/check-log.ts';
+import { type ChangeLog, changesOf } from '../src/history/change-log.ts';
+import { checkChangeLog } from '../src/history/check-log.ts';
 import { applyBatch, type CommandInput, initialState } from '../src/index.ts';
-import { tenantKey } from '../src/values/key.ts';
+import { tenantKey } from '../../language/src/packed/key.ts';
 import { accept, committed } from './arbitrary.ts';
 
 const at = { tenantId: 1, table: 'notes' } as const;

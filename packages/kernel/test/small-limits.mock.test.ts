@@ -15,7 +15,7 @@ import { accept, commands, committed, seeding } from './arbitrary.ts';
 
 // With these limits, a few dozen commands reach what otherwise takes thousands: builds in slices, trimmed changes,
 // evicted outcomes, and timers that fire over several ops.
-vi.mock('../src/limits.ts', async (original) => ({
+vi.mock('../../language/src/limits/limits.ts', async (original) => ({
   ...(await original<object>()),
   workRowsMax: 1,
   workRowsPerOp: 2,

@@ -1,7 +1,7 @@
 import { type Checksum, segmentBytesMax, SegmentUnavailable } from '@kimberlite/base';
 import { expect, test } from 'vitest';
-import { type ChangeLog, chunksOf } from '../src/changes/change-log.ts';
-import { loadersOf } from '../src/changes/history-segments.ts';
+import { type ChangeLog, chunksOf } from '../src/history/change-log.ts';
+import { loadersOf } from '../src/history/history-segments.ts';
 import {
   type ChangePlace,
   changesOf,
@@ -13,8 +13,8 @@ import {
   sliceChanges,
   stateHash,
 } from '../src/index.ts';
-import { sliceMissesMax } from '../src/query/effort.ts';
-import { readLinked, storeLinked } from '../src/segments/linked-value.ts';
+import { sliceMissesMax } from '../src/query/plan/effort.ts';
+import { readLinked, storeLinked } from '../src/storage/segments/linked-value.ts';
 import { audit, drain, hasher, StoredReplica, valueOf } from './catalog/stored-replica.ts';
 import { ConstrainedKernel } from './constrained-kernel.ts';
 

@@ -1,6 +1,6 @@
 import { SegmentUnavailable } from '@kimberlite/base';
 import { expect, test } from 'vitest';
-import { dropEdit, type Edit, endEdit, forkBranch, newEdit } from '../src/collections/ordered-map.ts';
+import { dropEdit, type Edit, endEdit, forkBranch, newEdit } from '../src/storage/collections/ordered-map.ts';
 import { Draw } from './histories/draw.ts';
 import { keyOf, MapStore, rootFromScratch } from './map-store.ts';
 import { empty, expectEqual, put, someKey, type TextMap } from './text-maps.ts';

@@ -1,8 +1,8 @@
 import { SegmentUnavailable } from '@kimberlite/base';
 import { expect, test } from 'vitest';
-import { dropEdit, newEdit } from '../src/collections/ordered-map.ts';
-import { keyAt } from '../src/pages/record.ts';
-import { childAt, encodeBranch, parseBranch, parseLeaf } from '../src/segments/tree-format.ts';
+import { dropEdit, newEdit } from '../src/storage/collections/ordered-map.ts';
+import { keyAt } from '../../language/src/packed/record.ts';
+import { childAt, encodeBranch, parseBranch, parseLeaf } from '../src/storage/segments/tree-format.ts';
 import { Draw } from './histories/draw.ts';
 import { changed, keyOf, MapStore, numbered, rootFromScratch } from './map-store.ts';
 import { reachableFrom } from './reachable.ts';

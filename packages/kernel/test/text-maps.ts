@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import type { Edit } from '../src/collections/ordered-map.ts';
-import { ByteMap } from '../src/pages/byte-map.ts';
-import { byteStringAt, valueAt, valueEnd, writeByteString } from '../src/pages/record.ts';
+import type { Edit } from '../src/storage/collections/ordered-map.ts';
+import { ByteMap } from '../src/storage/pages/byte-map.ts';
+import { byteStringAt, valueAt, valueEnd, writeByteString } from '../../language/src/packed/record.ts';
 import type { Draw } from './histories/draw.ts';
 
 export type TextMap = ByteMap<string>;

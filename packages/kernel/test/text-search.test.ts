@@ -2,12 +2,12 @@ import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type KernelState, QueryRun, validate, validateQuery } from '../src/index.ts';
-import { budgetGrowthBytes } from '../src/memory/budget-growth.ts';
-import { pendingBudgetBytes } from '../src/memory/build-estimate.ts';
-import { missWork, sliceWork } from '../src/query/effort.ts';
-import { wordEntries } from '../src/text-search/word-entries.ts';
-import { wordsOf } from '../src/text-search/words.ts';
-import { validateInVersion } from '../src/validation/validate.ts';
+import { budgetGrowthBytes } from '../src/cost/budget-growth.ts';
+import { pendingBudgetBytes } from '../src/cost/build-estimate.ts';
+import { missWork, sliceWork } from '../src/query/plan/effort.ts';
+import { wordEntries } from '../src/indexes/words/word-entries.ts';
+import { wordsOf } from '../src/indexes/words/words.ts';
+import { validateInVersion } from '../../language/src/validation/validate.ts';
 import { audit, StoredReplica } from './catalog/stored-replica.ts';
 import { ConstrainedKernel } from './constrained-kernel.ts';
 

@@ -1,8 +1,8 @@
 import { protocolVersion } from '@kimberlite/base';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { TimerRun } from '../src/command.ts';
-import { readInternal } from '../src/commands/internal-commands.ts';
+import type { TimerRun } from '../../language/src/commands/command.ts';
+import { readInternal } from '../src/apply/internal-commands.ts';
 import {
   applyBatch,
   decode,
@@ -14,7 +14,7 @@ import {
   stateHash,
   timerRetries,
 } from '../src/index.ts';
-import { nextExpiry } from '../src/state/expiry.ts';
+import { nextExpiry } from '../src/draft/expiry.ts';
 import { Kernel } from './kernel.ts';
 
 type Ending = 'ok' | 'missing' | 'terminated' | 'throws' | 'conflict';

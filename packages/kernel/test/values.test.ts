@@ -1,13 +1,19 @@
 import { compareBytes, compareText } from '@kimberlite/base';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { canonicalJson, isJsonValue, parseCanonicalJson } from '../src/values/canonical-json.ts';
-import { showCell, toCell, toJson } from '../src/values/cell.ts';
-import { Digest } from '../src/state/digest.ts';
-import { afterPrefix, keyPart, keyPrefix } from '../src/values/key.ts';
-import { type Plain, pack, unpack } from '../src/codec/packed.ts';
-import { normalInt, parseBase64, parseInt64, parseIsoTimestamp, toBase64 } from '../src/values/text-forms.ts';
-import type { JsonValue } from '../src/values/value.ts';
+import { canonicalJson, isJsonValue, parseCanonicalJson } from '../../language/src/values/canonical-json.ts';
+import { showCell, toCell, toJson } from '../../language/src/values/cell.ts';
+import { Digest } from '../../language/src/packed/digest.ts';
+import { afterPrefix, keyPart, keyPrefix } from '../../language/src/packed/key.ts';
+import { type Plain, pack, unpack } from '../../language/src/packed/packed.ts';
+import {
+  normalInt,
+  parseBase64,
+  parseInt64,
+  parseIsoTimestamp,
+  toBase64,
+} from '../../language/src/values/text-forms.ts';
+import type { JsonValue } from '../../language/src/values/value.ts';
 
 const sign = (a: string, b: string): number => (a === b ? 0 : a < b ? -1 : 1);
 const text = fc.string({ unit: 'binary' });

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { commandDefinitions } from '../src/command-definitions.ts';
+import { commandDefinitions } from '../../language/src/commands/command-definitions.ts';
 import { applyCommitted, initialState, stateHash, WorkEstimate } from '../src/index.ts';
 import { accept, commands, committed, seeding } from './arbitrary.ts';
 

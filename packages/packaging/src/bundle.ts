@@ -24,7 +24,7 @@ const requireBuiltin = `const require = (id) => {
 };`;
 
 /** The packages in which a busy node spends its time. */
-const hotModule = /^packages\/(base|functions|host|kernel|log|node|vsr|wire)\//;
+const hotModule = /^packages\/(base|functions|host|kernel|language|log|node|vsr|wire)\//;
 
 /**
  * Joins all that Node runs into a few files, because loading hundreds of modules would be most of a start. Each module

@@ -90,14 +90,14 @@ test.each(cases)('$name has the same fields in both versions, and keeps its word
 });
 
 afterEach(() => {
-  vi.doUnmock('../../kernel/src/rejections/stored-rejection.ts');
+  vi.doUnmock('../../language/src/commands/stored-rejection.ts');
   vi.doUnmock('msgpackr/pack');
 });
 
 const otherBuilds = {
   'rewords every error': () =>
-    vi.doMock('../../kernel/src/rejections/stored-rejection.ts', async (load) => {
-      const real = await load<typeof import('../../kernel/src/rejections/stored-rejection.ts')>();
+    vi.doMock('../../language/src/commands/stored-rejection.ts', async (load) => {
+      const real = await load<typeof import('../../language/src/commands/stored-rejection.ts')>();
       const defineRejection: typeof real.defineRejection = (kind, build) =>
         real.defineRejection(kind, (...args) => ({ ...build(...args), message: 'reworded' }));
       return { ...real, defineRejection };

@@ -3,7 +3,7 @@ import { startDatabase } from '@kimberlite/testing';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { run } from '../../../packages/cli/test/harness.ts';
-import { columnTypes } from '../../../packages/kernel/src/values/column-types.ts';
+import { columnTypes } from '../../../packages/language/src/values/column-types.ts';
 
 // Each route reads a row and writes what it got to a second table, which must then hold exactly the same values.
 

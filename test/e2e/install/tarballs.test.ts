@@ -120,13 +120,10 @@ describe.each(packages)('$specifier', ({ project, file, specifier, name: package
     };
   }
 
-  test('keeps libraries and the rest of the kernel out of a browser bundle', async () => {
-    const bundled = await bundle(`export { connect } from '${specifier}';`);
-    // The writer of packed values, which shaped calls use, needs these two.
-    const forWriter = /\/kernel\/dist\/(pages\/record|state\/digest)\.js$/;
-    const inputs = bundled.inputs.filter((path) => !forWriter.test(path));
+  test('keeps libraries and the kernel out of a browser bundle', async () => {
+    const { inputs } = await bundle(`export { connect } from '${specifier}';`);
     expect(
-      inputs.filter((path) => /\/(zod|msgpackr|kernel\/dist\/(pages|state|commands|rejections\/reject))\b/.test(path)),
+      inputs.filter((path) => /\/(zod|msgpackr|kernel\/dist|language\/dist\/rejections\/reject)\b/.test(path)),
     ).toEqual([]);
   });
 

@@ -1,4 +1,5 @@
-import { type AlterTable, columnRules, type Row, type Value } from '@kimberlite/kernel';
+import type { AlterTable, Row, Value } from '@kimberlite/language';
+import { columnRules } from '@kimberlite/language/values';
 import { deadlineOf, isBuilding, untilEnded } from '../calls/await-build.ts';
 import type { WriteOptions, WriteResult } from '../calls/call-types.ts';
 import type { Executor } from '../calls/executor.ts';

@@ -1,14 +1,13 @@
 import {
   type CommandInput,
   conditionsMax,
-  isRecord,
-  operatorRules,
   type QueryInput,
   type Row,
-  toJson,
   transactionPartsMax,
   type Where,
-} from '@kimberlite/kernel';
+} from '@kimberlite/language';
+import { isRecord, toJson } from '@kimberlite/language/values';
+import { operatorRules } from '@kimberlite/language/queries';
 import type { QueryResult } from '../calls/call-types.ts';
 import type { Executor } from '../calls/executor.ts';
 import { internals } from '../calls/internals.ts';

@@ -1,5 +1,5 @@
 import { isNatural } from '@kimberlite/base';
-import type { ChangeFilter, Query } from '@kimberlite/kernel';
+import type { ChangeFilter, Query } from '@kimberlite/language';
 import { encodeChangeFilter, validateChangeFilter } from '@kimberlite/wire/client';
 import type { QueryResult } from '../calls/call-types.ts';
 import type { TableNow } from '../calls/row-mapping.ts';

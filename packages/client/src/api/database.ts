@@ -1,5 +1,5 @@
 import { err, ok, type Result } from '@kimberlite/base';
-import type { ChangeFilter, CommandInput, Nulls, Query, QueryInput, Quotas, Row } from '@kimberlite/kernel';
+import type { ChangeFilter, CommandInput, Nulls, Query, QueryInput, Quotas, Row } from '@kimberlite/language';
 import {
   encodeCommand,
   encodeQuery,

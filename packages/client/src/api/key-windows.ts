@@ -1,4 +1,4 @@
-import type { QueryInput, Row, Value, Where } from '@kimberlite/kernel';
+import type { QueryInput, Row, Value, Where } from '@kimberlite/language';
 import { encodeValue } from '../functions/values.ts';
 
 // Divides a table into ranges of its primary key, so that a query of one range is short however few rows it matches.

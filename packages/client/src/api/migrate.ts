@@ -1,5 +1,5 @@
 import { features, isInForce } from '@kimberlite/base';
-import { type ClientCommand, type Row } from '@kimberlite/kernel';
+import type { ClientCommand, Row } from '@kimberlite/language';
 import { needsVersion, newestFeature } from '@kimberlite/wire/client';
 import { deadlineOf, untilBuilt } from '../calls/await-build.ts';
 import type { Executor } from '../calls/executor.ts';

@@ -1,4 +1,5 @@
-import { mayFollowRelations, type Query, type QueryInput, type Read } from '@kimberlite/kernel';
+import { mayFollowRelations } from '@kimberlite/language/queries';
+import type { Query, QueryInput, Read } from '@kimberlite/language';
 import { validateQuery } from '@kimberlite/wire/client';
 import type { QueryResult } from '../calls/call-types.ts';
 import { convertInput, untyped } from '../calls/convert-input.ts';

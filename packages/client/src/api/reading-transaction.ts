@@ -1,4 +1,4 @@
-import type { QueryInput, Row } from '@kimberlite/kernel';
+import type { QueryInput, Row } from '@kimberlite/language';
 import type { GetOptions, QueryResult, ScanOptions, TableQueryInput } from '../calls/call-types.ts';
 import type { Executor } from '../calls/executor.ts';
 import type { Default, Fields, Found, Known, Only } from '../calls/typed-rows.ts';

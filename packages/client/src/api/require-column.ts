@@ -1,4 +1,4 @@
-import type { AlterTable, Row, Where } from '@kimberlite/kernel';
+import type { AlterTable, Row, Where } from '@kimberlite/language';
 import type { Work } from '../schema/plan-types.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { sleep } from '../transport/timers.ts';

@@ -1,4 +1,4 @@
-import type { AlterTable, CommandInput, Row } from '@kimberlite/kernel';
+import type { AlterTable, CommandInput, Row } from '@kimberlite/language';
 import type { WriteOptions } from '../calls/call-types.ts';
 import { decodeValue, encodeValue } from '../functions/values.ts';
 import {

@@ -1,4 +1,4 @@
-import type { QueryInput, Row } from '@kimberlite/kernel';
+import type { QueryInput, Row } from '@kimberlite/language';
 import type { QueryResult } from '../calls/call-types.ts';
 import { internals } from '../calls/internals.ts';
 import type { LiveQueryInput, RoundSource } from '../live/live-types.ts';

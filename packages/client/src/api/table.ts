@@ -1,4 +1,4 @@
-import type { ChangeFilter, CommandInput, QueryInput, Row } from '@kimberlite/kernel';
+import type { ChangeFilter, CommandInput, QueryInput, Row } from '@kimberlite/language';
 import type {
   GetOptions,
   QueryResult,

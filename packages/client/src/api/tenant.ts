@@ -7,7 +7,7 @@ import type {
   JsonValue,
   Reference,
   Row,
-} from '@kimberlite/kernel';
+} from '@kimberlite/language';
 import { deadlineOf, type Derived, isBuilding, untilBuilt } from '../calls/await-build.ts';
 import type { ReadOptions, TransactionResult, WriteOptions, WriteResult } from '../calls/call-types.ts';
 import type { Executor } from '../calls/executor.ts';

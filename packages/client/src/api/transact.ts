@@ -1,4 +1,4 @@
-import type { CommandInput } from '@kimberlite/kernel';
+import type { CommandInput } from '@kimberlite/language';
 import type { WriteOptions, WriteResult } from '../calls/call-types.ts';
 import { checkWriteOptions } from '../calls/command-guards.ts';
 import type { Executor } from '../calls/executor.ts';

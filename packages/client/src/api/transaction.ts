@@ -1,12 +1,6 @@
-import {
-  commandDefinitions,
-  type CommandInput,
-  type CommandResult,
-  isRecord,
-  mapRecord,
-  type Precondition,
-  type Row,
-} from '@kimberlite/kernel';
+import { commandDefinitions } from '@kimberlite/language/commands';
+import { type CommandInput, type CommandResult, mapRecord, type Precondition, type Row } from '@kimberlite/language';
+import { isRecord } from '@kimberlite/language/values';
 import type { TransactionResult, WriteOptions, WriteResult } from '../calls/call-types.ts';
 import { checkCommand } from '../calls/command-guards.ts';
 import type { Executor } from '../calls/executor.ts';

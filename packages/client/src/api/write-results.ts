@@ -1,4 +1,4 @@
-import type { ColumnType, Row } from '@kimberlite/kernel';
+import type { ColumnType, Row } from '@kimberlite/language';
 import { internals } from '../calls/internals.ts';
 import type { OnLoose } from '../calls/loose-values.ts';
 import { withBigints } from '../calls/read-results.ts';

@@ -1,4 +1,4 @@
-import type { KernelError } from '@kimberlite/kernel';
+import type { KernelError } from '@kimberlite/language';
 import type { FunctionOptions } from '../functions/function-calls.ts';
 import type { AnyFunctions } from '../functions/function-types.ts';
 import { errorOf, loading } from '../functions/live-call.ts';

@@ -1,4 +1,4 @@
-import { isRecord } from '@kimberlite/kernel';
+import { isRecord } from '@kimberlite/language/values';
 import { encodeValue } from '../functions/values.ts';
 import type { ListOptions } from './client-types.ts';
 

@@ -1,4 +1,4 @@
-import type { QueryInput, Row } from '@kimberlite/kernel';
+import type { QueryInput, Row } from '@kimberlite/language';
 import type { CallOptions } from '../driver/call-options.ts';
 import { type CallFailure, KimberliteError } from '../session/failure.ts';
 import { sleep } from '../transport/timers.ts';

@@ -1,18 +1,18 @@
 import type {
   Aggregates,
-  QueryAggregates,
   CommandResult,
   Expiring,
-  OrderBy,
-  Plan,
   MomentInput,
   Nulls,
+  OrderBy,
+  Plan,
+  QueryAggregates,
   Row,
   TextSearch,
   TimeGroup,
   Where,
   With,
-} from '@kimberlite/kernel';
+} from '@kimberlite/language';
 import type { CallOptions } from '../driver/call-options.ts';
 import type { KimberliteError } from '../session/failure.ts';
 import type { ComputedInput, WhereInput, WithInput } from './typed-rows.ts';

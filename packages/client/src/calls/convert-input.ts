@@ -1,16 +1,16 @@
 import {
   type ChangeFilter,
   isKeyword,
-  isRecord,
   mapList,
-  mapOperands,
   mapRecord,
   omitted,
   VisitLimit,
   visitWhere,
   type Where,
   type WhereVisitor,
-} from '@kimberlite/kernel';
+} from '@kimberlite/language';
+import { mapOperands } from '@kimberlite/language/queries';
+import { isRecord } from '@kimberlite/language/values';
 import { validateQuery } from '@kimberlite/wire/client';
 import { KimberliteError } from '../session/failure.ts';
 import { rejection } from '../session/rejection.ts';

@@ -1,5 +1,5 @@
 import { nestingMax, requestBodyBytesMax } from '@kimberlite/base';
-import { isRecord } from '@kimberlite/kernel';
+import { isRecord } from '@kimberlite/language/values';
 import { toDate, toMicros } from './dates.ts';
 
 /** Above the depth of any valid command. It ends the walk of an object that contains itself. */

@@ -1,4 +1,4 @@
-import type { ChangeFilter, CommandInput, QueryInput } from '@kimberlite/kernel';
+import type { ChangeFilter, CommandInput, QueryInput } from '@kimberlite/language';
 import type { Watch, WatchOptions } from '../watch/watch.ts';
 import type { QueryResult, ReadOptions, WriteOptions, WriteResult } from './call-types.ts';
 

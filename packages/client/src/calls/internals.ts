@@ -1,4 +1,4 @@
-import type { ChangeFilter, Nulls, QueryInput, Row } from '@kimberlite/kernel';
+import type { ChangeFilter, Nulls, QueryInput, Row } from '@kimberlite/language';
 import type { TypedAnswer } from '@kimberlite/wire/client';
 import type { TableDriver } from '../driver/table-driver.ts';
 import type { Subscription, Watch, WatchOptions } from '../watch/watch.ts';

@@ -1,4 +1,4 @@
-import type { Query, Row } from '@kimberlite/kernel';
+import type { Query, Row } from '@kimberlite/language';
 import { keyQuery } from '@kimberlite/wire/client';
 import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';

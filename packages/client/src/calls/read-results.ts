@@ -1,5 +1,5 @@
 import { isNatural } from '@kimberlite/base';
-import type { Row, Value } from '@kimberlite/kernel';
+import type { Row, Value } from '@kimberlite/language';
 import type { TypedAnswer } from '@kimberlite/wire/client';
 import { invalidOption } from '../driver/call-options.ts';
 import { orThrow } from '../driver/driver.ts';

@@ -1,4 +1,4 @@
-import type { CommandInput } from '@kimberlite/kernel';
+import type { CommandInput } from '@kimberlite/language';
 
 // The commands of one request may together return only 1 MiB of rows, and those of one op share a limit on work.
 // Batching must not make calls fail that would each succeed, so a request holds no more of them than are likely to fit.

@@ -1,4 +1,4 @@
-import type { CommandInput } from '@kimberlite/kernel';
+import type { CommandInput } from '@kimberlite/language';
 
 /**
  * The tenant that a valid command follows to another cluster, or 0. An operator's commands stay at the cluster that was named:

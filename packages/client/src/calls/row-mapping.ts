@@ -1,4 +1,4 @@
-import type { Row, TimeGroup, With } from '@kimberlite/kernel';
+import type { Row, TimeGroup, With } from '@kimberlite/language';
 import type { WatchedChange } from '@kimberlite/wire/client';
 import type { LooseValues, OnLoose } from './loose-values.ts';
 

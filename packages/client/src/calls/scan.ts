@@ -1,4 +1,4 @@
-import type { MomentInput } from '@kimberlite/kernel';
+import type { MomentInput } from '@kimberlite/language';
 import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
 import type { QueryResult, ReadOptions, ScanOptions } from './call-types.ts';

@@ -1,4 +1,4 @@
-import type { CommandInput } from '@kimberlite/kernel';
+import type { CommandInput } from '@kimberlite/language';
 import type { Executor } from './executor.ts';
 import { moveOptions } from './write-commands.ts';
 import type { CreateOptions, DropOptions, SchemaResult } from './write-types.ts';

@@ -1,4 +1,4 @@
-import type { Query } from '@kimberlite/kernel';
+import type { Query } from '@kimberlite/language';
 import { answerDigest, encodeQuery, type TypedAnswer } from '@kimberlite/wire/client';
 import type { CallOptions } from '../driver/call-options.ts';
 import type { TableDriver } from '../driver/table-driver.ts';

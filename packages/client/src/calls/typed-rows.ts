@@ -1,4 +1,4 @@
-import type { Condition, Expression, RelatedQuery, Row, Value } from '@kimberlite/kernel';
+import type { Condition, Expression, RelatedQuery, Row, Value } from '@kimberlite/language';
 
 // The row types of `tenant.table<Patient>('patients')`. The cluster validates writes, but nothing checks that the table
 // has the columns that the type names. Without a type, a row maps column names to values.

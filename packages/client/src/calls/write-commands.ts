@@ -1,4 +1,5 @@
-import { isRecord, type WriteCommand } from '@kimberlite/kernel';
+import { isRecord } from '@kimberlite/language/values';
+import type { WriteCommand } from '@kimberlite/language';
 import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
 import type { RowMapping } from './row-mapping.ts';

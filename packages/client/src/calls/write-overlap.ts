@@ -1,4 +1,6 @@
-import { isRecord, operatorsOf, requiredConditions, type Where } from '@kimberlite/kernel';
+import { isRecord } from '@kimberlite/language/values';
+import { operatorsOf } from '@kimberlite/language/queries';
+import { requiredConditions, type Where } from '@kimberlite/language';
 import { convertInput, untyped } from './convert-input.ts';
 
 // Finds reads that a transaction's own earlier writes may change, so that they fail where they are made. The SDK does not

@@ -1,4 +1,4 @@
-import type { OrderBy } from '@kimberlite/kernel';
+import type { OrderBy } from '@kimberlite/language';
 import type { WriteOptions, WriteResult } from './call-types.ts';
 
 // The options and results that untyped and typed tables share, inside and outside transactions.

@@ -1,4 +1,5 @@
-import { isRecord, type LocalTime } from '@kimberlite/kernel';
+import { isRecord } from '@kimberlite/language/values';
+import type { LocalTime } from '@kimberlite/language';
 import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { dayMs, secondMs, TimeZone } from './time-zone.ts';

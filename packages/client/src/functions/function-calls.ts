@@ -1,5 +1,6 @@
 import { encodeUtf8, isNatural, tokenLengthMax } from '@kimberlite/base';
-import { idempotencyIdBytesMax, isName } from '@kimberlite/kernel';
+import { idempotencyIdBytesMax } from '@kimberlite/language';
+import { isName } from '@kimberlite/language/validation';
 import { encodeQueryCall, invokeEncoder, pack } from '@kimberlite/wire/client';
 import type { ReadOptions, WriteOptions } from '../calls/call-types.ts';
 import { answerText, cachedEncoders } from '../calls/named-calls.ts';

@@ -1,4 +1,5 @@
-import { isRecord, type JsonValue, toBase64 } from '@kimberlite/kernel';
+import { isRecord, toBase64 } from '@kimberlite/language/values';
+import type { JsonValue } from '@kimberlite/language';
 import { formatIsoTime } from '../calls/dates.ts';
 import { KimberliteError } from '../session/failure.ts';
 import type { CallResult } from '../session/session-types.ts';

@@ -1,4 +1,4 @@
-import type { KernelError } from '@kimberlite/kernel';
+import type { KernelError } from '@kimberlite/language';
 import type { WatchedChange } from '@kimberlite/wire/client';
 import { answerText } from '../calls/named-calls.ts';
 import { answerOf } from '../calls/read-results.ts';

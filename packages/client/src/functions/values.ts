@@ -1,5 +1,5 @@
 import { isNatural } from '@kimberlite/base';
-import { isRecord } from '@kimberlite/kernel';
+import { isRecord } from '@kimberlite/language/values';
 import { preciseDate, restUsOf } from '../calls/dates.ts';
 
 // The inputs and results of functions travel as JSON text. A value that JSON lacks is written as `{ "$": kind, "v": content }`, and

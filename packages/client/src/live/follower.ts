@@ -1,5 +1,6 @@
 import { livePauseMs } from '@kimberlite/base';
-import { ownConditions, type Where } from '@kimberlite/kernel';
+import { ownConditions } from '@kimberlite/language/queries';
+import type { Where } from '@kimberlite/language';
 import type { QueryResult } from '../calls/call-types.ts';
 import { KimberliteError } from '../session/failure.ts';
 import { sleep } from '../transport/timers.ts';

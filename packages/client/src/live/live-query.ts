@@ -1,4 +1,4 @@
-import type { Row } from '@kimberlite/kernel';
+import type { Row } from '@kimberlite/language';
 import type { QueryResult } from '../calls/call-types.ts';
 import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';

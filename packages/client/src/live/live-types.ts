@@ -1,4 +1,4 @@
-import type { KernelError, Row } from '@kimberlite/kernel';
+import type { KernelError, Row } from '@kimberlite/language';
 import type { TypedAnswer } from '@kimberlite/wire/client';
 import type { QueryResult, ReadOptions } from '../calls/call-types.ts';
 import type { Executor } from '../calls/executor.ts';

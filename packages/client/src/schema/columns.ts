@@ -1,4 +1,4 @@
-import type { ColumnType, JsonValue } from '@kimberlite/kernel';
+import type { ColumnType, JsonValue } from '@kimberlite/language';
 
 // Column definitions, and the types of their values. `Int` is how the client returns ints: number, or bigint.
 

@@ -1,4 +1,5 @@
-import { type ColumnType, columnRules, columnTypes, typeSet, type Value } from '@kimberlite/kernel';
+import type { ColumnType, Value } from '@kimberlite/language';
+import { columnRules, columnTypes, typeSet } from '@kimberlite/language/values';
 
 // For each type of a definition, the types that the table's column may have without changing the meaning of a call. A set may
 // include a type that rejects the call's value, because that error names the column too.

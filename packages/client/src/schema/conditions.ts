@@ -1,4 +1,4 @@
-import type { Comparison, Equality, JsonValue, SubstringSearch } from '@kimberlite/kernel';
+import type { Comparison, Equality, JsonValue, SubstringSearch } from '@kimberlite/language';
 import type { NamesOfType, NullOf, TypeOf, Written } from './columns.ts';
 
 // The conditions that follow from a column's definition.

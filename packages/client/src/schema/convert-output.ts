@@ -1,4 +1,5 @@
-import { type Row, type Value, withCountsComputed } from '@kimberlite/kernel';
+import type { Row, Value } from '@kimberlite/language';
+import { withCountsComputed } from '@kimberlite/language/queries';
 import { type LooseValue, type OnLoose, refuseLoose } from '../calls/loose-values.ts';
 import type { ConvertRow, ResultShape } from '../calls/row-mapping.ts';
 import { KimberliteError } from '../session/failure.ts';

@@ -1,4 +1,4 @@
-import { isRecord } from '@kimberlite/kernel';
+import { isRecord } from '@kimberlite/language/values';
 import { type Checked, type ColumnDefinitions, isNullable, type None, type NullOf } from './columns.ts';
 import { checkDefinition, type ReferenceDefinition, type TableDefinition } from './define-table.ts';
 

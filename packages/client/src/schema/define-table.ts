@@ -1,4 +1,4 @@
-import { mapRecord, type Reference, visitWhere, type Where } from '@kimberlite/kernel';
+import { mapRecord, type Reference, visitWhere, type Where } from '@kimberlite/language';
 import {
   type Checked,
   type ColumnDefinitions,

@@ -1,12 +1,6 @@
-import {
-  isRecord,
-  mapOperands,
-  operatorRules,
-  termsIn,
-  typeSet,
-  visitWhere,
-  type WhereVisitor,
-} from '@kimberlite/kernel';
+import { isRecord, typeSet } from '@kimberlite/language/values';
+import { mapOperands, operatorRules, termsIn } from '@kimberlite/language/queries';
+import { visitWhere, type WhereVisitor } from '@kimberlite/language';
 import type { Expected } from '../calls/row-mapping.ts';
 import { anyType, type Compatible, typesForValue } from './compatible-types.ts';
 import type { TableLayout } from './table-layout.ts';

@@ -1,4 +1,4 @@
-import type { JsonValue } from '@kimberlite/kernel';
+import type { JsonValue } from '@kimberlite/language';
 
 /**
  * `T` without what JSON cannot hold, such as a Date. Unlike `JsonValue`, it accepts an interface.

@@ -1,5 +1,5 @@
 import { encodeUtf8, sha256Hasher } from '@kimberlite/base';
-import type { CommandInput } from '@kimberlite/kernel';
+import type { CommandInput } from '@kimberlite/language';
 import { encodeValue } from '../functions/values.ts';
 
 // The table in which `migrate` records what it has done. Later releases read these rows, so they are a format.

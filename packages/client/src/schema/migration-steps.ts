@@ -1,4 +1,5 @@
-import { type ColumnType, isRecord } from '@kimberlite/kernel';
+import type { ColumnType } from '@kimberlite/language';
+import { isRecord } from '@kimberlite/language/values';
 import type { WhereInput } from '../calls/typed-rows.ts';
 import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';

@@ -1,4 +1,6 @@
-import { type ColumnType, columnRules, type Row, renamedId, type Value } from '@kimberlite/kernel';
+import { columnRules } from '@kimberlite/language/values';
+import type { ColumnType, Row, Value } from '@kimberlite/language';
+import { renamedId } from '@kimberlite/language/commands';
 import type { OnLoose } from '../calls/loose-values.ts';
 import type { ConvertChange, TableNow } from '../calls/row-mapping.ts';
 import { readsAsMicroseconds } from './compatible-types.ts';

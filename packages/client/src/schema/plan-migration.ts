@@ -1,4 +1,4 @@
-import type { CommandInput, CreateTable, Row } from '@kimberlite/kernel';
+import type { CommandInput, CreateTable, Row } from '@kimberlite/language';
 import { invalidOption } from '../driver/call-options.ts';
 import { KimberliteError } from '../session/failure.ts';
 import type { TableDefinition } from './define-table.ts';

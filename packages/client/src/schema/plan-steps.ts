@@ -1,11 +1,5 @@
-import {
-  type AlterTable,
-  type Column,
-  type ColumnType,
-  type CommandInput,
-  conversions,
-  type Where,
-} from '@kimberlite/kernel';
+import type { AlterTable, Column, ColumnType, CommandInput, Where } from '@kimberlite/language';
+import { conversions } from '@kimberlite/language/values';
 import { validated } from './wanted-tables.ts';
 import { findEntry } from './migration-log.ts';
 import { filledBy, nameAfter, nameBefore, type Step } from './migration-steps.ts';

@@ -1,15 +1,6 @@
-import {
-  type AlterTable,
-  type Column,
-  type ColumnChange,
-  checkId,
-  columnId,
-  columnTypeId,
-  conversions,
-  type CreateIndex,
-  referenceId,
-  renamedId,
-} from '@kimberlite/kernel';
+import type { AlterTable, Column, ColumnChange, CreateIndex } from '@kimberlite/language';
+import { checkId, columnId, columnTypeId, referenceId, renamedId } from '@kimberlite/language/commands';
+import { conversions } from '@kimberlite/language/values';
 import { validate } from '@kimberlite/wire/client';
 import { type EntryKey, findEntry, fingerprintOf } from './migration-log.ts';
 import { filledBy, type Step } from './migration-steps.ts';

@@ -1,4 +1,4 @@
-import type { CommandInput, CreateTable, Row } from '@kimberlite/kernel';
+import type { CommandInput, CreateTable, Row } from '@kimberlite/language';
 import type { Entry, EntryKey } from './migration-log.ts';
 import type { Step } from './migration-steps.ts';
 import type { ColumnShapes, TableShape } from './table-shape.ts';

@@ -1,5 +1,5 @@
 import type { Lenient } from '@kimberlite/base';
-import type { Constant, Nulls, Operation, RelatedCount, TextSearch, TimeGroup } from '@kimberlite/kernel';
+import type { Constant, Nulls, Operation, RelatedCount, TextSearch, TimeGroup } from '@kimberlite/language';
 import type { WhereInput } from '../calls/typed-rows.ts';
 import type {
   Checked,

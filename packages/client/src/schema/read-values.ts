@@ -1,4 +1,5 @@
-import { type ColumnType, columnRules, isCanonicalDecimal, type Value } from '@kimberlite/kernel';
+import type { ColumnType, Value } from '@kimberlite/language';
+import { columnRules, isCanonicalDecimal } from '@kimberlite/language/values';
 import { toDate } from '../calls/dates.ts';
 
 // Gives a value the type of its definition, which may be older or newer than its column. A conversion is exact if converting

@@ -1,4 +1,4 @@
-import { isRecord } from '@kimberlite/kernel';
+import { isRecord } from '@kimberlite/language/values';
 import { type Conversion, convertInput } from '../calls/convert-input.ts';
 import type { Internals } from '../calls/internals.ts';
 import type { Expected, RowMapping } from '../calls/row-mapping.ts';

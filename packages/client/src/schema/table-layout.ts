@@ -1,11 +1,6 @@
-import {
-  type ColumnType,
-  computedTypes,
-  isRecord,
-  type Query,
-  splitAggregates,
-  withCountsComputed,
-} from '@kimberlite/kernel';
+import type { ColumnType, Query } from '@kimberlite/language';
+import { isRecord } from '@kimberlite/language/values';
+import { computedTypes, splitAggregates, withCountsComputed } from '@kimberlite/language/queries';
 import type { Conditions } from '../calls/convert-input.ts';
 import type { ResultShape, StoredTypes } from '../calls/row-mapping.ts';
 import { isNullable, typeOf } from './columns.ts';

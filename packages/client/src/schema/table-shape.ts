@@ -1,20 +1,17 @@
 import {
   type Column,
-  columnRules,
   type ColumnType,
   conditionsIn,
   type CreateIndex,
-  isRecord,
-  mapOperands,
-  operatorsOf,
   type Reference,
   renameConditions,
   type Row,
-  toJson,
   type Value,
   visitWhere,
   type Where,
-} from '@kimberlite/kernel';
+} from '@kimberlite/language';
+import { columnRules, isRecord, toJson } from '@kimberlite/language/values';
+import { mapOperands, operatorsOf } from '@kimberlite/language/queries';
 
 // One form for what a definition asks for and what `$tables` lists. Two things are the same if their descriptions are.
 

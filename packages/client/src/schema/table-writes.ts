@@ -1,4 +1,4 @@
-import type { OrderBy } from '@kimberlite/kernel';
+import type { OrderBy } from '@kimberlite/language';
 import type { WriteOptions, WriteResult } from '../calls/call-types.ts';
 import type { ComputedInput, Fields, Returned, WhereInput } from '../calls/typed-rows.ts';
 import type { Draft } from '../calls/write-commands.ts';

@@ -1,4 +1,6 @@
-import { above, below, equal, isRecord, mapRecord, omitted, operatorRules, operatorsOf } from '@kimberlite/kernel';
+import { above, below, equal, operatorRules, operatorsOf } from '@kimberlite/language/queries';
+import { isRecord } from '@kimberlite/language/values';
+import { mapRecord, omitted } from '@kimberlite/language';
 import { type Conditions, untyped } from '../calls/convert-input.ts';
 import { toMicros } from '../calls/dates.ts';
 import { invalidOption } from '../driver/call-options.ts';

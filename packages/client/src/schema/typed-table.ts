@@ -1,5 +1,5 @@
 import type { Omittable } from '@kimberlite/base';
-import type { MomentInput } from '@kimberlite/kernel';
+import type { MomentInput } from '@kimberlite/language';
 import type { QueryResult, ReadOptions, ScanOptions } from '../calls/call-types.ts';
 import type { Loaded, LoadOptions } from '../calls/load.ts';
 import type { Expiry } from '../calls/write-types.ts';

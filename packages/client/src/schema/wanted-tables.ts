@@ -1,4 +1,4 @@
-import type { CreateIndex, CreateTable } from '@kimberlite/kernel';
+import type { CreateIndex, CreateTable } from '@kimberlite/language';
 import { validate } from '@kimberlite/wire/client';
 import { convertInput, untyped } from '../calls/convert-input.ts';
 import { invalidOption } from '../driver/call-options.ts';

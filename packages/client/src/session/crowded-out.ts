@@ -1,4 +1,4 @@
-import type { KernelError, Outcome } from '@kimberlite/kernel';
+import type { KernelError, Outcome } from '@kimberlite/language';
 import type { Call } from './call-records.ts';
 
 // The commands of one op share limits, and a command that exceeds them is rejected without effect. The client can

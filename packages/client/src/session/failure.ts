@@ -1,5 +1,5 @@
 import type { Lenient } from '@kimberlite/base';
-import type { FieldError, KernelErrorCode } from '@kimberlite/kernel';
+import type { FieldError, KernelErrorCode } from '@kimberlite/language';
 
 /** Codes for failures other than a rejection of the command or query itself. */
 export type ClientErrorCode =

@@ -1,5 +1,5 @@
 import { features, releaseOfVersion } from '@kimberlite/base';
-import type { ChangeFilter, ClientCommand } from '@kimberlite/kernel';
+import type { ChangeFilter, ClientCommand } from '@kimberlite/language';
 import { type MissingFeature, needsVersion, newestFeature, unpack } from '@kimberlite/wire/client';
 import type { Call } from './call-records.ts';
 import { type CallFailure, failure } from './failure.ts';

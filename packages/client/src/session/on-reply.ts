@@ -1,5 +1,5 @@
 import { type RequestNumber, type SessionNumber, unreachable } from '@kimberlite/base';
-import type { Outcome } from '@kimberlite/kernel';
+import type { Outcome } from '@kimberlite/language';
 import { isHaltedReply } from '@kimberlite/wire/client';
 import type { Call, Request } from './call-records.ts';
 import type { Link } from './connections.ts';

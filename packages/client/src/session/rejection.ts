@@ -1,4 +1,4 @@
-import type { KernelError } from '@kimberlite/kernel';
+import type { KernelError } from '@kimberlite/language';
 import type { CallFailure } from './failure.ts';
 
 /** Converts a rejection by the state machine, after which the command certainly changed nothing. */

@@ -1,4 +1,4 @@
-import { type Outcome, returnedBytesMax } from '@kimberlite/kernel';
+import { type Outcome, returnedBytesMax } from '@kimberlite/language';
 import type { Call } from './call-records.ts';
 
 // A call's `replyShare` assumes rows of an ordinary size. The session scales it by what each table has returned, so that

@@ -1,5 +1,5 @@
 import type { ClientId, ClusterId, Hasher, Omittable, RandomState } from '@kimberlite/base';
-import type { Outcome } from '@kimberlite/kernel';
+import type { Outcome } from '@kimberlite/language';
 import type { ClientCodec, MemberAddress, TypedAnswer } from '@kimberlite/wire/client';
 import type { Credentials } from './credentials.ts';
 import type { CallFailure } from './failure.ts';

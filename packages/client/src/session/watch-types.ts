@@ -1,5 +1,5 @@
 import type { ClientId, ClusterId, RandomState, Result } from '@kimberlite/base';
-import type { KernelError } from '@kimberlite/kernel';
+import type { KernelError } from '@kimberlite/language';
 import type { ClientCodec, MemberAddress, TypedAnswer, WatchedChange } from '@kimberlite/wire/client';
 import type { CallFailure } from './failure.ts';
 import type { ClientTiming } from './limits.ts';

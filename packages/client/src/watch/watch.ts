@@ -1,4 +1,4 @@
-import type { JsonValue, Nulls, Row, Where } from '@kimberlite/kernel';
+import type { JsonValue, Nulls, Row, Where } from '@kimberlite/language';
 import type { WatchedChange } from '@kimberlite/wire/client';
 import { type CallFailure, failure, KimberliteError } from '../session/failure.ts';
 import type { WatchId } from '../session/watch-types.ts';

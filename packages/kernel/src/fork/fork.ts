@@ -1,32 +1,32 @@
 import { features, isInForce } from '@kimberlite/base';
-import { applyOne } from '../commands/apply.ts';
-import { countCommand, rateWaitUs } from '../commands/rate-quota.ts';
-import type { DueCall, RunOf } from '../commands/run-scheduled.ts';
-import { fireInTurns } from '../commands/timers.ts';
-import { beginCommand, beginTenant, spentNow } from '../commands/write-limits.ts';
-import { forkBranch } from '../collections/ordered-map.ts';
-import type { ClientCommand, Parsed, TimerRun } from '../command.ts';
+import {
+  checkedBytesMax,
+  type ClientCommand,
+  type KernelError,
+  type Outcome,
+  type Parsed,
+  type TimerRun,
+} from '@kimberlite/language';
+import { isTransactionPart, type RunChanges, storedForm } from '@kimberlite/language/commands';
+import { ChangeWriter, withRun } from '@kimberlite/language/mutations';
+import { intOfKey, PackedWriter, utf8Key } from '@kimberlite/language/packed';
+import { parseCommand } from '@kimberlite/language/shapes';
+import { applyOne } from '../apply/apply.ts';
+import type { DueCall, RunOf } from '../apply/run-scheduled.ts';
+import { fireInTurns } from '../apply/timers.ts';
+import { countCommand, rateWaitUs } from '../commands/tenants/rate-quota.ts';
+import { Draft } from '../draft/draft.ts';
+import { turnKey } from '../draft/expiry.ts';
+import { commandHash, markedHash, recall } from '../draft/idempotency.ts';
+import { beginCommand, beginTenant, spentNow } from '../draft/write-limits.ts';
+import { outgrowsBudget } from '../mutations/store-mutation.ts';
+import { tenantDigest } from '../mutations/tenant-digest.ts';
 import { callNotRun } from '../rejections/reject-call.ts';
-import { Draft } from '../state/draft.ts';
-import { commandHash, markedHash, recall } from '../state/idempotency.ts';
+import { rowChecks } from '../rows/row-record.ts';
+import { isAway } from '../state/gates.ts';
 import type { KernelState } from '../state/state.ts';
-import { intOfKey, utf8Key } from '../values/key.ts';
+import { forkBranch } from '../storage/collections/ordered-map.ts';
 import { Recording } from './recording.ts';
-import { PackedWriter } from '../codec/packed.ts';
-import { isTransactionPart } from '../command-definitions.ts';
-import type { KernelError } from '../error.ts';
-import { checkedBytesMax } from '../limits.ts';
-import type { Outcome } from '../outcome.ts';
-import { storedForm } from '../rejections/stored-rejection.ts';
-import { ChangeWriter } from '../runs/change-entries.ts';
-import type { RunChanges } from '../runs/logged-run.ts';
-import { outgrowsBudget } from '../runs/store-run.ts';
-import { tenantDigest } from '../runs/tenant-digest.ts';
-import { turnKey } from '../state/expiry.ts';
-import { rowChecks } from '../state/row-record.ts';
-import { parseCommand } from '../shapes/parse-command.ts';
-import { withRun } from '../runs/run-codec.ts';
-import { isAway } from '../move/gates.ts';
 
 /** The op that a fork stands for. */
 export interface ForkedOp {

@@ -1,20 +1,16 @@
 import { err, ok, type Result } from '@kimberlite/base';
-import { checkedKey } from '../commands/apply-row.ts';
-import type { KernelError } from '../error.ts';
-import type { RecordMap } from '../pages/record-map.ts';
-import { SlicedRun, undoneWritesMax } from '../query/effort.ts';
+import type { FollowedRelation, KernelError, Query, QueryAnswer, Row } from '@kimberlite/language';
+import { type Fields, namedKey, rowOfFields, tenantKey } from '@kimberlite/language/packed';
+import { parseFields } from '@kimberlite/language/shapes';
+import { type ExpectedTypes, showRow } from '@kimberlite/language/values';
+import { checkedKey } from '../commands/rows/apply-row.ts';
+import { SlicedRun, undoneWritesMax } from '../query/plan/effort.ts';
 import { type Answered, presentSteps } from '../query/query.ts';
-import type { FollowedRelation, Query, QueryAnswer } from '../query/query-types.ts';
 import { tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
+import { typesProblem } from '../schema/expected-types.ts';
+import { isUnaltered } from '../schema/replaced-settings.ts';
 import { findTenant, type KernelState, type TableState } from '../state/state.ts';
-import { parseFields } from '../shapes/parse-command.ts';
-import { showRow } from '../values/cell.ts';
-import { namedKey, tenantKey } from '../values/key.ts';
-import { type Fields, rowOfFields } from '../values/packed-fields.ts';
-import type { Row } from '../values/value.ts';
-import { typesProblem } from '../constraints/expected-types.ts';
-import { isUnaltered } from '../constraints/replaced-settings.ts';
-import type { ExpectedTypes } from '../values/column-types.ts';
+import type { RecordMap } from '../storage/pages/record-map.ts';
 
 /** How a function reads one tenant's tables. Without `table`, every read is a query. */
 export interface Reader {

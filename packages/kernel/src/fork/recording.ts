@@ -1,28 +1,29 @@
 import { assert, err, ok, type Result } from '@kimberlite/base';
-import { checkedKey } from '../commands/apply-row.ts';
-import { digestedQuery, rowDigest, rowReadProblem, writeDigest } from '../commands/check-read.ts';
-import { handlerOf } from '../commands/transaction.ts';
-import type { Parsed, Read, TransactionPart } from '../command.ts';
-import type { KernelError } from '../error.ts';
-import type { CommandResult } from '../outcome.ts';
-import type { Query, QueryAnswer } from '../query/query-types.ts';
-import type { Draft } from '../state/draft.ts';
+import {
+  checkedBytesMax,
+  type CommandResult,
+  type KernelError,
+  type Parsed,
+  type Query,
+  type QueryAnswer,
+  type Read,
+  type Row,
+  type TransactionPart,
+} from '@kimberlite/language';
+import { type LoggedRun, within } from '@kimberlite/language/commands';
+import { type Fields, rowOfFields, type RowView } from '@kimberlite/language/packed';
+import { answerDigest } from '@kimberlite/language/queries';
+import { parseCommand, parseFields, plainCommand } from '@kimberlite/language/shapes';
+import { type ExpectedTypes, showRow } from '@kimberlite/language/values';
+import { handlerOf } from '../apply/transaction.ts';
+import { checkedKey } from '../commands/rows/apply-row.ts';
+import { digestedQuery, rowDigest, rowReadProblem, writeDigest } from '../commands/rows/check-read.ts';
+import type { Draft } from '../draft/draft.ts';
+import { rowChecks } from '../rows/row-record.ts';
+import { typesProblem } from '../schema/expected-types.ts';
+import { isUnaltered } from '../schema/replaced-settings.ts';
 import type { TableState } from '../state/state.ts';
-import { type Fields, rowOfFields } from '../values/packed-fields.ts';
-import { parseCommand, parseFields } from '../shapes/parse-command.ts';
-import { plainCommand } from '../shapes/read-call.ts';
-import { showRow } from '../values/cell.ts';
-import type { Row } from '../values/value.ts';
 import type { Reader } from './reader.ts';
-import { typesProblem } from '../constraints/expected-types.ts';
-import { isUnaltered } from '../constraints/replaced-settings.ts';
-import type { ExpectedTypes } from '../values/column-types.ts';
-import { within } from '../rejections/stored-rejection.ts';
-import type { LoggedRun } from '../runs/logged-run.ts';
-import type { RowView } from '../values/row-view.ts';
-import { checkedBytesMax } from '../limits.ts';
-import { answerDigest } from '../query/result-digest.ts';
-import { rowChecks } from '../state/row-record.ts';
 
 /** No command has the position 0. */
 const staleRun: LoggedRun = { position: 0, digest: null, changes: null };

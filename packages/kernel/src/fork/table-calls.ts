@@ -1,17 +1,17 @@
 import { protocolVersion } from '@kimberlite/base';
-import type { Parsed, WriteCommand } from '../command.ts';
-import { columnsMax } from '../limits.ts';
-import { commandMembers } from '../shapes/members.ts';
-import { freeSlab, parseGuard } from '../shapes/parse-command.ts';
-import { blankWrite, plainCommand } from '../shapes/read-call.ts';
-import { currentRoots, type Step } from '../shapes/shape-trie.ts';
-import { isName } from '../validation/name.ts';
-import { checkPart } from '../validation/validate-transaction.ts';
-import { type Unknowns, valueProblem } from '../validation/validate-value.ts';
-import { checkWhere } from '../validation/validate-where.ts';
-import { isRecord } from '../values/canonical-json.ts';
-import { PackedFields, writeScalar } from '../values/packed-fields.ts';
-import type { Cell, Value } from '../values/value.ts';
+import { type Cell, columnsMax, type Parsed, type Value, type WriteCommand } from '@kimberlite/language';
+import { PackedFields, writeScalar } from '@kimberlite/language/packed';
+import {
+  blankWrite,
+  commandMembers,
+  currentRoots,
+  freeSlab,
+  parseGuard,
+  plainCommand,
+  type Step,
+} from '@kimberlite/language/shapes';
+import { checkPart, checkWhere, isName, type Unknowns, valueProblem } from '@kimberlite/language/validation';
+import { isRecord } from '@kimberlite/language/values';
 
 /** How a handler's arguments become those of a command. The results must share no object with the handler. */
 export interface ArgumentRules {

@@ -1,20 +1,25 @@
-import { applyCreateTenant, removeTenant } from '../commands/apply-schema.ts';
-import type { KernelError } from '../error.ts';
-import { movesMax } from '../limits.ts';
+import {
+  type FreezeTenant,
+  type KernelError,
+  type MovePeer,
+  type MovePhase,
+  movesMax,
+  type MoveTenant,
+} from '@kimberlite/language';
+import { tenantKey } from '@kimberlite/language/packed';
+import { applyCreateTenant, removeTenant } from '../commands/schema/apply-schema.ts';
+import { markArrival } from '../commands/schema/arrival.ts';
+import { changeTenant } from '../draft/change-tenant.ts';
+import type { Draft } from '../draft/draft.ts';
+import { findMove, linkedMove, putMove, removeMove } from '../draft/move-record.ts';
+import { moveStatus } from '../query/system/move-status.ts';
 import { moveConflict, tooManyMoves } from '../rejections/reject-move.ts';
 import { tenantNotFound } from '../rejections/reject-schema.ts';
-import { markArrival } from '../restore/arrival.ts';
-import { changeTenant } from '../state/change-tenant.ts';
-import type { Draft } from '../state/draft.ts';
-import { tenantKey } from '../values/key.ts';
-import { movedProblem } from './gates.ts';
-import { findMove, linkedMove, putMove, removeMove } from './move-record.ts';
+import { beginJournal, trimJournal } from '../schema/journal.ts';
+import { dropMoveTables } from '../schema/move-tables.ts';
+import { movedProblem } from '../state/gates.ts';
 import type { MoveRecord } from '../state/state.ts';
-import { moveStatus } from './move-status.ts';
-import type { FreezeTenant, MovePeer, MovePhase, MoveTenant } from './move-types.ts';
-import { beginJournal, trimJournal } from './journal.ts';
 import { moveDigest } from './move-digest.ts';
-import { dropMoveTables } from './move-tables.ts';
 import { finishCopy, storePart } from './store-part.ts';
 
 // Each step compares the tenant's record with what it expects, so it is safe to repeat, to delay or to race with another mover.

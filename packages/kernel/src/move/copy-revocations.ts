@@ -1,9 +1,8 @@
 import { isInForce } from '@kimberlite/base';
-import type { Plain } from '../codec/packed.ts';
-import { pruneRevocations } from '../commands/revoke-tokens.ts';
-import { revocationsMax } from '../limits.ts';
-import { Digest } from '../state/digest.ts';
-import type { Draft } from '../state/draft.ts';
+import { revocationsMax } from '@kimberlite/language';
+import { Digest, type Plain } from '@kimberlite/language/packed';
+import { pruneRevocations } from '../commands/tenants/revoke-tokens.ts';
+import type { Draft } from '../draft/draft.ts';
 import {
   parseRevocation,
   putRevocation,

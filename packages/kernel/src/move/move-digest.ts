@@ -1,12 +1,10 @@
-import { type Plain, PackedWriter } from '../codec/packed.ts';
+import { Digest, PackedWriter, type Plain, tenantKey, zeroDigest } from '@kimberlite/language/packed';
+import { changeLogPlain } from '../history/change-log.ts';
+import { columnsHash } from '../rows/entry-hash.ts';
 import type { ProjectionState } from '../state/derived.ts';
-import { lineageOf } from '../restore/lineage.ts';
-import { Digest, zeroDigest } from '../state/digest.ts';
-import { changeLogPlain } from '../changes/change-log.ts';
 import { constraintsPlain, indexPlain, projectionPlain, tenantPlain } from '../state/entry-digest.ts';
-import { columnsHash } from '../state/entry-hash.ts';
+import { lineageOf } from '../state/lineage.ts';
 import { findTenant, type IndexState, type KernelState, type TableState, type TenantState } from '../state/state.ts';
-import { tenantKey } from '../values/key.ts';
 
 // Defines what a move carries, for both the parts and the comparison.
 

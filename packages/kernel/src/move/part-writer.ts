@@ -1,6 +1,5 @@
-import { PackedWriter, type Plain } from '../codec/packed.ts';
-import { Digest, zeroDigest } from '../state/digest.ts';
-import { formatCursor, type PartCursor } from './part-cursor.ts';
+import { Digest, PackedWriter, type Plain, zeroDigest } from '@kimberlite/language/packed';
+import { formatCursor, type PartCursor } from '../schema/part-cursor.ts';
 
 // docs/internals/move-copy.md describes the format of a part and its items.
 

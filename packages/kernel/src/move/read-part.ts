@@ -1,18 +1,18 @@
 import { err, ok, type Result } from '@kimberlite/base';
-import { changeEnd, type FullChunk, shapesOf } from '../changes/change-chunk.ts';
-import { ChangeWriter } from '../changes/change-codec.ts';
-import { type ChangeLog, changeLogPlain, chunksOf } from '../changes/change-log.ts';
-import type { KernelError } from '../error.ts';
+import type { KernelError } from '@kimberlite/language';
+import { intKey, tenantKey } from '@kimberlite/language/packed';
+import { changeEnd, type FullChunk, shapesOf } from '../history/change-chunk.ts';
+import { ChangeWriter } from '../history/change-codec.ts';
+import { type ChangeLog, changeLogPlain, chunksOf } from '../history/change-log.ts';
 import { foreignCursor, partUnavailable } from '../rejections/reject-copy.ts';
+import { lastSequence } from '../schema/journal.ts';
+import { findMoveTable } from '../schema/move-tables.ts';
+import { firstCursor, parseCursor } from '../schema/part-cursor.ts';
 import { outcomePlain } from '../state/entry-digest.ts';
 import { type IdempotencyWindow, oldestOutcome } from '../state/idempotency-window.ts';
 import { findTenant, type KernelState } from '../state/state.ts';
-import { intKey, tenantKey } from '../values/key.ts';
 import { readRevocations } from './copy-revocations.ts';
-import { lastSequence } from './journal.ts';
 import { carriedTenant, moveDigest } from './move-digest.ts';
-import { findMoveTable } from './move-tables.ts';
-import { firstCursor, parseCursor } from './part-cursor.ts';
 import { evictedOutcomesMax, partBytesDefault, PartWriter, partWork } from './part-writer.ts';
 import { TablesReader } from './read-tables.ts';
 

@@ -1,12 +1,11 @@
+import { byteStringAt, intKey, keyAt, valueAt, valueEnd } from '@kimberlite/language/packed';
+import { textIndexKeys } from '../indexes/text-index.ts';
+import { firstSequence, lastSequence } from '../schema/journal.ts';
+import { findMoveTable, movePlaces } from '../schema/move-tables.ts';
 import { isUnfinished } from '../state/derived.ts';
-import { byteStringAt, keyAt, valueAt, valueEnd } from '../pages/record.ts';
 import { tablePlain } from '../state/entry-digest.ts';
 import type { KernelState, TableState } from '../state/state.ts';
-import { textIndexKeys } from '../text-search/text-index.ts';
-import { intKey } from '../values/key.ts';
-import { firstSequence, lastSequence } from './journal.ts';
 import { dependentsPlain, tablesOf } from './move-digest.ts';
-import { findMoveTable, movePlaces } from './move-tables.ts';
 import { type PartWriter, partWork } from './part-writer.ts';
 
 // Tables are copied in the order in which they were last defined. A schema change therefore moves its table past the cursor, and

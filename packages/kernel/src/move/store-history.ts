@@ -1,11 +1,9 @@
-import { ChangeReader } from '../changes/change-codec.ts';
-import { type ChangeLog, historyBytes, openTree } from '../changes/change-log.ts';
-import { chunksAbove, treeAbove } from '../changes/chunk-tree.ts';
-import { digestLog, dropChangeLog, ownLog } from '../changes/record-change.ts';
-import type { PackedReader, Plain } from '../codec/packed.ts';
-import { isSameHash } from '../state/digest.ts';
-import type { Draft } from '../state/draft.ts';
-import { tenantKey } from '../values/key.ts';
+import { isSameHash, type PackedReader, type Plain, tenantKey } from '@kimberlite/language/packed';
+import { digestLog, dropChangeLog, ownLog } from '../commands/rows/record-change.ts';
+import type { Draft } from '../draft/draft.ts';
+import { ChangeReader } from '../history/change-codec.ts';
+import { type ChangeLog, historyBytes, openTree } from '../history/change-log.ts';
+import { chunksAbove, treeAbove } from '../history/chunk-tree.ts';
 
 const lastPosition = (log: ChangeLog): number => (openTree(log) ?? log.full)?.lastPosition ?? log.floor;
 

@@ -1,20 +1,19 @@
-import { readEntity } from '../codec/decode.ts';
-import { checkCells } from '../codec/decode-row.ts';
-import type { PackedReader, Plain } from '../codec/packed.ts';
-import { newPartialState, type PartialState } from '../codec/partial-state.ts';
-import { removeTable } from '../commands/apply-schema.ts';
-import { entriesOf, record, storeRow } from '../commands/write-row.ts';
-import { rowKey } from '../derived/index-entry.ts';
-import { projectionsGrowth } from '../derived/projection.ts';
-import { keyBytesMax, rowBytesMax } from '../limits.ts';
-import type { Draft } from '../state/draft.ts';
+import { keyBytesMax, rowBytesMax } from '@kimberlite/language';
+import { namedKey, type PackedReader, type Plain, tenantKey } from '@kimberlite/language/packed';
+import { isRecord } from '@kimberlite/language/values';
+import { checkCells } from '../checkpoint/flat/decode-row.ts';
+import { readEntity } from '../checkpoint/flat/decode.ts';
+import { newPartialState, type PartialState } from '../checkpoint/flat/partial-state.ts';
+import { entriesOf, record, storeRow } from '../commands/rows/write-row.ts';
+import { removeTable } from '../commands/schema/apply-schema.ts';
+import type { Draft } from '../draft/draft.ts';
+import { copyTenant } from '../draft/mutable-copies.ts';
+import { rowKey } from '../indexes/index-entry.ts';
+import { projectionsGrowth } from '../indexes/projection.ts';
+import { part } from '../rows/entry-hash.ts';
+import { isInternalTable } from '../rows/internal-tables.ts';
 import { constraintsKey } from '../state/entry-digest.ts';
-import { part } from '../state/entry-hash.ts';
-import { isInternalTable } from '../state/internal-tables.ts';
-import { copyTenant } from '../state/mutable-copies.ts';
 import type { TableState } from '../state/state.ts';
-import { isRecord } from '../values/canonical-json.ts';
-import { namedKey, tenantKey } from '../values/key.ts';
 
 // Stores the definitions and rows of a part. A function returns false if its input is invalid, and the caller then rolls back.
 

@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
-import type { MoveStatus } from '../move/move-types.ts';
-import { firstCursor, formatCursor, parseCursor } from '../move/part-cursor.ts';
+import type { MoveStatus } from '@kimberlite/language';
+import { firstCursor, formatCursor, parseCursor } from '../schema/part-cursor.ts';
 import {
   decide,
   failed,

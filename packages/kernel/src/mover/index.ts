@@ -1,13 +1,13 @@
 export { moveTenant } from './move-tenant.ts';
-export { isOutgoing } from './requests.ts';
-export type {
-  MoveAnswer,
-  MoveFailure,
-  MoveOutcome,
-  MovePlan,
-  Mover,
-  MoveRequest,
-  MoveSide,
-  MoveStage,
+export {
+  isOutgoing,
+  type MoveAnswer,
+  type MoveFailure,
+  type MoveOutcome,
+  type MovePlan,
+  type Mover,
+  type MoveRequest,
+  type MoveSide,
+  type MoveStage,
 } from './requests.ts';
 export { abortMove } from './settle.ts';

@@ -1,4 +1,4 @@
-import type { MoveStatus } from '../move/move-types.ts';
+import type { MoveStatus } from '@kimberlite/language';
 import { Copier, type Setback, setbackOf } from './copier.ts';
 import {
   decide,

@@ -1,5 +1,4 @@
-import type { KernelError } from '../error.ts';
-import type { MovePeer, MoveStatus, MoveStep, MoveTenant } from '../move/move-types.ts';
+import type { KernelError, MovePeer, MoveStatus, MoveStep, MoveTenant } from '@kimberlite/language';
 import type { PartRead } from '../move/read-part.ts';
 
 // The mover is a generator that yields requests, and its driver performs them. It keeps nothing that it cannot read

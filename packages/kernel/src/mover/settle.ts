@@ -1,5 +1,5 @@
 import { assert } from '@kimberlite/base';
-import type { MoveStatus } from '../move/move-types.ts';
+import type { MoveStatus } from '@kimberlite/language';
 import {
   decide,
   failed,

@@ -1,14 +1,13 @@
-import type { Fold, Grouping } from '../derived/aggregate.ts';
-import { nullPart } from '../values/key.ts';
-import { readCell } from '../values/row-view.ts';
-import type { Cell, Column } from '../values/value.ts';
-import type { Cells } from './cells.ts';
-import type { Steps } from './effort.ts';
-import { searchRelated } from './related-search.ts';
-import type { Route, Wanted } from './routes.ts';
-import { type Offer, Scan, type Sink } from './scan.ts';
-import { plan, run, type Source } from './search.ts';
-import { type Predicate, testOf } from './predicate.ts';
+import type { Cell, Column } from '@kimberlite/language';
+import { nullPart, readCell } from '@kimberlite/language/packed';
+import type { Fold, Grouping } from '../aggregates/aggregate.ts';
+import type { Cells } from '../conditions/cells.ts';
+import { type Predicate, testOf } from '../conditions/predicate.ts';
+import type { Steps } from './plan/effort.ts';
+import type { Route, Wanted } from './plan/routes.ts';
+import { searchRelated } from './relations/related-search.ts';
+import { type Offer, Scan, type Sink } from './scan/scan.ts';
+import { plan, run, type Source } from './scan/search.ts';
 
 // Aggregates over all matching rows that need not read them all: a count is the table's size or a count of keys, and a
 // minimum or maximum is at one end of an index.

@@ -1,10 +1,9 @@
-import { findRelation } from '../constraints/relations.ts';
+import type { AnswerTypes, ColumnType, Query } from '@kimberlite/language';
+import { namedKey } from '@kimberlite/language/packed';
+import { findRelation } from '../schema/relations.ts';
 import type { QueryTable } from '../state/state.ts';
-import { namedKey } from '../values/key.ts';
-import type { ColumnType } from '../values/value.ts';
-import type { QueryState } from './prepare-query.ts';
+import type { QueryState } from './plan/prepare-query.ts';
 import { answerColumns } from './query.ts';
-import type { AnswerTypes, Query } from './query-types.ts';
 
 function typesIn(state: QueryState, table: QueryTable | undefined, asked: Query): AnswerTypes {
   const types: Record<string, ColumnType> = { $version: 'int', $expiresAt: 'timestamp' };

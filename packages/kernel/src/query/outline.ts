@@ -1,14 +1,13 @@
-import { findRelation } from '../constraints/relations.ts';
+import { isRelationCondition, quantifiers, type Query, type Where } from '@kimberlite/language';
+import { namedKey } from '@kimberlite/language/packed';
+import { operatorRules, operatorsOf } from '@kimberlite/language/queries';
+import { isSystemTable } from '@kimberlite/language/validation';
+import { parsePath } from '../conditions/json-path.ts';
+import { findRelation } from '../schema/relations.ts';
 import type { KernelState, QueryTable } from '../state/state.ts';
-import type { QueryTrace } from '../tracing.ts';
-import { isSystemTable } from '../validation/validate-query.ts';
-import { namedKey } from '../values/key.ts';
-import { parsePath } from './json-path.ts';
-import { operatorRules, operatorsOf } from './operators.ts';
-import type { Query, Where } from './query-types.ts';
-import { followPath } from './reference-path.ts';
-import { describeRoute } from './search.ts';
-import { isRelationCondition, quantifiers } from './where-tree.ts';
+import { followPath } from './plan/reference-path.ts';
+import { describeRoute } from './scan/search.ts';
+import type { QueryTrace } from './tracing.ts';
 
 // Describes a query for a log. A name appears only if the schema has it: a key inside JSON, an alias or a wrong name may be data.
 

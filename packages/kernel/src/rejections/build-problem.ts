@@ -1,8 +1,7 @@
 import { assert } from '@kimberlite/base';
-import type { KernelError } from '../error.ts';
-import type { Row } from '../values/value.ts';
-import { storedForm } from './stored-rejection.ts';
-import { showKey } from './shown-values.ts';
+import type { KernelError, Row } from '@kimberlite/language';
+import { storedForm } from '@kimberlite/language/commands';
+import { showKey } from '@kimberlite/language/rejections';
 
 /**
  * The `problem` of an index or projection whose background build failed. This text is replicated state, so it is kept

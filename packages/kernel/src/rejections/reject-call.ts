@@ -1,7 +1,6 @@
 import { isWellFormed } from '@kimberlite/base';
-import type { CallFailureKind } from '../command.ts';
-import type { FieldError, KernelError } from '../error.ts';
-import { defineRejection } from './stored-rejection.ts';
+import type { CallFailureKind, FieldError, KernelError } from '@kimberlite/language';
+import { defineRejection } from '@kimberlite/language/commands';
 
 // Rejections of transactions that read, and of calls to functions. They need protocol version 3.
 

@@ -1,8 +1,7 @@
-import { type OperatorName, signatures } from '../computed/signatures.ts';
-import { columnRules } from '../values/column-rules.ts';
-import type { ColumnType } from '../values/value.ts';
-import { invalidCommand } from './invalid-input.ts';
-import { defineInTable, type TableName, typeMismatch } from './reject-common.ts';
+import type { ColumnType } from '@kimberlite/language';
+import { type OperatorName, signatures } from '@kimberlite/language/queries';
+import { defineInTable, invalidCommand, type TableName, typeMismatch } from '@kimberlite/language/rejections';
+import { columnRules } from '@kimberlite/language/values';
 
 // Rejections of computed columns. They need protocol version 4.
 

@@ -1,8 +1,6 @@
-import type { KernelError } from '../error.ts';
-import type { Row } from '../values/value.ts';
+import type { KernelError, Row } from '@kimberlite/language';
+import { defineInTable, showKey, stateTransitionFailed, type TableName } from '@kimberlite/language/rejections';
 import { type Violation, violationText } from './build-problem.ts';
-import { defineInTable, stateTransitionFailed, type TableName } from './reject-common.ts';
-import { showKey } from './shown-values.ts';
 
 // Rejections of references, checks, allowed values and changes of columns. They need protocol version 3.
 

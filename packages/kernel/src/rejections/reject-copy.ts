@@ -1,5 +1,5 @@
-import type { KernelError } from '../error.ts';
-import { stateTransitionFailed } from './reject-common.ts';
+import type { KernelError } from '@kimberlite/language';
+import { stateTransitionFailed } from '@kimberlite/language/rejections';
 import { moveConflict } from './reject-move.ts';
 
 // Rejections that come from reading and storing the parts of a tenant's copy.

@@ -1,5 +1,5 @@
-import type { ColumnType } from '../values/value.ts';
-import { defineInTable, type TableName, typeMismatch } from './reject-common.ts';
+import type { ColumnType } from '@kimberlite/language';
+import { defineInTable, type TableName, typeMismatch } from '@kimberlite/language/rejections';
 
 // Rejections of a call whose `types` do not fit a table. They need protocol version 4.
 

@@ -1,5 +1,5 @@
-import { invalidCommand } from './invalid-input.ts';
-import { defineRejection } from './stored-rejection.ts';
+import { defineRejection } from '@kimberlite/language/commands';
+import { invalidCommand } from '@kimberlite/language/rejections';
 
 // Rejections of messages and timers. None occurs in protocol version 1.
 

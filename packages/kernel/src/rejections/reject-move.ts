@@ -1,6 +1,6 @@
-import type { MoveConflictReason } from '../error.ts';
-import { stateTransitionFailed } from './reject-common.ts';
-import { defineRejection } from './stored-rejection.ts';
+import type { MoveConflictReason } from '@kimberlite/language';
+import { defineRejection } from '@kimberlite/language/commands';
+import { stateTransitionFailed } from '@kimberlite/language/rejections';
 
 // Rejections that come from moving or freezing a tenant. They need protocol version 4.
 

@@ -1,7 +1,5 @@
-import type { KernelError } from '../error.ts';
-import { invalidCommand } from './invalid-input.ts';
-import { defineInTable, type TableName } from './reject-common.ts';
-import { clip } from './shown-values.ts';
+import type { KernelError } from '@kimberlite/language';
+import { clip, defineInTable, invalidCommand, type TableName } from '@kimberlite/language/rejections';
 
 // Rejections of paths through references, and of conditions on relations. They need protocol version 3.
 

@@ -1,9 +1,13 @@
-import type { KernelError } from '../error.ts';
-import type { ColumnType } from '../values/value.ts';
-import { invalidCommand } from './invalid-input.ts';
-import { defineInTable, stateTransitionFailed, type TableName, typeMismatch } from './reject-common.ts';
+import type { ColumnType, KernelError } from '@kimberlite/language';
+import { defineRejection } from '@kimberlite/language/commands';
+import {
+  defineInTable,
+  invalidCommand,
+  stateTransitionFailed,
+  type TableName,
+  typeMismatch,
+} from '@kimberlite/language/rejections';
 import { tableNotFound } from './reject-schema.ts';
-import { defineRejection } from './stored-rejection.ts';
 
 // Rejections of queries: their operators, their cost, their cursors and the history that they read.
 

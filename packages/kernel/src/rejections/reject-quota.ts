@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
-import { stateTransitionFailed } from './reject-common.ts';
-import { defineRejection } from './stored-rejection.ts';
+import { defineRejection } from '@kimberlite/language/commands';
+import { stateTransitionFailed } from '@kimberlite/language/rejections';
 
 // Rejections by a quota, the budget, or a fixed limit on the number of objects.
 

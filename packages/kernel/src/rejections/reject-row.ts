@@ -1,12 +1,18 @@
-import type { KernelError } from '../error.ts';
-import { kindOf } from '../values/cell.ts';
-import { columnRules } from '../values/column-rules.ts';
-import type { Column, ColumnType, Row, Value } from '../values/value.ts';
-import { explainMismatch } from './explain-value.ts';
-import { invalidCommand } from './invalid-input.ts';
-import { defineInTable, type DerivedName, showDerived, type TableName, typeMismatch } from './reject-common.ts';
-import { clip, scalarText, showKey } from './shown-values.ts';
-import { defineRejection } from './stored-rejection.ts';
+import type { Column, ColumnType, KernelError, Row, Value } from '@kimberlite/language';
+import { defineRejection } from '@kimberlite/language/commands';
+import {
+  clip,
+  defineInTable,
+  type DerivedName,
+  explainMismatch,
+  invalidCommand,
+  scalarText,
+  showDerived,
+  showKey,
+  type TableName,
+  typeMismatch,
+} from '@kimberlite/language/rejections';
+import { columnRules, kindOf } from '@kimberlite/language/values';
 
 // Rejections about one row: its key, its values and its preconditions.
 

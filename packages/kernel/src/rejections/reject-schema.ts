@@ -1,14 +1,14 @@
-import type { KernelError } from '../error.ts';
+import type { KernelError } from '@kimberlite/language';
+import { defineRejection } from '@kimberlite/language/commands';
 import {
+  clip,
   defineInTable,
   type DerivedName,
   showDerived,
   stateTransitionFailed,
   type TableName,
   typeMismatch,
-} from './reject-common.ts';
-import { clip } from './shown-values.ts';
-import { defineRejection } from './stored-rejection.ts';
+} from '@kimberlite/language/rejections';
 
 // Rejections about tenants, tables, columns, indexes and projections.
 

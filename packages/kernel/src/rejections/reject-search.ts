@@ -1,8 +1,8 @@
-import type { ColumnType } from '../values/value.ts';
-import { defineInTable, stateTransitionFailed, type TableName, typeMismatch } from './reject-common.ts';
+import type { ColumnType } from '@kimberlite/language';
+import { defineRejection } from '@kimberlite/language/commands';
+import { defineInTable, stateTransitionFailed, type TableName, typeMismatch } from '@kimberlite/language/rejections';
 import { queryTooExpensive } from './reject-query.ts';
 import { indexNotFound } from './reject-schema.ts';
-import { defineRejection } from './stored-rejection.ts';
 
 // Rejections about text indexes. They need protocol version 4.
 

@@ -1,10 +1,13 @@
-import type { ColumnType } from '../values/value.ts';
-import { invalidCommand } from './invalid-input.ts';
-import { defineInTable, stateTransitionFailed, type TableName, typeMismatch } from './reject-common.ts';
-import { defineRejection } from './stored-rejection.ts';
-import type { KernelError } from '../error.ts';
-import { columnRules } from '../values/column-rules.ts';
-import { decimalDigitsMax } from '../values/decimal.ts';
+import type { ColumnType, KernelError } from '@kimberlite/language';
+import { defineRejection } from '@kimberlite/language/commands';
+import {
+  defineInTable,
+  invalidCommand,
+  stateTransitionFailed,
+  type TableName,
+  typeMismatch,
+} from '@kimberlite/language/rejections';
+import { columnRules, decimalDigitsMax } from '@kimberlite/language/values';
 
 // Rejections of Increment, `returning`, generated ids and the commands for several rows. None occurs in protocol version 1.
 

@@ -1,12 +1,11 @@
-import { isRecord } from '../values/canonical-json.ts';
-import type { StoredFolding } from '../values/case-folding.ts';
-import type { Aggregates, Where } from '../query/query-types.ts';
-import type { Edit } from '../collections/ordered-map.ts';
-import type { Prepacked } from '../codec/packed.ts';
-import type { Grouping } from '../derived/aggregate.ts';
-import type { Predicate } from '../query/predicate.ts';
+import type { Aggregates, Where } from '@kimberlite/language';
+import type { Prepacked } from '@kimberlite/language/packed';
+import { isRecord, type StoredFolding } from '@kimberlite/language/values';
+import type { Grouping } from '../aggregates/aggregate.ts';
+import type { GroupRows } from '../aggregates/group-rows.ts';
+import type { Predicate } from '../conditions/predicate.ts';
+import type { Edit } from '../storage/collections/ordered-map.ts';
 import type { TableState } from './state.ts';
-import type { GroupRows } from '../derived/group-rows.ts';
 
 export interface Derived {
   readonly kind: 'index' | 'projection';

@@ -1,9 +1,9 @@
+import type { Plain, PlainRecord } from '@kimberlite/language/packed';
+import { columnsPlain } from '../rows/entry-hash.ts';
 import { progressPlain, type ProjectionState } from './derived.ts';
-import type { Plain, PlainRecord } from '../codec/packed.ts';
-import { lineagePlain } from '../restore/lineage.ts';
-import { restoredPlain } from '../restore/position-gaps.ts';
+import { lineagePlain } from './lineage.ts';
+import { restoredPlain } from './position-gaps.ts';
 import type { IndexState, KernelState, Rate, TableState, TenantState, RememberedOutcome } from './state.ts';
-import { columnsPlain } from './entry-hash.ts';
 
 // Defines the entries of the state. The same (part, key, value) is encoded, hashed and counted.
 

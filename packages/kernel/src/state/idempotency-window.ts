@@ -1,18 +1,18 @@
 import { assert } from '@kimberlite/base';
-import type { Edit } from '../collections/ordered-map.ts';
-import { idempotencyWindowMin } from '../limits.ts';
-import { ByteMap } from '../pages/byte-map.ts';
-import { checksumBytes, writeChecksum } from '../pages/record-checksum.ts';
+import { idempotencyWindowMin } from '@kimberlite/language';
 import {
   byteStringAt,
+  Digest,
   keyOffset,
   type Memory,
   valueAt,
   valueEnd,
   valueLengthBytes,
   writeByteString,
-} from '../pages/record.ts';
-import { Digest } from './digest.ts';
+} from '@kimberlite/language/packed';
+import type { Edit } from '../storage/collections/ordered-map.ts';
+import { ByteMap } from '../storage/pages/byte-map.ts';
+import { checksumBytes, writeChecksum } from '../storage/pages/record-checksum.ts';
 import { type OutcomeView, readOutcome } from './outcome-record.ts';
 
 /** The remembered outcomes of one tenant or, for tenant 0, of commands that belong to none. Key: `tenantKey`. */

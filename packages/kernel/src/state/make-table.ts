@@ -1,13 +1,11 @@
 import { assert } from '@kimberlite/base';
-import { showCell, toCell } from '../values/cell.ts';
-import { isDropped } from '../values/columns.ts';
-import { isNullable } from '../values/column-types.ts';
-import { Digest } from './digest.ts';
-import { rowSeed } from './entry-hash.ts';
-import { namedKey } from '../values/key.ts';
+import type { Cell, Column, ColumnType, Value } from '@kimberlite/language';
+import { Digest, namedKey } from '@kimberlite/language/packed';
+import { isNullable, showCell, toCell } from '@kimberlite/language/values';
+import { isDropped } from '../rows/columns.ts';
+import { rowSeed } from '../rows/entry-hash.ts';
+import { emptyEntries } from '../storage/pages/entry-map.ts';
 import type { TableState } from './state.ts';
-import type { Cell, Column, ColumnType, Value } from '../values/value.ts';
-import { emptyEntries } from '../pages/entry-map.ts';
 
 /** The cell for a column's default, or undefined if it has none and takes no null. */
 function defaultCell(type: ColumnType, given: Value | undefined, takesNull: boolean): Cell | undefined {

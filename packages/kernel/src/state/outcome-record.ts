@@ -1,14 +1,30 @@
 import { assert, decodeUtf8, isNatural } from '@kimberlite/base';
-import { int64At, PackedReader, PackedWriter, type Plain } from '../codec/packed.ts';
-import { entityOverheadBytes, idempotencyIdBytesMax, outcomeOverheadBytes } from '../limits.ts';
-import type { CommandResult } from '../outcome.ts';
-import { byteStringAt, hashedFlag, keyOffset, type Memory, valueAt, valueEnd } from '../pages/record.ts';
-import type { StoredOutcome } from '../rejections/stored-rejection.ts';
-import { isRecord } from '../values/canonical-json.ts';
-import { intKey, intOfKey, tenantKey } from '../values/key.ts';
-import type { Lanes } from '../values/value.ts';
-import { Digest } from './digest.ts';
-import { digestEntity, outcomeSeed, part } from './entry-hash.ts';
+import {
+  type CommandResult,
+  entityOverheadBytes,
+  idempotencyIdBytesMax,
+  type Lanes,
+  outcomeOverheadBytes,
+} from '@kimberlite/language';
+import type { StoredOutcome } from '@kimberlite/language/commands';
+import {
+  byteStringAt,
+  Digest,
+  hashedFlag,
+  int64At,
+  intKey,
+  intOfKey,
+  keyOffset,
+  type Memory,
+  PackedReader,
+  PackedWriter,
+  type Plain,
+  tenantKey,
+  valueAt,
+  valueEnd,
+} from '@kimberlite/language/packed';
+import { isRecord } from '@kimberlite/language/values';
+import { digestEntity, outcomeSeed, part } from '../rows/entry-hash.ts';
 import { outcomePlain } from './entry-digest.ts';
 import { isOutcomeOwner, type OutcomeOwner } from './outcome-owner.ts';
 import type { RememberedOutcome } from './state.ts';

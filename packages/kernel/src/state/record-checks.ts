@@ -1,5 +1,14 @@
-import { hashBytes, isAbsentAt, isHashedAt, keyOffset, type Memory, valueAt, valueEnd } from '../pages/record.ts';
-import { Digest, isSameHash } from './digest.ts';
+import {
+  Digest,
+  hashBytes,
+  isAbsentAt,
+  isHashedAt,
+  isSameHash,
+  keyOffset,
+  type Memory,
+  valueAt,
+  valueEnd,
+} from '@kimberlite/language/packed';
 import { digestOutcome, OutcomeView } from './outcome-record.ts';
 
 // Compares a record with the hash that follows it.

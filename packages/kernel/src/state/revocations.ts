@@ -1,13 +1,10 @@
 import { type Caller, encodeUtf8, isNatural, sha256Hasher } from '@kimberlite/base';
-import type { Plain } from '../codec/packed.ts';
-import type { Edit, OrderedMap } from '../collections/ordered-map.ts';
-import type { Cursor } from '../collections/sorted-map.ts';
-import { revocationGraceUs } from '../limits.ts';
-import { isRevocable } from '../validation/validate-revocation.ts';
-import { intKey, keyPart } from '../values/key.ts';
-import type { Lanes, StoredRow } from '../values/value.ts';
-import { Digest } from './digest.ts';
-import { digestEntity, part } from './entry-hash.ts';
+import { type Lanes, revocationGraceUs, type StoredRow } from '@kimberlite/language';
+import { Digest, intKey, keyPart, type Plain } from '@kimberlite/language/packed';
+import { isRevocable } from '@kimberlite/language/validation';
+import { digestEntity, part } from '../rows/entry-hash.ts';
+import type { Edit, OrderedMap } from '../storage/collections/ordered-map.ts';
+import type { Cursor } from '../storage/collections/sorted-map.ts';
 
 /** The value of a `subjectHash` entry is a `scopedSubject`. It names no user, so it may leave the cluster with its tenant. */
 type Kind = 'tokenId' | 'subject' | 'subjectHash';

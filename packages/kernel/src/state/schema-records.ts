@@ -1,11 +1,9 @@
-import type { OnDelete } from '../command.ts';
-import type { StoredFolding } from '../values/case-folding.ts';
-import type { Prepacked } from '../codec/packed.ts';
-import type { Column } from '../values/value.ts';
+import type { Column, KernelErrorCode, OnDelete } from '@kimberlite/language';
+import type { Prepacked } from '@kimberlite/language/packed';
+import type { StoredFolding } from '@kimberlite/language/values';
+import type { Matcher } from '../conditions/matcher.ts';
+import type { Predicate } from '../conditions/predicate.ts';
 import type { IndexState, TableState } from './state.ts';
-import type { KernelErrorCode } from '../error.ts';
-import type { Matcher } from '../query/matcher.ts';
-import type { Predicate } from '../query/predicate.ts';
 
 /** A reference as its table stores it. The table with the reference is the child, and the one it names is the parent. */
 export interface StoredReference {

@@ -1,5 +1,27 @@
 import { features } from '@kimberlite/base';
-import type { ChangeLog } from '../changes/change-log.ts';
+import {
+  type Accounting,
+  budgetBytesDefault,
+  budgetBytesMax,
+  changeBytesMax,
+  type MoveStatus,
+  segmentedBudgetBytesMax,
+  type StoredRow,
+} from '@kimberlite/language';
+import type { StoredOutcome } from '@kimberlite/language/commands';
+import { Digest, tenantKey } from '@kimberlite/language/packed';
+import type { StoredFolding } from '@kimberlite/language/values';
+import type { ChangeLog } from '../history/change-log.ts';
+import type { TableColumns } from '../rows/columns.ts';
+import type { RowMap } from '../rows/row-record.ts';
+import { type Edit, OrderedMap } from '../storage/collections/ordered-map.ts';
+import type { SortedMap } from '../storage/collections/sorted-map.ts';
+import type { EntryMap } from '../storage/pages/entry-map.ts';
+import type { Derived, ProjectionState, Unfinished } from './derived.ts';
+import type { IdempotencyWindow } from './idempotency-window.ts';
+import type { Lineage } from './lineage.ts';
+import type { Restored } from './position-gaps.ts';
+import type { Revocations } from './revocations.ts';
 import type {
   Alteration,
   AlterationFailure,
@@ -8,29 +30,6 @@ import type {
   StoredReference,
   ValueRules,
 } from './schema-records.ts';
-import type { Derived, ProjectionState, Unfinished } from './derived.ts';
-import { Digest } from './digest.ts';
-import type { IdempotencyWindow } from './idempotency-window.ts';
-import type { StoredFolding } from '../values/case-folding.ts';
-import { tenantKey } from '../values/key.ts';
-import {
-  type Accounting,
-  budgetBytesDefault,
-  budgetBytesMax,
-  changeBytesMax,
-  segmentedBudgetBytesMax,
-} from '../limits.ts';
-import { type Edit, OrderedMap } from '../collections/ordered-map.ts';
-import type { StoredOutcome } from '../rejections/stored-rejection.ts';
-import type { Lineage } from '../restore/lineage.ts';
-import type { Restored } from '../restore/position-gaps.ts';
-import type { Revocations } from './revocations.ts';
-import type { StoredRow } from '../values/value.ts';
-import type { SortedMap } from '../collections/sorted-map.ts';
-import type { EntryMap } from '../pages/entry-map.ts';
-import type { RowMap } from './row-record.ts';
-import type { MoveStatus } from '../move/move-types.ts';
-import type { TableColumns } from '../values/columns.ts';
 
 // The state is a record of persistent maps, and never changes once it is returned. Only the batch whose token is in a
 // record's `edit` may change that record in place.

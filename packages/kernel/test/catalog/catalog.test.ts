@@ -8,9 +8,9 @@ import {
   SegmentUnavailable,
 } from '@kimberlite/base';
 import { expect, test } from 'vitest';
-import { newEdit } from '../../src/collections/ordered-map.ts';
-import type { GroupRows } from '../../src/derived/group-rows.ts';
-import { putCells } from '../../src/derived/group.ts';
+import { newEdit } from '../../src/storage/collections/ordered-map.ts';
+import type { GroupRows } from '../../src/aggregates/group-rows.ts';
+import { putCells } from '../../src/aggregates/group.ts';
 import {
   Batch,
   type CommandInput,
@@ -21,9 +21,9 @@ import {
   stateHash,
   StateStore,
 } from '../../src/index.ts';
-import type { ByteMap } from '../../src/pages/byte-map.ts';
-import { addEntry } from '../../src/pages/entry-map.ts';
-import { type Memory, valueAt, valueEnd } from '../../src/pages/record.ts';
+import type { ByteMap } from '../../src/storage/pages/byte-map.ts';
+import { addEntry } from '../../src/storage/pages/entry-map.ts';
+import { type Memory, valueAt, valueEnd } from '../../../language/src/packed/record.ts';
 import type { TableState } from '../../src/state/state.ts';
 import { accept, committed } from '../arbitrary.ts';
 import { ConstrainedKernel } from '../constrained-kernel.ts';

@@ -1,7 +1,7 @@
 import { concatBytes, protocolVersion, SegmentUnavailable } from '@kimberlite/base';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { StoredKernelState } from '../../src/catalog/state-store.ts';
+import type { StoredKernelState } from '../../src/checkpoint/catalog/state-store.ts';
 import {
   Batch,
   type CommittedCommand,

@@ -7,7 +7,7 @@ import {
   type SegmentSource,
   SegmentUnavailable,
 } from '@kimberlite/base';
-import type { StoredKernelState } from '../../src/catalog/state-store.ts';
+import type { StoredKernelState } from '../../src/checkpoint/catalog/state-store.ts';
 import {
   Auditor,
   type AuditStep,

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { KernelState, Moment, Query, Row } from '../../src/index.ts';
 import type { TableState } from '../../src/state/state.ts';
-import type { Column } from '../../src/values/value.ts';
+import type { Column } from '../../../language/src/values/value.ts';
 import { allRows, ask, pageMaxFor, rowsInPages, showQuery } from './answers.ts';
 import { restored } from './compare-batches.ts';
 import type { Draw } from './draw.ts';

@@ -1,5 +1,5 @@
 import type { Aggregate, Aggregates, Column, Condition, OrderBy, Value, Where } from '../../src/index.ts';
-import { columnRules } from '../../src/values/column-rules.ts';
+import { columnRules } from '../../../language/src/values/column-rules.ts';
 import type { Draw } from './draw.ts';
 import { withOrder } from './tables.ts';
 import { oddValue, valueFor } from './values.ts';

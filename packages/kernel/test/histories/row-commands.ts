@@ -1,6 +1,6 @@
 import { type KernelState, type Row, showCell, type WriteCommand } from '../../src/index.ts';
 import type { TableState } from '../../src/state/state.ts';
-import type { Cell, Column } from '../../src/values/value.ts';
+import type { Cell, Column } from '../../../language/src/values/value.ts';
 import type { Draw } from './draw.ts';
 import { columnsOf, findTable, keyColumnsOf, tableNames, tenantId } from './tables.ts';
 import { valueFor } from './values.ts';

@@ -1,5 +1,5 @@
 import { type Column, type KernelState, namedKey } from '../../src/index.ts';
-import { isDropped } from '../../src/values/columns.ts';
+import { isDropped } from '../../src/rows/columns.ts';
 import type { TableState } from '../../src/state/state.ts';
 
 // One tenant with at most two tables. There are few column names, so a dropped name is soon reused.

@@ -1,6 +1,6 @@
 import { protocolVersion, SegmentUnavailable } from '@kimberlite/base';
 import { expect } from 'vitest';
-import { changesOf } from '../../src/changes/change-log.ts';
+import { changesOf } from '../../src/history/change-log.ts';
 import {
   Batch,
   ChangeReading,
@@ -13,7 +13,7 @@ import {
 } from '../../src/index.ts';
 import { readPart } from '../../src/move/read-part.ts';
 import { outcomesOf } from '../../src/state/idempotency-window.ts';
-import { tenantKey } from '../../src/values/key.ts';
+import { tenantKey } from '../../../language/src/packed/key.ts';
 import { acceptable } from '../arbitrary.ts';
 import { audit, StoredReplica, valueOf } from '../catalog/stored-replica.ts';
 

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { readPart } from '../../src/move/read-part.ts';
-import { findMoveTable } from '../../src/move/move-tables.ts';
-import { tenantKey } from '../../src/values/key.ts';
+import { findMoveTable } from '../../src/schema/move-tables.ts';
+import { tenantKey } from '../../../language/src/packed/key.ts';
 import { Copying, newSource, opUs, Side, valuesOf } from './copying.ts';
 import { Fork } from '../../src/fork/fork.ts';
-import { parseCommand } from '../../src/shapes/parse-command.ts';
+import { parseCommand } from '../../../language/src/shapes/parse-command.ts';
 import { accept } from '../arbitrary.ts';
 
 const journalSize = ({ state }: Side) => findMoveTable(state, '$journal', 1).rows.size - 1;

@@ -9,7 +9,7 @@ import { emptyStart, History } from '../histories/history.ts';
 import { Copying, newSource, Side, valuesOf } from './copying.ts';
 
 // With these limits, short histories have builds in slices, trimmed changes, evicted outcomes and a full journal.
-vi.mock('../../src/limits.ts', async (original) => ({
+vi.mock('../../../language/src/limits/limits.ts', async (original) => ({
   ...(await original<object>()),
   workRowsMax: 2,
   workRowsPerCommand: 1,

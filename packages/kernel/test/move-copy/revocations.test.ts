@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { isRevoked } from '../../src/index.ts';
-import { validateInVersion } from '../../src/validation/validate.ts';
+import { validateInVersion } from '../../../language/src/validation/validate.ts';
 import { Copying, newSource, Side, valuesOf } from './copying.ts';
 
 /** The tenants for which the subject's old token is revoked. */

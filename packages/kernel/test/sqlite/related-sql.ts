@@ -1,4 +1,4 @@
-import type { TimeGroup } from '../../src/query/query-types.ts';
+import type { TimeGroup } from '../../../language/src/queries/query-types.ts';
 import { columnOf, type Members, type Model, type ModelTable, type Relation, relationsOf } from './related-schema.ts';
 import { typedLiteral, type ValueType } from './sql-values.ts';
 import { condition, type Names, type Term } from './to-sql.ts';

@@ -1,13 +1,6 @@
 import { err, isNatural, ok, replyBytesMax, type Result } from '@kimberlite/base';
-import {
-  type ColumnType,
-  isColumnType,
-  type KernelError,
-  type Plan,
-  type QueryAnswer,
-  type RelatedTypes,
-  type Row,
-} from '@kimberlite/kernel';
+import type { ColumnType, KernelError, Plan, QueryAnswer, RelatedTypes, Row } from '@kimberlite/language';
+import { isColumnType } from '@kimberlite/language/values';
 import { decodeRowAnswer } from '../compact/row-answer.ts';
 import { isCompact } from '../compact/marker.ts';
 import { pack } from '../encoding/msgpack.ts';

@@ -1,12 +1,6 @@
 import { isNatural, ok, type Result } from '@kimberlite/base';
-import {
-  type Change,
-  type ChangeFilter,
-  type ColumnType,
-  isColumnType,
-  type Row,
-  type Value,
-} from '@kimberlite/kernel';
+import type { Change, ChangeFilter, ColumnType, Row, Value } from '@kimberlite/language';
+import { isColumnType } from '@kimberlite/language/values';
 import { isList, isTextList } from './answers.ts';
 import { sentType } from './sent-type.ts';
 import { pack } from '../encoding/msgpack.ts';

@@ -8,19 +8,17 @@ import {
   requestBodyBytesMax,
   type Result,
 } from '@kimberlite/base';
-import {
-  type ParsedCommand,
-  type Command,
-  type CommandInput,
-  type KernelError,
-  type KeyRead,
-  type LoggedCommand,
-  type Parsed,
-  type Query,
-  parseCommand,
-  plainCommand,
-  validate,
-} from '@kimberlite/kernel';
+import type {
+  Command,
+  CommandInput,
+  KernelError,
+  LoggedCommand,
+  Parsed,
+  ParsedCommand,
+  Query,
+} from '@kimberlite/language';
+import { type KeyRead, parseCommand, plainCommand } from '@kimberlite/language/shapes';
+import { validate } from '@kimberlite/language/validation';
 import { queryOfGet } from '../compact/key-query.ts';
 import { joinCompactBody, msgpackItemBytes, readCompactBody, Unvalidated } from '../compact/request-body.ts';
 import { chainedCall, expandedBytes, isShaped, readShapedQuery } from '../compact/shaped-calls.ts';

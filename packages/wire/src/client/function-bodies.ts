@@ -1,5 +1,5 @@
 import { concatBytes, err, isNatural, ok, type Result } from '@kimberlite/base';
-import type { KernelError } from '@kimberlite/kernel';
+import type { KernelError } from '@kimberlite/language';
 import { unpack } from '../encoding/unpack-message.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 import type { TypedAnswer } from './answers.ts';

@@ -1,5 +1,6 @@
 // `@kimberlite/wire/client`: what the SDK needs. Nothing reachable from here may load vsr.
-export { answerDigest, validate, validateChangeFilter, validateQuery, withSqlNulls } from '@kimberlite/kernel';
+export { answerDigest, withSqlNulls } from '@kimberlite/language/queries';
+export { validate, validateChangeFilter, validateQuery } from '@kimberlite/language/validation';
 export { decodeQueryAnswer, type TypedAnswer } from './answers.ts';
 export { decodeChanges, encodeChangeFilter, type WatchedChange } from './changes.ts';
 export { type ClientCodec, createClientCodec, createFunctionsCodec, createSessionCodec } from './client-codec.ts';

@@ -1,5 +1,6 @@
 import { protocolVersion, protocolVersionOldest, releaseOfVersion } from '@kimberlite/base';
-import { changeBytesMax, type ClientCommand, type KernelError, validateInVersion } from '@kimberlite/kernel';
+import { changeBytesMax, type ClientCommand, type KernelError } from '@kimberlite/language';
+import { validateInVersion } from '@kimberlite/language/validation';
 
 // The error texts for a feature that the cluster's protocol version lacks. Nodes and the SDK share them.
 

@@ -1,12 +1,7 @@
 import { assert, concatBytes, isNatural, ok, replyBytesMax, type Result } from '@kimberlite/base';
-import {
-  type CommandResult,
-  isQueryAnswer,
-  type KernelError,
-  type Outcome,
-  replyTooLarge,
-  type StoredOutcome,
-} from '@kimberlite/kernel';
+import { type CommandResult, isQueryAnswer, type KernelError, type Outcome } from '@kimberlite/language';
+import type { StoredOutcome } from '@kimberlite/language/commands';
+import { replyTooLarge } from '@kimberlite/language/rejections';
 import { outcomesOfCodes, outcomesOfRun } from '../compact/outcome-run.ts';
 import { pack } from '../encoding/msgpack.ts';
 import { unpack } from '../encoding/unpack-message.ts';

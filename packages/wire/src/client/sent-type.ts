@@ -1,4 +1,4 @@
-import type { ColumnType } from '@kimberlite/kernel';
+import type { ColumnType } from '@kimberlite/language';
 
 /**
  * The type that a compact answer or a watch message names for a column. Released clients reject a type that they do not know,

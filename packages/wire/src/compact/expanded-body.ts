@@ -2,16 +2,14 @@ import { commandsPerRequestMax } from '@kimberlite/base';
 import {
   type CallParts,
   changedRows,
-  type LoggedCall,
-  type LoggedRun,
-  PackedWriter,
-  plainCommand,
   readLoggedCall,
   readRun,
-  VarintReader,
   writeLoggedCall,
   writeRun,
-} from '@kimberlite/kernel';
+} from '@kimberlite/language/mutations';
+import type { LoggedCall, LoggedRun } from '@kimberlite/language/commands';
+import { PackedWriter, VarintReader } from '@kimberlite/language/packed';
+import { plainCommand } from '@kimberlite/language/shapes';
 import { compactMarker } from './marker.ts';
 
 // From protocol version 4, the primary logs a request whose mutations it has run as:

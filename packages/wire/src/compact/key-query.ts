@@ -1,4 +1,6 @@
-import { type KeyRead, type Query, rowOfFields, type Value } from '@kimberlite/kernel';
+import type { KeyRead } from '@kimberlite/language/shapes';
+import type { Query, Value } from '@kimberlite/language';
+import { rowOfFields } from '@kimberlite/language/packed';
 
 /** The query behind `Table.get`. It asks for a second row, which shows that the key is incomplete. */
 export function keyQuery(tenantId: number, table: string, key: object, select?: readonly string[]): Query {

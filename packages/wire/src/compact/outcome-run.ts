@@ -1,5 +1,5 @@
 import { commandsPerRequestMax, isNatural } from '@kimberlite/base';
-import type { CommandResult, Outcome } from '@kimberlite/kernel';
+import type { CommandResult, Outcome } from '@kimberlite/language';
 import { packStable } from '../encoding/stable-msgpack.ts';
 
 // The reply to a compact request whose commands all succeeded for the first time, with no result but an Upsert's. It is the

@@ -1,5 +1,6 @@
 import { commandsPerRequestMax, features, ok, type Result } from '@kimberlite/base';
-import { CallReader, type ParsedCommand, type PreparedShape } from '@kimberlite/kernel';
+import { CallReader, type PreparedShape } from '@kimberlite/language/shapes';
+import type { ParsedCommand } from '@kimberlite/language';
 import { unpackViews } from '../encoding/msgpack.ts';
 import { type Heading, readHeading, readRowCommand } from '../version-2/read-calls.ts';
 import { type WireError, wireError } from '../wire-error.ts';

@@ -1,5 +1,7 @@
 import { ok, type Result } from '@kimberlite/base';
-import { type Cell, type ColumnType, columnTypes, isSelectable, type Row, type Value } from '@kimberlite/kernel';
+import type { Cell, ColumnType, Row, Value } from '@kimberlite/language';
+import { columnTypes } from '@kimberlite/language/values';
+import { isSelectable } from '@kimberlite/language/validation';
 import type { TypedAnswer } from '../client/answers.ts';
 import { type WireError, wireError } from '../wire-error.ts';
 import { ByteReader } from './byte-reader.ts';

@@ -1,19 +1,12 @@
 import { features } from '@kimberlite/base';
-import {
-  CallReader,
-  CallWriter,
-  type Expecting,
-  type KeyRead,
-  type PreparedShape,
-  prepareShape,
-  type Query,
-} from '@kimberlite/kernel';
+import { CallReader, CallWriter, type KeyRead, type PreparedShape, prepareShape } from '@kimberlite/language/shapes';
+import type { Expecting, Query } from '@kimberlite/language';
 import { type ByteReader, i32At, viewOf } from './byte-reader.ts';
 import { ParseCache } from './parse-cache.ts';
 import { compactMarker } from './marker.ts';
 import { SlabWriter } from './slab-writer.ts';
 
-// From protocol version 3, every data command can be sent as a shape and packed values (see kernel/src/shapes). Until it joins
+// From protocol version 3, every data command can be sent as a shape and packed values (see language/src/shapes). Until it joins
 // a request, a shaped call is:
 //   `compactMarker` · `shapedTag` · expanded bytes u32 · heading id i64 · heading length u32 · chained u8 · heading · values
 // The body of a shaped query is:

@@ -1,14 +1,7 @@
-import {
-  acceptsMember,
-  ColumnList,
-  columnsMax,
-  isName,
-  isSelectable,
-  type KeyRead,
-  PackedFields,
-  type ParsedCommand,
-  storedCellEnd,
-} from '@kimberlite/kernel';
+import { acceptsMember, type KeyRead, storedCellEnd } from '@kimberlite/language/shapes';
+import { ColumnList, PackedFields } from '@kimberlite/language/packed';
+import { columnsMax, type ParsedCommand } from '@kimberlite/language';
+import { isName, isSelectable } from '@kimberlite/language/validation';
 import { ByteReader, viewOf } from '../compact/byte-reader.ts';
 import { readCell, readNames } from '../compact/cells.ts';
 import { ParseCache } from '../compact/parse-cache.ts';

@@ -1,0 +1,230 @@
+import { assert, isInForce } from '@kimberlite/base';
+import {
+  doneTimerKeptMs,
+  failedTimerKeptMs,
+  isCrowdedOut,
+  type KernelError,
+  type Row,
+  timerBackoffUsMax,
+  type TimerCall,
+  timerRetries,
+  type TimerRun,
+  timerWork,
+  type Transaction,
+} from '@kimberlite/language';
+import { guardedBy, partsOf } from '@kimberlite/language/commands';
+import { decodeRun } from '@kimberlite/language/mutations';
+import { unpack } from '@kimberlite/language/packed';
+import { invalidInLog } from '@kimberlite/language/rejections';
+import { parseCommand } from '@kimberlite/language/shapes';
+import { checkTransaction } from '@kimberlite/language/validation';
+import { isRecord } from '@kimberlite/language/values';
+import { findRetry, joinQueue, leaveQueue, retriedUntil, type RetryCause } from '../commands/due/timer-retries.ts';
+import { callOf, readTimer, type TimerRow } from '../commands/due/timer-row.ts';
+import { postponeExpiry, setColumns } from '../commands/rows/write-row.ts';
+import { pauseTimers } from '../commands/tenants/pause.ts';
+import { alertOfWork } from '../commands/tenants/quota-alerts.ts';
+import { countCommand, rateWaitUs, timerWaitUs } from '../commands/tenants/rate-quota.ts';
+import type { Draft } from '../draft/draft.ts';
+import { beginCommand, spend } from '../draft/write-limits.ts';
+import { tracing } from '../query/tracing.ts';
+import { timersTable } from '../rows/internal-tables.ts';
+import { applyTransaction } from './transaction.ts';
+
+/** Undefined only if memory is damaged, which must not stop the replica before the comparison with its peers. */
+function transactionOf(draft: Draft, tenantId: number, packed: Uint8Array): Transaction | undefined {
+  const stored = unpack(packed);
+  if (!stored.ok || !isRecord(stored.value)) return undefined;
+  const checked = checkTransaction({ tenantId, ...stored.value }, {}, draft.version);
+  return checked.ok ? checked.value : undefined;
+}
+
+/** A timer that calls a mutation, at one due time. */
+export interface DueCall {
+  readonly tenantId: number;
+  readonly timer: string;
+  readonly scheduledAt: number;
+  readonly dueAt: number;
+  readonly call: TimerCall;
+}
+
+/** Gives the run of a due call. Without one, the timer stays due. */
+export type RunOf = (due: DueCall, hasConflicted: boolean) => TimerRun | undefined;
+
+/** What the primary has decided for one TimerFired. */
+export interface Firing {
+  readonly runOf: RunOf;
+  /** Whether a timer's stored commands may add data. */
+  readonly mayGrow: boolean;
+}
+
+function run(draft: Draft, stored: Transaction | undefined, mayGrow = true): KernelError | undefined {
+  if (stored === undefined) return invalidInLog('commands');
+  const transaction = parseCommand(stored);
+  beginCommand(draft);
+  const error = applyTransaction(draft, transaction, mayGrow);
+  tracing.tracer?.timerRan(error);
+  if (error !== undefined) draft.result = undefined;
+  // Timers that wait for space must leave the rate quota to the deletes that free it.
+  if (error === undefined || (isInForce('fair-shares', draft.version) && error.code !== 'DiskFull'))
+    countCommand(draft, transaction);
+  draft.result = undefined;
+  spend(draft, timerWork.part * (transaction.if.length + partsOf(transaction).length));
+  return error;
+}
+
+/** The columns that record a run. */
+const outcomeOf = ({ timestamp, position }: Draft, timer: TimerRow, error: KernelError | undefined): Row => ({
+  runs: timer.runs + 1,
+  failures: timer.failures + (error === undefined ? 0 : 1),
+  lastRunAt: timestamp,
+  lastPosition: position,
+  // Replicated state holds no error messages.
+  lastError: error?.code ?? null,
+  lastErrorPart: error?.at ?? null,
+});
+
+/** The timer's new columns after a run, and its row's next expiry. */
+function afterRun(
+  draft: Draft,
+  timer: TimerRow,
+  dueAt: number,
+  error: KernelError | undefined,
+  nextAt: number | null,
+): [Row, number] {
+  const { timestamp } = draft;
+  const outcome = outcomeOf(draft, timer, error);
+  if (nextAt !== null) return [{ dueAt: nextAt, ...outcome }, nextAt];
+  if (timer.everyMs === null) {
+    const [state, keptMs] = error === undefined ? ['done', doneTimerKeptMs] : ['failed', failedTimerKeptMs];
+    return [{ state, dueAt: null, transaction: null, ...outcome }, timestamp + keptMs * 1000];
+  }
+  // One run stands for all due times that have passed, so an outage does not end in a burst.
+  const everyUs = timer.everyMs * 1000;
+  const missed = Math.max(0, Math.floor((timestamp - dueAt) / everyUs));
+  const next = dueAt + (missed + 1) * everyUs;
+  return [{ dueAt: next, missed: timer.missed + missed, ...outcome }, next];
+}
+
+function update(draft: Draft, tenantId: number, key: string, set: Row, expiresAt: number): void {
+  const table = draft.table(tenantId, timersTable);
+  assert(table !== undefined, 'the table of timers lasts as long as its tenant');
+  const old = table.rows.get(key);
+  // The transaction may have cancelled its own timer.
+  const failure = old && setColumns(draft, table, { key, old }, set, expiresAt);
+  assert(failure === undefined, 'an internal row fits its table');
+}
+
+/** Postpones a timer that has been due since `dueAt` if its tenant's rate quota does not admit it, and returns whether it did. */
+function waitsForQuota(draft: Draft, tenantId: number, key: string, dueAt: number): boolean {
+  const { timestamp } = draft;
+  const isShared = isInForce('fair-shares', draft.version);
+  const waitUs = isShared ? timerWaitUs(draft, tenantId, dueAt) : rateWaitUs(draft, tenantId);
+  if (waitUs === 0) return false;
+  if (isShared) pauseTimers(draft, tenantId, timestamp + waitUs);
+  // Version 2 moves each timer. The delay doubles, or a long backlog would be rewritten every second.
+  else update(draft, tenantId, key, {}, timestamp + Math.max(waitUs, Math.min(timestamp - dueAt, timerBackoffUsMax)));
+  return true;
+}
+
+/** Keeps a timer pending with its due time, and lets others pass. The delay doubles, so that a long backlog costs little. */
+function waitForSpace(draft: Draft, tenantId: number, key: string, { dueAt, scheduledAt, lastError }: TimerRow): void {
+  const { timestamp } = draft;
+  const waitedUs = timestamp - Math.max(dueAt ?? 0, scheduledAt);
+  const retryAt = timestamp + Math.max(timerRetries.backoffUsMin, Math.min(waitedUs, timerBackoffUsMax));
+  const table = draft.table(tenantId, timersTable);
+  // Only the first try adds to the history.
+  if (lastError === 'DiskFull' && table !== undefined) postponeExpiry(draft, table, key, retryAt);
+  else update(draft, tenantId, key, { lastError: 'DiskFull', lastErrorPart: null }, retryAt);
+}
+
+/**
+ * Runs the transaction of a timer whose row has reached its expiry, and records the outcome in the same command. A `finished`
+ * timer's row is to be removed. A `blocked` one calls a mutation that the primary has yet to run on this state.
+ */
+export function runScheduled(
+  draft: Draft,
+  tenantId: number,
+  key: string,
+  { runOf, mayGrow }: Firing,
+): 'handled' | 'finished' | 'blocked' {
+  const timer = readTimer(draft.table(tenantId, timersTable), key);
+  assert(timer !== undefined, 'a due timer exists');
+  const { dueAt, scheduledAt, transaction: packed } = timer;
+  if (dueAt === null || packed === null) return 'finished';
+  spend(draft, timerWork.timer + Math.ceil(packed.length * timerWork.byte));
+  if (waitsForQuota(draft, tenantId, key, Math.max(dueAt, scheduledAt))) return 'handled';
+  const call = callOf(packed);
+  if (call !== undefined) {
+    draft.runningTimer = { name: timer.timer, repeats: timer.everyMs !== null || call.cron !== undefined };
+    const ended = runCall(draft, key, timer, { tenantId, timer: timer.timer, scheduledAt, dueAt, call }, runOf);
+    draft.runningTimer = undefined;
+    return ended;
+  }
+  alertOfWork(draft, tenantId, () => {
+    const error = run(draft, transactionOf(draft, tenantId, packed), mayGrow);
+    if (error?.code === 'DiskFull') return waitForSpace(draft, tenantId, key, timer);
+    update(draft, tenantId, key, ...afterRun(draft, timer, dueAt, error, null));
+  });
+  return 'handled';
+}
+
+/** Undefined if the run is malformed. */
+function calledTransaction({ version }: Draft, { transaction, run: encoded }: TimerRun): Transaction | undefined {
+  if (encoded === undefined || !isInForce('logged-runs', version)) return transaction;
+  const decoded = decodeRun(encoded);
+  return decoded && guardedBy(decoded, transaction);
+}
+
+/** A timer is run at most once in a command, so that its name identifies its run. */
+function runCall(draft: Draft, key: string, timer: TimerRow, due: DueCall, runOf: RunOf): 'handled' | 'blocked' {
+  const { tenantId } = due;
+  const isRewritten = (): boolean => draft.table(tenantId, timersTable)?.rows.get(key)?.version === draft.position;
+  const called = isRewritten() ? undefined : runOf(due, timer.lastError === 'Conflict');
+  if (called === undefined) return 'blocked';
+  let isBlocked = false;
+  alertOfWork(draft, tenantId, () => {
+    const error = run(draft, calledTransaction(draft, called));
+    if (error?.code === 'DiskFull') return waitForSpace(draft, tenantId, key, timer);
+    isBlocked = error !== undefined && (error.code === 'Conflict' || isCrowdedOut(error));
+    if (error?.code === 'Conflict') noteConflict(draft, key, timer, due);
+    if (!isBlocked && !isRewritten()) recordCall(draft, key, timer, due, called, error);
+  });
+  return isBlocked ? 'blocked' : 'handled';
+}
+
+function retryCause(draft: Draft, called: TimerRun, error: KernelError | undefined): RetryCause | undefined {
+  if (!isInForce('timer-retries', draft.version)) return undefined;
+  if (error?.code === 'FunctionNotFound') return 'missing';
+  return error?.code === 'FunctionFailed' && called.isTerminated === true ? 'terminated' : undefined;
+}
+
+/** Records the outcome of a call. A timer that is retried stays pending and keeps its due time. */
+function recordCall(
+  draft: Draft,
+  key: string,
+  timer: TimerRow,
+  { tenantId, dueAt, call }: DueCall,
+  called: TimerRun,
+  error: KernelError | undefined,
+): void {
+  const retry = findRetry(draft, tenantId, timer);
+  const cause = retryCause(draft, called, error);
+  const until = retriedUntil(draft, retry);
+  if (cause !== undefined && until !== undefined) {
+    update(draft, tenantId, key, outcomeOf(draft, timer, error), until);
+    joinQueue(draft, { tenantId, timer: timer.timer, dueAt, name: call.name, cause }, retry);
+    return;
+  }
+  const [set, expiresAt] = afterRun(draft, timer, dueAt, error, called.nextAt);
+  const missed = isInForce('cron-missed', draft.version) ? (called.missed ?? 0) : 0;
+  update(draft, tenantId, key, missed === 0 ? set : { missed: timer.missed + missed, ...set }, expiresAt);
+  if (retry !== undefined) leaveQueue(draft, tenantId, retry);
+}
+
+/** A timer keeps its place after one conflict. After more it steps back, so that it cannot block the others for good. */
+function noteConflict(draft: Draft, key: string, { lastError }: TimerRow, { tenantId, dueAt }: DueCall): void {
+  const { timestamp } = draft;
+  const retryAt = lastError === 'Conflict' ? timestamp + 1 + Math.min(timestamp - dueAt, timerBackoffUsMax) : dueAt;
+  update(draft, tenantId, key, { lastError: 'Conflict' }, retryAt);
+}

@@ -1,0 +1,193 @@
+import { assert, utf8Length } from '@kimberlite/base';
+import {
+  type CommandResult,
+  type KernelError,
+  type Parsed,
+  type Precondition,
+  type Read,
+  returnedBytesMax,
+  type Transaction,
+  type TransactionPart,
+  transactionPartsMax,
+} from '@kimberlite/language';
+import { type LoggedRun, restoreRejection, runOf, within } from '@kimberlite/language/commands';
+import type { PackedFields } from '@kimberlite/language/packed';
+import { applyCancelAction, applyRetryAction, applyStartAction } from '../commands/due/apply-actions.ts';
+import { applyCancel, applySchedule } from '../commands/due/apply-schedule.ts';
+import { applyBulkCommand } from '../commands/rows/apply-bulk.ts';
+import { applyMessage } from '../commands/rows/apply-message.ts';
+import { applyRowCommand, checkedKey } from '../commands/rows/apply-row.ts';
+import { readProblem } from '../commands/rows/check-read.ts';
+import { guardFailure } from '../commands/rows/guard.ts';
+import type { Draft } from '../draft/draft.ts';
+import { reserveReturned, spend, surcharge } from '../draft/write-limits.ts';
+import { isCurrent, storeChanges } from '../mutations/store-mutation.ts';
+import { callFailure, conflict, diskFull } from '../rejections/reject-call.ts';
+import { preconditionFailed } from '../rejections/reject-row.ts';
+import { tenantNotFound } from '../rejections/reject-schema.ts';
+import { shownKey } from '../rows/shown-key.ts';
+
+// A transaction runs under a savepoint, which its first rejection rolls back.
+
+/** Why a precondition does not hold. */
+function objection(draft: Draft, tenantId: number, condition: Precondition<PackedFields>): KernelError | undefined {
+  const table = draft.table(tenantId, condition.table);
+  if (table === undefined) return draft.missingTable(tenantId, condition.table);
+  const key = checkedKey(table, condition.key, draft.version);
+  if (typeof key !== 'string') return key;
+  const row = table.rows.get(key);
+  const { exists, version, where } = condition;
+  const actual = row?.version ?? 0;
+  const expected = exists === false ? 0 : (version ?? null);
+  if (expected === null ? actual === 0 : actual !== expected) {
+    return preconditionFailed(table, shownKey(table, condition.key), expected, actual);
+  }
+  if (where === undefined) return undefined;
+  assert(row !== undefined, 'validation rejects where combined with exists: false');
+  return guardFailure(draft, table, row, where);
+}
+
+/** Applies a command, or returns its rejection. */
+export type Handler<C> = (draft: Draft, command: C) => KernelError | undefined;
+
+interface PartHandler<C> {
+  readonly apply: Handler<C>;
+  /** Whether it can reject the command after it has changed the draft. */
+  readonly needsSavepoint: boolean;
+}
+
+const rowHandler = { apply: applyRowCommand, needsSavepoint: false };
+const bulkHandler = { apply: applyBulkCommand, needsSavepoint: true };
+
+const partHandlers: { readonly [Type in TransactionPart['type']]: PartHandler<Parsed<Type>> } = {
+  Insert: rowHandler,
+  Update: rowHandler,
+  Upsert: rowHandler,
+  Delete: rowHandler,
+  Increment: rowHandler,
+  InsertMany: bulkHandler,
+  UpdateWhere: bulkHandler,
+  DeleteWhere: bulkHandler,
+  Publish: { apply: applyMessage, needsSavepoint: false },
+  Send: { apply: applyMessage, needsSavepoint: false },
+  Schedule: { apply: applySchedule, needsSavepoint: true },
+  Cancel: { apply: applyCancel, needsSavepoint: false },
+  StartAction: { apply: applyStartAction, needsSavepoint: true },
+  RetryAction: { apply: applyRetryAction, needsSavepoint: false },
+  CancelAction: { apply: applyCancelAction, needsSavepoint: false },
+};
+
+export const handlerOf = (command: TransactionPart<PackedFields>) =>
+  partHandlers[command.type] as PartHandler<typeof command>;
+
+/** Applies a command that a transaction could hold, outside a transaction. */
+export function applyAlone(draft: Draft, command: TransactionPart<PackedFields>): KernelError | undefined {
+  const { apply, needsSavepoint } = handlerOf(command);
+  return needsSavepoint ? draft.atomically(apply, command) : apply(draft, command);
+}
+
+/** `mayGrow` does not affect a mutation's run, which the primary has judged already. */
+export function applyTransaction(
+  draft: Draft,
+  command: Transaction<PackedFields>,
+  mayGrow = true,
+): KernelError | undefined {
+  const run = runOf(command);
+  if (run !== undefined) return applyRun(draft, command, run);
+  const { tenantId, if: conditions, commands } = command;
+  assert(conditions.length <= transactionPartsMax, 'a transaction has a bounded number of preconditions');
+  assert(commands.length <= transactionPartsMax, 'a transaction has a bounded number of commands');
+  for (let i = 0; i < conditions.length; i++) {
+    const problem = objection(draft, tenantId, conditions[i] as Precondition<PackedFields>);
+    if (problem !== undefined) return staleRead(draft, command) ?? within(`if[${i}]`, problem);
+  }
+  if (!mayGrow) return draft.atomically(applyWithoutGrowth, command);
+  const isPlain = command.reads === undefined && command.result === undefined;
+  const isSimple =
+    commands.length === 0 ||
+    (isPlain && commands.length === 1 && !handlerOf(commands[0] as TransactionPart<PackedFields>).needsSavepoint);
+  return isSimple ? applyParts(draft, command) : draft.atomically(applyParts, command);
+}
+
+function applyWithoutGrowth(draft: Draft, command: Transaction<PackedFields>): KernelError | undefined {
+  const { usedBytes } = draft;
+  return applyParts(draft, command) ?? (draft.usedBytes > usedBytes ? diskFull() : undefined);
+}
+
+/** Applies a mutation that the primary has run. Once the guard holds, nothing that the run has checked can fail. */
+function applyRun(draft: Draft, command: Transaction<PackedFields>, run: LoggedRun): KernelError | undefined {
+  const { tenantId, failure, result = '' } = command;
+  const { changes } = run;
+  if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
+  if (!isCurrent(draft, tenantId, run)) return conflict(tenantId, null);
+  if (changes !== null) {
+    if (changes.work > 0) spend(draft, changes.work);
+    if (changes.surcharge > 0) surcharge(draft, changes.surcharge);
+    if (changes.rejection !== undefined || failure !== undefined) {
+      draft.lastRunPosition = draft.position;
+      return changes.rejection === undefined ? endRun(draft, command, result) : restoreRejection(changes.rejection);
+    }
+  }
+  const problem = draft.atomically(changes === null ? applyParts : applyChanges, command);
+  if (problem === undefined) draft.lastRunPosition = draft.position;
+  return problem;
+}
+
+function applyChanges(draft: Draft, command: Transaction<PackedFields>): KernelError | undefined {
+  const { tenantId, result = '' } = command;
+  const changes = runOf(command)?.changes;
+  return changes && storeChanges(draft, tenantId, changes) ? endRun(draft, command, result) : conflict(tenantId, null);
+}
+
+const noReads: readonly never[] = [];
+
+/** A precondition may have been computed from a read that has changed. Its failure then says nothing about a new run. */
+function staleRead(draft: Draft, { tenantId, reads = noReads }: Transaction<PackedFields>): KernelError | undefined {
+  for (let i = 0; i < reads.length && ((reads[i] as Read<PackedFields>).after ?? 0) === 0; i++) {
+    const problem = readProblem(draft, tenantId, reads[i] as Read<PackedFields>, null);
+    if (problem !== undefined) return within(`reads[${i}]`, problem);
+  }
+  return undefined;
+}
+
+function applyParts(draft: Draft, transaction: Transaction<PackedFields>): KernelError | undefined {
+  const { tenantId, commands, reads = noReads } = transaction;
+  const results = new Array<CommandResult | null>(commands.length);
+  let next = 0;
+  for (let i = 0; ; i++) {
+    // No read is skipped, even if it claims to follow more commands than there are.
+    for (
+      ;
+      next < reads.length && (i === commands.length || ((reads[next] as Read<PackedFields>).after ?? 0) <= i);
+      next++
+    ) {
+      const problem = readProblem(draft, tenantId, reads[next] as Read<PackedFields>, i === 0 ? null : results[i - 1]);
+      if (problem !== undefined) return within(`reads[${next}]`, problem);
+    }
+    if (i === commands.length) break;
+    const each = commands[i] as TransactionPart<PackedFields>;
+    assert(each.tenantId === tenantId, 'a transaction is about one tenant');
+    const { deferredCount } = draft;
+    const problem = handlerOf(each).apply(draft, each);
+    if (problem !== undefined) return within(`commands[${i}]`, problem);
+    draft.attributeDeferred(deferredCount, 'commands', i);
+    results[i] = draft.result ?? null;
+    draft.result = undefined;
+  }
+  if (transaction.result !== undefined) return endRun(draft, transaction, transaction.result);
+  draft.result = { results };
+  return undefined;
+}
+
+/** What a result takes in a reply beyond its text. */
+const resultOverheadBytes = 32;
+
+/** The result has the form of a returned row, so the limits of replies and the erasure of deleted tenants cover it. */
+function endRun(draft: Draft, { tenantId, failure }: Transaction<PackedFields>, json: string): KernelError | undefined {
+  if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
+  if (failure !== undefined) return callFailure(tenantId, failure, json);
+  if (json === '') return undefined;
+  const problem = reserveReturned(draft, Math.min(returnedBytesMax, utf8Length(json) + resultOverheadBytes));
+  if (problem === undefined) draft.result = { row: { json } };
+  return problem;
+}

@@ -1,0 +1,37 @@
+import { assert } from '@kimberlite/base';
+import { firstPositionMax } from '@kimberlite/language/validation';
+import { refounded } from '../../legacy/version-1-restore.ts';
+import { boundedGaps, type Gap, positionsOfOneCluster } from '../../state/position-gaps.ts';
+import type { KernelState } from '../../state/state.ts';
+
+// Restoring, since protocol version 2. A backup does not know which positions were issued after it, by its own cluster or by
+// earlier restores. The new cluster therefore continues at the wall-clock time in microseconds, which rises faster than any
+// cluster issues positions. Nodes restore independently, so the time comes from the new cluster's first command.
+
+/** Where the clock cannot be the position, it adds 10,000 positions a second. That allows 300 such restores in a chain. */
+const fallbackUsPerPosition = 100;
+
+/** The state that every node of a restored cluster starts with. */
+export const beginRestore = (state: KernelState, cluster: string): KernelState => ({
+  ...state,
+  restored: { cluster, isPending: true, gaps: state.restored?.gaps ?? [] },
+});
+
+function firstPosition(state: KernelState, gaps: readonly Gap[], clockUs: number): number {
+  // Without gaps, the backup's cluster owns a fixed range of positions.
+  const taken = gaps.length === 0 ? refounded(state).position : state.position;
+  if (clockUs > taken && clockUs <= firstPositionMax) return clockUs;
+  // This clock is wrong, or an earlier restore's was. Two restores of the backup must still differ.
+  const above = taken + positionsOfOneCluster;
+  return Math.max(above, Math.min(above + Math.floor(clockUs / fallbackUsPerPosition), firstPositionMax));
+}
+
+/** Moves a restored state to its own positions. Only the first call has an effect: two primaries may each propose it. */
+export function finishRestore(state: KernelState, clockUs: number): KernelState {
+  const { restored } = state;
+  if (restored === null || !restored.isPending) return state;
+  const position = firstPosition(state, restored.gaps, clockUs);
+  assert(Number.isSafeInteger(position), 'positions are safe integers');
+  const gaps = boundedGaps([...restored.gaps, [state.position, position]]);
+  return { ...state, position, restored: { cluster: restored.cluster, isPending: false, gaps } };
+}

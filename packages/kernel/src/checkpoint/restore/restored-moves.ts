@@ -1,0 +1,34 @@
+import { removeTenant } from '../../commands/schema/apply-schema.ts';
+import { changeTenant } from '../../draft/change-tenant.ts';
+import { Draft } from '../../draft/draft.ts';
+import { removeMove } from '../../draft/move-record.ts';
+import { dropMoveTables, leavingTenants } from '../../schema/move-tables.ts';
+import type { KernelState, MoveRecord } from '../../state/state.ts';
+
+// A backup does not know how its unfinished moves have ended.
+
+function recordsOf({ moves }: KernelState): MoveRecord[] {
+  const records: MoveRecord[] = [];
+  for (const at = moves.ascend(); at.key !== undefined; at.next()) records.push(at.value);
+  return records;
+}
+
+/** For a restore. The target of a leaving tenant may serve it by now, so the operator must decide which copy takes writes. */
+export function withLeavingFrozen(state: KernelState): KernelState {
+  if (state.moves.size === 0) return state;
+  const draft = new Draft(state);
+  for (const tenantId of leavingTenants(state)) changeTenant(draft, tenantId, { isFrozen: true });
+  return draft.finish();
+}
+
+/** For a scratch copy, which must not send its clients to a real cluster. It serves each tenant that it holds in full. */
+export function withoutMoves(state: KernelState): KernelState {
+  if (state.moves.size === 0) return state;
+  const draft = new Draft(state);
+  for (const { tenantId, phase } of recordsOf(state)) {
+    dropMoveTables(draft, tenantId);
+    if (phase === 'arriving') removeTenant(draft, tenantId);
+    removeMove(draft, tenantId);
+  }
+  return draft.finish();
+}

@@ -1,0 +1,76 @@
+import type { Effect } from '@kimberlite/language';
+import { namedKey } from '@kimberlite/language/packed';
+import { actionsTable, failedActionsTable, readyActionsTable } from '../../rows/internal-tables.ts';
+import { isAway } from '../../state/gates.ts';
+import type { KernelState, TenantState } from '../../state/state.ts';
+import { textKey } from './action-rows.ts';
+
+// What the dispatcher and the metrics read of the lists of actions. No cost grows with the length of a list.
+
+/** The names of one tenant's ready actions that a report looks at. */
+const reportedNamesMax = 256;
+
+type Entry = readonly [action: string, since: number, runId: string];
+
+const rowsOf = (state: KernelState, tenantId: number, table: string) =>
+  state.tables.get(namedKey(tenantId, table))?.rows;
+
+/** A new table counts towards its tenant's bytes, and so replaces the tenant's record. */
+const withoutActions = new WeakSet<TenantState>();
+
+/** It saves each scrape a search of the tables for every tenant. */
+function lacksActions(state: KernelState, tenant: TenantState): boolean {
+  if (withoutActions.has(tenant)) return true;
+  const lacks = rowsOf(state, tenant.tenantId, actionsTable) === undefined;
+  if (lacks) withoutActions.add(tenant);
+  return lacks;
+}
+
+/** The ids of a tenant's ready runs of one action, the longest due first. */
+export function* readyRuns(state: KernelState, tenantId: number, name: string): Generator<string, undefined> {
+  const prefix = textKey(name);
+  const at = rowsOf(state, tenantId, readyActionsTable)?.ascend(prefix);
+  for (; at?.key?.startsWith(prefix) === true; at.next()) yield (at.value.cells as Entry)[2];
+}
+
+/** The actions of which a tenant has ready runs, each with its earliest due time. */
+export function readyActions(state: KernelState, tenantId: number): ReadonlyMap<string, number> {
+  const rows = rowsOf(state, tenantId, readyActionsTable);
+  const found = new Map<string, number>();
+  let at = rows?.ascend();
+  for (let left = reportedNamesMax; left > 0 && at?.key !== undefined; left--) {
+    const [name, since] = at.value.cells as Entry;
+    found.set(name, since);
+    at = rows?.ascend(`${textKey(name)}\xff`);
+  }
+  return found;
+}
+
+export function tenantsWithReadyActions(state: KernelState): number[] {
+  const tenantIds: number[] = [];
+  for (const at = state.tenants.ascend(); at.key !== undefined; at.next()) {
+    if (at.value.isFrozen || isAway(at.value) || lacksActions(state, at.value)) continue;
+    if ((rowsOf(state, at.value.tenantId, readyActionsTable)?.size ?? 0) > 0) tenantIds.push(at.value.tenantId);
+  }
+  return tenantIds;
+}
+
+const topicPrefix = 'actions/';
+
+/** The tenant in which an action has become ready, if the effect announces that. */
+export const tenantWokenBy = (effect: Effect): number | undefined =>
+  effect.type === 'BroadcastMessage' && effect.topic.startsWith(topicPrefix)
+    ? Number(effect.topic.slice(topicPrefix.length))
+    : undefined;
+
+/** The started actions of all tenants. `pending` includes those that run. */
+export function countActions(state: KernelState): { readonly pending: number; readonly failed: number } {
+  let [all, failed] = [0, 0];
+  for (const at = state.tenants.ascend(); at.key !== undefined; at.next()) {
+    if (isAway(at.value) || lacksActions(state, at.value)) continue;
+    const size = rowsOf(state, at.value.tenantId, actionsTable)?.size ?? 0;
+    all += size;
+    if (size > 0) failed += rowsOf(state, at.value.tenantId, failedActionsTable)?.size ?? 0;
+  }
+  return { pending: all - failed, failed };
+}

@@ -1,0 +1,145 @@
+import { assert } from '@kimberlite/base';
+import { timerRetries, timerWork } from '@kimberlite/language';
+import { keyPart, namedKey } from '@kimberlite/language/packed';
+import { showRow } from '@kimberlite/language/values';
+import type { Draft } from '../../draft/draft.ts';
+import { dueTenants } from '../../draft/expiry.ts';
+import { spend } from '../../draft/write-limits.ts';
+import { retriesTable, retryColumns, timersTable } from '../../rows/internal-tables.ts';
+import type { KernelState, TableState } from '../../state/state.ts';
+import { addInternalRow, postponeExpiry, removeRow } from '../rows/write-row.ts';
+import { addTable } from '../schema/apply-schema.ts';
+import { callOf, readTimer, timerKey, type TimerRow } from './timer-row.ts';
+
+// A timer whose mutation is missing or was terminated waits in a queue for that mutation. Only the first of a queue is tried
+// again, so the cost of an outage does not grow with the number of timers. When it leaves the queue, the next one is due at once.
+// Each of the others has the end of its retries as its expiry, and gets a last try then.
+
+/** Why a run is worth another try. */
+export type RetryCause = keyof typeof timerRetries.backoffUsMax;
+
+/** A row of `$retries`. */
+type RetryRow = {
+  readonly function: string;
+  readonly place: number;
+  readonly timer: string;
+  /** The time of the first failed try for this due time. */
+  readonly since: number;
+};
+
+/** A timer's entry in its queue. */
+export interface Retry extends RetryRow {
+  readonly key: string;
+}
+
+const queueKey = (name: string): string => keyPart('text', false, name);
+const entryKey = (name: string, place: number, timer: string): string =>
+  queueKey(name) + keyPart('timestamp', false, place) + timerKey(timer);
+
+function readRetry(table: TableState, key: string): Retry | undefined {
+  const row = table.rows.get(key);
+  return row && { key, ...(showRow(retryColumns, row) as RetryRow) };
+}
+
+/** The entry of a timer that waits for another try. Only such a timer has run since it became due. */
+export function findRetry(draft: Draft, tenantId: number, timer: TimerRow | undefined): Retry | undefined {
+  if (timer?.dueAt == null || timer.lastRunAt == null || timer.lastRunAt < timer.dueAt) return undefined;
+  const table = draft.table(tenantId, retriesTable);
+  const call = callOf(timer.transaction);
+  if (table === undefined || call === undefined) return undefined;
+  const at = (place: number): Retry | undefined => readRetry(table, entryKey(call.name, place, timer.timer));
+  return at(timer.dueAt) ?? at(timer.lastRunAt);
+}
+
+/** The end of the retries, if the run that has just failed is not the last. */
+export function retriedUntil({ timestamp }: Draft, retry: Retry | undefined): number | undefined {
+  const until = (retry?.since ?? timestamp) + timerRetries.forUs;
+  return timestamp < until ? until : undefined;
+}
+
+function remove(draft: Draft, tenantId: number, { key }: Retry): void {
+  const table = draft.table(tenantId, retriesTable);
+  const row = table?.rows.get(key);
+  if (table !== undefined && row !== undefined) removeRow(draft, table, key, row);
+}
+
+/** Makes the first timer of a queue due by the time that `timeOf` gives. */
+function wakeFirst(
+  draft: Draft,
+  tenantId: number,
+  name: string,
+  timeOf: (first: Retry, row: TimerRow) => number,
+): void {
+  const [queues, timers] = [draft.table(tenantId, retriesTable), draft.table(tenantId, timersTable)];
+  const key = queues?.rows.ascend(queueKey(name)).key;
+  const first = queues === undefined || key === undefined ? undefined : readRetry(queues, key);
+  if (timers === undefined || first?.function !== name) return;
+  const rowKey = timerKey(first.timer);
+  const row = readTimer(timers, rowKey);
+  // Only damaged memory leaves an entry without its timer, and the comparison with the peers finds that.
+  if (row === undefined) return;
+  const at = timeOf(first, row);
+  if (at < (timers.rows.get(rowKey)?.expiresAt ?? 0)) postponeExpiry(draft, timers, rowKey, at);
+}
+
+/** Takes a timer out of its queue. The next one goes back to its place among the tenant's due timers. */
+export function leaveQueue(draft: Draft, tenantId: number, retry: Retry): void {
+  spend(draft, timerWork.timer);
+  remove(draft, tenantId, retry);
+  wakeFirst(draft, tenantId, retry.function, (_, { dueAt, scheduledAt }) => Math.max(dueAt ?? 0, scheduledAt));
+}
+
+/** A timer whose run has just failed, and whose row has been updated. */
+export interface FailedRun {
+  readonly tenantId: number;
+  readonly timer: string;
+  readonly dueAt: number;
+  readonly name: string;
+  readonly cause: RetryCause;
+}
+
+/**
+ * Puts a timer into its queue, in place of its entry `before`. Timers of a missing mutation keep the order of their due times.
+ * A terminated one goes to the back, because its own input may be the reason.
+ */
+export function joinQueue(draft: Draft, failed: FailedRun, before: Retry | undefined): void {
+  const { tenantId, timer, dueAt, name, cause } = failed;
+  const { timestamp } = draft;
+  spend(draft, timerWork.timer);
+  if (before !== undefined) remove(draft, tenantId, before);
+  const parts = { tenantId, name: retriesTable, columns: retryColumns, keyPlaces: [0, 1, 2] };
+  const table = draft.table(tenantId, retriesTable) ?? addTable(draft, parts, true);
+  assert(!('code' in table), 'no quota applies to the table of retries');
+  const place = cause === 'missing' ? dueAt : timestamp;
+  const row: RetryRow = { function: name, place, timer, since: before?.since ?? timestamp };
+  addInternalRow(draft, table, entryKey(name, place, timer), row);
+  wakeFirst(draft, tenantId, name, ({ since }) => {
+    const backoffUs = Math.max(timerRetries.backoffUsMin, Math.floor((timestamp - since) / 2));
+    return timestamp + Math.min(backoffUs, timerRetries.backoffUsMax[cause]);
+  });
+}
+
+/** The timers that wait for another try, and a mutation that one of them waits for. */
+export interface RetryingTimers {
+  readonly count: number;
+  readonly example: { readonly tenantId: number; readonly function: string };
+}
+
+/** The function of the first row in each version of a table of retries, so that polling reads nothing from the disk. */
+const firstFunctions = new WeakMap<object, string | undefined>();
+
+/** Null if no timer waits for another try. Looks only at the tenants that have due work soon, as each of those has. */
+export function retryingTimers(state: KernelState): RetryingTimers | null {
+  let count = 0;
+  let example: RetryingTimers['example'] | undefined;
+  for (const tenantId of dueTenants(state, state.timestamp + timerRetries.dueWithinUs, Number.POSITIVE_INFINITY)) {
+    const table = state.tables.get(namedKey(tenantId, retriesTable));
+    if (table === undefined || table.rows.size === 0) continue;
+    count += table.rows.size;
+    if (example !== undefined && example.tenantId < tenantId) continue;
+    const first = firstFunctions.get(table) ?? readRetry(table, table.rows.ascend().key ?? '')?.function;
+    firstFunctions.set(table, first);
+    example = first === undefined ? undefined : { tenantId, function: first };
+  }
+  return example === undefined ? null : { count, example };
+}

@@ -1,0 +1,222 @@
+import { assert, features, protocolVersion } from '@kimberlite/base';
+import {
+  type Delete,
+  type Expiring,
+  type Increment,
+  type Insert,
+  type InsertMany,
+  type KernelError,
+  keyBytesMax,
+  type Row,
+  type RowCommand,
+  type Update,
+  type Upsert,
+} from '@kimberlite/language';
+import type { PackedFields, RowView } from '@kimberlite/language/packed';
+import type { Draft } from '../../draft/draft.ts';
+import { expiryOf } from '../../draft/expiry.ts';
+import { surcharge, workProblem } from '../../draft/write-limits.ts';
+import { keyPartAt, rowKey } from '../../indexes/index-entry.ts';
+import { hasTextIndex, textWorkProblem } from '../../indexes/text-index.ts';
+import {
+  duplicateKey,
+  keyColumnSet,
+  preconditionFailed,
+  rowNotFound,
+  rowTooLarge,
+} from '../../rejections/reject-row.ts';
+import { keyNames } from '../../rows/columns.ts';
+import { shownKey, shownKeyOf } from '../../rows/shown-key.ts';
+import type { TableState } from '../../state/state.ts';
+import { CheckedAssignments } from './assignments.ts';
+import { Cascade } from './cascade.ts';
+import { idOf, idProblem, lacksId, noteId } from './generated-columns.ts';
+import { guardFailure } from './guard.ts';
+import { type ReturnedRows, returnedRows } from './returning.ts';
+import { RowCells } from './row-cells.ts';
+import { type Existing, isError, record, removeRow, writeRow } from './write-row.ts';
+
+// The commands for one row. Each finds its table and builds the new row, which write-row.ts checks and stores.
+
+type Failure = KernelError | undefined;
+/** Null if the command returns no rows. */
+type Returned = ReturnedRows | null;
+
+/** The checked fields of the current command. */
+const keyCells = new RowCells();
+const newCells = new RowCells();
+export const assignments = new CheckedAssignments();
+
+/** Checked before any other rejection names the key, because rejections may be remembered. */
+function keyProblem(table: TableState, key: string): Failure {
+  return key.length > keyBytesMax ? rowTooLarge(table, 'primaryKey', key.length, keyBytesMax) : undefined;
+}
+
+/** Writes the row in `record`, and adds it to the rows that the command returns, if any. */
+function writeAndReturn(
+  draft: Draft,
+  table: TableState,
+  key: string,
+  old: RowView | null,
+  returned: Returned,
+): Failure {
+  return returned?.add(draft, table, record.view()) ?? writeRow(draft, table, key, old);
+}
+
+/** The stored row with the key of this one. If the key is invalid or incomplete, inserting the row reports that. */
+function findMerged(table: TableState, row: PackedFields): Existing | undefined {
+  const key = keyCells.keyOf(table, row, 0, true);
+  const old = typeof key === 'string' && key.length <= keyBytesMax ? table.rows.get(key) : undefined;
+  return old && { key: key as string, old };
+}
+
+function mergeRow(
+  draft: Draft,
+  table: TableState,
+  { key, old }: Existing,
+  command: Upsert<PackedFields>,
+  returned: Returned,
+): Failure {
+  const invalid = newCells.fillSet(table, command.row, true);
+  if (invalid !== undefined) return invalid;
+  const { ifVersion = old.version } = command;
+  if (ifVersion !== old.version) return preconditionFailed(table, shownKeyOf(table, old), ifVersion, old.version);
+  newCells.write(record.begin(draft.position, expiryOf(draft, command, old.expiresAt)), table, old);
+  const failure = writeAndReturn(draft, table, key, old, returned);
+  if (failure === undefined) draft.result = replaced;
+  return failure;
+}
+
+/** Writes a whole row. Only an Upsert may replace one, and sets the result. */
+export function insertRow(
+  draft: Draft,
+  table: TableState,
+  fields: PackedFields,
+  command: Insert<PackedFields> | Upsert<PackedFields> | InsertMany<PackedFields>,
+  returned: Returned,
+): Failure {
+  const merged = command.type === 'Upsert' && command.merge === true ? findMerged(table, fields) : undefined;
+  if (merged !== undefined) return mergeRow(draft, table, merged, command as Upsert<PackedFields>, returned);
+  const invalid = idProblem(table, fields) ?? newCells.fillRow(table, fields, draft);
+  if (invalid !== undefined) return invalid;
+  newCells.write(record.begin(draft.position, expiryOf(draft, command)), table, null);
+  const row = record.view();
+  const key = rowKey(table, row);
+  const tooLong = keyProblem(table, key);
+  if (tooLong !== undefined) return tooLong;
+  const old = table.rows.get(key) ?? null;
+  const version = old?.version ?? 0;
+  const isUpsert = command.type === 'Upsert';
+  // A row that `findMerged` has missed has a generated key.
+  if (old !== null && (!isUpsert || command.merge === true))
+    return duplicateKey(table, shownKeyOf(table, row), version);
+  if (isUpsert && command.ifVersion !== undefined && command.ifVersion !== version) {
+    return preconditionFailed(table, shownKeyOf(table, row), command.ifVersion, version);
+  }
+  // `writeRow` would copy the table, and the id must be noted in that same copy.
+  const id = table.lastId === null ? undefined : idOf(table, row);
+  const own = id === undefined ? table : draft.ownTable(table);
+  const failure = writeAndReturn(draft, own, key, old, returned);
+  if (failure !== undefined) return failure;
+  noteId(draft, own, id);
+  if (isUpsert) draft.result = old === null ? inserted : replaced;
+  return undefined;
+}
+
+const inserted = Object.freeze({ inserted: true });
+const replaced = Object.freeze({ inserted: false });
+
+/** Updates a row by the command that `assignments` has checked. */
+export function updateRow(
+  draft: Draft,
+  table: TableState,
+  { key, old }: Existing,
+  expiring: Expiring,
+  returned: Returned,
+): Failure {
+  const overflow = assignments.applyTo(table, old);
+  if (overflow !== undefined) return overflow;
+  assignments.cells.write(record.begin(draft.position, expiryOf(draft, expiring, old.expiresAt)), table, old);
+  const moved = assignments.cells.hasKeyColumn ? changedKeyProblem(table, old, record.view()) : undefined;
+  return moved ?? writeAndReturn(draft, table, key, old, returned);
+}
+
+function changedKeyProblem(table: TableState, old: RowView, row: RowView): Failure {
+  const changed = table.keyPlaces.findIndex((place) => keyPartAt(table, old, place) !== keyPartAt(table, row, place));
+  return changed < 0 ? undefined : keyColumnSet(keyNames(table)[changed] as string);
+}
+
+/** `cascade` is null if no reference leads to the table. */
+export function deleteRow(
+  draft: Draft,
+  table: TableState,
+  { key, old }: Existing,
+  returned: Returned,
+  cascade: Cascade | null,
+): Failure {
+  const failure =
+    (hasTextIndex(draft, table) ? textWorkProblem(draft, table) : undefined) ?? returned?.add(draft, table, old);
+  if (failure !== undefined) return failure;
+  if (cascade !== null) return cascade.remove(table, key, old);
+  const work = removeRow(draft, table, key, old);
+  if (work > 0) surcharge(draft, work);
+  return undefined;
+}
+
+function deleteReferenced(draft: Draft, table: TableState, existing: Existing, returned: Returned): Failure {
+  const remove = (): Failure => deleteRow(draft, table, existing, returned, new Cascade(draft));
+  return workProblem(draft, 'small') ?? (draft.hasSavepoint ? remove() : draft.atomically(remove, null));
+}
+
+/** The key that the fields name, or why no row can have it. */
+export function checkedKey(
+  table: TableState,
+  fields: PackedFields,
+  version: number = protocolVersion,
+): string | KernelError {
+  const key = keyCells.keyOf(table, fields, version);
+  return typeof key === 'string' ? (keyProblem(table, key) ?? key) : key;
+}
+
+function applyToExisting(
+  draft: Draft,
+  table: TableState,
+  command: Update<PackedFields> | Delete<PackedFields> | Increment<PackedFields>,
+  returned: Returned,
+): Failure {
+  const key = checkedKey(table, command.key, draft.version);
+  if (typeof key !== 'string') return key;
+  const old = table.rows.get(key);
+  if (old === undefined) return rowNotFound(table, shownKey(table, command.key));
+  const { ifVersion } = command;
+  if (ifVersion !== undefined && ifVersion !== old.version) {
+    return preconditionFailed(table, shownKeyOf(table, old), ifVersion, old.version);
+  }
+  if (command.type === 'Delete') {
+    if (table.referrers.length > 0) return deleteReferenced(draft, table, { key, old }, returned);
+    return deleteRow(draft, table, { key, old }, returned, null);
+  }
+  const where = command.type === 'Increment' ? command.where : undefined;
+  return (
+    assignments.check(table, command, draft.version >= features.constraints) ??
+    (where && guardFailure(draft, table, old, where)) ??
+    updateRow(draft, table, { key, old }, command, returned)
+  );
+}
+
+/** Applies one command, or returns its rejection and changes nothing. */
+export function applyRowCommand(draft: Draft, command: RowCommand<PackedFields> | Increment<PackedFields>): Failure {
+  const { tenantId, table: name } = command;
+  assert(tenantId !== 0, 'tenant ids start at 1');
+  const table = draft.table(tenantId, name);
+  if (table === undefined) return draft.missingTable(tenantId, name);
+  const isWhole = command.type === 'Insert' || command.type === 'Upsert';
+  const generatesId = isWhole && lacksId(table, command.row);
+  const returned = returnedRows(table, command.returning ?? (generatesId ? keyNames(table) : undefined));
+  if (returned !== null && isError(returned)) return returned;
+  const failure = isWhole
+    ? insertRow(draft, table, command.row, command, returned)
+    : applyToExisting(draft, table, command, returned);
+  if (failure === undefined && returned !== null) draft.result = { row: returned.rows[0] as Row, ...draft.result };
+  return failure;
+}

@@ -1,0 +1,49 @@
+import { Digest, PackedWriter, tenantKey, zeroDigest } from '@kimberlite/language/packed';
+import type { Draft } from '../../draft/draft.ts';
+import { OrderedMap } from '../../storage/collections/ordered-map.ts';
+
+// A generated uuid has version 7 of RFC 9562:
+//   48 bits: milliseconds · 4: version · 12: fraction of a millisecond · 2: variant · 30: counter · 32: hash
+// The time is the op's, and no two ops share one. The counter numbers the tenant's uuids in the op, so they never repeat, and
+// sort in the order of their inserts. It starts at a hash, which like the last 32 bits tells tenants apart.
+//
+// A fork must generate the same uuids as the log. It knows the op and all of the tenant's commands in it, but not the
+// commands of other tenants, nor before protocol version 4 its positions, so those play no part.
+
+const input = new PackedWriter(64);
+const hash = new Digest();
+
+const variant = 0x8000_0000;
+/** The counter starts in the lower half of its range. The upper half is far more than an op can use. */
+const counterStartMask = 0x1fff_ffff;
+
+/** `count` is -1 for the start of the counter. */
+function hashOf({ timestamp, op }: Draft, tenantId: number, count: number): number {
+  input.reset().i64(timestamp);
+  input.i64(op);
+  input.i64(tenantId);
+  input.i64(count);
+  input.hash(hash, zeroDigest);
+  return hash.a >>> 0;
+}
+
+const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, '0');
+
+/** The number of uuids that the tenant has generated in this op. */
+export const uuidCount = (draft: Draft, tenantId: number): number => draft.uuidCounts?.get(tenantKey(tenantId)) ?? 0;
+
+export function setUuidCount(draft: Draft, tenantId: number, count: number): void {
+  draft.changeWriter?.counter('', count);
+  draft.uuidCounts = (draft.uuidCounts ?? OrderedMap.empty<number>()).set(tenantKey(tenantId), count, draft.edit);
+}
+
+/** The tenant's next uuid. A savepoint's rollback takes it back. */
+export function nextUuid(draft: Draft, tenantId: number): string {
+  const count = uuidCount(draft, tenantId);
+  setUuidCount(draft, tenantId, count + 1);
+  const ms = hex(Math.floor(draft.timestamp / 1000), 12);
+  const fraction = hex(Math.floor(((draft.timestamp % 1000) * 0x1000) / 1000), 3);
+  const counter = hex(variant + (hashOf(draft, tenantId, -1) & counterStartMask) + count, 8);
+  const tail = hex(hashOf(draft, tenantId, count), 8);
+  return `${ms.slice(0, 8)}-${ms.slice(8)}-7${fraction}-${counter.slice(0, 4)}-${counter.slice(4)}${tail}`;
+}

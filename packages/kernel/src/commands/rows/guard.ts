@@ -1,0 +1,107 @@
+import { bulkWork, type Column, type KernelError } from '@kimberlite/language';
+import { packedEnd, packedValue, type RowView } from '@kimberlite/language/packed';
+import { type PackedWhere, plainWhere, type WhereShape } from '@kimberlite/language/queries';
+import { columnRules, toCell } from '@kimberlite/language/values';
+import { type Comparable, comparableAt, comparableOf } from '../../conditions/comparable.ts';
+import { compileWhere } from '../../conditions/compile-where.ts';
+import { Matcher } from '../../conditions/matcher.ts';
+import { decodesCells, leavesOf, type OneOf, type Predicate, type Test } from '../../conditions/predicate.ts';
+import type { Draft } from '../../draft/draft.ts';
+import { spend, workProblem } from '../../draft/write-limits.ts';
+import { columnsDiffer } from '../../rejections/reject-row.ts';
+import { shownKeyOf } from '../../rows/shown-key.ts';
+import type { TableState } from '../../state/state.ts';
+import { isStoredForm } from './row-cells.ts';
+
+// The `where` of an Increment or a precondition, which tests one row.
+
+type Leaf =
+  | (Omit<Test, 'value'> & { value: Comparable })
+  | (Omit<OneOf, 'values' | 'isSorted'> & { values: Comparable[]; isSorted: boolean });
+
+/** A prepared guard keeps its latest operands, so it takes only short ones. */
+const operandBytesMax = 4_096;
+
+/** Undefined if `compileWhere` must convert or reject the operand. An int column's fraction, for one, changes its operator. */
+function operandAt(column: Column, where: PackedWhere, at: number): Comparable | undefined {
+  if (isStoredForm(column, where.data.getUint8(at))) return comparableAt(where.data, at);
+  const value = columnRules[column.type].isVerbatim ? null : packedValue(where, at);
+  const cell = value === null ? undefined : toCell(column.type, value);
+  return cell === undefined ? undefined : comparableOf(column.type, cell);
+}
+
+/** A guard that is compiled for one shape and one version of a table's schema. Each call supplies the operands. */
+class PreparedGuard {
+  readonly columns: readonly Column[];
+  readonly version: number;
+  private readonly matcher: Matcher;
+  private readonly leaves: readonly Leaf[];
+
+  constructor({ columns, defaults }: TableState, predicate: Predicate, version: number) {
+    this.version = version;
+    this.columns = columns;
+    // Not the table itself, which would keep its rows alive.
+    this.matcher = new Matcher(predicate, { columns, defaults });
+    this.leaves = leavesOf(predicate) as Leaf[];
+    // Each call's operands come in any order.
+    for (const leaf of this.leaves) if (leaf.kind === 'in') leaf.isSorted = false;
+  }
+
+  /** Undefined if it cannot take one of the operands. */
+  matches(where: PackedWhere, row: RowView): boolean | undefined {
+    const { shape, data, from } = where;
+    const { leaves, columns, matcher } = this;
+    let at = from;
+    for (let i = 0; i < leaves.length; i++) {
+      const leaf = leaves[i] as Leaf;
+      for (let k = 0; k < (shape.runs?.[i] as number); k++) {
+        const end = packedEnd(data, at);
+        const operand = end - from > operandBytesMax ? undefined : operandAt(columns[leaf.place] as Column, where, at);
+        if (operand === undefined) return undefined;
+        at = end;
+        if (leaf.kind === 'in') leaf.values[k] = operand;
+        else if (operand === null && leaf.operator === 'prefix') return undefined;
+        else leaf.value = operand;
+      }
+    }
+    const isMet = matcher.matches(row);
+    matcher.cells.unload();
+    return isMet;
+  }
+}
+
+/** For each shape, the guard for the table that it last met. */
+const prepared = new WeakMap<WhereShape, PreparedGuard>();
+
+/** Whether the row matches, or why the conditions cannot be tested. */
+function compileAndMatch(draft: Draft, table: TableState, row: RowView, where: PackedWhere): boolean | KernelError {
+  const predicate = compileWhere(table, plainWhere(where), draft.version);
+  if (!predicate.ok) return predicate.error;
+  // Only protocol version 2 has conditions that read a whole value.
+  const isCostly = decodesCells(predicate.value);
+  const problem = isCostly ? workProblem(draft, 'small') : undefined;
+  if (problem !== undefined) return problem;
+  const matcher = new Matcher(predicate.value, table);
+  const isMet = matcher.matches(row);
+  if (isCostly) spend(draft, Math.ceil(matcher.cells.bytesRead * bulkWork.decodedByte));
+  else if (where.shape.runs !== null) {
+    // An operand that was converted may have changed its operator, so only a guard that takes this call's operands is kept.
+    const guard = new PreparedGuard(table, predicate.value, draft.version);
+    if (guard.matches(where, row) !== undefined) prepared.set(where.shape, guard);
+  }
+  return isMet;
+}
+
+/** Why the row does not satisfy `where`. */
+export function guardFailure(
+  draft: Draft,
+  table: TableState,
+  row: RowView,
+  where: PackedWhere,
+): KernelError | undefined {
+  const guard = prepared.get(where.shape);
+  const isPrepared = guard?.columns === table.columns && guard.version === draft.version;
+  const isMet = (isPrepared ? guard.matches(where, row) : undefined) ?? compileAndMatch(draft, table, row, where);
+  if (isMet !== false) return isMet === true ? undefined : isMet;
+  return columnsDiffer(table, shownKeyOf(table, row), Object.keys(where.shape.template), row.version);
+}

@@ -1,0 +1,194 @@
+import { assert, isInForce } from '@kimberlite/base';
+import {
+  changeBytesMax,
+  changeBytesPerTenantDefault,
+  type Effect,
+  elasticHistory,
+  trimmedChunksMax,
+} from '@kimberlite/language';
+import { Digest, tenantKey, zeroDigest } from '@kimberlite/language/packed';
+import type { Draft } from '../../draft/draft.ts';
+import { copyChangeLog } from '../../draft/mutable-copies.ts';
+import { ChangeView, type FullChunk, type RowChange, wholeChangeBytes } from '../../history/change-chunk.ts';
+import {
+  appendChange,
+  type ChangeLog,
+  changeLogPlain,
+  closeChunk,
+  emptyChangeLog,
+  historyBytes,
+  startsChunk,
+} from '../../history/change-log.ts';
+import { chunksAbove, treeAbove } from '../../history/chunk-tree.ts';
+import { examinedChunksMax, needsExamining, withTrimmed } from '../../history/trimmed-channels.ts';
+import { digestEntity, part } from '../../rows/entry-hash.ts';
+import { isInternalTable, readyActionsTable } from '../../rows/internal-tables.ts';
+import { noteChangedRow } from '../../schema/journal.ts';
+import { effectiveBudgetBytes, type TableState } from '../../state/state.ts';
+import { forkBranch } from '../../storage/collections/ordered-map.ts';
+
+// How commands add to the change logs and trim them.
+
+const entity = new Digest();
+
+export function digestLog(draft: Draft, log: ChangeLog, how: 'add' | 'subtract'): void {
+  digestEntity(entity, part.changes, tenantKey(log.tenantId), changeLogPlain(log));
+  draft.digest[how](entity);
+  draft.digest[how](log.link);
+}
+
+/** The log as this draft may change it. */
+export function ownLog(draft: Draft, tenantId: number): ChangeLog {
+  const last = draft.lastLog;
+  const own =
+    last?.tenantId === tenantId && (last.edit === draft.edit || draft.takesOver(last, copyChangeLog))
+      ? last
+      : findOwnLog(draft, tenantId);
+  draft.lastLog = own;
+  return own;
+}
+
+function findOwnLog(draft: Draft, tenantId: number): ChangeLog {
+  const key = tenantKey(tenantId);
+  const found = draft.changes.get(key);
+  if (found !== undefined && found.edit === draft.edit) return found;
+  const created = draft.tenant(tenantId)?.created;
+  assert(created !== undefined, 'the owning tenant exists');
+  const own = found === undefined ? emptyChangeLog(tenantId, created, draft.edit) : copyChangeLog(found, draft.edit);
+  if (found === undefined) digestLog(draft, own, 'add');
+  draft.changes = draft.changes.set(key, own, draft.edit);
+  return own;
+}
+
+/** The change that reports a dropped table. */
+export const tableDropped: RowChange = {
+  key: '',
+  before: null,
+  after: null,
+  beforeHash: zeroDigest,
+  afterHash: zeroDigest,
+};
+
+/** Stores and emits a change that the current command has made. Timers and actions have no history. */
+export function recordChange(draft: Draft, table: TableState, change: RowChange, textWork = 0): void {
+  const phase = draft.tenant(table.tenantId)?.move?.phase;
+  // A copy receives the source's history.
+  if (phase === 'arriving') return;
+  if (phase === 'leaving') noteChangedRow(draft, table, change.key, textWork);
+  if (!isInternalTable(table.name)) storeChange(draft, table, change, null);
+  else if (table.name === readyActionsTable && change.after !== null)
+    draft.emit({ type: 'BroadcastMessage', topic: `actions/${table.tenantId}`, position: draft.position });
+}
+
+const valueBytes = (row: RowChange['after']): number => (row === null ? 0 : row.to - row.from);
+
+/** Stores a change. It is announced by `effect`, or else by its own WriteToLog. */
+export function storeChange(
+  draft: Draft,
+  { tenantId, name, columns }: Pick<TableState, 'tenantId' | 'name' | 'columns'>,
+  change: RowChange,
+  effect: Effect | null,
+): void {
+  draft.changedRowBytes += valueBytes(change.before) + valueBytes(change.after);
+  // Nothing reads the history of a fork.
+  if (draft.edit.branch === forkBranch)
+    return void draft.countChange(change.after?.countedBytes(draft.accounting) ?? 0);
+  const log = ownLog(draft, tenantId);
+  const bytesBefore = historyBytes(log, draft.accounting);
+  const isNewChunk = startsChunk(log, draft.position);
+  draft.digest.subtract(log.link);
+  const at = appendChange(log, draft, name, columns, change);
+  draft.digest.add(log.link);
+  draft.changeBytes += historyBytes(log, draft.accounting) - bytesBefore;
+  const { shapes, block, length } = log.open;
+  draft.changedBytes += length - at;
+  if (draft.countChange(wholeChangeBytes(change)))
+    draft.emit({ type: 'BroadcastMessage', topic: `changes/${tenantId}`, position: draft.position });
+  else draft.emit(effect ?? new ChangeView(tenantId, shapes, block, at));
+  if (isNewChunk) applyRetention(draft, log);
+}
+
+/** Removes the oldest full chunks for as long as `isExcess` holds. */
+function trim(draft: Draft, log: ChangeLog, isExcess: (chunk: FullChunk) => boolean): void {
+  const chunksMax = draft.accounting === 1 ? Number.POSITIVE_INFINITY : trimmedChunksMax;
+  const { floor } = log;
+  const chunks: FullChunk[] = [];
+  for (const chunk of chunksAbove(log.full, -1)) {
+    if (chunks.length === chunksMax || !isExcess(chunk)) break;
+    if (chunks.length === 0) digestLog(draft, log, 'subtract');
+    chunks.push(chunk);
+    log.floor = chunk.lastPosition;
+    log.floorLink = chunk.link;
+    log.version1Bytes -= chunk.version1Bytes;
+    log.version2Bytes -= chunk.version2Bytes;
+    draft.changeBytes -= historyBytes(chunk, draft.accounting);
+  }
+  if (chunks.length === 0) return;
+  log.full = treeAbove(log.full, log.floor);
+  if (isInForce('trimmed-channels', draft.version)) log.trimmed = withTrimmed(log.trimmed, floor, chunks);
+  digestLog(draft, log, 'add');
+  assert(log.version1Bytes >= log.open.version1Bytes, 'a log has at least its open chunk');
+}
+
+/** Whether the default retention keeps a chunk of this age beyond its minimum. The budget can still reclaim it. */
+function mayStillBeRead(draft: Draft, log: ChangeLog, ageUs: number): boolean {
+  const { recentUs, rewriteUs, bytesPerDataByte, freeBudgetShare, fullBudgetBytes } = elasticHistory;
+  const freeBytes = effectiveBudgetBytes(draft) - draft.usedBytes - draft.spareOutcomeBytes;
+  if (log.version2Bytes > fullBudgetBytes + freeBudgetShare * freeBytes) return false;
+  const rewriteBytes = bytesPerDataByte * (draft.tenant(log.tenantId)?.usedBytes ?? 0);
+  return ageUs < recentUs || (ageUs < rewriteUs && log.version2Bytes <= changeBytesPerTenantDefault + rewriteBytes);
+}
+
+/**
+ * Under version 1, all logs share `changeBytesMax`, and an excess is trimmed from a writer that is above its share.
+ */
+function applyRetention(draft: Draft, log: ChangeLog): void {
+  const { accounting, timestamp } = draft;
+  const { retainBytes, retainSeconds } = log;
+  const isByAgeOnly = accounting > 1 && retainSeconds !== null;
+  const bytesMax = retainBytes ?? (isByAgeOnly ? Number.POSITIVE_INFINITY : changeBytesPerTenantDefault);
+  const shareBytes = accounting === 1 ? changeBytesMax / draft.tenants.size : Number.POSITIVE_INFINITY;
+  const oldestUs = retainSeconds === null ? 0 : timestamp - retainSeconds * 1_000_000;
+  const isElastic = isInForce('elastic-history', draft.version) && retainBytes === null && retainSeconds === null;
+  let examined = 0;
+  trim(draft, log, (chunk) => {
+    const { lastTimestamp } = chunk;
+    const bytes = historyBytes(log, accounting);
+    if (isElastic && mayStillBeRead(draft, log, timestamp - lastTimestamp)) return false;
+    // The rest waits for the next chunk, so that the record of what was trimmed stays exact.
+    if (isElastic && needsExamining(chunk) && examined++ >= examinedChunksMax) return false;
+    return bytes > bytesMax || (bytes > shareBytes && draft.changeBytes > changeBytesMax) || lastTimestamp < oldestUs;
+  });
+}
+
+/** Frees at least one chunk of a tenant's history, and more up to `bytes`. Only between commands. */
+export function releaseHistory(draft: Draft, tenantId: number, bytes: number): void {
+  const log = ownLog(draft, tenantId);
+  const bytesMax = draft.changeBytes - bytes;
+  if (log.full === null) closeChunk(log);
+  trim(draft, log, () => draft.changeBytes > bytesMax);
+}
+
+/** Under version 1, takes effect when the next chunk starts. */
+export function setRetention(
+  draft: Draft,
+  tenantId: number,
+  { retainBytes, retainSeconds }: Pick<ChangeLog, 'retainBytes' | 'retainSeconds'>,
+): void {
+  const log = ownLog(draft, tenantId);
+  digestLog(draft, log, 'subtract');
+  log.retainBytes = retainBytes;
+  log.retainSeconds = retainSeconds;
+  digestLog(draft, log, 'add');
+  if (draft.accounting > 1) applyRetention(draft, log);
+}
+
+export function dropChangeLog(draft: Draft, tenantId: number): void {
+  const key = tenantKey(tenantId);
+  const log = draft.changes.get(key);
+  if (log === undefined) return;
+  digestLog(draft, log, 'subtract');
+  draft.changeBytes -= historyBytes(log, draft.accounting);
+  draft.changes = draft.changes.delete(key, draft.edit);
+  draft.lastLog = undefined;
+}

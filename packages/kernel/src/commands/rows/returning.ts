@@ -1,0 +1,97 @@
+import { utf8Length } from '@kimberlite/base';
+import {
+  type Cell,
+  type Column,
+  type KernelError,
+  outcomeReserveBytes,
+  returnedBy,
+  returnedBytesMax,
+  type Returning,
+  type Row,
+  type Value,
+} from '@kimberlite/language';
+import { cellEnd, type RowView } from '@kimberlite/language/packed';
+import { showCell } from '@kimberlite/language/values';
+import type { Draft } from '../../draft/draft.ts';
+import { reserveReturned } from '../../draft/write-limits.ts';
+import { columnNotFound } from '../../rejections/reject-schema.ts';
+import { cellAt, columnNames } from '../../rows/columns.ts';
+import type { OutcomeView } from '../../state/outcome-record.ts';
+import type { TableState } from '../../state/state.ts';
+
+const rowFields = ['$version', '$expiresAt'];
+
+/** A tag and a length, and the longest number. */
+const headerBytes = 5;
+const numberBytes = 9;
+/** The most that a reply takes for a byte of JSON text: `0.5,` becomes a float. */
+const jsonGrowthMax = numberBytes / 4;
+
+function defaultBytes(cell: Cell | undefined): number {
+  if (typeof cell === 'string') return headerBytes + utf8Length(cell);
+  return cell instanceof Uint8Array ? headerBytes + cell.length : numberBytes;
+}
+
+function cellBytes({ columns, defaults }: TableState, row: RowView, place: number): number {
+  const at = row.locate(place);
+  const bytes = at < 0 ? defaultBytes(defaults[place]) : cellEnd(row.memory.data, at) - at;
+  return columns[place]?.type === 'json' ? Math.ceil(bytes * jsonGrowthMax) : bytes;
+}
+
+/** Collects the rows that a command returns. A row is added before it is written, so that one that does not fit changes nothing. */
+export class ReturnedRows {
+  readonly rows: Row[] = [];
+  /** Whether a row was refused for its size. */
+  isFull = false;
+  private readonly names: readonly string[];
+
+  constructor(names: readonly string[]) {
+    this.names = names;
+  }
+
+  add(draft: Draft, table: TableState, stored: RowView): KernelError | undefined {
+    const problem = reserveReturned(draft, this.bytesOf(table, stored));
+    this.isFull = problem !== undefined;
+    if (problem !== undefined) return problem;
+    const row: Record<string, Value> = {};
+    for (const name of this.names) {
+      const place = table.places.get(name);
+      if (place === undefined) row[name] = name === '$version' ? stored.version : (stored.expiresAt ?? null);
+      else row[name] = showCell((table.columns[place] as Column).type, cellAt(table, stored, place));
+    }
+    this.rows.push(row);
+    return undefined;
+  }
+
+  /** At least the row's size in a reply. Nothing is decoded, so that refusing a row costs little. */
+  private bytesOf(table: TableState, stored: RowView): number {
+    let bytes = headerBytes;
+    for (const name of this.names) {
+      const place = table.places.get(name);
+      bytes += headerBytes + name.length + (place === undefined ? numberBytes : cellBytes(table, stored, place));
+    }
+    return bytes;
+  }
+}
+
+/** Null if the command returns no rows. */
+export function returnedRows(table: TableState, returning: Returning['returning']): ReturnedRows | KernelError | null {
+  if (returning === undefined) return null;
+  if (returning === true) return new ReturnedRows(columnNames(table));
+  const names = returning.includes('*')
+    ? returning.flatMap((name) => (name === '*' ? columnNames(table) : name))
+    : returning;
+  const unknown = names.find((name) => !table.places.has(name) && !rowFields.includes(name));
+  return unknown === undefined
+    ? new ReturnedRows(names)
+    : columnNotFound(table, unknown, [...columnNames(table), ...rowFields]);
+}
+
+/** Counts the rows of a remembered outcome, or returns why they do not fit this time. Alone, they always fit. */
+export function returnAgain(draft: Draft, remembered: OutcomeView): KernelError | undefined {
+  if (!remembered.isCompactSuccess) return undefined;
+  // Only returned rows make an outcome this large, so it need not be decoded.
+  const outcome = remembered.bytes > outcomeReserveBytes ? null : remembered.outcome;
+  if (outcome?.ok === true && returnedBy(outcome.result ?? null).length === 0) return undefined;
+  return reserveReturned(draft, Math.min(remembered.bytes, returnedBytesMax));
+}

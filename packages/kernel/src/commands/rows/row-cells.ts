@@ -1,0 +1,227 @@
+import { type Cell, type Column, columnPlacesMax, type KernelError, type Value } from '@kimberlite/language';
+import {
+  cellEnd,
+  isJsonTag,
+  keyPart,
+  packedEnd,
+  PackedFields,
+  packedValue,
+  type PackedWriter,
+  type RowView,
+  tags,
+  writeJsonCell,
+} from '@kimberlite/language/packed';
+import { columnRules, soughtCell } from '@kimberlite/language/values';
+import type { Draft } from '../../draft/draft.ts';
+import {
+  keyColumnMissing,
+  keyColumnSet,
+  notKeyColumn,
+  notNullViolation,
+  wrongValueType,
+} from '../../rejections/reject-row.ts';
+import { columnNotFound } from '../../rejections/reject-schema.ts';
+import { columnNames, isDropped } from '../../rows/columns.ts';
+import { KeyBuilder } from '../../rows/key-builder.ts';
+import type { TableState } from '../../state/state.ts';
+import { generatedCell } from './generated-columns.ts';
+
+// Checks a command's fields against a table, and turns them into a key or a row's value. A packed value that is already in
+// its column's stored form is copied as bytes, and any other is converted. The order of the checks decides which of several
+// mistakes is reported, so it is replicated behaviour.
+
+type Failure = KernelError | undefined;
+
+/** Whether a packed value with this tag is a cell of the column as it stands. */
+export function isStoredForm({ type, nullable }: Column, tag: number): boolean {
+  if (tag === tags.null) return nullable;
+  const { cell, isVerbatim } = columnRules[type];
+  if (!isVerbatim) return false;
+  switch (cell) {
+    case 'text':
+    case 'decimal':
+      return tag === tags.text;
+    case 'integer':
+      return tag === tags.safeInt || tag === tags.largeInt;
+    case 'float':
+      return tag === tags.safeInt || tag === tags.float;
+    case 'bool':
+      return tag === tags.false || tag === tags.true;
+    case 'bytes':
+      return tag === tags.bytes;
+  }
+}
+
+/** Whether a packed value can be written to the column without being decoded. */
+const staysPacked = (column: Column, tag: number): boolean =>
+  isStoredForm(column, tag) || (column.type === 'json' && tag !== tags.null && isJsonTag(tag));
+
+const noFields = new PackedFields([], new Uint8Array(0), new DataView(new ArrayBuffer(0)), 0);
+const noPlaces: readonly number[] = [];
+
+/** Reads fields by their index. */
+export class FieldReader {
+  names: readonly string[] = [];
+  /** The place of each field's column, or -1. */
+  places = noPlaces;
+  /** The offset of each packed value. */
+  readonly starts = new Int32Array(columnPlacesMax);
+  private packed = noFields;
+
+  open(table: TableState, packed: PackedFields): this {
+    const { names } = packed;
+    this.names = names;
+    this.packed = packed;
+    this.places = names.length === 0 ? noPlaces : packed.list.placesIn(table);
+    this.starts[0] = packed.from;
+    for (let i = 1; i < names.length; i++) this.starts[i] = packedEnd(packed.data, this.starts[i - 1] as number);
+    return this;
+  }
+
+  value(index: number): Value {
+    return packedValue(this.packed, this.starts[index] as number);
+  }
+
+  unknownColumn(table: TableState, index: number): KernelError {
+    return columnNotFound(table, this.names[index] as string, columnNames(table));
+  }
+}
+
+const given = new FieldReader();
+/** The index of the field for each place, or -1. */
+const indexes = new Int32Array(columnPlacesMax);
+const keys = new KeyBuilder();
+
+/** The checked cells of a row, a key or an update, by place. They are valid until this object is filled again. */
+export class RowCells {
+  /** Of each cell that is still packed; otherwise -1. */
+  private readonly offsets = new Int32Array(columnPlacesMax);
+  /** Undefined where there is no cell, or it is still packed. */
+  private readonly cells = new Array<Cell | undefined>(columnPlacesMax).fill(undefined);
+  private packed = noFields;
+  /** Whether the latest `set` names a column of the primary key. */
+  hasKeyColumn = false;
+
+  /** Returns the index of the first unknown field, or -1. */
+  private open(table: TableState, fields: PackedFields): number {
+    for (let place = 0; place < table.columns.length; place++) {
+      indexes[place] = -1;
+      this.offsets[place] = -1;
+      this.cells[place] = undefined;
+    }
+    const { names, places } = given.open(table, fields);
+    this.packed = fields;
+    let unknown = -1;
+    for (let i = names.length - 1; i >= 0; i--) {
+      const place = places[i] as number;
+      if (place < 0) unknown = i;
+      else indexes[place] = i;
+    }
+    return unknown;
+  }
+
+  /** `soughtIn` is the protocol version if the cell is only looked up, and 0 if it is stored. */
+  private take(table: TableState, place: number, index: number, soughtIn = 0): Failure {
+    const column = table.columns[place] as Column;
+    const at = given.starts[index] as number;
+    if (staysPacked(column, this.packed.data.getUint8(at))) {
+      this.offsets[place] = at;
+      return undefined;
+    }
+    const value = given.value(index);
+    if (value === null && !column.nullable) return notNullViolation(table, column.name);
+    const cell = value === null ? null : soughtCell(column.type, value, soughtIn);
+    if (cell === undefined) return wrongValueType(table, column, value);
+    this.cells[place] = cell;
+    return undefined;
+  }
+
+  /** Checks a whole row. Generated columns that it omits get their next value. */
+  fillRow(table: TableState, row: PackedFields, draft: Draft): Failure {
+    const unknown = this.open(table, row);
+    const { columns, omitted } = table;
+    for (let place = 0; place < columns.length; place++) {
+      const index = indexes[place] as number;
+      if (index >= 0) {
+        const failure = this.take(table, place, index);
+        if (failure !== undefined) return failure;
+        continue;
+      }
+      const { name, generated } = columns[place] as Column;
+      if (generated !== undefined) this.cells[place] = generatedCell(draft, table, generated);
+      else if (omitted[place] === undefined) return notNullViolation(table, name);
+    }
+    return unknown < 0 ? undefined : given.unknownColumn(table, unknown);
+  }
+
+  /** Checks an update's `set`. With `takesKey`, the caller must see to it that the row's key stays as it is. */
+  fillSet(table: TableState, set = noFields, takesKey = false): Failure {
+    this.open(table, set);
+    this.hasKeyColumn = false;
+    const { names, places } = given;
+    for (let i = 0; i < names.length; i++) {
+      const place = places[i] as number;
+      if (place < 0) return given.unknownColumn(table, i);
+      if (table.inKey[place]) {
+        if (!takesKey) return keyColumnSet(names[i] as string);
+        this.hasKeyColumn = true;
+      }
+      const failure = this.take(table, place, i);
+      if (failure !== undefined) return failure;
+    }
+    return undefined;
+  }
+
+  /** The key that the fields name. They must be exactly the primary key's columns, unless they are a row. */
+  keyOf(table: TableState, fields: PackedFields, version: number, isRow = false): string | KernelError {
+    this.open(table, fields);
+    const { keyPlaces, columns } = table;
+    keys.begin();
+    for (let i = 0; i < keyPlaces.length; i++) {
+      const place = keyPlaces[i] as number;
+      const column = columns[place] as Column;
+      const index = indexes[place] as number;
+      if (index < 0 && isRow && column.generated === undefined) this.cells[place] = table.omitted[place];
+      const isMissing = index < 0 && this.cells[place] === undefined;
+      const failure = isMissing
+        ? keyColumnMissing(column.name)
+        : index < 0
+          ? undefined
+          : this.take(table, place, index, version);
+      if (failure !== undefined) return failure;
+      const at = this.offsets[place] as number;
+      if (at < 0) keys.add(keyPart(column.type, false, this.cells[place] as Cell));
+      else keys.addCell(column, this.packed, at);
+    }
+    return isRow || given.names.length === keyPlaces.length ? keys.finish() : surplusInKey(table);
+  }
+
+  set(place: number, cell: Cell): void {
+    this.cells[place] = cell;
+  }
+
+  /** Writes the cells of a row. With `old`, the other columns keep their values, and dropped columns lose theirs. */
+  write(writer: PackedWriter, { columns, defaults, omitted }: TableState, old: RowView | null): void {
+    const { packed, offsets, cells } = this;
+    for (let place = 0; place < columns.length; place++) {
+      const at = offsets[place] as number;
+      const cell = cells[place];
+      if (at >= 0) {
+        const isJson = (columns[place] as Column).type === 'json' && packed.bytes[at] !== tags.null;
+        if (isJson) writeJsonCell(writer, packed, at);
+        else writer.range(packed.data, at, cellEnd(packed.data, at));
+      } else if (cell !== undefined) writer.cell(cell);
+      else {
+        const oldAt = old === null || isDropped(columns[place] as Column) ? -1 : old.locate(place);
+        if (old !== null && oldAt >= 0) writer.range(old.memory.data, oldAt, cellEnd(old.memory.data, oldAt));
+        else writer.cell((old === null ? omitted : defaults)[place] as Cell);
+      }
+    }
+  }
+}
+
+function surplusInKey(table: TableState): KernelError {
+  const { names, places } = given;
+  const index = names.findIndex((_, i) => !table.inKey[places[i] as number]);
+  return places[index] === -1 ? given.unknownColumn(table, index) : notKeyColumn(names[index] as string);
+}

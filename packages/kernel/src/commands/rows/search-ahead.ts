@@ -1,0 +1,105 @@
+import { protocolVersion } from '@kimberlite/base';
+import type { Parsed } from '@kimberlite/language';
+import { namedKey } from '@kimberlite/language/packed';
+import type { Draft } from '../../draft/draft.ts';
+import { Effort, type Steps } from '../../query/plan/effort.ts';
+import type { QueryState } from '../../query/plan/prepare-query.ts';
+import { relatedTablesOf } from '../../query/plan/query-tables.ts';
+import type { KernelState, TableState } from '../../state/state.ts';
+import { forkBranch } from '../../storage/collections/ordered-map.ts';
+import { type Choice, findMatches, queryFor, type Searched } from './find-matches.ts';
+
+// A command cannot pause, but its search can run beforehand, in slices. The command takes that result only if the search had the
+// very same table and indexes, which no later command changes in place. Its outcome is therefore the same either way.
+
+/** Searches of one command whose table keeps changing. After the last, the command searches by itself. */
+const attemptsMax = 3;
+
+interface Kept {
+  readonly indexes: readonly unknown[];
+  readonly asked: unknown;
+  readonly searched: Searched;
+}
+
+/** At most one page of keys for each table, until the table's next search or write. */
+const kept = new WeakMap<TableState, Kept>();
+
+const pausing = (): Effort => new Effort(true, 'pause');
+const deferring = (): Effort => new Effort(true, 'defer');
+const blocking = (): Effort => new Effort(true);
+
+const indexesOf = (state: QueryState, table: TableState): unknown[] =>
+  table.indexes.map((key) => state.indexes.get(key));
+const askedBy = (table: TableState, choice: Choice, version: number): unknown => [
+  version,
+  choice.limit,
+  queryFor(table, choice),
+];
+
+/** Compares validated values. The order of members counts, because that of conditions affects the work. */
+function isSame(a: unknown, b: unknown): boolean {
+  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return Object.is(a, b);
+  if (a instanceof Uint8Array && b instanceof Uint8Array)
+    return a.length === b.length && a.every((byte, i) => byte === b[i]);
+  if (Array.isArray(a) && Array.isArray(b)) return a.length === b.length && a.every((item, i) => isSame(item, b[i]));
+  const isPlain = (value: object): boolean => (Object.getPrototypeOf(value) ?? Object.prototype) === Object.prototype;
+  return isPlain(a) && isPlain(b) && isSame(Object.entries(a), Object.entries(b));
+}
+
+const canSearchAhead = (state: QueryState, table: TableState, choice: Choice): boolean =>
+  table.rows.hasGaps && relatedTablesOf(state, table, queryFor(table, choice)).length === 0;
+
+/** Whether a search may meet the disk and takes more than one slice. It runs that slice to find out. */
+export const needsSearchAhead = (state: KernelState, table: TableState, choice: Choice): boolean =>
+  canSearchAhead(state, table, choice) &&
+  findMatches({ version: protocolVersion, ...state }, table, choice, pausing).next().done !== true;
+
+/** Returns false if the table changed meanwhile. */
+function* searchTable(current: () => KernelState, key: string, choice: Choice, version: number): Steps<boolean> {
+  const state = { version, ...current() };
+  const table = state.tables.get(key);
+  if (table === undefined || !canSearchAhead(state, table, choice)) return true;
+  const indexes = indexesOf(state, table);
+  const steps = findMatches(state, table, choice, pausing);
+  let step = steps.next();
+  for (; step.done !== true; step = steps.next()) {
+    yield;
+    if (current().tables.get(key) !== table) return false;
+  }
+  kept.set(table, { indexes, asked: askedBy(table, choice, version), searched: step.value });
+  return true;
+}
+
+/** Searches for the first UpdateWhere or DeleteWhere on each table. `current` must not return a draft. */
+export function* searchAhead(current: () => KernelState, commands: readonly Parsed[], version: number): Steps<void> {
+  const seen = new Set<string>();
+  for (const command of commands) {
+    for (const part of command.type === 'Transaction' ? command.commands : [command]) {
+      if (part.type !== 'UpdateWhere' && part.type !== 'DeleteWhere') continue;
+      const key = namedKey(part.tenantId, part.table);
+      if (seen.has(key)) continue;
+      seen.add(key);
+      for (let left = attemptsMax; left > 0; left--) if (yield* searchTable(current, key, part, version)) break;
+      yield;
+    }
+  }
+}
+
+function takeKept(draft: Draft, table: TableState, choice: Choice): Searched | undefined {
+  const found = kept.get(table);
+  // A fork checks the rows that it reads.
+  if (found === undefined || draft.edit.branch === forkBranch) return undefined;
+  kept.delete(table);
+  const hasSameIndexes = indexesOf(draft, table).every((index, i) => index === found.indexes[i]);
+  return hasSameIndexes && isSame(found.asked, askedBy(table, choice, draft.version)) ? found.searched : undefined;
+}
+
+/** The search of a command that is being applied. `table` is the one that it found in the draft. May throw `SearchDeferred`. */
+export function searchNow(draft: Draft, table: TableState, choice: Choice): Searched {
+  let searched = takeKept(draft, table, choice);
+  if (searched !== undefined) return searched;
+  const defers = table.rows.cache?.defersSearches === true && canSearchAhead(draft, table, choice);
+  const steps = findMatches(draft, table, choice, defers ? deferring : blocking);
+  while (searched === undefined) searched = steps.next().value;
+  return searched;
+}

@@ -1,0 +1,245 @@
+import { assert } from '@kimberlite/base';
+import {
+  groupOverheadBytes,
+  type KernelError,
+  overheads,
+  type Row,
+  rowBytesMax,
+  textWorkMax,
+} from '@kimberlite/language';
+import { Digest, type RowView, zeroDigest } from '@kimberlite/language/packed';
+import { parseFields } from '@kimberlite/language/shapes';
+import { foldingOf } from '@kimberlite/language/values';
+import type { Draft } from '../../draft/draft.ts';
+import { moveExpiry } from '../../draft/expiry.ts';
+import { surcharge } from '../../draft/write-limits.ts';
+import { entryParts, entryProblem, indexEntryKey, spellingProblem } from '../../indexes/index-entry.ts';
+import { moveInProjections, projectionsGrowth } from '../../indexes/projection.ts';
+import { hasTextIndex, moveWords, removeWords, textWorkProblem, wordChanges } from '../../indexes/text-index.ts';
+import { rowTooLarge } from '../../rejections/reject-row.ts';
+import { tooMuchText } from '../../rejections/reject-search.ts';
+import { RowRecord } from '../../rows/row-record.ts';
+import { noteChangedRow } from '../../schema/journal.ts';
+import { changeCopies, isCopied } from '../../schema/rewrite.ts';
+import { includes } from '../../state/derived.ts';
+import type { TableState } from '../../state/state.ts';
+import { addEntry } from '../../storage/pages/entry-map.ts';
+import { constraintProblem, isConstrained } from './enforce.ts';
+import { recordChange } from './record-change.ts';
+import { RowCells } from './row-cells.ts';
+
+// Stores or removes one row, with all that follows from it. Everything is checked before anything changes. The table's rows change
+// last, because that invalidates the old row's view.
+
+type Failure = KernelError | undefined;
+
+/** The new row, and the hash of the old one. */
+export const record = new RowRecord();
+const oldHash = new Digest();
+const ownCells = new RowCells();
+
+export const isError = (found: object): found is KernelError => 'code' in found;
+
+/** A stored row and its key. */
+export interface Existing {
+  readonly key: string;
+  readonly old: RowView;
+}
+
+/** A row's entry in each index of its table; null for a text index and where a build has not reached the row. Empty if there is no row. */
+type Entries = readonly (string | null)[];
+
+const noEntries: Entries = [];
+
+function newEntries(
+  draft: Draft,
+  table: TableState,
+  key: string,
+  row: RowView,
+  old: RowView | null,
+): Entries | KernelError {
+  const entries: (string | null)[] = [];
+  for (const indexKey of table.indexes) {
+    const index = draft.indexOf(indexKey);
+    if (index.search || !includes(index, key, draft.position)) {
+      entries.push(null);
+      continue;
+    }
+    const parts = entryParts(table, index, row);
+    const foldsFully = index.ignoreCase && foldingOf(draft.version) === 'full';
+    const failure =
+      entryProblem(table, index, parts, key, row) ?? (foldsFully ? spellingProblem(table, index, row, old) : undefined);
+    if (failure !== undefined) return failure;
+    entries.push(parts + key);
+  }
+  return entries;
+}
+
+export function entriesOf(draft: Draft, table: TableState, key: string, row: RowView | null): Entries {
+  if (row === null || table.indexes.length === 0) return noEntries;
+  return table.indexes.map((indexKey) => {
+    const index = draft.indexOf(indexKey);
+    return !index.search && includes(index, key, row.version) ? indexEntryKey(table, index, key, row) : null;
+  });
+}
+
+const entryBytes = ({ accounting }: Draft, entry: string | null): number =>
+  entry === null ? 0 : entry.length + overheads[accounting].entryBytes;
+
+function entriesBytes(draft: Draft, entries: Entries): number {
+  let bytes = 0;
+  for (let i = 0; i < entries.length; i++) bytes += entryBytes(draft, entries[i] as string | null);
+  return bytes;
+}
+
+function moveEntries(draft: Draft, table: TableState, from: Entries, to: Entries, key: string): void {
+  for (let i = 0; i < table.indexes.length; i++) {
+    const oldEntry = from[i] ?? null;
+    const newEntry = to[i] ?? null;
+    if (oldEntry === newEntry) continue;
+    const index = draft.ownIndex(draft.indexOf(table.indexes[i] as string));
+    if (oldEntry !== null) index.entries = index.entries.delete(oldEntry, draft.edit);
+    if (newEntry !== null) index.entries = addEntry(index.entries, newEntry, key, draft.edit);
+    index.entryBytes += entryBytes(draft, newEntry) - entryBytes(draft, oldEntry);
+    draft.changedBytes += entryBytes(draft, newEntry) + entryBytes(draft, oldEntry);
+  }
+}
+
+/** Subtracts a stored row's hash from the sums, and returns that hash. */
+function subtractHash(draft: Draft, table: TableState, old: RowView): Digest {
+  oldHash.read(old.memory.data, old.to);
+  table.digest.subtract(oldHash);
+  draft.digest.subtract(oldHash);
+  return oldHash;
+}
+
+/** Updates the copies that an alteration is building. */
+function moveCopies(draft: Draft, own: TableState, key: string, old: RowView | null, row: RowView | null): void {
+  const removedBytes = old === null ? 0 : -changeCopies(draft, own, key, old, -1);
+  const addedBytes = row === null ? 0 : changeCopies(draft, own, key, row, 1);
+  draft.count(own.tenantId, addedBytes - removedBytes);
+  draft.changedBytes += Math.max(addedBytes, removedBytes);
+}
+
+const growthOf = ({ accounting }: Draft, row: RowView, old: RowView | null): number =>
+  row.countedBytes(accounting) - (old === null ? 0 : old.countedBytes(accounting));
+
+/** Checks and stores the row in `record`, in place of `old`. `isExempt` skips the quotas and the budget. */
+export function writeRow(draft: Draft, table: TableState, key: string, old: RowView | null, isExempt = false): Failure {
+  const row = record.seal(table.seed, key);
+  const entries = table.indexes.length === 0 ? noEntries : newEntries(draft, table, key, row, old);
+  if (entries !== noEntries && isError(entries)) return entries;
+  const sizeBytes = row.countedBytes(1) - overheads[1].rowBytes;
+  if (sizeBytes > rowBytesMax) return rowTooLarge(table, 'row', sizeBytes, rowBytesMax);
+  const broken = isConstrained(table) ? constraintProblem(draft, table, key, row, old) : undefined;
+  if (broken !== undefined) return broken;
+  const tooMany = old === null && !isExempt ? draft.rowsProblem(table.tenantId) : undefined;
+  if (tooMany !== undefined) return tooMany;
+  const groupsGrowth = table.projections.length > 0 ? projectionsGrowth(draft, table, key, row) : 0;
+  if (typeof groupsGrowth !== 'number') return groupsGrowth;
+  const former = entriesOf(draft, table, key, old);
+  const growth = growthOf(draft, row, old) + entriesBytes(draft, entries) - entriesBytes(draft, former);
+  const hasText = hasTextIndex(draft, table);
+  const tooCostly = hasText && !isExempt ? textWorkProblem(draft, table) : undefined;
+  if (tooCostly !== undefined) return tooCostly;
+  const words = hasText ? wordChanges(draft, table, key, old, row, isExempt ? undefined : textWorkMax) : null;
+  if (words !== null) surcharge(draft, words.work);
+  if (words !== null && !isExempt && words.work > textWorkMax) return tooMuchText(table);
+  const full = isExempt
+    ? undefined
+    : draft.growthProblem(table.tenantId, growth + groupsGrowth + (words?.growthBytes ?? 0));
+  if (full !== undefined) return full;
+  draft.changeWriter?.put(table.name, key, row, old);
+  storeRow(draft, table, key, row, old, entries, former, words);
+  return undefined;
+}
+
+/** Stores the row that is sealed in `record`, without any check. */
+export function storeRow(
+  draft: Draft,
+  table: TableState,
+  key: string,
+  row: RowView,
+  old: RowView | null,
+  entries = entriesOf(draft, table, key, row),
+  former = entriesOf(draft, table, key, old),
+  words = wordChanges(draft, table, key, old, row),
+): void {
+  const rowGrowth = growthOf(draft, row, old);
+  const growth = rowGrowth + entriesBytes(draft, entries) - entriesBytes(draft, former);
+  const own = draft.ownTable(table);
+  own.rowBytes += rowGrowth;
+  draft.changedBytes += row.countedBytes(draft.accounting) + own.projections.length * groupOverheadBytes;
+  const beforeHash = old === null ? zeroDigest : subtractHash(draft, own, old);
+  own.digest.add(record.hash);
+  draft.digest.add(record.hash);
+  moveEntries(draft, own, former, entries, key);
+  if (words !== null) moveWords(draft, own, words);
+  if (moveExpiry(draft, own, key, old?.expiresAt, row.expiresAt)) draft.timerMoved = true;
+  draft.count(own.tenantId, growth, old === null ? 1 : 0);
+  if (own.projections.length > 0) moveInProjections(draft, own, key, old, row);
+  if (isCopied(own, key)) moveCopies(draft, own, key, old, row);
+  recordChange(draft, own, { key, before: old, after: row, beforeHash, afterHash: record.hash }, words?.work);
+  own.rows = own.rows.put(key, record.writer.data, record.at, draft.edit);
+}
+
+/** Returns the work in text indexes, which the caller must count. */
+export function removeRow(draft: Draft, table: TableState, key: string, old: RowView): number {
+  draft.changeWriter?.remove(table.name, key, old);
+  const own = draft.ownTable(table);
+  const entries = entriesOf(draft, own, key, old);
+  const rowBytes = old.countedBytes(draft.accounting);
+  own.rowBytes -= rowBytes;
+  draft.changedBytes += entryBytes(draft, key) + own.projections.length * groupOverheadBytes;
+  const beforeHash = subtractHash(draft, own, old);
+  moveEntries(draft, own, entries, noEntries, key);
+  const work = removeWords(draft, own, key, old);
+  if (moveExpiry(draft, own, key, old.expiresAt, undefined)) draft.timerMoved = true;
+  draft.count(own.tenantId, -rowBytes - entriesBytes(draft, entries), -1);
+  if (own.projections.length > 0) moveInProjections(draft, own, key, old, null);
+  if (isCopied(own, key)) moveCopies(draft, own, key, old, null);
+  recordChange(draft, own, { key, before: old, after: null, beforeHash, afterHash: zeroDigest }, work);
+  own.rows = own.rows.delete(key, draft.edit);
+  assert(own.rowBytes >= 0, 'a table never has negative bytes');
+  assert(own.rows.size > 0 || own.rowBytes === 0, 'an empty table has no bytes');
+  return work;
+}
+
+/** Updates a row for the kernel itself, even if the tenant or the cluster is full. */
+export function setColumns(
+  draft: Draft,
+  table: TableState,
+  { key, old }: Existing,
+  set: Row,
+  expiresAt: number | undefined,
+): Failure {
+  const invalid = ownCells.fillSet(table, parseFields(table.name, set));
+  ownCells.write(record.begin(draft.position, expiresAt), table, old);
+  return invalid ?? writeRow(draft, table, key, old, true);
+}
+
+/** Adds a row for the kernel itself, even if the tenant or the cluster is full. */
+export function addInternalRow(draft: Draft, table: TableState, key: string, row: Row): void {
+  const invalid = ownCells.fillRow(table, parseFields(table.name, row), draft);
+  ownCells.write(record.begin(draft.position, undefined), table, null);
+  const failure = invalid ?? writeRow(draft, table, key, null, true);
+  assert(failure === undefined, 'an internal row fits its table');
+}
+
+/** Moves the expiry of a row that has one. That is no write: the row keeps its version and size, and nothing can reject it. */
+export function postponeExpiry(draft: Draft, table: TableState, key: string, expiresAt: number): void {
+  draft.changeWriter?.abandon();
+  const own = draft.ownTable(table);
+  const old = own.rows.get(key);
+  assert(old?.expiresAt !== undefined, 'a postponed row expires');
+  record.begin(old.version, expiresAt).range(old.memory.data, old.cellsAt, old.to);
+  const row = record.seal(own.seed, key);
+  draft.changedBytes += row.countedBytes(draft.accounting);
+  subtractHash(draft, own, old);
+  own.digest.add(record.hash);
+  draft.digest.add(record.hash);
+  if (moveExpiry(draft, own, key, old.expiresAt, expiresAt)) draft.timerMoved = true;
+  if (isCopied(own, key)) moveCopies(draft, own, key, old, row);
+  noteChangedRow(draft, own, key);
+  own.rows = own.rows.put(key, record.writer.data, record.at, draft.edit);
+}

@@ -1,0 +1,35 @@
+import { firstPositionMax } from '@kimberlite/language/validation';
+import { changeTenant } from '../../draft/change-tenant.ts';
+import type { Draft } from '../../draft/draft.ts';
+import { boundedGaps } from '../../state/position-gaps.ts';
+
+// A tenant that arrives has had positions in another cluster, and its versions and fencing tokens must not go down. The
+// command that brings it therefore takes the log's time as its position, as the first command after a restore does.
+
+/** The position that the current command takes if it skips: the log's time, and in any case more than `above`. */
+export const positionAfterSkip = ({ position, timestamp }: Draft, above = 0): number =>
+  Math.max(position, above + 1, Math.min(timestamp, firstPositionMax));
+
+/** Gives the current command that position. Call it only once the command cannot be rejected, or under a savepoint. */
+export function skipPositions(draft: Draft, above = 0): void {
+  // Without any gap, a high position means a restore of protocol version 1. An empty gap marks where counting has ended.
+  draft.restored ??= { cluster: null, isPending: false, gaps: [[draft.position - 1, draft.position]] };
+  draft.position = positionAfterSkip(draft, above);
+}
+
+/** Skips positions only if the current one does not exceed `above`, which must be at most `firstPositionMax`. */
+export function raisePosition(draft: Draft, above: number): void {
+  if (draft.position <= above) skipPositions(draft, above);
+}
+
+/** Continues the history of a tenant that another cluster has released at position `released`. */
+export function markArrival(draft: Draft, tenantId: number, released: number): void {
+  skipPositions(draft, released);
+  const { position: arrived } = draft;
+  const { gaps = [], cursorCluster = null } = draft.tenant(tenantId)?.lineage ?? {};
+  // Gaps must ascend, whichever position the command names.
+  const earlier = gaps.filter(([, next]) => next <= released);
+  changeTenant(draft, tenantId, {
+    lineage: { gaps: boundedGaps([...earlier, [released, arrived]]), cursorCluster, arrived },
+  });
+}

@@ -1,0 +1,34 @@
+import { restUsMax, timersWorkMax, workPerRestUs } from '@kimberlite/language';
+import { changeTenant } from '../../draft/change-tenant.ts';
+import type { Draft } from '../../draft/draft.ts';
+import type { Pause } from '../../state/state.ts';
+
+function setPause(draft: Draft, tenantId: number, pause: Pause | null): void {
+  changeTenant(draft, tenantId, { pause });
+  draft.timerMoved = true;
+}
+
+/** Holds back the tenant's timers, but not its expiries. Only during its turn. */
+export function pauseTimers(draft: Draft, tenantId: number, timersUntil: number): void {
+  setPause(draft, tenantId, { allUntil: 0, timersUntil });
+}
+
+export const areTimersPaused = (draft: Draft, tenantId: number): boolean =>
+  (draft.tenant(tenantId)?.pause?.timersUntil ?? 0) > draft.timestamp;
+
+/** When timers may run again after a turn that took `work`. Only a costly timer takes a turn far beyond the op's limit. */
+function timersRestEnd(draft: Draft, work: number): number {
+  if (work <= 2 * timersWorkMax) return 0;
+  const workPerUs = draft.turns.size > 1 ? workPerRestUs.crowded : workPerRestUs.usual;
+  return draft.timestamp + Math.min(restUsMax, Math.ceil((work - timersWorkMax) / workPerUs));
+}
+
+/** Ends a turn that took `work`. After a full one the tenant rests, and its timers rest longer if one of them was costly. */
+export function endTurn(draft: Draft, tenantId: number, work: number, hasMore: boolean): void {
+  const pause = draft.tenant(tenantId)?.pause ?? null;
+  const quotaUntil = pause !== null && areTimersPaused(draft, tenantId) ? pause.timersUntil : 0;
+  if (hasMore || work > timersWorkMax) {
+    const allUntil = draft.timestamp + Math.ceil(Math.min(work, timersWorkMax) / workPerRestUs.usual);
+    setPause(draft, tenantId, { allUntil, timersUntil: Math.max(quotaUntil, timersRestEnd(draft, work)) });
+  } else if (pause !== null && quotaUntil === 0) setPause(draft, tenantId, null);
+}

@@ -1,0 +1,104 @@
+import { changeBytesMax, outcomeOverheadBytes, reclaimedIdsPerOp, reclaimSliceBytes } from '@kimberlite/language';
+import type { Draft } from '../../draft/draft.ts';
+import { changeWindow } from '../../draft/idempotency.ts';
+import { linkedMove } from '../../draft/move-record.ts';
+import { isCompared } from '../../state/gates.ts';
+import {
+  guaranteedBytes,
+  type IdempotencyWindow,
+  oldestOutcome,
+  removeOutcome,
+} from '../../state/idempotency-window.ts';
+import { effectiveBudgetBytes, type KernelState, reclaimableBytes, spentIn } from '../../state/state.ts';
+import type { OrderedMap } from '../../storage/collections/ordered-map.ts';
+import { releaseHistory } from '../rows/record-change.ts';
+
+// From protocol version 2, history and idempotency keys may use whatever part of the budget the rows leave free. They give it
+// back when rows need it, so they never cause a write to be refused: history first, and the largest holder first.
+
+const spareBytes = (window: IdempotencyWindow): number => window.usedBytes - guaranteedBytes(window);
+
+/** Undefined if only tenants that a move compares have any bytes. */
+function largest<V extends { readonly tenantId: number }>(
+  draft: Draft,
+  map: OrderedMap<V>,
+  bytesOf: (value: V) => number,
+): V | undefined {
+  let found: V | undefined;
+  for (const at = map.ascend(); at.key !== undefined; at.next()) {
+    const isLarger = bytesOf(at.value) > (found === undefined ? 0 : bytesOf(found));
+    if (isLarger && !isCompared(draft.tenant(at.value.tenantId), draft.timestamp)) found = at.value;
+  }
+  return found;
+}
+
+type Histories = Pick<KernelState, 'moves' | 'changes' | 'changeBytes' | 'timestamp'>;
+
+/** The history of the tenants that a move compares. */
+function comparedBytes({ moves, changes, timestamp }: Histories): number {
+  let bytes = 0;
+  for (const at = moves.ascend(); at.key !== undefined; at.next()) {
+    if (isCompared({ move: linkedMove(at.value) }, timestamp)) bytes += changes.get(at.key)?.version2Bytes ?? 0;
+  }
+  return bytes;
+}
+
+/**
+ * The history that may be trimmed. Compared history takes none of the other tenants' `changeBytesMax`. Otherwise they would lose
+ * each change as soon as it is stored.
+ */
+const spareHistoryBytes = (state: Histories): number =>
+  state.changeBytes <= changeBytesMax ? 0 : Math.max(0, state.changeBytes - comparedBytes(state) - changeBytesMax);
+
+/** Whether a ReclaimHistory can free anything. */
+export const hasReclaimableHistory = (state: Histories): boolean => spareHistoryBytes(state) > 0;
+
+/** Returns false if there was none to reclaim. */
+function reclaimHistory(draft: Draft, bytes: number): boolean {
+  const overBytes = spareHistoryBytes(draft);
+  const log = overBytes > 0 ? largest(draft, draft.changes, ({ version2Bytes }) => version2Bytes) : undefined;
+  if (log === undefined) return false;
+  // At most half at once, so that a large shortage is shared with the next largest logs.
+  releaseHistory(draft, log.tenantId, Math.min(bytes, overBytes, log.version2Bytes / 2));
+  return true;
+}
+
+function reclaimIds(draft: Draft, bytes: number): void {
+  const spent = spentIn(draft, draft.op);
+  let { reclaimed } = spent;
+  if (reclaimed >= reclaimedIdsPerOp) return;
+  const tenantId = largest(draft, draft.idempotency, spareBytes)?.tenantId;
+  if (tenantId === undefined) return;
+  changeWindow(draft, tenantId, (window) => {
+    const bytesMax = window.usedBytes - bytes;
+    for (; reclaimed < reclaimedIdsPerOp && window.usedBytes > bytesMax; reclaimed++) {
+      const oldest = oldestOutcome(window);
+      if (oldest === undefined || window.usedBytes === guaranteedBytes(window)) return;
+      removeOutcome(window, oldest, draft.edit);
+    }
+  });
+  draft.changedBytes += (reclaimed - spent.reclaimed) * outcomeOverheadBytes;
+  draft.spent = { ...spent, reclaimed };
+}
+
+/** Runs after every command. The work is bounded, so a lowered budget is reached over several commands. */
+export function reclaim(draft: Draft): void {
+  const excessBytes = draft.usedBytes + reclaimableBytes(draft) - effectiveBudgetBytes(draft);
+  if (excessBytes <= 0) return;
+  const bytes = Math.max(excessBytes, reclaimSliceBytes);
+  if (reclaimHistory(draft, bytes) || draft.spareOutcomeBytes === 0) return;
+  // Keys do not pay for the history that the other tenants keep beside the compared history.
+  const heldBytes = Math.max(0, comparedBytes(draft) - changeBytesMax);
+  if (draft.usedBytes + draft.spareOutcomeBytes + heldBytes > effectiveBudgetBytes(draft)) reclaimIds(draft, bytes);
+}
+
+/** Logs that one ReclaimHistory trims. The primary proposes another if that was not enough. */
+const reclaimedLogsMax = 16;
+
+export function reclaimHistoryTo(draft: Draft, limitBytes: number): undefined {
+  for (let i = 0; i < reclaimedLogsMax; i++) {
+    const excessBytes = draft.usedBytes + reclaimableBytes(draft) - limitBytes;
+    if (excessBytes <= 0 || !reclaimHistory(draft, excessBytes)) break;
+  }
+  return undefined;
+}

@@ -1,0 +1,91 @@
+import { type Operator, operators } from '@kimberlite/language/queries';
+import type { Cells } from './cells.ts';
+import type { Comparable } from './comparable.ts';
+import type { DecodedTest } from './decoded-test.ts';
+
+// A `where` as it is compiled against a table.
+
+/** One column, one operator. */
+export interface Test {
+  readonly kind: 'test';
+  readonly place: number;
+  readonly operator: Operator;
+  /** That of the operator. 0: it tests for a prefix. */
+  readonly accepts: number;
+  /** A key part, or for json its canonical text. Empty for null in a column that is never null. */
+  readonly operand: string;
+  readonly value: Comparable;
+}
+
+export interface OneOf {
+  readonly kind: 'in';
+  readonly place: number;
+  /** Ascending and distinct. */
+  readonly operands: readonly string[];
+  readonly values: readonly Comparable[];
+  /** Whether the values ascend, so that the matcher can bisect them. */
+  readonly isSorted?: boolean;
+}
+
+/** A condition on related rows or computed columns, which the query evaluates itself. It reads the stored cells at `places`. */
+export interface ProbedTest<Kind = 'related' | 'computed'> {
+  readonly kind: Kind;
+  /** The first column of the relation, or -1. */
+  readonly place: number;
+  readonly places: readonly number[];
+  probe(): Probe;
+}
+
+export interface Group {
+  readonly kind: 'and' | 'or' | 'not';
+  readonly parts: readonly Predicate[];
+}
+
+export type Leaf = Test | OneOf | DecodedTest | ProbedTest<'related'> | ProbedTest<'computed'>;
+export type Predicate = Leaf | Group;
+
+export const anyRow: Predicate = { kind: 'and', parts: [] };
+
+export const not = (part: Predicate): Predicate => ({ kind: 'not', parts: [part] });
+
+export function testOf(place: number, operator: Operator, operand: string, value: Comparable): Test {
+  return { kind: 'test', place, operator, accepts: operators[operator].accepts ?? 0, operand, value };
+}
+
+/** The tests of a predicate, in order. */
+export function leavesOf(predicate: Predicate, found: Leaf[] = []): readonly Leaf[] {
+  if ('place' in predicate) found.push(predicate);
+  else for (const part of predicate.parts) leavesOf(part, found);
+  return found;
+}
+
+/** The conditions that must all hold. */
+export function conjunctsOf(predicate: Predicate, found: Predicate[] = []): readonly Predicate[] {
+  if (predicate.kind !== 'and') found.push(predicate);
+  else for (const part of predicate.parts) conjunctsOf(part, found);
+  return found;
+}
+
+/** Replaces each test and each `not` that is reached through `and` and `or`. */
+export const mapTerms = (predicate: Predicate, replace: (term: Predicate) => Predicate): Predicate =>
+  predicate.kind === 'and' || predicate.kind === 'or'
+    ? { kind: predicate.kind, parts: predicate.parts.map((part) => mapTerms(part, replace)) }
+    : replace(predicate);
+
+/** The places that a predicate reads, possibly repeated. */
+export function placesIn(predicate: Predicate): readonly number[] {
+  const places: number[] = [];
+  for (const leaf of leavesOf(predicate)) {
+    if (leaf.kind === 'related' || leaf.kind === 'computed') places.push(...leaf.places);
+    else places.push(leaf.place);
+  }
+  return places;
+}
+
+export const decodesCells = (predicate: Predicate): boolean =>
+  leavesOf(predicate).some(({ kind }) => kind === 'decoded');
+
+/** Evaluates a test for one scan. The result means nothing if it leaves `Effort.isWaiting` set. */
+export interface Probe {
+  holds(cells: Cells): boolean;
+}

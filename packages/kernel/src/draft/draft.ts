@@ -1,0 +1,444 @@
+import { assert } from '@kimberlite/base';
+import {
+  type Accounting,
+  type CommandResult,
+  type Effect,
+  type KernelError,
+  opChangeBytesMax,
+  tablesPerTenantMax,
+} from '@kimberlite/language';
+import { within } from '@kimberlite/language/commands';
+import type { ChangeWriter } from '@kimberlite/language/mutations';
+import { type Digest, namedKey, tenantKey } from '@kimberlite/language/packed';
+import type { ChangeLog } from '../history/change-log.ts';
+import { quotaExceeded, tooMany } from '../rejections/reject-quota.ts';
+import { isProjection, tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
+import type { ProjectionState, Unfinished } from '../state/derived.ts';
+import { emptyWindow, type IdempotencyWindow } from '../state/idempotency-window.ts';
+import {
+  effectiveBudgetBytes,
+  type IndexState,
+  type KernelState,
+  type Metrics,
+  reclaimableBytes,
+  type Spent,
+  spentIn,
+  type TableState,
+  type TenantState,
+} from '../state/state.ts';
+import { dropEdit, type Edit, endEdit, newEdit, type OrderedMap } from '../storage/collections/ordered-map.ts';
+import { copyIndex, copyTable, copyTenant, copyWindow } from './mutable-copies.ts';
+
+/** A test that a later write of the same command may still satisfy. */
+type Deferred = () => KernelError | undefined;
+
+const attributed =
+  (test: Deferred, part: string): Deferred =>
+  () => {
+    const problem = test();
+    return problem && within(part, problem);
+  };
+
+/** The key of the latest table with each name. Building it costs more than the lookup. */
+const tableKeys = new Map<string, Pick<TableState, 'tenantId' | 'key'>>();
+
+interface Savepoint {
+  /** The edit token before it. */
+  readonly edit: Edit;
+  /** Records that have changed in place since, each followed by a copy from before. */
+  readonly records: object[];
+  /** The tests that must pass when it ends. */
+  readonly deferred: Deferred[];
+}
+
+/**
+ * The state that a batch is building. Commands check before they change anything, so a rejected one leaves no trace. A
+ * record or tree node is copied on its first change in the batch, when its `edit` is not yet this draft's. The copy is
+ * private to the draft, so later changes are made in place.
+ */
+export class Draft {
+  edit: Edit;
+  position: number;
+  op: number;
+  timestamp: number;
+  budgetBytes: number;
+  restored: KernelState['restored'];
+  /** The protocol version in force for the command being applied. */
+  version: number;
+  accounting: Accounting;
+  usedBytes: number;
+  spareOutcomeBytes: number;
+  tenants: OrderedMap<TenantState>;
+  tables: OrderedMap<TableState>;
+  indexes: OrderedMap<IndexState>;
+  timers: OrderedMap<string>;
+  turns: OrderedMap<number>;
+  /** Whether the current command has changed which row of some table expires first. */
+  timerMoved: boolean;
+  projections: OrderedMap<ProjectionState>;
+  idempotency: OrderedMap<IdempotencyWindow>;
+  revocations: KernelState['revocations'];
+  moves: KernelState['moves'];
+  changes: OrderedMap<ChangeLog>;
+  changeBytes: number;
+  work: OrderedMap<Unfinished>;
+  digest: Digest;
+  applied: number;
+  rejected: number;
+  replayed: number;
+  spent: Spent;
+  /** `changeBytes` of `spent`, kept apart because every write adds to it. */
+  private opChangeBytes = 0;
+  /** `uuidCounts` of `spent`, kept apart because a rollback restores it. */
+  uuidCounts: Spent['uuidCounts'];
+  /** `lastRunPosition` of `spent`, kept apart because every run sets it. */
+  lastRunPosition: number;
+  /** Bytes of the old and new rows that this draft has changed. A fork counts them exactly as the log does. */
+  changedRowBytes = 0;
+  /**
+   * About the bytes of the records that this draft has written or removed, also where a rollback undid that. It decides when a
+   * checkpoint is due, so it must be equal on every replica.
+   */
+  changedBytes = 0;
+  /** `CommittedCommand.rowsMax` of the current command. A rollback clears it. */
+  rowsMax: number | undefined = undefined;
+  /** Receives each change while a fork runs a mutation. */
+  changeWriter: ChangeWriter | null = null;
+  /** The session that sent the current command. */
+  session: number;
+  /** The timer whose mutation is running. */
+  runningTimer: { readonly name: string; readonly repeats: boolean } | undefined = undefined;
+  /** The current command's result, or undefined if it returns no data. */
+  result: CommandResult | undefined;
+  /** The most recently used table and tenant. Most batches use only one. */
+  private lastTable: TableState | undefined;
+  private lastTenant: TenantState | undefined;
+  /** The change log that was written last. */
+  lastLog: ChangeLog | undefined;
+  /** The innermost savepoint. */
+  private savepoint: Savepoint | null = null;
+  /** The effects of all commands so far, in order. */
+  readonly effects: Effect[] = [];
+
+  constructor(state: KernelState) {
+    this.edit = newEdit(state.branch);
+    this.position = state.position;
+    this.op = state.op;
+    this.timestamp = state.timestamp;
+    this.budgetBytes = state.budgetBytes;
+    this.restored = state.restored;
+    this.version = 1;
+    this.accounting = state.accounting;
+    this.usedBytes = state.usedBytes;
+    this.spareOutcomeBytes = state.spareOutcomeBytes;
+    this.tenants = state.tenants;
+    this.tables = state.tables;
+    this.indexes = state.indexes;
+    this.timers = state.timers;
+    this.turns = state.turns;
+    this.timerMoved = false;
+    this.projections = state.projections;
+    this.idempotency = state.idempotency;
+    this.revocations = state.revocations;
+    this.moves = state.moves;
+    this.changes = state.changes;
+    this.changeBytes = state.changeBytes;
+    this.work = state.work;
+    this.digest = state.digest.copy();
+    this.applied = state.metrics.applied;
+    this.rejected = state.metrics.rejected;
+    this.replayed = state.metrics.replayed;
+    this.spent = state.spent;
+    this.uuidCounts = state.spent.op === state.op ? state.spent.uuidCounts : null;
+    this.lastRunPosition = state.spent.op === state.op ? state.spent.lastRunPosition : -1;
+    this.session = 0;
+    this.result = undefined;
+    this.lastTable = undefined;
+    this.lastTenant = undefined;
+    this.lastLog = undefined;
+    this.setOpChangeBytes(state.spent.op === state.op ? state.spent.changeBytes : 0);
+  }
+
+  /** Sets the op of the next command. */
+  enterOp(op: number): void {
+    if (op === this.op) return;
+    this.setOpChangeBytes(0);
+    this.uuidCounts = null;
+    this.lastRunPosition = -1;
+    this.changedRowBytes = 0;
+    this.op = op;
+  }
+
+  /**
+   * Counts a stored change, and returns whether the op has become bulky. A small request can rewrite a large row thousands of
+   * times, so a bulky op must not keep each intermediate row alive in an effect or an undo log.
+   */
+  countChange(bytes: number): boolean {
+    this.setOpChangeBytes(this.opChangeBytes + bytes);
+    return this.edit.copiesPages;
+  }
+
+  /** Bytes of the changes that the current op has stored. */
+  get storedChangeBytes(): number {
+    return this.opChangeBytes;
+  }
+
+  private setOpChangeBytes(bytes: number): void {
+    this.opChangeBytes = bytes;
+    this.edit.copiesPages = bytes > opChangeBytesMax;
+  }
+
+  /** Adds an effect of the command being applied. */
+  emit(effect: Effect): void {
+    this.effects.push(effect);
+  }
+
+  /** The finished state. The draft, and with it the edit token, must not be used afterwards. */
+  finish(): KernelState {
+    endEdit(this.edit);
+    return this.soFar();
+  }
+
+  private soFar(): KernelState {
+    assert(this.usedBytes >= 0, 'the bytes of state are never negative');
+    const metrics: Metrics = { applied: this.applied, rejected: this.rejected, replayed: this.replayed };
+    const { op, examined, answerBytes, filled, reclaimed, writes, tenantId, isRenewed } = spentIn(this, this.op);
+    return {
+      position: this.position,
+      op: this.op,
+      timestamp: this.timestamp,
+      budgetBytes: this.budgetBytes,
+      restored: this.restored,
+      accounting: this.accounting,
+      usedBytes: this.usedBytes,
+      spareOutcomeBytes: this.spareOutcomeBytes,
+      tenants: this.tenants,
+      tables: this.tables,
+      indexes: this.indexes,
+      timers: this.timers,
+      turns: this.turns,
+      projections: this.projections,
+      idempotency: this.idempotency,
+      revocations: this.revocations,
+      moves: this.moves,
+      changes: this.changes,
+      changeBytes: this.changeBytes,
+      work: this.work,
+      digest: this.digest,
+      metrics,
+      spent: {
+        op,
+        examined,
+        answerBytes,
+        filled,
+        reclaimed,
+        changeBytes: this.opChangeBytes,
+        uuidCounts: this.uuidCounts,
+        lastRunPosition: this.lastRunPosition,
+        writes,
+        tenantId,
+        isRenewed,
+      },
+      branch: this.edit.branch,
+    };
+  }
+
+  table(tenantId: number, name: string): TableState | undefined {
+    const last = this.lastTable;
+    if (last !== undefined && last.tenantId === tenantId && last.name === name) return last;
+    const known = tableKeys.get(name);
+    const isKnown = known?.tenantId === tenantId;
+    const found = this.tables.get(isKnown ? known.key : namedKey(tenantId, name));
+    if (found === undefined) return undefined;
+    if (tableKeys.size === tablesPerTenantMax) tableKeys.clear();
+    if (!isKnown) tableKeys.set(found.name, { tenantId, key: found.key });
+    this.lastTable = found;
+    return found;
+  }
+
+  tenant(tenantId: number): TenantState | undefined {
+    const last = this.lastTenant;
+    if (last !== undefined && last.tenantId === tenantId) return last;
+    const found = this.tenants.get(tenantKey(tenantId));
+    if (found !== undefined) this.lastTenant = found;
+    return found;
+  }
+
+  /**
+   * Runs `apply`, and undoes all that it changed if it returns a rejection. The work that it did still counts. The savepoint
+   * is a new edit token, so that records and maps keep their earlier versions, and no command needs code to undo itself.
+   */
+  atomically<C>(apply: (draft: Draft, command: C) => KernelError | undefined, command: C): KernelError | undefined {
+    const { edit, timerMoved, result, savepoint } = this;
+    const records: object[] = [];
+    const deferred: Deferred[] = [];
+    this.savepoint = { edit, records, deferred };
+    const effectCount = this.effects.length;
+    const saved = this.soFar();
+    this.edit = newEdit(edit.branch);
+    this.edit.copiesPages = edit.copiesPages;
+    this.digest = saved.digest.copy();
+    this.timerMoved = false;
+    this.result = undefined;
+    let problem = apply(this, command);
+    for (let i = 0; i < deferred.length && problem === undefined; i++) problem = (deferred[i] as Deferred)();
+    if (problem === undefined) {
+      endEdit(edit);
+      this.savepoint = savepoint;
+      return undefined;
+    }
+    dropEdit(this.edit);
+    for (let i = 0; i < records.length; i += 2) Object.assign(records[i] as object, records[i + 1]);
+    const { spent, opChangeBytes, changedRowBytes, changedBytes, version, session, runningTimer, effects } = this;
+    Object.assign(this, new Draft(saved), { edit, timerMoved, result, spent, version, session, runningTimer, effects });
+    this.savepoint = savepoint;
+    this.changedRowBytes = changedRowBytes;
+    this.changedBytes = changedBytes;
+    this.setOpChangeBytes(opChangeBytes);
+    effects.length = effectCount;
+    return problem;
+  }
+
+  get hasSavepoint(): boolean {
+    return this.savepoint !== null;
+  }
+
+  /** Runs the test when the savepoint ends. */
+  defer(test: Deferred): void {
+    assert(this.savepoint !== null, 'a test is deferred under a savepoint');
+    this.savepoint.deferred.push(test);
+  }
+
+  get deferredCount(): number {
+    return this.savepoint?.deferred.length ?? 0;
+  }
+
+  /** Attributes the tests that were deferred since `deferredCount` was `from` to an item of a list in the command. */
+  attributeDeferred(from: number, list: string, index: number): void {
+    const deferred = this.savepoint?.deferred;
+    for (let i = from; deferred !== undefined && i < deferred.length; i++) {
+      deferred[i] = attributed(deferred[i] as Deferred, `${list}[${index}]`);
+    }
+  }
+
+  /** Takes over a record that was private to the draft at the savepoint. The copy is for a rollback, so no map has to change. */
+  takesOver<R extends { edit: Edit | null }>(record: R, copy: (record: R, edit: Edit) => R): boolean {
+    const { savepoint } = this;
+    if (savepoint === null || record.edit !== savepoint.edit) return false;
+    savepoint.records.push(record, copy(record, savepoint.edit));
+    record.edit = this.edit;
+    return true;
+  }
+
+  /** The table, copied first unless this draft owns it. */
+  ownTable(table: TableState): TableState {
+    if (table.edit === this.edit || this.takesOver(table, copyTable)) return table;
+    const own = copyTable(table, this.edit);
+    this.tables = this.tables.set(table.key, own, this.edit);
+    this.lastTable = own;
+    return own;
+  }
+
+  ownTenant(tenantId: number): TenantState {
+    const tenant = this.tenant(tenantId);
+    assert(tenant !== undefined, 'the owning tenant exists');
+    if (tenant.edit === this.edit || this.takesOver(tenant, copyTenant)) return tenant;
+    const own = copyTenant(tenant, this.edit);
+    this.tenants = this.tenants.set(tenantKey(tenantId), own, this.edit);
+    this.lastTenant = own;
+    return own;
+  }
+
+  ownIndex(index: IndexState): IndexState {
+    if (index.edit === this.edit || this.takesOver(index, copyIndex)) return index;
+    const own = copyIndex(index, this.edit);
+    this.indexes = this.indexes.set(index.key, own, this.edit);
+    return own;
+  }
+
+  /** The projection and its table of groups, copied first unless this draft owns them. */
+  ownProjection(projection: ProjectionState): ProjectionState {
+    if (projection.edit === this.edit) return projection;
+    const view = { ...projection.view, rows: projection.view.rows.copy() };
+    const own: ProjectionState = { ...projection, edit: this.edit, view };
+    this.projections = this.projections.set(projection.key, own, this.edit);
+    return own;
+  }
+
+  ownWindow(tenantId: number): IdempotencyWindow {
+    const key = tenantKey(tenantId);
+    const found = this.idempotency.get(key);
+    if (found !== undefined && found.edit === this.edit) return found;
+    const own = found === undefined ? emptyWindow(tenantId, this.edit) : copyWindow(found, this.edit);
+    this.idempotency = this.idempotency.set(key, own, this.edit);
+    return own;
+  }
+
+  /** Clears the cached lookups. Call it after removing a table or tenant. */
+  forget(): void {
+    this.lastTable = undefined;
+    this.lastTenant = undefined;
+  }
+
+  /** The index with this key, which must exist. */
+  indexOf(key: string): IndexState {
+    const index = this.indexes.get(key);
+    assert(index !== undefined, 'an index named by its table exists');
+    assert(index.key === key, 'an index is kept under its own key');
+    return index;
+  }
+
+  /** The projection with this key, which must exist. */
+  projectionOf(key: string): ProjectionState {
+    const projection = this.projections.get(key);
+    assert(projection !== undefined, 'a projection named by its table exists');
+    return projection;
+  }
+
+  /** The rejection if `bytes` more would exceed the budget or the tenant's quota. Tenant 0 checks only the budget. */
+  growthProblem(tenantId: number, bytes: number): KernelError | undefined {
+    if (bytes <= 0) return undefined;
+    // Version 1 never reclaims history, so its excess takes the space of rows.
+    const inUse = this.usedBytes + (this.accounting === 1 ? reclaimableBytes(this) : 0);
+    const limitBytes = effectiveBudgetBytes(this);
+    if (inUse + bytes > limitBytes) {
+      return quotaExceeded({
+        scope: 'cluster',
+        usedBytes: inUse,
+        neededBytes: bytes,
+        limitBytes,
+      });
+    }
+    if (tenantId === 0) return undefined;
+    const tenant = this.tenant(tenantId);
+    assert(tenant !== undefined, 'the owning tenant exists');
+    const { usedBytes, quotaBytes } = tenant;
+    if (quotaBytes === null || usedBytes + bytes <= quotaBytes) return undefined;
+    return quotaExceeded({ scope: 'tenant', usedBytes, neededBytes: bytes, limitBytes: quotaBytes });
+  }
+
+  /** The rejection for a write to a table that does not exist. */
+  missingTable(tenantId: number, table: string): KernelError {
+    if (this.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
+    const projection = this.projections.get(namedKey(tenantId, table));
+    return projection === undefined ? tableNotFound(tenantId, table) : isProjection(table, projection.table);
+  }
+
+  /** The rejection if one more row would exceed the tenant's quota. */
+  rowsProblem(tenantId: number): KernelError | undefined {
+    const tenant = this.tenant(tenantId);
+    assert(tenant !== undefined, 'the owning tenant exists');
+    const { rows, quotaRows } = tenant;
+    return quotaRows === null || rows < quotaRows ? undefined : tooMany('rows', rows, quotaRows);
+  }
+
+  /** Adds bytes and rows, which may be negative, to the totals and to the tenant. Tenant 0 changes only the totals. */
+  count(tenantId: number, bytes: number, rows = 0): void {
+    assert(Number.isSafeInteger(bytes), 'bytes are counted exactly');
+    this.usedBytes += bytes;
+    if (tenantId === 0 || (bytes === 0 && rows === 0)) return;
+    const tenant = this.ownTenant(tenantId);
+    tenant.usedBytes += bytes;
+    tenant.rows += rows;
+  }
+}

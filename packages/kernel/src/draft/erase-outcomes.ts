@@ -1,0 +1,116 @@
+import { isInForce } from '@kimberlite/base';
+import {
+  type CommandResult,
+  isQueryAnswer,
+  type KernelError,
+  type KernelErrorCode,
+  type Outcome,
+  returnedBy,
+} from '@kimberlite/language';
+import { restoreOutcome, storedForm, storeOutcome } from '@kimberlite/language/commands';
+import { Digest, tenantKey } from '@kimberlite/language/packed';
+import { erasedAnswer, erasedRejection } from '@kimberlite/language/rejections';
+import { addOutcome, findOutcome, outcomesOf, removeOutcome } from '../state/idempotency-window.ts';
+import { buildOutcome, type NewOutcome, type OutcomeView } from '../state/outcome-record.ts';
+import { findTenant, type KernelState } from '../state/state.ts';
+import type { Draft } from './draft.ts';
+import { changeWindow } from './idempotency.ts';
+import { findMove } from './move-record.ts';
+
+// Outcomes that are kept for retries outlive their tenant, and can quote its rows, keys and names.
+
+/** These rejections hold only numbers, ids and addresses. */
+const harmless: readonly KernelErrorCode[] = [
+  'TenantNotFound',
+  'TenantMoved',
+  'TenantFrozen',
+  'InvalidTenantId',
+  'QuotaExceeded',
+  'DiskFull',
+  'PositionUnavailable',
+];
+/** Text fields whose values come from the kernel. */
+const keptFields: readonly string[] = ['code', 'at', 'bound'];
+
+function blank(value: unknown): unknown {
+  if (typeof value === 'string') return '';
+  if (typeof value !== 'object' || value === null) return value;
+  return Array.isArray(value) ? [] : {};
+}
+
+function blankFields(error: KernelError): KernelError {
+  const fields = Object.entries(error).sort(([a], [b]) => (a < b ? -1 : 1));
+  const blanked = fields.map(([name, value]) => [name, keptFields.includes(name) ? value : blank(value)]);
+  return Object.fromEntries(blanked) as KernelError;
+}
+
+function withoutRows(result: CommandResult): CommandResult {
+  if ('results' in result) return { results: result.results.map((part) => part && withoutRows(part)) };
+  if (returnedBy(result).length === 0) return result;
+  const kept = Object.entries(result).filter(([name]) => name !== 'row' && name !== 'rows');
+  return { ...Object.fromEntries(kept), erased: true };
+}
+
+type Tenants = Pick<KernelState, 'tenants' | 'moves' | 'timestamp'>;
+
+/** How long after a release the tenant's replies are spared. A call in flight may still ask for its reply: ten minutes. */
+const movedRepliesKeptUs = 600_000_000;
+
+function isMoving(state: Tenants, tenantId: number): boolean {
+  const record = findMove(state, tenantId);
+  if (record?.phase === 'moved') return state.timestamp < (record.timestamp ?? 0) + movedRepliesKeptUs;
+  return record?.phase === 'arriving';
+}
+
+/** A tenant that was created after the position has only reused the id. */
+function existsSince(state: Tenants, tenantId: number | null | undefined, position: number): boolean {
+  if (typeof tenantId !== 'number') return false;
+  return (findTenant(state, tenantId)?.created ?? position) < position || isMoving(state, tenantId);
+}
+
+/**
+ * Removes what may belong to a deleted tenant, or returns the same object. Writes stay successes and rejections keep their
+ * codes, so a retry still learns whether its command took effect. `owner` is the tenant of a write that returned rows. An
+ * outcome of an unknown tenant may belong to any.
+ */
+export function eraseOutcome(state: Tenants, outcome: Outcome, owner?: number): Outcome {
+  const { position } = outcome;
+  if (outcome.ok) {
+    const { result } = outcome;
+    if (result === undefined) return outcome;
+    if (isQueryAnswer(result)) return { ok: false, error: erasedAnswer(), position };
+    // A cursor holds a row's key.
+    if ('move' in result && result.move?.cursor != null && !isMoving(state, result.move.tenantId))
+      return { ...outcome, result: { move: { ...result.move, cursor: null } } };
+    const isKept = returnedBy(result).length === 0 || existsSince(state, owner, position);
+    return isKept ? outcome : { ...outcome, result: withoutRows(result) };
+  }
+  const { error } = outcome;
+  const kind = storedForm(error)?.kind;
+  if (harmless.includes(error.code) || kind === 'erasedAnswer' || kind === 'erasedRejection') return outcome;
+  if (error.code === 'MoveConflict' && error.reason !== 'part') return outcome;
+  if ('tenantId' in error && existsSince(state, error.tenantId, position)) return outcome;
+  return { ok: false, error: erasedRejection(blankFields(error)), position };
+}
+
+/** Removes the names of deleted tenants from the cluster's idempotency window, where a rejected CreateTenant left them. */
+export function eraseTenantNames(draft: Draft): void {
+  const found = draft.idempotency.get(tenantKey(0));
+  if (found === undefined || !isInForce('erasure', draft.version)) return;
+  const erased: NewOutcome[] = [];
+  for (const remembered of outcomesOf(found)) {
+    if (remembered.isCompactSuccess) continue;
+    const before = restoreOutcome(remembered.outcome);
+    const after = !before.ok && before.error.code === 'TenantAlreadyExists' ? eraseOutcome(draft, before) : before;
+    if (after === before) continue;
+    const { idKey, position, timestamp, commandHash } = remembered;
+    erased.push({ idKey, position, timestamp, commandHash: Digest.fromHex(commandHash), outcome: storeOutcome(after) });
+  }
+  if (erased.length === 0) return;
+  changeWindow(draft, 0, (window) => {
+    for (const parts of erased) {
+      removeOutcome(window, findOutcome(window, parts.idKey) as OutcomeView, draft.edit);
+      addOutcome(window, buildOutcome(0, parts, false), parts.idKey, draft.edit);
+    }
+  });
+}

@@ -1,0 +1,125 @@
+import { assert } from '@kimberlite/base';
+import {
+  type ClientCommand,
+  type Expecting,
+  idempotencyAgeMaxUs,
+  idempotencyEvictionsPerCommand,
+  idempotencyWindowDefault,
+  idempotencyWindowMin,
+  type LoggedCommand,
+} from '@kimberlite/language';
+import { type StoredOutcome, usesTenantWindow } from '@kimberlite/language/commands';
+import { Digest, type PlainRecord, scratch, tenantKey, zeroDigest } from '@kimberlite/language/packed';
+import {
+  addOutcome,
+  findOutcome,
+  guaranteedBytes,
+  type IdempotencyWindow,
+  oldestOutcome,
+  removeOutcome,
+} from '../state/idempotency-window.ts';
+import type { OutcomeOwner } from '../state/outcome-owner.ts';
+import { buildOutcome, type OutcomeView } from '../state/outcome-record.ts';
+import type { KernelState, TenantState } from '../state/state.ts';
+import type { Draft } from './draft.ts';
+
+// Each tenant has its own window, so that it cannot evict another's outcomes. Eviction is by first use, which is
+// position order. It cannot be LRU, because a retry must not change the state.
+
+/** The tenant whose window remembers the command. It is 0 for the cluster's window, and if no window does. */
+export const windowTenant = (command: LoggedCommand): number => (usesTenantWindow(command) ? command.tenantId : 0);
+
+export const hasFingerprint = (command: ClientCommand): boolean =>
+  command.type === 'Transaction' && command.fingerprint !== undefined;
+
+/** A retry may come from a client with another definition, or from one that sends no types. */
+const withoutTypes = (command: object): object =>
+  (command as Expecting).types === undefined ? command : { ...command, types: undefined };
+
+/** Identifies a command by its canonical form, without the idempotency key itself. */
+export function commandHash(command: ClientCommand): Digest {
+  assert(command.type !== 'Query', 'a query takes no idempotency id');
+  const hash = new Digest();
+  // A command is plain data, although its interfaces do not declare it.
+  const fingerprint = command.type === 'Transaction' ? command.fingerprint : undefined;
+  const identity = fingerprint === undefined ? withoutTypes(command) : { fingerprint };
+  scratch.reset().record(identity as unknown as PlainRecord, 0, 'idempotencyId');
+  scratch.hash(hash, zeroDigest);
+  return hash;
+}
+
+const version3Mark = new Digest(1);
+
+/**
+ * The form in which a command's hash is remembered from protocol version 3. It lets a ClaimKey tell a single command
+ * from the first of a list that an earlier release ran under the same id.
+ */
+export function markedHash(hash: Digest): Digest {
+  const marked = hash.copy();
+  marked.add(version3Mark);
+  return marked;
+}
+
+/** The outcome remembered for an id, unless it is too old. */
+export function recall(draft: Draft, tenantId: number, idKey: string): OutcomeView | undefined {
+  const window = draft.idempotency.get(tenantKey(tenantId));
+  const found = window && findOutcome(window, idKey);
+  if (found === undefined) return undefined;
+  assert(found.timestamp <= draft.timestamp, 'a stored outcome is not newer than the current op');
+  return draft.timestamp - found.timestamp > idempotencyAgeMaxUs ? undefined : found;
+}
+
+/** The number of ids that a tenant's window may hold. Without a tenant, that of the cluster's own window. */
+const windowLimit = ({ accounting }: Pick<KernelState, 'accounting'>, tenant: TenantState | undefined): number =>
+  accounting === 1 || tenant === undefined
+    ? idempotencyWindowMin
+    : (tenant.idempotencyWindow ?? idempotencyWindowDefault);
+
+type Totals = Pick<Draft, 'digest' | 'usedBytes' | 'spareOutcomeBytes'>;
+
+/** Adds a window to a state's hash and counts, or removes it from them. */
+export function countWindow(totals: Totals, window: IdempotencyWindow, sign: 1 | -1): void {
+  if (sign > 0) totals.digest.add(window.digest);
+  else totals.digest.subtract(window.digest);
+  const bytes = guaranteedBytes(window);
+  totals.usedBytes += sign * bytes;
+  totals.spareOutcomeBytes += sign * (window.usedBytes - bytes);
+}
+
+/** Changes a tenant's window, and keeps the state's hash and counts in step. */
+export function changeWindow(draft: Draft, tenantId: number, change: (window: IdempotencyWindow) => void): void {
+  const window = draft.ownWindow(tenantId);
+  countWindow(draft, window, -1);
+  change(window);
+  countWindow(draft, window, 1);
+}
+
+/** Remembers the outcome of the current command, and evicts a few that are beyond the window's size or age. */
+export function remember(
+  draft: Draft,
+  tenantId: number,
+  idKey: string,
+  hash: Digest,
+  outcome: StoredOutcome,
+  owner?: OutcomeOwner,
+): void {
+  const { position, timestamp, edit } = draft;
+  const limit = windowLimit(draft, draft.tenant(tenantId));
+  changeWindow(draft, tenantId, (window) => {
+    const expired = findOutcome(window, idKey);
+    if (expired !== undefined) removeOutcome(window, expired, edit);
+    const parts = { idKey, position, timestamp, commandHash: hash, outcome, owner };
+    const built = buildOutcome(tenantId, parts, draft.accounting === 1);
+    draft.changedBytes += built.bytes;
+    addOutcome(window, built, idKey, edit);
+    for (let evicted = 0; evicted < idempotencyEvictionsPerCommand; evicted++) {
+      const isWithinLimit = window.outcomes.size <= limit;
+      if (isWithinLimit && timestamp - window.oldestUs <= idempotencyAgeMaxUs) return;
+      const oldest = oldestOutcome(window);
+      assert(oldest !== undefined, 'the newest outcome is never evicted');
+      window.oldestUs = oldest.timestamp;
+      if (isWithinLimit && timestamp - window.oldestUs <= idempotencyAgeMaxUs) return;
+      removeOutcome(window, oldest, edit);
+    }
+  });
+}

@@ -1,0 +1,95 @@
+import { assert } from '@kimberlite/base';
+import { type KernelError, type StoredRow, workRowsMax, workRowsPerOp } from '@kimberlite/language';
+import { Digest, intKey, type RowView } from '@kimberlite/language/packed';
+import type { Draft } from '../draft/draft.ts';
+import { buildProblem } from '../rejections/build-problem.ts';
+import { type Derived, isUnfinished } from '../state/derived.ts';
+import { spentIn, type TableState } from '../state/state.ts';
+
+// Indexes and projections are derived from a table's rows and updated with each write. On a large table they are built
+// in slices: they include every row written after their creation, and add the older rows in key order. `created` and
+// `filled` therefore determine which rows they include, and are enough to resume a build after a restart.
+
+/** Adds up to `rowsMax` of the remaining rows in key order. Stops at a row that is rejected, and returns the error. */
+export function fill(
+  table: TableState,
+  derived: Pick<Derived, 'filled' | 'created'>,
+  rowsMax: number,
+  take: (key: string, row: RowView) => KernelError | undefined,
+  isSliceFull?: () => boolean,
+): KernelError | undefined {
+  const { filled, created } = derived;
+  // Appending a zero byte gives the next possible key.
+  const at = table.rows.ascend(filled === '' ? '' : `${filled}\u0000`);
+  for (let rows = 0; at.key !== undefined; rows++, at.next()) {
+    if (rows === rowsMax || isSliceFull?.()) return undefined;
+    const { key, value } = at;
+    const failure = value.version > created ? undefined : take(key, value);
+    if (failure !== undefined) return failure;
+    derived.filled = key;
+  }
+  derived.filled = null;
+  return undefined;
+}
+
+/** Reserves the rows that a new index or projection processes immediately. The rest is built in slices. */
+export function rowsAtOnce(draft: Draft, table: TableState): number {
+  const spent = spentIn(draft, draft.op);
+  const rows = Math.min(table.rows.size, workRowsMax, workRowsPerOp - spent.filled);
+  draft.spent = { ...spent, filled: spent.filled + rows };
+  assert(rows >= 0, 'an op stays within its build limit');
+  return rows;
+}
+
+/** Builds run in order of creation. One command can create several. */
+const workKey = ({ created, key }: Derived): string => intKey(created) + key;
+
+/** Lists a build in `draft.work` while it is unfinished, and removes it afterwards. */
+export function noteProgress(draft: Pick<Draft, 'work' | 'edit'>, derived: Derived): void {
+  const { kind, key } = derived;
+  const at = workKey(derived);
+  draft.work = isUnfinished(derived)
+    ? draft.work.set(at, { kind, key }, draft.edit)
+    : draft.work.delete(at, draft.edit);
+}
+
+/** Removes the build of an index or projection that is being dropped. */
+export function forgetWork(draft: Draft, derived: Derived): void {
+  if (isUnfinished(derived)) draft.work = draft.work.delete(workKey(derived), draft.edit);
+}
+
+/** The steps of a build that differ between indexes and projections. */
+export interface BuildSteps {
+  /** Hashes its record into `out`. Returns the bytes that it counts for, including its content. */
+  readonly digest: (out: Digest) => number;
+  readonly take: (key: string, row: StoredRow) => KernelError | undefined;
+  readonly isSliceFull?: () => boolean;
+  readonly empty: () => void;
+}
+
+const entity = new Digest();
+
+/** Builds the next slice. If a row is rejected or exceeds the budget, empties the structure and records the problem. */
+export function continueBuild(
+  draft: Draft,
+  derived: Derived & { readonly name: string },
+  rowsMax: number,
+  { digest, take, isSliceFull, empty }: BuildSteps,
+): void {
+  const table = draft.table(derived.tenantId, derived.table);
+  assert(table !== undefined, 'the source table of a build exists');
+  const before = digest(entity);
+  draft.digest.subtract(entity);
+  const failure =
+    fill(table, derived, rowsMax, take, isSliceFull) ?? draft.growthProblem(derived.tenantId, digest(entity) - before);
+  if (failure !== undefined) {
+    derived.filled = '';
+    derived.problem = buildProblem(derived, failure);
+    empty();
+  }
+  const after = digest(entity);
+  draft.digest.add(entity);
+  draft.count(derived.tenantId, after - before);
+  draft.changedBytes += Math.max(0, after - before);
+  noteProgress(draft, derived);
+}

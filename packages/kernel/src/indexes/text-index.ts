@@ -1,0 +1,131 @@
+import {
+  type KernelError,
+  overheads,
+  type StoredRow,
+  textBuild,
+  textWorkMax,
+  workRowsPerOp,
+} from '@kimberlite/language';
+import type { Draft } from '../draft/draft.ts';
+import { spentNow } from '../draft/write-limits.ts';
+import { tooMuchText } from '../rejections/reject-search.ts';
+import { batchLimitReached } from '../rejections/reject-write.ts';
+import { includes } from '../state/derived.ts';
+import { type IndexState, type KernelState, spentIn, type TableState } from '../state/state.ts';
+import { addEntry } from '../storage/pages/entry-map.ts';
+import type { BuildSteps } from './background-build.ts';
+import { type EntryDifference, entryDifference, lengthOf, textsOf } from './words/word-entries.ts';
+
+// Builds text indexes and keeps them current. One row can have thousands of entries, so all work is counted by entry.
+
+/** A batch or a decoder. */
+type Editing = Pick<Draft, 'edit' | 'accounting'>;
+
+const none: readonly never[] = [];
+/** By a table's list of indexes, which is replaced whenever one is created or dropped. */
+const knownKeys = new WeakMap<readonly string[], readonly string[]>();
+
+/** The keys of a table's text indexes. */
+export function textIndexKeys(state: Pick<KernelState, 'indexes'>, { indexes }: TableState): readonly string[] {
+  if (indexes.length === 0) return none;
+  let keys = knownKeys.get(indexes);
+  if (keys === undefined) knownKeys.set(indexes, (keys = indexes.filter((key) => state.indexes.get(key)?.search)));
+  return keys;
+}
+
+export const hasTextIndex = (state: Pick<KernelState, 'indexes'>, table: TableState): boolean =>
+  textIndexKeys(state, table).length > 0;
+
+export const countedBytes = ({ accounting }: Pick<Draft, 'accounting'>, entries: readonly string[]): number =>
+  lengthOf(entries) + entries.length * overheads[accounting].entryBytes;
+
+function applyDifference(into: Editing, own: IndexState, { removed, added }: EntryDifference): void {
+  for (const entry of removed) own.entries = own.entries.delete(entry, into.edit);
+  for (const entry of added) own.entries = addEntry(own.entries, entry, '', into.edit);
+  own.entryBytes += countedBytes(into, added) - countedBytes(into, removed);
+}
+
+/** Adds a row to a text index that the edit owns, and returns the work. */
+export function addWords(into: Editing, table: TableState, own: IndexState, key: string, row: StoredRow): number {
+  const difference = entryDifference(key, textsOf(table, own.places, null), textsOf(table, own.places, row));
+  if (difference !== null) applyDifference(into, own, difference);
+  return difference?.work ?? 0;
+}
+
+/** What one write changes in its table's text indexes. */
+export interface WordChanges {
+  readonly byIndex: (readonly [key: string, difference: EntryDifference])[];
+  growthBytes: number;
+  work: number;
+}
+
+/** Null if the write changes no indexed text. To bound its memory, it is incomplete if its work exceeds `workMax`. */
+export function wordChanges(
+  draft: Draft,
+  table: TableState,
+  key: string,
+  old: StoredRow | null,
+  row: StoredRow | null,
+  workMax = Number.POSITIVE_INFINITY,
+  indexKeys = textIndexKeys(draft, table),
+): WordChanges | null {
+  let changes: WordChanges | null = null;
+  for (const indexKey of indexKeys) {
+    const index = draft.indexOf(indexKey);
+    const indexed = (each: StoredRow | null): readonly string[] =>
+      textsOf(table, index.places, each && includes(index, key, each.version) ? each : null);
+    const difference = entryDifference(key, indexed(old), indexed(row));
+    if (difference === null) continue;
+    changes ??= { byIndex: [], growthBytes: 0, work: 0 };
+    changes.byIndex.push([indexKey, difference]);
+    changes.growthBytes += countedBytes(draft, difference.added) - countedBytes(draft, difference.removed);
+    changes.work += difference.work;
+    if (changes.work > workMax) break;
+  }
+  return changes;
+}
+
+export function moveWords(draft: Draft, { tenantId }: TableState, { byIndex, growthBytes }: WordChanges): void {
+  for (const [key, difference] of byIndex) {
+    applyDifference(draft, draft.ownIndex(draft.indexOf(key)), difference);
+    draft.changedBytes += countedBytes(draft, difference.added) + countedBytes(draft, difference.removed);
+  }
+  draft.count(tenantId, growthBytes);
+}
+
+/** Removes a row's entries, and returns the work. No row is too large for that, so it holds those of one index at a time. */
+export function removeWords(draft: Draft, table: TableState, key: string, old: StoredRow): number {
+  let work = 0;
+  for (const indexKey of textIndexKeys(draft, table)) {
+    const words = wordChanges(draft, table, key, old, null, undefined, [indexKey]);
+    if (words !== null) moveWords(draft, table, words);
+    work += words?.work ?? 0;
+  }
+  return work;
+}
+
+/** Why the command or its op may write no further row of a table with a text index. */
+export function textWorkProblem(draft: Draft, table: TableState): KernelError | undefined {
+  const { opSurcharge, commandSurcharge } = spentNow(draft);
+  if (commandSurcharge > textWorkMax) return tooMuchText(table);
+  return opSurcharge - commandSurcharge > textWorkMax ? batchLimitReached('work') : undefined;
+}
+
+/** One slice of a build. It ends after the work of `rowsMax` short rows, or once the op has done that of `opRowsMax`. */
+export function textSlice(
+  draft: Draft,
+  table: TableState,
+  own: IndexState,
+  rowsMax: number,
+  opRowsMax: number,
+): Pick<BuildSteps, 'take' | 'isSliceFull'> {
+  const filled = (): number => spentIn(draft, draft.op).filled;
+  const end = Math.min(filled() + rowsMax, opRowsMax);
+  return {
+    isSliceFull: (): boolean => filled() >= end,
+    take: (key: string, row: StoredRow): undefined => {
+      const rows = Math.max(1, Math.ceil(addWords(draft, table, own, key, row) / textBuild.workPerRow));
+      draft.spent = { ...spentIn(draft, draft.op), filled: Math.min(workRowsPerOp, filled() + rows) };
+    },
+  };
+}

@@ -1,0 +1,84 @@
+import { bulkWork, type StoredRow } from '@kimberlite/language';
+import { cellAt, type Layout } from '../../rows/columns.ts';
+import { wordsOf } from './words.ts';
+
+// A text index has one entry for each different word of each row. All of it is in the key:
+//   word · byte 0 · row key · u16 weight
+// A row's score is the sum of the weights of the sought words. It depends on no other row, so a write moves no other row across a
+// cursor, and a live search depends only on the rows of its `where`.
+
+export const wordEnd = '\u0000';
+export const weightBytes = 2;
+/** The weight that a word gains when its share of a row doubles. */
+export const weightPerDoubling = 256;
+
+/** The indexed texts of a row. Null, and a row that does not exist, count as empty. */
+export const textsOf = (table: Layout, places: readonly number[], row: StoredRow | null): readonly string[] =>
+  places.map((place) => (row === null ? '' : ((cellAt(table, row, place) as string | null) ?? '')));
+
+/** Keeps four significant bits, so that a small edit of a long text mostly leaves the weights of its other words alone. */
+function roundedLength(words: number): number {
+  const shift = Math.max(0, 28 - Math.clz32(words));
+  return (words >> shift) << shift;
+}
+
+/** A logarithm that is linear between powers of two. `Math.log` may differ between engines. */
+function weightOf(share: number): string {
+  const scaled = Math.floor(share * 0x100000);
+  const zeros = Math.clz32(scaled);
+  return String.fromCharCode(31 - zeros, (scaled << (zeros + 1)) >>> 24);
+}
+
+type Shares = ReadonlyMap<string, number>;
+
+const noShares: Shares = /* @__PURE__ */ new Map();
+
+/** In each column, a word's share grows ever more slowly with its count, and falls with the length. The columns add up. */
+function sharesOf(texts: readonly string[]): Shares {
+  let shares = noShares;
+  for (const text of texts) {
+    if (text === '') continue;
+    const words = wordsOf(text, 'index');
+    const own = new Map<string, number>();
+    for (const word of words) own.set(word, (own.get(word) ?? 0) + 1);
+    const damping = Math.sqrt(roundedLength(words.length));
+    own.forEach((count, word) => own.set(word, count / (count + damping)));
+    shares.forEach((share, word) => own.set(word, share + (own.get(word) ?? 0)));
+    shares = own;
+  }
+  return shares;
+}
+
+/** The entries for `shares`, without those that `others` gives too. */
+function entriesOf(key: string, shares: Shares, others: Shares): readonly string[] {
+  const entries: string[] = [];
+  const middle = wordEnd + key;
+  shares.forEach((share, word) => {
+    const [weight, other] = [weightOf(share), others.get(word)];
+    // `join` gives a flat string, which is faster to compare.
+    if (other === undefined || weightOf(other) !== weight) entries.push([word, middle, weight].join(''));
+  });
+  return entries;
+}
+
+export const wordEntries = (texts: readonly string[], key: string): readonly string[] =>
+  entriesOf(key, sharesOf(texts), noShares);
+
+export const lengthOf = (texts: readonly string[]): number => texts.reduce((sum, { length }) => sum + length, 0);
+
+export interface EntryDifference {
+  readonly removed: readonly string[];
+  readonly added: readonly string[];
+  /** The work of finding and writing them, in the units of `bulkWorkMax`. */
+  readonly work: number;
+}
+
+/** How a row's entries change with its texts. Null if those are equal. */
+export function entryDifference(key: string, from: readonly string[], to: readonly string[]): EntryDifference | null {
+  if (from.every((text, i) => text === to[i])) return null;
+  const [before, after] = [sharesOf(from), sharesOf(to)];
+  const [removed, added] = [entriesOf(key, before, after), entriesOf(key, after, before)];
+  const splitWork = Math.ceil((lengthOf(from) + lengthOf(to)) * bulkWork.decodedByte);
+  const entryWork = bulkWork.derived + Math.floor(key.length * bulkWork.byte);
+  return { removed, added, work: splitWork + (removed.length + added.length) * entryWork };
+}

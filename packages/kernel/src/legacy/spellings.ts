@@ -1,0 +1,71 @@
+import { afterPrefix, utf8Key } from '@kimberlite/language/packed';
+import { foldCase, foldingTable } from '@kimberlite/language/values';
+import type { IndexState } from '../state/state.ts';
+
+// An index from protocol version 3 holds partially folded text, so one fully folded key can have several spellings in it: `fi` is
+// also `ﬁ`. They are found by trying each such letter at each offset, and following only the prefixes that have entries.
+
+/** A letter that only the full folding changes, and the result. Both are UTF-8 byte strings. */
+type Variant = readonly [letter: string, folded: string];
+
+let variants: ReadonlyMap<string, readonly Variant[]> | undefined;
+
+/** By the first byte of the result. */
+function variantTable(): ReadonlyMap<string, readonly Variant[]> {
+  if (variants !== undefined) return variants;
+  const built = new Map<string, Variant[]>();
+  for (const [code, to] of foldingTable()) {
+    const letter = String.fromCodePoint(code);
+    if (foldCase(letter, 'partial') !== letter) continue;
+    const folded = utf8Key(to);
+    built.set(folded.charAt(0), [...(built.get(folded.charAt(0)) ?? []), [utf8Key(letter), folded]]);
+  }
+  variants = built;
+  return built;
+}
+
+/** Comparing more variants than this takes about as long as a lookup, and counts as one. */
+const fewCandidates = 16;
+/** Lookups for one query or write, because a search cannot pause. A key needs a few. */
+const stepsMax = 65_536;
+
+export class SpellingSearch {
+  private readonly entries: IndexState['entries'];
+  private steps = 0;
+
+  constructor(entries: IndexState['entries']) {
+    this.entries = entries;
+  }
+
+  /**
+   * Prefixes that cover every entry whose fully folded key starts with `key`, except those that start with it as they are. They can
+   * cover further entries: bytes of a number may look like a letter, and a search that is out of steps returns shorter prefixes.
+   */
+  otherSpellings(key: string): readonly string[] {
+    const found: string[] = [];
+    const open: (readonly [spelled: string, rest: string])[] = [['', key]];
+    for (const [spelled, rest] of open) {
+      let at = 0;
+      for (; at < rest.length; at++) {
+        const candidates = variantTable().get(rest.charAt(at));
+        if (candidates === undefined) continue;
+        if (this.steps >= stepsMax) break;
+        if (candidates.length > fewCandidates) this.steps += 1;
+        const tail = rest.slice(at);
+        for (const [letter, folded] of candidates) {
+          // The key of a `prefix` condition may end within a letter's folding.
+          if (!tail.startsWith(folded) && !folded.startsWith(tail)) continue;
+          const prefix = spelled + rest.slice(0, at) + letter;
+          if (this.hasEntry(prefix)) open.push([prefix, tail.slice(folded.length)]);
+        }
+      }
+      if (spelled !== '' || at < rest.length) found.push(spelled + rest.slice(0, at));
+    }
+    return found;
+  }
+
+  private hasEntry(prefix: string): boolean {
+    this.steps += 1;
+    return this.entries.ascend(prefix, afterPrefix(prefix)).key?.startsWith(prefix) === true;
+  }
+}

@@ -1,0 +1,77 @@
+import type { LoggedRun, RunChanges } from '@kimberlite/language/commands';
+import { ChangeReader, checkOf, entryKinds, messagesTable } from '@kimberlite/language/mutations';
+import { type Digest, isSameHash, type RowView } from '@kimberlite/language/packed';
+import { messageSeed, storeMessage } from '../commands/rows/apply-message.ts';
+import { noteId } from '../commands/rows/generated-columns.ts';
+import { setUuidCount } from '../commands/rows/generated-uuids.ts';
+import { record, removeRow, storeRow } from '../commands/rows/write-row.ts';
+import type { Draft } from '../draft/draft.ts';
+import { effectiveBudgetBytes, type TableState } from '../state/state.ts';
+import { tenantDigest } from './tenant-digest.ts';
+
+/** The guard: whether the tenant is exactly as the run found it. The runs of one op come from one fork. */
+export function isCurrent(draft: Draft, tenantId: number, { position, digest }: LoggedRun): boolean {
+  if (position !== draft.position) return false;
+  return digest === null ? draft.lastRunPosition === position - 1 : isSameHash(digest, tenantDigest(draft, tenantId));
+}
+
+/** Whether a run has grown the state beyond the budget. Other tenants use that too, so the guard does not cover it. */
+export const outgrowsBudget = (draft: Draft, bytesBefore: number): boolean =>
+  draft.usedBytes > bytesBefore && draft.usedBytes > effectiveBudgetBytes(draft);
+
+/** Builds the entry's row in `record`. Null if it is not the row that the run wrote. */
+function buildRow(draft: Draft, entry: ChangeReader, seed: Digest, old: RowView | null): RowView | null {
+  const { head, tail } = entry;
+  if (head + tail > (old === null ? 0 : old.to - old.cellsAt)) return null;
+  const writer = record.begin(draft.position, entry.expiresAt);
+  if (old !== null) writer.range(old.memory.data, old.cellsAt, old.cellsAt + head);
+  writer.range(entry.memory.data, entry.bytesAt, entry.at);
+  if (old !== null) writer.range(old.memory.data, old.to - tail, old.to);
+  const row = record.seal(seed, entry.key);
+  return checkOf(row) === entry.value ? row : null;
+}
+
+function storeInTable(draft: Draft, table: TableState, entry: ChangeReader): boolean {
+  const { kind, key, value } = entry;
+  if (kind === entryKinds.counter) {
+    noteId(draft, table, value);
+    return true;
+  }
+  const old = table.rows.get(key) ?? null;
+  if (kind === entryKinds.remove) {
+    if (old === null || checkOf(old) !== value) return false;
+    removeRow(draft, table, key, old);
+    return true;
+  }
+  const row = buildRow(draft, entry, table.seed, old);
+  if (row !== null) storeRow(draft, table, key, row, old);
+  return row !== null;
+}
+
+function storeOutsideTables(draft: Draft, tenantId: number, entry: ChangeReader): boolean {
+  if (entry.kind === entryKinds.counter && entry.table === '') {
+    setUuidCount(draft, tenantId, entry.value);
+    return true;
+  }
+  const isMessage = entry.kind === entryKinds.put && entry.table === messagesTable;
+  const row = isMessage ? buildRow(draft, entry, messageSeed(tenantId), null) : null;
+  if (row !== null) storeMessage(draft, tenantId, row, record.hash);
+  return row !== null;
+}
+
+/** Stores the changes of a run that `isCurrent`. If they do not fit, returns false, and the caller must roll back the draft. */
+export function storeChanges(draft: Draft, tenantId: number, { memory, from, to }: RunChanges): boolean {
+  const { usedBytes } = draft;
+  const tables: (TableState | undefined)[] = [];
+  const entry = new ChangeReader(memory, from, to);
+  while (entry.next()) {
+    if (entry.tableIndex === tables.length) {
+      const found = draft.table(tenantId, entry.table);
+      tables.push(found && draft.ownTable(found));
+    }
+    const table = tables[entry.tableIndex];
+    if (!(table === undefined ? storeOutsideTables(draft, tenantId, entry) : storeInTable(draft, table, entry)))
+      return false;
+  }
+  return !entry.failed && !outgrowsBudget(draft, usedBytes);
+}

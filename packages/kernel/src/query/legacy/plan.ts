@@ -1,0 +1,141 @@
+import { assert } from '@kimberlite/base';
+import { type Column, keyBytesMax, type Plan } from '@kimberlite/language';
+import { afterPrefix, nullPart } from '@kimberlite/language/packed';
+import type { Predicate } from '../../conditions/predicate.ts';
+import type { KeyRange } from '../plan/key-ranges.ts';
+import type { Access, Order } from '../plan/routes.ts';
+import { anything, listed, type Narrowing, narrowings } from '../plan/suggest-index.ts';
+
+// Which keys of which map a query has to look at. Rows found are always tested against the whole `where`
+// again, so a plan can only be too wide, never wrong.
+
+export interface Path {
+  readonly access: Access;
+  /** Ascending and disjoint. */
+  readonly ranges: readonly KeyRange[];
+  /** Leading columns fixed to one value each, and the key parts of those values. */
+  readonly fixed: number;
+  readonly fixedParts: string;
+  /** True when nothing narrows it. */
+  readonly whole: boolean;
+  /** True when following it gives the rows in the asked order, going down if `descending`. */
+  readonly ordered: boolean;
+  readonly descending: boolean;
+}
+
+/** Characters of the longest key that any map has: an entry of an index, with the key of its row behind it. */
+const keyLengthMax = 2 * keyBytesMax;
+
+/** The ranges of the first column that is not fixed, behind the fixed ones. */
+function rangesOf(prefix: string, column: Narrowing | undefined): readonly KeyRange[] {
+  // Such a prefix may have a million characters, and each of the values behind it would get a copy.
+  if (prefix.length > keyLengthMax) return [];
+  if (column?.among !== undefined) {
+    return column.among.map((part) => ({ low: prefix + part, high: afterPrefix(prefix + part) }));
+  }
+  const low = prefix + (column?.low ?? '');
+  const high = column?.high === undefined ? afterPrefix(prefix) : prefix + column.high;
+  if (high !== undefined && low >= high) return [];
+  return [{ low, high }];
+}
+
+/** Whether an access with `fixed` leading columns gives rows in the asked order, and in which direction. */
+function orderOf(
+  access: Access,
+  fixed: number,
+  key: readonly number[],
+  order: readonly Order[],
+): { ordered: boolean; descending: boolean } {
+  const descending = order.length > 0 && (order[order.length - 1] as Order).descending;
+  const fixedPlaces = access.places.slice(0, fixed);
+  // A fixed column is equal in all rows, so it orders nothing.
+  const asked = order.filter(({ place }) => !fixedPlaces.includes(place));
+  const followed = access.places.slice(fixed);
+  const sameDirection = asked.every((by) => by.descending === descending);
+  const covers = asked.every((by, i) => by.place === followed[i]);
+  // Behind the asked columns the order must go on by the primary key alone.
+  const tail = followed.slice(asked.length).filter((place) => !fixedPlaces.includes(place));
+  const wanted = key.filter((place) => !fixedPlaces.includes(place) && !asked.some((by) => by.place === place));
+  const tailIsKey = wanted.every((place, i) => tail[i] === place);
+  return { ordered: sameDirection && covers && tailIsKey, descending };
+}
+
+function pathOf(
+  access: Access,
+  found: ReadonlyMap<number, Narrowing>,
+  key: readonly number[],
+  order: readonly Order[],
+): Path {
+  let prefix = '';
+  let fixed = 0;
+  for (; fixed < access.places.length; fixed++) {
+    const eq = found.get(access.places[fixed] as number)?.eq;
+    if (eq === undefined) break;
+    prefix += eq;
+  }
+  const next = fixed < access.places.length ? found.get(access.places[fixed] as number) : undefined;
+  const ranges = rangesOf(prefix, next);
+  assert(fixed <= access.places.length, 'no more columns are fixed than there are');
+  return {
+    access,
+    ranges,
+    fixed,
+    fixedParts: prefix,
+    whole: fixed === 0 && next?.among === undefined && next?.bounded !== true,
+    ...orderOf(access, fixed, key, order),
+  };
+}
+
+/** Whether each range of a path has one row at most: then there are no more of them than values were asked for. */
+function isOfSingleRows(
+  { access, fixed }: Path,
+  found: ReadonlyMap<number, Narrowing>,
+  columns: readonly Column[],
+): boolean {
+  if (fixed < access.unique - 1) return false;
+  const known = access.places.slice(0, access.unique).map((place) => {
+    const values = listed(found.get(place) ?? anything());
+    return values !== undefined && !(columns[place]?.nullable === true && values[0] === nullPart);
+  });
+  return !known.includes(false);
+}
+
+/** Higher is better; equal ones go to the first. */
+function scoreOf(path: Path, found: ReadonlyMap<number, Narrowing>, columns: readonly Column[]): number {
+  const { access, fixed, ordered } = path;
+  if (isOfSingleRows(path, found, columns)) return fixed >= access.unique ? 2000 : 1000;
+  const next = access.places[fixed];
+  const narrowed = next !== undefined && (found.get(next)?.bounded === true || found.get(next)?.among !== undefined);
+  return fixed * 4 + (narrowed ? 2 : 0) + (ordered ? 1 : 0);
+}
+
+/** The best path. `accesses` starts with the primary key. */
+export function choosePath(
+  accesses: readonly Access[],
+  predicate: Predicate,
+  columns: readonly Column[],
+  order: readonly Order[],
+): Path {
+  const found = narrowings(predicate, columns);
+  const primary = accesses[0];
+  assert(primary?.kind === 'primary-key', 'every table has its primary key');
+  let best = pathOf(primary, found, primary.places, order);
+  let bestScore = scoreOf(best, found, columns);
+  for (let i = 1; i < accesses.length; i++) {
+    const path = pathOf(accesses[i] as Access, found, primary.places, order);
+    const score = scoreOf(path, found, columns);
+    // Going through an index costs a second look-up, so an index that narrows nothing must at least save a sort.
+    if (score > bestScore && !(path.whole && !path.ordered)) {
+      best = path;
+      bestScore = score;
+    }
+  }
+  return best;
+}
+
+/** A path as `explain` tells of it. */
+export function planOf({ access, whole, ordered }: Path, examined: number): Plan {
+  const { kind, name } = access;
+  const shown = whole && kind === 'primary-key' ? 'scan' : kind;
+  return { access: shown, ...(name === '' ? {} : { index: name }), sorted: !ordered, examined };
+}

@@ -1,0 +1,141 @@
+import { err, ok, type Result } from '@kimberlite/base';
+import type { KernelError, Query, QueryAnswer, StoredRow, Where } from '@kimberlite/language';
+import { isSystemTable } from '@kimberlite/language/validation';
+import { keyPartAt } from '../../indexes/index-entry.ts';
+import type { QueryTable } from '../../state/state.ts';
+import { historicalTable } from '../past/historical-table.ts';
+import { cursorAfter } from '../plan/cursor.ts';
+import { Effort as HistoryEffort, finish } from '../plan/effort.ts';
+import { Page } from '../plan/page.ts';
+import { findTable, isGrouped, prepare, type QueryState } from '../plan/prepare-query.ts';
+import type { Order } from '../plan/routes.ts';
+import { groupRows } from './group-by.ts';
+import { Matcher } from './matcher.ts';
+import { planOf } from './plan.ts';
+import { type Effort, exceeded, type Planned, scan, tooExpensive, withPath } from './scan.ts';
+
+// Frozen: this directory answers a Query in the log while protocol version 1 is in force. Its plans, work counts and
+// rejections are replicated outcomes, so they must stay those of the released version.
+
+interface Found {
+  readonly key: string;
+  readonly row: StoredRow;
+  readonly order: readonly string[];
+}
+
+function orderParts(prepared: Planned, row: StoredRow): readonly string[] {
+  const { table, order } = prepared;
+  return order.map(({ place }) => keyPartAt(table, row, place));
+}
+
+/** Negative when the first place comes before the second in the asked order. Ties follow the last direction. */
+function comparePlaces(
+  order: readonly Order[],
+  a: readonly string[],
+  aKey: string,
+  b: readonly string[],
+  bKey: string,
+): number {
+  for (let i = 0; i < order.length; i++) {
+    const x = a[i] as string;
+    const y = b[i] as string;
+    if (x !== y) return x < y !== (order[i] as Order).descending ? -1 : 1;
+  }
+  if (aKey === bKey) return 0;
+  const descending = order.length > 0 && (order[order.length - 1] as Order).descending;
+  return aKey < bKey !== descending ? -1 : 1;
+}
+
+/** Rows found so far. `more` turns true when the search ends before its last row. */
+interface Search extends Effort {
+  readonly found: Found[];
+  more: boolean;
+}
+
+/** Looks at one row. True: enough was found. */
+function look(prepared: Planned, search: Search, key: string, row: StoredRow, afterKey: string | undefined): boolean {
+  const { order, after, path, limit } = prepared;
+  if (path.ordered && search.found.length >= limit) {
+    search.more = true;
+    return true;
+  }
+  search.examined++;
+  if (exceeded(search) !== undefined) return true;
+  if (!search.matcher.matches(row)) return false;
+  const parts = orderParts(prepared, row);
+  for (const part of parts) search.sorted += part.length;
+  if (after !== undefined && comparePlaces(order, parts, key, after.order, afterKey ?? '') <= 0) return false;
+  search.found.push({ key, row, order: parts });
+  return false;
+}
+
+function search(prepared: Planned): Search {
+  const { table, after } = prepared;
+  // A system table was built row by row to be looked at.
+  const examined = isSystemTable(table.name) ? table.rows.size : 0;
+  const matcher = new Matcher(prepared.predicate, table);
+  const result: Search = { found: [], matcher, examined, sorted: 0, more: false };
+  const afterKey = after?.key.join('');
+  scan(prepared, (key, row) => look(prepared, result, key, row, afterKey));
+  return result;
+}
+
+/** Answers a query from one table, with `where` instead of its own. */
+function answer(
+  state: QueryState,
+  table: QueryTable,
+  asked: Query,
+  where: Where | undefined,
+): Result<QueryAnswer, KernelError> {
+  const prepared = prepare(state, table, asked, where);
+  if (!prepared.ok) return prepared;
+  const planned = withPath(state, prepared.value);
+  const { path, order } = planned;
+  const result = search(planned);
+  state.compared?.(result.matcher.work + result.sorted);
+  const bound = exceeded(result);
+  if (bound !== undefined) return err(tooExpensive(planned, bound));
+  const { found } = result;
+  if (!path.ordered) found.sort((a, b) => comparePlaces(order, a.order, a.key, b.order, b.key));
+  const page = new Page(planned);
+  const cut = !found.every(({ row }) => page.add(row));
+  const { rows } = page;
+  const last = found[rows.length - 1];
+  const cursor = (cut || result.more) && last !== undefined ? cursorAfter(planned, state, last.row) : undefined;
+  return ok({
+    rows,
+    ...(cursor === undefined ? {} : { cursor }),
+    position: state.position,
+    timestamp: state.timestamp,
+    ...(asked.explain === true ? { plan: planOf(path, result.examined) } : {}),
+  });
+}
+
+/** Makes the groups, then answers from them as from any other table. */
+function answerGroups(state: QueryState, table: QueryTable, asked: Query): Result<QueryAnswer, KernelError> {
+  const grouped = groupRows(state, table, asked);
+  if (!grouped.ok) return grouped;
+  const answered = answer(state, grouped.value.groups, asked, undefined);
+  if (!answered.ok || answered.value.plan === undefined) return answered;
+  const { sorted, examined } = answered.value.plan;
+  const { plan } = grouped.value;
+  return ok({ ...answered.value, plan: { ...plan, sorted, examined: plan.examined + examined } });
+}
+
+const queryTable = (state: QueryState, table: QueryTable, asked: Query): Result<QueryAnswer, KernelError> =>
+  isGrouped(asked) ? answerGroups(state, table, asked) : answer(state, table, asked, asked.where);
+
+export function version1Query(state: QueryState, asked: Query, latestUs: number): Result<QueryAnswer, KernelError> {
+  if (asked.at === undefined) {
+    const table = findTable(state, asked);
+    return table.ok ? queryTable(state, table.value, asked) : table;
+  }
+  const effort = new HistoryEffort(true);
+  const past = finish(historicalTable(state, asked, asked.at, latestUs, effort), effort);
+  if (!past.ok) return past;
+  const { position, timestamp, table } = past.value;
+  const answered = queryTable({ ...state, position, timestamp }, { ...table, indexes: [] }, asked);
+  if (!answered.ok || answered.value.plan === undefined) return answered;
+  const { plan } = answered.value;
+  return ok({ ...answered.value, plan: { ...plan, examined: plan.examined + effort.examined } });
+}

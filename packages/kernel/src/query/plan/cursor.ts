@@ -1,0 +1,103 @@
+import { assert } from '@kimberlite/base';
+import type { Query, StoredRow } from '@kimberlite/language';
+import { Digest, intKey, type Plain, scratch, tags, unpack, zeroDigest } from '@kimberlite/language/packed';
+import { parseBase64, toBase64 } from '@kimberlite/language/values';
+import { keyPartAt } from '../../indexes/index-entry.ts';
+import { lineageOf } from '../../state/lineage.ts';
+import { findTenant, type KernelState, type QueryTable } from '../../state/state.ts';
+
+// A cursor identifies the last row of a page by its sort values, not by a position in an index, so it stays valid if
+// indexes are created or dropped between pages. It includes a hash of the query, so that other queries reject it.
+
+/** The sort values and key of a page's last row. */
+export interface Place {
+  /** Comparable forms of the `orderBy` columns, or of the score in a ranked search. */
+  readonly order: readonly string[];
+  /** Key parts of the primary key columns. */
+  readonly key: readonly string[];
+}
+
+/** Whether the query's rows are sorted by how well they match its `search`. */
+export const isRanked = ({ search, orderBy, groupBy, aggregates }: Query): boolean =>
+  search !== undefined && (orderBy ?? groupBy ?? aggregates) === undefined;
+
+/** A cursor is valid for one query, and not across a restore: its earlier pages may have shown rows that were lost. */
+interface Scope extends Paged {
+  readonly state: Pick<KernelState, 'restored' | 'tenants'>;
+}
+
+/** The cluster that a tenant's cursors are bound to, or null if it has never been restored. */
+export const cursorClusterOf = (state: Scope['state'], tenantId: number): string | null =>
+  state.restored === null ? null : lineageOf(state, findTenant(state, tenantId)).cursorCluster;
+
+/** Hashes the query that a cursor belongs to, without `limit`, `offset`, `select`, `with` and `explain`. */
+function shapeOf({ query, state, table: { columns, keyPlaces }, order }: Scope): string {
+  const { tenantId, table, where, groupBy, aggregates, having, orderBy, computed, at } = query;
+  const cluster = cursorClusterOf(state, tenantId);
+  const out = new Digest();
+  scratch.reset();
+  // A query is plain data, although its interfaces do not declare it.
+  scratch.plain({ tenantId, table, where, groupBy, aggregates, having, orderBy, computed, at } as unknown as Plain);
+  if (query.search !== undefined) scratch.plain([query.search.index, query.search.text, query.search.prefix === true]);
+  if (cluster !== null) scratch.plain(cluster);
+  // Sort values mean nothing once their column has another form.
+  const forms = [...order.map(({ place }) => place), ...keyPlaces].map((place) => columns[place]?.rekeyed ?? 0);
+  if (forms.some((form) => form > 0)) scratch.plain(forms);
+  scratch.hash(out, zeroDigest);
+  return out.hex();
+}
+
+interface Paged {
+  readonly query: Query;
+  readonly table: QueryTable;
+  readonly order: readonly { readonly place: number }[];
+}
+
+/** The cursor of a page that ends with this row. */
+export function cursorAfter(
+  { query, table, order }: Paged,
+  state: Scope['state'],
+  last: StoredRow,
+  score?: number,
+): string {
+  assert(table.keyPlaces.length > 0, 'a cursor includes the primary key');
+  const shape = shapeOf({ query, table, order, state });
+  // The packed form of `[shape, order, key]`, written without a buffer for each part.
+  scratch.reset().u8(tags.list);
+  scratch.u32(3);
+  scratch.cell(shape);
+  const partAt = (place: number): string => keyPartAt(table, last, place);
+  const sortParts = score === undefined ? order.map(({ place }) => partAt(place)) : [intKey(score)];
+  for (const parts of [sortParts, table.keyPlaces.map(partAt)]) {
+    scratch.u8(tags.list);
+    scratch.u32(parts.length);
+    for (const part of parts) {
+      scratch.u8(tags.bytes);
+      scratch.byteString(part);
+    }
+  }
+  return toBase64(scratch.bytes.subarray(0, scratch.length));
+}
+
+function byteStrings(value: Plain | undefined, count: number): readonly string[] | undefined {
+  if (!Array.isArray(value) || value.length !== count) return undefined;
+  const texts: string[] = [];
+  for (const item of value) {
+    if (!(item instanceof Uint8Array)) return undefined;
+    let text = '';
+    for (const byte of item) text += String.fromCharCode(byte);
+    texts.push(text);
+  }
+  return texts;
+}
+
+/** Undefined if the cursor is malformed or belongs to another query. */
+export function decodeCursor(scope: Scope, text: string): Place | undefined {
+  const bytes = parseBase64(text);
+  const plain = bytes === undefined ? undefined : unpack(bytes);
+  if (plain?.ok !== true || !Array.isArray(plain.value)) return undefined;
+  const [shape, givenOrder, givenKey] = plain.value as readonly Plain[];
+  const order = byteStrings(givenOrder, isRanked(scope.query) ? 1 : scope.order.length);
+  const key = byteStrings(givenKey, scope.table.keyPlaces.length);
+  return shape === shapeOf(scope) && order !== undefined && key !== undefined ? { order, key } : undefined;
+}

@@ -1,0 +1,206 @@
+import { SearchDeferred } from '@kimberlite/base';
+import {
+  charactersExaminedMax,
+  type FollowedRelation,
+  type Query,
+  queryReplyBytesMax,
+  rowsExaminedMax,
+} from '@kimberlite/language';
+import { GroupRows } from '../../aggregates/group-rows.ts';
+import { RecordMap } from '../../storage/pages/record-map.ts';
+import { segmentReads } from '../../storage/segments/page-cache.ts';
+import type { Route } from './routes.ts';
+
+/**
+ * A computation that pauses after each slice of work. Pages may be written or evicted during a pause, so no cursor over pages,
+ * row view or shared buffer may be kept across a `yield`.
+ */
+export type Steps<T> = Generator<undefined, T, undefined>;
+
+// Work is counted in units of one row passed in a table scan, which takes about 100 ns. The counts never depend
+// on page boundaries, so they are equal on all replicas.
+
+/** Work per slice: about a millisecond. */
+export const sliceWork = 8_192;
+/** The least work of a scan that continues after a pause. */
+const progressWork = 1_024;
+/** Work to find a row by its key. */
+export const lookupWork = 12;
+/** Bytes of text that count as one unit of work. */
+export const bytesPerWork = 16;
+
+/** Cache misses after which a slice outside the log ends early: a few milliseconds on a slow disk. */
+export const sliceMissesMax = 8;
+/** Cache misses after which a search in the log is worth starting again in slices. */
+const deferralMisses = 4 * sliceMissesMax;
+/** What a miss counts for when callers share time. It is never part of `Effort.work`, on which plans depend. */
+export const missWork = 256;
+
+/**
+ * Later writes that a read may undo in passing, and that a slice undoes if there are more: a few milliseconds. It is large so
+ * that a query can keep up with a busy table.
+ */
+export const undoneWritesMax = 4_096;
+/** Planning below this much work is not reported as rows examined. */
+const freePlanningWork = 256;
+
+/** Bytes that one query may hold for its groups, distinct values, sort keys and undone changes. */
+export const queryMemoryBytesMax = 134_217_728;
+
+/** What a query does after several cache misses. `defer` throws `SearchDeferred`. */
+type AfterMisses = 'continue' | 'pause' | 'defer';
+
+/** What one query has used, and may use. */
+export class Effort {
+  work = 0;
+  memoryBytes = 0;
+  /** Rows and changes examined, as `explain` reports them. */
+  examined = 0;
+  /** Bytes of text compared or decoded. */
+  bytesRead = 0;
+  /** The part of `memoryBytes` that caches of related rows hold. */
+  cacheBytes = 0;
+  /** Related rows that were read for the current row. Its scan then counts them as examined. */
+  relatedRows = 0;
+  /** Set if the current row's test has paused among its related rows. Its scan must offer that row again. */
+  isWaiting = false;
+  /** The work on computed columns, as a number of rows that `rowsMax` limits. */
+  computedRows = 0;
+  /** The size at which a page ends. A caller that does not send the rows may raise it. */
+  pageBytesMax = queryReplyBytesMax;
+  /** If the caller sets it, it receives the levels of the query's `with`. */
+  followed: FollowedRelation[] | undefined;
+  /** Only a `Tracer` reads these two. */
+  query: Query | undefined = undefined;
+  route: Route | undefined = undefined;
+  /** Limits on each attempt to find the rows. Only a query in the log has them, because it cannot pause. */
+  readonly rowsMax: number;
+  readonly bytesMax: number;
+  readonly isInLog: boolean;
+  private readonly afterMisses: AfterMisses;
+  private sliceEnd = sliceWork;
+  /** The count of segment reads that interrupts the slice, and whether it has. */
+  private readsEnd = Number.POSITIVE_INFINITY;
+  private wasInterrupted = false;
+  /** The maps that it reads, with the bytes of their overlays that `memoryBytes` includes. */
+  private readonly maps = new Map<RecordMap<unknown>, number>();
+
+  constructor(isInLog: boolean, afterMisses: AfterMisses = isInLog ? 'continue' : 'pause') {
+    this.afterMisses = afterMisses;
+    if (afterMisses === 'defer') this.readsEnd = segmentReads.count + deferralMisses;
+    this.isInLog = isInLog;
+    this.rowsMax = isInLog ? rowsExaminedMax : Number.POSITIVE_INFINITY;
+    this.bytesMax = isInLog ? charactersExaminedMax : Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether the computation must yield now. */
+  get isDue(): boolean {
+    return this.isSpent || this.interrupt();
+  }
+
+  /** Whether the slice's work is used up. */
+  get isSpent(): boolean {
+    return this.work >= this.sliceEnd;
+  }
+
+  /**
+   * Returns true if the computation must yield because of cache misses. The next slice is then the rest of this one, so all
+   * counts stay independent of the cache. A pause also checks the memory, so there is none while that could fail the query.
+   */
+  interrupt(): boolean {
+    if (segmentReads.count < this.readsEnd || this.isOverMemory) return false;
+    if (this.afterMisses === 'defer') throw new SearchDeferred();
+    this.wasInterrupted = true;
+    return true;
+  }
+
+  /** Lets a paused scan of related rows advance, even if computing its row's columns again has used up the slice. */
+  allowProgress(): void {
+    if (this.computedRows > 0) this.sliceEnd = Math.max(this.sliceEnd, this.work + progressWork);
+  }
+
+  get isOverMemory(): boolean {
+    return this.memoryBytes > queryMemoryBytesMax;
+  }
+
+  /** Returns false if the slice went into undoing later writes, and the computation must not continue yet. */
+  startSlice(): boolean {
+    if (!this.wasInterrupted || this.isSpent) this.sliceEnd = this.work + sliceWork;
+    this.wasInterrupted = false;
+    if (this.afterMisses === 'pause') this.readsEnd = segmentReads.count + sliceMissesMax;
+    for (const map of this.maps.keys()) if (!this.prepare(map) && !this.isOverMemory) return false;
+    return true;
+  }
+
+  /** Undoes some of the writes that a map has had since the capture. Returns true if it is cheap to read now. */
+  prepare(rows: object): boolean {
+    const map = rows instanceof GroupRows ? rows.groups : rows;
+    // A query in the log reads the current state. The cost of reading earlier states differs between replicas.
+    if (this.isInLog || !(map instanceof RecordMap)) return true;
+    const { writes } = map.backlog;
+    const isReady = writes <= undoneWritesMax || map.catchUp(undoneWritesMax);
+    if (!isReady) this.work += undoneWritesMax * lookupWork;
+    const { overlayBytes } = map.backlog;
+    this.memoryBytes += overlayBytes - (this.maps.get(map) ?? 0);
+    this.maps.set(map, overlayBytes);
+    return isReady;
+  }
+
+  /** Continues a computation for about this much work. Returns its result, or undefined if it has none yet. */
+  *spend<T>(steps: Steps<T>, work: number): Steps<T | undefined> {
+    const end = this.work + work;
+    for (;;) {
+      const { sliceEnd } = this;
+      this.sliceEnd = Math.min(sliceEnd, end);
+      const step = steps.next();
+      this.sliceEnd = sliceEnd;
+      if (step.done === true) return step.value;
+      if (this.isDue) yield;
+      if (this.work >= end) return undefined;
+    }
+  }
+
+  /** In the log, costly planning counts as rows examined, so that the limits of an op cover it. */
+  chargePlanning(work: number): void {
+    this.work += work;
+    if (this.isInLog && work > freePlanningWork) this.examined += work;
+  }
+}
+
+/** Runs a computation to its end without pausing. */
+export function finish<T>(steps: Steps<T>, effort: Effort): T {
+  for (;;) {
+    if (!effort.startSlice()) continue;
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}
+
+/** A computation outside the log. If a slice throws `SegmentUnavailable`, the next one starts it again. */
+export class SlicedRun<T> {
+  /** The work of all slices so far, with their cache misses. */
+  work = 0;
+  private readonly start: (effort: Effort) => Steps<T>;
+  private paused: { readonly effort: Effort; readonly steps: Steps<T> } | null = null;
+
+  constructor(start: (effort: Effort) => Steps<T>) {
+    this.start = start;
+  }
+
+  get memoryBytes(): number {
+    return this.paused?.effort.memoryBytes ?? 0;
+  }
+
+  /** Works for about a millisecond. Returns the result once there is one; it must not be called again then. */
+  advance(): T | undefined {
+    const effort = this.paused?.effort ?? new Effort(false);
+    const steps = this.paused?.steps ?? this.start(effort);
+    const { work } = effort;
+    const reads = segmentReads.count;
+    this.paused = null;
+    const result = effort.startSlice() ? steps.next().value : undefined;
+    this.paused = { effort, steps };
+    this.work += effort.work - work + missWork * (segmentReads.count - reads);
+    return result;
+  }
+}

@@ -1,0 +1,55 @@
+import type { Result } from '@kimberlite/base';
+import type { Column, KernelError, Query } from '@kimberlite/language';
+import type { QueryTable } from '../../state/state.ts';
+
+// Applications repeat a few forms of query with different operands, so the names of each form are resolved once per schema.
+// Resolving counts as no work, so no outcome shows whether a form was known. An entry is added only when it is complete.
+
+/** Forms of one table, which are compared one by one. The oldest is dropped. */
+const formsPerTableMax = 16;
+/** Forms that are added before all are dropped. It bounds their memory, which no budget covers. */
+const formsMax = 512;
+
+/** Appends the names and values of plain data. Each list and object starts with its size. */
+function flatten(value: unknown, form: unknown[]): void {
+  if (typeof value !== 'object') return void form.push(value);
+  if (Array.isArray(value)) {
+    form.push(value.length);
+    for (const item of value) flatten(item, form);
+    return;
+  }
+  const names = Object.keys(value as object);
+  form.push(-1 - names.length);
+  for (const name of names) {
+    form.push(name);
+    flatten((value as Record<string, unknown>)[name], form);
+  }
+}
+
+function isSame(a: readonly unknown[], b: readonly unknown[]): boolean {
+  if (a.length !== b.length) return false;
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return true;
+}
+
+type Resolve<Member extends keyof Query, T> = (table: QueryTable, query: Pick<Query, Member>) => Result<T, KernelError>;
+
+/** Remembers the results of `resolve`, which may depend only on these members of a valid query, and on the table's schema. */
+export function oncePerForm<Member extends keyof Query, T>(
+  members: readonly Member[],
+  resolve: Resolve<Member, T>,
+): Resolve<Member, T> {
+  // A change to a table's columns replaces their list.
+  let known = new WeakMap<readonly Column[], readonly { form: unknown[]; resolved: Result<T, KernelError> }[]>();
+  let added = 0;
+  return (table, query) => {
+    const form: unknown[] = [table.tenantId, table.name, table.places, table.keyPlaces];
+    for (const member of members) flatten(query[member], form);
+    for (const entry of known.get(table.columns) ?? []) if (isSame(entry.form, form)) return entry.resolved;
+    const resolved = resolve(table, query);
+    if (!resolved.ok) return resolved;
+    if (++added % formsMax === 0) known = new WeakMap();
+    known.set(table.columns, [{ form, resolved }, ...(known.get(table.columns) ?? [])].slice(0, formsPerTableMax));
+    return resolved;
+  };
+}

@@ -1,0 +1,146 @@
+import { inValuesMax } from '@kimberlite/language';
+import { afterPrefix } from '@kimberlite/language/packed';
+import { not, type Predicate } from '../../conditions/predicate.ts';
+import type { RecordMap } from '../../storage/pages/record-map.ts';
+import { type Folded, narrowFolded } from './folded-index.ts';
+import { Bounds, type KeyRange } from './key-ranges.ts';
+
+// Lists the ways to find a query's rows. search.ts chooses among them.
+
+/** A map that leads to the rows: the primary key, or an index. */
+export interface Access {
+  readonly kind: 'primary-key' | 'index';
+  readonly name: string;
+  /** The columns of its keys. Those of an index are followed by the primary key. */
+  readonly places: readonly number[];
+  /** No two rows have this many leading columns in common, unless one is null. */
+  readonly unique: number;
+  readonly entries: RecordMap<string> | undefined;
+  /** Set for an index that ignores case. Its keys are in the order of no columns, so it has no `places`. */
+  readonly folded?: Folded;
+}
+
+export interface Order {
+  readonly place: number;
+  readonly descending: boolean;
+}
+
+/** The key parts, by place, of the last row of the previous page. */
+export type After = ReadonlyMap<number, string>;
+
+/** Ranges of one map, and what their rows must still satisfy. */
+export interface Leg {
+  readonly access: Access;
+  readonly ranges: readonly KeyRange[];
+  /** Null if every row in the ranges matches. */
+  readonly filter: Predicate | null;
+}
+
+export interface Route {
+  /** Together they find each matching row once. */
+  readonly legs: readonly Leg[];
+  /** How far the condition narrows it; see `Narrowing`. */
+  readonly score: number;
+  /** The number of leading sort columns in whose order it finds the rows. */
+  readonly orderedColumns: number;
+  readonly descending: boolean;
+}
+
+export interface Wanted {
+  readonly predicate: Predicate;
+  /** No column appears twice. Empty if the order does not matter. */
+  readonly order: readonly Order[];
+  readonly after?: After | undefined;
+}
+
+/** Cuts a range down to the keys that can follow one with this prefix. */
+function seek({ low, high }: KeyRange, prefix: string, descending: boolean): KeyRange {
+  if (!descending) return { low: prefix > low ? prefix : low, high };
+  const end = afterPrefix(prefix);
+  return { low, high: end !== undefined && (high === undefined || end < high) ? end : high };
+}
+
+function routeThrough(access: Access, { predicate, order, after }: Wanted, bounds: Bounds): Route {
+  if (access.folded !== undefined) {
+    const { ranges, score } = narrowFolded(predicate, access.folded);
+    return { legs: [{ access, ranges, filter: predicate }], score, orderedColumns: 0, descending: false };
+  }
+  const { ranges, score, isExact } = bounds.narrow(access.places);
+  // A column that is equal in all matching rows, or that came earlier in the key, does not affect their order.
+  const { places } = access;
+  const known = order.length === 0 ? [] : places.map((place) => bounds.constantAt(place));
+  let descending: boolean | undefined;
+  let orderedColumns = 0;
+  let isOrderedByKey = false;
+  for (const by of order) {
+    const at = places.indexOf(by.place);
+    if (at < 0 || known[at] === undefined) {
+      descending ??= by.descending;
+      if (at < 0 || at !== known.indexOf(undefined) || by.descending !== descending) break;
+      // An index's keys have a column twice if it is in the primary key too.
+      for (let i = at; i < places.length; i++) if (places[i] === by.place) known[i] = after?.get(by.place) ?? '';
+      isOrderedByKey = true;
+    }
+    orderedColumns += 1;
+  }
+  // Constants alone do not let a scan end early, unless they are the whole order.
+  if (!isOrderedByKey && orderedColumns < order.length) orderedColumns = 0;
+  const isDescending = descending === true && orderedColumns > 0;
+  let prefix = '';
+  for (let i = 0; after !== undefined && known[i] !== undefined; i++) prefix += known[i];
+  const rest = prefix === '' ? ranges : ranges.map((range) => seek(range, prefix, isDescending));
+  const leg = { access, ranges: rest, filter: isExact ? null : predicate };
+  return { legs: [leg], score, orderedColumns, descending: isDescending };
+}
+
+/** Groups the branches of an `or` by the access that narrows each most. Undefined if a branch has none. */
+function branchesByAccess(
+  accesses: readonly Access[],
+  branches: readonly Predicate[],
+): ReadonlyMap<Access, readonly Predicate[]> | undefined {
+  const grouped = new Map<Access, Predicate[]>();
+  for (const branch of branches) {
+    const scores = accesses.map(({ places }) => new Bounds(branch).narrow(places).score);
+    const best = Math.max(...scores);
+    if (best === 0) return undefined;
+    const access = accesses[scores.indexOf(best)] as Access;
+    grouped.set(access, [...(grouped.get(access) ?? []), branch]);
+  }
+  return grouped;
+}
+
+/** A union of several accesses for an `or`. Each leg leaves out the rows that an earlier leg finds. */
+function unionRoute(accesses: readonly Access[], { conjuncts }: Bounds): Route | undefined {
+  for (const either of conjuncts) {
+    const grouped = either.kind === 'or' ? branchesByAccess(accesses, either.parts) : undefined;
+    if (grouped === undefined || grouped.size < 2) continue;
+    const required = conjuncts.filter((other) => other !== either);
+    const legs = [...grouped].map(([access, branches]): Leg => {
+      const own: Predicate = { kind: 'or', parts: branches };
+      const filter: Predicate = { kind: 'and', parts: [own, ...required] };
+      required.push(not(own));
+      const { ranges, isExact } = new Bounds(filter).narrow(access.places);
+      return { access, ranges, filter: isExact ? null : filter };
+    });
+    return { legs, score: 1, orderedColumns: 0, descending: false };
+  }
+  return undefined;
+}
+
+/** Ranges after which no further index is considered, because planning cannot pause. Only long lists reach this. */
+const plannedRangesMax = 4 * inValuesMax;
+
+/** The route through the primary key, then every other that narrows the search or saves sorting. */
+export function routesFor(accesses: readonly Access[], wanted: Wanted): readonly Route[] {
+  const bounds = new Bounds(wanted.predicate);
+  const routes: Route[] = [];
+  let ranges = 0;
+  for (const access of accesses) {
+    const route = routeThrough(access, wanted, bounds);
+    if (routes.length === 0 || route.score > 0 || route.orderedColumns > 0) routes.push(route);
+    ranges += route.legs[0]?.ranges.length ?? 0;
+    if (ranges > plannedRangesMax) break;
+  }
+  const union = accesses.length > 1 ? unionRoute(accesses, bounds) : undefined;
+  return union === undefined ? routes : [...routes, union];
+}

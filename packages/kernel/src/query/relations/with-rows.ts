@@ -1,0 +1,257 @@
+import { assert, err, ok, type Result } from '@kimberlite/base';
+import {
+  type Column,
+  type KernelError,
+  queryReplyBytesMax,
+  type Row,
+  type StoredRow,
+  type Value,
+  type With,
+} from '@kimberlite/language';
+import { showCell } from '@kimberlite/language/values';
+import { compileWhere } from '../../conditions/compile-where.ts';
+import type { Predicate } from '../../conditions/predicate.ts';
+import { unknownRelation } from '../../rejections/reject-path.ts';
+import {
+  type QueryBound,
+  queryTooLarge,
+  relatedRowsTooLarge,
+  relatedRowsTooMany,
+  relationIsColumn,
+} from '../../rejections/reject-query.ts';
+import { cellAt } from '../../rows/columns.ts';
+import {
+  childPrefix,
+  findRelation,
+  keyPartsOf,
+  parentKeyOf,
+  type Relation,
+  relationNames,
+} from '../../schema/relations.ts';
+import type { QueryTable } from '../../state/state.ts';
+import { type Effort, lookupWork, queryMemoryBytesMax, type Steps } from '../plan/effort.ts';
+import type { Prepared } from '../plan/prepare-query.ts';
+import { Scan } from '../scan/scan.ts';
+import { fetchRow, run, search, type Source } from '../scan/search.ts';
+import { Selection } from '../scan/selection.ts';
+import { type PreparedRows, prepareRows } from './prepare-rows.ts';
+import type { RelatedTables } from './related-tables.ts';
+import { type LinkRoute, linkRoute, rangeBehind } from './with-route.ts';
+
+// Adds the related rows of `with` to a finished page, one row at a time. Where the page ends depends only on the sizes of the rows,
+// so a query gives the same result in the log as outside it.
+
+/** Bytes that a related row, or the member that holds it, counts for beyond its names and values. */
+const nestingBytes = 8;
+/** No list of this length fits in a page, so it serves as no limit. */
+const unlimited = queryReplyBytesMax / nestingBytes;
+
+/** What leads to one row's related rows: the start of their keys, or else a condition. Null if a reference is null. */
+type Link = string | Predicate | null;
+
+/** One relation of a `with`, prepared for all rows. */
+class Level {
+  readonly name: string;
+  readonly relation: Relation;
+  readonly nested: readonly Level[];
+  readonly source: Source;
+  private readonly prepared: Prepared;
+  private readonly from: QueryTable;
+  /** The places of the link's columns in the related table, and in `from`. */
+  private readonly linked: readonly number[];
+  private readonly linking: readonly number[];
+  /** Undefined unless the caller wants to know the links. */
+  private readonly links: Map<string, Row> | undefined;
+  /** Undefined if the reference's index is not available, as can happen in the past. */
+  private readonly planned: { route: LinkRoute; selection: Selection; scan: Scan } | undefined;
+
+  constructor(name: string, from: QueryTable, relation: Relation, rows: PreparedRows, nested: readonly Level[]) {
+    const { source } = rows;
+    const { table, effort, joins } = source;
+    this.name = name;
+    this.from = from;
+    this.relation = relation;
+    this.nested = nested;
+    this.source = source;
+    this.prepared = { ...rows.prepared, limit: rows.prepared.query.limit ?? unlimited };
+    this.linked = relation.isMany ? relation.reference.places : table.keyPlaces;
+    this.linking = relation.isMany ? from.keyPlaces : relation.reference.places;
+    if (effort.followed !== undefined) {
+      this.links = new Map();
+      effort.followed.push({ query: rows.prepared.query, links: this.links });
+    }
+    const route = linkRoute(source, this.prepared, this.linked);
+    if (route === undefined) return;
+    const selection = new Selection(this.prepared, route.orderedColumns, effort);
+    this.planned = { route, selection, scan: new Scan(table, route, joins?.around(selection) ?? selection, effort) };
+  }
+
+  linkOf(row: StoredRow): Link {
+    const { from, links } = this;
+    const { isMany, table, reference } = this.relation;
+    const prefix = isMany ? childPrefix(table, reference, keyPartsOf(from, row)) : parentKeyOf(from, reference, row);
+    if (prefix !== null && links?.has(prefix) === false) links.set(prefix, this.valuesOf(row));
+    if (prefix === null || this.planned !== undefined) return prefix;
+    // No key holds JSON, so each value stands for an equality.
+    const predicate = compileWhere(table, this.valuesOf(row));
+    assert(predicate.ok, "a reference's columns have the types of the parent's key");
+    return predicate.value;
+  }
+
+  /** The rows behind a link. They are incomplete if the effort is over a limit of the log, or the page over its size. */
+  *select(link: string | Predicate): Steps<Result<Selection, KernelError>> {
+    const { source, prepared, planned } = this;
+    const { effort } = source;
+    let selection: Selection;
+    if (planned !== undefined && typeof link === 'string') {
+      const { route, scan } = planned;
+      selection = planned.selection;
+      selection.restart();
+      scan.restart(rangeBehind(route, link)).advance(Number.POSITIVE_INFINITY);
+      if (!scan.isDone) yield* run(scan, effort);
+      // Memory can be released again while the rows are sorted.
+      if (effort.isOverMemory) return err(queryTooLarge(source.table, queryMemoryBytesMax));
+      // An empty list takes a search too.
+      effort.examined += Math.max(scan.examined, 1);
+      effort.bytesRead += scan.bytesRead;
+    } else {
+      const found = yield* search(source, {
+        predicate: { kind: 'and', parts: [link as Predicate, prepared.predicate] },
+        order: prepared.totalOrder,
+        askedOrder: prepared.order,
+        sortWork: 0,
+        sinkFor: ({ orderedColumns }) => new Selection(prepared, orderedColumns, effort),
+      });
+      if (!found.ok) return found;
+      selection = found.value.sink;
+    }
+    yield* selection.finish(this.fetch);
+    return ok(selection);
+  }
+
+  /** The values that a row's related rows have in the columns of the link. */
+  private valuesOf(row: StoredRow): Row {
+    const values: Record<string, Value> = {};
+    for (const [i, place] of this.linked.entries()) {
+      const { name, type } = this.relation.table.columns[place] as Column;
+      values[name] = showCell(type, cellAt(this.from, row, this.linking[i] as number));
+    }
+    return values;
+  }
+
+  private readonly fetch = (key: string): StoredRow => fetchRow(this.source, key);
+}
+
+function prepareLevels(related: RelatedTables, from: QueryTable, wanted: With): Result<readonly Level[], KernelError> {
+  const levels: Level[] = [];
+  for (const [name, member] of Object.entries(wanted)) {
+    const found = findRelation(related.state, from, name);
+    if (!found.ok) return found;
+    if (from.places.has(name)) return err(relationIsColumn(from, name));
+    if (found.value === undefined) return err(unknownRelation(from, name, relationNames(related.state, from)));
+    const own = related.source(found.value.table);
+    const asked = { tenantId: from.tenantId, table: own.table.name, ...(member !== true && member) };
+    const rows = prepareRows(related, own, asked);
+    if (!rows.ok) return rows;
+    const nested = prepareLevels(related, own.table, asked.with ?? {});
+    if (!nested.ok) return nested;
+    levels.push(new Level(name, from, found.value, rows.value, nested.value));
+  }
+  return ok(levels);
+}
+
+/** The levels that lead to the rows with which the page became too large. */
+type Overflow = Level[];
+
+/** The names that lead to the innermost list among them, which is the one to limit. */
+function listPath(levels: Overflow): string {
+  const end = levels.findLastIndex(({ relation }) => relation.isMany) + 1 || levels.length;
+  return levels
+    .slice(0, end)
+    .map(({ name }) => name)
+    .join('.');
+}
+
+/** The `with` of one query. */
+export class WithRows {
+  private readonly table: QueryTable;
+  private readonly levels: readonly Level[];
+  private readonly effort: Effort;
+  /** Bytes of the page so far. */
+  private bytes = 0;
+  /** In the log, all levels together may examine as much as the query itself. */
+  private examinedMax = 0;
+  private bytesReadMax = 0;
+
+  private constructor(table: QueryTable, levels: readonly Level[], effort: Effort) {
+    this.table = table;
+    this.levels = levels;
+    this.effort = effort;
+  }
+
+  static prepare(related: RelatedTables, table: QueryTable, wanted: With): Result<WithRows, KernelError> {
+    const levels = prepareLevels(related, table, wanted);
+    return levels.ok ? ok(new WithRows(table, levels.value, related.effort)) : levels;
+  }
+
+  /** Adds their related rows to the rows of a finished selection, and removes those that then no longer fit. */
+  *addTo(selection: Selection): Steps<KernelError | undefined> {
+    const { table, effort } = this;
+    const { page, keys } = selection;
+    this.examinedMax = effort.examined + effort.rowsMax;
+    this.bytesReadMax = effort.bytesRead + effort.bytesMax;
+    for (let i = 0; i < keys.length; i++) {
+      this.bytes += (page.ends[i] as number) - (page.ends[i - 1] ?? 0);
+      const stopped = yield* this.extend(table, keys[i] as string, page.rows[i] as Row, this.levels);
+      if (stopped === undefined) continue;
+      if (!Array.isArray(stopped)) return stopped;
+      if (i === 0) return relatedRowsTooLarge(table, listPath(stopped), queryReplyBytesMax);
+      page.rows.length = i;
+      keys.length = i;
+      selection.hasMore = true;
+    }
+    return undefined;
+  }
+
+  private *extend(
+    table: QueryTable,
+    key: string,
+    shown: Record<string, unknown>,
+    levels: readonly Level[],
+  ): Steps<KernelError | Overflow | undefined> {
+    const { effort } = this;
+    const row = table.rows.get(key);
+    assert(row !== undefined, 'a selected row is in its table');
+    // The row is valid only until the next pause.
+    const links = levels.map((level) => level.linkOf(row));
+    effort.work += lookupWork + 4 * levels.length;
+    for (const [i, level] of levels.entries()) {
+      const link = links[i] as Link;
+      const selected = link === null ? undefined : yield* level.select(link);
+      if (selected?.ok === false) return selected.error;
+      const problem = this.limitProblem();
+      if (problem !== undefined) return problem;
+      const { rows = [], bytes = 0 } = selected?.value.page ?? {};
+      this.bytes += level.name.length + bytes + nestingBytes * (rows.length + 1);
+      if (this.bytes > queryReplyBytesMax) return [level];
+      shown[level.name] = level.relation.isMany ? rows : (rows[0] ?? null);
+      if (effort.isDue) yield;
+      if (selected === undefined || level.nested.length === 0) continue;
+      for (const [at, nestedKey] of selected.value.keys.entries()) {
+        const stopped = yield* this.extend(level.source.table, nestedKey, rows[at] as Row, level.nested);
+        if (stopped !== undefined) return Array.isArray(stopped) ? [level, ...stopped] : stopped;
+      }
+    }
+    return undefined;
+  }
+
+  private limitProblem(): KernelError | undefined {
+    const { table, effort } = this;
+    if (effort.examined <= this.examinedMax && effort.bytesRead <= this.bytesReadMax) return undefined;
+    const bound: QueryBound =
+      effort.examined > this.examinedMax
+        ? { bound: 'rowsExaminedMax', limit: effort.rowsMax }
+        : { bound: 'charactersExaminedMax', limit: effort.bytesMax };
+    return relatedRowsTooMany(table, bound);
+  }
+}

@@ -1,0 +1,179 @@
+import type { Cell, ColumnType } from '@kimberlite/language';
+import { decimalOfKey, int64At, PackedWriter, RowView, tags } from '@kimberlite/language/packed';
+import { columnRules } from '@kimberlite/language/values';
+import type { Fold, Grouping } from '../../aggregates/aggregate.ts';
+import { ExactSum, lostIn } from '../../aggregates/exact-sum.ts';
+import { sumOrMean } from '../../aggregates/group.ts';
+import type { Cells } from '../../conditions/cells.ts';
+import type { Comparable } from '../../conditions/comparable.ts';
+import type { Effort } from '../plan/effort.ts';
+import { bigintSumBytes, bigintWork, DecimalSums } from './decimal-sums.ts';
+import { KeyTable, withLength } from './key-table.ts';
+import type { Offer, Sink } from './scan.ts';
+
+/** Memory of a minimum or maximum, apart from its text. */
+const extremeBytes = 24;
+
+/** A fold with its first slot among a group's numbers. Slot 0 counts the group's rows. */
+interface Slotted extends Fold {
+  readonly slot: number;
+}
+
+/** Each fold has the count of its values. A sum adds two doubles, as in `ExactSum` or `DecimalSums`; an extreme adds its index. */
+const slotsOf = ({ kind, place }: Fold): number =>
+  place < 0 ? 0 : kind === 'sum' || kind === 'avg' ? 3 : kind === 'min' || kind === 'max' ? 2 : 1;
+
+const result = new PackedWriter();
+
+function packComparable(type: ColumnType, value: Comparable): void {
+  const { cell } = columnRules[type];
+  if (typeof value !== 'string') return result.cell(cell === 'bool' && value !== null ? value === 1 : value);
+  result.u8(cell === 'bytes' ? tags.bytes : tags.text);
+  result.byteString(cell === 'decimal' ? decimalOfKey(value) : value);
+}
+
+/** Aggregates rows by group, with the same results as a projection. Rows are only added, so it needs far less memory. */
+export class Groups implements Sink {
+  readonly places: readonly number[];
+  readonly isSatisfied = null;
+  private readonly by: readonly number[];
+  private readonly folds: readonly Slotted[];
+  private readonly effort: Effort;
+  private readonly keys: KeyTable;
+  /** The values seen by `countDistinct`, owned by their slot. */
+  private readonly distinct: KeyTable;
+  private readonly slotsPerGroup: number;
+  private numbers: Float64Array;
+  /** By slot, the terms of sums that two doubles cannot hold exactly. */
+  private readonly remainders = new Map<number, ExactSum>();
+  private readonly decimals: DecimalSums;
+  private readonly extremes: Comparable[] = [];
+
+  constructor({ by, folds, places }: Grouping, effort: Effort) {
+    let slots = 1;
+    this.folds = folds.map((fold) => {
+      const { kind, place, type } = fold;
+      slots += slotsOf(fold);
+      return { kind, place, type, slot: place < 0 ? 0 : slots - slotsOf(fold) };
+    });
+    this.slotsPerGroup = slots;
+    this.numbers = new Float64Array(slots);
+    this.places = places;
+    this.by = by;
+    this.effort = effort;
+    this.keys = new KeyTable(effort);
+    this.distinct = new KeyTable(effort);
+    this.decimals = new DecimalSums(effort);
+  }
+
+  /** Without `groupBy` there is one group, even if it has no rows. */
+  get size(): number {
+    return this.by.length === 0 ? 1 : this.keys.size;
+  }
+
+  take({ cells }: Offer): void {
+    const first = this.by.length === 0 ? 0 : this.groupOf(cells) * this.slotsPerGroup;
+    const { numbers, folds } = this;
+    const { data, offsets } = cells;
+    (numbers[first] as number) += 1;
+    this.effort.work += folds.length >> 1;
+    for (const { kind, place, slot: own } of folds) {
+      if (place < 0) continue;
+      const at = offsets[place] as number;
+      const tag = data.getUint8(at);
+      if (tag === tags.null) continue;
+      const slot = first + own;
+      if (kind === 'sum' || kind === 'avg') {
+        if (tag === tags.text) this.decimals.add(numbers, slot, data, at);
+        else if (tag === tags.largeInt) this.addRemainder(slot, data.getBigInt64(at + 1));
+        else this.addTerm(slot, tag === tags.float ? data.getFloat64(at + 1) : int64At(data, at + 1));
+      } else if (kind === 'min' || kind === 'max') this.compareExtreme(slot, cells, place, kind === 'min');
+      else if (kind === 'countDistinct' && this.distinct.size !== this.distinct.add(slot, cells, [place])) continue;
+      (numbers[slot] as number) += 1;
+    }
+  }
+
+  /** A group as a row: its `groupBy` cells, then its aggregates. The view is valid until the next call on any instance. */
+  row(group: number, version: number): RowView {
+    const from = result.reset().beginLength();
+    result.i64(version);
+    if (this.by.length > 0) result.raw(this.keys.cellsOf(group));
+    for (const fold of this.folds) {
+      const slot = group * this.slotsPerGroup + fold.slot;
+      const count = this.numbers[slot] as number;
+      if (fold.kind === 'count' || fold.kind === 'countDistinct') result.cell(count);
+      else if (count === 0) result.cell(null);
+      else if (fold.kind === 'sum' || fold.kind === 'avg') result.cell(this.total(slot, fold, count));
+      else packComparable(fold.type, this.extremes[this.numbers[slot + 1] as number] as Comparable);
+    }
+    result.endLength(from);
+    this.effort.work += 4 + (result.length >> 3);
+    return new RowView(result, from, 0);
+  }
+
+  private groupOf(cells: Cells): number {
+    const { size } = this.keys;
+    const group = this.keys.add(0, cells, this.by);
+    if (group === size) {
+      this.numbers = withLength(this.numbers, (size + 1) * this.slotsPerGroup);
+      this.effort.memoryBytes += this.slotsPerGroup * Float64Array.BYTES_PER_ELEMENT;
+    }
+    return group;
+  }
+
+  private addTerm(slot: number, value: number): void {
+    const { numbers } = this;
+    const oldHigh = numbers[slot + 1] as number;
+    const oldLow = numbers[slot + 2] as number;
+    const high = oldHigh + value;
+    const lost = lostIn(high, oldHigh, value);
+    const low = oldLow + lost;
+    if (lostIn(low, oldLow, lost) !== 0) return this.addRemainder(slot, value);
+    numbers[slot + 1] = high;
+    numbers[slot + 2] = low;
+  }
+
+  private addRemainder(slot: number, value: number | bigint): void {
+    if (!this.remainders.has(slot)) {
+      this.remainders.set(slot, new ExactSum());
+      this.effort.memoryBytes += bigintSumBytes;
+    }
+    this.remainders.get(slot)?.add(value);
+    this.effort.work += bigintWork;
+  }
+
+  private total(slot: number, fold: Fold, count: number): Cell {
+    if (fold.type === 'decimal') return this.decimals.result(this.numbers, slot, fold.kind === 'avg', count);
+    const high = this.numbers[slot + 1] as number;
+    const low = this.numbers[slot + 2] as number;
+    const remainder = this.remainders.get(slot);
+    // One division of exact operands is correctly rounded. Adding 0 turns -0 into 0.
+    if (
+      remainder === undefined &&
+      low === 0 &&
+      (columnRules[fold.type].cell === 'float' || Number.isSafeInteger(high))
+    ) {
+      return (fold.kind === 'avg' ? high / count : high) + 0;
+    }
+    const sum = remainder?.copy() ?? new ExactSum();
+    sum.add(high);
+    sum.add(low);
+    this.effort.work += 2 * bigintWork;
+    return sumOrMean(sum, fold, count);
+  }
+
+  private compareExtreme(slot: number, cells: Cells, place: number, isMin: boolean): void {
+    const { numbers, extremes, effort } = this;
+    const isFirst = numbers[slot] === 0;
+    if (isFirst) {
+      numbers[slot + 1] = extremes.length;
+      effort.memoryBytes += extremeBytes;
+    }
+    const index = numbers[slot + 1] as number;
+    const old = isFirst ? null : (extremes[index] as Comparable);
+    if (!isFirst && (isMin ? cells.compare(place, old) >= 0 : cells.compare(place, old) <= 0)) return;
+    const value = cells.comparable(place);
+    extremes[index] = value;
+    if (typeof value === 'string') effort.memoryBytes += value.length - (typeof old === 'string' ? old.length : 0);
+  }
+}

@@ -1,0 +1,212 @@
+import { afterPrefix, byteStringAt, compareKey, keyLengthAt, keyOffset } from '@kimberlite/language/packed';
+import { weightBytes, weightPerDoubling, wordEnd } from '../../indexes/words/word-entries.ts';
+import { Heap } from '../../storage/collections/heap.ts';
+import type { RecordMap } from '../../storage/pages/record-map.ts';
+import { type Effort, lookupWork } from '../plan/effort.ts';
+import { entriesPerWork } from './scan.ts';
+
+// Lists of rows in key order. They copy their entries in batches, because no cursor over pages outlasts a pause.
+
+/** Above every row key. */
+export const endKey = '\u0100';
+
+export interface Postings {
+  /** The current row. It is empty before the first one, and `endKey` after the last. */
+  readonly key: string;
+  readonly weight: number;
+  /** Takes a short step towards the first row at or above `target`, or only above it. Returns whether it is there. */
+  step(target: string, isAbove: boolean): boolean;
+}
+
+const reaches = (key: string, target: string, isAbove: boolean): boolean => (isAbove ? key > target : key >= target);
+
+/** A batch doubles while a search uses its entries, and halves while it skips them. A prefix has many batches at once. */
+const batchEntries = { min: 4, max: 256, maxInPrefix: 32 } as const;
+/** A search that has stopped at one in this many entries gains nothing by skipping. */
+const denseEntries = 16;
+/** Memory of a list, and of a held row apart from its key. */
+const listBytes = 384;
+export const heldRowBytes = 40;
+
+/** Rows that are already in memory. */
+export class ListedPostings implements Postings {
+  key = '';
+  readonly weight = 0;
+  private readonly descending: string[];
+
+  constructor(keys: string[]) {
+    this.descending = keys.sort().reverse();
+  }
+
+  step(target: string, isAbove: boolean): boolean {
+    if (reaches(this.key, target, isAbove)) return true;
+    this.key = this.descending.pop() ?? endKey;
+    return false;
+  }
+}
+
+/** The rows that have a word. */
+export class WordPostings implements Postings {
+  key = '';
+  weight = 0;
+  private readonly entries: RecordMap<string>;
+  private readonly word: string;
+  private readonly effort: Effort;
+  private readonly batchMax: number;
+  private readonly bonus: number;
+  private keys: string[] = [];
+  private weights: number[] = [];
+  private next = 0;
+  /** The rows of this batch at which it has stopped. */
+  private stops = 0;
+  private bytes = 0;
+
+  constructor(
+    entries: RecordMap<string>,
+    word: string,
+    effort: Effort,
+    batchMax: number = batchEntries.max,
+    bonus = 0,
+  ) {
+    this.entries = entries;
+    this.word = word;
+    this.effort = effort;
+    this.batchMax = batchMax;
+    this.bonus = bonus;
+  }
+
+  step(target: string, isAbove: boolean): boolean {
+    if (reaches(this.key, target, isAbove)) return true;
+    const { keys } = this;
+    let at = this.next;
+    while (at < keys.length && !reaches(keys[at] as string, target, isAbove)) at++;
+    if (at === keys.length) {
+      // No weight starts with the byte 255.
+      this.readBatch(isAbove && target !== '' ? `${target}\u00ff` : target);
+      at = 0;
+    }
+    this.key = this.keys[at] as string;
+    this.weight = (this.weights[at] ?? 0) + this.bonus;
+    this.next = at + 1;
+    this.stops += 1;
+    return true;
+  }
+
+  private readBatch(from: string): void {
+    const { word, effort } = this;
+    const { length } = this.keys;
+    const wanted = (this.stops - 1) * denseEntries >= length ? 2 * length : length >> 1;
+    const count = Math.max(batchEntries.min, Math.min(this.batchMax, wanted));
+    const [low, high] = [word + wordEnd + from, `${word}\u0001`];
+    const keys: string[] = [];
+    const weights: number[] = [];
+    let bytes = listBytes;
+    for (const cursor = this.entries.records(low, high).seek(low, true, high); keys.length < count; cursor.next()) {
+      const { memory, at } = cursor;
+      if (memory === null || compareKey(memory.data, at, high, 0) >= 0) break;
+      const weightAt = at + keyOffset + keyLengthAt(memory.data, at) - weightBytes;
+      const key = byteStringAt(memory.data, at + keyOffset + high.length, weightAt);
+      keys.push(key);
+      weights.push(memory.data.getUint16(weightAt));
+      bytes += heldRowBytes + key.length;
+    }
+    if (keys.length < count) keys.push(endKey);
+    effort.work += lookupWork + (bytes >> 6);
+    effort.examined += Math.ceil(keys.length / entriesPerWork);
+    effort.memoryBytes += bytes - this.bytes;
+    this.keys = keys;
+    this.weights = weights;
+    this.bytes = bytes;
+    this.stops = 0;
+  }
+}
+
+/** The rows that have a word with a prefix. The best such word counts, and the prefix as a whole word counts double. */
+export class PrefixPostings implements Postings {
+  key = '';
+  weight = 0;
+  private readonly entries: RecordMap<string>;
+  private readonly prefix: string;
+  private readonly effort: Effort;
+  private readonly lists = new Heap<Postings>((a, b) => a.key < b.key || (a.weight > b.weight && a.key === b.key));
+  /** Where the words that have no list yet begin, or null if there are none. */
+  private unlisted: string | null;
+
+  constructor(entries: RecordMap<string>, prefix: string, effort: Effort) {
+    this.entries = entries;
+    this.prefix = prefix;
+    this.effort = effort;
+    this.unlisted = prefix;
+  }
+
+  step(target: string, isAbove: boolean): boolean {
+    const { lists, unlisted } = this;
+    const { first } = lists;
+    if (unlisted !== null) this.addList(unlisted, target, isAbove);
+    else if (first === undefined || reaches(first.key, target, isAbove)) {
+      this.key = first?.key ?? endKey;
+      this.weight = first?.weight ?? 0;
+      return true;
+    } else {
+      first.step(target, isAbove);
+      if (first.key === endKey) lists.pop();
+      else lists.replaceFirst(first);
+      this.effort.work += (32 - Math.clz32(lists.size)) >> 1;
+    }
+    return false;
+  }
+
+  private addList(from: string, target: string, isAbove: boolean): void {
+    const { entries, prefix, effort } = this;
+    const entry = entries.ascend(from, afterPrefix(prefix)).key;
+    effort.work += lookupWork;
+    this.unlisted = null;
+    if (entry?.startsWith(prefix) !== true) return;
+    const word = entry.slice(0, entry.indexOf(wordEnd));
+    const bonus = word === prefix ? weightPerDoubling : 0;
+    const list = new WordPostings(entries, word, effort, batchEntries.maxInPrefix, bonus);
+    list.step(target, isAbove);
+    if (list.key !== endKey) this.lists.push(list);
+    this.unlisted = `${word}\u0001`;
+  }
+}
+
+/** The rows that are in all lists. Each list in turn skips to the highest row so far, so the shortest one decides the cost. */
+export class Intersection {
+  key: string;
+  /** The sum of the row's weights. */
+  score = 0;
+  private readonly lists: Postings[];
+  private turn = 0;
+  /** The lists that are known to have the row. */
+  private agreed = 0;
+  private isAbove = true;
+
+  constructor(lists: Postings[]) {
+    this.lists = lists;
+    this.key = lists.length === 0 ? endKey : '';
+  }
+
+  /** Requires the remaining rows to be in this list too. */
+  add(list: Postings): void {
+    this.lists.push(list);
+    this.agreed = 0;
+    this.score = 0;
+  }
+
+  /** Takes a short step. Returns true if that has found the next row. It must not be called once `key` is `endKey`. */
+  step(): boolean {
+    const { lists } = this;
+    const list = lists[this.turn] as Postings;
+    if (!list.step(this.key, this.isAbove)) return false;
+    if (this.isAbove || list.key !== this.key) {
+      this.key = list.key;
+      this.agreed = 0;
+      this.score = 0;
+    }
+    this.score += list.weight;
+    this.isAbove = ++this.agreed === lists.length;
+    this.turn = (this.turn + 1) % lists.length;
+    return this.isAbove && this.key !== endKey;
+  }
+}

@@ -1,0 +1,67 @@
+import { type KernelError, moveTableBytesMax, tablesPerTenantMax } from '@kimberlite/language';
+import { intKey, intOfKey } from '@kimberlite/language/packed';
+import type { Draft } from '../draft/draft.ts';
+import { foreignCursor } from '../rejections/reject-copy.ts';
+import type { TableState } from '../state/state.ts';
+import { forkBranch } from '../storage/collections/ordered-map.ts';
+import { dropMoveTables, ownMoveTable, putMoveRow, removeMoveRow } from './move-tables.ts';
+import { parseCursor } from './part-cursor.ts';
+
+// While a tenant is leaving, `$journal` numbers the keys of its changed rows. The first entry only marks how far the journal has
+// been trimmed. `$redefined` names each table whose definition has changed, and its rows' versions say when.
+
+/** Entries that one command removes one by one. */
+const trimmedEntriesMax = 4_096;
+/** Names in `$redefined`, including those of dropped tables. Each part reads them all. */
+export const redefinedTablesMax = 4_096;
+/** A copy may still have tables that the source has dropped. */
+export const copiedTablesMax = tablesPerTenantMax + redefinedTablesMax;
+
+export const lastSequence = ({ rows }: TableState): number => intOfKey(rows.descend().key ?? intKey(0));
+
+/** The journal has every entry after this one. */
+export const firstSequence = (journal: TableState): number => lastSequence(journal) - journal.rows.size + 1;
+
+export function beginJournal(draft: Draft, tenantId: number, sequence = 0): void {
+  dropMoveTables(draft, tenantId, ['$journal']);
+  putMoveRow(draft, ownMoveTable(draft, '$journal', tenantId), sequence, '', '');
+}
+
+/** Leaves every cursor before the journal's start, so that the tables are copied again. */
+function overflow(draft: Draft, tenantId: number): void {
+  dropMoveTables(draft, tenantId, ['$redefined']);
+  beginJournal(draft, tenantId, lastSequence(ownMoveTable(draft, '$journal', tenantId)) + 1);
+}
+
+/** A fork's writes are noted when the log applies them. */
+const keepsJournal = (draft: Draft, tenantId: number): boolean =>
+  draft.tenant(tenantId)?.move?.phase === 'leaving' && draft.edit.branch !== forkBranch;
+
+/** `textWork` is what the write took in text indexes. The target will have about the same. */
+export function noteChangedRow(draft: Draft, { tenantId, name }: TableState, key: string, textWork = 0): void {
+  if (!keepsJournal(draft, tenantId)) return;
+  const journal = ownMoveTable(draft, '$journal', tenantId);
+  putMoveRow(draft, journal, lastSequence(journal) + 1, name, key, textWork);
+  if (journal.rowBytes > moveTableBytesMax) overflow(draft, tenantId);
+}
+
+/** Call it when a table is altered or dropped, and when an index or projection of it is created, built or dropped. */
+export function noteRedefined(draft: Draft, tenantId: number, table: string): void {
+  if (!keepsJournal(draft, tenantId)) return;
+  const redefined = ownMoveTable(draft, '$redefined', tenantId);
+  putMoveRow(draft, redefined, 0, table, '');
+  if (redefined.rows.size > redefinedTablesMax) overflow(draft, tenantId);
+}
+
+/** Removes entries of a leaving tenant that a copy at this cursor no longer needs. */
+export function trimJournal(draft: Draft, tenantId: number, text: string): KernelError | undefined {
+  const cursor = parseCursor(text);
+  if (cursor === undefined || cursor.since !== draft.tenant(tenantId)?.move?.since) return foreignCursor(tenantId);
+  const journal = ownMoveTable(draft, '$journal', tenantId);
+  const [first, last] = [firstSequence(journal), lastSequence(journal)];
+  if (cursor.sequence > last) return foreignCursor(tenantId);
+  if (cursor.sequence === last) return void beginJournal(draft, tenantId, last);
+  const end = Math.min(cursor.sequence, first + trimmedEntriesMax);
+  for (let sequence = first; sequence < end; sequence++) removeMoveRow(draft, journal, intKey(sequence));
+  return undefined;
+}

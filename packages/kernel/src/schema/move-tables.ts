@@ -1,0 +1,110 @@
+import { Digest, intKey, keyPart, namedKey, tags, tenantKey } from '@kimberlite/language/packed';
+import type { Draft } from '../draft/draft.ts';
+import { digestEntity, part } from '../rows/entry-hash.ts';
+import { type MoveTableKind, moveTableColumns, moveTableKinds } from '../rows/internal-tables.ts';
+import { RowRecord } from '../rows/row-record.ts';
+import { tablePlain } from '../state/entry-digest.ts';
+import type { KernelState, TableState } from '../state/state.ts';
+import { newTable } from './schema.ts';
+
+// A move keeps its working data in hidden tables of tenant 0. Checkpoints, audits and savepoints therefore cover it, and the tenant's
+// quotas and the guard of its runs do not. The rows are outside the budget, because a full cluster is a reason to move a tenant.
+
+/** The places of `moveTableColumns`. */
+export const movePlaces = { sequence: 0, table: 1, textWork: 2, data: 3 } as const;
+
+const record = new RowRecord();
+const hash = new Digest();
+
+export const findMoveTable = (
+  { tables }: Pick<KernelState, 'tables'>,
+  kind: MoveTableKind,
+  tenantId: number,
+): TableState | undefined => tables.get(namedKey(0, kind + tenantId));
+
+/** The tenants in the phase `leaving`. It finds them by their journals, because a cluster can have very many finished moves. */
+export function leavingTenants({ tables }: Pick<KernelState, 'tables'>): number[] {
+  const prefix = `${tenantKey(0)}$journal`;
+  const found: number[] = [];
+  for (const at = tables.ascend(prefix); at.key?.startsWith(prefix) === true; at.next())
+    found.push(Number.parseInt(at.key.slice(prefix.length), 10));
+  return found;
+}
+
+/** The bytes of all moves' rows. They take disk space although the budget leaves them out. */
+export function moveTableBytes({ tables, moves }: Pick<KernelState, 'tables' | 'moves'>): number {
+  if (moves.size === 0) return 0;
+  const prefix = tenantKey(0);
+  let bytes = 0;
+  for (const at = tables.ascend(prefix); at.key?.startsWith(prefix) === true; at.next()) bytes += at.value.rowBytes;
+  return bytes;
+}
+
+/**
+ * Whether the tenant's data is of different ages, and may violate its constraints. Such a copy always has a table of fragments, which
+ * a decoder reads before that data.
+ */
+export const isUnfinishedCopy = (state: Pick<KernelState, 'tables'>, tenantId: number): boolean =>
+  findMoveTable(state, '$fragments', tenantId) !== undefined;
+
+/** The table as this draft may change it, created if it is missing. */
+export function ownMoveTable(draft: Draft, kind: MoveTableKind, tenantId: number): TableState {
+  const found = findMoveTable(draft, kind, tenantId);
+  if (found !== undefined) return draft.ownTable(found);
+  const keyPlaces = [kind === '$redefined' ? movePlaces.table : movePlaces.sequence];
+  const table = newTable({ tenantId: 0, name: kind + tenantId, columns: moveTableColumns, keyPlaces, created: 0 });
+  table.edit = draft.edit;
+  draft.tables = draft.tables.set(table.key, table, draft.edit);
+  draft.count(0, digestEntity(hash, part.table, table.key, tablePlain(table)));
+  draft.digest.add(hash);
+  return table;
+}
+
+/** Adds or replaces a row. `data` may be a byte string. */
+export function putMoveRow(
+  draft: Draft,
+  own: TableState,
+  sequence: number,
+  name: string,
+  data: string | Uint8Array,
+  textWork = 0,
+): void {
+  const key = own.inKey[movePlaces.sequence] ? intKey(sequence) : keyPart('text', false, name);
+  removeMoveRow(draft, own, key);
+  const writer = record.begin(draft.position, undefined);
+  writer.cell(sequence);
+  writer.cell(name);
+  writer.cell(textWork);
+  if (typeof data === 'string') {
+    writer.u8(tags.bytes);
+    writer.byteString(data);
+  } else writer.cell(data);
+  const bytes = record.seal(own.seed, key).countedBytes(draft.accounting);
+  own.rowBytes += bytes;
+  draft.changedBytes += bytes;
+  own.digest.add(record.hash);
+  draft.digest.add(record.hash);
+  own.rows = own.rows.put(key, writer.data, record.at, draft.edit);
+}
+
+export function removeMoveRow(draft: Draft, own: TableState, key: string): void {
+  const row = own.rows.get(key);
+  if (row === undefined) return;
+  own.rowBytes -= row.countedBytes(draft.accounting);
+  own.digest.subtract(hash.read(row.memory.data, row.to));
+  draft.digest.subtract(hash);
+  own.rows = own.rows.delete(key, draft.edit);
+}
+
+/** Drops those that exist. It costs nothing per row. */
+export function dropMoveTables(draft: Draft, tenantId: number, kinds: readonly MoveTableKind[] = moveTableKinds): void {
+  for (const kind of kinds) {
+    const table = findMoveTable(draft, kind, tenantId);
+    if (table === undefined) continue;
+    draft.tables = draft.tables.delete(table.key, draft.edit);
+    draft.count(0, -digestEntity(hash, part.table, table.key, tablePlain(table)));
+    draft.digest.subtract(hash);
+    draft.digest.subtract(table.digest);
+    draft.forget();
+  }
+}

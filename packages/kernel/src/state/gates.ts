@@ -1,0 +1,26 @@
+import type { KernelError } from '@kimberlite/language';
+import { tenantKey } from '@kimberlite/language/packed';
+import { tenantMoved } from '../rejections/reject-move.ts';
+import type { KernelState, TenantState } from './state.ts';
+
+// What a move or a freeze keeps a tenant from doing.
+
+/** Whether the cluster holds the tenant's data without serving it. */
+export const isAway = ({ move }: Pick<TenantState, 'move'>): boolean => move !== null && move.phase !== 'leaving';
+
+/** `TenantMoved`, if another cluster serves the tenant or is about to. */
+export function movedProblem({ moves }: Pick<KernelState, 'moves'>, tenantId: number): KernelError | undefined {
+  const record = moves.size === 0 ? undefined : moves.get(tenantKey(tenantId));
+  if (record?.cluster == null || record.phase === 'leaving' || record.phase === 'arrived') return undefined;
+  return tenantMoved(tenantId, record.cluster, record.endpoints);
+}
+
+/** The log time before which no timer, expiry or action of the tenant starts. It is infinite if only a command ends the wait. */
+export function heldUntil(tenant: TenantState | undefined): number {
+  if (tenant === undefined) return 0;
+  return tenant.isFrozen || isAway(tenant) ? Number.POSITIVE_INFINITY : (tenant.move?.fencedUntil ?? 0);
+}
+
+/** Whether the tenant's history and outcomes must stay as they are, because two clusters compare them. */
+export const isCompared = (tenant: Pick<TenantState, 'move'> | undefined, timestamp: number): boolean =>
+  tenant?.move != null && (isAway(tenant) || (tenant.move.fencedUntil ?? 0) > timestamp);

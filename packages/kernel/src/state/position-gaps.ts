@@ -1,0 +1,58 @@
+import { isHex128, isNatural } from '@kimberlite/base';
+import type { Plain } from '@kimberlite/language/packed';
+
+/** Positions above `last` and below `next` were skipped by a restore. They may have been issued by another cluster. */
+export type Gap = readonly [last: number, next: number];
+
+export interface Restored {
+  /** The id of the cluster that the latest restore created. Null if only the arrival of tenants has skipped positions. */
+  readonly cluster: string | null;
+  /** True until that cluster has chosen its first position. */
+  readonly isPending: boolean;
+  /** One for each restore in this state's history, ascending. An empty one may come first (see `skipPositions`). */
+  readonly gaps: readonly Gap[];
+}
+
+/** Bounds the state's header. Beyond it the two oldest gaps merge, which only refuses more positions. */
+export const gapsMax = 256;
+
+/** Merges the oldest gaps, so that at most `gapsMax` remain. */
+export function boundedGaps(gaps: readonly Gap[]): readonly Gap[] {
+  const excess = gaps.length - gapsMax;
+  const [first, last] = [gaps[0], gaps[excess]];
+  return excess > 0 && first && last ? [[first[0], last[1]], ...gaps.slice(excess + 1)] : gaps;
+}
+
+export const restoredPlain = ({ cluster, isPending, gaps }: Restored): Plain => [cluster, isPending, ...gaps];
+
+/** The inverse of `restoredPlain` for a state at `position`. Undefined if the value is malformed. */
+export function readRestored(value: Plain | undefined, position: number): Restored | undefined {
+  if (!Array.isArray(value)) return undefined;
+  const [cluster, isPending, ...pairs] = value as readonly Plain[];
+  const gaps = readGaps(pairs, position);
+  if (!isClusterOrNull(cluster) || typeof isPending !== 'boolean' || gaps === undefined) return undefined;
+  return cluster === null && (isPending || gaps.length !== 1) ? undefined : { cluster, isPending, gaps };
+}
+
+export const isClusterOrNull = (value: Plain | undefined): value is string | null =>
+  value === null || (typeof value === 'string' && isHex128(value));
+
+/** Undefined unless the gaps ascend, and end at or before `position`. */
+export function readGaps(pairs: readonly Plain[], position: number): readonly Gap[] | undefined {
+  if (pairs.length > gapsMax) return undefined;
+  const gaps: Gap[] = [];
+  for (const pair of pairs) {
+    if (!Array.isArray(pair) || pair.length !== 2) return undefined;
+    const [last, next] = pair as readonly Plain[];
+    if (!isNatural(last) || !isNatural(next)) return undefined;
+    if (last < (gaps.at(-1)?.[1] ?? 0) || next <= last || next > position) return undefined;
+    gaps.push([last, next]);
+  }
+  return gaps;
+}
+
+/** More than any cluster comes to, and few enough for thousands of restores, one after the other, within safe integers. */
+export const positionsOfOneCluster = 2 ** 40;
+
+/** The position behind which the cluster began that came to this one. */
+export const foundingPosition = (position: number): number => position - (position % positionsOfOneCluster);

@@ -1,0 +1,92 @@
+import {
+  compareKey,
+  compareRecords,
+  isAbsentAt,
+  type Memory,
+  type RecordCursor,
+  type RecordSource,
+  writeAbsent,
+} from '@kimberlite/language/packed';
+import { PageTree } from './page-tree.ts';
+
+/** Holds the record of the longest key. */
+const absent = new DataView(new ArrayBuffer(4_096));
+
+/** Makes a key absent in an overlay with these changes. */
+export function hide(changes: PageTree, key: string): void {
+  writeAbsent(absent, 0, key);
+  changes.put(key, absent, 0);
+}
+
+/** Another source as it would be with some records replaced or absent. It costs memory only for those records. */
+export class Overlay implements RecordSource {
+  readonly changes: PageTree;
+  foundAt = 0;
+  private readonly base: RecordSource;
+
+  constructor(base: RecordSource, changes = new PageTree()) {
+    this.base = base;
+    this.changes = changes;
+  }
+
+  find(key: string): Memory | null {
+    const changed = this.changes.find(key);
+    if (changed !== null) {
+      this.foundAt = this.changes.foundAt;
+      return isAbsentAt(changed.data, this.foundAt) ? null : changed;
+    }
+    const found = this.base.find(key);
+    this.foundAt = this.base.foundAt;
+    return found;
+  }
+
+  seek(bound: string | undefined, up: boolean, until?: string): RecordCursor {
+    return new MergingCursor(this.changes.seek(bound, up), this.base.seek(bound, up, until), up, until);
+  }
+}
+
+class MergingCursor implements RecordCursor {
+  memory: Memory | null = null;
+  at = 0;
+  private readonly changes: RecordCursor;
+  private readonly base: RecordCursor;
+  private readonly direction: 1 | -1;
+  private readonly until: string | undefined;
+  private current: RecordCursor;
+
+  constructor(changes: RecordCursor, base: RecordCursor, up: boolean, until: string | undefined) {
+    this.until = until;
+    this.changes = changes;
+    this.base = base;
+    this.direction = up ? 1 : -1;
+    this.current = base;
+    this.settle();
+  }
+
+  next(): void {
+    this.current.next();
+    this.settle();
+  }
+
+  private settle(): void {
+    const { changes, base } = this;
+    this.current = base;
+    for (; changes.memory !== null; changes.next()) {
+      const { data } = changes.memory;
+      const order =
+        base.memory === null ? -1 : this.direction * compareRecords(data, changes.at, base.memory.data, base.at);
+      if (order > 0) break;
+      // Otherwise every short range would pass over all the absent keys that follow it.
+      if (this.until !== undefined && this.direction * compareKey(data, changes.at, this.until, 0) > 0) {
+        this.memory = null;
+        return;
+      }
+      if (order === 0) base.next();
+      if (isAbsentAt(data, changes.at)) continue;
+      this.current = changes;
+      break;
+    }
+    this.memory = this.current.memory;
+    this.at = this.current.at;
+  }
+}

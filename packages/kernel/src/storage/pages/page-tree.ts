@@ -1,0 +1,251 @@
+import { assert } from '@kimberlite/base';
+import {
+  byteStringAt,
+  isAbsentAt,
+  keyAt,
+  keyOffset,
+  recordBytes,
+  type RecordCursor,
+  type RecordSource,
+} from '@kimberlite/language/packed';
+import type { Block } from './block.ts';
+import type { Base } from './origin.ts';
+import { PageDirectory } from './page-directory.ts';
+import { Page, pageLoads, sharedLength, slotBytes } from './page.ts';
+
+/** A page splits above this many bytes, unless it holds one record. */
+const pageBytesMax = 16_384;
+/** A page also splits above this many records, because an insert moves half of its slots. */
+const pageRecordsMax = 256;
+
+/**
+ * What a checkpoint writes for a change far from the previous one, beyond the size of its page: the leaves until their boundaries are
+ * the former ones again, and a share of the branches.
+ */
+const scatteredWriteBytes = 24_576;
+
+/**
+ * A high estimate of the existing bytes that checkpoints must write again because of all writes so far. Only its growth during a
+ * piece of work has a meaning. It depends on the cache, so nothing replicated may use it.
+ */
+export const rewritten = { bytes: 0 };
+
+const fits = (liveBytes: number, count: number): boolean =>
+  count < 2 || (liveBytes <= pageBytesMax && count <= pageRecordsMax);
+const isUnderfull = ({ liveBytes, count }: Page): boolean => 4 * liveBytes < pageBytesMax && 4 * count < pageRecordsMax;
+
+/**
+ * A mutable ordered map of records. Copies share pages until they change. Once the tree has a base, a read or write may have to
+ * load a page; if that throws, no record has changed.
+ */
+export class PageTree extends PageDirectory implements RecordSource {
+  foundAt = 0;
+  private lastIndex = 0;
+  /** The range of the page that the newest version last wrote, and the bytes of the tree that it has not counted in `rewritten`. */
+  private writtenLow: string | null = null;
+  private writtenHigh: string | undefined = undefined;
+  private uncountedBytes = 0;
+
+  find(key: string): Block | null {
+    const index = this.search(key);
+    if (index < 0) return null;
+    this.foundAt = this.lastPage.offset(index);
+    return this.lastPage.block;
+  }
+
+  seek(bound: string | undefined, up: boolean): RecordCursor {
+    const page = up ? this.pageAt(bound ?? '') : bound === '' ? this.pageAt('') : this.pageBelow(bound);
+    return new PageCursor(this, page, up ? page.countBelow(bound ?? '') : page.countBelow(bound) - 1, up);
+  }
+
+  /** The page whose range has the key. */
+  pageAt(key: string): Page {
+    const page = this.pages.floor(key);
+    if (page.usedAt !== pageLoads.count) page.usedAt = pageLoads.count;
+    return page.isGap ? (this.origin.base as Base).cache.load(this, `${key}\u0000`) : page;
+  }
+
+  /** The page whose range has the keys just below the bound. */
+  pageBelow(bound: string | undefined): Page {
+    let page = bound === undefined ? undefined : this.pages.floor(bound);
+    if (page === undefined || page.low === bound) page = this.pages.descend(bound).value;
+    page.usedAt = pageLoads.count;
+    return page.isGap ? (this.origin.base as Base).cache.load(this, bound) : page;
+  }
+
+  /** A checkpoint may store the version before, so the next one counts its pages again. */
+  beginVersion(): void {
+    this.writtenLow = null;
+    this.uncountedBytes = this.liveBytes;
+  }
+
+  /** Adds the leaves around a key that is about to be written to `rewritten`. */
+  countRewrite(key: string): void {
+    this.search(key);
+    const { lastPage: page, writtenLow: low, writtenHigh: high } = this;
+    if ((page.low === low && page.high === high) || this.uncountedBytes === 0) return;
+    const isNear = low !== null && page.low <= (high ?? page.low) && low <= (page.high ?? low);
+    const bytes = Math.min(this.uncountedBytes, page.liveBytes + (isNear ? 0 : scatteredWriteBytes));
+    this.writtenLow = page.low;
+    this.writtenHigh = page.high;
+    this.uncountedBytes -= bytes;
+    rewritten.bytes += bytes;
+  }
+
+  /** Stores a copy of the record at `from`, whose key is `key`. */
+  put(key: string, source: DataView, from: number): void {
+    const index = this.search(key);
+    const page = this.writablePage();
+    const { liveBytes, block } = page;
+    const sizeBytes = recordBytes(source, from);
+    if (index < 0) {
+      page.insert(~index, source, from, sizeBytes);
+      this.size += 1;
+    } else page.replace(index, source, from, sizeBytes);
+    if (page.block !== block) this.countResize(page, block);
+    this.countWrite(sizeBytes);
+    this.rebalance(page, page.liveBytes - liveBytes);
+  }
+
+  remove(key: string): void {
+    const index = this.search(key);
+    if (index < 0) return;
+    const page = this.writablePage();
+    const { liveBytes } = page;
+    page.remove(index);
+    this.size -= 1;
+    this.countWrite(liveBytes - page.liveBytes);
+    this.rebalance(page, page.liveBytes - liveBytes);
+  }
+
+  /** Writes a record of an undo log. It loads no page, so the caller must correct `size` and `liveBytes` if there is a base. */
+  restore(data: DataView, at: number): void {
+    const [key, { base }] = [keyAt(data, at), this.origin];
+    const gap = base === null ? null : this.pages.floor(key);
+    if (base !== null && gap?.isGap) {
+      const patched = base.cache.patch(this, gap, data, at);
+      this.replace([gap], [patched]);
+      this.countWrite(recordBytes(data, at));
+      if (!fits(patched.liveBytes, patched.count)) this.split(patched);
+    } else if (isAbsentAt(data, at)) this.remove(key);
+    else this.put(key, data, at);
+  }
+
+  private search(key: string): number {
+    if (key !== this.lastKey) {
+      // A function's run can be terminated in any call, so the result is assigned after the last one.
+      const page = this.pageAt(key);
+      this.lastIndex = page.search(key);
+      this.lastPage = page;
+      this.lastKey = key;
+    } else this.lastPage.usedAt = pageLoads.count;
+    return this.lastIndex;
+  }
+
+  /** The page of the last search, copied if it is shared. */
+  private writablePage(): Page {
+    let page = this.lastPage;
+    if (page.owner !== this.edit) {
+      page = new Page(this.edit, page.low, page.high, page.liveBytes, false).append(page, 0, page.count);
+      this.replace([this.lastPage], [page]);
+    }
+    if (page.generation !== this.generation) this.enterGeneration(page);
+    return page;
+  }
+
+  private countResize(page: Page, former: Block): void {
+    this.pageBytes += page.block.bytes.length - former.bytes.length;
+    this.report();
+  }
+
+  private rebalance(page: Page, growthBytes: number): void {
+    this.lastKey = null;
+    this.liveBytes += growthBytes;
+    if (!fits(page.liveBytes, page.count)) this.split(page);
+    else if (growthBytes < 0 && !(isUnderfull(page) && this.mergeWithNeighbour(page))) {
+      const { block } = page;
+      page.shrink();
+      if (page.block !== block) this.countResize(page, block);
+    }
+  }
+
+  /** Splits a page or gap into halves of about equal bytes, until all parts fit. */
+  private split(page: Page): void {
+    const { data, count, liveBytes, low, high, isGap } = page;
+    let middle = 0;
+    let leftBytes = 0;
+    for (; middle < count - 1; middle++) {
+      const sizeBytes = recordBytes(data, page.offset(middle)) + slotBytes;
+      if (middle > 0 && 2 * leftBytes + sizeBytes > liveBytes) break;
+      leftBytes += sizeBytes;
+    }
+    const at = page.offset(middle);
+    const shared = sharedLength(keyAt(data, page.offset(middle - 1)), keyAt(data, at));
+    // In a gap, the previous patch may be a deletion that reaches up to this key.
+    const separator = isGap ? keyAt(data, at) : byteStringAt(data, at + keyOffset, at + keyOffset + shared + 1);
+    const halves = [
+      new Page(this.edit, low, separator, leftBytes, isGap).append(page, 0, middle),
+      new Page(this.edit, separator, high, liveBytes - leftBytes, isGap).append(page, middle, count),
+    ];
+    this.replace([page], halves);
+    for (const half of halves) if (!fits(half.liveBytes, half.count)) this.split(half);
+  }
+
+  /** Returns false if neither neighbour is a page with space. An empty page merges with any page. */
+  private mergeWithNeighbour(page: Page): boolean {
+    const canTake = (other: Page | undefined): other is Page =>
+      other?.isGap === false && (page.count === 0 || fits(page.liveBytes + other.liveBytes, page.count + other.count));
+    const before = this.before(page);
+    const other = canTake(before) ? before : this.after(page);
+    if (!canTake(other)) return false;
+    if (other.owner === this.edit) other.forgetBefore(this.since);
+    const [left, right] = other === before ? [other, page] : [page, other];
+    const merged = new Page(this.edit, left.low, right.high, left.liveBytes + right.liveBytes, false);
+    this.replace([left, right], [merged.append(left, 0, left.count).append(right, 0, right.count)]);
+    if (merged.count === 0) this.mergeWithNeighbour(merged);
+    return true;
+  }
+}
+
+class PageCursor implements RecordCursor {
+  memory: Block | null = null;
+  at = 0;
+  private readonly tree: PageTree;
+  private readonly step: 1 | -1;
+  private page: Page;
+  private index = 0;
+  private stamp = 0;
+
+  constructor(tree: PageTree, page: Page, index: number, up: boolean) {
+    this.tree = tree;
+    this.step = up ? 1 : -1;
+    this.page = page;
+    this.moveTo(index);
+  }
+
+  next(): void {
+    assert(this.memory?.stamp === this.stamp, 'a cursor moves only while its page is unchanged');
+    this.moveTo(this.index + this.step);
+  }
+
+  /** Finds the next page by key, because any miss may change the directory. */
+  private moveTo(slot: number): void {
+    let { page } = this;
+    let index = slot;
+    while (index < 0 || index >= page.count) {
+      const bound = this.step > 0 ? page.high : page.low;
+      if (bound === undefined || bound === '') {
+        this.memory = null;
+        return;
+      }
+      page = this.step > 0 ? this.tree.pageAt(bound) : this.tree.pageBelow(bound);
+      // If the previous page has been evicted, this one may include some of its keys.
+      index = page.countBelow(bound) - (this.step > 0 ? 0 : 1);
+    }
+    this.at = page.offset(index);
+    this.page = page;
+    this.index = index;
+    this.memory = page.block;
+    this.stamp = page.block.stamp;
+  }
+}

@@ -1,0 +1,394 @@
+import { assert } from '@kimberlite/base';
+import { compareKey, copyRange, keyAt, keyLengthAt, keyOffset, recordBytes } from '@kimberlite/language/packed';
+import type { Edit } from '../collections/ordered-map.ts';
+import { Block, blockBytes, releaseBlock, takeBlock } from './block.ts';
+
+// A page holds the records of one key range. Records fill its block from the front, in order of arrival. Slots fill it from
+// the back, in key order. A slot holds a record's offset and four bytes of its key, so that a search rarely reads a record.
+// The block is resized to fit, which keeps memory proportional to the data for any record size.
+//
+// A slot also marks what has changed, so that eviction and checkpoints need not compare the page with the tree's base. From the
+// top, its second word holds the low 8 bits of a generation, two flags and the offset. A mark may overstate a change or its
+// generation, which costs only work.
+
+export const slotBytes = 8;
+/** Allows 4 MiB. A page holds at most three large records: one of the base, one patch, and one that splits it. */
+const offsetMask = 0x3fffff;
+/** The record was written. */
+const writtenFlag = 0x400000;
+/** Keys between this record and the next were deleted. */
+const clearedFlag = 0x800000;
+const generationShift = 24;
+
+/** The heap that a page takes with its block, its least key and its entries in the directory and the cache. */
+const pageObjectBytes = 768;
+/** The block of all gaps without patches. */
+const noBlock = /* @__PURE__ */ new Block(slotBytes);
+
+/** The pages that all caches have loaded. It is the clock for `usedAt`. */
+export const pageLoads = { count: 0 };
+
+/** The keys from `low` up to but not including `high`. Undefined is above all keys. */
+export interface KeyRange {
+  readonly low: string;
+  readonly high: string | undefined;
+}
+
+export const isBelow = (key: string, high: string | undefined): boolean => high === undefined || key < high;
+export const lesser = (a: string | undefined, b: string | undefined): string | undefined =>
+  a !== undefined && isBelow(a, b) ? a : b;
+
+export function sharedLength(a: string, b: string): number {
+  let length = 0;
+  while (length < a.length && length < b.length && a.charCodeAt(length) === b.charCodeAt(length)) length++;
+  return length;
+}
+
+/** A record with the generations of its two marks, or 0. */
+export interface MarkedRecord {
+  readonly data: DataView;
+  readonly at: number;
+  readonly written: number;
+  cleared: number;
+}
+
+const cacheLineBytes = 64;
+/** Keeps the compiler from removing the reads of a prefetch. */
+const prefetched = { bits: 0 };
+
+/** Free bytes given to a resized page, so that it is not resized again by the next write. */
+const withSlack = (liveBytes: number): number => liveBytes + Math.min(liveBytes >> 4, 1_024);
+
+/** Four bytes of the key after `skip`, as a signed integer with the same order. */
+function headOfKey(key: string, skip: number): number {
+  let head = 0;
+  for (let i = skip; i < skip + 4; i++) head = (head << 8) | (i < key.length ? key.charCodeAt(i) : 0);
+  return head ^ 0x80000000;
+}
+
+function headOfRecord(data: DataView, at: number, skip: number): number {
+  const length = keyLengthAt(data, at);
+  if (skip + 4 <= length) return data.getInt32(at + keyOffset + skip) ^ 0x80000000;
+  let head = 0;
+  for (let i = skip; i < skip + 4; i++) head = (head << 8) | (i < length ? data.getUint8(at + keyOffset + i) : 0);
+  return head ^ 0x80000000;
+}
+
+export class Page implements KeyRange {
+  /** The tree with this token may change the page in place. Other trees copy it first. */
+  readonly owner: Edit;
+  /** A gap has only patches to the base's records in its range (see segments/patches.ts), and never changes. */
+  readonly isGap: boolean;
+  usedAt = pageLoads.count;
+  /** At least that of every mark. Writes are marked with it. */
+  generation: number;
+  readonly low: string;
+  readonly high: string | undefined;
+  /** Leading bytes that all keys in the page's range share. */
+  readonly skip: number;
+  block: Block;
+  /** The block's view and the offset of slot 0, repeated here to save a search two memory accesses. */
+  data: DataView;
+  private firstSlot: number;
+  count = 0;
+  /** Bytes of the current records and their slots. */
+  liveBytes: number;
+  /** End of the records, including replaced and removed ones. */
+  private used = 0;
+  /** Hints for `guess`: the first head, and the distance to the last. The distance is 0 while guessing fails. */
+  private firstHead = 0;
+  private headSpan = 0;
+  /** The generation in which keys before the first record were deleted, or 0. */
+  private startCleared: number;
+  private forgottenBefore: number;
+
+  constructor(owner: Edit, low: string, high: string | undefined, liveBytes: number, isGap: boolean) {
+    // Fields lie in memory in the order of their first assignment. Those that a lookup needs come first, then those of a write.
+    this.isGap = isGap;
+    this.skip = sharedLength(low, high ?? '');
+    this.block = isGap && liveBytes === 0 ? noBlock : takeBlock(isGap ? liveBytes : withSlack(liveBytes));
+    this.data = this.block.data;
+    this.firstSlot = this.block.bytes.length - slotBytes;
+    this.owner = owner;
+    this.generation = 0;
+    this.liveBytes = 0;
+    this.low = low;
+    this.high = high;
+    this.startCleared = 0;
+    this.forgottenBefore = 1;
+  }
+
+  get memoryBytes(): number {
+    return this.block === noBlock ? 0 : this.firstSlot + slotBytes + pageObjectBytes + this.low.length;
+  }
+
+  /** Offers the block for reuse. No tree may have the page any more. */
+  release(): void {
+    if (this.block !== noBlock) releaseBlock(this.block);
+  }
+
+  /** The offset of the record in this slot. */
+  offset(index: number): number {
+    return this.word(index) & offsetMask;
+  }
+
+  keyAt(index: number): string {
+    return keyAt(this.data, this.offset(index));
+  }
+
+  /** The number of records below a key that is in the page's range or ends it. */
+  countBelow(key: string | undefined): number {
+    if (key === undefined || key === this.high || this.count === 0) return this.count;
+    const found = key === this.low ? 0 : this.search(key);
+    return found < 0 ? ~found : found;
+  }
+
+  /** The generation in which the record was written, or 0. */
+  writtenIn(index: number): number {
+    return this.markedIn(index, writtenFlag);
+  }
+
+  /** The generation in which keys between this record and the next were deleted, or 0. The index may be -1. */
+  clearedIn(index: number): number {
+    return index < 0 ? this.startCleared : this.markedIn(index, clearedFlag);
+  }
+
+  /** Removes the marks of earlier generations, which would look recent again after 256 more. */
+  forgetBefore(generation: number): void {
+    if (this.forgottenBefore === generation) return;
+    this.forgottenBefore = generation;
+    if (this.startCleared < generation) this.startCleared = 0;
+    for (let index = this.generation === 0 ? this.count : 0; index < this.count; index++) {
+      const marked = this.markedIn(index, writtenFlag | clearedFlag);
+      if (marked > 0 && marked < generation) this.setWord(index, this.offset(index));
+    }
+  }
+
+  private markedIn(index: number, flags: number): number {
+    const word = this.word(index);
+    return (word & flags) === 0 ? 0 : this.generation - ((this.generation - (word >>> generationShift)) & 255);
+  }
+
+  private markCleared(index: number, generation: number): void {
+    if (index < 0) this.startCleared = generation;
+    else
+      this.setWord(
+        index,
+        (this.word(index) & (offsetMask | writtenFlag)) | clearedFlag | (generation << generationShift),
+      );
+  }
+
+  private word(index: number): number {
+    return this.data.getInt32(this.firstSlot - index * slotBytes + 4, true);
+  }
+
+  private setWord(index: number, word: number): void {
+    this.data.setInt32(this.firstSlot - index * slotBytes + 4, word, true);
+  }
+
+  /** The slot of a key in the page's range. If it is absent, the complement (`~`) of the slot that it would get. */
+  search(key: string): number {
+    const head = headOfKey(key, this.skip);
+    const guessed = this.guess(head);
+    if (guessed >= 0) {
+      // Such records mostly lie in key order too, so the cache misses for the record can overlap that for its slot.
+      const { data } = this;
+      const sizeBytes = (this.used / this.count) | 0;
+      prefetched.bits = data.getUint8(guessed * sizeBytes) | data.getUint8((guessed + 1) * sizeBytes - 1);
+      if (compareKey(data, this.offset(guessed), key, this.skip) === 0) return guessed;
+    }
+    const index = this.bisect(key, head);
+    if (index >= 0) this.learnSpacing(head, index);
+    return index;
+  }
+
+  /** The slot that the head has if keys are evenly spaced, as serial ids are, or -1. It spares reading the other slots. */
+  private guess(head: number): number {
+    if (this.headSpan === 0) return -1;
+    const index = (((head - this.firstHead) * (this.count - 1)) / (this.headSpan >>> 0) + 0.5) | 0;
+    return index < this.count ? index : -1;
+  }
+
+  private learnSpacing(head: number, index: number): void {
+    const { data, firstSlot, count } = this;
+    this.firstHead = data.getInt32(firstSlot, true);
+    this.headSpan = (data.getInt32(firstSlot - (count - 1) * slotBytes, true) - this.firstHead) | 0;
+    if (this.guess(head) !== index) this.headSpan = 0;
+  }
+
+  private bisect(key: string, head: number): number {
+    const { data, firstSlot, skip } = this;
+    let low = 0;
+    let high = this.count;
+    if (skip === 0 && high > 0) {
+      // In the first and last page heads rarely differ, and keys that rise over time arrive and leave at the ends.
+      if (compareKey(data, this.offset(high - 1), key, 0) < 0) return ~high;
+      if (compareKey(data, this.offset(0), key, 0) === 0) return 0;
+    } else this.prefetch();
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      const slot = firstSlot - middle * slotBytes;
+      const other = data.getInt32(slot, true);
+      const order =
+        other < head ? -1 : other > head ? 1 : compareKey(data, data.getInt32(slot + 4, true) & offsetMask, key, skip);
+      if (order === 0) return middle;
+      if (order < 0) low = middle + 1;
+      else high = middle;
+    }
+    return ~low;
+  }
+
+  /** Reads every cache line of the slots. These misses overlap, whereas those of a binary search follow one another. */
+  private prefetch(): void {
+    const { data, firstSlot } = this;
+    let bits = data.getUint8(Math.min(this.used, firstSlot));
+    for (let at = firstSlot - (this.count - 1) * slotBytes; at <= firstSlot; at += cacheLineBytes)
+      bits |= data.getUint8(at);
+    prefetched.bits = bits;
+  }
+
+  insert(index: number, source: DataView, from: number, sizeBytes: number): void {
+    if (this.freeBytes() < sizeBytes + slotBytes) this.resize(this.liveBytes + sizeBytes + slotBytes);
+    const { data, block, firstSlot, used } = this;
+    const slot = firstSlot - index * slotBytes;
+    const lastSlot = firstSlot - (this.count - 1) * slotBytes;
+    if (index < this.count) block.bytes.copyWithin(lastSlot - slotBytes, lastSlot, slot + slotBytes);
+    copyRange(data, used, source, from, sizeBytes);
+    data.setInt32(slot, headOfRecord(source, from, this.skip), true);
+    // The record divides the keys between its neighbours, and deleted ones may lie on either side.
+    const cleared = index > 0 ? this.word(index - 1) & clearedFlag : this.startCleared > 0 ? clearedFlag : 0;
+    data.setInt32(slot + 4, used | writtenFlag | cleared | (this.generation << generationShift), true);
+    this.used += sizeBytes;
+    this.liveBytes += sizeBytes + slotBytes;
+    this.count += 1;
+    block.stamp += 1;
+  }
+
+  /** Replaces a record with one that has the same key. */
+  replace(index: number, source: DataView, from: number, sizeBytes: number): void {
+    const word = this.word(index);
+    let at = word & offsetMask;
+    const oldBytes = recordBytes(this.data, at);
+    if (sizeBytes > oldBytes) {
+      if (this.freeBytes() < sizeBytes) {
+        this.remove(index);
+        this.insert(index, source, from, sizeBytes);
+        return;
+      }
+      at = this.used;
+      this.used += sizeBytes;
+    }
+    this.setWord(index, at | writtenFlag | (word & clearedFlag) | (this.generation << generationShift));
+    copyRange(this.data, at, source, from, sizeBytes);
+    this.liveBytes += sizeBytes - oldBytes;
+    this.block.stamp += 1;
+  }
+
+  remove(index: number): void {
+    const { block, firstSlot } = this;
+    this.liveBytes -= recordBytes(this.data, this.offset(index)) + slotBytes;
+    this.count -= 1;
+    this.markCleared(index - 1, this.generation);
+    const lastSlot = firstSlot - this.count * slotBytes;
+    if (index < this.count) block.bytes.copyWithin(lastSlot + slotBytes, lastSlot, firstSlot - index * slotBytes);
+    block.stamp += 1;
+  }
+
+  /** Moves to a smaller block once a quarter of this one is unused. */
+  shrink(): void {
+    const sizeBytes = this.firstSlot + slotBytes;
+    if (4 * this.liveBytes < 3 * sizeBytes && blockBytes(withSlack(this.liveBytes)) < sizeBytes) {
+      this.resize(this.liveBytes);
+    }
+  }
+
+  /** Appends the records of the source's slots `from` to `to`. Their keys are above all others, and they fit. */
+  append(source: Page, from: number, to: number): this {
+    const cleared = source.clearedIn(from - 1);
+    this.generation = Math.max(this.generation, source.generation);
+    if (cleared > 0) this.markCleared(this.count - 1, this.generation);
+    this.appendSlots(source.data, source.firstSlot, from, to, source.skip);
+    return this;
+  }
+
+  /** Gives a new page its records, which ascend and fit. */
+  fill(records: readonly MarkedRecord[], startCleared: number): this {
+    this.startCleared = startCleared;
+    this.generation = startCleared;
+    let run = this.data;
+    let runFrom = 0;
+    let runBytes = 0;
+    for (const { data, at, written, cleared } of records) {
+      if (data !== run || at !== runFrom + runBytes) {
+        copyRange(this.data, this.used - runBytes, run, runFrom, runBytes);
+        run = data;
+        runFrom = at;
+        runBytes = 0;
+      }
+      const sizeBytes = recordBytes(data, at);
+      const generation = Math.max(written, cleared);
+      const flags = (written > 0 ? writtenFlag : 0) | (cleared > 0 ? clearedFlag : 0);
+      this.addSlot(headOfRecord(data, at, this.skip), flags | (generation << generationShift), sizeBytes);
+      this.generation = Math.max(this.generation, generation);
+      runBytes += sizeBytes;
+    }
+    copyRange(this.data, this.used - runBytes, run, runFrom, runBytes);
+    return this;
+  }
+
+  private addSlot(head: number, marks: number, sizeBytes: number): void {
+    const slot = this.firstSlot - this.count * slotBytes;
+    this.data.setInt32(slot, head, true);
+    this.data.setInt32(slot + 4, this.used | marks, true);
+    this.used += sizeBytes;
+    this.liveBytes += sizeBytes + slotBytes;
+    this.count += 1;
+  }
+
+  private appendSlots(source: DataView, firstSlot: number, from: number, to: number, sourceSkip: number): void {
+    const { data, skip } = this;
+    // Records that are adjacent in the source are copied together.
+    let runFrom = 0;
+    let runBytes = 0;
+    for (let index = from; index < to; index++) {
+      const sourceSlot = firstSlot - index * slotBytes;
+      const word = source.getInt32(sourceSlot + 4, true);
+      const at = word & offsetMask;
+      if (at !== runFrom + runBytes) {
+        copyRange(data, this.used - runBytes, source, runFrom, runBytes);
+        runFrom = at;
+        runBytes = 0;
+      }
+      const sizeBytes = recordBytes(source, at);
+      const head = skip === sourceSkip ? source.getInt32(sourceSlot, true) : headOfRecord(source, at, skip);
+      this.addSlot(head, word & ~offsetMask, sizeBytes);
+      runBytes += sizeBytes;
+    }
+    assert(this.freeBytes() >= 0, 'appended records fit into the page');
+    copyRange(data, this.used - runBytes, source, runFrom, runBytes);
+  }
+
+  private freeBytes(): number {
+    return this.firstSlot - (this.count - 1) * slotBytes - this.used;
+  }
+
+  /** Moves the current records to a block that fits `liveBytes`. */
+  private resize(liveBytes: number): void {
+    const { block, firstSlot, count, used } = this;
+    this.block = takeBlock(withSlack(liveBytes));
+    this.data = this.block.data;
+    this.firstSlot = this.block.bytes.length - slotBytes;
+    const slotsBytes = count * slotBytes;
+    if (used + slotsBytes === this.liveBytes) {
+      const slotsAt = slotBytes - slotsBytes;
+      copyRange(this.data, 0, block.data, 0, used);
+      copyRange(this.data, this.firstSlot + slotsAt, block.data, firstSlot + slotsAt, slotsBytes);
+    } else {
+      this.count = 0;
+      this.used = 0;
+      this.liveBytes = 0;
+      this.appendSlots(block.data, firstSlot, 0, count, this.skip);
+    }
+    releaseBlock(block);
+  }
+}

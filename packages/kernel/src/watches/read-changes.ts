@@ -1,0 +1,244 @@
+import type { Result } from '@kimberlite/base';
+import {
+  type Change,
+  type ChangeFilter,
+  type ChangePlace,
+  changesExaminedMax,
+  type ChangesRead,
+  changesReadBytesMax,
+  type Column,
+  type KernelError,
+  type Row,
+  type StoredRow,
+  type Where,
+} from '@kimberlite/language';
+import { messagesTable } from '@kimberlite/language/mutations';
+import { namedKey, tenantKey } from '@kimberlite/language/packed';
+import { digestOf } from '@kimberlite/language/queries';
+import { type ExpectedTypes, showRow } from '@kimberlite/language/values';
+import { compileWhere, type Readable } from '../conditions/compile-where.ts';
+import type { Predicate } from '../conditions/predicate.ts';
+import type { ChangeView } from '../history/change-chunk.ts';
+import { changesOf } from '../history/change-log.ts';
+import { anyTable, type Channel, channelOf, trimmedThrough } from '../history/trimmed-channels.ts';
+import { sliceMissesMax } from '../query/plan/effort.ts';
+import { type ColumnsHash, columnsHash } from '../rows/entry-hash.ts';
+import { typesProblem } from '../schema/expected-types.ts';
+import { resumeAfterLost } from '../state/lost-positions.ts';
+import { layoutOf } from '../state/make-table.ts';
+import type { KernelState, TableState } from '../state/state.ts';
+import { segmentReads } from '../storage/segments/page-cache.ts';
+import { type ChangeMatcher, changeMatcher } from './change-matcher.ts';
+
+const hashesOfReferences = new WeakMap<TableState['references'], number>();
+
+function referencesHash(references: TableState['references']): number {
+  const hash = hashesOfReferences.get(references) ?? digestOf(references.map((reference) => ({ ...reference })));
+  hashesOfReferences.set(references, hash);
+  return hash;
+}
+
+type Gone = Extract<ChangesRead, { readonly type: 'gone' }>;
+
+/** Consecutive changes of a tenant, and the place after them. */
+export interface ChangeSlice {
+  readonly type: 'slice';
+  readonly changes: readonly ChangeView[];
+  readonly next: ChangePlace;
+}
+
+/**
+ * The place from which a reader of `channel` continues: `from`, or the log's floor if the reader has lost nothing below it.
+ * A null channel stands for every change.
+ */
+function resumeAt(
+  state: KernelState,
+  tenantId: number,
+  channel: Channel | null,
+  from: ChangePlace,
+): ChangePlace | Gone {
+  // This replica has not reached that position yet.
+  if (from.through >= state.position) return from;
+  const tenant = state.tenants.get(tenantKey(tenantId));
+  if (tenant === undefined) return { type: 'gone', oldest: null };
+  const log = state.changes.get(tenantKey(tenantId));
+  const floor = log?.floor ?? tenant.created;
+  const trimmed = log?.trimmed ?? null;
+  const lostThrough = trimmed === null || channel === null ? floor : trimmedThrough(trimmed, channel);
+  const isFromBeginning = from.through === 0 && lostThrough === tenant.created;
+  if (from.through < lostThrough && !isFromBeginning) return { type: 'gone', oldest: floor };
+  const resume = resumeAfterLost(state, tenantId, log, from.through);
+  if (resume !== null) return { type: 'gone', oldest: resume };
+  return from.through < floor && floor > tenant.created ? { through: floor, taken: 0 } : from;
+}
+
+/** Reads a tenant's next changes of every kind, with bounded work. */
+export function sliceChanges(state: KernelState, tenantId: number, from: ChangePlace): ChangeSlice | Gone {
+  const changes: ChangeView[] = [];
+  if (from.through >= state.position) return { type: 'slice', changes, next: from };
+  let place = resumeAt(state, tenantId, null, from);
+  if ('type' in place) return place;
+  const log = state.changes.get(tenantKey(tenantId));
+  let bytes = 0;
+  // The last change that was taken is read again, for its position.
+  let skipped = Math.max(0, from.taken - 1);
+  let last = 0;
+  let readsEnd = Number.POSITIVE_INFINITY;
+  for (const change of log === undefined ? [] : changesOf(log, from.through, skipped)) {
+    if (skipped < from.taken) {
+      skipped += 1;
+      last = change.position;
+      continue;
+    }
+    if (change.position !== last && last !== 0) place = { through: last, taken: 0 };
+    if (changes.length >= changesExaminedMax || bytes >= changesReadBytesMax || segmentReads.count >= readsEnd) {
+      return { type: 'slice', changes, next: place };
+    }
+    last = change.position;
+    place = { through: last - 1, taken: place.taken + 1 };
+    bytes += (change.before?.countedBytes(1) ?? 0) + (change.after?.countedBytes(1) ?? 0);
+    bytes += columnsBytes(change, changes.at(-1));
+    // The misses of finding the first change do not count, because every slice may have them.
+    if (changes.length === 0) readsEnd = segmentReads.count + sliceMissesMax;
+    changes.push(change);
+  }
+  return { type: 'slice', changes, next: { through: state.position, taken: 0 } };
+}
+
+/** For each change, the columns that its table has now. A change of a dropped table keeps its own. */
+export function currentColumns(
+  { tables }: KernelState,
+  changes: readonly ChangeView[],
+): readonly (readonly Column[])[] {
+  const byName = new Map<string, TableState | undefined>();
+  return changes.map(({ tenantId, table: name, position, columns }) => {
+    if (!byName.has(name)) byName.set(name, tables.get(namedKey(tenantId, name)));
+    const table = byName.get(name);
+    return table !== undefined && table.created < position ? table.columns : columns;
+  });
+}
+
+type Matchers = WeakMap<readonly Column[], ChangeMatcher | null>;
+
+/** One filter's view of a tenant's changes. */
+export class ChangeReading {
+  readonly tenantId: number;
+  /** The table whose changes it wants, or null for all. Messages are changes of an internal table. */
+  readonly table: string | null;
+  /** The work of one call of `wants`, in the units of `Working`. It is known after the first call. */
+  testWork = 1;
+  private readonly where: Where | undefined;
+  private readonly types: ExpectedTypes | undefined;
+  private readonly channel: Channel;
+  /** Weak, because each AlterTable makes new columns, which may take a megabyte. Null if `where` is invalid for them. */
+  private matchers: Matchers | undefined;
+  /** The same for changes that are older than the table's columns, which have this hash. */
+  private older: { readonly hash: ColumnsHash; readonly matchers: Matchers } | undefined;
+
+  constructor({ tenantId, table, where, topic, inbox, types }: ChangeFilter) {
+    this.types = types;
+    this.tenantId = tenantId;
+    this.table = (topic ?? inbox) === undefined ? table : messagesTable;
+    if (topic !== undefined) [this.where, this.channel] = [{ topic }, channelOf('topic', topic)];
+    else if (inbox !== undefined) [this.where, this.channel] = [{ inbox }, channelOf('inbox', inbox)];
+    else [this.where, this.channel] = [where, table === null ? anyTable : channelOf('table', table)];
+  }
+
+  /** Reads the next batch, with bounded work. `ChangeRouter` does the same for many readings at once. */
+  next(state: KernelState, from: ChangePlace): ChangesRead {
+    const place = this.resume(state, from);
+    const slice = 'type' in place ? place : sliceChanges(state, this.tenantId, place);
+    if (slice.type === 'gone') return slice;
+    const current = currentColumns(state, slice.changes);
+    const changes = slice.changes.filter((change, i) => this.wants(change, current[i])).map(showChange);
+    // Return matching changes first. A replica that lags behind the reader has an older schema, so it must not report
+    // that the filter is invalid.
+    const message = changes.length === 0 && slice.next.through === state.position ? this.misfit(state) : null;
+    return message === null ? { type: 'changes', changes, next: slice.next } : { type: 'unfit', message };
+  }
+
+  /** The place at which reading continues after `from`, unless changes for this filter may be lost. */
+  resume(state: KernelState, from: ChangePlace): ChangePlace | Gone {
+    return resumeAt(state, this.tenantId, this.channel, from);
+  }
+
+  /** `current` is the change's entry in `currentColumns`. */
+  wants(change: ChangeView, current: readonly Column[] = change.columns): boolean {
+    const { table, where } = this;
+    if (table === null ? change.table === messagesTable : change.table !== table) return false;
+    if (where === undefined || change.change === 'drop') return true;
+    const matcher = this.matcherFor(change.columns, current);
+    if (matcher === null) return false;
+    const { before, after } = change;
+    return (before !== null && matcher.matches(before)) || (after !== null && matcher.matches(after));
+  }
+
+  compile({ columns, places }: Pick<Readable, 'columns' | 'places'>): Result<Predicate, KernelError> {
+    return compileWhere({ tenantId: this.tenantId, name: this.table ?? '', columns, places }, this.where ?? {});
+  }
+
+  /** Builds the test for changes with these columns, of a table that now has the columns `current`. */
+  newMatcher(columns: readonly Column[], current: readonly Column[]): ChangeMatcher | null {
+    return changeMatcher(layoutOf(columns), layoutOf(current), (layout) => {
+      const compiled = this.compile(layout);
+      return compiled.ok ? compiled.value : null;
+    });
+  }
+
+  /** A number that changes with the watched table's columns, references and projections. It is 0 if there is no such table. */
+  schemaVersion(state: KernelState): number {
+    const table = this.tableIn(state);
+    if (table === undefined) return 0;
+    let version = columnsHash(table.columns).a;
+    if (table.references.length > 0) version = (version + referencesHash(table.references)) % 2 ** 32;
+    for (const key of table.projections)
+      version = (31 * version + (state.projections.get(key)?.created ?? 0)) % 2 ** 32;
+    return version;
+  }
+
+  /** Why `where` is invalid for the table as it is now, or null. */
+  misfit(state: KernelState): string | null {
+    const table = this.tableIn(state);
+    const compiled = table && this.compile(table);
+    const problem =
+      compiled?.ok === false ? compiled.error : this.types && typesProblem(state, this.tenantId, this.types);
+    if (problem === undefined) return null;
+    return `its where filter is no longer valid for the table and must be changed: ${problem.message}`;
+  }
+
+  private tableIn({ tables }: KernelState): TableState | undefined {
+    const { tenantId, table } = this;
+    return table === null || table === messagesTable ? undefined : tables.get(namedKey(tenantId, table));
+  }
+
+  private olderMatchers(current: readonly Column[]): Matchers {
+    const hash = columnsHash(current);
+    if (this.older?.hash !== hash) this.older = { hash, matchers: new WeakMap() };
+    return this.older.matchers;
+  }
+
+  private matcherFor(columns: readonly Column[], current: readonly Column[]): ChangeMatcher | null {
+    const matchers: Matchers = columns === current ? (this.matchers ??= new WeakMap()) : this.olderMatchers(current);
+    const known = matchers.get(columns);
+    if (known !== undefined) return known;
+    const matcher = this.newMatcher(columns, current);
+    matchers.set(columns, matcher);
+    this.testWork = 1 + (matcher?.extraWork ?? 0);
+    return matcher;
+  }
+}
+
+export function showChange(view: ChangeView): Change {
+  const { position, timestamp, session, table, change, columns, before, after } = view;
+  const show = (row: StoredRow | null): Row | null => row && showRow(columns, row);
+  return { position, timestamp, session, table, change, before: show(before), after: show(after), columns };
+}
+
+/**
+ * Bytes that a change is sent with besides its rows: its columns if they differ from the previous change's, and the defaults
+ * of columns that are newer than its row. Those may be far longer than the row.
+ */
+function columnsBytes({ before, columns }: ChangeView, last: ChangeView | undefined): number {
+  const isOlder = before !== null && before.cellCount < columns.length;
+  return isOlder || last?.columns !== columns ? columnsHash(columns).bytes : 0;
+}

@@ -1,0 +1,2 @@
+export * from './change-entries.ts';
+export * from './mutation-codec.ts';

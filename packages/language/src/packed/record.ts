@@ -1,0 +1,152 @@
+// A record is the unit that pages and undo logs store:
+//   u16 key length and flags · key · u32 value length · value · 16-byte hash, if flagged
+// Keys are byte strings (see key.ts). The bytes from the key to the end of the value are what a row's hash covers,
+// and what a checkpoint holds of it.
+
+/** The record marks a key that has no value. Only overlays, gaps and undo logs hold such records. */
+const absentFlag = 0x8000;
+/** A hash follows the value. */
+export const hashedFlag = 0x4000;
+const keyLengthMask = 0x3fff;
+
+/** Bytes before the key, and between the key and the value. */
+export const keyOffset = 2;
+export const valueLengthBytes = 4;
+export const hashBytes = 16;
+
+export const keyLengthAt = (data: DataView, at: number): number => data.getUint16(at) & keyLengthMask;
+export const isAbsentAt = (data: DataView, at: number): boolean => (data.getUint16(at) & absentFlag) !== 0;
+export const isHashedAt = (data: DataView, at: number): boolean => (data.getUint16(at) & hashedFlag) !== 0;
+export const valueAt = (data: DataView, at: number): number =>
+  at + keyOffset + keyLengthAt(data, at) + valueLengthBytes;
+
+export function valueEnd(data: DataView, at: number): number {
+  const from = valueAt(data, at);
+  return from + data.getInt32(from - valueLengthBytes);
+}
+
+export const recordBytes = (data: DataView, at: number): number =>
+  valueEnd(data, at) - at + (isHashedAt(data, at) ? hashBytes : 0);
+
+/** Bytes that become text in one call: its arguments are on the stack. */
+const textChunkBytes = 4_096;
+
+/** Argument lists for short strings, by length. One call gives a flat string, which compares much faster than a joined one. */
+const unitLists = Array.from({ length: 129 }, (_, length) => Array.from({ length }, () => 0));
+
+/** The bytes as a string of one code unit each. */
+export function byteStringAt(data: DataView, from: number, to: number): string {
+  if (to - from === 8) return eightBytes(data.getInt32(from), data.getInt32(from + 4));
+  const units = unitLists[to - from];
+  if (units !== undefined) {
+    for (let i = 0; i < units.length; i++) units[i] = data.getUint8(from + i);
+    return Reflect.apply(String.fromCharCode, null, units);
+  }
+  let text = '';
+  for (let at = from; at < to; at += textChunkBytes) {
+    const part = new Uint8Array(data.buffer, data.byteOffset + at, Math.min(textChunkBytes, to - at));
+    text += Reflect.apply(String.fromCharCode, null, part);
+  }
+  return text;
+}
+
+/** Two 32-bit words as a big-endian byte string. */
+export function eightBytes(high: number, low: number): string {
+  return String.fromCharCode(
+    high >>> 24,
+    (high >>> 16) & 255,
+    (high >>> 8) & 255,
+    high & 255,
+    low >>> 24,
+    (low >>> 16) & 255,
+    (low >>> 8) & 255,
+    low & 255,
+  );
+}
+
+export const keyAt = (data: DataView, at: number): string =>
+  byteStringAt(data, at + keyOffset, at + keyOffset + keyLengthAt(data, at));
+
+/** Writes a byte string, and returns the offset after it. */
+export function writeByteString(data: DataView, at: number, text: string): number {
+  for (let i = 0; i < text.length; i++) data.setUint8(at + i, text.charCodeAt(i));
+  return at + text.length;
+}
+
+/** Writes the record that marks a key as absent. */
+export function writeAbsent(data: DataView, at: number, key: string): void {
+  data.setUint16(at, key.length | absentFlag);
+  data.setUint32(writeByteString(data, at + keyOffset, key), 0);
+}
+
+/** Negative if the record's key is less than `key`. Their first `equal` bytes are known to match. */
+export function compareKey(data: DataView, at: number, key: string, equal: number): number {
+  const length = keyLengthAt(data, at);
+  const shared = Math.min(length, key.length);
+  for (let i = equal; i < shared; i++) {
+    const difference = data.getUint8(at + keyOffset + i) - key.charCodeAt(i);
+    if (difference !== 0) return difference;
+  }
+  return length - key.length;
+}
+
+/** Negative if the first record's key is less than the second's. */
+export function compareRecords(data: DataView, at: number, other: DataView, otherAt: number): number {
+  const length = keyLengthAt(data, at);
+  const otherLength = keyLengthAt(other, otherAt);
+  const end = keyOffset + Math.min(length, otherLength);
+  for (let i = keyOffset; i < end; i++) {
+    const difference = data.getUint8(at + i) - other.getUint8(otherAt + i);
+    if (difference !== 0) return difference;
+  }
+  return length - otherLength;
+}
+
+/** Up to this many bytes, a loop is faster than creating the two views that a native copy needs. */
+const loopBytesMax = 256;
+
+/** Copies between ranges that do not overlap. */
+export function copyRange(target: DataView, at: number, source: DataView, from: number, length: number): void {
+  if (length > loopBytesMax) {
+    const range = new Uint8Array(source.buffer, source.byteOffset + from, length);
+    new Uint8Array(target.buffer, target.byteOffset + at, length).set(range);
+    return;
+  }
+  if (length < 8) {
+    for (let i = 0; i < length; i++) target.setUint8(at + i, source.getUint8(from + i));
+    return;
+  }
+  // The last step may overlap the one before it.
+  for (let next = 0; next < length; next += 8) {
+    const i = Math.min(next, length - 8);
+    target.setInt32(at + i, source.getInt32(from + i, true), true);
+    target.setInt32(at + i + 4, source.getInt32(from + i + 4, true), true);
+  }
+}
+
+/** Memory that holds records. `stamp` changes whenever a record in it may have moved or changed. */
+export interface Memory {
+  readonly bytes: Uint8Array;
+  readonly data: DataView;
+  readonly stamp: number;
+}
+
+/** A position among records in key order. It is valid until their map next changes or its cache is trimmed. */
+export interface RecordCursor {
+  /** Null past the end. */
+  readonly memory: Memory | null;
+  readonly at: number;
+  next(): void;
+}
+
+/** Records in key order. */
+export interface RecordSource {
+  /** The memory that holds the key's record, at `foundAt`; null if there is none. */
+  find(key: string): Memory | null;
+  readonly foundAt: number;
+  /**
+   * Ascends from the first key at or above `bound`, or descends from the last key below it. Undefined: no bound. The cursor
+   * may end once it has passed `until`.
+   */
+  seek(bound: string | undefined, up: boolean, until?: string): RecordCursor;
+}

@@ -1,0 +1,316 @@
+import { features, isNatural, isWellFormed, nestingMax, requestBodyBytesMax } from '@kimberlite/base';
+import { PackedWriter, tags } from '../packed/packed.ts';
+import { columnsMax, conditionsMax } from '../limits/limits.ts';
+import type { Unknowns } from '../validation/validate-value.ts';
+import { isRecord } from '../values/canonical-json.ts';
+import { writeScalar } from '../packed/packed-fields.ts';
+import {
+  itemPosition,
+  type Member,
+  type Members,
+  positions,
+  membersAt,
+  shapeDefinitionBytes,
+  shapesPerCallMax,
+} from './members.ts';
+import type { PreparedShape } from './prepare-shape.ts';
+import { close, currentRoots, type Heading, openList, openRecord, type Step } from './shape-trie.ts';
+import { operatorRules } from '../queries/operators.ts';
+
+// Checks a data command or query and packs its values in one pass:
+//   call: tenant id i64 · item
+//   item: index of its shape in the heading u8 · the values of its members
+//   list: count u16 · items
+// It accepts only what `validate` accepts. For anything else the caller uses `validate`, which words the error.
+
+/** Leaves space in a request for the tags around the call. */
+const expandedBytesMax = requestBodyBytesMax - 64;
+/** Steps of one constant or `where`. It ends the walk of an object that contains itself. */
+const stepsMax = 16 * conditionsMax;
+/** The same for the records within one item. A valid `with` has fewer members. */
+const nestedMembersMax = 512;
+const placeholder = 1;
+
+const { hasOwnProperty } = Object.prototype;
+
+/** A shape with a list of commands stands for at least one, and a shape with `call` has no lists. */
+const isNeedlessList = (item: Unknowns, name: string, value: unknown): boolean =>
+  Array.isArray(value) &&
+  value.length === 0 &&
+  (name === 'if' ? item['call'] : name === 'commands' ? (item['call'] ?? item['result']) : undefined) !== undefined;
+
+/** Writes one call at a time. Its fields describe the latest. */
+export class CallWriter {
+  readonly values = new PackedWriter();
+  /** The size of the call with each shape written out at each use, which is what bounds a request. */
+  expandedBytes = 0;
+  /** The first protocol version that accepts the call. */
+  since = 0;
+  private readonly shapes: PreparedShape[] = [];
+  private shapeCount = 0;
+  private roots = currentRoots();
+  private tenantId = 0;
+  private takesWhere = true;
+  private stepsLeft = 0;
+  private membersLeft = 0;
+
+  /**
+   * Returns the heading of an unvalidated command, or null if it is invalid or has no shape. `idempotencyId` replaces the
+   * command's own. Without `takesWhere`, a command with conditions has no shape. A getter may throw.
+   */
+  writeCommand(command: unknown, idempotencyId: unknown, takesWhere: boolean): Heading | null {
+    return this.write(command, positions.alone, idempotencyId, takesWhere);
+  }
+
+  /** The same for a query. */
+  writeQuery(query: unknown): Heading | null {
+    return this.write(query, positions.query, undefined, true);
+  }
+
+  /** The same for a `KeyRead` with a plain key. */
+  writeGet(get: unknown): Heading | null {
+    return this.write(get, positions.get, undefined, true);
+  }
+
+  /** Writes only the operands of a `where`, and returns the end of its steps. Null if it has no shape. */
+  writeWhere(from: Step, where: unknown): Step | null {
+    this.values.reset();
+    this.stepsLeft = stepsMax;
+    return this.where(from, where, 0);
+  }
+
+  private write(call: unknown, position: number, idempotencyId: unknown, takesWhere: boolean): Heading | null {
+    if (!isRecord(call)) return null;
+    const { tenantId } = call;
+    if (!isNatural(tenantId) || tenantId === 0) return null;
+    this.tenantId = tenantId;
+    this.takesWhere = takesWhere;
+    this.roots = currentRoots();
+    this.shapeCount = 0;
+    this.since = features['shaped-calls'];
+    this.expandedBytes = 0;
+    this.values.reset().i64(tenantId);
+    if (this.item(call, position, idempotencyId) === null) return null;
+    this.expandedBytes += this.values.length;
+    let step = this.roots.headings;
+    for (let i = 0; i < this.shapeCount; i++) step = step.to(this.shapes[i]);
+    return step.heading();
+  }
+
+  private item(item: unknown, position: number, idempotencyId?: unknown): PreparedShape | null {
+    if (!isRecord(item)) return null;
+    this.membersLeft = nestedMembersMax;
+    const indexAt = this.values.length;
+    this.values.u8(0);
+    const { shapes } = this.roots;
+    const end =
+      position === positions.row
+        ? this.fields(shapes.to('row'), item, true)
+        : position === positions.get
+          ? this.keyRead(shapes, item)
+          : this.members(shapes, item, position, idempotencyId);
+    const shape = end === null || end === shapes ? null : end.shape();
+    if (shape === null || (shape.positions & position) === 0) return null;
+    let index = 0;
+    while (index < this.shapeCount && this.shapes[index] !== shape) index++;
+    if (index === shapesPerCallMax) return null;
+    if (index === this.shapeCount) {
+      this.shapes[this.shapeCount++] = shape;
+      this.expandedBytes += shapeDefinitionBytes;
+      if (shape.since > this.since) this.since = shape.since;
+    }
+    this.values.bytes[indexAt] = index;
+    this.expandedBytes += shape.useBytes;
+    return this.expandedBytes + this.values.length > expandedBytesMax ? null : shape;
+  }
+
+  /** The most frequent call has fixed members, which need no lookup. */
+  private keyRead(from: Step, { table, key, select }: Unknowns): Step | null {
+    if (typeof table !== 'string' || !isRecord(key)) return null;
+    const step = this.fields(from.to('type').to('Get').to('table').to(table).to('key'), key, true);
+    if (step === null || select === undefined) return step;
+    return this.member(step, membersAt(positions.get), 'select', select, undefined);
+  }
+
+  private members(from: Step, item: Unknowns, position: number, idempotencyId: unknown): Step | null {
+    const { type } = item;
+    const known = membersAt(position);
+    let step: Step | null = from;
+    if (position === positions.query) {
+      if (type !== undefined) return null;
+      step = from.to('type').to('Query');
+    }
+    if (idempotencyId !== undefined) step = this.member(step, known, 'idempotencyId', idempotencyId, type);
+    for (const name in item) {
+      if (step === null) return null;
+      if (!hasOwnProperty.call(item, name)) continue;
+      const value = name === 'type' ? type : item[name];
+      if (value === undefined || (idempotencyId !== undefined && name === 'idempotencyId')) continue;
+      if (isNeedlessList(item, name, value)) continue;
+      if (name !== 'tenantId') step = this.member(step, known, name, value, type);
+      else if (value !== this.tenantId || position === positions.precondition || position === positions.read)
+        return null;
+    }
+    return step;
+  }
+
+  private member(before: Step, known: Members, name: string, value: unknown, type: unknown): Step | null {
+    const member = known.get(name);
+    if (member === undefined) return null;
+    const step = before.to(name);
+    this.stepsLeft = stepsMax;
+    switch (member.kind) {
+      case 'constant':
+        return this.constant(step, value, 0);
+      case 'fields':
+        return isRecord(value) ? this.fields(step, value, member.takesNull) : null;
+      case 'where':
+        return this.takesWhere ? this.where(step, value, 0) : null;
+      case 'tenant':
+        return value === this.tenantId ? step.to(placeholder) : null;
+      case 'record':
+        return isRecord(value) ? this.record(step, value, member.members) : value === true ? step.to(value) : null;
+      case 'json':
+        return typeof value !== 'bigint' && !(value instanceof Uint8Array) && this.value(value, 0)
+          ? step.to(placeholder)
+          : null;
+      case 'list':
+        return this.list(value, member, itemPosition(name, type)) ? step.to(openList).to(close) : null;
+      case 'value':
+        return member.accepts(value, type) && this.value(value, 0) ? step.to(member.placeholder) : null;
+    }
+  }
+
+  private record(from: Step, record: Unknowns, known: Members): Step | null {
+    let step: Step | null = from.to(openRecord);
+    for (const name in record) {
+      if (step === null || --this.membersLeft < 0) return null;
+      if (hasOwnProperty.call(record, name)) step = this.member(step, known, name, record[name], undefined);
+    }
+    return step?.to(close) ?? null;
+  }
+
+  private constant(from: Step, value: unknown, depth: number): Step | null {
+    if (typeof value === 'string' || typeof value === 'boolean' || isNatural(value)) return from.to(value);
+    if (depth > 1) return null;
+    if (!isRecord(value)) return this.each(from, value, (at, item) => this.constant(at, item, depth + 1));
+    let step: Step | null = from.to(openRecord);
+    for (const name in value) {
+      if (step === null || --this.stepsLeft < 0) return null;
+      if (hasOwnProperty.call(value, name)) step = this.constant(step.to(name), value[name], depth + 1);
+    }
+    return step?.to(close) ?? null;
+  }
+
+  private fields(from: Step, fields: Unknowns, takesNull: boolean): Step | null {
+    let step = from.to(openRecord);
+    let count = 0;
+    for (const name in fields) {
+      if (!hasOwnProperty.call(fields, name)) continue;
+      const value = fields[name];
+      if (++count > columnsMax || (value === null && !takesNull) || !this.value(value, 0)) return null;
+      step = step.to(name).to(placeholder);
+    }
+    return step.to(close);
+  }
+
+  private list(items: unknown, { countMin, countMax }: Member & { kind: 'list' }, position: number): boolean {
+    const count = Array.isArray(items) ? items.length : -1;
+    if (count < countMin || count > countMax) return false;
+    this.values.u16(count);
+    let conditions = 0;
+    for (let i = 0; i < count; i++) {
+      const shape = this.item((items as readonly unknown[])[i], position);
+      if (shape === null) return false;
+      conditions += shape.conditions;
+    }
+    return conditions <= conditionsMax;
+  }
+
+  /** Walks a `where` or any part of it. The shape's validation checks the structure. */
+  private where(from: Step, where: unknown, depth: number): Step | null {
+    if (!isRecord(where) || depth > nestingMax) return null;
+    let step: Step | null = from.to(openRecord);
+    for (const name in where) {
+      if (step === null || --this.stepsLeft < 0) return null;
+      if (!hasOwnProperty.call(where, name)) continue;
+      const value = where[name];
+      step = step.to(name);
+      if (name === 'not') step = this.where(step, value, depth + 1);
+      else if (name === 'and' || name === 'or')
+        step = this.each(step, value, (at, item) => this.where(at, item, depth + 1));
+      else step = isRecord(value) ? this.operators(step, value, depth) : this.operand(step, value);
+    }
+    return step?.to(close) ?? null;
+  }
+
+  private operators(from: Step, operators: Unknowns, depth: number): Step | null {
+    let step: Step | null = from.to(openRecord);
+    for (const name in operators) {
+      if (step === null || --this.stepsLeft < 0) return null;
+      if (!hasOwnProperty.call(operators, name)) continue;
+      const value = operators[name];
+      const { length } = this.values;
+      const rules = operatorRules(name);
+      // Each length is a shape of its own, so long lists would only crowd out the others.
+      if (rules?.isList && Array.isArray(value) && value.length > conditionsMax) return null;
+      step = step.to(name);
+      if (name === 'ignoreCase') step = typeof value === 'boolean' ? step.to(value) : null;
+      else if (name === 'some' || name === 'none') step = this.where(step, value, depth + 1);
+      else if (rules?.isList) step = this.each(step, value, (at, item) => this.operand(at, item));
+      else step = this.operand(step, value);
+      if (this.values.length - length > (rules?.lengthMax ?? Infinity)) return null;
+    }
+    return step?.to(close) ?? null;
+  }
+
+  private each(from: Step, items: unknown, write: (step: Step, item: unknown) => Step | null): Step | null {
+    if (!Array.isArray(items)) return null;
+    let step: Step | null = from.to(openList);
+    for (let i = 0; i < items.length && step !== null; i++) step = --this.stepsLeft < 0 ? null : write(step, items[i]);
+    return step?.to(close) ?? null;
+  }
+
+  private operand(step: Step, value: unknown): Step | null {
+    const isScalar = typeof value !== 'object' || value === null || value instanceof Uint8Array;
+    return isScalar && this.value(value, 0) ? step.to(placeholder) : null;
+  }
+
+  /** Writes a value, unless it is invalid or too large. Within a list or record, only JSON is valid. */
+  private value(value: unknown, depth: number): boolean {
+    const { values } = this;
+    if (typeof value === 'number') {
+      if (!Number.isFinite(value)) return false;
+    } else if (typeof value === 'string') {
+      if (!this.fits(value.length) || !isWellFormed(value)) return false;
+    } else if (typeof value === 'bigint') {
+      if (depth > 0 || BigInt.asIntN(64, value) !== value) return false;
+    } else if (value instanceof Uint8Array) {
+      if (depth > 0 || !this.fits(value.length)) return false;
+    } else if (value !== null && typeof value !== 'boolean') return depth < nestingMax && this.json(value, depth + 1);
+    writeScalar(values, value);
+    return true;
+  }
+
+  private fits(bytes: number): boolean {
+    return this.values.length + bytes <= expandedBytesMax;
+  }
+
+  private json(value: unknown, depth: number): boolean {
+    const { values } = this;
+    const names = isRecord(value) ? Object.keys(value).sort() : null;
+    const count = names?.length ?? (Array.isArray(value) ? value.length : -1);
+    if (count < 0 || !this.fits(count)) return false;
+    values.u8(names === null ? tags.list : tags.record);
+    values.u32(count);
+    for (let i = 0; i < count; i++) {
+      const name = names === null ? i : (names[i] as string);
+      if (typeof name === 'string') {
+        if (name === '__proto__' || !this.fits(name.length) || !isWellFormed(name)) return false;
+        values.text(name);
+      }
+      if (!this.value((value as Unknowns)[name], depth)) return false;
+    }
+    return true;
+  }
+}

@@ -1,0 +1,274 @@
+import { isInForce, ok, protocolVersion, type Result } from '@kimberlite/base';
+import { isRecord } from '../values/canonical-json.ts';
+import type { Command, CommandType } from '../commands/command.ts';
+import { commandDefinitions, commandsIn, version1Quotas } from '../commands/command-definitions.ts';
+import type { KernelError } from '../commands/error.ts';
+import { changeBytesMax, keyColumnsMax, retainSecondsMax } from '../limits/limits.ts';
+import { checkAlterations } from './validate-alter.ts';
+import { checkInvoke } from './validate-call.ts';
+import { checkClaimKey } from './validate-claim.ts';
+import { checkChecks, checkReferences } from './validate-constraints.ts';
+import { checkColumns, checkPrimaryKey } from './validate-schema.ts';
+import { checkDefinition } from './validate-projection.ts';
+import { checkQuery } from './validate-query.ts';
+import { checkRevokeTokens } from './validate-revocation.ts';
+import { checkTable } from './validate-row-command.ts';
+import { checkTransaction, partChecks } from './validate-transaction.ts';
+import {
+  checkIdempotencyId,
+  checkMembers,
+  checkName,
+  checkNames,
+  checkTenantId,
+  checkTitle,
+  checkWhole,
+  invalid,
+  type Unknowns,
+} from './validate-value.ts';
+import { checkWithTypes } from './validate-types.ts';
+import { checkFreezeTenant, checkMoveTenant } from './validate-move.ts';
+
+type Checked = Result<Command, KernelError>;
+/** The options that several commands share. */
+type Base = { idempotencyId?: string; ifNotExists?: true; ifExists?: true };
+
+const quotaNames = [...version1Quotas, 'idempotencyWindow'] as const;
+
+function checkCreateTenant(value: Unknowns, base: Base): Checked {
+  const tenantId = checkTenantId(value['tenantId']);
+  if (!tenantId.ok) return tenantId;
+  const name = checkTitle(value['name'], 'name');
+  if (!name.ok) return name;
+  const quotas: { [Name in (typeof quotaNames)[number]]?: number } = {};
+  for (const quota of quotaNames) {
+    if (value[quota] === undefined) continue;
+    const limit = checkWhole(value[quota], quota, 1, Number.MAX_SAFE_INTEGER);
+    if (!limit.ok) return limit;
+    quotas[quota] = limit.value;
+  }
+  const { imported = false } = value;
+  if (typeof imported !== 'boolean') return invalid('imported', ['flag', imported]);
+  const options = { ...base, ...quotas, ...(imported && { imported }) };
+  return ok({ type: 'CreateTenant', tenantId: tenantId.value, name: name.value, ...options });
+}
+
+function checkCreateTable(value: Unknowns, base: Base, version: number): Checked {
+  const at = checkTable(value);
+  if (!at.ok) return at;
+  const columns = checkColumns(value['columns'], 'columns', version);
+  if (!columns.ok) return columns;
+  const primaryKey = checkNames(value['primaryKey'], 'primaryKey', keyColumnsMax);
+  if (!primaryKey.ok) return primaryKey;
+  const sound = checkPrimaryKey(columns.value, primaryKey.value);
+  if (!sound.ok) return sound;
+  const references = value['references'] === undefined ? undefined : checkReferences(value['references'], 'references');
+  if (references?.ok === false) return references;
+  const conditions = value['checks'] === undefined ? undefined : checkChecks(value['checks'], 'checks', version);
+  if (conditions?.ok === false) return conditions;
+  return ok({
+    type: 'CreateTable',
+    ...at.value,
+    columns: columns.value,
+    primaryKey: primaryKey.value,
+    ...(references && { references: references.value }),
+    ...(conditions && { checks: conditions.value }),
+    ...base,
+  });
+}
+
+function checkCreateIndex(value: Unknowns, base: Base): Checked {
+  const at = checkTable(value);
+  if (!at.ok) return at;
+  const index = checkName(value['index'], 'index');
+  if (!index.ok) return index;
+  // `search: [...]` is short for these columns with `search: true`.
+  const list = Array.isArray(value['search']) && value['columns'] === undefined ? 'search' : 'columns';
+  const search = list === 'search' || (value['search'] ?? false);
+  if (typeof search !== 'boolean') return invalid('search', ['rule', 'must be a list in place of columns, or true']);
+  const columns = checkNames(value[list], list, keyColumnsMax);
+  if (!columns.ok) return columns;
+  const unique = value['unique'] ?? false;
+  if (typeof unique !== 'boolean') return invalid('unique', ['unique', unique]);
+  const { ignoreCase = false } = value;
+  if (typeof ignoreCase !== 'boolean') return invalid('ignoreCase', ['flag', ignoreCase]);
+  if (search && (unique || ignoreCase))
+    return invalid(unique ? 'unique' : 'ignoreCase', ['rule', 'does not apply to a text index; remove it']);
+  const { partialFolding = false } = value;
+  if (typeof partialFolding !== 'boolean') return invalid('partialFolding', ['flag', partialFolding]);
+  if (partialFolding && !ignoreCase) return invalid('partialFolding', ['rule', 'needs ignoreCase; remove it']);
+  const folding = { ...(ignoreCase && { ignoreCase }), ...(partialFolding && { partialFolding }) };
+  const settings = { unique, ...folding, ...(search && { search }) };
+  return ok({ type: 'CreateIndex', ...at.value, index: index.value, columns: columns.value, ...settings, ...base });
+}
+
+function checkCreateProjection(value: Unknowns, base: Base, version: number): Checked {
+  const at = checkTable(value);
+  if (!at.ok) return at;
+  const projection = checkName(value['projection'], 'projection');
+  if (!projection.ok) return projection;
+  const definition = checkDefinition(value, version);
+  if (!definition.ok) return definition;
+  return ok({
+    type: 'CreateProjection',
+    ...at.value,
+    projection: projection.value,
+    ...definition.value,
+    ...base,
+  });
+}
+
+function checkSetQuota(value: Unknowns, base: Base, version: number): Checked {
+  const tenantId = checkTenantId(value['tenantId']);
+  if (!tenantId.ok) return tenantId;
+  const quotas: { [Name in (typeof quotaNames)[number]]?: number | null } = {};
+  for (const quota of quotaNames) {
+    if (value[quota] === undefined) continue;
+    const limit = value[quota] === null ? ok(null) : checkWhole(value[quota], quota, 1, Number.MAX_SAFE_INTEGER);
+    if (!limit.ok) return limit;
+    quotas[quota] = limit.value;
+  }
+  if (Object.keys(quotas).length === 0)
+    return invalid('', ['emptyQuota', (isInForce('tenant-limits', version) ? quotaNames : version1Quotas).join(', ')]);
+  return ok({ type: 'SetQuota', tenantId: tenantId.value, ...quotas, ...base });
+}
+
+function checkSetRetention(value: Unknowns, base: Base, version: number): Checked {
+  const tenantId = checkTenantId(value['tenantId']);
+  if (!tenantId.ok) return tenantId;
+  const bound = (name: 'retainBytes' | 'retainSeconds', most: number): Result<number | null, KernelError> =>
+    (value[name] ?? null) === null ? ok(null) : checkWhole(value[name], name, 0, most);
+  const retainBytes = bound(
+    'retainBytes',
+    isInForce('tenant-limits', version) ? Number.MAX_SAFE_INTEGER : changeBytesMax,
+  );
+  if (!retainBytes.ok) return retainBytes;
+  const retainSeconds = bound('retainSeconds', retainSecondsMax);
+  if (!retainSeconds.ok) return retainSeconds;
+  const bounds = { retainBytes: retainBytes.value, retainSeconds: retainSeconds.value };
+  return ok({ type: 'SetRetention', tenantId: tenantId.value, ...bounds, ...base });
+}
+
+/** `{ type: "Query", query: {…} }`, or the query's members beside the type. */
+function checkQueryCommand(value: Unknowns, version: number): Checked {
+  const { type: _type, query: nested, ...flat } = value;
+  if (nested !== undefined && Object.keys(flat).length > 0) {
+    return invalid('query', ['twoQueries']);
+  }
+  const query = checkQuery(nested ?? flat, version);
+  return query.ok ? ok({ type: 'Query', query: query.value }) : query;
+}
+
+function checkDeleteTenant(value: Unknowns, base: Base): Checked {
+  const tenantId = checkTenantId(value['tenantId']);
+  return tenantId.ok ? ok({ type: 'DeleteTenant', tenantId: tenantId.value, ...base }) : tenantId;
+}
+
+function checkAlterTable(value: Unknowns, base: Base, version: number): Checked {
+  const at = checkTable(value);
+  if (!at.ok) return at;
+  const alterations = checkAlterations(value, version);
+  return alterations.ok ? ok({ type: 'AlterTable', ...at.value, ...alterations.value, ...base }) : alterations;
+}
+
+function checkDropTable(value: Unknowns, base: Base): Checked {
+  const at = checkTable(value);
+  return at.ok ? ok({ type: 'DropTable', ...at.value, ...base }) : at;
+}
+
+function checkDropIndex(value: Unknowns, base: Base): Checked {
+  const tenantId = checkTenantId(value['tenantId']);
+  if (!tenantId.ok) return tenantId;
+  const index = checkName(value['index'], 'index');
+  return index.ok ? ok({ type: 'DropIndex', tenantId: tenantId.value, index: index.value, ...base }) : index;
+}
+
+function checkDropProjection(value: Unknowns, base: Base): Checked {
+  const tenantId = checkTenantId(value['tenantId']);
+  if (!tenantId.ok) return tenantId;
+  const name = checkName(value['projection'], 'projection');
+  return name.ok ? ok({ type: 'DropProjection', tenantId: tenantId.value, projection: name.value, ...base }) : name;
+}
+
+function checkSetBudget(value: Unknowns, base: Base): Checked {
+  const budgetBytes = checkWhole(value['budgetBytes'], 'budgetBytes', 1, Number.MAX_SAFE_INTEGER);
+  return budgetBytes.ok ? ok({ type: 'SetBudget', budgetBytes: budgetBytes.value, ...base }) : budgetBytes;
+}
+
+/** Each check receives a command that has no unknown members. */
+const checks: Readonly<Record<CommandType, (value: Unknowns, base: Base, version: number) => Checked>> = {
+  ...partChecks,
+  CreateTenant: checkCreateTenant,
+  DeleteTenant: checkDeleteTenant,
+  CreateTable: checkCreateTable,
+  AlterTable: checkAlterTable,
+  DropTable: checkDropTable,
+  CreateIndex: checkCreateIndex,
+  DropIndex: checkDropIndex,
+  CreateProjection: checkCreateProjection,
+  DropProjection: checkDropProjection,
+  Transaction: checkTransaction,
+  Query: (value, _, version) => checkQueryCommand(value, version),
+  Checkpoint: (_, base) => ok({ type: 'Checkpoint', ...base }),
+  Compact: (_, base) => ok({ type: 'Compact', ...base }),
+  SetBudget: checkSetBudget,
+  SetQuota: checkSetQuota,
+  SetRetention: checkSetRetention,
+  RevokeTokens: checkRevokeTokens,
+  ClaimKey: checkClaimKey,
+  Invoke: checkInvoke,
+  MoveTenant: checkMoveTenant,
+  FreezeTenant: checkFreezeTenant,
+};
+
+function checkBase({ idempotencyId, ifNotExists, ifExists }: Unknowns): Result<Base, KernelError> {
+  const base: Base = {};
+  if (idempotencyId !== undefined) {
+    const id = checkIdempotencyId(idempotencyId);
+    if (!id.ok) return id;
+    base.idempotencyId = id.value;
+  }
+  // No command has both.
+  const name = ifExists === undefined ? 'ifNotExists' : 'ifExists';
+  const flag = ifExists === undefined ? ifNotExists : ifExists;
+  if (flag === true) base[name] = flag;
+  return flag === undefined || typeof flag === 'boolean' ? ok(base) : invalid(name, ['flag', flag]);
+}
+
+/** `types` covers a whole call, so it is not among the members that a command also has in a transaction. */
+const takesTypes = (type: CommandType): boolean =>
+  type === 'Transaction' || type === 'Schedule' || commandDefinitions[type].rows !== 'none';
+
+function check(value: unknown, version: number): Checked {
+  if (!isRecord(value)) return invalid('', ['command', value]);
+  const type = value['type'] as CommandType;
+  const commands = commandsIn(version);
+  const allowed = commands.get(type);
+  if (allowed === undefined) return invalid('type', ['commandType', [...commands.keys()].join(', '), type]);
+  if (type === 'Query' && value['idempotencyId'] !== undefined) {
+    return invalid('idempotencyId', ['queryIdempotencyId']);
+  }
+  if (value['types'] !== undefined && isInForce('definitions', version) && takesTypes(type))
+    return checkWithTypes(value, (others) => check(others, version));
+  const known = checkMembers(value, '', allowed);
+  if (!known.ok) return known;
+  const base = checkBase(value);
+  return base.ok ? checks[type](value, base.value, version) : base;
+}
+
+/**
+ * Validates and normalises an untrusted command. Idempotent, and never throws. Checks that need the schema (column
+ * types, existence, uniqueness) run when the command is applied, after consensus.
+ */
+export function validate(value: unknown): Result<Command, KernelError> {
+  return validateInVersion(value, protocolVersion);
+}
+
+/** Like `validate`, but rejects what came after protocol `version`, exactly as a release of that version does. */
+export function validateInVersion(value: unknown, version: number): Result<Command, KernelError> {
+  try {
+    return check(value, version);
+  } catch {
+    // Only a getter or a proxy throws here, and neither is data.
+    return invalid('', ['unreadable']);
+  }
+}
