@@ -128,6 +128,6 @@ export const segments: readonly Canary[] = [
     ...smallDisks,
     id: '98a.2',
     name: 'a write to more rows than full disks can store is not shortened',
-    patches: [kernel('draft.rowsMax = entry.rowsMax;', '')],
+    patches: [kernel('draft.context.rowsMax = entry.rowsMax;', '')],
   },
 ];

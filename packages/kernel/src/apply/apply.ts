@@ -98,7 +98,7 @@ const passingCodes: readonly KernelError['code'][] = ['TenantFrozen', 'MoveConfl
 
 /** Runs a command that was not seen before. */
 function runFirst(draft: Draft, command: Parsed): Outcome {
-  draft.result = undefined;
+  draft.context.result = undefined;
   const tenantId = windowTenant(command);
   const tenant = draft.tenant(tenantId);
   if (tenant?.isFrozen === true && !changesNothing(draft, command)) return reject(draft, tenantFrozen(tenantId));
@@ -108,13 +108,14 @@ function runFirst(draft: Draft, command: Parsed): Outcome {
   noteUse(tenant);
   const effectCount = draft.effects.length;
   const error = execute(draft, command);
-  const { position, op, timestamp, result } = draft;
+  const { position, op, timestamp } = draft;
+  const { result } = draft.context;
   if (error !== undefined) {
     assert(draft.effects.length === effectCount, 'a rejected command has no effects but its notification');
     draft.rejected++;
     return { ok: false, error, position };
   }
-  if (draft.timerMoved) emitTimer(draft);
+  if (draft.context.timerMoved) emitTimer(draft);
   if (hasRate) countCommand(draft, command);
   alertOfUse(draft, command.type === 'SetQuota' ? command.tenantId : tenantId);
   draft.applied++;
@@ -191,7 +192,7 @@ export function applyOne(draft: Draft, entry: CommittedCommand<Parsed>, refusal?
   draft.timestamp = entry.timestamp;
   draft.session = entry.session;
   draft.version = entry.version ?? 1;
-  draft.rowsMax = entry.rowsMax;
+  draft.context.rowsMax = entry.rowsMax;
   if (draft.version > draft.accounting && draft.accounting === 1) upgradeAccounting(draft);
   if (refusal !== undefined) return reject(draft, refusal);
   const wasNearlyFull = isBudgetNearlyUsed(draft);
@@ -245,7 +246,7 @@ export class Batch {
 
   /** About the bytes of the records that the commands so far have written or removed. It is equal on every replica. */
   get changedBytes(): number {
-    return this.draft.changedBytes;
+    return this.draft.counters.changedBytes;
   }
 
   /** The tables after the commands so far. They are valid until the next one. */

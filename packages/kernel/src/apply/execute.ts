@@ -33,13 +33,14 @@ import { tenantNotFound } from '../rejections/reject-schema.ts';
 import { typesProblem } from '../schema/expected-types.ts';
 import { fireTimers } from './timers.ts';
 import { applyAlone, applyTransaction, type Handler } from './transaction.ts';
+import type { CommandContext } from '../draft/bookkeeping.ts';
 
 function runQuery(draft: Draft, command: QueryCommand): KernelError | undefined {
   const answer = query(draft, command.query);
   if (!answer.ok) return answer.error;
   const isPresent = command.query.at === undefined;
   assert(!isPresent || answer.value.position === draft.position, 'a query in the log answers at its own position');
-  draft.result = answer.value;
+  draft.context.result = answer.value;
   return undefined;
 }
 
@@ -47,14 +48,14 @@ function applyCheckpoint(draft: Draft): undefined {
   // Tenants that were deleted under protocol version 1 have not been erased yet.
   eraseTenantNames(draft);
   draft.emit({ type: 'FlushToDisk', op: draft.op, position: draft.position });
-  draft.result = { scheduled: true };
+  draft.context.result = { scheduled: true };
 }
 
 /** The state does not record which checkpoints a quorum has, so the replicas decide which files are superseded. */
 function applyCompact(draft: Draft): undefined {
   draft.emit({ type: 'DeleteFile', name: 'checkpoint/superseded' });
   draft.emit({ type: 'DeleteFile', name: 'log/superseded' });
-  draft.result = { scheduled: true };
+  draft.context.result = { scheduled: true };
 }
 
 const applyClaimKey = (draft: Draft, { tenantId }: ClaimKey): KernelError | undefined =>
@@ -97,7 +98,10 @@ const handlers: { readonly [Type in StandaloneType]: Handler<Parsed<Type>> } = {
 };
 
 /** The limit spares transactions, because a mutation that is logged as one has already seen the results of its parts. */
-function withinOpLimit({ rowsMax }: Draft, command: Parsed<TransactionPart['type']>): Parsed<TransactionPart['type']> {
+function withinOpLimit(
+  { rowsMax }: CommandContext,
+  command: Parsed<TransactionPart['type']>,
+): Parsed<TransactionPart['type']> {
   if (rowsMax === undefined || (command.type !== 'UpdateWhere' && command.type !== 'DeleteWhere')) return command;
   return rowsMax < (command.limit ?? bulkRowsMax) ? { ...command, limit: rowsMax } : command;
 }
@@ -108,6 +112,6 @@ export function execute(draft: Draft, command: Parsed): KernelError | undefined 
   const problem =
     types !== undefined && 'tenantId' in command ? typesProblem(draft, command.tenantId, types) : undefined;
   if (problem !== undefined) return problem;
-  if (isTransactionPart(command)) return applyAlone(draft, withinOpLimit(draft, command));
+  if (isTransactionPart(command)) return applyAlone(draft, withinOpLimit(draft.context, command));
   return (handlers[command.type] as Handler<typeof command>)(draft, command);
 }

@@ -64,11 +64,11 @@ function run(draft: Draft, stored: Transaction | undefined, mayGrow = true): Ker
   beginCommand(draft);
   const error = applyTransaction(draft, transaction, mayGrow);
   tracing.tracer?.timerRan(error);
-  if (error !== undefined) draft.result = undefined;
+  if (error !== undefined) draft.context.result = undefined;
   // Timers that wait for space must leave the rate quota to the deletes that free it.
   if (error === undefined || (isInForce('fair-shares', draft.version) && error.code !== 'DiskFull'))
     countCommand(draft, transaction);
-  draft.result = undefined;
+  draft.context.result = undefined;
   spend(draft, timerWork.part * (transaction.if.length + partsOf(transaction).length));
   return error;
 }
@@ -156,9 +156,9 @@ export function runScheduled(
   if (waitsForQuota(draft, tenantId, key, Math.max(dueAt, scheduledAt))) return 'handled';
   const call = callOf(packed);
   if (call !== undefined) {
-    draft.runningTimer = { name: timer.timer, repeats: timer.everyMs !== null || call.cron !== undefined };
+    draft.context.runningTimer = { name: timer.timer, repeats: timer.everyMs !== null || call.cron !== undefined };
     const ended = runCall(draft, key, timer, { tenantId, timer: timer.timer, scheduledAt, dueAt, call }, runOf);
-    draft.runningTimer = undefined;
+    draft.context.runningTimer = undefined;
     return ended;
   }
   alertOfWork(draft, tenantId, () => {

@@ -21,7 +21,7 @@ import { dueTenants, firstTable, nextExpiry, overdueTables } from '../draft/expi
 import { rowsWork, spend } from '../draft/write-limits.ts';
 import { tracing } from '../query/tracing.ts';
 import { actionsTable, timersTable } from '../rows/internal-tables.ts';
-import { type KernelState, spentIn, type TableState } from '../state/state.ts';
+import type { KernelState, TableState } from '../state/state.ts';
 import { type Firing, type RunOf, runScheduled } from './run-scheduled.ts';
 
 // Time passes only in the log: a row expires when the TimerFired that removes it is applied. The state determines what
@@ -67,8 +67,8 @@ function fireInOrder(draft: Draft): void {
     const [tenantId] = dueTenants(draft, draft.timestamp, 1);
     const table = tenantId === undefined ? undefined : nextTable(draft, tenantId);
     if (table === undefined) return;
-    const { opWork } = spentIn(draft, draft.op).writes;
-    const isFull = opWork > timersWorkMax || draft.storedChangeBytes > timersChangeBytesMax;
+    const { opWork } = draft.spentInOp.writes;
+    const isFull = opWork > timersWorkMax || draft.counters.storedChangeBytes > timersChangeBytesMax;
     if (table.name === timersTable && isFull) return;
     fireFirst(draft, table, { runOf: () => undefined, mayGrow: true });
   }
@@ -76,9 +76,11 @@ function fireInOrder(draft: Draft): void {
 
 /** The op's work so far, including that of rejected transactions. */
 function workDone(draft: Draft): number {
-  const { opWork, opSurcharge } = spentIn(draft, draft.op).writes;
+  const { opWork, opSurcharge } = draft.spentInOp.writes;
   // A fork keeps no history, and must end each turn where the log will.
-  const bytes = isInForce('logged-runs', draft.version) ? draft.changedRowBytes : draft.storedChangeBytes;
+  const bytes = isInForce('logged-runs', draft.version)
+    ? draft.counters.changedRowBytes
+    : draft.counters.storedChangeBytes;
   return opWork + opSurcharge + Math.ceil(bytes * bulkWork.byte);
 }
 
@@ -121,7 +123,8 @@ function takeTurn(draft: Draft, tenantId: number, share: number, firing: Firing)
 export function fireInTurns(draft: Draft, firing: Firing): void {
   const tenantIds = dueTenants(draft, draft.timestamp, turnsPerOpMax);
   const shareMax = draft.turns.size > 1 && isInForce('short-turns', draft.version) ? crowdedTurnWorkMax : timersWorkMax;
-  const workMax = draft.rowsMax === undefined ? timersWorkMax : Math.min(timersWorkMax, draft.rowsMax * bulkWork.row);
+  const workMax =
+    draft.context.rowsMax === undefined ? timersWorkMax : Math.min(timersWorkMax, draft.context.rowsMax * bulkWork.row);
   for (const [i, tenantId] of tenantIds.entries()) {
     const left = workMax - workDone(draft);
     if (left <= 0) return;
@@ -160,7 +163,7 @@ export function hasDueCall(state: KernelState, timestamp: number): boolean {
 
 /** Reports the earliest expiry, after a command that changed it. */
 export function emitTimer(draft: Draft): void {
-  draft.timerMoved = false;
+  draft.context.timerMoved = false;
   const due = nextExpiry(draft);
   draft.emit(due === null ? { type: 'CancelTimer', name } : { type: 'SetTimer', name, due });
 }

@@ -171,11 +171,11 @@ function applyParts(draft: Draft, transaction: Transaction<PackedFields>): Kerne
     const problem = handlerOf(each).apply(draft, each);
     if (problem !== undefined) return within(`commands[${i}]`, problem);
     draft.attributeDeferred(deferredCount, 'commands', i);
-    results[i] = draft.result ?? null;
-    draft.result = undefined;
+    results[i] = draft.context.result ?? null;
+    draft.context.result = undefined;
   }
   if (transaction.result !== undefined) return endRun(draft, transaction, transaction.result);
-  draft.result = { results };
+  draft.context.result = { results };
   return undefined;
 }
 
@@ -188,6 +188,6 @@ function endRun(draft: Draft, { tenantId, failure }: Transaction<PackedFields>, 
   if (failure !== undefined) return callFailure(tenantId, failure, json);
   if (json === '') return undefined;
   const problem = reserveReturned(draft, Math.min(returnedBytesMax, utf8Length(json) + resultOverheadBytes));
-  if (problem === undefined) draft.result = { row: { json } };
+  if (problem === undefined) draft.context.result = { row: { json } };
   return problem;
 }

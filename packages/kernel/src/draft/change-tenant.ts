@@ -17,5 +17,5 @@ export function changeTenant(draft: Draft, tenantId: number, fields: Partial<Ten
   Object.assign(tenant, fields);
   draft.count(0, digestEntity(entity, part.tenant, key, tenantPlain(tenant)) - bytesBefore);
   draft.digest.add(entity);
-  if (moveTurn(draft, tenantId, turn)) draft.timerMoved = true;
+  if (moveTurn(draft, tenantId, turn)) draft.context.timerMoved = true;
 }

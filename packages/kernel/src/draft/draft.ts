@@ -1,14 +1,12 @@
 import { assert } from '@kimberlite/base';
 import {
   type Accounting,
-  type CommandResult,
   type Effect,
   type KernelError,
   opChangeBytesMax,
   tablesPerTenantMax,
 } from '@kimberlite/language';
 import { within } from '@kimberlite/language/commands';
-import type { ChangeWriter } from '@kimberlite/language/mutations';
 import { type Digest, namedKey, tenantKey } from '@kimberlite/language/packed';
 import type { ChangeLog } from '../history/change-log.ts';
 import { quotaExceeded, tooMany } from '../rejections/reject-quota.ts';
@@ -28,6 +26,7 @@ import {
 } from '../state/state.ts';
 import { dropEdit, type Edit, endEdit, newEdit, type OrderedMap } from '../storage/collections/ordered-map.ts';
 import { copyIndex, copyTable, copyTenant, copyWindow } from './mutable-copies.ts';
+import { CommandContext, WorkCounters } from './bookkeeping.ts';
 
 /** A test that a later write of the same command may still satisfy. */
 type Deferred = () => KernelError | undefined;
@@ -61,6 +60,8 @@ export class Draft {
   position: number;
   op: number;
   timestamp: number;
+  /** The session that sent the current command. Each change records it with the three fields above. */
+  session = 0;
   budgetBytes: number;
   restored: KernelState['restored'];
   /** The protocol version in force for the command being applied. */
@@ -73,8 +74,6 @@ export class Draft {
   indexes: OrderedMap<IndexState>;
   timers: OrderedMap<string>;
   turns: OrderedMap<number>;
-  /** Whether the current command has changed which row of some table expires first. */
-  timerMoved: boolean;
   projections: OrderedMap<ProjectionState>;
   idempotency: OrderedMap<IdempotencyWindow>;
   revocations: KernelState['revocations'];
@@ -86,30 +85,12 @@ export class Draft {
   applied: number;
   rejected: number;
   replayed: number;
-  spent: Spent;
-  /** `changeBytes` of `spent`, kept apart because every write adds to it. */
-  private opChangeBytes = 0;
-  /** `uuidCounts` of `spent`, kept apart because a rollback restores it. */
+  readonly counters: WorkCounters;
+  readonly context = new CommandContext();
+  /** `uuidCounts` of `Spent`, kept apart because a rollback restores it. */
   uuidCounts: Spent['uuidCounts'];
-  /** `lastRunPosition` of `spent`, kept apart because every run sets it. */
+  /** `lastRunPosition` of `Spent`, kept apart because every run sets it. */
   lastRunPosition: number;
-  /** Bytes of the old and new rows that this draft has changed. A fork counts them exactly as the log does. */
-  changedRowBytes = 0;
-  /**
-   * About the bytes of the records that this draft has written or removed, also where a rollback undid that. It decides when a
-   * checkpoint is due, so it must be equal on every replica.
-   */
-  changedBytes = 0;
-  /** `CommittedCommand.rowsMax` of the current command. A rollback clears it. */
-  rowsMax: number | undefined = undefined;
-  /** Receives each change while a fork runs a mutation. */
-  changeWriter: ChangeWriter | null = null;
-  /** The session that sent the current command. */
-  session: number;
-  /** The timer whose mutation is running. */
-  runningTimer: { readonly name: string; readonly repeats: boolean } | undefined = undefined;
-  /** The current command's result, or undefined if it returns no data. */
-  result: CommandResult | undefined;
   /** The most recently used table and tenant. Most batches use only one. */
   private lastTable: TableState | undefined;
   private lastTenant: TenantState | undefined;
@@ -136,7 +117,6 @@ export class Draft {
     this.indexes = state.indexes;
     this.timers = state.timers;
     this.turns = state.turns;
-    this.timerMoved = false;
     this.projections = state.projections;
     this.idempotency = state.idempotency;
     this.revocations = state.revocations;
@@ -148,11 +128,9 @@ export class Draft {
     this.applied = state.metrics.applied;
     this.rejected = state.metrics.rejected;
     this.replayed = state.metrics.replayed;
-    this.spent = state.spent;
+    this.counters = new WorkCounters(state.spent);
     this.uuidCounts = state.spent.op === state.op ? state.spent.uuidCounts : null;
     this.lastRunPosition = state.spent.op === state.op ? state.spent.lastRunPosition : -1;
-    this.session = 0;
-    this.result = undefined;
     this.lastTable = undefined;
     this.lastTenant = undefined;
     this.lastLog = undefined;
@@ -165,7 +143,7 @@ export class Draft {
     this.setOpChangeBytes(0);
     this.uuidCounts = null;
     this.lastRunPosition = -1;
-    this.changedRowBytes = 0;
+    this.counters.changedRowBytes = 0;
     this.op = op;
   }
 
@@ -174,17 +152,17 @@ export class Draft {
    * times, so a bulky op must not keep each intermediate row alive in an effect or an undo log.
    */
   countChange(bytes: number): boolean {
-    this.setOpChangeBytes(this.opChangeBytes + bytes);
+    this.setOpChangeBytes(this.counters.storedChangeBytes + bytes);
     return this.edit.copiesPages;
   }
 
-  /** Bytes of the changes that the current op has stored. */
-  get storedChangeBytes(): number {
-    return this.opChangeBytes;
+  /** The work already done in the current op. */
+  get spentInOp(): Spent {
+    return spentIn(this.counters, this.op);
   }
 
   private setOpChangeBytes(bytes: number): void {
-    this.opChangeBytes = bytes;
+    this.counters.storedChangeBytes = bytes;
     this.edit.copiesPages = bytes > opChangeBytesMax;
   }
 
@@ -202,7 +180,7 @@ export class Draft {
   private soFar(): KernelState {
     assert(this.usedBytes >= 0, 'the bytes of state are never negative');
     const metrics: Metrics = { applied: this.applied, rejected: this.rejected, replayed: this.replayed };
-    const { op, examined, answerBytes, filled, reclaimed, writes, tenantId, isRenewed } = spentIn(this, this.op);
+    const { op, examined, answerBytes, filled, reclaimed, writes, tenantId, isRenewed } = this.spentInOp;
     return {
       position: this.position,
       op: this.op,
@@ -232,7 +210,7 @@ export class Draft {
         answerBytes,
         filled,
         reclaimed,
-        changeBytes: this.opChangeBytes,
+        changeBytes: this.counters.storedChangeBytes,
         uuidCounts: this.uuidCounts,
         lastRunPosition: this.lastRunPosition,
         writes,
@@ -269,17 +247,18 @@ export class Draft {
    * is a new edit token, so that records and maps keep their earlier versions, and no command needs code to undo itself.
    */
   atomically<C>(apply: (draft: Draft, command: C) => KernelError | undefined, command: C): KernelError | undefined {
-    const { edit, timerMoved, result, savepoint } = this;
+    const { edit, savepoint, counters, context, effects } = this;
+    const { timerMoved, result } = context;
     const records: object[] = [];
     const deferred: Deferred[] = [];
     this.savepoint = { edit, records, deferred };
-    const effectCount = this.effects.length;
+    const effectCount = effects.length;
     const saved = this.soFar();
     this.edit = newEdit(edit.branch);
     this.edit.copiesPages = edit.copiesPages;
     this.digest = saved.digest.copy();
-    this.timerMoved = false;
-    this.result = undefined;
+    context.timerMoved = false;
+    context.result = undefined;
     let problem = apply(this, command);
     for (let i = 0; i < deferred.length && problem === undefined; i++) problem = (deferred[i] as Deferred)();
     if (problem === undefined) {
@@ -289,12 +268,10 @@ export class Draft {
     }
     dropEdit(this.edit);
     for (let i = 0; i < records.length; i += 2) Object.assign(records[i] as object, records[i + 1]);
-    const { spent, opChangeBytes, changedRowBytes, changedBytes, version, session, runningTimer, effects } = this;
-    Object.assign(this, new Draft(saved), { edit, timerMoved, result, spent, version, session, runningTimer, effects });
-    this.savepoint = savepoint;
-    this.changedRowBytes = changedRowBytes;
-    this.changedBytes = changedBytes;
-    this.setOpChangeBytes(opChangeBytes);
+    const { version, session } = this;
+    Object.assign(this, new Draft(saved), { edit, savepoint, counters, context, effects, version, session });
+    Object.assign(context, { timerMoved, result, rowsMax: undefined, changeWriter: null });
+    this.setOpChangeBytes(counters.storedChangeBytes);
     effects.length = effectCount;
     return problem;
   }

@@ -146,5 +146,5 @@ export function forgetTimer(draft: Draft, table: TableState): void {
   const key = timerKey(table);
   if (key === undefined) return;
   moveTable(draft, table, key, undefined);
-  draft.timerMoved = true;
+  draft.context.timerMoved = true;
 }

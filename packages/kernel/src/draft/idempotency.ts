@@ -110,7 +110,7 @@ export function remember(
     if (expired !== undefined) removeOutcome(window, expired, edit);
     const parts = { idKey, position, timestamp, commandHash: hash, outcome, owner };
     const built = buildOutcome(tenantId, parts, draft.accounting === 1);
-    draft.changedBytes += built.bytes;
+    draft.counters.changedBytes += built.bytes;
     addOutcome(window, built, idKey, edit);
     for (let evicted = 0; evicted < idempotencyEvictionsPerCommand; evicted++) {
       const isWithinLimit = window.outcomes.size <= limit;

@@ -41,7 +41,7 @@ function replaceMove(draft: Draft, tenantId: number, record: MoveRecord | undefi
   if (draft.tenant(tenantId) === undefined) return;
   const turn = turnKey(draft, tenantId);
   draft.ownTenant(tenantId).move = linkedMove(record);
-  if (moveTurn(draft, tenantId, turn)) draft.timerMoved = true;
+  if (moveTurn(draft, tenantId, turn)) draft.context.timerMoved = true;
 }
 
 export const putMove = (draft: Draft, record: MoveRecord): undefined => replaceMove(draft, record.tenantId, record);

@@ -7,7 +7,7 @@ import {
   searchSurcharge,
 } from '@kimberlite/language';
 import { batchLimitReached, resultTooLarge, transactionTooExpensive } from '../rejections/reject-write.ts';
-import { type KernelState, noWrites, spentIn, type TableState, type WritesSpent } from '../state/state.ts';
+import { type KernelState, noWrites, type TableState, type WritesSpent } from '../state/state.ts';
 import type { Draft } from './draft.ts';
 
 // A short command can write or return many rows, so the size of an op bounds neither. Both are counted here, also for
@@ -17,7 +17,7 @@ import type { Draft } from './draft.ts';
 /** What has been spent, with the counts of an earlier session or command reset. */
 export function spentNow(draft: Draft): WritesSpent {
   const { session, position } = draft;
-  const { writes } = spentIn(draft, draft.op);
+  const { writes } = draft.spentInOp;
   if (writes.position === position) return writes;
   const { opWork, opBytes, opSurcharge } = writes;
   const sessionBytes = writes.session === session ? writes.sessionBytes : 0;
@@ -35,31 +35,19 @@ export function spentNow(draft: Draft): WritesSpent {
 }
 
 function setWrites(draft: Draft, writes: WritesSpent): void {
-  const spent = spentIn(draft, draft.op);
-  const {
-    op,
-    examined,
-    answerBytes,
-    filled,
-    reclaimed,
-    changeBytes,
-    uuidCounts,
-    lastRunPosition,
-    tenantId,
-    isRenewed,
-  } = spent;
-  draft.spent = {
-    op,
-    examined,
-    answerBytes,
-    filled,
-    reclaimed,
-    changeBytes,
-    uuidCounts,
-    lastRunPosition,
+  const spent = draft.spentInOp;
+  draft.counters.spent = {
+    op: spent.op,
+    examined: spent.examined,
+    answerBytes: spent.answerBytes,
+    filled: spent.filled,
+    reclaimed: spent.reclaimed,
+    changeBytes: spent.changeBytes,
+    uuidCounts: spent.uuidCounts,
+    lastRunPosition: spent.lastRunPosition,
     writes,
-    tenantId,
-    isRenewed,
+    tenantId: spent.tenantId,
+    isRenewed: spent.isRenewed,
   };
 }
 
@@ -81,12 +69,12 @@ export function beginCommand(draft: Draft): void {
  * again, so that this one is not rejected for their work. That happens once per op, which keeps the op bounded.
  */
 export function beginTenant(draft: Draft, tenantId: number): void {
-  if (draft.spent.op === draft.op && draft.spent.tenantId === tenantId) return;
-  const spent = spentIn(draft, draft.op);
+  if (draft.counters.spent.op === draft.op && draft.counters.spent.tenantId === tenantId) return;
+  const spent = draft.spentInOp;
   const { opWork, opBytes, opSurcharge, session, sessionBytes } = spent.writes;
   const usedShare = Math.max(opWork / bulkWorkMax, opBytes / opReturnedBytesMax, opSurcharge / searchSurcharge.opMax);
   const renews = !spent.isRenewed && usedShare > 1 / 2;
-  draft.spent = renews
+  draft.counters.spent = renews
     ? { ...spent, tenantId, isRenewed: true, writes: { ...noWrites, session, sessionBytes } }
     : { ...spent, tenantId };
 }

@@ -82,7 +82,7 @@ export class Fork {
 
   /** Bytes of the rows and messages that the op has written. */
   get writtenBytes(): number {
-    return Math.max(this.draft.storedChangeBytes, this.entries.length);
+    return Math.max(this.draft.counters.storedChangeBytes, this.entries.length);
   }
 
   /** Makes the log check each read of the tenant's later runs. They then conflict only with changes to what they have read. */
@@ -121,7 +121,7 @@ export class Fork {
 
   applyParsed(command: Parsed): Outcome {
     const { draft } = this;
-    const { position, op, timestamp, session, version } = draft;
+    const { position, op, timestamp, version, session } = draft;
     const outcome = applyOne(draft, { position: position + 1, op, timestamp, session, command, version });
     if (command.type !== 'Transaction' && !isTransactionPart(command)) this.noteBuilds();
     return outcome;
@@ -174,7 +174,7 @@ export class Fork {
     const { draft } = this;
     draft.position += 1;
     const runOf: RunOf = (due, hasConflicted) => {
-      const { spent, changedRowBytes } = draft;
+      const { spent, changedRowBytes } = draft.counters;
       const recording = new Recording(draft, due.tenantId, !hasConflicted && this.isGuarded(due.tenantId));
       let recorded = undefined as TimerRun | undefined;
       const succeeds = (): boolean => {
@@ -184,8 +184,8 @@ export class Fork {
       beginCommand(draft);
       // The timer then applies the recorded transaction, exactly as it will in the log.
       this.attempt(recording, succeeds, false, false);
-      draft.spent = spent;
-      draft.changedRowBytes = changedRowBytes;
+      draft.counters.spent = spent;
+      draft.counters.changedRowBytes = changedRowBytes;
       return recorded?.run === undefined ? recorded : withRun(recorded, recording.run);
     };
     fireInTurns(draft, { runOf, mayGrow });
@@ -206,14 +206,14 @@ export class Fork {
     const { position, usedBytes } = draft;
     const writer = recording.run === undefined ? null : new ChangeWriter(this.entries);
     const digest = writer === null || follows ? null : tenantDigest(draft, recording.tenantId);
-    draft.changeWriter = writer;
+    draft.context.changeWriter = writer;
     const problem = draft.atomically(() => {
       if (!run(recording)) return failed;
       if (outgrowsBudget(draft, usedBytes)) writer?.abandon();
       if (!keepsWrites) draft.defer(() => undone);
       return undefined;
     }, null);
-    draft.changeWriter = null;
+    draft.context.changeWriter = null;
     const hasSucceeded = problem === undefined || problem === undone;
     if (!hasSucceeded && problem !== failed) recording.rejection = problem;
     this.mayBeInconsistent ||= recording.isWriting || rowChecks.foundDamage;

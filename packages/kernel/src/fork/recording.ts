@@ -120,7 +120,7 @@ export class Recording implements Reader {
     if (!found.ok) return found;
     if (this.run === undefined) this.reads.push({ after: this.parts.length, query, digest: found.value.digest });
     else if (rowChecks.bytesLeft < 0) {
-      this.draft.changeWriter?.abandon();
+      this.draft.context.changeWriter?.abandon();
       this.reads.push({ after: this.parts.length, query, digest: answerDigest(found.value.answer) });
     }
     return ok(found.value.answer);
@@ -141,10 +141,10 @@ export class Recording implements Reader {
     const problem = handlerOf(part).apply(draft, part);
     draft.attributeDeferred(deferredCount, 'commands', after - 1);
     if (problem !== undefined) this.rejection = within(`commands[${after - 1}]`, problem);
-    if (rowChecks.bytesLeft < 0) draft.changeWriter?.abandon();
+    if (rowChecks.bytesLeft < 0) draft.context.changeWriter?.abandon();
     this.isWriting = false;
-    const { result } = draft;
-    draft.result = undefined;
+    const { result } = draft.context;
+    draft.context.result = undefined;
     if (problem !== undefined) return err(problem);
     if (result === undefined || ('inserted' in result && !('row' in result))) return ok(undefined);
     // The limits of an op can end a search early, which matters if the run is logged as commands.

@@ -4,7 +4,7 @@ import { Digest, intKey, type RowView } from '@kimberlite/language/packed';
 import type { Draft } from '../draft/draft.ts';
 import { buildProblem } from '../rejections/build-problem.ts';
 import { type Derived, isUnfinished } from '../state/derived.ts';
-import { spentIn, type TableState } from '../state/state.ts';
+import type { TableState } from '../state/state.ts';
 
 // Indexes and projections are derived from a table's rows and updated with each write. On a large table they are built
 // in slices: they include every row written after their creation, and add the older rows in key order. `created` and
@@ -34,9 +34,9 @@ export function fill(
 
 /** Reserves the rows that a new index or projection processes immediately. The rest is built in slices. */
 export function rowsAtOnce(draft: Draft, table: TableState): number {
-  const spent = spentIn(draft, draft.op);
+  const spent = draft.spentInOp;
   const rows = Math.min(table.rows.size, workRowsMax, workRowsPerOp - spent.filled);
-  draft.spent = { ...spent, filled: spent.filled + rows };
+  draft.counters.spent = { ...spent, filled: spent.filled + rows };
   assert(rows >= 0, 'an op stays within its build limit');
   return rows;
 }
@@ -90,6 +90,6 @@ export function continueBuild(
   const after = digest(entity);
   draft.digest.add(entity);
   draft.count(derived.tenantId, after - before);
-  draft.changedBytes += Math.max(0, after - before);
+  draft.counters.changedBytes += Math.max(0, after - before);
   noteProgress(draft, derived);
 }

@@ -11,7 +11,7 @@ import { spentNow } from '../draft/write-limits.ts';
 import { tooMuchText } from '../rejections/reject-search.ts';
 import { batchLimitReached } from '../rejections/reject-write.ts';
 import { includes } from '../state/derived.ts';
-import { type IndexState, type KernelState, spentIn, type TableState } from '../state/state.ts';
+import type { IndexState, KernelState, TableState } from '../state/state.ts';
 import { addEntry } from '../storage/pages/entry-map.ts';
 import type { BuildSteps } from './background-build.ts';
 import { type EntryDifference, entryDifference, lengthOf, textsOf } from './words/word-entries.ts';
@@ -88,7 +88,7 @@ export function wordChanges(
 export function moveWords(draft: Draft, { tenantId }: TableState, { byIndex, growthBytes }: WordChanges): void {
   for (const [key, difference] of byIndex) {
     applyDifference(draft, draft.ownIndex(draft.indexOf(key)), difference);
-    draft.changedBytes += countedBytes(draft, difference.added) + countedBytes(draft, difference.removed);
+    draft.counters.changedBytes += countedBytes(draft, difference.added) + countedBytes(draft, difference.removed);
   }
   draft.count(tenantId, growthBytes);
 }
@@ -119,13 +119,13 @@ export function textSlice(
   rowsMax: number,
   opRowsMax: number,
 ): Pick<BuildSteps, 'take' | 'isSliceFull'> {
-  const filled = (): number => spentIn(draft, draft.op).filled;
+  const filled = (): number => draft.spentInOp.filled;
   const end = Math.min(filled() + rowsMax, opRowsMax);
   return {
     isSliceFull: (): boolean => filled() >= end,
     take: (key: string, row: StoredRow): undefined => {
       const rows = Math.max(1, Math.ceil(addWords(draft, table, own, key, row) / textBuild.workPerRow));
-      draft.spent = { ...spentIn(draft, draft.op), filled: Math.min(workRowsPerOp, filled() + rows) };
+      draft.counters.spent = { ...draft.spentInOp, filled: Math.min(workRowsPerOp, filled() + rows) };
     },
   };
 }

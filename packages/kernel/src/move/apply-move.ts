@@ -227,7 +227,7 @@ function takeStep(draft: Draft, command: MoveTenant): Failure {
 
 export function applyMoveTenant(draft: Draft, command: MoveTenant): Failure {
   const problem = draft.atomically(takeStep, command);
-  if (problem === undefined) draft.result = { move: moveStatus(draft, command.tenantId) };
+  if (problem === undefined) draft.context.result = { move: moveStatus(draft, command.tenantId) };
   return problem;
 }
 

@@ -9,7 +9,7 @@ import { findTenant, type IndexState, type KernelState, type TableState, type Te
 // Defines what a move carries, for both the parts and the comparison.
 
 /** A state or a draft. */
-type Holder = Omit<KernelState, 'metrics' | 'branch'>;
+type Holder = Omit<KernelState, 'spent' | 'metrics' | 'branch'>;
 
 /** A pause stays behind, because it only shares one cluster's time among its tenants. */
 export const carriedTenant = (state: Holder, tenant: TenantState): Plain =>

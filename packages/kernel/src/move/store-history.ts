@@ -46,6 +46,6 @@ export function storeCopiedChange(draft: Draft, changes: ChangeReader, reader: P
   draft.digest.add(log.link);
   const bytes = historyBytes(log, draft.accounting) - bytesBefore;
   draft.changeBytes += bytes;
-  draft.changedBytes += bytes;
+  draft.counters.changedBytes += bytes;
   return log.open.lastPosition >= positionBefore && log.open.lastPosition <= draft.position;
 }

@@ -128,7 +128,7 @@ class ItemStore {
       : decodeOutcome(tenantId, position, reader, end);
     if (outcome === undefined) return false;
     const { idKey } = outcome;
-    draft.changedBytes += outcome.bytes;
+    draft.counters.changedBytes += outcome.bytes;
     changeWindow(draft, tenantId, (window) => {
       const replaced = findOutcome(window, idKey);
       if (replaced !== undefined) removeOutcome(window, replaced, draft.edit);

@@ -81,7 +81,7 @@ export function putMoveRow(
   } else writer.cell(data);
   const bytes = record.seal(own.seed, key).countedBytes(draft.accounting);
   own.rowBytes += bytes;
-  draft.changedBytes += bytes;
+  draft.counters.changedBytes += bytes;
   own.digest.add(record.hash);
   draft.digest.add(record.hash);
   own.rows = own.rows.put(key, writer.data, record.at, draft.edit);

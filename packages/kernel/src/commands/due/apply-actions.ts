@@ -81,7 +81,7 @@ export function applyStartAction(draft: Draft, command: StartAction): Failure {
   const failure = exists ? undefined : addAction(draft, tenantId, firstRow(draft, command, runId));
   if (failure !== undefined) return failure;
   // A stored outcome outlives its tenant, so it must not repeat an id that the client has chosen.
-  draft.result = command.runId === undefined ? { runId } : { skipped: exists };
+  draft.context.result = command.runId === undefined ? { runId } : { skipped: exists };
   return undefined;
 }
 
@@ -93,7 +93,7 @@ export function applyRetryAction(draft: Draft, { tenantId, runId }: RetryAction)
     const failures = action.row.state === 'failed' ? 0 : action.row.failures;
     updateAction(draft, action, { state: 'pending', failures, dueAt: draft.timestamp }, undefined);
   }
-  draft.result = { retried };
+  draft.context.result = { retried };
   return undefined;
 }
 
@@ -101,7 +101,7 @@ export function applyCancelAction(draft: Draft, { tenantId, runId }: CancelActio
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
   const action = findAction(draft, tenantId, runId);
   if (action !== undefined) removeAction(draft, action);
-  draft.result = { cancelled: action !== undefined };
+  draft.context.result = { cancelled: action !== undefined };
   return undefined;
 }
 

@@ -31,14 +31,15 @@ function tableProblem(draft: Draft, { tenantId, if: conditions, commands }: Sche
 /** After a rejection, the caller must roll back the draft, which may have gained the table. */
 export function applySchedule(draft: Draft, command: Schedule<PackedFields>): Failure {
   const { tenantId, timer, at, afterMs, everyMs = null } = command;
-  const { timestamp, session, runningTimer } = draft;
+  const { timestamp, session } = draft;
+  const { runningTimer } = draft.context;
   if (draft.tenant(tenantId) === undefined) return tenantNotFound(tenantId);
   const found = draft.table(tenantId, timersTable);
   // A timer in its only run is no longer pending, so its mutation can schedule it again.
   const mayKeep = command.ifNotExists === true && (timer !== runningTimer?.name || runningTimer.repeats);
   const keptDueAt = mayKeep ? readTimer(found, timerKey(timer))?.dueAt : null;
   if (typeof keptDueAt === 'number') {
-    draft.result = { dueAt: keptDueAt, skipped: true };
+    draft.context.result = { dueAt: keptDueAt, skipped: true };
     return undefined;
   }
   const missing = tableProblem(draft, command);
@@ -70,7 +71,7 @@ export function applySchedule(draft: Draft, command: Schedule<PackedFields>): Fa
   const replaced = mayBeQueued ? findRetry(draft, tenantId, readTimer(table, timerKey(timer))) : undefined;
   const failure = insertRow(draft, table, row, { type: 'Upsert', tenantId, table: timersTable, row, expiresAt }, null);
   if (failure === undefined && replaced !== undefined) leaveQueue(draft, tenantId, replaced);
-  draft.result = failure === undefined ? { dueAt, skipped: false } : undefined;
+  draft.context.result = failure === undefined ? { dueAt, skipped: false } : undefined;
   return failure;
 }
 
@@ -80,7 +81,7 @@ export function applyCancel(draft: Draft, { tenantId, timer }: Cancel): Failure 
   const key = timerKey(timer);
   const cancelled = readTimer(table, key);
   const retry = findRetry(draft, tenantId, cancelled);
-  draft.result = { cancelled: cancelled?.state === 'pending' };
+  draft.context.result = { cancelled: cancelled?.state === 'pending' };
   const row = table?.rows.get(key);
   if (table !== undefined && row !== undefined) removeRow(draft, table, key, row);
   if (retry !== undefined) leaveQueue(draft, tenantId, retry);

@@ -59,7 +59,7 @@ function insertMany(draft: Draft, table: TableState, command: InsertMany<PackedF
     else if (table.rowBytes - bytesBefore > bulkBytesMax) failure = insertTooLarge(bulkBytesMax);
   }
   spend(draft, rowsWork(table, count, table.rowBytes - bytesBefore));
-  if (failure === undefined) draft.result = returned === null ? { count } : { count, rows: returned.rows };
+  if (failure === undefined) draft.context.result = returned === null ? { count } : { count, rows: returned.rows };
   return failure;
 }
 
@@ -113,7 +113,7 @@ function changeMatches(draft: Draft, found: TableState, command: UpdateWhere<Pac
   spend(draft, rowsWork(table, count, bytes));
   if (failure !== undefined && !endsEarly(returned, count)) return failure;
   const more = isCut || next < keys.length;
-  draft.result = returned === null ? { count, more } : { count, more, rows: returned.rows };
+  draft.context.result = returned === null ? { count, more } : { count, more, rows: returned.rows };
   return undefined;
 }
 

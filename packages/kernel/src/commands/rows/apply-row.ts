@@ -83,7 +83,7 @@ function mergeRow(
   if (ifVersion !== old.version) return preconditionFailed(table, shownKeyOf(table, old), ifVersion, old.version);
   newCells.write(record.begin(draft.position, expiryOf(draft, command, old.expiresAt)), table, old);
   const failure = writeAndReturn(draft, table, key, old, returned);
-  if (failure === undefined) draft.result = replaced;
+  if (failure === undefined) draft.context.result = replaced;
   return failure;
 }
 
@@ -119,7 +119,7 @@ export function insertRow(
   const failure = writeAndReturn(draft, own, key, old, returned);
   if (failure !== undefined) return failure;
   noteId(draft, own, id);
-  if (isUpsert) draft.result = old === null ? inserted : replaced;
+  if (isUpsert) draft.context.result = old === null ? inserted : replaced;
   return undefined;
 }
 
@@ -217,6 +217,7 @@ export function applyRowCommand(draft: Draft, command: RowCommand<PackedFields> 
   const failure = isWhole
     ? insertRow(draft, table, command.row, command, returned)
     : applyToExisting(draft, table, command, returned);
-  if (failure === undefined && returned !== null) draft.result = { row: returned.rows[0] as Row, ...draft.result };
+  if (failure === undefined && returned !== null)
+    draft.context.result = { row: returned.rows[0] as Row, ...draft.context.result };
   return failure;
 }

@@ -135,9 +135,9 @@ export function expireRow(draft: Draft, table: TableState, key: string, row: Row
     if (work > 0) spend(draft, work);
     return;
   }
-  const { timerMoved } = draft;
+  const { timerMoved } = draft.context;
   const failure = draft.atomically(() => new Cascade(draft).remove(table, key, row), null);
-  draft.timerMoved ||= timerMoved;
+  draft.context.timerMoved ||= timerMoved;
   if (failure !== undefined)
     postponeExpiry(draft, linkedTable(draft, table.key), key, draft.timestamp + blockedExpiryDelayUs);
 }

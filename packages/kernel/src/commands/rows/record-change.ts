@@ -89,7 +89,7 @@ export function storeChange(
   change: RowChange,
   effect: Effect | null,
 ): void {
-  draft.changedRowBytes += valueBytes(change.before) + valueBytes(change.after);
+  draft.counters.changedRowBytes += valueBytes(change.before) + valueBytes(change.after);
   // Nothing reads the history of a fork.
   if (draft.edit.branch === forkBranch)
     return void draft.countChange(change.after?.countedBytes(draft.accounting) ?? 0);
@@ -101,7 +101,7 @@ export function storeChange(
   draft.digest.add(log.link);
   draft.changeBytes += historyBytes(log, draft.accounting) - bytesBefore;
   const { shapes, block, length } = log.open;
-  draft.changedBytes += length - at;
+  draft.counters.changedBytes += length - at;
   if (draft.countChange(wholeChangeBytes(change)))
     draft.emit({ type: 'BroadcastMessage', topic: `changes/${tenantId}`, position: draft.position });
   else draft.emit(effect ?? new ChangeView(tenantId, shapes, block, at));

@@ -101,7 +101,7 @@ function moveEntries(draft: Draft, table: TableState, from: Entries, to: Entries
     if (oldEntry !== null) index.entries = index.entries.delete(oldEntry, draft.edit);
     if (newEntry !== null) index.entries = addEntry(index.entries, newEntry, key, draft.edit);
     index.entryBytes += entryBytes(draft, newEntry) - entryBytes(draft, oldEntry);
-    draft.changedBytes += entryBytes(draft, newEntry) + entryBytes(draft, oldEntry);
+    draft.counters.changedBytes += entryBytes(draft, newEntry) + entryBytes(draft, oldEntry);
   }
 }
 
@@ -118,7 +118,7 @@ function moveCopies(draft: Draft, own: TableState, key: string, old: RowView | n
   const removedBytes = old === null ? 0 : -changeCopies(draft, own, key, old, -1);
   const addedBytes = row === null ? 0 : changeCopies(draft, own, key, row, 1);
   draft.count(own.tenantId, addedBytes - removedBytes);
-  draft.changedBytes += Math.max(addedBytes, removedBytes);
+  draft.counters.changedBytes += Math.max(addedBytes, removedBytes);
 }
 
 const growthOf = ({ accounting }: Draft, row: RowView, old: RowView | null): number =>
@@ -149,7 +149,7 @@ export function writeRow(draft: Draft, table: TableState, key: string, old: RowV
     ? undefined
     : draft.growthProblem(table.tenantId, growth + groupsGrowth + (words?.growthBytes ?? 0));
   if (full !== undefined) return full;
-  draft.changeWriter?.put(table.name, key, row, old);
+  draft.context.changeWriter?.put(table.name, key, row, old);
   storeRow(draft, table, key, row, old, entries, former, words);
   return undefined;
 }
@@ -169,13 +169,13 @@ export function storeRow(
   const growth = rowGrowth + entriesBytes(draft, entries) - entriesBytes(draft, former);
   const own = draft.ownTable(table);
   own.rowBytes += rowGrowth;
-  draft.changedBytes += row.countedBytes(draft.accounting) + own.projections.length * groupOverheadBytes;
+  draft.counters.changedBytes += row.countedBytes(draft.accounting) + own.projections.length * groupOverheadBytes;
   const beforeHash = old === null ? zeroDigest : subtractHash(draft, own, old);
   own.digest.add(record.hash);
   draft.digest.add(record.hash);
   moveEntries(draft, own, former, entries, key);
   if (words !== null) moveWords(draft, own, words);
-  if (moveExpiry(draft, own, key, old?.expiresAt, row.expiresAt)) draft.timerMoved = true;
+  if (moveExpiry(draft, own, key, old?.expiresAt, row.expiresAt)) draft.context.timerMoved = true;
   draft.count(own.tenantId, growth, old === null ? 1 : 0);
   if (own.projections.length > 0) moveInProjections(draft, own, key, old, row);
   if (isCopied(own, key)) moveCopies(draft, own, key, old, row);
@@ -185,16 +185,16 @@ export function storeRow(
 
 /** Returns the work in text indexes, which the caller must count. */
 export function removeRow(draft: Draft, table: TableState, key: string, old: RowView): number {
-  draft.changeWriter?.remove(table.name, key, old);
+  draft.context.changeWriter?.remove(table.name, key, old);
   const own = draft.ownTable(table);
   const entries = entriesOf(draft, own, key, old);
   const rowBytes = old.countedBytes(draft.accounting);
   own.rowBytes -= rowBytes;
-  draft.changedBytes += entryBytes(draft, key) + own.projections.length * groupOverheadBytes;
+  draft.counters.changedBytes += entryBytes(draft, key) + own.projections.length * groupOverheadBytes;
   const beforeHash = subtractHash(draft, own, old);
   moveEntries(draft, own, entries, noEntries, key);
   const work = removeWords(draft, own, key, old);
-  if (moveExpiry(draft, own, key, old.expiresAt, undefined)) draft.timerMoved = true;
+  if (moveExpiry(draft, own, key, old.expiresAt, undefined)) draft.context.timerMoved = true;
   draft.count(own.tenantId, -rowBytes - entriesBytes(draft, entries), -1);
   if (own.projections.length > 0) moveInProjections(draft, own, key, old, null);
   if (isCopied(own, key)) moveCopies(draft, own, key, old, null);
@@ -228,17 +228,17 @@ export function addInternalRow(draft: Draft, table: TableState, key: string, row
 
 /** Moves the expiry of a row that has one. That is no write: the row keeps its version and size, and nothing can reject it. */
 export function postponeExpiry(draft: Draft, table: TableState, key: string, expiresAt: number): void {
-  draft.changeWriter?.abandon();
+  draft.context.changeWriter?.abandon();
   const own = draft.ownTable(table);
   const old = own.rows.get(key);
   assert(old?.expiresAt !== undefined, 'a postponed row expires');
   record.begin(old.version, expiresAt).range(old.memory.data, old.cellsAt, old.to);
   const row = record.seal(own.seed, key);
-  draft.changedBytes += row.countedBytes(draft.accounting);
+  draft.counters.changedBytes += row.countedBytes(draft.accounting);
   subtractHash(draft, own, old);
   own.digest.add(record.hash);
   draft.digest.add(record.hash);
-  if (moveExpiry(draft, own, key, old.expiresAt, expiresAt)) draft.timerMoved = true;
+  if (moveExpiry(draft, own, key, old.expiresAt, expiresAt)) draft.context.timerMoved = true;
   if (isCopied(own, key)) moveCopies(draft, own, key, old, row);
   noteChangedRow(draft, own, key);
   own.rows = own.rows.put(key, record.writer.data, record.at, draft.edit);

@@ -167,7 +167,7 @@ export function alterTable(draft: Draft, command: AlterTable): Failure {
 export function applyAlterTable(draft: Draft, command: AlterTable): Failure {
   const failure = alterTable(draft, command);
   if (failure === undefined && (command.change ?? command.addReferences ?? command.addChecks) !== undefined) {
-    draft.result = { state: draft.table(command.tenantId, command.table)?.alteration ? 'building' : 'ready' };
+    draft.context.result = { state: draft.table(command.tenantId, command.table)?.alteration ? 'building' : 'ready' };
   }
   return failure;
 }

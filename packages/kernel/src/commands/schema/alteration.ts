@@ -149,7 +149,7 @@ function scan(draft: Draft, table: TableState, rowsMax: number): Failure {
     const bytes = changeCopies(draft, own, key, row, 1);
     const full = draft.growthProblem(own.tenantId, bytes);
     draft.count(own.tenantId, bytes);
-    draft.changedBytes += bytes;
+    draft.counters.changedBytes += bytes;
     tested.bytes += bytes;
     return full;
   };

@@ -92,7 +92,7 @@ export function applyCreateIndex(draft: Draft, command: CreateIndex): Failure {
   const settings = { name, places, unique, ignoreCase, search };
   const added = rekeyingProblem(table) ?? addIndex(draft, table, settings, command.partialFolding);
   if ('code' in added) return added;
-  draft.result = added;
+  draft.context.result = added;
   return undefined;
 }
 
@@ -143,7 +143,7 @@ export function addIndex(
   draft.indexes = draft.indexes.set(key, index, draft.edit);
   draft.digest.add(entity);
   draft.count(tenantId, bytes);
-  draft.changedBytes += bytes;
+  draft.counters.changedBytes += bytes;
   draft.ownTable(table).indexes = [...table.indexes, key].sort();
   noteProgress(draft, index);
   noteRedefined(draft, tenantId, table.name);

@@ -82,11 +82,14 @@ export function applyCreateProjection(draft: Draft, command: CreateProjection): 
   draft.projections = draft.projections.set(key, projection, draft.edit);
   draft.digest.add(entity);
   draft.count(tenantId, bytes);
-  draft.changedBytes += bytes;
+  draft.counters.changedBytes += bytes;
   draft.ownTable(table).projections = [...table.projections, key].sort();
   noteProgress(draft, projection);
   noteRedefined(draft, tenantId, table.name);
-  draft.result = { groups: projection.view.rows.size, state: projection.filled === null ? 'ready' : 'building' };
+  draft.context.result = {
+    groups: projection.view.rows.size,
+    state: projection.filled === null ? 'ready' : 'building',
+  };
   return undefined;
 }
 

@@ -47,6 +47,6 @@ export function applyOrSkip<C extends Conditional>(
   if (!maySkip(command)) return apply(draft, command);
   const skipped = isDone(draft, command);
   const failure = skipped ? undefined : apply(draft, command);
-  if (failure === undefined) draft.result = { ...draft.result, skipped };
+  if (failure === undefined) draft.context.result = { ...draft.context.result, skipped };
   return failure;
 }

@@ -5,7 +5,7 @@ import type { Pause } from '../../state/state.ts';
 
 function setPause(draft: Draft, tenantId: number, pause: Pause | null): void {
   changeTenant(draft, tenantId, { pause });
-  draft.timerMoved = true;
+  draft.context.timerMoved = true;
 }
 
 /** Holds back the tenant's timers, but not its expiries. Only during its turn. */

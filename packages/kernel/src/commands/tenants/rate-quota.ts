@@ -69,7 +69,7 @@ export function countCommand(draft: Draft, command: LoggedCommand): void {
   if (rate === null) return;
   const tenant = draft.ownTenant(windowTenant(command));
   const before = countedNow(rate, draft.timestamp);
-  const commands = before + commandWeight(command, draft.result);
+  const commands = before + commandWeight(command, draft.context.result);
   const now = second(draft.timestamp);
   const mark = rate.commandsPerSecond * quotaMarkShare;
   const shouldAlert = before < mark && commands >= mark && now - rate.alertedSecond >= rateAlertSeconds;

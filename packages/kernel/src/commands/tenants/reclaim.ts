@@ -9,7 +9,7 @@ import {
   oldestOutcome,
   removeOutcome,
 } from '../../state/idempotency-window.ts';
-import { effectiveBudgetBytes, type KernelState, reclaimableBytes, spentIn } from '../../state/state.ts';
+import { effectiveBudgetBytes, type KernelState, reclaimableBytes } from '../../state/state.ts';
 import type { OrderedMap } from '../../storage/collections/ordered-map.ts';
 import { releaseHistory } from '../rows/record-change.ts';
 
@@ -64,7 +64,7 @@ function reclaimHistory(draft: Draft, bytes: number): boolean {
 }
 
 function reclaimIds(draft: Draft, bytes: number): void {
-  const spent = spentIn(draft, draft.op);
+  const spent = draft.spentInOp;
   let { reclaimed } = spent;
   if (reclaimed >= reclaimedIdsPerOp) return;
   const tenantId = largest(draft, draft.idempotency, spareBytes)?.tenantId;
@@ -77,8 +77,8 @@ function reclaimIds(draft: Draft, bytes: number): void {
       removeOutcome(window, oldest, draft.edit);
     }
   });
-  draft.changedBytes += (reclaimed - spent.reclaimed) * outcomeOverheadBytes;
-  draft.spent = { ...spent, reclaimed };
+  draft.counters.changedBytes += (reclaimed - spent.reclaimed) * outcomeOverheadBytes;
+  draft.counters.spent = { ...spent, reclaimed };
 }
 
 /** Runs after every command. The work is bounded, so a lowered budget is reached over several commands. */

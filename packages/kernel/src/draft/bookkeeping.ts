@@ -1,0 +1,36 @@
+import type { CommandResult } from '@kimberlite/language';
+import type { ChangeWriter } from '@kimberlite/language/mutations';
+import type { Spent } from '../state/state.ts';
+
+/** The work that a draft has done. A rollback leaves it counted. */
+export class WorkCounters {
+  /** May be that of an earlier op; `Draft.spentInOp` is that of the current one. */
+  spent: Spent;
+  /** Bytes of the changes that the current op has stored. It is apart from `spent` because every write adds to it. */
+  storedChangeBytes = 0;
+  /** Bytes of the old and new rows that the draft has changed. A fork counts them exactly as the log does. */
+  changedRowBytes = 0;
+  /**
+   * About the bytes of the records that the draft has written or removed, also where a rollback undid that. It decides when a
+   * checkpoint is due, so it must be equal on every replica.
+   */
+  changedBytes = 0;
+
+  constructor(spent: Spent) {
+    this.spent = spent;
+  }
+}
+
+/** What the command being applied is given, and what it reports. None of it is part of the state. */
+export class CommandContext {
+  /** Its `CommittedCommand.rowsMax`. A rollback clears it. */
+  rowsMax: number | undefined = undefined;
+  /** Receives each change while a fork runs a mutation. A rollback clears it. */
+  changeWriter: ChangeWriter | null = null;
+  /** The timer whose mutation is running. */
+  runningTimer: { readonly name: string; readonly repeats: boolean } | undefined = undefined;
+  /** Undefined if it returns no data. A rollback restores it. */
+  result: CommandResult | undefined = undefined;
+  /** Whether it has changed which row of some table expires first. A rollback restores it. */
+  timerMoved = false;
+}
