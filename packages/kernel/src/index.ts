@@ -124,11 +124,10 @@ export { type RetryingTimers, retryingTimers } from './commands/due/timer-retrie
 export { findPackedRow, type PackedRowRead } from './commands/rows/point-read.ts';
 export { searchAhead } from './commands/rows/search-ahead.ts';
 export { hasReclaimableHistory } from './commands/tenants/reclaim.ts';
-export { budgetGrowthBytes } from './cost/budget-growth.ts';
+export { budgetGrowthBytes, heapGrowthBytes, WorkEstimate } from './cost/estimate.ts';
 export { pendingBudgetBytes, pendingHeapBytes } from './cost/build-estimate.ts';
-export { heapGrowthBytes, keepsSize } from './cost/heap-growth.ts';
+export { keepsSize } from './cost/keeps-size.ts';
 export { readAhead } from './cost/read-ahead.ts';
-export { WorkEstimate } from './cost/work-estimate.ts';
 export { eraseOutcome } from './draft/erase-outcomes.ts';
 export { nextExpiry } from './draft/expiry.ts';
 export { commandHash, hasFingerprint, windowTenant } from './draft/idempotency.ts';

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { type KernelState, QueryRun, validate, validateQuery } from '../src/index.ts';
-import { budgetGrowthBytes } from '../src/cost/budget-growth.ts';
+import { budgetGrowthBytes } from '../src/cost/estimate.ts';
 import { pendingBudgetBytes } from '../src/cost/build-estimate.ts';
 import { missWork, sliceWork } from '../src/query/plan/effort.ts';
 import { wordEntries } from '../src/indexes/words/word-entries.ts';

@@ -2,39 +2,31 @@ import {
   bulkRowsMax,
   bulkWork,
   bulkWorkMax,
-  type ClientCommand,
   type DeleteWhere,
-  type MoveTenant,
   type Query,
   rowsExaminedMax,
-  timerWork,
-  type TransactionPart,
   type UpdateWhere,
   type Where,
 } from '@kimberlite/language';
-import type { CommandWith } from '@kimberlite/language/commands';
-import { type Fields, namedKey } from '@kimberlite/language/packed';
-import { ownConditions } from '@kimberlite/language/queries';
-import { needsSearchAhead } from '../commands/rows/search-ahead.ts';
-import { compileWhere } from '../conditions/compile-where.ts';
-import { rowsWork } from '../draft/write-limits.ts';
-import { textIndexKeys } from '../indexes/text-index.ts';
-import { Effort, lookupWork } from '../query/plan/effort.ts';
-import { accessesOf } from '../query/plan/prepare-query.ts';
-import { relatedTablesOf } from '../query/plan/query-tables.ts';
-import { routesFor } from '../query/plan/routes.ts';
-import { Scan } from '../query/scan/scan.ts';
 import type { KernelState, TableState } from '../state/state.ts';
-import { partRows } from './heap-growth.ts';
-
-// What commands will cost, for the primary's batching. No outcome or hash depends on it.
+import { compileWhere } from '../conditions/compile-where.ts';
+import { relatedTablesOf } from '../query/plan/query-tables.ts';
+import { Effort, lookupWork } from '../query/plan/effort.ts';
+import { routesFor } from '../query/plan/routes.ts';
+import { accessesOf } from '../query/plan/prepare-query.ts';
+import { Scan } from '../query/scan/scan.ts';
+import { rowsWork } from '../draft/write-limits.ts';
+import { type Fields, namedKey } from '@kimberlite/language/packed';
+import { textIndexKeys } from '../indexes/text-index.ts';
+import { needsSearchAhead } from '../commands/rows/search-ahead.ts';
+import { ownConditions } from '@kimberlite/language/queries';
 
 type Search = Pick<Query, 'where' | 'limit' | 'search' | 'offset' | 'computed'>;
 
 /** Keys that are counted in one range: some microseconds. */
 const countedKeysMax = 256;
 /** A search in a table of up to this many rows cannot cost much more than its estimate. */
-const smallTableRowsMax = 1_000;
+export const smallTableRowsMax = 1_000;
 /** A search of up to this many rows has too few misses to be worth a trial. */
 const fewRowsMax = 64;
 /** Searches of one request that are tried, each for one slice. */
@@ -62,8 +54,8 @@ function countCandidates(state: KernelState, table: TableState, where: Where): n
 const writeWork = (table: TableState, rows: number): number =>
   rowsWork(table, rows, (2 * rows * table.rowBytes) / (table.rows.size || 1));
 
-/** Sums the estimated work of commands, in the units of `bulkWorkMax`. */
-export class WorkEstimate {
+/** Sums the estimated work of writes and searches, in the units of `bulkWorkMax`. */
+export class WorkSum {
   work = 0;
   /** Whether a command inserts a large table's worth of rows, or searches one and so may cost far more than its estimate. */
   isBulk = false;
@@ -78,54 +70,14 @@ export class WorkEstimate {
     this.state = state;
   }
 
-  add(command: ClientCommand | TransactionPart<Fields>): void {
-    switch (command.type) {
-      case 'Insert':
-      case 'Upsert':
-      case 'Update':
-      case 'Delete':
-      case 'Increment':
-        return this.addRows(this.table(command), 1);
-      case 'InsertMany':
-        this.isBulk ||= command.rows.length > smallTableRowsMax;
-        return this.addRows(this.table(command), command.rows.length);
-      case 'UpdateWhere':
-      case 'DeleteWhere':
-        return this.addMatches(command);
-      case 'Query':
-        this.addSearch(this.table(command.query), command.query);
-        return;
-      case 'Transaction':
-        this.work += bulkWork.row * command.if.length;
-        for (const { query } of command.reads ?? []) {
-          if (query === undefined) this.work += bulkWork.row;
-          else this.addSearch(this.table(query), query);
-        }
-        for (const part of command.commands) this.add(part);
-        return;
-      case 'MoveTenant':
-        return this.addMoveStep(command);
-      default:
-        command satisfies CommandWith<{ rows: 'none' }>;
-        this.work += timerWork.part;
-    }
-  }
-
-  /** The small parts at the end of a move are no bulk work, so that they do not prolong its fence. */
-  private addMoveStep(command: MoveTenant): void {
-    const rows = command.step === 'store' ? partRows(command.part) : 0;
-    this.isBulk ||= rows > smallTableRowsMax;
-    this.work += timerWork.part + rows * (bulkWork.row + bulkWork.derived);
-  }
-
-  private table({ tenantId, table }: { readonly tenantId: number; readonly table: string }): TableState | undefined {
+  table({ tenantId, table }: { readonly tenantId: number; readonly table: string }): TableState | undefined {
     if (this.last?.tenantId !== tenantId || this.last.name !== table) {
       this.last = this.state.tables.get(namedKey(tenantId, table));
     }
     return this.last;
   }
 
-  private addRows(table: TableState | undefined, rows: number): void {
+  addRows(table: TableState | undefined, rows: number): void {
     this.work += table === undefined ? rows * bulkWork.row : writeWork(table, rows);
     if (table === undefined) return;
     for (const key of textIndexKeys(this.state, table)) {
@@ -134,7 +86,7 @@ export class WorkEstimate {
     }
   }
 
-  private addMatches(command: UpdateWhere<Fields> | DeleteWhere): void {
+  addMatches(command: UpdateWhere<Fields> | DeleteWhere): void {
     const table = this.table(command);
     const rows = this.addSearch(table, command);
     if (table !== undefined && rows > fewRowsMax && this.trialsLeft-- > 0)
@@ -143,7 +95,7 @@ export class WorkEstimate {
   }
 
   /** Returns the number of rows that it is assumed to examine. */
-  private addSearch(table: TableState | undefined, search: Search): number {
+  addSearch(table: TableState | undefined, search: Search): number {
     const isLarge = table !== undefined && table.rows.size > smallTableRowsMax;
     const rows = Math.min(table?.rows.size ?? 0, isLarge ? this.examinedRows(table, search) : smallTableRowsMax);
     this.work += bulkWork.command + rows;

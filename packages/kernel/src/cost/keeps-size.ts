@@ -1,75 +1,22 @@
-import {
-  type Assignments,
-  bulkRowsMax,
-  type Cell,
-  type ClientCommand,
-  type Column,
-  type ColumnType,
-  type Increment,
-  type Update,
-  type UpdateWhere,
-} from '@kimberlite/language';
-import { addsData, type CommandWith } from '@kimberlite/language/commands';
-import { type Fields, namedKey, rowOfFields, tenantKey, utf8Key } from '@kimberlite/language/packed';
-import { toCell } from '@kimberlite/language/values';
-import { findPackedRow } from '../commands/rows/point-read.ts';
-import { windowTenant } from '../draft/idempotency.ts';
-import { cellAt } from '../rows/columns.ts';
-import { movedProblem } from '../state/gates.ts';
-import { findOutcome } from '../state/idempotency-window.ts';
 import type { KernelState } from '../state/state.ts';
-
-// How much a command may add to the heap, for admission control. No outcome or hash depends on it.
-
-/** A written row's share of the objects that manage its page and its change. The row itself is outside the heap. */
-const writeBytes = 64;
-/** The rows that a mutation is assumed to write. They are known only once it has run. */
-const callWrites = 16;
-/** A tenant, or the schema of a table, index or projection. */
-const schemaBytes = 16_384;
-
-/** The size of a small row in a part of a moving tenant. */
-const partRowBytes = 64;
-
-/** About the most rows that a part holds. */
-export const partRows = (part: Uint8Array): number => Math.ceil(part.length / partRowBytes);
-
-const tableOf = (state: KernelState, named: { readonly tenantId: number; readonly table: string }) =>
-  state.tables.get(namedKey(named.tenantId, named.table));
-
-/** A high estimate of the heap that the command adds; 0 for deletes, drops, settings and queries. */
-export function heapGrowthBytes(state: KernelState, command: ClientCommand): number {
-  switch (command.type) {
-    case 'Insert':
-    case 'Upsert':
-    case 'Update':
-    case 'Increment':
-      return writeBytes;
-    case 'InsertMany':
-      return command.rows.length * writeBytes;
-    case 'UpdateWhere':
-      return matchesMax(state, command) * writeBytes;
-    case 'Publish':
-    case 'Send':
-    case 'Schedule':
-    case 'StartAction':
-      return writeBytes;
-    case 'MoveTenant':
-      if (command.step === 'store') return schemaBytes + partRows(command.part) * writeBytes;
-      return addsData(command) ? schemaBytes : 0;
-    case 'Invoke':
-      return callWrites * writeBytes;
-    case 'Transaction':
-      return command.commands.reduce((bytes, part) => bytes + heapGrowthBytes(state, part), 0);
-    default:
-      command satisfies CommandWith<{ rows: 'none' } | { addsData: false }>;
-      return addsData(command) ? schemaBytes : 0;
-  }
-}
-
-/** The most rows that the command can update. At least one, since earlier commands may be about to insert some. */
-export const matchesMax = (state: KernelState, command: UpdateWhere<Fields>): number =>
-  Math.min(command.limit ?? bulkRowsMax, Math.max(1, tableOf(state, command)?.rows.size ?? 0));
+import type {
+  Assignments,
+  Cell,
+  ClientCommand,
+  Column,
+  ColumnType,
+  Increment,
+  Update,
+  UpdateWhere,
+} from '@kimberlite/language';
+import { addsData } from '@kimberlite/language/commands';
+import { movedProblem } from '../state/gates.ts';
+import { type Fields, namedKey, rowOfFields, tenantKey, utf8Key } from '@kimberlite/language/packed';
+import { windowTenant } from '../draft/idempotency.ts';
+import { findOutcome } from '../state/idempotency-window.ts';
+import { findPackedRow } from '../commands/rows/point-read.ts';
+import { toCell } from '@kimberlite/language/values';
+import { cellAt } from '../rows/columns.ts';
 
 /**
  * Whether the command leaves every table at most as large as it is. A retry under a remembered idempotency key does, and so
