@@ -4,7 +4,7 @@ import { commandTypes } from '@kimberlite/kernel';
 import { requestAction } from '@kimberlite/node';
 import { encodeChangeFilter, encodeCommands, encodeQueryCall } from '@kimberlite/wire';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { systemTables } from '../../../packages/language/src/validation/validate-query.ts';
+import { systemTables } from '../../../packages/language/src/validation/rules.ts';
 import { clientMessageSchema } from '../../../packages/wire/src/client/client-schemas.ts';
 import { randomId } from '../../support/nodes.ts';
 import { question, request } from '../../support/raw-client.ts';

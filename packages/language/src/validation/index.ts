@@ -1,4 +1,5 @@
 export * from './name.ts';
+export * from './rules.ts';
 export * from './validate-action.ts';
 export * from './validate-aggregates.ts';
 export * from './validate-constraints.ts';

@@ -5,14 +5,12 @@ import { aggregatesMax, keyColumnsMax } from '../limits/limits.ts';
 import type { Aggregate, TimeGroup } from '../queries/query-types.ts';
 import { checkColumnPath } from './validate-column-path.ts';
 import { checkMembers, checkName, checkNames, invalid, type Unknowns } from './validate-value.ts';
-import { checkLocalTime, localTimeMembers } from './validate-local-time.ts';
-
-const version1Kinds = ['sum', 'avg', 'min', 'max'] as const;
-export const aggregateKinds = [...version1Kinds, 'count', 'countDistinct'] as const;
+import { checkLocalTime } from './validate-local-time.ts';
+import { rulesIn } from './rules.ts';
 
 function checkAggregate(value: unknown, path: string, version: number): Result<Aggregate, KernelError> {
   if (value === 'count') return ok(value);
-  const kinds = isInForce('rich-queries', version) ? aggregateKinds : version1Kinds;
+  const kinds = rulesIn(version).aggregateKinds;
   const [kind, ...others] = isRecord(value) ? Object.keys(value) : [];
   const known = kinds.find((each) => each === kind);
   if (!isRecord(value) || known === undefined || others.length > 0) {
@@ -58,8 +56,7 @@ const timeUnits: readonly TimeGroup['unit'][] = ['hour', 'day', 'month', 'year']
 export const groupName = (by: string | TimeGroup): string => (typeof by === 'string' ? by : (by.as ?? by.column));
 
 function checkTimeGroup(value: Unknowns, path: string, version: number): Result<TimeGroup, KernelError> {
-  const ofZone = isInForce('computed-columns', version) ? localTimeMembers : ['utcOffsetMinutes'];
-  const members = checkMembers(value, path, ['column', 'unit', 'as', ...ofZone]);
+  const members = checkMembers(value, path, rulesIn(version).timeGroupMembers);
   if (!members.ok) return members;
   const column = checkColumnPath(value['column'], `${path}.column`, version);
   if (!column.ok) return column;

@@ -14,19 +14,8 @@ import { operationIn, operationOf } from '../queries/expression-tree.ts';
 import { withCountsComputed } from '../queries/with-counts.ts';
 import { checkComputed, checkExpression, type QueryScope, queryScope, tooManyRelations } from './validate-computed.ts';
 import { checkSearch } from './validate-search.ts';
-import { version1QueryMembers } from '../commands/command-definitions.ts';
+import { rulesIn, systemTables } from './rules.ts';
 
-export const systemTables = [
-  '$tenants',
-  '$tables',
-  '$indexes',
-  '$projections',
-  '$sessions',
-  '$revocations',
-  '$timers',
-  '$actions',
-  '$moves',
-] as const;
 export type SystemTable = (typeof systemTables)[number];
 export const isSystemTable = (value: unknown): value is SystemTable => systemTables.some((name) => name === value);
 
@@ -41,8 +30,7 @@ export function checkSelect(value: unknown, version: number, path = 'select'): R
   const select: string[] = [];
   for (let i = 0; i < value.length; i++) {
     const item: unknown = value[i];
-    const isSpecial =
-      item === '$version' || item === '$expiresAt' || (item === '*' && isInForce('rich-queries', version));
+    const isSpecial = typeof item === 'string' && rulesIn(version).specialColumns.includes(item);
     const name = isSpecial ? ok(item) : checkColumnPath(item, `${path}[${i}]`, version);
     if (!name.ok) return name;
     if (select.includes(name.value)) return invalid(`${path}[${i}]`, ['duplicateName', name.value]);
@@ -150,8 +138,7 @@ function checkRelated(
   if (!isRecord(value)) {
     return invalid(path, ['rule', 'must be true, or an object with where, select, orderBy, limit or with']);
   }
-  const newer = isInForce('computed-columns', scope.version) ? ['computed', 'offset', 'count'] : [];
-  const members = checkMembers(value, path, ['where', 'select', 'orderBy', 'limit', 'with', ...newer]);
+  const members = checkMembers(value, path, rulesIn(scope.version).relatedMembers);
   if (!members.ok) return members;
   // A valid count has become a computed column.
   if (value['count'] !== undefined) {
@@ -188,16 +175,6 @@ function checkWith(value: unknown, path: string, scope: QueryScope, level: numbe
   return ok(relations);
 }
 
-const version2QueryMembers: readonly string[] = [...version1QueryMembers, 'nulls'];
-const queryMembers: readonly string[] = [...version2QueryMembers, 'having', 'with'];
-const version4QueryMembers: readonly string[] = [...queryMembers, 'search', 'computed', 'offset'];
-
-function membersIn(version: number): readonly string[] {
-  if (isInForce('text-search', version)) return version4QueryMembers;
-  if (isInForce('relations', version)) return queryMembers;
-  return isInForce('rich-queries', version) ? version2QueryMembers : version1QueryMembers;
-}
-
 /** Checks `groupBy`, `aggregates` and `having`, and copies them to `into`. */
 function groupingProblem(value: Unknowns, scope: QueryScope, into: Mutable<Query>): KernelError | undefined {
   const { version } = scope;
@@ -227,15 +204,10 @@ export function checkQuery(value: unknown, version: number): Result<Query, Kerne
   if (!isRecord(value)) return invalid('', ['query', value]);
   if (value['types'] !== undefined && isInForce('definitions', version))
     return checkWithTypes(value, (others) => checkQuery(others, version));
-  const members = checkMembers(value, '', membersIn(version));
+  const members = checkMembers(value, '', rulesIn(version).queryMembers);
   if (!members.ok) return members;
   const { table, tenantId: givenTenant, where, cursor, explain } = value;
-  const isSystem =
-    isSystemTable(table) &&
-    (table !== '$revocations' || isInForce('revocations', version)) &&
-    (table !== '$moves' || isInForce('tenant-moves', version)) &&
-    (table !== '$actions' || isInForce('actions', version)) &&
-    (table !== '$timers' || isInForce('timers', version));
+  const isSystem = isSystemTable(table) && rulesIn(version).systemTables.includes(table);
   const hasNoTenant = isSystem && (table === '$sessions' || table === '$revocations' || table === '$moves');
   const anyTenant = (table === '$tenants' || hasNoTenant) && (givenTenant === 0 || givenTenant === undefined);
   if (hasNoTenant && !anyTenant) return invalid('tenantId', ['clusterTableTenant', table]);

@@ -1,4 +1,4 @@
-import { isInForce, ok, protocolVersion, type Result } from '@kimberlite/base';
+import { ok, protocolVersion, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import { keptValue, toCell } from '../values/cell.ts';
 import type { KernelError } from '../commands/error.ts';
@@ -8,6 +8,7 @@ import { checkMembers, checkName, checkValue, checkWhole, invalid, type Unknowns
 import type { Column, ColumnType } from '../values/value.ts';
 import { columnRules } from '../values/column-rules.ts';
 import { columnTypes } from '../values/column-types.ts';
+import { rulesIn } from './rules.ts';
 
 interface TypeAndNull {
   readonly type: ColumnType;
@@ -92,9 +93,7 @@ export function checkColumns(
 ): Result<readonly Column[], KernelError> {
   const given: [unknown, unknown, string][] = [];
   // In the object form the key is the name, so an inner `name` could only contradict it.
-  const known = Array.isArray(value) ? ['name', 'type', 'nullable', 'default'] : ['type', 'nullable', 'default'];
-  if (isInForce('generated-columns', version)) known.push('generated', 'lastId');
-  if (isInForce('constraints', version)) known.push('values');
+  const known = [...(Array.isArray(value) ? ['name'] : []), ...rulesIn(version).columnMembers];
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length && i <= columnsMax; i++) {
       const item: unknown = value[i];

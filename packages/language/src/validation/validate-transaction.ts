@@ -1,4 +1,4 @@
-import { err, isInForce, ok, type Result } from '@kimberlite/base';
+import { err, ok, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import type { Precondition, Schedule, Transaction, TransactionPart } from '../commands/command.ts';
 import { partsIn } from '../commands/command-definitions.ts';
@@ -29,6 +29,7 @@ import {
   invalid,
   type Unknowns,
 } from './validate-value.ts';
+import { rulesIn } from './rules.ts';
 
 /** The checks of the commands that a transaction may hold. They also check such a command when it is sent alone. */
 export const partChecks: Readonly<Record<TransactionPart['type'], Check<TransactionPart>>> = {
@@ -77,17 +78,10 @@ export function checkPart(
   return partChecks[type](value, { tenantId }, version);
 }
 
-const version1PreconditionMembers = ['table', 'key', 'exists', 'version', 'where'];
-const preconditionMembers = [...version1PreconditionMembers, 'nulls'];
-
 /** All preconditions of a transaction share one `allowance` of conditions. */
 function checkPrecondition(value: unknown, allowance: Allowance): Result<Precondition, KernelError> {
   if (!isRecord(value)) return invalid('', ['precondition', value]);
-  const known = checkMembers(
-    value,
-    '',
-    isInForce('rich-queries', allowance.version) ? preconditionMembers : version1PreconditionMembers,
-  );
+  const known = checkMembers(value, '', rulesIn(allowance.version).preconditionMembers);
   if (!known.ok) return known;
   const table = checkName(value['table'], 'table');
   if (!table.ok) return table;

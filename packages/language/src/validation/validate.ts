@@ -1,9 +1,9 @@
 import { isInForce, ok, protocolVersion, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import type { Command, CommandType } from '../commands/command.ts';
-import { commandDefinitions, commandsIn, version1Quotas } from '../commands/command-definitions.ts';
+import { commandDefinitions, commandsIn } from '../commands/command-definitions.ts';
 import type { KernelError } from '../commands/error.ts';
-import { changeBytesMax, keyColumnsMax, retainSecondsMax } from '../limits/limits.ts';
+import { keyColumnsMax, retainSecondsMax } from '../limits/limits.ts';
 import { checkAlterations } from './validate-alter.ts';
 import { checkInvoke } from './validate-call.ts';
 import { checkClaimKey } from './validate-claim.ts';
@@ -27,12 +27,11 @@ import {
 } from './validate-value.ts';
 import { checkWithTypes } from './validate-types.ts';
 import { checkFreezeTenant, checkMoveTenant } from './validate-move.ts';
+import { quotaNames, rulesIn } from './rules.ts';
 
 type Checked = Result<Command, KernelError>;
 /** The options that several commands share. */
 type Base = { idempotencyId?: string; ifNotExists?: true; ifExists?: true };
-
-const quotaNames = [...version1Quotas, 'idempotencyWindow'] as const;
 
 function checkCreateTenant(value: Unknowns, base: Base): Checked {
   const tenantId = checkTenantId(value['tenantId']);
@@ -127,8 +126,7 @@ function checkSetQuota(value: Unknowns, base: Base, version: number): Checked {
     if (!limit.ok) return limit;
     quotas[quota] = limit.value;
   }
-  if (Object.keys(quotas).length === 0)
-    return invalid('', ['emptyQuota', (isInForce('tenant-limits', version) ? quotaNames : version1Quotas).join(', ')]);
+  if (Object.keys(quotas).length === 0) return invalid('', ['emptyQuota', rulesIn(version).quotaNames.join(', ')]);
   return ok({ type: 'SetQuota', tenantId: tenantId.value, ...quotas, ...base });
 }
 
@@ -137,10 +135,7 @@ function checkSetRetention(value: Unknowns, base: Base, version: number): Checke
   if (!tenantId.ok) return tenantId;
   const bound = (name: 'retainBytes' | 'retainSeconds', most: number): Result<number | null, KernelError> =>
     (value[name] ?? null) === null ? ok(null) : checkWhole(value[name], name, 0, most);
-  const retainBytes = bound(
-    'retainBytes',
-    isInForce('tenant-limits', version) ? Number.MAX_SAFE_INTEGER : changeBytesMax,
-  );
+  const retainBytes = bound('retainBytes', rulesIn(version).retainBytesMax);
   if (!retainBytes.ok) return retainBytes;
   const retainSeconds = bound('retainSeconds', retainSecondsMax);
   if (!retainSeconds.ok) return retainSeconds;
