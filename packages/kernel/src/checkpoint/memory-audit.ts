@@ -42,17 +42,17 @@ type Audit = Generator<undefined, string | null>;
 /** Checks a changing state for memory corruption, in repeated incremental passes. */
 export class Auditor {
   private state: KernelState | undefined;
-  private round: Audit | null = null;
+  private audit: Audit | null = null;
 
   /** Checks the next slice. Starts a new pass after finding damage. */
   next(state: KernelState): AuditStep {
     this.state = state;
-    this.round ??= auditAll(() => this.current());
-    const step = advance(this.round);
+    this.audit ??= auditAll(() => this.current());
+    const step = advance(this.audit);
     // Do not keep this state alive between slices: it would retain everything that later writes replace.
     this.state = undefined;
     if (step.done !== true) return { type: 'more' };
-    this.round = null;
+    this.audit = null;
     return step.value === null ? { type: 'whole' } : { type: 'damaged', where: step.value };
   }
 
@@ -63,9 +63,9 @@ export class Auditor {
 }
 
 /** A corrupted length or offset can make a read fail before any hash is compared. */
-function advance(round: Audit): IteratorResult<undefined, string | null> {
+function advance(audit: Audit): IteratorResult<undefined, string | null> {
   try {
-    return round.next();
+    return audit.next();
   } catch (error) {
     assert(!(error instanceof SegmentUnavailable), 'the audit reads no segment');
     return { done: true, value: `a record that cannot be read (${String(error)})` };

@@ -1,7 +1,7 @@
 import { protocolVersion } from '@kimberlite/base';
 import type { Cell, Column, Parsed, TransactionPart, Value } from '@kimberlite/language';
-import { type RunChanges, runOf } from '@kimberlite/language/commands';
-import { ChangeReader, entryKinds } from '@kimberlite/language/mutations';
+import { type MutationChanges, runOf } from '@kimberlite/language/commands';
+import { MutationReader, entryKinds } from '@kimberlite/language/mutations';
 import { namedKey, type PackedFields, PackedReader, tenantKey, utf8Key } from '@kimberlite/language/packed';
 import { toCell } from '@kimberlite/language/values';
 import { FieldReader, RowCells } from '../commands/rows/row-cells.ts';
@@ -62,8 +62,8 @@ function announceRows(
   }
 }
 
-function announceChanges(state: KernelState, tenantId: number, { memory, from, to }: RunChanges): void {
-  for (const entry = new ChangeReader(memory, from, to); entry.next(); ) {
+function announceChanges(state: KernelState, tenantId: number, { memory, from, to }: MutationChanges): void {
+  for (const entry = new MutationReader(memory, from, to); entry.next(); ) {
     const table = entry.kind === entryKinds.counter ? undefined : state.tables.get(namedKey(tenantId, entry.table));
     if (table === undefined) continue;
     table.rows.readAhead(entry.key);

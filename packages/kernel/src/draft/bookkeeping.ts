@@ -1,5 +1,5 @@
 import type { CommandResult } from '@kimberlite/language';
-import type { ChangeWriter } from '@kimberlite/language/mutations';
+import type { MutationWriter } from '@kimberlite/language/mutations';
 import type { Spent } from '../state/state.ts';
 
 /** The work that a draft has done. A rollback leaves it counted. */
@@ -26,7 +26,7 @@ export class CommandContext {
   /** Its `CommittedCommand.rowsMax`. A rollback clears it. */
   rowsMax: number | undefined = undefined;
   /** Receives each change while a fork runs a mutation. A rollback clears it. */
-  changeWriter: ChangeWriter | null = null;
+  mutationWriter: MutationWriter | null = null;
   /** The timer whose mutation is running. */
   runningTimer: { readonly name: string; readonly repeats: boolean } | undefined = undefined;
   /** Undefined if it returns no data. A rollback restores it. */

@@ -270,7 +270,7 @@ export class Draft {
     for (let i = 0; i < records.length; i += 2) Object.assign(records[i] as object, records[i + 1]);
     const { version, session } = this;
     Object.assign(this, new Draft(saved), { edit, savepoint, counters, context, effects, version, session });
-    Object.assign(context, { timerMoved, result, rowsMax: undefined, changeWriter: null });
+    Object.assign(context, { timerMoved, result, rowsMax: undefined, mutationWriter: null });
     this.setOpChangeBytes(counters.storedChangeBytes);
     effects.length = effectCount;
     return problem;

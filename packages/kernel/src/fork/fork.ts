@@ -7,8 +7,8 @@ import {
   type Parsed,
   type TimerRun,
 } from '@kimberlite/language';
-import { isTransactionPart, type RunChanges, storedForm } from '@kimberlite/language/commands';
-import { ChangeWriter, withRun } from '@kimberlite/language/mutations';
+import { isTransactionPart, type MutationChanges, storedForm } from '@kimberlite/language/commands';
+import { MutationWriter, withRun } from '@kimberlite/language/mutations';
 import { intOfKey, PackedWriter, utf8Key } from '@kimberlite/language/packed';
 import { parseCommand } from '@kimberlite/language/shapes';
 import { applyOne } from '../apply/apply.ts';
@@ -204,16 +204,16 @@ export class Fork {
   ): boolean {
     const { draft } = this;
     const { position, usedBytes } = draft;
-    const writer = recording.run === undefined ? null : new ChangeWriter(this.entries);
+    const writer = recording.run === undefined ? null : new MutationWriter(this.entries);
     const digest = writer === null || follows ? null : tenantDigest(draft, recording.tenantId);
-    draft.context.changeWriter = writer;
+    draft.context.mutationWriter = writer;
     const problem = draft.atomically(() => {
       if (!run(recording)) return failed;
       if (outgrowsBudget(draft, usedBytes)) writer?.abandon();
       if (!keepsWrites) draft.defer(() => undone);
       return undefined;
     }, null);
-    draft.context.changeWriter = null;
+    draft.context.mutationWriter = null;
     const hasSucceeded = problem === undefined || problem === undone;
     if (!hasSucceeded && problem !== failed) recording.rejection = problem;
     this.mayBeInconsistent ||= recording.isWriting || rowChecks.foundDamage;
@@ -225,9 +225,9 @@ export class Fork {
   /** Null if the log must repeat the run's commands. */
   private changesOf(
     { parts, rejection: error }: Recording,
-    writer: ChangeWriter,
+    writer: MutationWriter,
     hasSucceeded: boolean,
-  ): RunChanges | null {
+  ): MutationChanges | null {
     const { entries } = this;
     if (!writer.isComplete) return null;
     if (!hasSucceeded) writer.abandon();

@@ -4,7 +4,7 @@ import { type Fields, namedKey, rowOfFields, tenantKey } from '@kimberlite/langu
 import { parseFields } from '@kimberlite/language/shapes';
 import { type ExpectedTypes, showRow } from '@kimberlite/language/values';
 import { checkedKey } from '../commands/rows/apply-row.ts';
-import { SlicedRun, undoneWritesMax } from '../query/plan/effort.ts';
+import { SlicedWork, undoneWritesMax } from '../query/plan/effort.ts';
 import { type Answered, presentSteps } from '../query/query.ts';
 import { tableNotFound, tenantNotFound } from '../rejections/reject-schema.ts';
 import { typesProblem } from '../schema/expected-types.ts';
@@ -63,12 +63,12 @@ export class PresentQuery {
   readonly source: Extract<Source, { readonly query: Query }>;
   /** Undefined until it has finished. */
   answered: Answered | undefined;
-  private running: SlicedRun<Answered> | null;
+  private running: SlicedWork<Answered> | null;
 
   constructor(state: KernelState, query: Query) {
     const followed: FollowedRelation[] | undefined = query.with && [];
     this.source = followed === undefined ? { query } : { query, followed };
-    this.running = new SlicedRun((effort) => {
+    this.running = new SlicedWork((effort) => {
       followed?.splice(0);
       effort.followed = followed;
       return presentSteps(effort, state, query);

@@ -120,7 +120,7 @@ export class Recording implements Reader {
     if (!found.ok) return found;
     if (this.run === undefined) this.reads.push({ after: this.parts.length, query, digest: found.value.digest });
     else if (rowChecks.bytesLeft < 0) {
-      this.draft.context.changeWriter?.abandon();
+      this.draft.context.mutationWriter?.abandon();
       this.reads.push({ after: this.parts.length, query, digest: answerDigest(found.value.answer) });
     }
     return ok(found.value.answer);
@@ -141,7 +141,7 @@ export class Recording implements Reader {
     const problem = handlerOf(part).apply(draft, part);
     draft.attributeDeferred(deferredCount, 'commands', after - 1);
     if (problem !== undefined) this.rejection = within(`commands[${after - 1}]`, problem);
-    if (rowChecks.bytesLeft < 0) draft.context.changeWriter?.abandon();
+    if (rowChecks.bytesLeft < 0) draft.context.mutationWriter?.abandon();
     this.isWriting = false;
     const { result } = draft.context;
     draft.context.result = undefined;

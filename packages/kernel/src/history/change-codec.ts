@@ -93,7 +93,7 @@ export const changeKeyBytes = 16;
  * Encodes the changes of one log, in order. It copies their bytes without decoding them, because history is
  * most of a busy cluster's checkpoint.
  */
-export class ChangeWriter {
+export class MutationWriter {
   private readonly numbers = new Map<string, number>();
   /** The shapes' numbers by object identity, which saves building the name again. */
   private readonly known = new Map<readonly Column[], { readonly table: string; readonly number: number }>();
@@ -153,7 +153,7 @@ const beforeRecord = new RowRecord();
 const afterRecord = new RowRecord();
 
 /** Decodes the changes of one log, in order. Never throws. */
-export class ChangeReader {
+export class ChangeLogReader {
   readonly log: ChangeLog;
   private readonly shapes: (Shape & { readonly seed: Digest })[] = [];
   private readonly names = new Set<string>();
@@ -165,7 +165,7 @@ export class ChangeReader {
   }
 
   /** Reads the entry before the changes, as `changeLogPlain` wrote it. */
-  static begin(tenantId: number, value: Plain, edit: ChangeLog['edit']): ChangeReader | undefined {
+  static begin(tenantId: number, value: Plain, edit: ChangeLog['edit']): ChangeLogReader | undefined {
     if (!isRecord(value) || Object.keys(value).length !== ('trimmed' in value ? 5 : 4)) return undefined;
     const { floor, link, retainBytes = false, retainSeconds = false } = value as Readonly<Record<string, Plain>>;
     if (!isNatural(floor) || !isHex128(link)) return undefined;
@@ -177,7 +177,7 @@ export class ChangeReader {
     const floorLink = Digest.fromHex(link);
     Object.assign(log, { retainBytes, retainSeconds, floorLink, trimmed });
     log.link.add(floorLink);
-    return new ChangeReader(log);
+    return new ChangeLogReader(log);
   }
 
   /** Reads one change. `place` is the part of its key after the log's. Returns false if it cannot come next. */

@@ -6,7 +6,7 @@ import { releaseBlock } from '../storage/pages/block.ts';
 import { storeLinked } from '../storage/segments/linked-value.ts';
 import type { PageCache } from '../storage/segments/page-cache.ts';
 import { emptyChunk, type FilledBlock, type FullChunk } from './change-chunk.ts';
-import { ChangeReader } from './change-codec.ts';
+import { ChangeLogReader } from './change-codec.ts';
 import { type ChangeLog, changeLogPlain, openTree } from './change-log.ts';
 import { checkChunk } from './check-log.ts';
 import { type ChunkNode, type ChunkTree, isChunk } from './chunk-tree.ts';
@@ -154,7 +154,7 @@ export function openChangeLog(
   const [settings = null, version1Bytes, version2Bytes, ...trees]: readonly Plain[] = Array.isArray(header)
     ? header
     : [];
-  const log = ChangeReader.begin(tenantId, settings, null)?.log;
+  const log = ChangeLogReader.begin(tenantId, settings, null)?.log;
   const unread = { branches: [...branches], leaves: [] };
   // Without leaves, no chunk can be read.
   const [full, open] = trees.map((tree) =>

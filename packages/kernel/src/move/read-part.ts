@@ -2,7 +2,7 @@ import { err, ok, type Result } from '@kimberlite/base';
 import type { KernelError } from '@kimberlite/language';
 import { intKey, tenantKey } from '@kimberlite/language/packed';
 import { changeEnd, type FullChunk, shapesOf } from '../history/change-chunk.ts';
-import { ChangeWriter } from '../history/change-codec.ts';
+import { MutationWriter } from '../history/change-codec.ts';
 import { type ChangeLog, changeLogPlain, chunksOf } from '../history/change-log.ts';
 import { foreignCursor, partUnavailable } from '../rejections/reject-copy.ts';
 import { lastSequence } from '../schema/journal.ts';
@@ -60,7 +60,7 @@ function readOutcomes(out: PartWriter, window: IdempotencyWindow | undefined): b
   return true;
 }
 
-function readChunk(out: PartWriter, writer: ChangeWriter, chunk: FullChunk): boolean {
+function readChunk(out: PartWriter, writer: MutationWriter, chunk: FullChunk): boolean {
   const shapes = shapesOf(chunk);
   let skips = out.cursor.changes;
   for (const { content, count } of chunk.blocks) {
@@ -89,7 +89,7 @@ function readChunk(out: PartWriter, writer: ChangeWriter, chunk: FullChunk): boo
 function readHistory(out: PartWriter, log: ChangeLog | undefined): boolean {
   if (log === undefined) return true;
   const { cursor } = out;
-  const writer = new ChangeWriter();
+  const writer = new MutationWriter();
   out.header('log', changeLogPlain(log));
   let above = Math.max(cursor.chunkAbove, log.floor);
   for (const chunk of chunksOf(log, above)) {

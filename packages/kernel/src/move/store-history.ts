@@ -1,7 +1,7 @@
 import { isSameHash, type PackedReader, type Plain, tenantKey } from '@kimberlite/language/packed';
 import { digestLog, dropChangeLog, ownLog } from '../commands/rows/record-change.ts';
 import type { Draft } from '../draft/draft.ts';
-import { ChangeReader } from '../history/change-codec.ts';
+import { ChangeLogReader } from '../history/change-codec.ts';
 import { type ChangeLog, historyBytes, openTree } from '../history/change-log.ts';
 import { chunksAbove, treeAbove } from '../history/chunk-tree.ts';
 
@@ -22,8 +22,8 @@ function takeChanges(log: ChangeLog, own: ChangeLog): ChangeLog | undefined {
 }
 
 /** Takes over the source's floor and retention, and returns the reader for the changes that follow. Undefined if they do not fit. */
-export function storeLogHeader(draft: Draft, tenantId: number, header: Plain): ChangeReader | undefined {
-  const empty = ChangeReader.begin(tenantId, header, draft.edit)?.log;
+export function storeLogHeader(draft: Draft, tenantId: number, header: Plain): ChangeLogReader | undefined {
+  const empty = ChangeLogReader.begin(tenantId, header, draft.edit)?.log;
   if (empty === undefined || empty.floor > draft.position) return undefined;
   const key = tenantKey(tenantId);
   const found = draft.changes.get(key);
@@ -34,11 +34,11 @@ export function storeLogHeader(draft: Draft, tenantId: number, header: Plain): C
   draft.changes = draft.changes.set(key, log, draft.edit);
   digestLog(draft, log, 'add');
   draft.changeBytes += historyBytes(log, draft.accounting);
-  return new ChangeReader(log);
+  return new ChangeLogReader(log);
 }
 
 /** Returns false if the change is invalid. */
-export function storeCopiedChange(draft: Draft, changes: ChangeReader, reader: PackedReader): boolean {
+export function storeCopiedChange(draft: Draft, changes: ChangeLogReader, reader: PackedReader): boolean {
   const { log } = changes;
   const [bytesBefore, positionBefore] = [historyBytes(log, draft.accounting), log.open.lastPosition];
   draft.digest.subtract(log.link);

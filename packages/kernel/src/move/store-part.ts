@@ -12,7 +12,7 @@ import { parentKeys, relinkParents } from '../commands/schema/links.ts';
 import { changeTenant } from '../draft/change-tenant.ts';
 import type { Draft } from '../draft/draft.ts';
 import { changeWindow } from '../draft/idempotency.ts';
-import type { ChangeReader } from '../history/change-codec.ts';
+import type { ChangeLogReader } from '../history/change-codec.ts';
 import { incompleteCopy, invalidPart, misplacedPart } from '../rejections/reject-copy.ts';
 import { quotaExceeded, tooManyRevocations } from '../rejections/reject-quota.ts';
 import { part as parts } from '../rows/entry-hash.ts';
@@ -36,7 +36,7 @@ class ItemStore {
   private readonly tenantId: number;
   /** Where rows and changes go. The draft owns both. */
   private table: TableState | undefined;
-  private changes: ChangeReader | undefined;
+  private changes: ChangeLogReader | undefined;
 
   constructor(draft: Draft, tenantId: number) {
     this.draft = draft;

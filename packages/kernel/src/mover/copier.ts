@@ -39,7 +39,7 @@ export function setbackOf(at: MoveSide, answer: StepAnswer): Setback | MoveOutco
   return code === 'MoveConflict' || retryable === true ? { type: 'setback', lasting } : lasting;
 }
 
-type Round = { readonly type: 'current'; readonly digest: string; readonly parts: number };
+type CopyRound = { readonly type: 'current'; readonly digest: string; readonly parts: number };
 
 /** Brings one copy up to date, and switches to it. */
 export class Copier {
@@ -97,7 +97,7 @@ export class Copier {
   }
 
   /** Stores parts until one is current. */
-  private *round(stage: 'copying' | 'following' | 'switching'): Moving<Round | Setback | MoveOutcome> {
+  private *round(stage: 'copying' | 'following' | 'switching'): Moving<CopyRound | Setback | MoveOutcome> {
     const { arriving, copy } = this;
     const isFenced = stage === 'switching';
     for (let parts = 1; !isFenced || parts <= fencedPartsMax; parts++) {

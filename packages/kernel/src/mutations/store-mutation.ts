@@ -1,5 +1,5 @@
-import type { LoggedRun, RunChanges } from '@kimberlite/language/commands';
-import { ChangeReader, checkOf, entryKinds, messagesTable } from '@kimberlite/language/mutations';
+import type { LoggedRun, MutationChanges } from '@kimberlite/language/commands';
+import { MutationReader, checkOf, entryKinds, messagesTable } from '@kimberlite/language/mutations';
 import { type Digest, isSameHash, type RowView } from '@kimberlite/language/packed';
 import { messageSeed, storeMessage } from '../commands/rows/apply-message.ts';
 import { noteId } from '../commands/rows/generated-columns.ts';
@@ -20,7 +20,7 @@ export const outgrowsBudget = (draft: Draft, bytesBefore: number): boolean =>
   draft.usedBytes > bytesBefore && draft.usedBytes > effectiveBudgetBytes(draft);
 
 /** Builds the entry's row in `record`. Null if it is not the row that the run wrote. */
-function buildRow(draft: Draft, entry: ChangeReader, seed: Digest, old: RowView | null): RowView | null {
+function buildRow(draft: Draft, entry: MutationReader, seed: Digest, old: RowView | null): RowView | null {
   const { head, tail } = entry;
   if (head + tail > (old === null ? 0 : old.to - old.cellsAt)) return null;
   const writer = record.begin(draft.position, entry.expiresAt);
@@ -31,7 +31,7 @@ function buildRow(draft: Draft, entry: ChangeReader, seed: Digest, old: RowView 
   return checkOf(row) === entry.value ? row : null;
 }
 
-function storeInTable(draft: Draft, table: TableState, entry: ChangeReader): boolean {
+function storeInTable(draft: Draft, table: TableState, entry: MutationReader): boolean {
   const { kind, key, value } = entry;
   if (kind === entryKinds.counter) {
     noteId(draft, table, value);
@@ -48,7 +48,7 @@ function storeInTable(draft: Draft, table: TableState, entry: ChangeReader): boo
   return row !== null;
 }
 
-function storeOutsideTables(draft: Draft, tenantId: number, entry: ChangeReader): boolean {
+function storeOutsideTables(draft: Draft, tenantId: number, entry: MutationReader): boolean {
   if (entry.kind === entryKinds.counter && entry.table === '') {
     setUuidCount(draft, tenantId, entry.value);
     return true;
@@ -60,10 +60,10 @@ function storeOutsideTables(draft: Draft, tenantId: number, entry: ChangeReader)
 }
 
 /** Stores the changes of a run that `isCurrent`. If they do not fit, returns false, and the caller must roll back the draft. */
-export function storeChanges(draft: Draft, tenantId: number, { memory, from, to }: RunChanges): boolean {
+export function storeChanges(draft: Draft, tenantId: number, { memory, from, to }: MutationChanges): boolean {
   const { usedBytes } = draft;
   const tables: (TableState | undefined)[] = [];
-  const entry = new ChangeReader(memory, from, to);
+  const entry = new MutationReader(memory, from, to);
   while (entry.next()) {
     if (entry.tableIndex === tables.length) {
       const found = draft.table(tenantId, entry.table);

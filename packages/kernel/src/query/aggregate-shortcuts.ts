@@ -7,7 +7,7 @@ import type { Steps } from './plan/effort.ts';
 import type { Route, Wanted } from './plan/routes.ts';
 import { searchRelated } from './relations/related-search.ts';
 import { type Offer, Scan, type Sink } from './scan/scan.ts';
-import { plan, run, type Source } from './scan/search.ts';
+import { advanceScan, plan, type Source } from './scan/search.ts';
 
 // Aggregates over all matching rows that need not read them all: a count is the table's size or a count of keys, and a
 // minimum or maximum is at one end of an index.
@@ -55,7 +55,7 @@ function countShortcut(source: Source, predicate: Predicate): Shortcut | undefin
   return function* () {
     if (route.score === 0) return { cell: table.rows.size, route };
     const keys = new Scan(table, route, null, effort);
-    yield* run(keys, effort);
+    yield* advanceScan(keys, effort);
     effort.examined += keys.examined;
     return keys.isDone && !keys.isOverLimit ? { cell: keys.examined, route } : null;
   };

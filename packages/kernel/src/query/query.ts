@@ -14,7 +14,15 @@ import { version1Query } from './legacy/query.ts';
 import { historicalTable } from './past/historical-table.ts';
 import { SoughtWords } from './past/sought-words.ts';
 import { cursorAfter } from './plan/cursor.ts';
-import { bytesPerWork, Effort, finish, lookupWork, queryMemoryBytesMax, SlicedRun, type Steps } from './plan/effort.ts';
+import {
+  bytesPerWork,
+  Effort,
+  finish,
+  lookupWork,
+  queryMemoryBytesMax,
+  SlicedWork,
+  type Steps,
+} from './plan/effort.ts';
 import { ComputationFailure } from './plan/failure.ts';
 import { joinedTable } from './plan/joined-table.ts';
 import { accessesOf, findTable, isGrouped, type Prepared, prepare, type QueryState } from './plan/prepare-query.ts';
@@ -218,7 +226,7 @@ function* steps(state: QueryState, asked: Query, latestUs: number | null, effort
 }
 
 /** A query that is answered in slices. Its state must be one that later commands leave valid, not a draft. */
-export class QueryRun extends SlicedRun<Answered> {
+export class QueryRun extends SlicedWork<Answered> {
   /** `latestUs` is an upper bound on the current time. */
   constructor(state: QueryState, asked: Query, latestUs: number = state.timestamp) {
     super((effort) => steps(state, asked, latestUs, effort));

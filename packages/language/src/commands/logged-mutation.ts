@@ -6,7 +6,7 @@ import type { Lanes } from '../values/value.ts';
 // The run of a mutation as the primary logs it from protocol version 4. No client's command can hold one.
 
 /** What a run has done. */
-export interface RunChanges {
+export interface MutationChanges {
   /** The type of each of the handler's writes. */
   readonly parts: readonly Pick<TransactionPart, 'type'>[];
   /** What it has used of its op's limits. */
@@ -14,7 +14,7 @@ export interface RunChanges {
   readonly surcharge: number;
   /** Why one of the writes was rejected. There are then no entries. */
   readonly rejection: StoredRejection | undefined;
-  /** The entries, as `ChangeWriter` wrote them. */
+  /** The entries, as `MutationWriter` wrote them. */
   readonly memory: Packed;
   readonly from: number;
   readonly to: number;
@@ -26,7 +26,7 @@ export interface LoggedRun {
   /** The `tenantDigest` that it ran on. Null if it ran on the result of the run at the previous position. */
   readonly digest: Lanes | null;
   /** Null if its transaction has the commands instead. */
-  readonly changes: RunChanges | null;
+  readonly changes: MutationChanges | null;
 }
 
 /** A transaction that consists of a run and its ending. */
@@ -43,5 +43,5 @@ export const runOf = (transaction: object): LoggedRun | undefined => (transactio
 export const guardedBy = <T extends object>(run: LoggedRun, transaction: T): T => ({ run, ...transaction });
 
 /** The writes that a transaction counts for. */
-export const partsOf = (transaction: { readonly commands: RunChanges['parts'] }): RunChanges['parts'] =>
+export const partsOf = (transaction: { readonly commands: MutationChanges['parts'] }): MutationChanges['parts'] =>
   runOf(transaction)?.changes?.parts ?? transaction.commands;

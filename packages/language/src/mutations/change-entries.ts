@@ -1,7 +1,7 @@
 import type { PackedWriter } from '../packed/packed.ts';
 import { keyBytesMax, runChangeBytesMax } from '../limits/limits.ts';
 import type { RowView } from '../packed/row-view.ts';
-import type { RunChanges } from '../commands/logged-mutation.ts';
+import type { MutationChanges } from '../commands/logged-mutation.ts';
 import { VarintReader, writeUnits, writeVarint } from '../packed/varints.ts';
 
 // The changes of a run, in order. Numbers are varints. An entry is its kind, a table, and then:
@@ -38,7 +38,7 @@ function sharedTail(a: RowView, b: RowView, lengthMax: number): number {
 }
 
 /** Appends the entries of one run to a fork's buffer. */
-export class ChangeWriter {
+export class MutationWriter {
   readonly buffer: PackedWriter;
   readonly from: number;
   /** False once the run has made a change that the entries lack. It is then logged as commands. */
@@ -96,7 +96,7 @@ export class ChangeWriter {
 }
 
 /** Reads the entries of a run. Its fields describe the current one. */
-export class ChangeReader extends VarintReader {
+export class MutationReader extends VarintReader {
   kind = 0;
   tableIndex = 0;
   table = '';
@@ -140,9 +140,9 @@ export interface ChangedRows {
 }
 
 /** Summarises a run for tools that show the log. */
-export function changedRows({ memory, from, to }: RunChanges): ChangedRows[] {
+export function changedRows({ memory, from, to }: MutationChanges): ChangedRows[] {
   const counts: ChangedRows[] = [];
-  for (const entry = new ChangeReader(memory, from, to); entry.next(); ) {
+  for (const entry = new MutationReader(memory, from, to); entry.next(); ) {
     if (entry.kind === entryKinds.counter || entry.table === messagesTable) continue;
     const count = (counts[entry.tableIndex] ??= { table: entry.table, written: 0, deleted: 0 });
     count[entry.kind === entryKinds.put ? 'written' : 'deleted'] += 1;

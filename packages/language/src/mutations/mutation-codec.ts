@@ -5,7 +5,7 @@ import { isStoredRejection, type StoredRejection } from '../commands/stored-reje
 import { Digest } from '../packed/digest.ts';
 import { utf8Key } from '../packed/key.ts';
 import { VarintReader, writeVarint } from '../packed/varints.ts';
-import type { LoggedCall, LoggedRun, RunChanges } from '../commands/logged-mutation.ts';
+import type { LoggedCall, LoggedRun, MutationChanges } from '../commands/logged-mutation.ts';
 
 // The encoding of logged runs. Numbers are varints.
 //   run:  flags · position · digest? · (part count · part types · work · surcharge · rejection? · length · entries)?
@@ -28,7 +28,8 @@ const partCodes: Readonly<Record<TransactionPart['type'], number>> = {
   RetryAction: 13,
   CancelAction: 14,
 };
-const listParts = (): RunChanges['parts'] => Object.keys(partCodes).map((type) => ({ type })) as RunChanges['parts'];
+const listParts = (): MutationChanges['parts'] =>
+  Object.keys(partCodes).map((type) => ({ type })) as MutationChanges['parts'];
 const partsByCode = /* @__PURE__ */ listParts();
 
 /** The endings that rest on a run, by their codes. */
@@ -72,7 +73,7 @@ function readRejection(reader: VarintReader): StoredRejection | undefined {
   return undefined;
 }
 
-function readChanges(reader: VarintReader, hasRejection: boolean): RunChanges {
+function readChanges(reader: VarintReader, hasRejection: boolean): MutationChanges {
   const parts: Pick<TransactionPart, 'type'>[] = [];
   for (let left = reader.varint(); left > 0 && !reader.failed; left--) {
     const part = partsByCode[reader.u8()];

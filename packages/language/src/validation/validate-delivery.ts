@@ -26,12 +26,14 @@ export function checkDelivery(
   const field = type === 'Publish' ? 'topic' : type === 'Send' ? 'inbox' : 'timer';
   const label = checkLabel(value[field], field);
   if (!label.ok) return label;
-  const base = { tenantId: tenantId.value, ...given };
-  if (type === 'Cancel') return ok({ type, timer: label.value, ...base });
+  const common = { tenantId: tenantId.value, ...given };
+  if (type === 'Cancel') return ok({ type, timer: label.value, ...common });
   const { message } = value;
   if (!isJsonValue(message)) return invalid('message', ['notJson']);
   return ok(
-    type === 'Send' ? { type, inbox: label.value, message, ...base } : { type, topic: label.value, message, ...base },
+    type === 'Send'
+      ? { type, inbox: label.value, message, ...common }
+      : { type, topic: label.value, message, ...common },
   );
 }
 

@@ -77,11 +77,11 @@ export function checkMoveTenant(value: Unknowns): Result<MoveTenant, KernelError
 
 export function checkFreezeTenant(
   value: Unknowns,
-  base: Pick<FreezeTenant, 'idempotencyId'>,
+  common: Pick<FreezeTenant, 'idempotencyId'>,
 ): Result<FreezeTenant, KernelError> {
   const tenantId = checkTenantId(value['tenantId']);
   if (!tenantId.ok) return tenantId;
   const { frozen } = value;
   if (typeof frozen !== 'boolean') return invalid('frozen', ['flag', frozen]);
-  return ok({ type: 'FreezeTenant', tenantId: tenantId.value, frozen, ...base });
+  return ok({ type: 'FreezeTenant', tenantId: tenantId.value, frozen, ...common });
 }

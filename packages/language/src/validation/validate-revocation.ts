@@ -11,7 +11,7 @@ export const isRevocable = (value: unknown): value is string =>
 
 export function checkRevokeTokens(
   value: Unknowns,
-  base: { readonly idempotencyId?: string },
+  common: { readonly idempotencyId?: string },
 ): Result<RevokeTokens, KernelError> {
   const { tokenId, subject, forTenant, expiresAt = null } = value;
   if ((tokenId === undefined) === (subject === undefined)) {
@@ -31,7 +31,7 @@ export function checkRevokeTokens(
     type: 'RevokeTokens',
     [kind]: value[kind],
     ...(tenant && { forTenant: tenant.value }),
-    ...base,
+    ...common,
   };
   if (expiresAt === null) return ok(command);
   const time = typeof expiresAt === 'string' ? parseIsoTimestamp(expiresAt) : expiresAt;

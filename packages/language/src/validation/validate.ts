@@ -31,9 +31,9 @@ import { quotaNames, rulesIn } from './rules.ts';
 
 type Checked = Result<Command, KernelError>;
 /** The options that several commands share. */
-type Base = { idempotencyId?: string; ifNotExists?: true; ifExists?: true };
+type CommonMembers = { idempotencyId?: string; ifNotExists?: true; ifExists?: true };
 
-function checkCreateTenant(value: Unknowns, base: Base): Checked {
+function checkCreateTenant(value: Unknowns, common: CommonMembers): Checked {
   const tenantId = checkTenantId(value['tenantId']);
   if (!tenantId.ok) return tenantId;
   const name = checkTitle(value['name'], 'name');
@@ -47,11 +47,11 @@ function checkCreateTenant(value: Unknowns, base: Base): Checked {
   }
   const { imported = false } = value;
   if (typeof imported !== 'boolean') return invalid('imported', ['flag', imported]);
-  const options = { ...base, ...quotas, ...(imported && { imported }) };
+  const options = { ...common, ...quotas, ...(imported && { imported }) };
   return ok({ type: 'CreateTenant', tenantId: tenantId.value, name: name.value, ...options });
 }
 
-function checkCreateTable(value: Unknowns, base: Base, version: number): Checked {
+function checkCreateTable(value: Unknowns, common: CommonMembers, version: number): Checked {
   const at = checkTable(value);
   if (!at.ok) return at;
   const columns = checkColumns(value['columns'], 'columns', version);
@@ -71,11 +71,11 @@ function checkCreateTable(value: Unknowns, base: Base, version: number): Checked
     primaryKey: primaryKey.value,
     ...(references && { references: references.value }),
     ...(conditions && { checks: conditions.value }),
-    ...base,
+    ...common,
   });
 }
 
-function checkCreateIndex(value: Unknowns, base: Base): Checked {
+function checkCreateIndex(value: Unknowns, common: CommonMembers): Checked {
   const at = checkTable(value);
   if (!at.ok) return at;
   const index = checkName(value['index'], 'index');
@@ -97,10 +97,10 @@ function checkCreateIndex(value: Unknowns, base: Base): Checked {
   if (partialFolding && !ignoreCase) return invalid('partialFolding', ['rule', 'needs ignoreCase; remove it']);
   const folding = { ...(ignoreCase && { ignoreCase }), ...(partialFolding && { partialFolding }) };
   const settings = { unique, ...folding, ...(search && { search }) };
-  return ok({ type: 'CreateIndex', ...at.value, index: index.value, columns: columns.value, ...settings, ...base });
+  return ok({ type: 'CreateIndex', ...at.value, index: index.value, columns: columns.value, ...settings, ...common });
 }
 
-function checkCreateProjection(value: Unknowns, base: Base, version: number): Checked {
+function checkCreateProjection(value: Unknowns, common: CommonMembers, version: number): Checked {
   const at = checkTable(value);
   if (!at.ok) return at;
   const projection = checkName(value['projection'], 'projection');
@@ -112,11 +112,11 @@ function checkCreateProjection(value: Unknowns, base: Base, version: number): Ch
     ...at.value,
     projection: projection.value,
     ...definition.value,
-    ...base,
+    ...common,
   });
 }
 
-function checkSetQuota(value: Unknowns, base: Base, version: number): Checked {
+function checkSetQuota(value: Unknowns, common: CommonMembers, version: number): Checked {
   const tenantId = checkTenantId(value['tenantId']);
   if (!tenantId.ok) return tenantId;
   const quotas: { [Name in (typeof quotaNames)[number]]?: number | null } = {};
@@ -127,10 +127,10 @@ function checkSetQuota(value: Unknowns, base: Base, version: number): Checked {
     quotas[quota] = limit.value;
   }
   if (Object.keys(quotas).length === 0) return invalid('', ['emptyQuota', rulesIn(version).quotaNames.join(', ')]);
-  return ok({ type: 'SetQuota', tenantId: tenantId.value, ...quotas, ...base });
+  return ok({ type: 'SetQuota', tenantId: tenantId.value, ...quotas, ...common });
 }
 
-function checkSetRetention(value: Unknowns, base: Base, version: number): Checked {
+function checkSetRetention(value: Unknowns, common: CommonMembers, version: number): Checked {
   const tenantId = checkTenantId(value['tenantId']);
   if (!tenantId.ok) return tenantId;
   const bound = (name: 'retainBytes' | 'retainSeconds', most: number): Result<number | null, KernelError> =>
@@ -140,7 +140,7 @@ function checkSetRetention(value: Unknowns, base: Base, version: number): Checke
   const retainSeconds = bound('retainSeconds', retainSecondsMax);
   if (!retainSeconds.ok) return retainSeconds;
   const bounds = { retainBytes: retainBytes.value, retainSeconds: retainSeconds.value };
-  return ok({ type: 'SetRetention', tenantId: tenantId.value, ...bounds, ...base });
+  return ok({ type: 'SetRetention', tenantId: tenantId.value, ...bounds, ...common });
 }
 
 /** `{ type: "Query", query: {…} }`, or the query's members beside the type. */
@@ -153,44 +153,44 @@ function checkQueryCommand(value: Unknowns, version: number): Checked {
   return query.ok ? ok({ type: 'Query', query: query.value }) : query;
 }
 
-function checkDeleteTenant(value: Unknowns, base: Base): Checked {
+function checkDeleteTenant(value: Unknowns, common: CommonMembers): Checked {
   const tenantId = checkTenantId(value['tenantId']);
-  return tenantId.ok ? ok({ type: 'DeleteTenant', tenantId: tenantId.value, ...base }) : tenantId;
+  return tenantId.ok ? ok({ type: 'DeleteTenant', tenantId: tenantId.value, ...common }) : tenantId;
 }
 
-function checkAlterTable(value: Unknowns, base: Base, version: number): Checked {
+function checkAlterTable(value: Unknowns, common: CommonMembers, version: number): Checked {
   const at = checkTable(value);
   if (!at.ok) return at;
   const alterations = checkAlterations(value, version);
-  return alterations.ok ? ok({ type: 'AlterTable', ...at.value, ...alterations.value, ...base }) : alterations;
+  return alterations.ok ? ok({ type: 'AlterTable', ...at.value, ...alterations.value, ...common }) : alterations;
 }
 
-function checkDropTable(value: Unknowns, base: Base): Checked {
+function checkDropTable(value: Unknowns, common: CommonMembers): Checked {
   const at = checkTable(value);
-  return at.ok ? ok({ type: 'DropTable', ...at.value, ...base }) : at;
+  return at.ok ? ok({ type: 'DropTable', ...at.value, ...common }) : at;
 }
 
-function checkDropIndex(value: Unknowns, base: Base): Checked {
+function checkDropIndex(value: Unknowns, common: CommonMembers): Checked {
   const tenantId = checkTenantId(value['tenantId']);
   if (!tenantId.ok) return tenantId;
   const index = checkName(value['index'], 'index');
-  return index.ok ? ok({ type: 'DropIndex', tenantId: tenantId.value, index: index.value, ...base }) : index;
+  return index.ok ? ok({ type: 'DropIndex', tenantId: tenantId.value, index: index.value, ...common }) : index;
 }
 
-function checkDropProjection(value: Unknowns, base: Base): Checked {
+function checkDropProjection(value: Unknowns, common: CommonMembers): Checked {
   const tenantId = checkTenantId(value['tenantId']);
   if (!tenantId.ok) return tenantId;
   const name = checkName(value['projection'], 'projection');
-  return name.ok ? ok({ type: 'DropProjection', tenantId: tenantId.value, projection: name.value, ...base }) : name;
+  return name.ok ? ok({ type: 'DropProjection', tenantId: tenantId.value, projection: name.value, ...common }) : name;
 }
 
-function checkSetBudget(value: Unknowns, base: Base): Checked {
+function checkSetBudget(value: Unknowns, common: CommonMembers): Checked {
   const budgetBytes = checkWhole(value['budgetBytes'], 'budgetBytes', 1, Number.MAX_SAFE_INTEGER);
-  return budgetBytes.ok ? ok({ type: 'SetBudget', budgetBytes: budgetBytes.value, ...base }) : budgetBytes;
+  return budgetBytes.ok ? ok({ type: 'SetBudget', budgetBytes: budgetBytes.value, ...common }) : budgetBytes;
 }
 
 /** Each check receives a command that has no unknown members. */
-const checks: Readonly<Record<CommandType, (value: Unknowns, base: Base, version: number) => Checked>> = {
+const checks: Readonly<Record<CommandType, (value: Unknowns, common: CommonMembers, version: number) => Checked>> = {
   ...partChecks,
   CreateTenant: checkCreateTenant,
   DeleteTenant: checkDeleteTenant,
@@ -203,8 +203,8 @@ const checks: Readonly<Record<CommandType, (value: Unknowns, base: Base, version
   DropProjection: checkDropProjection,
   Transaction: checkTransaction,
   Query: (value, _, version) => checkQueryCommand(value, version),
-  Checkpoint: (_, base) => ok({ type: 'Checkpoint', ...base }),
-  Compact: (_, base) => ok({ type: 'Compact', ...base }),
+  Checkpoint: (_, common) => ok({ type: 'Checkpoint', ...common }),
+  Compact: (_, common) => ok({ type: 'Compact', ...common }),
   SetBudget: checkSetBudget,
   SetQuota: checkSetQuota,
   SetRetention: checkSetRetention,
@@ -215,18 +215,18 @@ const checks: Readonly<Record<CommandType, (value: Unknowns, base: Base, version
   FreezeTenant: checkFreezeTenant,
 };
 
-function checkBase({ idempotencyId, ifNotExists, ifExists }: Unknowns): Result<Base, KernelError> {
-  const base: Base = {};
+function checkCommon({ idempotencyId, ifNotExists, ifExists }: Unknowns): Result<CommonMembers, KernelError> {
+  const common: CommonMembers = {};
   if (idempotencyId !== undefined) {
     const id = checkIdempotencyId(idempotencyId);
     if (!id.ok) return id;
-    base.idempotencyId = id.value;
+    common.idempotencyId = id.value;
   }
   // No command has both.
   const name = ifExists === undefined ? 'ifNotExists' : 'ifExists';
   const flag = ifExists === undefined ? ifNotExists : ifExists;
-  if (flag === true) base[name] = flag;
-  return flag === undefined || typeof flag === 'boolean' ? ok(base) : invalid(name, ['flag', flag]);
+  if (flag === true) common[name] = flag;
+  return flag === undefined || typeof flag === 'boolean' ? ok(common) : invalid(name, ['flag', flag]);
 }
 
 /** `types` covers a whole call, so it is not among the members that a command also has in a transaction. */
@@ -246,8 +246,8 @@ function check(value: unknown, version: number): Checked {
     return checkWithTypes(value, (others) => check(others, version));
   const known = checkMembers(value, '', allowed);
   if (!known.ok) return known;
-  const base = checkBase(value);
-  return base.ok ? checks[type](value, base.value, version) : base;
+  const common = checkCommon(value);
+  return common.ok ? checks[type](value, common.value, version) : common;
 }
 
 /**

@@ -50,15 +50,15 @@ const tenantKeyBytes = 8;
 export const ownerOf = (kind: EntryKind, key: string): string =>
   kind === 'revocation' || kind === 'move' ? '\u0100' : key.slice(0, tenantKeyBytes);
 
-/** A run ends at one key in `odds`, or at `max` entries. */
-const runEntries = { max: 128, odds: 32 } as const;
+/** A slice ends at one key in `odds`, or at `max` entries. */
+const sliceEntries = { max: 128, odds: 32 } as const;
 
-/** Appends an entry, and returns whether the run ends with it. The hash is FNV-1a. */
-function completes(run: Entry[], entry: Entry): boolean {
+/** Appends an entry, and returns whether the slice ends with it. The hash is FNV-1a. */
+function completes(slice: Entry[], entry: Entry): boolean {
   const { key } = entry;
   let hash = 0x811c9dc5;
   for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
-  return run.push(entry) === runEntries.max || (hash >>> 24) % runEntries.odds === 0;
+  return slice.push(entry) === sliceEntries.max || (hash >>> 24) % sliceEntries.odds === 0;
 }
 
 /** Moves the cursor over the keys with this prefix, and appends their entries. */
@@ -66,11 +66,11 @@ function take<K extends EntryKind>(into: Entry[], kind: K, at: MapCursor<Entitie
   for (; at.key?.startsWith(prefix) === true; at.next()) into.push({ kind, key: at.key, entity: at.value } as Entry);
 }
 
-/** Yields all entries in order, in runs of one owner. The keys alone decide where a run ends. */
-export function* runsOf(state: KernelState): Generator<readonly Entry[]> {
+/** Yields all entries in order, in slices of one owner. The keys alone decide where a slice ends. */
+export function* slicesOf(state: KernelState): Generator<readonly Entry[]> {
   const [tables, indexes, projections] = [state.tables.ascend(), state.indexes.ascend(), state.projections.ascend()];
   const [tenants, windows, logs] = [state.tenants.ascend(), state.idempotency.ascend(), state.changes.ascend()];
-  const run: Entry[] = [];
+  const slice: Entry[] = [];
   for (let owner: string | undefined = tenantKey(0); owner !== undefined; owner = tenants.key) {
     const owned: Entry[] = [];
     take(owned, 'tenant', tenants, owner);
@@ -85,20 +85,20 @@ export function* runsOf(state: KernelState): Generator<readonly Entry[]> {
     if (windows.key === owner && windows.value.outcomes.size === 0) windows.next();
     take(owned, 'window', windows, owner);
     take(owned, 'log', logs, owner);
-    for (const entry of owned) if (completes(run, entry)) yield run.splice(0);
-    if (run.length > 0) yield run.splice(0);
+    for (const entry of owned) if (completes(slice, entry)) yield slice.splice(0);
+    if (slice.length > 0) yield slice.splice(0);
   }
   for (const at = state.revocations.entries.ascend(); at.key !== undefined; at.next()) {
-    if (completes(run, { kind: 'revocation', key: at.key, entity: at.value })) yield run.splice(0);
+    if (completes(slice, { kind: 'revocation', key: at.key, entity: at.value })) yield slice.splice(0);
   }
   for (const at = state.moves.ascend(); at.key !== undefined; at.next()) {
-    if (completes(run, { kind: 'move', key: at.key, entity: at.value })) yield run.splice(0);
+    if (completes(slice, { kind: 'move', key: at.key, entity: at.value })) yield slice.splice(0);
   }
-  if (run.length > 0) yield run;
+  if (slice.length > 0) yield slice;
 }
 
 export function* entriesOf(state: KernelState): Generator<Entry> {
-  for (const run of runsOf(state)) yield* run;
+  for (const slice of slicesOf(state)) yield* slice;
 }
 
 export const hasCopies = (alteration: Alteration | null): alteration is Alteration =>

@@ -16,7 +16,7 @@ import { isRecord, readFolding } from '@kimberlite/language/values';
 import { alterationWorkKey } from '../../commands/schema/alteration.ts';
 import { countWindow } from '../../draft/idempotency.ts';
 import { readMove } from '../../draft/move-record.ts';
-import { ChangeReader } from '../../history/change-codec.ts';
+import { ChangeLogReader } from '../../history/change-codec.ts';
 import { type ChangeLog, changeLogPlain, historyBytes } from '../../history/change-log.ts';
 import { noteProgress } from '../../indexes/background-build.ts';
 import { isDropped } from '../../rows/columns.ts';
@@ -297,7 +297,7 @@ export function admitChangeLog(into: PartialState, key: string, log: ChangeLog):
 }
 
 function readChangeLog(into: PartialState, key: string, value: Plain): boolean {
-  into.reading = into.tenants.has(key) ? ChangeReader.begin(intOfKey(key), value, into.edit) : undefined;
+  into.reading = into.tenants.has(key) ? ChangeLogReader.begin(intOfKey(key), value, into.edit) : undefined;
   return into.reading !== undefined && admitChangeLog(into, key, into.reading.log);
 }
 

@@ -13,7 +13,7 @@ import {
   valueEnd,
 } from '@kimberlite/language/packed';
 import { changeEnd, type Shape, shapesOf } from '../../history/change-chunk.ts';
-import { changeKeyBytes, ChangeWriter } from '../../history/change-codec.ts';
+import { changeKeyBytes, MutationWriter } from '../../history/change-codec.ts';
 import { Relinker } from '../../history/change-links.ts';
 import { type ChangeLog, changeLogPlain, chunksOf } from '../../history/change-log.ts';
 import { digestEntity, type Part, part, rowSeed } from '../../rows/entry-hash.ts';
@@ -158,7 +158,7 @@ class Encoder implements EntryVisitor {
 
   changes({ tenantId }: ChangeLog): VisitChange {
     const { chunk } = this;
-    const writer = new ChangeWriter();
+    const writer = new MutationWriter();
     const logKey = tenantKey(tenantId);
     return (shapes, data, at) => {
       this.start = chunk.length;

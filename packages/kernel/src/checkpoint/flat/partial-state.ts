@@ -1,6 +1,6 @@
 import { assert } from '@kimberlite/base';
 import { Digest } from '@kimberlite/language/packed';
-import type { ChangeReader } from '../../history/change-codec.ts';
+import type { ChangeLogReader } from '../../history/change-codec.ts';
 import type { ChangeLog } from '../../history/change-log.ts';
 import type { ProjectionState, Unfinished } from '../../state/derived.ts';
 import type { IdempotencyWindow } from '../../state/idempotency-window.ts';
@@ -53,7 +53,7 @@ export interface PartialState {
   /** Rows come table by table. */
   current: CurrentTable | undefined;
   /** The change log that is being read. */
-  reading: ChangeReader | undefined;
+  reading: ChangeLogReader | undefined;
   /** The number of row, index and projection entries built so far. */
   entries: number;
   /** The part of the previous record, or -1 before the first. Records ascend by part, then strictly by key. */

@@ -90,7 +90,7 @@ export function leaveQueue(draft: Draft, tenantId: number, retry: Retry): void {
 }
 
 /** A timer whose run has just failed, and whose row has been updated. */
-export interface FailedRun {
+export interface FailedAttempt {
   readonly tenantId: number;
   readonly timer: string;
   readonly dueAt: number;
@@ -102,7 +102,7 @@ export interface FailedRun {
  * Puts a timer into its queue, in place of its entry `before`. Timers of a missing mutation keep the order of their due times.
  * A terminated one goes to the back, because its own input may be the reason.
  */
-export function joinQueue(draft: Draft, failed: FailedRun, before: Retry | undefined): void {
+export function joinQueue(draft: Draft, failed: FailedAttempt, before: Retry | undefined): void {
   const { tenantId, timer, dueAt, name, cause } = failed;
   const { timestamp } = draft;
   spend(draft, timerWork.timer);

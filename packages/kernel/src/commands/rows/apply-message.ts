@@ -41,7 +41,7 @@ export function messageSeed(tenantId: number): Digest {
 export function storeMessage(draft: Draft, tenantId: number, after: RowView, afterHash: Digest): void {
   const { position } = draft;
   const inbox = after.cell(1);
-  draft.context.changeWriter?.put(messagesTable, '', after, null);
+  draft.context.mutationWriter?.put(messagesTable, '', after, null);
   storeChange(
     draft,
     { tenantId, name: messagesTable, columns: messageColumns },

@@ -81,7 +81,7 @@ function entityOf(table: TableState): Entity {
 /** Raises the counter of a draft's own table to the id of a row that was just written. */
 export function noteId(draft: Draft, table: TableState, id: Cell | undefined): void {
   if (typeof id !== 'number' || table.lastId === null || id <= table.lastId) return;
-  draft.context.changeWriter?.counter(table.name, id);
+  draft.context.mutationWriter?.counter(table.name, id);
   // Nothing reads the hash of a fork.
   const isHashed = draft.edit.branch !== forkBranch;
   if (isHashed) draft.digest.subtract(entityOf(table).hash);

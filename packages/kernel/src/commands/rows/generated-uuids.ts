@@ -33,7 +33,7 @@ const hex = (value: number, digits: number): string => value.toString(16).padSta
 export const uuidCount = (draft: Draft, tenantId: number): number => draft.uuidCounts?.get(tenantKey(tenantId)) ?? 0;
 
 export function setUuidCount(draft: Draft, tenantId: number, count: number): void {
-  draft.context.changeWriter?.counter('', count);
+  draft.context.mutationWriter?.counter('', count);
   draft.uuidCounts = (draft.uuidCounts ?? OrderedMap.empty<number>()).set(tenantKey(tenantId), count, draft.edit);
 }
 

@@ -149,7 +149,7 @@ export function writeRow(draft: Draft, table: TableState, key: string, old: RowV
     ? undefined
     : draft.growthProblem(table.tenantId, growth + groupsGrowth + (words?.growthBytes ?? 0));
   if (full !== undefined) return full;
-  draft.context.changeWriter?.put(table.name, key, row, old);
+  draft.context.mutationWriter?.put(table.name, key, row, old);
   storeRow(draft, table, key, row, old, entries, former, words);
   return undefined;
 }
@@ -185,7 +185,7 @@ export function storeRow(
 
 /** Returns the work in text indexes, which the caller must count. */
 export function removeRow(draft: Draft, table: TableState, key: string, old: RowView): number {
-  draft.context.changeWriter?.remove(table.name, key, old);
+  draft.context.mutationWriter?.remove(table.name, key, old);
   const own = draft.ownTable(table);
   const entries = entriesOf(draft, own, key, old);
   const rowBytes = old.countedBytes(draft.accounting);
@@ -228,7 +228,7 @@ export function addInternalRow(draft: Draft, table: TableState, key: string, row
 
 /** Moves the expiry of a row that has one. That is no write: the row keeps its version and size, and nothing can reject it. */
 export function postponeExpiry(draft: Draft, table: TableState, key: string, expiresAt: number): void {
-  draft.context.changeWriter?.abandon();
+  draft.context.mutationWriter?.abandon();
   const own = draft.ownTable(table);
   const old = own.rows.get(key);
   assert(old?.expiresAt !== undefined, 'a postponed row expires');

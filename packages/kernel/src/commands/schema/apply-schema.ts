@@ -185,7 +185,7 @@ export function addTable(draft: Draft, parts: Omit<TableParts, 'created'>, isExe
   const bytes = digestEntity(entity, part.table, table.key, tablePlain(table));
   const full = isExempt ? undefined : draft.growthProblem(tenantId, bytes);
   if (full !== undefined) return full;
-  draft.context.changeWriter?.abandon();
+  draft.context.mutationWriter?.abandon();
   draft.tables = draft.tables.set(table.key, table, draft.edit);
   draft.digest.add(entity);
   draft.count(tenantId, bytes);

@@ -177,7 +177,7 @@ export function finish<T>(steps: Steps<T>, effort: Effort): T {
 }
 
 /** A computation outside the log. If a slice throws `SegmentUnavailable`, the next one starts it again. */
-export class SlicedRun<T> {
+export class SlicedWork<T> {
   /** The work of all slices so far, with their cache misses. */
   work = 0;
   private readonly start: (effort: Effort) => Steps<T>;

@@ -32,7 +32,7 @@ import type { QueryTable } from '../../state/state.ts';
 import { type Effort, lookupWork, queryMemoryBytesMax, type Steps } from '../plan/effort.ts';
 import type { Prepared } from '../plan/prepare-query.ts';
 import { Scan } from '../scan/scan.ts';
-import { fetchRow, run, search, type Source } from '../scan/search.ts';
+import { advanceScan, fetchRow, search, type Source } from '../scan/search.ts';
 import { Selection } from '../scan/selection.ts';
 import { type PreparedRows, prepareRows } from './prepare-rows.ts';
 import type { RelatedTables } from './related-tables.ts';
@@ -108,7 +108,7 @@ class Level {
       selection = planned.selection;
       selection.restart();
       scan.restart(rangeBehind(route, link)).advance(Number.POSITIVE_INFINITY);
-      if (!scan.isDone) yield* run(scan, effort);
+      if (!scan.isDone) yield* advanceScan(scan, effort);
       // Memory can be released again while the rows are sorted.
       if (effort.isOverMemory) return err(queryTooLarge(source.table, queryMemoryBytesMax));
       // An empty list takes a search too.

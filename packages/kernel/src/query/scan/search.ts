@@ -79,7 +79,7 @@ export function plan({ accesses, effort }: Source, wanted: Wanted): readonly Rou
 }
 
 /** Continues a scan until it is done, over a limit, or has cost `costMax`. */
-export function* run(scan: Scan, effort: Effort, costMax = Number.POSITIVE_INFINITY): Steps<void> {
+export function* advanceScan(scan: Scan, effort: Effort, costMax = Number.POSITIVE_INFINITY): Steps<void> {
   for (;;) {
     scan.advance(costMax);
     if (scan.isDone || scan.isOverLimit || scan.cost >= costMax || effort.isOverMemory) return;
@@ -126,7 +126,7 @@ class Candidate<S extends Sink> {
     const sink = this.attempt?.sink ?? this.wanted.sinkFor(this.route);
     this.attempt ??= { sink, scan: new Scan(table, this.route, joins?.around(sink) ?? sink, effort) };
     const { scan } = this.attempt;
-    yield* run(scan, effort, costMax);
+    yield* advanceScan(scan, effort, costMax);
     return scan.isDone && !scan.isOverLimit;
   }
 }
@@ -145,7 +145,7 @@ function* choose<S extends Sink>(candidates: readonly Candidate<S>[], effort: Ef
   );
   if (early?.isOrdered === true && early.route.legs[0]?.filter === null) return early;
   for (let budget = (fewRows + 1) * lookupWork; ; budget *= growth) {
-    for (const { keys } of candidates) yield* run(keys, effort, budget);
+    for (const { keys } of candidates) yield* advanceScan(keys, effort, budget);
     const counted = candidates.filter(({ fits }) => fits);
     const small = counted.filter(({ route, keys }) => route.score > 0 && keys.examined <= fewRows);
     if (small.length > 0) return least(small, ({ keys, isOrdered }) => 2 * keys.examined + (isOrdered ? 0 : 1));

@@ -10,7 +10,7 @@ import type { Prepared } from '../plan/prepare-query.ts';
 import type { Access, Route } from '../plan/routes.ts';
 import { endKey, type Intersection, ListedPostings } from '../scan/postings.ts';
 import { type Offer, Scan, type Sink } from '../scan/scan.ts';
-import { bytesPerRow, type Found, plan, run, type Source } from '../scan/search.ts';
+import { advanceScan, bytesPerRow, type Found, plan, type Source } from '../scan/search.ts';
 import { Selection } from '../scan/selection.ts';
 import { Ranking } from './ranking.ts';
 
@@ -33,7 +33,7 @@ const rowScan = ({ table, accesses, effort, joins }: Source, filter: Predicate |
   new Scan(table, routeOf(accesses[0] as Access, filter), joins?.around(sink) ?? sink, effort);
 
 function* offerRow({ effort }: Source, scan: Scan, key: string): Steps<void> {
-  yield* run(scan.restart({ low: key, high: `${key}\u0000` }), effort);
+  yield* advanceScan(scan.restart({ low: key, high: `${key}\u0000` }), effort);
   effort.bytesRead += scan.bytesRead;
   effort.examined += Math.max(scan.examined, effort.isInLog ? Math.ceil(scan.bytesRead / bytesPerRow) : 0);
 }
@@ -45,11 +45,11 @@ function* narrow(source: Source, predicate: Predicate, matches: Intersection): S
   for (const route of plan(source, { predicate, order: [] })) {
     if (route.score === 0) continue;
     const counted = new Scan(table, route, null, effort);
-    yield* run(counted, effort, (narrowing.rowsMax + 1) * lookupWork);
+    yield* advanceScan(counted, effort, (narrowing.rowsMax + 1) * lookupWork);
     if (!counted.isDone || counted.examined > narrowing.rowsMax) continue;
     const keys: string[] = [];
     const unfiltered = { ...route, legs: route.legs.map((leg) => ({ ...leg, filter: null })) };
-    yield* run(
+    yield* advanceScan(
       new Scan(
         table,
         unfiltered,

@@ -2,7 +2,7 @@ import { assert } from '@kimberlite/base';
 import { compareKey, keyAt, type RecordSource } from '@kimberlite/language/packed';
 import { type Edit, forkBranch } from '../collections/ordered-map.ts';
 import { ForkedRecords } from './forked-records.ts';
-import type { Base, Moment, PageLoader } from './origin.ts';
+import type { StoredBase, Moment, PageLoader } from './origin.ts';
 import { Overlay } from './overlay.ts';
 import { PageTree } from './page-tree.ts';
 import type { Page } from './page.ts';
@@ -66,7 +66,7 @@ export class ByteMap<V> extends RecordMap<V> {
   /** The value of `loggedWrites` up to which the overlay is current. */
   private undoneUntil = 0;
   /** The base of an opened map, until its first use gives it a tree. */
-  private idleBase: Base | null = null;
+  private idleBase: StoredBase | null = null;
   /** When this version first got a successor, and when it last did. All versions made from it descend from the first. */
   private firstLeft: Moment | null = null;
   private lastLeft: Moment | null = null;
@@ -81,7 +81,7 @@ export class ByteMap<V> extends RecordMap<V> {
     return new ByteMap(read, null, null);
   }
 
-  static over<V>(read: ReadRecord<V>, base: Base): ByteMap<V> {
+  static over<V>(read: ReadRecord<V>, base: StoredBase): ByteMap<V> {
     const map = new ByteMap(read, null, null);
     map.size = base.root?.size ?? 0;
     map.idleBase = base;
@@ -98,7 +98,7 @@ export class ByteMap<V> extends RecordMap<V> {
     return this.overlay?.changes ?? emptyTree;
   }
 
-  get base(): Base | null {
+  get base(): StoredBase | null {
     return this.lineage?.tree.origin.base ?? this.idleBase;
   }
 

@@ -6,9 +6,9 @@ import { hide, Overlay } from './overlay.ts';
 interface Place {
   memory: Memory | null;
   at: number;
-  /** Whether a fork has written it. Otherwise it is in the base. */
+  /** Whether a fork has written it. Otherwise it is in the source. */
   isChanged: boolean;
-  /** That of the base's memory, which the cache may reuse. */
+  /** That of the source's memory, which the cache may reuse. */
   stamp: number;
 }
 
@@ -27,20 +27,20 @@ function keep(source: DataView, from: number): number {
   return used;
 }
 
-/** The keys up to which a fork remembers where the base has them. It bounds the memory that reads take. */
+/** The keys up to which a fork remembers where the source has them. It bounds the memory that reads take. */
 const rememberedMax = 4_096;
 
 /** A source with a fork's writes. Most are only ever read by key, so they are sorted when a scan needs them. */
 class ForkedSource implements RecordSource {
   foundAt = 0;
-  private readonly base: RecordSource;
+  private readonly source: RecordSource;
   private readonly places = new Map<string, Place>();
   private sorted: Overlay | null = null;
   /** The keys that have changed since `sorted` was last used. */
   private unsorted: string[] = [];
 
-  constructor(base: RecordSource) {
-    this.base = base;
+  constructor(source: RecordSource) {
+    this.source = source;
   }
 
   find(key: string): Memory | null {
@@ -50,7 +50,7 @@ class ForkedSource implements RecordSource {
   }
 
   seek(bound: string | undefined, up: boolean, until?: string): RecordCursor {
-    const sorted = this.sorted ?? new Overlay(this.base);
+    const sorted = this.sorted ?? new Overlay(this.source);
     const keys = this.sorted === null ? this.places.keys() : this.unsorted;
     // A stack overflow here must not leave a half-written tree in use.
     this.sorted = null;
@@ -79,8 +79,8 @@ class ForkedSource implements RecordSource {
   private placeOf(key: string, remembers: boolean): Place {
     let place = this.places.get(key);
     if (place === undefined || (!place.isChanged && place.memory !== null && place.memory.stamp !== place.stamp)) {
-      const [memory, isKept] = [this.base.find(key), remembers || place !== undefined];
-      place = { memory, at: this.base.foundAt, isChanged: false, stamp: memory?.stamp ?? 0 };
+      const [memory, isKept] = [this.source.find(key), remembers || place !== undefined];
+      place = { memory, at: this.source.foundAt, isChanged: false, stamp: memory?.stamp ?? 0 };
       if (isKept) this.places.set(key, place);
     }
     return place;

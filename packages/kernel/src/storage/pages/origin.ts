@@ -23,18 +23,18 @@ export interface PageLoader {
 }
 
 /** The segments that hold a tree's records as they were at one moment. */
-export interface Base extends Pick<Moment, 'writes' | 'generation'> {
+export interface StoredBase extends Pick<Moment, 'writes' | 'generation'> {
   readonly root: MapRoot | null;
   readonly cache: PageLoader;
 }
 
 /** Holds a tree's base. It is apart from the tree so that a new base can reach the tree's copies without keeping them alive. */
 export class Origin {
-  base: Base | null;
+  base: StoredBase | null;
   /** When each copy was made, with the copy's origin. */
   copies: Moment[] | null = null;
 
-  constructor(base: Base | null) {
+  constructor(base: StoredBase | null) {
     this.base = base;
   }
 }

@@ -22,10 +22,10 @@ export function hide(changes: PageTree, key: string): void {
 export class Overlay implements RecordSource {
   readonly changes: PageTree;
   foundAt = 0;
-  private readonly base: RecordSource;
+  private readonly source: RecordSource;
 
-  constructor(base: RecordSource, changes = new PageTree()) {
-    this.base = base;
+  constructor(source: RecordSource, changes = new PageTree()) {
+    this.source = source;
     this.changes = changes;
   }
 
@@ -35,13 +35,13 @@ export class Overlay implements RecordSource {
       this.foundAt = this.changes.foundAt;
       return isAbsentAt(changed.data, this.foundAt) ? null : changed;
     }
-    const found = this.base.find(key);
-    this.foundAt = this.base.foundAt;
+    const found = this.source.find(key);
+    this.foundAt = this.source.foundAt;
     return found;
   }
 
   seek(bound: string | undefined, up: boolean, until?: string): RecordCursor {
-    return new MergingCursor(this.changes.seek(bound, up), this.base.seek(bound, up, until), up, until);
+    return new MergingCursor(this.changes.seek(bound, up), this.source.seek(bound, up, until), up, until);
   }
 }
 
@@ -49,17 +49,17 @@ class MergingCursor implements RecordCursor {
   memory: Memory | null = null;
   at = 0;
   private readonly changes: RecordCursor;
-  private readonly base: RecordCursor;
+  private readonly source: RecordCursor;
   private readonly direction: 1 | -1;
   private readonly until: string | undefined;
   private current: RecordCursor;
 
-  constructor(changes: RecordCursor, base: RecordCursor, up: boolean, until: string | undefined) {
+  constructor(changes: RecordCursor, source: RecordCursor, up: boolean, until: string | undefined) {
     this.until = until;
     this.changes = changes;
-    this.base = base;
+    this.source = source;
     this.direction = up ? 1 : -1;
-    this.current = base;
+    this.current = source;
     this.settle();
   }
 
@@ -69,19 +69,19 @@ class MergingCursor implements RecordCursor {
   }
 
   private settle(): void {
-    const { changes, base } = this;
-    this.current = base;
+    const { changes, source } = this;
+    this.current = source;
     for (; changes.memory !== null; changes.next()) {
       const { data } = changes.memory;
       const order =
-        base.memory === null ? -1 : this.direction * compareRecords(data, changes.at, base.memory.data, base.at);
+        source.memory === null ? -1 : this.direction * compareRecords(data, changes.at, source.memory.data, source.at);
       if (order > 0) break;
       // Otherwise every short range would pass over all the absent keys that follow it.
       if (this.until !== undefined && this.direction * compareKey(data, changes.at, this.until, 0) > 0) {
         this.memory = null;
         return;
       }
-      if (order === 0) base.next();
+      if (order === 0) source.next();
       if (isAbsentAt(data, changes.at)) continue;
       this.current = changes;
       break;

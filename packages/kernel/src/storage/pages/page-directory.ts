@@ -1,5 +1,5 @@
 import { type Edit, newEdit, OrderedMap } from '../collections/ordered-map.ts';
-import { type Base, type Moment, Origin } from './origin.ts';
+import { type StoredBase, type Moment, Origin } from './origin.ts';
 import { Page } from './page.ts';
 
 /**
@@ -38,7 +38,7 @@ export abstract class PageDirectory {
   private earlierBytes = 0;
 
   /** An empty tree, a copy of a tree, or the records of a base. */
-  constructor(source?: PageDirectory | Base) {
+  constructor(source?: PageDirectory | StoredBase) {
     if (source instanceof PageDirectory) {
       this.origin = new Origin(source.origin.base);
       this.pages = source.pages.apart(this.edit);

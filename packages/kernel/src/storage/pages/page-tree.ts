@@ -9,7 +9,7 @@ import {
   type RecordSource,
 } from '@kimberlite/language/packed';
 import type { Block } from './block.ts';
-import type { Base } from './origin.ts';
+import type { StoredBase } from './origin.ts';
 import { PageDirectory } from './page-directory.ts';
 import { Page, pageLoads, sharedLength, slotBytes } from './page.ts';
 
@@ -62,7 +62,7 @@ export class PageTree extends PageDirectory implements RecordSource {
   pageAt(key: string): Page {
     const page = this.pages.floor(key);
     if (page.usedAt !== pageLoads.count) page.usedAt = pageLoads.count;
-    return page.isGap ? (this.origin.base as Base).cache.load(this, `${key}\u0000`) : page;
+    return page.isGap ? (this.origin.base as StoredBase).cache.load(this, `${key}\u0000`) : page;
   }
 
   /** The page whose range has the keys just below the bound. */
@@ -70,7 +70,7 @@ export class PageTree extends PageDirectory implements RecordSource {
     let page = bound === undefined ? undefined : this.pages.floor(bound);
     if (page === undefined || page.low === bound) page = this.pages.descend(bound).value;
     page.usedAt = pageLoads.count;
-    return page.isGap ? (this.origin.base as Base).cache.load(this, bound) : page;
+    return page.isGap ? (this.origin.base as StoredBase).cache.load(this, bound) : page;
   }
 
   /** A checkpoint may store the version before, so the next one counts its pages again. */

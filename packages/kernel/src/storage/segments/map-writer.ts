@@ -1,7 +1,7 @@
 import type { Checksum, SegmentSteps } from '@kimberlite/base';
 import { compareKey, compareRecords, isAbsentAt, keyAt } from '@kimberlite/language/packed';
 import type { ByteMap } from '../pages/byte-map.ts';
-import type { Base, MapRoot } from '../pages/origin.ts';
+import type { StoredBase, MapRoot } from '../pages/origin.ts';
 import type { PageTree } from '../pages/page-tree.ts';
 import { isBelow, lesser, type Page } from '../pages/page.ts';
 import { readPage } from './gaps.ts';
@@ -121,7 +121,7 @@ export class MapWriter {
     if (copy?.tree === tree && isBelow(key, copy.page.high)) return copy.page;
     const found = tree.pages.floor(key);
     if (!found.isGap) return found;
-    const { root, cache } = tree.origin.base as Base & { readonly cache: PageCache };
+    const { root, cache } = tree.origin.base as StoredBase & { readonly cache: PageCache };
     let range: LeafRange = { name: null, low: key, high: found.high };
     if (leaf === null) range = cache.reader.locate(root, range, `${key}\u0000`);
     else if (isBelow(key, leaf.high)) range = { name: leaf.name, low: key, high: lesser(found.high, leaf.high) };
