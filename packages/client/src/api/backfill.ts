@@ -1,11 +1,5 @@
-import {
-  type CommandInput,
-  conditionsMax,
-  type QueryInput,
-  type Row,
-  transactionPartsMax,
-  type Where,
-} from '@kimberlite/language';
+import type { CommandInput, QueryInput, Row, Where } from '@kimberlite/language';
+import { conditionsMax, transactionPartsMax } from '@kimberlite/language';
 import { isRecord, toJson } from '@kimberlite/language/values';
 import { operatorRules } from '@kimberlite/language/queries';
 import type { QueryResult } from '../calls/call-types.ts';

@@ -1,14 +1,5 @@
-import {
-  type ChangeFilter,
-  isKeyword,
-  mapList,
-  mapRecord,
-  omitted,
-  VisitLimit,
-  visitWhere,
-  type Where,
-  type WhereVisitor,
-} from '@kimberlite/language';
+import type { ChangeFilter, Where, WhereVisitor } from '@kimberlite/language';
+import { isKeyword, mapList, mapRecord, omitted, VisitLimit, visitWhere } from '@kimberlite/language';
 import { mapOperands } from '@kimberlite/language/queries';
 import { isRecord } from '@kimberlite/language/values';
 import { validateQuery } from '@kimberlite/wire/client';

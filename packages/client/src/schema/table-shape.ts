@@ -1,15 +1,5 @@
-import {
-  type Column,
-  type ColumnType,
-  conditionsIn,
-  type CreateIndex,
-  type Reference,
-  renameConditions,
-  type Row,
-  type Value,
-  visitWhere,
-  type Where,
-} from '@kimberlite/language';
+import type { Column, ColumnType, CreateIndex, Reference, Row, Value, Where } from '@kimberlite/language';
+import { conditionsIn, renameConditions, visitWhere } from '@kimberlite/language';
 import { columnRules, isRecord, toJson } from '@kimberlite/language/values';
 import { mapOperands, operatorsOf } from '@kimberlite/language/queries';
 

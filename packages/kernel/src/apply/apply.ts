@@ -1,16 +1,6 @@
 import { assert, features } from '@kimberlite/base';
-import {
-  type Effect,
-  isCrowdedOut,
-  type KernelError,
-  type LoggedCommand,
-  type Outcome,
-  outcomeReserveBytes,
-  type Parsed,
-  type ParsedCommand,
-  workRowsMax,
-  workRowsPerCommand,
-} from '@kimberlite/language';
+import type { Effect, KernelError, LoggedCommand, Outcome, Parsed, ParsedCommand } from '@kimberlite/language';
+import { isCrowdedOut, outcomeReserveBytes, workRowsMax, workRowsPerCommand } from '@kimberlite/language';
 import { addsData, partsOf, restoreOutcome, storeOutcome, takesIdempotencyId } from '@kimberlite/language/commands';
 import { intOfKey, utf8Key } from '@kimberlite/language/packed';
 import { duplicateIdempotencyId, foreignIdempotencyId } from '@kimberlite/language/rejections';

@@ -1,13 +1,6 @@
 import { assert } from '@kimberlite/base';
-import {
-  bulkRowsMax,
-  type ClaimKey,
-  type Expecting,
-  type KernelError,
-  type Parsed,
-  type QueryCommand,
-  type TransactionPart,
-} from '@kimberlite/language';
+import type { ClaimKey, Expecting, KernelError, Parsed, QueryCommand, TransactionPart } from '@kimberlite/language';
+import { bulkRowsMax } from '@kimberlite/language';
 import { isTransactionPart } from '@kimberlite/language/commands';
 import { applyAdvanceActions } from '../commands/due/apply-actions.ts';
 import { applyAlterTable } from '../commands/schema/alter-table.ts';
@@ -24,6 +17,7 @@ import {
 import { applyOrSkip } from '../commands/schema/skip-schema.ts';
 import { reclaimHistoryTo } from '../commands/tenants/reclaim.ts';
 import { applyRevokeTokens } from '../commands/tenants/revoke-tokens.ts';
+import type { CommandContext } from '../draft/bookkeeping.ts';
 import type { Draft } from '../draft/draft.ts';
 import { eraseTenantNames } from '../draft/erase-outcomes.ts';
 import { applyFreezeTenant, applyMoveTenant } from '../move/apply-move.ts';
@@ -33,7 +27,6 @@ import { tenantNotFound } from '../rejections/reject-schema.ts';
 import { typesProblem } from '../schema/expected-types.ts';
 import { fireTimers } from './timers.ts';
 import { applyAlone, applyTransaction, type Handler } from './transaction.ts';
-import type { CommandContext } from '../draft/bookkeeping.ts';
 
 function runQuery(draft: Draft, command: QueryCommand): KernelError | undefined {
   const answer = query(draft, command.query);

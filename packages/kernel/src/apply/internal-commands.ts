@@ -1,8 +1,15 @@
 import { features, isInForce, isNatural, ok, type Result } from '@kimberlite/base';
-import type { CommandOf, InternalCommand, KernelError, TimerFired, TimerRun } from '@kimberlite/language';
-import { invalid, type Unknowns, validateInVersion } from '@kimberlite/language/validation';
+import type {
+  ActionStep,
+  AdvanceActions,
+  CommandOf,
+  InternalCommand,
+  KernelError,
+  TimerFired,
+  TimerRun,
+} from '@kimberlite/language';
+import { invalid, isActionText, type Unknowns, validateInVersion } from '@kimberlite/language/validation';
 import { isRecord } from '@kimberlite/language/values';
-import { readAdvanceActions } from '../commands/due/read-steps.ts';
 
 // The commands that the primary issues. `validate` is for clients and rejects them.
 
@@ -53,4 +60,22 @@ export function readInternal(
 ): Result<InternalCommand, KernelError> {
   const command = isRecord(value) && isInternalType(value['type']) ? readers[value['type']](value, version) : null;
   return command === null ? invalid('type', ['notInternal']) : ok(command);
+}
+
+function isEvent({ type, holder, message }: Unknowns): boolean {
+  if (type === 'lease') return isActionText(holder);
+  return type === 'failed' ? isActionText(message) : type === 'ok' || type === 'notRun';
+}
+
+const isStep = (step: unknown): step is ActionStep =>
+  isRecord(step) &&
+  isActionText(step['runId']) &&
+  isNatural(step['version']) &&
+  isRecord(step['event']) &&
+  isEvent(step['event']);
+
+/** Parses the command from the log. Null if it is malformed. */
+function readAdvanceActions({ tenantId, steps }: Unknowns, version: number): AdvanceActions | null {
+  const isValid = isInForce('actions', version) && isNatural(tenantId) && Array.isArray(steps) && steps.every(isStep);
+  return isValid ? { type: 'AdvanceActions', tenantId, steps } : null;
 }

@@ -1,13 +1,6 @@
 import { err, isInForce, ok, protocolVersion, type Result } from '@kimberlite/base';
-import {
-  type Cell,
-  type Column,
-  isRelationCondition,
-  type JsonValue,
-  type KernelError,
-  type Value,
-  type Where,
-} from '@kimberlite/language';
+import type { Cell, Column, JsonValue, KernelError, Value, Where } from '@kimberlite/language';
+import { isRelationCondition } from '@kimberlite/language';
 import { keyPart, keyPrefix } from '@kimberlite/language/packed';
 import { below, equal, type Operator, operators, operatorsOf } from '@kimberlite/language/queries';
 import {

@@ -1,10 +1,9 @@
 import { unreachable } from '@kimberlite/base';
 import type { Column, JsonValue, StoredRow } from '@kimberlite/language';
-import { cellEnd, readCell } from '@kimberlite/language/packed';
+import { cellEnd, type Packed, readCell, tags } from '@kimberlite/language/packed';
 import { equal, operators, resultOf } from '@kimberlite/language/queries';
 import { columnRules, foldCase, type Folding, showCell } from '@kimberlite/language/values';
 import type { Layout } from '../rows/columns.ts';
-import { asciiContains } from './ascii-search.ts';
 import { Cells } from './cells.ts';
 import type { Comparable } from './comparable.ts';
 import { type DecodedTest, passesDecoded } from './decoded-test.ts';
@@ -159,4 +158,30 @@ export class Matcher {
     }
     return this.folded;
   }
+}
+
+/** The engine's own search repays the decoding of a longer text. */
+const textBytesMax = 96;
+
+const lower = (byte: number): number => (byte >= 0x41 && byte <= 0x5a ? byte + 0x20 : byte);
+
+/**
+ * Whether the cell at `at` contains `part`, without decoding it. Null unless the cell is a short ASCII text.
+ * With `ignoreCase`, `part` must already be folded.
+ */
+function asciiContains({ bytes, data }: Packed, at: number, part: string, ignoreCase: boolean): boolean | null {
+  if (bytes[at] !== tags.text) return null;
+  const from = at + 5;
+  const to = from + data.getInt32(at + 1);
+  if (to - from > textBytesMax) return null;
+  for (let i = from; i < to; i++) if ((bytes[i] as number) > 0x7f) return null;
+  for (let start = from; start + part.length <= to; start++) {
+    let same = 0;
+    for (; same < part.length; same++) {
+      const byte = bytes[start + same] as number;
+      if ((ignoreCase ? lower(byte) : byte) !== part.charCodeAt(same)) break;
+    }
+    if (same === part.length) return true;
+  }
+  return false;
 }

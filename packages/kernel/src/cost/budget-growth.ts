@@ -1,19 +1,11 @@
-import {
-  bulkBytesMax,
-  type CreateIndex,
-  type CreateProjection,
-  keyBytesMax,
-  overheads,
-  returnedBytesMax,
-  rowBytesMax,
-  type WriteCommand,
-} from '@kimberlite/language';
+import type { CreateIndex, CreateProjection, WriteCommand } from '@kimberlite/language';
+import { bulkBytesMax, keyBytesMax, overheads, returnedBytesMax, rowBytesMax } from '@kimberlite/language';
 import { type Fields, namedKey } from '@kimberlite/language/packed';
+import { compileGrouping } from '../aggregates/aggregate.ts';
 import { emptyGroupBytes } from '../aggregates/group.ts';
 import { textIndexKeys } from '../indexes/text-index.ts';
 import type { KernelState } from '../state/state.ts';
 import { indexEstimate, projectionEstimate, textIndexEstimate } from './build-estimate.ts';
-import { compileGrouping } from '../aggregates/aggregate.ts';
 
 /** A cell's tag with its number or length. */
 export const cellBytes = 9;

@@ -1,17 +1,8 @@
-import type { KernelState } from '../state/state.ts';
-import {
-  bulkRowsMax,
-  bulkWork,
-  type ClientCommand,
-  type MoveTenant,
-  scheduledBytesMax,
-  timerWork,
-  type TransactionPart,
-  type UpdateWhere,
-  type WriteCommand,
-} from '@kimberlite/language';
-import { type Fields, namedKey } from '@kimberlite/language/packed';
+import type { ClientCommand, MoveTenant, TransactionPart, UpdateWhere, WriteCommand } from '@kimberlite/language';
+import { bulkRowsMax, bulkWork, scheduledBytesMax, timerWork } from '@kimberlite/language';
 import { addsData, type CommandWith } from '@kimberlite/language/commands';
+import { type Fields, namedKey } from '@kimberlite/language/packed';
+import type { KernelState } from '../state/state.ts';
 import { cellBytes, indexBudgetBytes, projectionBudgetBytes, rowsBudgetBytes } from './budget-growth.ts';
 import { smallTableRowsMax, WorkSum } from './work-sum.ts';
 

@@ -1,4 +1,3 @@
-import type { KernelState } from '../state/state.ts';
 import type {
   Assignments,
   Cell,
@@ -10,13 +9,14 @@ import type {
   UpdateWhere,
 } from '@kimberlite/language';
 import { addsData } from '@kimberlite/language/commands';
-import { movedProblem } from '../state/gates.ts';
 import { type Fields, namedKey, rowOfFields, tenantKey, utf8Key } from '@kimberlite/language/packed';
-import { windowTenant } from '../draft/idempotency.ts';
-import { findOutcome } from '../state/idempotency-window.ts';
-import { findPackedRow } from '../commands/rows/point-read.ts';
 import { toCell } from '@kimberlite/language/values';
+import { findPackedRow } from '../commands/rows/point-read.ts';
+import { windowTenant } from '../draft/idempotency.ts';
 import { cellAt } from '../rows/columns.ts';
+import { movedProblem } from '../state/gates.ts';
+import { findOutcome } from '../state/idempotency-window.ts';
+import type { KernelState } from '../state/state.ts';
 
 /**
  * Whether the command leaves every table at most as large as it is. A retry under a remembered idempotency key does, and so

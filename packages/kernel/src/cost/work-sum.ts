@@ -1,25 +1,17 @@
-import {
-  bulkRowsMax,
-  bulkWork,
-  bulkWorkMax,
-  type DeleteWhere,
-  type Query,
-  rowsExaminedMax,
-  type UpdateWhere,
-  type Where,
-} from '@kimberlite/language';
-import type { KernelState, TableState } from '../state/state.ts';
-import { compileWhere } from '../conditions/compile-where.ts';
-import { relatedTablesOf } from '../query/plan/query-tables.ts';
-import { Effort, lookupWork } from '../query/plan/effort.ts';
-import { routesFor } from '../query/plan/routes.ts';
-import { accessesOf } from '../query/plan/prepare-query.ts';
-import { Scan } from '../query/scan/scan.ts';
-import { rowsWork } from '../draft/write-limits.ts';
+import type { DeleteWhere, Query, UpdateWhere, Where } from '@kimberlite/language';
+import { bulkRowsMax, bulkWork, bulkWorkMax, rowsExaminedMax } from '@kimberlite/language';
 import { type Fields, namedKey } from '@kimberlite/language/packed';
-import { textIndexKeys } from '../indexes/text-index.ts';
-import { needsSearchAhead } from '../commands/rows/search-ahead.ts';
 import { ownConditions } from '@kimberlite/language/queries';
+import { needsSearchAhead } from '../commands/rows/search-ahead.ts';
+import { compileWhere } from '../conditions/compile-where.ts';
+import { rowsWork } from '../draft/write-limits.ts';
+import { textIndexKeys } from '../indexes/text-index.ts';
+import { Effort, lookupWork } from '../query/plan/effort.ts';
+import { accessesOf } from '../query/plan/prepare-query.ts';
+import { relatedTablesOf } from '../query/plan/query-tables.ts';
+import { routesFor } from '../query/plan/routes.ts';
+import { Scan } from '../query/scan/scan.ts';
+import type { KernelState, TableState } from '../state/state.ts';
 
 type Search = Pick<Query, 'where' | 'limit' | 'search' | 'offset' | 'computed'>;
 

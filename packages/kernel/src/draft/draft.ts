@@ -1,11 +1,6 @@
 import { assert } from '@kimberlite/base';
-import {
-  type Accounting,
-  type Effect,
-  type KernelError,
-  opChangeBytesMax,
-  tablesPerTenantMax,
-} from '@kimberlite/language';
+import type { Accounting, Effect, KernelError } from '@kimberlite/language';
+import { opChangeBytesMax, tablesPerTenantMax } from '@kimberlite/language';
 import { within } from '@kimberlite/language/commands';
 import { type Digest, namedKey, tenantKey } from '@kimberlite/language/packed';
 import type { ChangeLog } from '../history/change-log.ts';
@@ -25,8 +20,8 @@ import {
   type TenantState,
 } from '../state/state.ts';
 import { dropEdit, type Edit, endEdit, newEdit, type OrderedMap } from '../storage/collections/ordered-map.ts';
-import { copyIndex, copyTable, copyTenant, copyWindow } from './mutable-copies.ts';
 import { CommandContext, WorkCounters } from './bookkeeping.ts';
+import { copyIndex, copyTable, copyTenant, copyWindow } from './mutable-copies.ts';
 
 /** A test that a later write of the same command may still satisfy. */
 type Deferred = () => KernelError | undefined;

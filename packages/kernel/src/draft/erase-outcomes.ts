@@ -1,12 +1,6 @@
 import { isInForce } from '@kimberlite/base';
-import {
-  type CommandResult,
-  isQueryAnswer,
-  type KernelError,
-  type KernelErrorCode,
-  type Outcome,
-  returnedBy,
-} from '@kimberlite/language';
+import type { CommandResult, KernelError, KernelErrorCode, Outcome } from '@kimberlite/language';
+import { isQueryAnswer, returnedBy } from '@kimberlite/language';
 import { restoreOutcome, storedForm, storeOutcome } from '@kimberlite/language/commands';
 import { Digest, tenantKey } from '@kimberlite/language/packed';
 import { erasedAnswer, erasedRejection } from '@kimberlite/language/rejections';

@@ -1,11 +1,5 @@
-import {
-  bulkWork,
-  bulkWorkMax,
-  type KernelError,
-  opReturnedBytesMax,
-  returnedBytesMax,
-  searchSurcharge,
-} from '@kimberlite/language';
+import type { KernelError } from '@kimberlite/language';
+import { bulkWork, bulkWorkMax, opReturnedBytesMax, returnedBytesMax, searchSurcharge } from '@kimberlite/language';
 import { batchLimitReached, resultTooLarge, transactionTooExpensive } from '../rejections/reject-write.ts';
 import { type KernelState, noWrites, type TableState, type WritesSpent } from '../state/state.ts';
 import type { Draft } from './draft.ts';

@@ -1,12 +1,6 @@
 import { features, isInForce } from '@kimberlite/base';
-import {
-  checkedBytesMax,
-  type ClientCommand,
-  type KernelError,
-  type Outcome,
-  type Parsed,
-  type TimerRun,
-} from '@kimberlite/language';
+import type { ClientCommand, KernelError, Outcome, Parsed, TimerRun } from '@kimberlite/language';
+import { checkedBytesMax } from '@kimberlite/language';
 import { isTransactionPart, type MutationChanges, storedForm } from '@kimberlite/language/commands';
 import { MutationWriter, withRun } from '@kimberlite/language/mutations';
 import { intOfKey, PackedWriter, utf8Key } from '@kimberlite/language/packed';

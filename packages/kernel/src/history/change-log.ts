@@ -1,12 +1,6 @@
 import { assert } from '@kimberlite/base';
-import {
-  type Accounting,
-  changeChunkBytes,
-  changeOverheadBytes,
-  chunkOverheadBytes,
-  type Column,
-  type Lanes,
-} from '@kimberlite/language';
+import type { Accounting, Column, Lanes } from '@kimberlite/language';
+import { changeChunkBytes, changeOverheadBytes, chunkOverheadBytes } from '@kimberlite/language';
 import { Digest, isSameHash, type Plain, zeroDigest } from '@kimberlite/language/packed';
 import { columnsHash } from '../rows/entry-hash.ts';
 import type { Edit } from '../storage/collections/ordered-map.ts';

@@ -1,11 +1,5 @@
-import {
-  type KernelError,
-  overheads,
-  type StoredRow,
-  textBuild,
-  textWorkMax,
-  workRowsPerOp,
-} from '@kimberlite/language';
+import type { KernelError, StoredRow } from '@kimberlite/language';
+import { overheads, textBuild, textWorkMax, workRowsPerOp } from '@kimberlite/language';
 import type { Draft } from '../draft/draft.ts';
 import { spentNow } from '../draft/write-limits.ts';
 import { tooMuchText } from '../rejections/reject-search.ts';

@@ -1,13 +1,7 @@
 import type { ColumnType, KernelError, Outcome, Row } from '@kimberlite/language';
 import { storedForm } from '@kimberlite/language/commands';
-import {
-  clip,
-  type DerivedName,
-  type Problem,
-  problemText,
-  showKey,
-  type TableName,
-} from '@kimberlite/language/rejections';
+import type { DerivedName, Problem, TableName } from '@kimberlite/language/rejections';
+import { clip, problemText, showKey } from '@kimberlite/language/rejections';
 import type { QueryBound } from '../rejections/reject-query.ts';
 import type { QuotaUse } from '../rejections/reject-quota.ts';
 import { typeTakes, version1Problems } from './validation-wording.ts';

@@ -1,11 +1,5 @@
-import {
-  type FreezeTenant,
-  type KernelError,
-  type MovePeer,
-  type MovePhase,
-  movesMax,
-  type MoveTenant,
-} from '@kimberlite/language';
+import type { FreezeTenant, KernelError, MovePeer, MovePhase, MoveTenant } from '@kimberlite/language';
+import { movesMax } from '@kimberlite/language';
 import { tenantKey } from '@kimberlite/language/packed';
 import { applyCreateTenant, removeTenant } from '../commands/schema/apply-schema.ts';
 import { markArrival } from '../commands/schema/arrival.ts';

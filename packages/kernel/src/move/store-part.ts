@@ -1,18 +1,21 @@
 import { concatBytes, err, isNatural, ok, type Result } from '@kimberlite/base';
 import { changeBytesMax, type KernelError, keyBytesMax, moveTableBytesMax, revocationsMax } from '@kimberlite/language';
-import { intKey, PackedReader, type Plain, tenantKey } from '@kimberlite/language/packed';
+import { intKey, isSameHash, PackedReader, type Plain, tenantKey } from '@kimberlite/language/packed';
 import { firstPositionMax } from '@kimberlite/language/validation';
 import { hasValidReferences } from '../checkpoint/flat/decode-constraints.ts';
 import { readEntity, readVersion1Outcome } from '../checkpoint/flat/decode.ts';
 import { newPartialState } from '../checkpoint/flat/partial-state.ts';
 import { noteId } from '../commands/rows/generated-columns.ts';
+import { digestLog, dropChangeLog, ownLog } from '../commands/rows/record-change.ts';
 import { removeRow } from '../commands/rows/write-row.ts';
 import { raisePosition } from '../commands/schema/arrival.ts';
 import { parentKeys, relinkParents } from '../commands/schema/links.ts';
 import { changeTenant } from '../draft/change-tenant.ts';
 import type { Draft } from '../draft/draft.ts';
 import { changeWindow } from '../draft/idempotency.ts';
-import type { ChangeLogReader } from '../history/change-codec.ts';
+import { ChangeLogReader } from '../history/change-codec.ts';
+import { type ChangeLog, historyBytes, openTree } from '../history/change-log.ts';
+import { chunksAbove, treeAbove } from '../history/chunk-tree.ts';
 import { incompleteCopy, invalidPart, misplacedPart } from '../rejections/reject-copy.ts';
 import { quotaExceeded, tooManyRevocations } from '../rejections/reject-quota.ts';
 import { part as parts } from '../rows/entry-hash.ts';
@@ -25,7 +28,6 @@ import { effectiveBudgetBytes, type TableState } from '../state/state.ts';
 import { storeRevocation } from './copy-revocations.ts';
 import { moveDigest, tablesOf } from './move-digest.ts';
 import { evictedOutcomesMax, itemKinds } from './part-writer.ts';
-import { storeCopiedChange, storeLogHeader } from './store-history.ts';
 import { dropCopiedTable, storeCopiedRow, storeDefinition } from './store-tables.ts';
 
 const listOf = (value: Plain): readonly Plain[] => (Array.isArray(value) ? value : []);
@@ -218,4 +220,49 @@ export function finishCopy(draft: Draft, tenantId: number): KernelError | undefi
   for (const table of tables) relinkParents(draft, table.key, new Set(), parentKeys(table));
   dropMoveTables(draft, tenantId);
   return undefined;
+}
+
+const lastPosition = (log: ChangeLog): number => (openTree(log) ?? log.full)?.lastPosition ?? log.floor;
+
+/** Gives an empty log the changes of `own` above its floor. The same changes form the same chunks, so one must end there. */
+function takeChanges(log: ChangeLog, own: ChangeLog): ChangeLog | undefined {
+  let { floor, floorLink, version1Bytes, version2Bytes } = own;
+  for (const chunk of chunksAbove(floor < log.floor ? own.full : null, -1)) {
+    if (chunk.lastPosition > log.floor) break;
+    [floor, floorLink] = [chunk.lastPosition, chunk.link];
+    version1Bytes -= chunk.version1Bytes;
+    version2Bytes -= chunk.version2Bytes;
+  }
+  if (floor !== log.floor || !isSameHash(floorLink, log.floorLink)) return undefined;
+  const full = floor === own.floor ? own.full : treeAbove(own.full, floor);
+  return Object.assign(log, { full, open: own.open, link: own.link, version1Bytes, version2Bytes });
+}
+
+/** Takes over the source's floor and retention, and returns the reader for the changes that follow. Undefined if they do not fit. */
+function storeLogHeader(draft: Draft, tenantId: number, header: Plain): ChangeLogReader | undefined {
+  const empty = ChangeLogReader.begin(tenantId, header, draft.edit)?.log;
+  if (empty === undefined || empty.floor > draft.position) return undefined;
+  const key = tenantKey(tenantId);
+  const found = draft.changes.get(key);
+  const log =
+    found === undefined || lastPosition(found) <= empty.floor ? empty : takeChanges(empty, ownLog(draft, tenantId));
+  if (log === undefined) return undefined;
+  dropChangeLog(draft, tenantId);
+  draft.changes = draft.changes.set(key, log, draft.edit);
+  digestLog(draft, log, 'add');
+  draft.changeBytes += historyBytes(log, draft.accounting);
+  return new ChangeLogReader(log);
+}
+
+/** Returns false if the change is invalid. */
+function storeCopiedChange(draft: Draft, changes: ChangeLogReader, reader: PackedReader): boolean {
+  const { log } = changes;
+  const [bytesBefore, positionBefore] = [historyBytes(log, draft.accounting), log.open.lastPosition];
+  draft.digest.subtract(log.link);
+  if (!changes.read(reader.byteString(), reader)) return false;
+  draft.digest.add(log.link);
+  const bytes = historyBytes(log, draft.accounting) - bytesBefore;
+  draft.changeBytes += bytes;
+  draft.counters.changedBytes += bytes;
+  return log.open.lastPosition >= positionBefore && log.open.lastPosition <= draft.position;
 }

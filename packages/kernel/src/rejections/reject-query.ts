@@ -1,12 +1,7 @@
 import type { ColumnType, KernelError } from '@kimberlite/language';
 import { defineRejection } from '@kimberlite/language/commands';
-import {
-  defineInTable,
-  invalidCommand,
-  stateTransitionFailed,
-  type TableName,
-  typeMismatch,
-} from '@kimberlite/language/rejections';
+import type { TableName } from '@kimberlite/language/rejections';
+import { defineInTable, invalidCommand, stateTransitionFailed, typeMismatch } from '@kimberlite/language/rejections';
 import { tableNotFound } from './reject-schema.ts';
 
 // Rejections of queries: their operators, their cost, their cursors and the history that they read.

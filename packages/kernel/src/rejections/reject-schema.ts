@@ -1,14 +1,7 @@
 import type { KernelError } from '@kimberlite/language';
 import { defineRejection } from '@kimberlite/language/commands';
-import {
-  clip,
-  defineInTable,
-  type DerivedName,
-  showDerived,
-  stateTransitionFailed,
-  type TableName,
-  typeMismatch,
-} from '@kimberlite/language/rejections';
+import type { DerivedName, TableName } from '@kimberlite/language/rejections';
+import { clip, defineInTable, showDerived, stateTransitionFailed, typeMismatch } from '@kimberlite/language/rejections';
 
 // Rejections about tenants, tables, columns, indexes and projections.
 

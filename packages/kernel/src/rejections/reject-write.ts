@@ -1,12 +1,7 @@
 import type { ColumnType, KernelError } from '@kimberlite/language';
 import { defineRejection } from '@kimberlite/language/commands';
-import {
-  defineInTable,
-  invalidCommand,
-  stateTransitionFailed,
-  type TableName,
-  typeMismatch,
-} from '@kimberlite/language/rejections';
+import type { TableName } from '@kimberlite/language/rejections';
+import { defineInTable, invalidCommand, stateTransitionFailed, typeMismatch } from '@kimberlite/language/rejections';
 import { columnRules, decimalDigitsMax } from '@kimberlite/language/values';
 
 // Rejections of Increment, `returning`, generated ids and the commands for several rows. None occurs in protocol version 1.

@@ -1,14 +1,6 @@
 import { err, ok, type Result } from '@kimberlite/base';
-import {
-  type AlterTable,
-  type Column,
-  conditionsMax,
-  constraintsPerTableMax,
-  type KernelError,
-  type Reference,
-  renameConditions,
-  type Where,
-} from '@kimberlite/language';
+import type { AlterTable, Column, KernelError, Reference, Where } from '@kimberlite/language';
+import { conditionsMax, constraintsPerTableMax, renameConditions } from '@kimberlite/language';
 import { type Plain, Prepacked } from '@kimberlite/language/packed';
 import { whereProblem } from '@kimberlite/language/validation';
 import { foldingToStore, isNullable } from '@kimberlite/language/values';

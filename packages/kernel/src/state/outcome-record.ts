@@ -1,11 +1,6 @@
 import { assert, decodeUtf8, isNatural } from '@kimberlite/base';
-import {
-  type CommandResult,
-  entityOverheadBytes,
-  idempotencyIdBytesMax,
-  type Lanes,
-  outcomeOverheadBytes,
-} from '@kimberlite/language';
+import type { CommandResult, Lanes } from '@kimberlite/language';
+import { entityOverheadBytes, idempotencyIdBytesMax, outcomeOverheadBytes } from '@kimberlite/language';
 import type { StoredOutcome } from '@kimberlite/language/commands';
 import {
   byteStringAt,

@@ -1,13 +1,6 @@
 import { features } from '@kimberlite/base';
-import {
-  type Accounting,
-  budgetBytesDefault,
-  budgetBytesMax,
-  changeBytesMax,
-  type MoveStatus,
-  segmentedBudgetBytesMax,
-  type StoredRow,
-} from '@kimberlite/language';
+import type { Accounting, MoveStatus, StoredRow } from '@kimberlite/language';
+import { budgetBytesDefault, budgetBytesMax, changeBytesMax, segmentedBudgetBytesMax } from '@kimberlite/language';
 import type { StoredOutcome } from '@kimberlite/language/commands';
 import { Digest, tenantKey } from '@kimberlite/language/packed';
 import type { StoredFolding } from '@kimberlite/language/values';

@@ -1,5 +1,6 @@
 import type { Result } from '@kimberlite/base';
 import {
+  type Cell,
   type Change,
   type ChangeFilter,
   type ChangePlace,
@@ -15,20 +16,21 @@ import {
 import { messagesTable } from '@kimberlite/language/mutations';
 import { namedKey, tenantKey } from '@kimberlite/language/packed';
 import { digestOf } from '@kimberlite/language/queries';
-import { type ExpectedTypes, showRow } from '@kimberlite/language/values';
+import { convertCell, type ExpectedTypes, showRow } from '@kimberlite/language/values';
 import { compileWhere, type Readable } from '../conditions/compile-where.ts';
-import type { Predicate } from '../conditions/predicate.ts';
+import { Matcher } from '../conditions/matcher.ts';
+import { anyRow, placesIn, type Predicate } from '../conditions/predicate.ts';
 import type { ChangeView } from '../history/change-chunk.ts';
 import { changesOf } from '../history/change-log.ts';
 import { anyTable, type Channel, channelOf, trimmedThrough } from '../history/trimmed-channels.ts';
 import { sliceMissesMax } from '../query/plan/effort.ts';
+import { cellAt, type Layout } from '../rows/columns.ts';
 import { type ColumnsHash, columnsHash } from '../rows/entry-hash.ts';
 import { typesProblem } from '../schema/expected-types.ts';
 import { resumeAfterLost } from '../state/lost-positions.ts';
 import { layoutOf } from '../state/make-table.ts';
 import type { KernelState, TableState } from '../state/state.ts';
 import { segmentReads } from '../storage/segments/page-cache.ts';
-import { type ChangeMatcher, changeMatcher } from './change-matcher.ts';
 
 const hashesOfReferences = new WeakMap<TableState['references'], number>();
 
@@ -241,4 +243,58 @@ export function showChange(view: ChangeView): Change {
 function columnsBytes({ before, columns }: ChangeView, last: ChangeView | undefined): number {
   const isOlder = before !== null && before.cellCount < columns.length;
   return isOlder || last?.columns !== columns ? columnsHash(columns).bytes : 0;
+}
+
+// A change has the columns that its table had at the time, and a filter may be written for later ones. A column keeps its place
+// for the life of its table, so the place identifies it through renames.
+
+/** Tests the rows of changes that have the same columns. */
+interface ChangeMatcher {
+  /** Holds for every matching row as it is stored, so an index can use it. */
+  readonly predicate: Predicate;
+  /** The work per row beyond that of a simple condition. */
+  readonly extraWork: number;
+  matches(row: StoredRow): boolean;
+}
+
+/** Work to decode, convert and pack one cell. */
+const convertWork = 2;
+
+/** The cell that an earlier row would have now. It is null if the new type cannot hold the value. */
+function cellNow(earlier: Layout, now: Layout, row: StoredRow, place: number): Cell {
+  const column = earlier.columns[place];
+  if (column === undefined) return now.defaults[place] ?? null;
+  return convertCell(column.type, (now.columns[place] as Column).type, cellAt(earlier, row, place)) ?? null;
+}
+
+/**
+ * Matches rows of the layout `earlier`. A filter that is valid for it keeps that meaning, even if other columns have taken its
+ * names since. It is applied to the layout `now` otherwise, and in addition if one of its columns has a new type. Returns null
+ * if the filter is valid for neither.
+ */
+function changeMatcher<L extends Layout>(
+  earlier: L,
+  now: L,
+  compile: (layout: L) => Predicate | null,
+): ChangeMatcher | null {
+  const keepsTypes = (predicate: Predicate): boolean =>
+    placesIn(predicate).every((place) => earlier.columns[place]?.type === now.columns[place]?.type);
+  const own = compile(earlier);
+  const stored = own && new Matcher(own, earlier);
+  const current = earlier === now || (own !== null && keepsTypes(own)) ? null : compile(now);
+  if (current === null) return stored;
+  if (own !== null && placesIn(own).join() !== placesIn(current).join()) return stored;
+  if (keepsTypes(current)) return new Matcher(current, earlier);
+  const places = new Set(placesIn(current));
+  const converted = new Matcher(current, now);
+  return {
+    predicate: anyRow,
+    extraWork: (stored?.extraWork ?? 0) + converted.extraWork + convertWork * places.size,
+    matches: (row) => {
+      if (stored?.matches(row)) return true;
+      const cells: Cell[] = [];
+      for (const place of places) cells[place] = cellNow(earlier, now, row, place);
+      return converted.matches({ version: row.version, cells });
+    },
+  };
 }

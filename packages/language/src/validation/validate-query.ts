@@ -1,8 +1,16 @@
 import { err, isInForce, isNatural, ok, protocolVersion, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
 import type { KernelError } from '../commands/error.ts';
-import { columnsMax, keyColumnsMax, queryLimitMax, withDepthMax } from '../limits/limits.ts';
-import type { Moment, OrderBy, Query, QueryAggregates, RelatedQuery, With } from '../queries/query-types.ts';
+import { columnsMax, keyColumnsMax, queryLimitMax, searchLengthMax, withDepthMax } from '../limits/limits.ts';
+import type {
+  Moment,
+  OrderBy,
+  Query,
+  QueryAggregates,
+  RelatedQuery,
+  TextSearch,
+  With,
+} from '../queries/query-types.ts';
 import { invalidField } from '../rejections/invalid-input.ts';
 import { parseIsoTimestamp } from '../values/text-forms.ts';
 import { checkAggregates, checkQueryGroupBy, groupName } from './validate-aggregates.ts';
@@ -13,7 +21,6 @@ import { checkWithTypes } from './validate-types.ts';
 import { operationIn, operationOf } from '../queries/expression-tree.ts';
 import { withCountsComputed } from '../queries/with-counts.ts';
 import { checkComputed, checkExpression, type QueryScope, queryScope, tooManyRelations } from './validate-computed.ts';
-import { checkSearch } from './validate-search.ts';
 import { rulesIn, systemTables } from './rules.ts';
 
 export type SystemTable = (typeof systemTables)[number];
@@ -253,4 +260,20 @@ export function validateQuery(value: unknown): Result<Query, KernelError> {
     // Only a getter or a proxy throws here, and neither is data.
     return invalid('', ['unreadable']);
   }
+}
+
+/** What remains when an application cuts a user's input within an emoji. */
+const loneSurrogates = /[\ud800-\udfff]/gu;
+
+function checkSearch(value: unknown): Result<TextSearch, KernelError> {
+  if (!isRecord(value)) return invalid('search', ['rule', 'must be an object with index and text']);
+  const members = checkMembers(value, 'search', ['index', 'text', 'prefix']);
+  if (!members.ok) return members;
+  const index = checkName(value['index'], 'search.index');
+  if (!index.ok) return index;
+  const { text, prefix = false } = value;
+  if (typeof text !== 'string' || text.length > searchLengthMax)
+    return invalid('search.text', ['rule', `must be a string of at most ${searchLengthMax} characters`]);
+  if (typeof prefix !== 'boolean') return invalid('search.prefix', ['flag', prefix]);
+  return ok({ index: index.value, text: text.replace(loneSurrogates, ' '), ...(prefix && { prefix }) });
 }

@@ -1,12 +1,11 @@
 import { isInForce, ok, protocolVersion, type Result } from '@kimberlite/base';
 import { isRecord } from '../values/canonical-json.ts';
-import type { Command, CommandType } from '../commands/command.ts';
+import type { ClaimKey, Command, CommandType } from '../commands/command.ts';
 import { commandDefinitions, commandsIn } from '../commands/command-definitions.ts';
 import type { KernelError } from '../commands/error.ts';
 import { keyColumnsMax, retainSecondsMax } from '../limits/limits.ts';
 import { checkAlterations } from './validate-alter.ts';
 import { checkInvoke } from './validate-call.ts';
-import { checkClaimKey } from './validate-claim.ts';
 import { checkChecks, checkReferences } from './validate-constraints.ts';
 import { checkColumns, checkPrimaryKey } from './validate-schema.ts';
 import { checkDefinition } from './validate-projection.ts';
@@ -266,4 +265,22 @@ export function validateInVersion(value: unknown, version: number): Result<Comma
     // Only a getter or a proxy throws here, and neither is data.
     return invalid('', ['unreadable']);
   }
+}
+
+function checkClaimKey(value: Unknowns): Result<ClaimKey, KernelError> {
+  const tenantId = checkWhole(value['tenantId'], 'tenantId', 0, Number.MAX_SAFE_INTEGER);
+  if (!tenantId.ok) return tenantId;
+  const id = checkIdempotencyId(value['idempotencyId']);
+  if (!id.ok) return id;
+  const fingerprint = checkTitle(value['fingerprint'], 'fingerprint');
+  if (!fingerprint.ok) return fingerprint;
+  const claim: ClaimKey = {
+    type: 'ClaimKey',
+    tenantId: tenantId.value,
+    idempotencyId: id.value,
+    fingerprint: fingerprint.value,
+  };
+  if (value['firstCommandHash'] === undefined) return ok(claim);
+  const hash = checkTitle(value['firstCommandHash'], 'firstCommandHash');
+  return hash.ok ? ok({ firstCommandHash: hash.value, ...claim }) : hash;
 }

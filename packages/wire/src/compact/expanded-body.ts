@@ -1,12 +1,6 @@
 import { commandsPerRequestMax } from '@kimberlite/base';
-import {
-  type CallParts,
-  changedRows,
-  readLoggedCall,
-  readRun,
-  writeLoggedCall,
-  writeRun,
-} from '@kimberlite/language/mutations';
+import type { CallParts } from '@kimberlite/language/mutations';
+import { changedRows, readLoggedCall, readRun, writeLoggedCall, writeRun } from '@kimberlite/language/mutations';
 import type { LoggedCall, LoggedRun } from '@kimberlite/language/commands';
 import { PackedWriter, VarintReader } from '@kimberlite/language/packed';
 import { plainCommand } from '@kimberlite/language/shapes';

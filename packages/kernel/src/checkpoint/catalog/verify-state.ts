@@ -1,15 +1,7 @@
 import { err, ok, type Result, SegmentUnavailable } from '@kimberlite/base';
 import { auditSliceBytes, overheads } from '@kimberlite/language';
-import {
-  Digest,
-  isSameHash,
-  keyAt,
-  type Memory,
-  recordBytes,
-  type RowView,
-  scratch,
-  zeroDigest,
-} from '@kimberlite/language/packed';
+import type { Memory, RowView } from '@kimberlite/language/packed';
+import { Digest, isSameHash, keyAt, recordBytes, scratch, zeroDigest } from '@kimberlite/language/packed';
 import { expiryKey, timerKey } from '../../draft/expiry.ts';
 import type { ChangeLog } from '../../history/change-log.ts';
 import { checkChangeLog } from '../../history/check-log.ts';

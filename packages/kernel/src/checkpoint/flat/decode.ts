@@ -1,17 +1,8 @@
-import { assert, isHex128, isNatural } from '@kimberlite/base';
+import { assert, bytesEqual, isHex128, isNatural } from '@kimberlite/base';
 import { type Column, idempotencyIdBytesMax, type Outcome } from '@kimberlite/language';
-import {
-  Digest,
-  intOfKey,
-  isSameHash,
-  namedKey,
-  type PackedReader,
-  type Plain,
-  tags,
-  tenantKey,
-  utf8Key,
-} from '@kimberlite/language/packed';
-import { checkPrimaryKey, checkTitle, isName } from '@kimberlite/language/validation';
+import type { PackedReader, Plain } from '@kimberlite/language/packed';
+import { Digest, intOfKey, isSameHash, namedKey, pack, tags, tenantKey, utf8Key } from '@kimberlite/language/packed';
+import { checkDefinition, checkMembers, checkPrimaryKey, checkTitle, isName } from '@kimberlite/language/validation';
 import { isRecord, readFolding } from '@kimberlite/language/values';
 import { alterationWorkKey } from '../../commands/schema/alteration.ts';
 import { countWindow } from '../../draft/idempotency.ts';
@@ -19,6 +10,7 @@ import { readMove } from '../../draft/move-record.ts';
 import { ChangeLogReader } from '../../history/change-codec.ts';
 import { type ChangeLog, changeLogPlain, historyBytes } from '../../history/change-log.ts';
 import { noteProgress } from '../../indexes/background-build.ts';
+import { makeProjection } from '../../indexes/projection.ts';
 import { isDropped } from '../../rows/columns.ts';
 import { readColumns } from '../../rows/decode-columns.ts';
 import { columnsHash, digestEntity, type Part, part } from '../../rows/entry-hash.ts';
@@ -26,17 +18,17 @@ import { internalColumns, isInternalTable, isMoveTable, moveTableColumns } from 
 import { isUnfinishedCopy } from '../../schema/move-tables.ts';
 import { referenceIndexName } from '../../schema/relations.ts';
 import { newTable } from '../../schema/schema.ts';
-import { readProgress } from '../../state/derived.ts';
+import { type ProjectionState, readProgress } from '../../state/derived.ts';
 import { constraintsKey, indexPlain, projectionPlain, tablePlain, tenantPlain } from '../../state/entry-digest.ts';
 import { addOutcome, emptyWindow } from '../../state/idempotency-window.ts';
 import { readLineage } from '../../state/lineage.ts';
 import { buildOutcome, decodeOutcome, type OutcomeView } from '../../state/outcome-record.ts';
 import { readRestored } from '../../state/position-gaps.ts';
 import { readRevocation } from '../../state/revocations.ts';
-import { type IndexState, makeTenant, type Pause, type Rate } from '../../state/state.ts';
+import { type IndexState, makeTenant, type Pause, type Rate, type TableState } from '../../state/state.ts';
+import type { OrderedMap } from '../../storage/collections/ordered-map.ts';
 import { emptyEntries } from '../../storage/pages/entry-map.ts';
 import { readConstraints } from './decode-constraints.ts';
-import { readProjection } from './decode-projection.ts';
 import { readRow } from './decode-row.ts';
 import { type PartialState, malformed } from './partial-state.ts';
 
@@ -359,4 +351,33 @@ export function readRecord(into: PartialState, reader: PackedReader): string | u
   if (which > lastPart) into.lastKey = undefined;
   into.lastPart = which;
   return which === part.row ? readRow(into, reader) : readKeyed(into, which, reader);
+}
+
+const projectionMembers = [
+  'tenantId',
+  'name',
+  'table',
+  'where',
+  'folding',
+  'groupBy',
+  'aggregates',
+  'created',
+  'filled',
+  'problem',
+];
+
+/** Rebuilds a projection without its groups. Undefined if it is invalid. */
+function readProjection(tables: OrderedMap<TableState>, key: string, value: Plain): ProjectionState | undefined {
+  if (!isRecord(value) || !checkMembers(value, '', projectionMembers).ok) return undefined;
+  const { tenantId, name, table: tableName, created } = value;
+  if (!isNatural(tenantId) || !isName(name) || !isName(tableName) || !isNatural(created)) return undefined;
+  const table = tables.get(namedKey(tenantId, tableName));
+  const definition = checkDefinition(value);
+  if (table === undefined || !definition.ok || key !== namedKey(tenantId, name) || tables.has(key)) return undefined;
+  const { filled = null, problem = null } = readProgress(value);
+  const { where, groupBy, aggregates } = definition.value;
+  const derived = { kind: 'projection', key, tenantId, table: tableName, created, filled, problem } as const;
+  const made = makeProjection(table, { name, where, folding: readFolding(value), groupBy, aggregates }, derived);
+  // Accept only the canonical encoding, because equal states must have equal bytes.
+  return made.ok && bytesEqual(pack(projectionPlain(made.value)), pack(value)) ? made.value : undefined;
 }

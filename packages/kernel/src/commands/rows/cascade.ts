@@ -1,13 +1,6 @@
 import { assert } from '@kimberlite/base';
-import {
-  blockedExpiryDelayUs,
-  bulkWork,
-  bulkWorkMax,
-  cascadeRowsMax,
-  type Column,
-  type KernelError,
-  type Row,
-} from '@kimberlite/language';
+import type { Column, KernelError, Row } from '@kimberlite/language';
+import { blockedExpiryDelayUs, bulkWork, bulkWorkMax, cascadeRowsMax } from '@kimberlite/language';
 import type { RowView } from '@kimberlite/language/packed';
 import type { Draft } from '../../draft/draft.ts';
 import { spend, rowsWork, surcharge } from '../../draft/write-limits.ts';

@@ -1,13 +1,6 @@
 import { err, ok, type Result } from '@kimberlite/base';
-import {
-  bulkWork,
-  type CommandResult,
-  type KernelError,
-  type Query,
-  type QueryAnswer,
-  type Read,
-  rowsExaminedMax,
-} from '@kimberlite/language';
+import type { CommandResult, KernelError, Query, QueryAnswer, Read } from '@kimberlite/language';
+import { bulkWork, rowsExaminedMax } from '@kimberlite/language';
 import { type PackedFields, type Plain, type PlainRecord, type RowView, scratch } from '@kimberlite/language/packed';
 import { answerDigest, digestOf, scratchDigest } from '@kimberlite/language/queries';
 import type { Draft } from '../../draft/draft.ts';

@@ -1,11 +1,6 @@
 import { assert, isInForce } from '@kimberlite/base';
-import {
-  changeBytesMax,
-  changeBytesPerTenantDefault,
-  type Effect,
-  elasticHistory,
-  trimmedChunksMax,
-} from '@kimberlite/language';
+import type { Effect } from '@kimberlite/language';
+import { changeBytesMax, changeBytesPerTenantDefault, elasticHistory, trimmedChunksMax } from '@kimberlite/language';
 import { Digest, tenantKey, zeroDigest } from '@kimberlite/language/packed';
 import type { Draft } from '../../draft/draft.ts';
 import { copyChangeLog } from '../../draft/mutable-copies.ts';

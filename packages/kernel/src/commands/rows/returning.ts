@@ -1,15 +1,6 @@
 import { utf8Length } from '@kimberlite/base';
-import {
-  type Cell,
-  type Column,
-  type KernelError,
-  outcomeReserveBytes,
-  returnedBy,
-  returnedBytesMax,
-  type Returning,
-  type Row,
-  type Value,
-} from '@kimberlite/language';
+import type { Cell, Column, KernelError, Returning, Row, Value } from '@kimberlite/language';
+import { outcomeReserveBytes, returnedBy, returnedBytesMax } from '@kimberlite/language';
 import { cellEnd, type RowView } from '@kimberlite/language/packed';
 import { showCell } from '@kimberlite/language/values';
 import type { Draft } from '../../draft/draft.ts';

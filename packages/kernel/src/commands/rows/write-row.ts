@@ -1,12 +1,6 @@
 import { assert } from '@kimberlite/base';
-import {
-  groupOverheadBytes,
-  type KernelError,
-  overheads,
-  type Row,
-  rowBytesMax,
-  textWorkMax,
-} from '@kimberlite/language';
+import type { KernelError, Row } from '@kimberlite/language';
+import { groupOverheadBytes, overheads, rowBytesMax, textWorkMax } from '@kimberlite/language';
 import { Digest, type RowView, zeroDigest } from '@kimberlite/language/packed';
 import { parseFields } from '@kimberlite/language/shapes';
 import { foldingOf } from '@kimberlite/language/values';

@@ -1,16 +1,6 @@
 import { assert } from '@kimberlite/base';
-import {
-  type Column,
-  type CreateIndex,
-  type DropIndex,
-  indexesPerTableMax,
-  type KernelError,
-  overheads,
-  type StoredRow,
-  textBuild,
-  workRowsMax,
-  workRowsPerOp,
-} from '@kimberlite/language';
+import type { Column, CreateIndex, DropIndex, KernelError, StoredRow } from '@kimberlite/language';
+import { indexesPerTableMax, overheads, textBuild, workRowsMax, workRowsPerOp } from '@kimberlite/language';
 import { Digest, namedKey } from '@kimberlite/language/packed';
 import { foldingToStore } from '@kimberlite/language/values';
 import type { Draft } from '../../draft/draft.ts';

@@ -1,12 +1,6 @@
 import { assert, isInForce } from '@kimberlite/base';
-import {
-  type CreateProjection,
-  type DropProjection,
-  type KernelError,
-  projectionsPerTableMax,
-  type StoredRow,
-  type Where,
-} from '@kimberlite/language';
+import type { CreateProjection, DropProjection, KernelError, StoredRow, Where } from '@kimberlite/language';
+import { projectionsPerTableMax } from '@kimberlite/language';
 import { Digest, namedKey, type Plain, Prepacked } from '@kimberlite/language/packed';
 import { invalidInLog } from '@kimberlite/language/rejections';
 import { checkWhere } from '@kimberlite/language/validation';

@@ -1,11 +1,6 @@
 import { assert } from '@kimberlite/base';
-import {
-  clientRateReserve,
-  type KernelError,
-  type LoggedCommand,
-  quotaMarkShare,
-  rateAlertSeconds,
-} from '@kimberlite/language';
+import type { KernelError, LoggedCommand } from '@kimberlite/language';
+import { clientRateReserve, quotaMarkShare, rateAlertSeconds } from '@kimberlite/language';
 import { commandDefinitions } from '@kimberlite/language/commands';
 import { Digest, tenantKey } from '@kimberlite/language/packed';
 import type { Draft } from '../../draft/draft.ts';

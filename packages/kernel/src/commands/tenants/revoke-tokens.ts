@@ -1,11 +1,6 @@
 import { assert } from '@kimberlite/base';
-import {
-  type KernelError,
-  revocationsKept,
-  revocationsMax,
-  revocationsPrunedPerCommand,
-  type RevokeTokens,
-} from '@kimberlite/language';
+import type { KernelError, RevokeTokens } from '@kimberlite/language';
+import { revocationsKept, revocationsMax, revocationsPrunedPerCommand } from '@kimberlite/language';
 import type { Draft } from '../../draft/draft.ts';
 import { tooManyRevocations } from '../../rejections/reject-quota.ts';
 import { movedProblem } from '../../state/gates.ts';

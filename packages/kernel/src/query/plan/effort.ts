@@ -1,11 +1,6 @@
 import { SearchDeferred } from '@kimberlite/base';
-import {
-  charactersExaminedMax,
-  type FollowedRelation,
-  type Query,
-  queryReplyBytesMax,
-  rowsExaminedMax,
-} from '@kimberlite/language';
+import type { FollowedRelation, Query } from '@kimberlite/language';
+import { charactersExaminedMax, queryReplyBytesMax, rowsExaminedMax } from '@kimberlite/language';
 import { GroupRows } from '../../aggregates/group-rows.ts';
 import { RecordMap } from '../../storage/pages/record-map.ts';
 import { segmentReads } from '../../storage/segments/page-cache.ts';

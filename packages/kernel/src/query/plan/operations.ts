@@ -1,13 +1,7 @@
 import { unreachable } from '@kimberlite/base';
 import type { Cell, DatePart, JsonValue, LocalTime, Value } from '@kimberlite/language';
-import {
-  commonType,
-  isCondition,
-  operators,
-  resultOf,
-  type TermType,
-  type WrittenOperation,
-} from '@kimberlite/language/queries';
+import type { TermType, WrittenOperation } from '@kimberlite/language/queries';
+import { commonType, isCondition, operators, resultOf } from '@kimberlite/language/queries';
 import { canonicalJson, isDecimalNotation, parseDecimal, toCell } from '@kimberlite/language/values';
 import { comparableOf, compareValues } from '../../conditions/comparable.ts';
 import { type Arithmetic, calculation, compareNumbers, type Numeric, round, toDecimal, toFixed } from './arithmetic.ts';

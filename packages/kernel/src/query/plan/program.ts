@@ -9,13 +9,8 @@ import type {
   Value,
   Where,
 } from '@kimberlite/language';
-import {
-  constantType,
-  operationOf,
-  signatures,
-  type TermType,
-  type WrittenOperation,
-} from '@kimberlite/language/queries';
+import type { TermType, WrittenOperation } from '@kimberlite/language/queries';
+import { constantType, operationOf, signatures } from '@kimberlite/language/queries';
 import { clip } from '@kimberlite/language/rejections';
 import { isRecord, normalInt } from '@kimberlite/language/values';
 import { parsePath, valueAtPath } from '../../conditions/json-path.ts';

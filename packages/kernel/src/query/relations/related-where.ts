@@ -1,11 +1,6 @@
 import { err, ok, type Result } from '@kimberlite/base';
-import {
-  isRelationCondition,
-  type KernelError,
-  quantifiers,
-  type RelationCondition,
-  type Where,
-} from '@kimberlite/language';
+import type { KernelError, RelationCondition, Where } from '@kimberlite/language';
+import { isRelationCondition, quantifiers } from '@kimberlite/language';
 import { compileCondition, compileWhere } from '../../conditions/compile-where.ts';
 import { Matcher } from '../../conditions/matcher.ts';
 import { not, type Predicate } from '../../conditions/predicate.ts';

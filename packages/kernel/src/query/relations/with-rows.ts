@@ -1,13 +1,7 @@
 import { assert, err, ok, type Result } from '@kimberlite/base';
-import {
-  type Column,
-  type KernelError,
-  queryReplyBytesMax,
-  type Row,
-  type StoredRow,
-  type Value,
-  type With,
-} from '@kimberlite/language';
+import type { Column, KernelError, Row, StoredRow, Value, With } from '@kimberlite/language';
+import { queryReplyBytesMax } from '@kimberlite/language';
+import { afterPrefix } from '@kimberlite/language/packed';
 import { showCell } from '@kimberlite/language/values';
 import { compileWhere } from '../../conditions/compile-where.ts';
 import type { Predicate } from '../../conditions/predicate.ts';
@@ -30,13 +24,14 @@ import {
 } from '../../schema/relations.ts';
 import type { QueryTable } from '../../state/state.ts';
 import { type Effort, lookupWork, queryMemoryBytesMax, type Steps } from '../plan/effort.ts';
+import { Bounds, type KeyRange } from '../plan/key-ranges.ts';
 import type { Prepared } from '../plan/prepare-query.ts';
+import type { Access, Route } from '../plan/routes.ts';
 import { Scan } from '../scan/scan.ts';
-import { advanceScan, fetchRow, search, type Source } from '../scan/search.ts';
+import { advanceScan, fetchRow, plan, search, type Source } from '../scan/search.ts';
 import { Selection } from '../scan/selection.ts';
 import { type PreparedRows, prepareRows } from './prepare-rows.ts';
 import type { RelatedTables } from './related-tables.ts';
-import { type LinkRoute, linkRoute, rangeBehind } from './with-route.ts';
 
 // Adds the related rows of `with` to a finished page, one row at a time. Where the page ends depends only on the sizes of the rows,
 // so a query gives the same result in the log as outside it.
@@ -255,3 +250,53 @@ export class WithRows {
     return relatedRowsTooMany(table, bound);
   }
 }
+
+// The related rows of one row agree in the columns of the link. A map whose keys start with those columns is therefore planned
+// once, for the rest of its keys, and each row only supplies the prefix.
+
+/** A route with one leg, whose range is set for each row. */
+interface LinkRoute extends Route {
+  /** What follows the prefix in the keys of all matching rows. */
+  readonly rest: KeyRange;
+  /** Higher is better. */
+  readonly rank: number;
+}
+
+function routeBehind(source: Source, prepared: Prepared, linked: readonly number[], access: Access): LinkRoute {
+  const { predicate, query } = prepared;
+  const isFree = (place: number): boolean => !linked.includes(place);
+  const total = prepared.totalOrder;
+  const order = total.filter(({ place }) => isFree(place));
+  const accesses = [{ ...access, places: access.places.filter(isFree) }];
+  const { orderedColumns, descending } = plan({ ...source, accesses }, { predicate, order })[0] as Route;
+  const { ranges, score, isExact } = new Bounds(predicate).narrow(access.places.slice(linked.length));
+  // One row has few related rows, so a single range around them costs less than a search for each.
+  const rest = { low: ranges[0]?.low ?? '', high: ranges.length === 0 ? '' : ranges.at(-1)?.high };
+  const unordered = order[orderedColumns];
+  // With a limit, the order is worth more than a range, but less than an equality.
+  const orderRank = (unordered === undefined ? 3 : Math.min(orderedColumns, 1)) / (query.limit === undefined ? 4 : 1);
+  return {
+    legs: [{ access, ranges: [], filter: isExact && ranges.length === 1 ? null : predicate }],
+    score,
+    orderedColumns: unordered === undefined ? total.length : orderedColumns && total.indexOf(unordered),
+    descending,
+    rest,
+    rank: 2 * score + orderRank,
+  };
+}
+
+/** The best route among the rows with given values at the places `linked`. Undefined if no map starts with them. */
+function linkRoute(source: Source, prepared: Prepared, linked: readonly number[]): LinkRoute | undefined {
+  let best: LinkRoute | undefined;
+  for (const access of source.accesses) {
+    if (!linked.every((place, i) => access.places[i] === place)) continue;
+    const route = routeBehind(source, prepared, linked, access);
+    if (best === undefined || route.rank > best.rank) best = route;
+  }
+  return best;
+}
+
+const rangeBehind = ({ rest: { low, high } }: LinkRoute, prefix: string): KeyRange => ({
+  low: prefix + low,
+  high: high === undefined ? afterPrefix(prefix) : prefix + high,
+});

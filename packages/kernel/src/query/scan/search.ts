@@ -1,11 +1,6 @@
 import { assert, err, ok, type Result } from '@kimberlite/base';
-import {
-  charactersExaminedMax,
-  type KernelError,
-  type Plan,
-  rowsExaminedMax,
-  type StoredRow,
-} from '@kimberlite/language';
+import type { KernelError, Plan, StoredRow } from '@kimberlite/language';
+import { charactersExaminedMax, rowsExaminedMax } from '@kimberlite/language';
 import type { RowView } from '@kimberlite/language/packed';
 import { comparisonsIn } from '../../conditions/matcher.ts';
 import { type QueryBound, queryTooExpensive, queryTooLarge } from '../../rejections/reject-query.ts';

@@ -1,14 +1,6 @@
 import { assert, features, protocolVersion } from '@kimberlite/base';
-import {
-  type Cell,
-  type Column,
-  type ColumnType,
-  idempotencyAgeMaxUs,
-  type JsonValue,
-  type SessionInfo,
-  type StoredRow,
-  type Value,
-} from '@kimberlite/language';
+import type { Cell, Column, ColumnType, JsonValue, SessionInfo, StoredRow, Value } from '@kimberlite/language';
+import { idempotencyAgeMaxUs } from '@kimberlite/language';
 import { namedKey, tenantKey } from '@kimberlite/language/packed';
 import type { SystemTable } from '@kimberlite/language/validation';
 import { canonicalJson, isNullable, parseCanonicalJson, toBase64, toJson } from '@kimberlite/language/values';

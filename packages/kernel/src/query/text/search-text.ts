@@ -1,18 +1,19 @@
 import { err, ok, type Result } from '@kimberlite/base';
 import type { KernelError } from '@kimberlite/language';
+import { intOfKey } from '@kimberlite/language/packed';
 import type { Predicate } from '../../conditions/predicate.ts';
 import { queryTooLarge } from '../../rejections/reject-query.ts';
 import { searchTooExpensive } from '../../rejections/reject-search.ts';
+import { Heap } from '../../storage/collections/heap.ts';
 import type { SoughtWords } from '../past/sought-words.ts';
-import { isRanked } from '../plan/cursor.ts';
-import { lookupWork, queryMemoryBytesMax, type Steps } from '../plan/effort.ts';
+import { isRanked, type Place } from '../plan/cursor.ts';
+import { type Effort, lookupWork, queryMemoryBytesMax, type Steps } from '../plan/effort.ts';
 import type { Prepared } from '../plan/prepare-query.ts';
 import type { Access, Route } from '../plan/routes.ts';
-import { endKey, type Intersection, ListedPostings } from '../scan/postings.ts';
+import { endKey, heldRowBytes, type Intersection, ListedPostings } from '../scan/postings.ts';
 import { type Offer, Scan, type Sink } from '../scan/scan.ts';
 import { advanceScan, bytesPerRow, type Found, plan, type Source } from '../scan/search.ts';
-import { Selection } from '../scan/selection.ts';
-import { Ranking } from './ranking.ts';
+import { heapWork, Selection } from '../scan/selection.ts';
 
 // Answers a query with `search`. The index gives the keys and scores, so a row is read only if it may belong to the answer.
 
@@ -141,4 +142,51 @@ export function* selectText(
     if (effort.isDue) yield;
   }
   return resultOf(source, words, selection, lastScore);
+}
+
+interface Scored {
+  readonly key: string;
+  readonly score: number;
+}
+
+const isWorse = (a: Scored, b: Scored): boolean => a.score < b.score || (a.score === b.score && a.key > b.key);
+
+/** Keeps the best rows after a cursor. The primary key breaks ties. */
+class Ranking {
+  private readonly worstFirst = new Heap(isWorse);
+  private readonly rowsMax: number;
+  private readonly after: Scored | undefined;
+  private readonly effort: Effort;
+
+  constructor(rowsMax: number, after: Place | undefined, effort: Effort) {
+    this.rowsMax = rowsMax;
+    this.after = after && { key: after.key.join(''), score: intOfKey(after.order[0] as string) };
+    this.effort = effort;
+  }
+
+  wants(row: Scored): boolean {
+    const { worstFirst, after } = this;
+    if (worstFirst.size === this.rowsMax && !isWorse(worstFirst.first as Scored, row)) return false;
+    return after === undefined || isWorse(row, after);
+  }
+
+  /** Adds a row that it wants. */
+  add({ key, score }: Scored): void {
+    const { worstFirst, effort } = this;
+    effort.work += heapWork;
+    if (worstFirst.size === this.rowsMax) return worstFirst.replaceFirst({ key, score });
+    worstFirst.push({ key, score });
+    effort.memoryBytes += 2 * heldRowBytes + key.length;
+  }
+
+  *bestFirst(): Steps<readonly Scored[]> {
+    const { worstFirst, effort } = this;
+    const rows: Scored[] = [];
+    for (let row = worstFirst.pop(); row !== undefined; row = worstFirst.pop()) {
+      rows.push(row);
+      effort.work += heapWork;
+      if (effort.isDue) yield;
+    }
+    return rows.reverse();
+  }
 }

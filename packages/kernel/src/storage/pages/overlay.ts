@@ -1,12 +1,5 @@
-import {
-  compareKey,
-  compareRecords,
-  isAbsentAt,
-  type Memory,
-  type RecordCursor,
-  type RecordSource,
-  writeAbsent,
-} from '@kimberlite/language/packed';
+import type { Memory, RecordCursor, RecordSource } from '@kimberlite/language/packed';
+import { compareKey, compareRecords, isAbsentAt, writeAbsent } from '@kimberlite/language/packed';
 import { PageTree } from './page-tree.ts';
 
 /** Holds the record of the longest key. */

@@ -1,13 +1,6 @@
 import { assert } from '@kimberlite/base';
-import {
-  byteStringAt,
-  isAbsentAt,
-  keyAt,
-  keyOffset,
-  recordBytes,
-  type RecordCursor,
-  type RecordSource,
-} from '@kimberlite/language/packed';
+import type { RecordCursor, RecordSource } from '@kimberlite/language/packed';
+import { byteStringAt, isAbsentAt, keyAt, keyOffset, recordBytes } from '@kimberlite/language/packed';
 import type { Block } from './block.ts';
 import type { StoredBase } from './origin.ts';
 import { PageDirectory } from './page-directory.ts';
