@@ -50,15 +50,15 @@ const tenantKeyBytes = 8;
 export const ownerOf = (kind: EntryKind, key: string): string =>
   kind === 'revocation' || kind === 'move' ? '\u0100' : key.slice(0, tenantKeyBytes);
 
-/** A slice ends at one key in `odds`, or at `max` entries. */
-const sliceEntries = { max: 128, odds: 32 } as const;
+/** A section ends at one key in `odds`, or at `max` entries. */
+const sectionEntries = { max: 128, odds: 32 } as const;
 
-/** Appends an entry, and returns whether the slice ends with it. The hash is FNV-1a. */
-function completes(slice: Entry[], entry: Entry): boolean {
+/** Appends an entry, and returns whether the section ends with it. The hash is FNV-1a. */
+function completes(section: Entry[], entry: Entry): boolean {
   const { key } = entry;
   let hash = 0x811c9dc5;
   for (let i = 0; i < key.length; i++) hash = Math.imul(hash ^ key.charCodeAt(i), 0x01000193);
-  return slice.push(entry) === sliceEntries.max || (hash >>> 24) % sliceEntries.odds === 0;
+  return section.push(entry) === sectionEntries.max || (hash >>> 24) % sectionEntries.odds === 0;
 }
 
 /** Moves the cursor over the keys with this prefix, and appends their entries. */
@@ -66,11 +66,11 @@ function take<K extends EntryKind>(into: Entry[], kind: K, at: MapCursor<Entitie
   for (; at.key?.startsWith(prefix) === true; at.next()) into.push({ kind, key: at.key, entity: at.value } as Entry);
 }
 
-/** Yields all entries in order, in slices of one owner. The keys alone decide where a slice ends. */
-export function* slicesOf(state: KernelState): Generator<readonly Entry[]> {
+/** Yields all entries in order, in sections of one owner. The keys alone decide where a section ends. */
+export function* sectionsOf(state: KernelState): Generator<readonly Entry[]> {
   const [tables, indexes, projections] = [state.tables.ascend(), state.indexes.ascend(), state.projections.ascend()];
   const [tenants, windows, logs] = [state.tenants.ascend(), state.idempotency.ascend(), state.changes.ascend()];
-  const slice: Entry[] = [];
+  const section: Entry[] = [];
   for (let owner: string | undefined = tenantKey(0); owner !== undefined; owner = tenants.key) {
     const owned: Entry[] = [];
     take(owned, 'tenant', tenants, owner);
@@ -85,20 +85,20 @@ export function* slicesOf(state: KernelState): Generator<readonly Entry[]> {
     if (windows.key === owner && windows.value.outcomes.size === 0) windows.next();
     take(owned, 'window', windows, owner);
     take(owned, 'log', logs, owner);
-    for (const entry of owned) if (completes(slice, entry)) yield slice.splice(0);
-    if (slice.length > 0) yield slice.splice(0);
+    for (const entry of owned) if (completes(section, entry)) yield section.splice(0);
+    if (section.length > 0) yield section.splice(0);
   }
   for (const at = state.revocations.entries.ascend(); at.key !== undefined; at.next()) {
-    if (completes(slice, { kind: 'revocation', key: at.key, entity: at.value })) yield slice.splice(0);
+    if (completes(section, { kind: 'revocation', key: at.key, entity: at.value })) yield section.splice(0);
   }
   for (const at = state.moves.ascend(); at.key !== undefined; at.next()) {
-    if (completes(slice, { kind: 'move', key: at.key, entity: at.value })) yield slice.splice(0);
+    if (completes(section, { kind: 'move', key: at.key, entity: at.value })) yield section.splice(0);
   }
-  if (slice.length > 0) yield slice;
+  if (section.length > 0) yield section;
 }
 
 export function* entriesOf(state: KernelState): Generator<Entry> {
-  for (const slice of slicesOf(state)) yield* slice;
+  for (const section of sectionsOf(state)) yield* section;
 }
 
 export const hasCopies = (alteration: Alteration | null): alteration is Alteration =>

@@ -9,16 +9,16 @@ import type { ByteMap } from '../../storage/pages/byte-map.ts';
 import { matchesChecksum } from '../../storage/pages/record-checksum.ts';
 import type { PageCache } from '../../storage/segments/page-cache.ts';
 import { type CheckRecord, type MapRoot, retainMaps, storeMap } from '../../storage/segments/stored-map.ts';
-import { describeEntry, type Entry, mapsOf, slicesOf } from './catalog-entries.ts';
+import { describeEntry, type Entry, mapsOf, sectionsOf } from './catalog-entries.ts';
 import { pieceBytes, storeRoot, storeSequence } from './catalog-tree.ts';
 import { encodeHeader, EntryWriter, type StoredEntry } from './entry-writer.ts';
 
-// A changed entity is always a new object, so an unchanged slice of entries is recognised without encoding it.
+// A changed entity is always a new object, so an unchanged section of entries is recognised without encoding it.
 
 /** Unchanged entries that take about a millisecond. */
 const sliceEntries = 512;
 
-interface CatalogSlice {
+interface CatalogSection {
   readonly entryCount: number;
   readonly names: readonly Checksum[];
 }
@@ -34,12 +34,12 @@ export interface StoredKernelState {
 /** What one checkpoint has stored so far. */
 interface Progress {
   readonly writer: EntryWriter;
-  readonly slices: Set<CatalogSlice>;
+  readonly sections: Set<CatalogSection>;
   readonly data: Adoption[];
 }
 
 function* allMaps(state: KernelState): Generator<ByteMap<unknown>> {
-  for (const slice of slicesOf(state)) for (const entry of slice) for (const map of mapsOf(entry)) yield map;
+  for (const section of sectionsOf(state)) for (const entry of section) for (const map of mapsOf(entry)) yield map;
 }
 
 /** Its root has no header, so that no replica can open it. */
@@ -52,9 +52,9 @@ function* storeDamaged(hasher: Hasher, entry: Entry): SegmentSteps<StoredKernelS
 export class StateStore {
   private readonly cache: PageCache;
   /** By entity. It is weak, because an old entity keeps the undo logs of its maps alive. */
-  private readonly lastSlices = new WeakMap<object, CatalogSlice>();
-  /** The slices of the checkpoint that was adopted last. The source has their segments. */
-  private adoptedSlices: ReadonlySet<CatalogSlice> = new Set();
+  private readonly lastSections = new WeakMap<object, CatalogSection>();
+  /** The sections of the checkpoint that was adopted last. The source has their segments. */
+  private adoptedSections: ReadonlySet<CatalogSection> = new Set();
 
   constructor(cache: PageCache) {
     this.cache = cache;
@@ -63,12 +63,12 @@ export class StateStore {
   /** Equal states give equal roots. Most segments of the checkpoint that the state last adopted are omitted. */
   *store(state: KernelState, isCompared = false): SegmentSteps<StoredKernelState> {
     const { hasher } = this.cache;
-    const progress: Progress = { writer: new EntryWriter(), slices: new Set(), data: [] };
+    const progress: Progress = { writer: new EntryWriter(), sections: new Set(), data: [] };
     const names: Checksum[] = [];
     let passed = 0;
-    for (const entries of slicesOf(state)) {
+    for (const entries of sectionsOf(state)) {
       const stored: StoredEntry[] = [];
-      const adopted = this.adoptedSlice(entries);
+      const adopted = this.adoptedSection(entries);
       for (const entry of entries) {
         if (++passed % sliceEntries === 0) yield null;
         // A write that was rolled back leaves the entity as it was, but only storing its map frees the memory.
@@ -77,39 +77,39 @@ export class StateStore {
         if (data === null) return yield* storeDamaged(hasher, entry);
         stored.push(data);
       }
-      const slice = adopted ?? (yield* this.storeSlice(stored, progress.writer));
-      progress.slices.add(slice);
-      names.push(...slice.names);
+      const section = adopted ?? (yield* this.storeSection(stored, progress.writer));
+      progress.sections.add(section);
+      names.push(...section.names);
     }
     // Adoption takes its steps from the end.
     progress.data.reverse();
     return { root: yield* storeRoot(hasher, names, encodeHeader(state)), adopt: this.adopt.bind(this, progress) };
   }
 
-  private adoptedSlice(entries: readonly Entry[]): CatalogSlice | undefined {
-    const slice = this.lastSlices.get((entries[0] as Entry).entity);
-    if (slice?.entryCount !== entries.length || !this.adoptedSlices.has(slice)) return undefined;
-    return entries.every(({ entity }) => this.lastSlices.get(entity) === slice) ? slice : undefined;
+  private adoptedSection(entries: readonly Entry[]): CatalogSection | undefined {
+    const section = this.lastSections.get((entries[0] as Entry).entity);
+    if (section?.entryCount !== entries.length || !this.adoptedSections.has(section)) return undefined;
+    return entries.every(({ entity }) => this.lastSections.get(entity) === section) ? section : undefined;
   }
 
-  private *storeSlice(entries: readonly StoredEntry[], writer: EntryWriter): SegmentSteps<CatalogSlice> {
+  private *storeSection(entries: readonly StoredEntry[], writer: EntryWriter): SegmentSteps<CatalogSection> {
     const names: Checksum[] = [];
     for (const stored of entries) {
       writer.write(stored);
       if (writer.sizeBytes < pieceBytes && stored !== entries.at(-1)) continue;
       names.push(...(yield* storeSequence(this.cache.hasher, writer.take())));
     }
-    const slice = { entryCount: entries.length, names };
-    for (const { entry } of entries) this.lastSlices.set(entry.entity, slice);
-    return slice;
+    const section = { entryCount: entries.length, names };
+    for (const { entry } of entries) this.lastSections.set(entry.entity, section);
+    return section;
   }
 
-  private *adopt({ slices, data }: Progress, current: () => KernelState): Generator<undefined, void, undefined> {
+  private *adopt({ sections, data }: Progress, current: () => KernelState): Generator<undefined, void, undefined> {
     while (data.length > 0) {
       data.pop()?.();
       if (data.length % sliceEntries === sliceEntries - 1) yield;
     }
-    this.adoptedSlices = slices;
+    this.adoptedSections = sections;
     yield* retainMaps(allMaps(current()), this.cache);
   }
 }
