@@ -1,4 +1,4 @@
-import type { Caller } from './caller.ts';
+import type { Caller } from '../caller.ts';
 
 // Shares a node's time between tenants, and between the callers of a tenant. It affects only the order and timing of work.
 
