@@ -25,5 +25,6 @@ export { certificateProblem } from './tls-advice.ts';
 export { withTls } from './tls-url.ts';
 export { parseToken, redactTokens } from './token-text.ts';
 export { formatView, viewInEpoch } from './view-text.ts';
-export { callerKey, slowHandlerMs, TimeShares } from './fairness/time-shares.ts';
+export { callerKey } from './fairness/account.ts';
+export { slowHandlerMs, TimeShares } from './fairness/time-shares.ts';
 export * from './released-names.ts';

@@ -18,11 +18,11 @@ export {
   CallRates,
   isLimited,
   rateMessage,
-  subjectKey,
   type SubjectLimits,
   subjectLimitsDefault,
   visitorLimitsDefault,
 } from './clients/subject-limits.ts';
+export { subjectKey } from '@kimberlite/base/internal';
 export type { TokenCheck, TokenVerdict } from './clients/call-tokens.ts';
 export { notPublicMessage, visitorCallBytes } from './clients/visitors.ts';
 export { type Credentials, revokedMessage } from './clients/access-guard.ts';

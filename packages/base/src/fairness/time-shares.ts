@@ -1,5 +1,3 @@
-import type { Caller } from '../caller.ts';
-
 // Shares a node's time between tenants, and between the callers of a tenant. It affects only the order and timing of work.
 
 /** Recorded use is halved this often. */
@@ -43,10 +41,6 @@ interface TenantUse {
 }
 
 const isBulkTurn = ({ turn }: TenantUse): boolean => turn === 'bulk' || turn === 'bulk-awaited';
-
-/** Identifies a token's subject across its connections. A caller without one is identified by `otherwise`, such as its client. */
-export const callerKey = (caller: Caller | undefined, otherwise: string): string =>
-  caller === undefined || caller.subject === null ? otherwise : `${caller.issuer ?? ''}\n${caller.subject}`;
 
 /** The recent use of time by each tenant and caller. All times come from one monotonic clock, in milliseconds. */
 export class TimeShares {

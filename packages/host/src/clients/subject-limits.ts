@@ -1,4 +1,5 @@
 import type { Caller, Role } from '@kimberlite/base';
+import { subjectKey } from '@kimberlite/base/internal';
 
 /** What one subject of a tenant may do on a node, over all its connections. */
 export interface SubjectLimits {
@@ -44,15 +45,6 @@ export const ratedSubjectsMax = 16_384;
 
 export const isLimited = (limits: SubjectLimits, { role, subject, isVisitor, internalRole }: Caller): boolean =>
   isVisitor === true || (subject !== null && internalRole === undefined && limits.roles.includes(role));
-
-const keys = new WeakMap<Caller, string>();
-
-/** Equal for all tokens of one subject in one tenant. */
-export function subjectKey(caller: Caller): string {
-  let key = keys.get(caller);
-  if (key === undefined) keys.set(caller, (key = JSON.stringify([caller.tenantId, caller.issuer, caller.subject])));
-  return key;
-}
 
 export const rateMessage = (limits: SubjectLimits, caller?: Caller): string =>
   caller?.isVisitor === true

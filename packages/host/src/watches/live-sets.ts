@@ -1,4 +1,5 @@
 import { type Caller, callerKey } from '@kimberlite/base';
+import { subjectKey } from '@kimberlite/base/internal';
 import type { LiveCall, RanHandler, WatchRequest } from '@kimberlite/wire';
 import type { ConnectionId } from '../ports.ts';
 import { invalidate, type LiveMember, type LivePorts } from './live-member.ts';
@@ -18,7 +19,6 @@ interface Membership<State> {
   readonly subject: string | null;
 }
 
-const subjectOf = ({ issuer, tenantId, subject }: Caller): string => JSON.stringify([issuer, tenantId, subject]);
 const keyOf = (connection: ConnectionId, set: number): string => `${connection}/${set}`;
 
 /** The live calls of all connections, in their sets. */
@@ -43,7 +43,7 @@ export class LiveSets<State> {
   }
 
   countOf(caller: Caller): number {
-    return this.countBySubject.get(subjectOf(caller)) ?? 0;
+    return this.countBySubject.get(subjectKey(caller)) ?? 0;
   }
 
   /** Why a call of this topic cannot join the set, or null. */
@@ -62,7 +62,7 @@ export class LiveSets<State> {
   add(watch: Watch<State>, call: LiveCall<State>, request: WatchRequest, caller: Caller | undefined): void {
     const { connection } = watch;
     const { set: number = null, credit } = request;
-    const subject = caller === undefined ? null : subjectOf(caller);
+    const subject = caller === undefined ? null : subjectKey(caller);
     const { topic } = watch.reader;
     const identity = {
       connection,

@@ -1,0 +1,47 @@
+import type { Account } from './account.ts';
+
+/** Whether a holder may come to hold `amount`: at most a multiple of what is free, so that a newcomer finds some left. */
+export const fitsShare = (amount: number, free: number, multiple = 1): boolean => amount <= multiple * free;
+
+/** While unfinished queries together hold more than `sharedBytes`, only the largest and those below `smallBytes` advance. */
+export const queryMemory = { sharedBytes: 134_217_728, smallBytes: 1_048_576 } as const;
+
+/** What each tenant and caller holds of a capacity. An account that holds nothing takes no memory. */
+export class Share {
+  used = 0;
+  readonly capacity: number;
+  private readonly tenants = new Map<unknown, { used: number; readonly callers: Map<unknown, number> }>();
+
+  constructor(capacity = Number.POSITIVE_INFINITY) {
+    this.capacity = capacity;
+  }
+
+  get free(): number {
+    return this.capacity - this.used;
+  }
+
+  ofTenant(tenant: unknown): number {
+    return this.tenants.get(tenant)?.used ?? 0;
+  }
+
+  ofCaller({ tenant, caller }: Account): number {
+    return this.tenants.get(tenant)?.callers.get(caller) ?? 0;
+  }
+
+  /** How much more the account may take, if its tenant's amount plus its own may be twice what is free. */
+  available(account: Account): number {
+    return Math.max(0, Math.ceil((2 * this.free - this.ofTenant(account.tenant) - this.ofCaller(account)) / 4));
+  }
+
+  /** A negative amount gives capacity back. */
+  add({ tenant, caller }: Account, amount: number): void {
+    const use = this.tenants.get(tenant) ?? { used: 0, callers: new Map<unknown, number>() };
+    const own = (use.callers.get(caller) ?? 0) + amount;
+    this.used += amount;
+    use.used += amount;
+    if (own > 0) use.callers.set(caller, own);
+    else use.callers.delete(caller);
+    if (use.used > 0) this.tenants.set(tenant, use);
+    else this.tenants.delete(tenant);
+  }
+}
