@@ -7,7 +7,7 @@ import type { Logger } from '@kimberlite/host';
 import type { ActionCallers } from '../actions/action-callers.ts';
 import type { NodeMetrics } from '../admin/metrics.ts';
 import { RequestForwarder } from '../fleet/request-forwarder.ts';
-import { type Account, accountOf, type InputScheduler, type Steps } from '../network/client/input-scheduler.ts';
+import { accountOf, type InputAccount, type InputScheduler, type Steps } from '../network/client/input-scheduler.ts';
 import type { OriginCheck } from '../network/origin-check.ts';
 import type { SocketBudget } from '../network/socket-budget.ts';
 import { closeGraceMs, transferTimeoutMs } from '../network/socket-limits.ts';
@@ -64,7 +64,7 @@ type Work = { readonly timeoutMs: number } & (
 interface Admitted {
   readonly key: ClientKey;
   readonly work: Work;
-  readonly account: Account;
+  readonly account: InputAccount;
   /** A visitor, or the holder of a verified token. */
   readonly caller: Caller | undefined;
   readonly share: Share;

@@ -1,6 +1,5 @@
 import type { Caller } from '@kimberlite/base';
-import { subjectKey } from '@kimberlite/host';
-import { Turns } from './turns.ts';
+import { type Account, FairQueue, type Lane, subjectKey } from '@kimberlite/base/internal';
 
 /** Inputs started in one event-loop iteration. This also bounds the replies that one commit sends. */
 export const inputsPerIteration = 256;
@@ -17,17 +16,15 @@ const restMsMax = 1_000;
 /** A caller rests only if another has sent something within this time. */
 const contentionMs = 2_000;
 
-/** Whose time an input uses. The keys are compared by identity. */
-export interface Account {
-  readonly tenant: unknown;
-  readonly caller: unknown;
+/** Whose time an input uses. */
+export interface InputAccount extends Account {
   readonly holder?: Caller | undefined;
   /** Set for what the HTTP API passes on. That caller has been counted at its own connection, and does not compete with itself. */
   readonly isRelayed?: boolean;
 }
 
 /** `source` is the connection. It stands for the caller unless the token names a subject in one tenant. All visitors count as one tenant. */
-export const accountOf = (caller: Caller | undefined, source: unknown, isRelayed = false): Account => ({
+export const accountOf = (caller: Caller | undefined, source: unknown, isRelayed = false): InputAccount => ({
   tenant: caller?.isVisitor === true ? 'visitors' : (caller?.tenantId ?? 'all'),
   caller:
     caller === undefined || caller.subject === null || (caller.tenantId === 'all' && caller.isVisitor !== true)
@@ -62,22 +59,7 @@ interface Job {
 }
 
 /** One caller's inputs, in order. It exists while it has any, or rests. */
-interface Lane {
-  readonly key: unknown;
-  readonly tenant: Tenant;
-  readonly holder: Caller | undefined;
-  first: Job | null;
-  last: Job | null;
-}
-
-interface Tenant {
-  readonly key: unknown;
-  readonly lanes: Map<unknown, Lane>;
-  /** The lanes that can run. */
-  readonly ready: Turns<Lane>;
-  /** No large step of any of its callers starts before this time. */
-  restUntilMs: number;
-}
+type Inputs = Lane<{ first: Job | null; last: Job | null }, InputAccount>;
 
 /**
  * Shares the time for decoding, validating and admitting inputs: round-robin between tenants, and between a tenant's
@@ -90,9 +72,9 @@ export class InputScheduler {
   /** The time that inputs have taken since the start. */
   totalMs = 0;
   private readonly options: InputSchedulerOptions;
-  private readonly tenants = new Map<unknown, Tenant>();
-  /** The tenants with a lane that can run. */
-  private readonly ready = new Turns<Tenant>();
+  private readonly queue = new FairQueue<Inputs['work'], InputAccount>(() => ({ first: null, last: null }));
+  /** No large step of any of a tenant's callers starts before this time. */
+  private readonly restUntilMs = new WeakMap<Inputs['tenant'], number>();
   /** What this iteration has used. Null until it has run a step; after that, the next iteration is scheduled. */
   private used: { inputs: number; ms: number } | null = null;
   private isWorking = false;
@@ -105,12 +87,13 @@ export class InputScheduler {
   }
 
   /** Starts at once if no earlier input waits and this iteration has time left. `bytes` is the size of the first step. */
-  add(account: Account, steps: Iterator<Step, unknown>, bytes = 0): void {
+  add(account: InputAccount, steps: Iterator<Step, unknown>, bytes = 0): void {
     const job: Job = { steps, bytes, next: null };
-    const lane = this.laneOf(account);
-    if (lane.last === null) lane.first = job;
-    else lane.last.next = job;
-    lane.last = job;
+    // Newcomers lead, because a round of the callers with a backlog can take many long event-loop iterations.
+    const lane = this.queue.open(account, true);
+    if (lane.work.last === null) lane.work.first = job;
+    else lane.work.last.next = job;
+    lane.work.last = job;
     if (account.isRelayed !== true) {
       if (this.latest !== undefined && this.latest !== account.caller) this.switchedMs = performance.now();
       this.latest = account.caller;
@@ -119,7 +102,7 @@ export class InputScheduler {
   }
 
   /** Resolves with what the steps return, and rejects if one throws. */
-  run<T>(account: Account, steps: Steps<T>): Promise<T> {
+  run<T>(account: InputAccount, steps: Steps<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       function* settle(): Steps {
         try {
@@ -132,53 +115,22 @@ export class InputScheduler {
     });
   }
 
-  private laneOf(account: Account): Lane {
-    let tenant = this.tenants.get(account.tenant);
-    if (tenant === undefined) {
-      tenant = { key: account.tenant, lanes: new Map(), ready: new Turns(), restUntilMs: 0 };
-      this.tenants.set(account.tenant, tenant);
-    }
-    let lane = tenant.lanes.get(account.caller);
-    if (lane === undefined) {
-      lane = { key: account.caller, tenant, holder: account.holder, first: null, last: null };
-      tenant.lanes.set(account.caller, lane);
-      tenant.ready.add(lane, true);
-      this.ready.add(tenant, tenant.lanes.size === 1);
-    }
-    return lane;
-  }
-
-  /** Queues the lane behind the others, or removes it if it is empty. */
-  private requeue(lane: Lane): void {
-    const { tenant } = lane;
-    if (lane.first !== null) {
-      tenant.ready.add(lane);
-      this.ready.add(tenant);
-      return;
-    }
-    tenant.lanes.delete(lane.key);
-    if (tenant.lanes.size === 0) this.tenants.delete(tenant.key);
-  }
-
   private work(): void {
-    if (this.isWorking || this.ready.size === 0) return;
+    if (this.isWorking || this.queue.readyCount === 0) return;
     if (this.used === null) setImmediate(this.nextIteration);
     const used = (this.used ??= { inputs: 0, ms: 0 });
     this.isWorking = true;
     try {
-      while (this.ready.size > 0 && used.inputs < inputsPerIteration && used.ms < iterationMs) {
-        const tenant = this.ready.take();
-        const lane = tenant.ready.take();
+      while (this.queue.readyCount > 0 && used.inputs < inputsPerIteration && used.ms < iterationMs) {
+        const lane = this.queue.next() as Inputs;
         const pause = this.runSlot(lane, used);
-        if (typeof pause !== 'number') void pause.then(() => this.wake(lane));
-        else if (pause > 0) this.rest(lane, pause);
-        else this.requeue(lane);
-        if (tenant.ready.size > 0) this.ready.add(tenant);
+        if (pause !== 0) this.rest(lane, pause);
+        else if (lane.work.first === null) this.queue.close(lane);
       }
     } finally {
       this.isWorking = false;
     }
-    if (this.ready.size > 0) this.options.congested?.();
+    if (this.queue.readyCount > 0) this.options.congested?.();
   }
 
   private readonly nextIteration = (): void => {
@@ -187,24 +139,22 @@ export class InputScheduler {
   };
 
   /** Returns how long the lane must rest, in milliseconds, or what it waits for. */
-  private runSlot(lane: Lane, used: { inputs: number; ms: number }): number | Promise<unknown> {
+  private runSlot(lane: Inputs, used: { inputs: number; ms: number }): number | Promise<unknown> {
     const startedMs = performance.now();
     let nowMs = startedMs;
     let restMs = 0;
     let awaited: Promise<unknown> | undefined;
-    while (lane.first !== null && restMs === 0 && nowMs - startedMs < slotMs && used.inputs < inputsPerIteration) {
-      const job = lane.first;
+    while (lane.work.first !== null && restMs === 0 && nowMs - startedMs < slotMs && used.inputs < inputsPerIteration) {
+      const job = lane.work.first;
       const isLarge = job.bytes >= largeStepBytes;
-      if (isLarge && lane.tenant.restUntilMs > nowMs) {
-        restMs = lane.tenant.restUntilMs - nowMs;
-        break;
-      }
+      if (isLarge) restMs = Math.max(0, (this.restUntilMs.get(lane.tenant) ?? 0) - nowMs);
+      if (restMs > 0) break;
       if (isLarge) this.options.beforeLargeStep?.(job.bytes);
       const step = job.steps.next();
       if (step.done === true) {
         used.inputs += 1;
-        lane.first = job.next;
-        if (job.next === null) lane.last = null;
+        lane.work.first = job.next;
+        if (job.next === null) lane.work.last = null;
       } else if (typeof step.value === 'number') job.bytes = step.value;
       else [awaited, job.bytes] = [step.value, 0];
       const beforeMs = nowMs;
@@ -215,27 +165,29 @@ export class InputScheduler {
     const tookMs = nowMs - startedMs;
     used.ms += tookMs;
     this.totalMs += tookMs;
-    this.ready.charge(tookMs);
-    lane.tenant.ready.charge(tookMs);
-    if (tookMs >= slotMs && lane.holder !== undefined) this.options.used?.(lane.holder, tookMs);
+    this.queue.endTurn(lane, tookMs);
+    if (tookMs >= slotMs && lane.account.holder !== undefined) this.options.used?.(lane.account.holder, tookMs);
     return awaited ?? restMs;
   }
 
   /** The tenant rests too, though less: otherwise its callers could take turns at blocking the node. */
-  private charge(tenant: Tenant, tookMs: number, nowMs: number): number {
+  private charge(tenant: Inputs['tenant'], tookMs: number, nowMs: number): number {
     const overMs = tookMs - iterationMs;
     if (overMs <= 0 || nowMs - tookMs - this.switchedMs > contentionMs) return 0;
-    tenant.restUntilMs = nowMs + Math.min(restMsMax, overMs);
+    this.restUntilMs.set(tenant, nowMs + Math.min(restMsMax, overMs));
     return Math.min(restMsMax, restFactor * overMs);
   }
 
-  private rest(lane: Lane, ms: number): void {
-    this.options.rested?.(ms);
-    setTimeout(() => this.wake(lane), Math.ceil(ms)).unref();
+  private rest(lane: Inputs, pause: number | Promise<unknown>): void {
+    this.queue.pause(lane);
+    if (typeof pause !== 'number') return void pause.then(() => this.wake(lane));
+    this.options.rested?.(pause);
+    setTimeout(() => this.wake(lane), Math.ceil(pause)).unref();
   }
 
-  private wake(lane: Lane): void {
-    this.requeue(lane);
+  private wake(lane: Inputs): void {
+    if (lane.work.first === null) this.queue.close(lane);
+    else this.queue.resume(lane);
     this.work();
   }
 }
