@@ -1,8 +1,9 @@
+import { Share } from '@kimberlite/base/internal';
 import { expect, it } from 'vitest';
-import { FairQueue, Shares } from '../src/actions/shares.ts';
+import { WaitingRuns } from '../src/actions/shares.ts';
 
 function setUp(capacity: number) {
-  const [shares, queue] = [new Shares(capacity), new FairQueue()];
+  const [shares, queue] = [new Share(capacity), new WaitingRuns()];
   const add = (count: number, tenant: string, callerOf: (i: number) => unknown) => {
     for (let i = 0; i < count; i++) queue.add({ i, account: { tenant, caller: callerOf(i) } });
   };

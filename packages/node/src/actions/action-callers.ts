@@ -1,5 +1,6 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { type Caller, err, ok, type Result, unreachable, withoutToken } from '@kimberlite/base';
+import type { Account } from '@kimberlite/base/internal';
 import type { CallFailure } from '@kimberlite/client';
 import type { CallResult } from '@kimberlite/client/internal';
 import type { Action, Route } from '@kimberlite/functions';
@@ -12,7 +13,6 @@ import { type RunHandle, tooManyRuns } from './action-runs.ts';
 import { waitMsMax } from './limits.ts';
 import type { Job, ResponsePart, RunEnd } from './messages.ts';
 import type { NodeActions } from './node-actions.ts';
-import type { Account } from './shares.ts';
 
 export interface ActionCallersOptions {
   readonly actions: NodeActions;

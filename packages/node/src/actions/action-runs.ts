@@ -1,4 +1,5 @@
 import type { Caller } from '@kimberlite/base';
+import { type Account, Share } from '@kimberlite/base/internal';
 import type { CallFailure } from '@kimberlite/client';
 import type { Action, Route } from '@kimberlite/functions';
 import { stoppingMessage } from '../http-api/answers.ts';
@@ -6,7 +7,7 @@ import { expire } from '../platform/expire.ts';
 import type { ActionProcess, ProcessEvents } from './action-process.ts';
 import { heldBytesMax, runBytes, tokenCheckMs, waitMsMax } from './limits.ts';
 import type { FromExecutor, Job, Question, Reply, ResponsePart, RunEnd } from './messages.ts';
-import { type Account, FairQueue, Shares } from './shares.ts';
+import { WaitingRuns } from './shares.ts';
 import { Supervisor } from './supervisor.ts';
 
 export interface RunRequest {
@@ -73,11 +74,11 @@ function reasonToEnd({ account, holder }: RunRequest, asked: Question, reply: Re
 /** Admits, queues and times the runs of a node's actions and routes. */
 export class ActionRuns {
   readonly supervisor: Supervisor;
-  readonly slots: Shares;
-  readonly bytes = new Shares(heldBytesMax);
+  readonly slots: Share;
+  readonly bytes = new Share(heldBytesMax);
   private readonly options: ActionRunsOptions;
   private readonly runs = new Map<number, Run>();
-  private readonly queue = new FairQueue<Run>();
+  private readonly queue = new WaitingRuns<Run>();
   private readonly tokenChecks = setInterval(() => {
     for (const run of this.runs.values()) if (run.begun !== null) this.keepsAccess(run);
   }, tokenCheckMs).unref();
@@ -88,7 +89,7 @@ export class ActionRuns {
 
   constructor(options: ActionRunsOptions) {
     this.options = options;
-    this.slots = new Shares(options.runsMax);
+    this.slots = new Share(options.runsMax);
     this.supervisor = new Supervisor({
       ready: () => this.schedule(),
       message: (message) => this.receive(message),

@@ -1,4 +1,5 @@
 import { unreachable } from '@kimberlite/base';
+import type { Account } from '@kimberlite/base/internal';
 import type { Action, FunctionCaller, Route } from '@kimberlite/functions';
 import { type FunctionRun, Router, shortened } from '@kimberlite/functions/runtime';
 import type { ActionEnd, ActionPort, Logger } from '@kimberlite/host';
@@ -11,7 +12,6 @@ import { actionMemoryBytesDefault, actionsMaxDefault, waitMsMax } from './limits
 import type { RunEnd } from './messages.ts';
 import type { Relays } from './relays.ts';
 import { Reruns } from './reruns.ts';
-import type { Account } from './shares.ts';
 import type { Launch } from './supervisor.ts';
 
 export interface NodeActionsOptions {
