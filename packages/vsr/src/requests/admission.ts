@@ -1,4 +1,5 @@
 import { assert, type ClientId, isInForce, prepareBody, requestQueueBytesMax, requestQueueMax } from '@kimberlite/base';
+import { fitsShare } from '@kimberlite/base/internal';
 import { isNormalPrimary } from '../core/role.ts';
 import { notify, refusal, refuseRequest } from '../core/send.ts';
 import { armTimer } from '../core/timers.ts';
@@ -31,8 +32,8 @@ import {
  */
 export function isQueueFull(total: IntakeState, request: WeighedRequest, session: Queued = nothingQueued): boolean {
   const exceeds = ({ queuedCount, queuedBytes }: Queued, multiple: number): boolean =>
-    queuedCount + 1 > multiple * (requestQueueMax - total.queuedCount) ||
-    queuedBytes + requestBytes(request) > multiple * (requestQueueBytesMax - total.queuedBytes);
+    !fitsShare(queuedCount + 1, requestQueueMax - total.queuedCount, multiple) ||
+    !fitsShare(queuedBytes + requestBytes(request), requestQueueBytesMax - total.queuedBytes, multiple);
   const group = request.load && total.queuedByGroup.get(request.load.group);
   return exceeds(session, 1) || (group !== undefined && exceeds(group, groupMultiple));
 }

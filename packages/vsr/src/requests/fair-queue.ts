@@ -1,4 +1,5 @@
 import { prepareBodyBytesMax, requestsPerPrepareMax } from '@kimberlite/base';
+import { FairQueue } from '@kimberlite/base/internal';
 import { emptyBatchBytes, requestBytes } from '../protocol/batch.ts';
 import { OpLoad } from './op-load.ts';
 import type { WeighedRequest } from './state.ts';
@@ -27,14 +28,11 @@ export function takeFairBatch(queue: WeighedRequest[], load = new OpLoad()): Fai
     for (const request of queue) load.add(request.load);
     return { batch: queue, rest: [] };
   }
-  const byClient = new Map<string, Client>();
-  for (const request of queue) {
-    const own = byClient.get(request.client);
-    if (own === undefined) byClient.set(request.client, { requests: [request], taken: 0 });
-    else own.requests.push(request);
-  }
-  const clients = [...byClient.values()];
-  takeRounds(clients, load);
+  // A client's requests can be of several tenants, so all clients share one rotation, and `load` limits each tenant.
+  const turns = new FairQueue<Client>(() => ({ requests: [], taken: 0 }));
+  for (const request of queue) turns.open({ tenant: 0, caller: request.client }).work.requests.push(request);
+  const clients = turns.ready().map(({ work }) => work);
+  takeRounds(turns, load);
   const served = clients.filter(({ taken }) => taken > 0);
   if (served.length === 0) return { batch: [], rest: queue };
   // Groups that got nothing in this batch come first in the next, then clients that got nothing.
@@ -45,22 +43,21 @@ export function takeFairBatch(queue: WeighedRequest[], load = new OpLoad()): Fai
 }
 
 /** Takes one request from each client per round, until a request does not fit. A client that must wait is passed over. */
-function takeRounds(clients: readonly Client[], load: OpLoad): void {
+function takeRounds(turns: FairQueue<Client>, load: OpLoad): void {
   let bytes = emptyBatchBytes;
   let count = 0;
-  for (let round = clients; round.length > 0; ) {
-    const next: Client[] = [];
-    for (const client of round) {
-      const request = client.requests[client.taken];
-      if (request === undefined || !load.admits(request.load)) continue;
-      bytes += requestBytes(request);
-      if (count > 0 && (bytes > prepareBodyBytesMax || count >= requestsPerPrepareMax)) return;
-      load.add(request.load);
-      client.taken++;
-      count++;
-      next.push(client);
+  for (let lane = turns.next(); lane !== undefined; lane = turns.next()) {
+    const request = lane.work.requests[lane.work.taken];
+    if (request === undefined || !load.admits(request.load)) {
+      turns.pause(lane);
+      continue;
     }
-    round = next;
+    bytes += requestBytes(request);
+    if (count > 0 && (bytes > prepareBodyBytesMax || count >= requestsPerPrepareMax)) return;
+    load.add(request.load);
+    lane.work.taken++;
+    count++;
+    turns.endTurn(lane);
   }
 }
 
