@@ -1,4 +1,5 @@
 import { nextInTurns, slowHandlerMs } from '@kimberlite/base';
+import { type Account, FairQueue, type Lane } from '@kimberlite/base/internal';
 import type { LiveCall } from '@kimberlite/wire';
 import type { LivePorts } from './live-member.ts';
 import type { LiveSet } from './live-set.ts';
@@ -12,19 +13,19 @@ const workPerMs = 1_000;
 /** Work to find out whether a set or a caller can take a step. */
 const checkWork = 0.2;
 
+type Sets<State> = Lane<Set<LiveSet<State>>, Account<number, string>>;
+
 /** The sets of one tenant that have work. Callers take turns, as do the sets of one caller. */
 export class LiveQueue<State> {
-  private readonly tenantId: number;
   private readonly ports: LivePorts<State>;
   private readonly memory: RunMemory<LiveSet<State>>;
   private readonly captured: (set: LiveSet<State>) => void;
   /** When the steps so far are covered by the tenant's share of the time. */
   private coveredMs = Number.NEGATIVE_INFINITY;
   /** The sets that may be able to take a step, by caller. */
-  private readonly ready = new Map<string, Set<LiveSet<State>>>();
-  /** Those callers, in round-robin order. One that has to wait for time is in `throttled` instead. */
-  private readonly turns = new Set<string>();
-  private readonly throttled = new Set<string>();
+  private readonly queue = new FairQueue<Set<LiveSet<State>>, Account<number, string>>(() => new Set());
+  /** The paused lanes, whose callers have to wait for time. */
+  private readonly throttled = new Set<Sets<State>>();
   /** Sets that wait for their pause, their connection, memory or a position. */
   private readonly waiting = new Set<LiveSet<State>>();
   /** The lowest position that one of them waits for. */
@@ -32,13 +33,7 @@ export class LiveQueue<State> {
   private needsCheck = false;
 
   /** `captured` is called for a set that has started a round. */
-  constructor(
-    tenantId: number,
-    ports: LivePorts<State>,
-    memory: RunMemory<LiveSet<State>>,
-    captured: (set: LiveSet<State>) => void,
-  ) {
-    this.tenantId = tenantId;
+  constructor(ports: LivePorts<State>, memory: RunMemory<LiveSet<State>>, captured: (set: LiveSet<State>) => void) {
     this.ports = ports;
     this.memory = memory;
     this.captured = captured;
@@ -46,7 +41,7 @@ export class LiveQueue<State> {
 
   /** Whether `work` has something to do now. */
   get isBusy(): boolean {
-    return this.turns.size > 0 || this.needsCheck;
+    return this.queue.readyCount > 0 || this.needsCheck;
   }
 
   /** Whether a set waits for this replica to apply more ops. */
@@ -56,24 +51,20 @@ export class LiveQueue<State> {
 
   /** Whether a new queue would behave the same. */
   isSettled(nowMs: number): boolean {
-    return this.coveredMs <= nowMs - savedMsMax && this.ready.size === 0 && this.waiting.size === 0;
+    return this.coveredMs <= nowMs - savedMsMax && this.queue.isEmpty && this.waiting.size === 0;
   }
 
   add(set: LiveSet<State>): void {
-    const { caller } = set.identity;
     this.waiting.delete(set);
-    this.ready.set(caller, (this.ready.get(caller) ?? new Set<LiveSet<State>>()).add(set));
-    if (!this.throttled.has(caller)) this.turns.add(caller);
+    this.queue.open(set.identity).work.add(set);
   }
 
   delete(set: LiveSet<State>): void {
-    const { caller } = set.identity;
-    const sets = this.ready.get(caller);
+    const lane = this.queue.get(set.identity);
     this.waiting.delete(set);
-    if (sets?.delete(set) !== true || sets.size > 0) return;
-    this.ready.delete(caller);
-    this.turns.delete(caller);
-    this.throttled.delete(caller);
+    if (lane?.work.delete(set) !== true || lane.work.size > 0) return;
+    this.queue.close(lane);
+    this.throttled.delete(lane);
   }
 
   /** Time has passed, so what waits may be able to go on. Returns whether there is work. */
@@ -83,7 +74,7 @@ export class LiveQueue<State> {
   }
 
   abandonRounds(): void {
-    for (const sets of [this.waiting, ...this.ready.values()]) {
+    for (const sets of [this.waiting, ...Array.from(this.queue.all(), ({ work }) => work)]) {
       for (const set of sets) {
         set.abandonRound();
         this.memory.note(set, 0);
@@ -96,12 +87,11 @@ export class LiveQueue<State> {
     const position = this.ports.position(state);
     let work = this.needsCheck || position >= this.neededPosition ? this.check(position) : 0;
     // Each caller has at most one turn, so that the sweeps advance before a set that waits for them tries again.
-    for (let turns = this.turns.size; turns > 0 && work < workMax; turns--) {
-      const [caller] = this.turns;
-      if (caller === undefined) break;
-      this.turns.delete(caller);
-      this.turns.add(caller);
-      work += this.takeTurn(caller, state, workMax - work);
+    for (let turns = this.queue.readyCount; turns > 0 && work < workMax; turns--) {
+      const lane = this.queue.next();
+      if (lane === undefined) break;
+      this.queue.endTurn(lane);
+      work += this.takeTurn(lane, state, workMax - work);
     }
     return work;
   }
@@ -112,8 +102,8 @@ export class LiveQueue<State> {
     const work = checkWork * (this.waiting.size + this.throttled.size);
     this.needsCheck = false;
     this.neededPosition = Number.POSITIVE_INFINITY;
-    for (const caller of this.throttled) {
-      if (this.mayRun(caller, nowMs) && this.throttled.delete(caller)) this.turns.add(caller);
+    for (const lane of this.throttled) {
+      if (this.mayRun(lane, nowMs) && this.throttled.delete(lane)) this.queue.resume(lane);
     }
     for (const set of this.waiting) {
       set.expireRound(nowMs);
@@ -129,16 +119,16 @@ export class LiveQueue<State> {
   }
 
   /** Steps the caller's next set until its round ends or has to wait. Returns the work. */
-  private takeTurn(caller: string, state: State, workMax: number): number {
+  private takeTurn(lane: Sets<State>, state: State, workMax: number): number {
     const nowMs = this.ports.nowMs();
     const position = this.ports.position(state);
-    const [set] = this.ready.get(caller) ?? [];
+    const [set] = lane.work;
     if (set === undefined) return checkWork;
     // A repair can take the replica back to an earlier state, which no sweep would leave soon.
     if (set.round !== null && set.round.position > position) set.abandonRound();
-    if (!this.mayRun(caller, nowMs)) {
-      this.turns.delete(caller);
-      this.throttled.add(caller);
+    if (!this.mayRun(lane, nowMs)) {
+      this.queue.pause(lane);
+      this.throttled.add(lane);
       return checkWork;
     }
     const others = (countMax: number): LiveCall<State>[] => this.upcoming(set, countMax, nowMs, position);
@@ -151,7 +141,7 @@ export class LiveQueue<State> {
       if (tookMs === null) break;
       const readMs = (this.ports.segments.readUs - beforeUs) / 1_000;
       work += Math.max(tookMs, readMs) * workPerMs;
-      this.charge(caller, tookMs, readMs, nowMs);
+      this.charge(lane, tookMs, readMs, nowMs);
       if (set.round === null) break;
     }
     if (!hadRound && set.round !== null) this.captured(set);
@@ -162,22 +152,20 @@ export class LiveQueue<State> {
     return work;
   }
 
-  private mayRun(caller: string, nowMs: number): boolean {
-    return this.coveredMs <= nowMs && (this.ports.shares()?.waitMs(this.tenantId, caller, nowMs) ?? 0) === 0;
+  private mayRun({ account }: Sets<State>, nowMs: number): boolean {
+    return this.coveredMs <= nowMs && (this.ports.shares()?.waitMs(account.tenant, account.caller, nowMs) ?? 0) === 0;
   }
 
   /** Reads count in full. Any other long step was a stall of the process, or a slow handler, whose caller rests instead. */
-  private charge(caller: string, tookMs: number, readMs: number, nowMs: number): void {
+  private charge({ account }: Sets<State>, tookMs: number, readMs: number, nowMs: number): void {
     const chargedMs = Math.max(readMs, Math.min(tookMs, slowHandlerMs));
     this.coveredMs = Math.max(this.coveredMs, nowMs - savedMsMax) + chargedMs / timeShare;
-    this.ports.shares()?.charge(this.tenantId, caller, chargedMs, nowMs);
+    this.ports.shares()?.charge(account.tenant, account.caller, chargedMs, nowMs);
   }
 
   /** The calls that other sets are about to run on the newest state. */
   private upcoming(own: LiveSet<State>, countMax: number, nowMs: number, position: number): LiveCall<State>[] {
-    const sets = nextInTurns([this.turns], countMax).flatMap((caller) =>
-      this.mayRun(caller, nowMs) ? (this.ready.get(caller) ?? new Set<LiveSet<State>>()) : [],
-    );
+    const sets = this.queue.ready(countMax).flatMap((lane) => (this.mayRun(lane, nowMs) ? lane.work : []));
     const calls: LiveCall<State>[] = [];
     for (const set of nextInTurns(sets, countMax)) {
       if (set === own || !set.hasWork || !set.canStep(nowMs, position)) continue;

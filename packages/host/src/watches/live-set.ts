@@ -1,4 +1,5 @@
 import { backoffMs, livePauseMs, nextInTurns, SegmentUnavailable } from '@kimberlite/base';
+import type { Account } from '@kimberlite/base/internal';
 import { queryRunMsMax } from '@kimberlite/vsr';
 import type { LiveCall, LiveRun } from '@kimberlite/wire';
 import type { ConnectionId } from '../ports.ts';
@@ -19,14 +20,12 @@ const checkMs = 0.0002;
 const stepMsMin = 0.002;
 const sliceMsMin = 0.02;
 
-export interface LiveSetIdentity {
+/** The sets of one account share its time. */
+export interface LiveSetIdentity extends Account<number, string> {
   readonly connection: ConnectionId;
   /** The client's number for it. Null for the single call of a watch without a set, which is sent no ends of rounds. */
   readonly number: number | null;
   readonly topic: string;
-  readonly tenantId: number;
-  /** The sets of one caller share its time. */
-  readonly caller: string;
 }
 
 /** The live calls of one connection and tenant, which advance together from one position to the next. */

@@ -68,7 +68,7 @@ export class LiveSets<State> {
       connection,
       number,
       topic,
-      tenantId: call.tenantId,
+      tenant: call.tenantId,
       caller: callerKey(caller, String(connection)),
     };
     const set =
@@ -188,11 +188,10 @@ export class LiveSets<State> {
 
   private enqueue(set: LiveSet<State>): void {
     if (!set.hasWork) return;
-    const { topic, tenantId } = set.identity;
+    const { topic } = set.identity;
     if (this.queues.size === 0) this.ports.setTimer(tickMs);
     const queue =
-      this.queues.get(topic) ??
-      new LiveQueue(tenantId, this.ports, this.memory, (started) => this.capturing.push(started));
+      this.queues.get(topic) ?? new LiveQueue(this.ports, this.memory, (started) => this.capturing.push(started));
     this.queues.set(topic, queue);
     queue.add(set);
     this.ports.activate(topic);

@@ -1,6 +1,4 @@
-/** While all unfinished runs together hold more bytes than this, only the largest and the small ones advance. */
-const sharedBytes = 134_217_728;
-const smallBytes = 1_048_576;
+import { queryMemory } from '@kimberlite/base/internal';
 
 /** Bounds the memory of unfinished runs, by the rule that the replica has for queries. */
 export class RunMemory<Run> {
@@ -8,7 +6,7 @@ export class RunMemory<Run> {
 
   /** Call it after each slice of a run, and with 0 at its end. */
   note(run: Run, bytes: number): void {
-    if (bytes >= smallBytes) this.large.set(run, bytes);
+    if (bytes >= queryMemory.smallBytes) this.large.set(run, bytes);
     else this.large.delete(run);
   }
 
@@ -17,6 +15,6 @@ export class RunMemory<Run> {
     if (own === undefined) return true;
     let [total, largest] = [0, 0];
     for (const bytes of this.large.values()) [total, largest] = [total + bytes, Math.max(largest, bytes)];
-    return total <= sharedBytes || own === largest;
+    return total <= queryMemory.sharedBytes || own === largest;
   }
 }
