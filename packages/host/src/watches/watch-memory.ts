@@ -1,4 +1,5 @@
 import { watchesPerConnectionMax } from '@kimberlite/base';
+import { fitsShare, Share } from '@kimberlite/base/internal';
 
 /** Heap bytes for the filters of one connection. */
 const filterBytesMax = 16_777_216;
@@ -18,13 +19,10 @@ export interface ConnectionUse {
 
 /** Bounds the memory of a node's watches. A tenant may take as much as it leaves free, so the next one always finds space. */
 export class WatchMemory {
-  private readonly byTopic = new Map<string, number>();
-  private readonly totalBytes: number;
-  private freeBytes: number;
+  private readonly share: Share;
 
   constructor(heapLimitBytes: number) {
-    this.totalBytes = Math.max(totalBytesMin, heapShare * heapLimitBytes);
-    this.freeBytes = this.totalBytes;
+    this.share = new Share(Math.max(totalBytesMin, heapShare * heapLimitBytes));
   }
 
   /** Why a connection cannot open a watch with a filter of this size, or null. */
@@ -37,8 +35,8 @@ export class WatchMemory {
 
   /** Why a visitor cannot open one, or null. Visitors leave at least half of the memory, and of what their tenant may take. */
   visitorProblem(topic: string, bytes: number): string | null {
-    const topicBytes = (this.byTopic.get(topic) ?? 0) + bytes;
-    if (3 * topicBytes < this.freeBytes && 2 * this.freeBytes > this.totalBytes) return null;
+    const topicBytes = this.share.ofTenant(topic) + bytes;
+    if (3 * topicBytes < this.share.free && 2 * this.share.free > this.share.capacity) return null;
     return 'this node has no memory for more live queries without a token; sign in, or give the node a larger heap';
   }
 
@@ -47,29 +45,22 @@ export class WatchMemory {
     if (filterBytes + bytes > filterBytesMax) {
       return `the watch filters of this connection need ${filterBytes + bytes} bytes, but the limit is ${filterBytesMax}; use fewer or smaller filters`;
     }
-    const topicBytes = this.byTopic.get(topic) ?? 0;
-    if (topicBytes + watchBytes + bytes <= this.freeBytes) return null;
-    return `this tenant's watches take ${topicBytes} bytes on this node, and only ${this.freeBytes} are free; close some, or give the node a larger heap`;
+    const topicBytes = this.share.ofTenant(topic);
+    if (fitsShare(topicBytes + watchBytes + bytes, this.share.free)) return null;
+    return `this tenant's watches take ${topicBytes} bytes on this node, and only ${this.share.free} are free; close some, or give the node a larger heap`;
   }
 
   /** The heap bytes that the conditions of a live call may take. */
   callAllowance(filterBytes: number, topic: string): number {
-    const isAmple = 2 * filterBytes < filterBytesMax && 2 * (this.byTopic.get(topic) ?? 0) < this.freeBytes;
+    const isAmple = 2 * filterBytes < filterBytesMax && 2 * this.share.ofTenant(topic) < this.share.free;
     return isAmple ? callFilterBytesMax.ample : callFilterBytesMax.scarce;
   }
 
   add(topic: string, bytes: number): void {
-    this.count(topic, watchBytes + bytes);
+    this.share.add({ tenant: topic, caller: null }, watchBytes + bytes);
   }
 
   remove(topic: string, bytes: number): void {
-    this.count(topic, -watchBytes - bytes);
-  }
-
-  private count(topic: string, bytes: number): void {
-    const topicBytes = (this.byTopic.get(topic) ?? 0) + bytes;
-    if (topicBytes > 0) this.byTopic.set(topic, topicBytes);
-    else this.byTopic.delete(topic);
-    this.freeBytes -= bytes;
+    this.share.add({ tenant: topic, caller: null }, -watchBytes - bytes);
   }
 }
