@@ -1,3 +1,4 @@
+import { fitsShare, Share } from '@kimberlite/base/internal';
 import type { ActionEnd, ActionStep, StartedAction } from '@kimberlite/wire';
 
 /** Steps, and characters of input, in one op. Each step rewrites its row, so they bound how long the op blocks the event loop. */
@@ -27,53 +28,48 @@ export interface Lease {
   end: ActionEnd | null;
 }
 
-interface Use {
-  readonly runIds: Set<string>;
-  readonly byName: Map<string, number>;
-  inputLength: number;
-}
-
 /** The leases of one primary, and what each tenant uses. */
 export class Leases {
   readonly all = new Set<Lease>();
-  private readonly uses = new Map<number, Use>();
+  private readonly runKeys = new Set<string>();
+  /** Each action counts as a caller of its tenant. */
+  private readonly slots = new Share();
+  private readonly inputLengths = new Share();
 
   has(tenantId: number, runId: string): boolean {
-    return this.uses.get(tenantId)?.runIds.has(runId) === true;
+    return this.runKeys.has(`${tenantId}/${runId}`);
   }
 
   /** Whether the action may take one of `free` slots. */
-  admits(tenantId: number, name: string, free: number): boolean {
-    const use = this.uses.get(tenantId);
-    if (use === undefined) return free > 0;
+  admits(tenant: number, name: string, free: number): boolean {
+    const own = this.slots.ofCaller({ tenant, caller: name });
     return (
-      use.runIds.size < slotsPerFree.tenant * free &&
-      (use.byName.get(name) ?? 0) < slotsPerFree.action * free &&
-      (use.inputLength < inputPerTenantMax || !use.byName.get(name))
+      fitsShare(this.slots.ofTenant(tenant) + 1, free, slotsPerFree.tenant) &&
+      fitsShare(own + 1, free, slotsPerFree.action) &&
+      (this.inputLengths.ofTenant(tenant) < inputPerTenantMax || own === 0)
     );
   }
 
   add({ tenantId, version, row: { runId, action: name, input } }: StartedAction, holder: string): Lease {
     const inputLength = input.length;
     const lease: Lease = { tenantId, runId, name, inputLength, holder, version, expiresAt: 0, abort: null, end: null };
-    const use = this.uses.get(tenantId) ?? { runIds: new Set(), byName: new Map(), inputLength: 0 };
-    this.uses.set(tenantId, use);
-    use.runIds.add(runId);
-    use.byName.set(name, (use.byName.get(name) ?? 0) + 1);
-    use.inputLength += inputLength;
+    this.runKeys.add(`${tenantId}/${runId}`);
+    this.count(lease, 1);
     this.all.add(lease);
     return lease;
   }
 
   /** Aborts the attempt if it still runs. */
   drop(lease: Lease): void {
-    const use = this.uses.get(lease.tenantId);
-    if (!this.all.delete(lease) || use === undefined) return;
-    use.runIds.delete(lease.runId);
-    use.byName.set(lease.name, (use.byName.get(lease.name) ?? 0) - 1);
-    use.inputLength -= lease.inputLength;
-    if (use.runIds.size === 0) this.uses.delete(lease.tenantId);
+    if (!this.all.delete(lease)) return;
+    this.runKeys.delete(`${lease.tenantId}/${lease.runId}`);
+    this.count(lease, -1);
     if (lease.end === null) lease.abort?.();
+  }
+
+  private count({ tenantId: tenant, name: caller, inputLength }: Lease, by: 1 | -1): void {
+    this.slots.add({ tenant, caller }, by);
+    this.inputLengths.add({ tenant, caller }, by * inputLength);
   }
 }
 

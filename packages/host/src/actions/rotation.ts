@@ -1,3 +1,4 @@
+import { type Account, FairQueue, type Lane } from '@kimberlite/base/internal';
 import type { ActionQueue } from '@kimberlite/wire';
 import type { Logger } from '../ports.ts';
 import type { ActionPort } from './action-port.ts';
@@ -17,10 +18,7 @@ export interface RotationOptions<State> {
 }
 
 /** What is remembered of a tenant while it has ready actions. */
-interface Backlog {
-  lastName: string;
-  hasWarned: boolean;
-}
+type Backlog = Lane<{ lastName: string; hasWarned: boolean }, Account<number>>;
 
 interface Round<State> {
   readonly state: State;
@@ -32,9 +30,11 @@ interface Round<State> {
 /** Chooses the ready actions to lease: in rotation between tenants, and between the actions of each. */
 export class Rotation<State> {
   private readonly options: RotationOptions<State>;
-  private readonly backlogs = new Map<number, Backlog>();
-  /** The tenants to look at, in order. The others with a backlog had nothing that could begin. */
-  private readonly next = new Set<number>();
+  /** One lane for each tenant. A paused one had nothing that could begin. */
+  private readonly backlogs = new FairQueue<Backlog['work'], Account<number>>(() => ({
+    lastName: '',
+    hasWarned: false,
+  }));
   private holders = 0;
 
   constructor(options: RotationOptions<State>) {
@@ -42,52 +42,50 @@ export class Rotation<State> {
   }
 
   get hasNext(): boolean {
-    return this.next.size > 0;
+    return this.backlogs.readyCount > 0;
   }
 
   get hasBacklog(): boolean {
-    return this.backlogs.size > 0;
+    return !this.backlogs.isEmpty;
   }
 
   wake(tenantId: number): void {
-    if (!this.backlogs.has(tenantId)) this.backlogs.set(tenantId, { lastName: '', hasWarned: false });
-    this.next.add(tenantId);
+    this.backlogs.resume(this.backlogs.open({ tenant: tenantId, caller: null }));
   }
 
   /** Call it now and then, because the module and the free slots change without notice. */
   wakeAll(): void {
-    for (const tenantId of this.backlogs.keys()) this.next.add(tenantId);
+    for (const backlog of this.backlogs.all()) this.backlogs.resume(backlog);
   }
 
   clear(): void {
-    this.backlogs.clear();
-    this.next.clear();
+    for (const backlog of this.backlogs.all()) this.backlogs.close(backlog);
   }
 
   /** Adds new leases to the proposal. Returns false if it has run out of slots. */
   fill(state: State, proposal: Proposal, nowUs: number): boolean {
     const { port, queue } = this.options;
     const round = { state, proposal, names: port.names(), free: port.free() };
-    let left = Math.min(this.next.size, tenantsPerOpMax);
-    for (const tenantId of this.next) {
+    let left = Math.min(this.backlogs.readyCount, tenantsPerOpMax);
+    for (let backlog = this.backlogs.next(); backlog !== undefined; backlog = this.backlogs.next()) {
       if (round.free <= 0 && round.names.length > 0) return false;
       if (left === 0 || proposal.space === 0) break;
-      this.next.delete(tenantId);
+      this.backlogs.pause(backlog);
       const share = Math.ceil(Math.min(proposal.space, round.free) / left--);
-      const heldUntil = queue.heldUntil(state, tenantId);
-      if (heldUntil === Number.POSITIVE_INFINITY) this.backlogs.delete(tenantId);
+      const heldUntil = queue.heldUntil(state, backlog.account.tenant);
+      if (heldUntil === Number.POSITIVE_INFINITY) this.backlogs.close(backlog);
       if (heldUntil > nowUs) continue;
-      if (unlessLost(() => this.serve(round, tenantId, share), false)) this.next.add(tenantId);
+      if (unlessLost(() => this.serve(round, backlog, share), false)) this.backlogs.resume(backlog);
     }
     return true;
   }
 
   /** Leases up to `share` of a tenant's actions, and returns whether there was any. */
-  private serve(round: Round<State>, tenantId: number, share: number): boolean {
+  private serve(round: Round<State>, backlog: Backlog, share: number): boolean {
     const { queue, leases, nonce } = this.options;
     const { state, proposal, names } = round;
-    const backlog = this.backlogs.get(tenantId) as Backlog;
-    const first = names.indexOf(backlog.lastName) + 1;
+    const tenantId = backlog.account.tenant;
+    const first = names.indexOf(backlog.work.lastName) + 1;
     const turns = [...names.slice(first), ...names.slice(0, first)].map((name) => ({
       name,
       runs: queue.readyRuns(state, tenantId, name),
@@ -101,7 +99,7 @@ export class Rotation<State> {
       const action = leases.has(tenantId, runId) ? undefined : queue.find(state, tenantId, runId);
       if (action === undefined) continue;
       proposal.add(leases.add(action, `${nonce}:${++this.holders}`));
-      backlog.lastName = turn.name;
+      backlog.work.lastName = turn.name;
       round.free -= 1;
       taken += 1;
     }
@@ -111,13 +109,13 @@ export class Rotation<State> {
 
   private review({ state, names }: Round<State>, tenantId: number, backlog: Backlog): void {
     const ready = [...this.options.queue.readyActions(state, tenantId).keys()];
-    if (ready.length === 0) this.backlogs.delete(tenantId);
+    if (ready.length === 0) this.backlogs.close(backlog);
     const action = ready.find((name) => !names.includes(name));
-    if (action !== undefined && !backlog.hasWarned)
+    if (action !== undefined && !backlog.work.hasWarned)
       this.options.logger.write('warn', 'started actions wait, because the module lacks their action', {
         tenantId,
         action,
       });
-    backlog.hasWarned = action !== undefined;
+    backlog.work.hasWarned = action !== undefined;
   }
 }
