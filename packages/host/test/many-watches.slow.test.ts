@@ -4,7 +4,7 @@ import { tenantKey } from '../../language/src/packed/key.ts';
 import { createKernelStateMachine, decodeChanges, encodeChangeFilter, encodeCommands } from '@kimberlite/wire';
 import { describe, expect, test, vi } from 'vitest';
 import { ChangeReading } from '../../kernel/src/watches/read-changes.ts';
-import { Watches } from '../src/watches/watches.ts';
+import { Watches } from '../src/clients/watches.ts';
 
 const range = (count: number) => Array.from({ length: count }, (_, i) => i);
 

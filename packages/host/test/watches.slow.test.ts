@@ -15,7 +15,7 @@ import {
 } from '@kimberlite/wire';
 import { beforeEach, expect, test } from 'vitest';
 import type { HostTimer } from '../src/ports.ts';
-import { Watches } from '../src/watches/watches.ts';
+import { Watches } from '../src/clients/watches.ts';
 
 const machine = createKernelStateMachine();
 const body = encodeChangeFilter({ tenantId: 1, table: 't' });

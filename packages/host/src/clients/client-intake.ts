@@ -38,7 +38,7 @@ import { RequestTimer } from '../monitors/request-timer.ts';
 import type { AppliedOp, ConnectionId, Ports } from '../ports.ts';
 import { LongQueries } from './long-queries.ts';
 import { MessageChecks, type RefusalCause } from './message-checks.ts';
-import { Watches, type WatchesOptions } from '../watches/watches.ts';
+import { Watches, type WatchesOptions } from './watches.ts';
 
 const requestOf = (
   client: ClientId,

@@ -7,7 +7,7 @@ import { LiveQueue } from './live-queue.ts';
 import type { LiveRound } from './live-round.ts';
 import { LiveSet } from './live-set.ts';
 import { RunMemory } from './run-memory.ts';
-import type { Watch } from './watch.ts';
+import type { Watch } from '../watches/watch.ts';
 
 /** The interval at which waiting sets are checked. */
 const tickMs = 10;

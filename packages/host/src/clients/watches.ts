@@ -20,12 +20,12 @@ import type {
   Working,
 } from '@kimberlite/wire';
 import type { ConnectionId, Ports } from '../ports.ts';
-import type { LivePorts } from './live-member.ts';
-import { LiveSets } from './live-sets.ts';
-import { ProgressReport } from './progress.ts';
-import { TopicWatches } from './topic-watches.ts';
-import type { Watch, WatchOutlet } from './watch.ts';
-import { WatchMemory } from './watch-memory.ts';
+import type { LivePorts } from '../live/live-member.ts';
+import { LiveSets } from '../live/live-sets.ts';
+import { ProgressReport } from '../watches/progress.ts';
+import { TopicWatches } from '../watches/topic-watches.ts';
+import type { Watch, WatchOutlet } from '../watches/watch.ts';
+import { WatchMemory } from '../watches/watch-memory.ts';
 
 /** Work per event-loop iteration and per round-robin slot, in units of about a microsecond. */
 const sliceWork = 6_144;
