@@ -17,38 +17,28 @@ import {
   wantedIds,
   type Timing,
 } from '@kimberlite/vsr';
-import type { ReplicaHealth, StatusRow, StatusWarning } from '@kimberlite/wire';
+import type { ReplicaHealth, StatusRow } from '@kimberlite/wire';
 import { HostActions } from './actions/host-actions.ts';
 import { AccessGuard } from './clients/access-guard.ts';
 import type { TokenCheck } from './clients/call-tokens.ts';
 import { ClientIntake } from './clients/client-intake.ts';
-import { ClockMonitor, clockWarnings } from './monitors/clock-monitor.ts';
-import { DivergenceLog } from './monitors/divergence-log.ts';
 import { EffectRunner } from './effect-runner.ts';
-import { ErasureMonitor } from './monitors/erasure-monitor.ts';
-import { PackCheck } from './monitors/pack-check.ts';
-import { QuorumHealth } from './monitors/quorum-health.ts';
-import { MemoryGuards } from './memory/memory-guards.ts';
-import { SpareSpace } from './memory/spare-space.ts';
 import type { DiskStatus, HostOptions, HostPhase, MembersChanged, Replaced } from './host-options.ts';
-import type { ConnectionId, HostTimer, Ports } from './ports.ts';
-import { type Loading, loadingOf, ProgressLog, operatorProblem } from './monitors/progress-log.ts';
-import { DiskSpaceMonitor } from './monitors/disk-space.ts';
-import { scrubSecondsDefault, ScrubSchedule, unusedAbove } from './monitors/scrub-schedule.ts';
+import type { SpareSpace } from './memory/spare-space.ts';
+import { Monitors } from './monitors/monitors.ts';
+import { type Loading, loadingOf, operatorProblem } from './monitors/progress-log.ts';
 import { statusRow } from './monitors/status-row.ts';
-import { SyncProgress } from './monitors/sync-progress.ts';
-import { WarningLog } from './monitors/warning-log.ts';
+import type { SyncProgress } from './monitors/sync-progress.ts';
+import type { ConnectionId, HostTimer, Ports } from './ports.ts';
 import { HostSegments } from './segments/host-segments.ts';
 
 /** One in this many bad peer frames is logged, so that a faulty link cannot fill the log. */
 const badFramesPerLogLine = 1000;
-/** How often connections, memory and warnings are checked while no client or operator asks. */
-const monitorIntervalUs = 250_000;
 
 /**
  * Connects one replica to its log and clients. The node or simulator supplies inputs, and the host handles each to
- * completion before the next. The host owns the event queue, the replica the protocol state, the log the disk, and
- * `ClientIntake` the client connections.
+ * completion before the next. The host owns the event queue, the replica the protocol state, the log the disk,
+ * `ClientIntake` the client connections, and `Monitors` all that observes them.
  */
 export class Host<State> {
   phase: HostPhase = 'new';
@@ -61,23 +51,13 @@ export class Host<State> {
   private readonly ports: Ports;
   private readonly clients: ClientIntake<State>;
   private readonly effects: EffectRunner<State>;
-  private readonly diskSpace: DiskSpaceMonitor;
-  private readonly scrub: ScrubSchedule;
-  private readonly packCheck: PackCheck;
+  private readonly monitors: Monitors<State>;
   private replica: Replica<State> | undefined;
   private log: Log | undefined;
   private timing: Partial<Timing>;
   private versionMax = Number.POSITIVE_INFINITY;
   private readonly queue: Event[] = [];
   private draining = false;
-  private readonly divergence: DivergenceLog;
-  private readonly erasure: ErasureMonitor;
-  private readonly clock: ClockMonitor;
-  private readonly progress: ProgressLog;
-  private readonly quorumHealth: QuorumHealth<State>;
-  private readonly memory: MemoryGuards<State> | undefined;
-  private readonly warningLog: WarningLog;
-  private monitorDueUs = 0;
   private whenStopped: (() => void)[] = [];
   private badPeerFrames = 0;
   /** The last op that was in the log before the boot. */
@@ -89,71 +69,37 @@ export class Host<State> {
     this.options = options;
     this.ports = options.ports;
     this.timing = options.timing ?? {};
-    this.divergence = new DivergenceLog(options.ports);
-    this.erasure = new ErasureMonitor(options.ports);
-    this.quorumHealth = new QuorumHealth(options, (replica) => this.packCheck.completeness(replica));
-    this.sync = new SyncProgress(options.ports.journal);
-    this.warningLog = new WarningLog(options.ports.journal);
-    const { heap, clock, disk } = options.ports;
-    this.spareSpace = new SpareSpace({
-      disk,
-      log: () => this.log,
-      // Writes are not measured until the replica knows its space, so it learns that before it has loaded its state.
-      onKnown: () => void (this.replica !== undefined && this.memory?.monitor(this.replica)),
-    });
-    const model = options.stateMachine.heapModel;
-    if (heap !== undefined && model !== undefined) {
-      this.memory = new MemoryGuards({
-        post: (event) => this.ports.timers.defer(() => this.post(event)),
-        cacheBytes: () => this.segments.status().cacheBytes,
-        tableBytes: () => this.log?.segments.tableBytes() ?? 0,
-        spareSpace: this.spareSpace,
-        voterVitals: (r) => this.quorumHealth.voterVitals(r),
-        heap,
-        model,
-        clock,
-        peerLimits: (r, limit) => this.quorumHealth.peerLimits(r, limit),
-      });
-    }
     const log = (): Log | undefined => this.log;
-    this.diskSpace = new DiskSpaceMonitor(options.ports, log);
+    const replica = (): Replica<State> | undefined => this.replica;
     const post = (event: Event): void => this.post(event);
     this.segments = new HostSegments({
       host: options,
       reader: () => this.log?.segments,
-      replica: () => this.replica,
+      replica,
       keepAlive: () => this.keepAlive(),
       onLost: (name) => {
-        this.scrub.segmentLost(name);
+        this.monitors.scrub.segmentLost(name);
         post({ type: 'segment-lost', name });
       },
     });
-    this.actions = new HostActions({ host: options, replica: () => this.replica, post });
-    this.access = new AccessGuard(options, () => this.replica);
+    this.actions = new HostActions({ host: options, replica, post });
+    this.access = new AccessGuard(options, replica);
     this.clients = new ClientIntake({
       access: this.access,
       host: options,
-      replica: () => this.replica,
+      replica,
       segments: this.segments,
       statusRow: () => this.statusRow(),
       post,
     });
-    this.clock = new ClockMonitor(options.ports);
-    this.progress = new ProgressLog(options.ports, () => this.clients.broadcastView());
-    this.scrub = new ScrubSchedule({
-      ports: options.ports,
-      seconds: options.scrubSeconds ?? scrubSecondsDefault,
-      positions: options.scrubPositions,
-      log,
-      checkpoints: () => this.replica?.durable.checkpoints ?? [],
-      unusedAbove: () => unusedAbove(this.replica),
-      post,
-    });
-    this.packCheck = new PackCheck({ log, scrub: this.scrub, post });
+    const onView = (): void => this.clients.broadcastView();
+    this.monitors = new Monitors({ host: options, replica, log, segments: this.segments, post, onView });
+    this.spareSpace = this.monitors.spareSpace;
+    this.sync = this.monitors.sync;
     this.effects = new EffectRunner({
       host: options,
       log,
-      scrub: this.scrub,
+      scrub: this.monitors.scrub,
       sync: this.sync,
       incarnation: () => this.replica?.members.incarnation ?? 0,
       post,
@@ -166,7 +112,7 @@ export class Host<State> {
       annotate: (message) => this.annotate(message),
       onGroup: (group) => {
         this.setCopies(group);
-        this.progress.announceGroup(group);
+        this.monitors.progress.announceGroup(group);
       },
       onRemoved: () => this.onRemoved(),
       onStopped: () => this.finishStop(),
@@ -182,7 +128,7 @@ export class Host<State> {
     const listener = mark === undefined ? {} : { mark };
     const onFatal = (error: Error): void => this.fail(error);
     const onFull = (full: boolean): void => {
-      this.diskSpace.changed(full);
+      this.monitors.diskSpace.changed(full);
       this.post({ type: 'disk-full', full });
     };
     openLog({ disk, hasher, crc32, cluster, replica, onFatal, onFull, ...listener }, (result) => {
@@ -211,7 +157,7 @@ export class Host<State> {
     }
     const incarnation = this.options.codec.peerIncarnation(frame);
     if ('view' in message.value) this.ports.network.heard?.(from, incarnation, message.value.view);
-    if (!this.diskSpace.accepts(message.value.type)) return;
+    if (!this.monitors.diskSpace.accepts(message.value.type)) return;
     this.post({ type: 'message', message: message.value, incarnation });
   }
 
@@ -270,8 +216,8 @@ export class Host<State> {
 
   timerFired(timer: HostTimer): void {
     if (timer === 'answer') this.clients.checkLongQueries();
-    if (timer === 'space') this.diskSpace.check();
-    else if (timer === 'scrub') this.scrub.due();
+    if (timer === 'space') this.monitors.diskSpace.check();
+    else if (timer === 'scrub') this.monitors.scrub.due();
     else if (timer === 'watch') this.clients.watches.check();
     else if (timer === 'watch-drain') this.clients.watches.resumeDrained();
     else if (timer === 'live-call') this.clients.watches.resumeCalls();
@@ -323,16 +269,7 @@ export class Host<State> {
   /** Undefined until the replica has booted. */
   status(): (ReplicaStatus & DiskStatus) | undefined {
     if (this.replica === undefined) return undefined;
-    return { ...replicaStatus(this.replica), ...this.diskStatus() };
-  }
-
-  private diskStatus(): DiskStatus {
-    const { log } = this;
-    return {
-      ...this.scrub.status(),
-      diskUsedBytes: log?.usedBytes() ?? 0,
-      diskRoom: log === undefined || !log.isLowOnSpace() ? 'enough' : log.isFull() ? 'none' : 'little',
-    };
+    return { ...replicaStatus(this.replica), ...this.monitors.diskStatus() };
   }
 
   /** Returns the progress of loading a checkpoint, or null if none is being loaded. */
@@ -367,24 +304,15 @@ export class Host<State> {
 
   /** Returns this replica's row for `kimberlite status`, even before it has booted. */
   statusRow(): StatusRow {
-    const row = statusRow(this.replica, this.diskStatus(), this.group(), this.options);
+    const row = statusRow(this.replica, this.monitors.diskStatus(), this.group(), this.options);
     const health = this.health();
     const stateSync = this.sync.current;
-    return { ...row, ...(health && { health }), ...(stateSync && { stateSync }), warnings: this.warnings() };
+    return { ...row, ...(health && { health }), ...(stateSync && { stateSync }), warnings: this.monitors.warnings() };
   }
 
   /** Undefined until the replica has booted. */
   health(): ReplicaHealth | undefined {
-    const problem = this.memory?.problem ?? null;
-    return this.replica && this.quorumHealth.report(this.replica, this.ports.clock.read().monotonicUs, problem);
-  }
-
-  /** The conditions that an operator should act on now, at most one for each code. */
-  private warnings(): readonly StatusWarning[] {
-    const own = this.options.warnings?.() ?? [];
-    if (this.replica === undefined) return own;
-    const memory = this.memory?.warnings(this.replica) ?? [];
-    return [...own, ...memory, ...clockWarnings(this.replica), ...this.packCheck.warnings(this.replica)];
+    return this.replica && this.monitors.health(this.replica);
   }
 
   /** Hands over, refuses new work, syncs and closes the log. Safe to call more than once. */
@@ -402,7 +330,7 @@ export class Host<State> {
     if (message.type === 'prepare-ok' && this.clients.watches.hasAny) return { wantsCommit: true, ...message };
     const hasVitals = message.type === 'heartbeat-ok' || message.type === 'pong';
     if (!hasVitals || this.replica === undefined) return message;
-    return { vitals: this.quorumHealth.vitals(this.replica, this.spareSpace), ...message };
+    return { vitals: this.monitors.quorumHealth.vitals(this.replica, this.spareSpace), ...message };
   }
 
   private boot(opened: OpenedLog): void {
@@ -449,7 +377,7 @@ export class Host<State> {
     this.ports.network.meet?.(this.replica.group.addresses);
     this.setCopies(this.replica.group);
     this.post({ type: 'start' });
-    if (this.phase === 'opening') this.scrub.opened(opened.mended, recovered);
+    if (this.phase === 'opening') this.monitors.scrub.opened(opened.mended, recovered);
   }
 
   /** A sole voter may have no peer to replace a damaged segment. */
@@ -484,61 +412,39 @@ export class Host<State> {
   }
 
   private drain(replica: Replica<State>): void {
+    const { packCheck, quorumHealth, divergence } = this.monitors;
     // Iterate by index: 100,000 waiting writes may complete at once, and `shift` would then dominate the cost.
     for (let next = 0; next < this.queue.length; next++) {
       const event = this.queue[next] as Event;
       const { applied, head } = replica;
-      this.packCheck.observe(replica, event);
+      packCheck.observe(replica, event);
       const effects = step(replica, this.guardMemory(replica, event), this.ports.clock.read());
       if (replica.applied > applied) this.noteApplied(replica);
-      if (event.type === 'message') this.quorumHealth.observe(replica, event.message);
+      if (event.type === 'message') quorumHealth.observe(replica, event.message);
       // Log the end of a quarantine before this step's effects and its start after them, so that no reply appears to be
       // sent during one.
-      if (this.divergence.isQuarantined) this.divergence.check(replica);
+      if (divergence.isQuarantined) divergence.check(replica);
       this.effects.executeStep(effects);
       if (replica.head > head && this.segments.expectsLongOp(replica, head)) this.ports.network.flush?.();
-      this.divergence.check(replica);
-      if (this.divergence.isQuarantined) this.clients.withholdAnswers();
+      divergence.check(replica);
+      if (divergence.isQuarantined) this.clients.withholdAnswers();
       if (this.phase === 'failed' || this.phase === 'stopped') break;
     }
     this.queue.length = 0;
     this.options.afterEvents?.(replica);
-    this.sync.check(replica);
-    this.progress.check(replica);
-    this.clock.check(replica);
+    this.monitors.logProgress(replica);
     if (this.phase !== 'failed') this.actions.check(replica);
-    if (this.phase === 'running' && this.log !== undefined) this.erasure.check(replica, this.log);
-    this.scrub.sawCheckpoints(replica.checkpointing.damaged);
-    if (replica.now >= this.monitorDueUs) this.monitor(replica);
+    this.monitors.check(replica, this.phase);
   }
 
   private guardMemory(replica: Replica<State>, event: Event): Event {
-    if (event.type !== 'client-requests' || this.memory === undefined) return event;
-    const requests = this.memory.filter(replica, event.requests, ({ client, session, number }, refusal) => {
+    if (event.type !== 'client-requests' || this.monitors.memory === undefined) return event;
+    const requests = this.monitors.memory.filter(replica, event.requests, ({ client, session, number }, refusal) => {
       if (refusal.reason === 'disk-full') this.ports.metrics.count('disk_refusals_total', 1);
       if (refusal.reason === 'heap-full') this.ports.metrics.count('heap_refusals_total', 1);
       this.clients.reply(client, { type: 'refused', session, number, refusal });
     });
     return { type: 'client-requests', requests };
-  }
-
-  private monitor(replica: Replica<State>): void {
-    this.monitorDueUs = replica.now + monitorIntervalUs;
-    this.quorumHealth.contacts(replica, replica.now);
-    if (this.memory !== undefined && (this.phase === 'opening' || this.phase === 'running'))
-      this.spareSpace.refresh(replica);
-    this.memory?.monitor(replica);
-    this.reportShortDisk(replica);
-    this.segments.countReads();
-    this.warningLog.update(this.warnings());
-  }
-
-  /** What is held for peers goes well before the disk counts as nearly full, so that it causes no warning or refusal. */
-  private reportShortDisk({ checkpointing }: Replica<State>): void {
-    const { bytes = Number.POSITIVE_INFINITY, lowBytes } = this.spareSpace;
-    const isShort = bytes <= 2 * lowBytes || this.log?.isLowOnSpace() === true;
-    if (isShort !== checkpointing.isDiskShort)
-      this.ports.timers.defer(() => this.post({ type: 'disk-short', isShort }));
   }
 
   private onRemoved(): void {
@@ -549,7 +455,7 @@ export class Host<State> {
 
   /** Also runs without a call of `stop`: a removed replica stops by itself. */
   private finishStop(): void {
-    this.scrub.stop();
+    this.monitors.scrub.stop();
     const finish = (): void => {
       if (this.phase === 'failed') return;
       this.clients.flush();
@@ -563,12 +469,12 @@ export class Host<State> {
 
   /** Looks for missing and short packs, and repairs them. Until then, the replica does not count as a healthy copy. */
   checkPacks(): void {
-    if (this.phase === 'running') this.packCheck.start();
+    if (this.phase === 'running') this.monitors.packCheck.start();
   }
 
   /** Another process wrote into a file of the data directory, or removed a pack. */
   fileModified(file: string): void {
-    if (this.phase !== 'failed') this.scrub.hurry(file);
+    if (this.phase !== 'failed') this.monitors.scrub.hurry(file);
     this.checkPacks();
   }
 
